@@ -8,7 +8,8 @@ namespace Membership.Bench.Detect;
 /// <param name="SelectedMeasurements">The measurements to run, as keys of <see cref="FailureDetectionBenchmark.All"/>.</param>
 /// <param name="Nodes">The number of nodes in the cluster.</param>
 /// <param name="Timing">The timing profile of the daemons.</param>
-internal sealed record DetectionBenchmarkOptions(int RunCount, TimeSpan ObservationTime, IReadOnlyList<string> SelectedMeasurements, int Nodes, string Timing)
+internal sealed record DetectionBenchmarkOptions(
+    int RunCount, TimeSpan ObservationTime, IReadOnlyList<string> SelectedMeasurements, int Nodes, string Timing)
 {
     /// <summary>Parses the command line. Returns null if it is invalid.</summary>
     public static DetectionBenchmarkOptions? Parse(string[] arguments)
@@ -23,7 +24,9 @@ internal sealed record DetectionBenchmarkOptions(int RunCount, TimeSpan Observat
             {
                 case "--runs" when number > 0: options = options with { RunCount = number }; break;
                 case "--look" when number > 0: options = options with { ObservationTime = TimeSpan.FromSeconds(number) }; break;
-                case "--only" when value.Split(',').All(FailureDetectionBenchmark.All.ContainsKey): options = options with { SelectedMeasurements = value.Split(',') }; break;
+                case "--only" when value.Split(',').All(FailureDetectionBenchmark.All.ContainsKey):
+                    options = options with { SelectedMeasurements = value.Split(',') };
+                    break;
                 case "--nodes" when number is >= 3 and <= 16: options = options with { Nodes = number }; break;
                 case "--timing" when value is "lan" or "fast": options = options with { Timing = value }; break;
                 default: return null;

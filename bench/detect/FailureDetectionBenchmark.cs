@@ -3,7 +3,10 @@ using Membership.Namespaces;
 
 namespace Membership.Bench.Detect;
 
-/// <summary>The failure detection measurements. Each time runs from the fault to the daemon's own timestamp of the view installation. All processes share the host's monotonic clock.</summary>
+/// <summary>
+/// The failure detection measurements. Each time runs from the fault to the daemon's own timestamp of the view installation. All processes
+/// share the host's monotonic clock.
+/// </summary>
 internal static class FailureDetectionBenchmark
 {
     public const int LoadMessagesPerSecond = 300;
@@ -14,7 +17,10 @@ internal static class FailureDetectionBenchmark
     private static readonly TimeSpan RejoinTimeout = TimeSpan.FromSeconds(20);
     private static readonly TimeSpan PauseLength = TimeSpan.FromMilliseconds(300);
 
-    /// <summary>The pause between runs. The cluster holds down a node that repeatedly drops out within 5 s of joining (flapping), and the runs must not trigger that.</summary>
+    /// <summary>
+    /// The pause between runs. The cluster holds down a node that repeatedly drops out within 5 s of joining (flapping), and the runs must
+    /// not trigger that.
+    /// </summary>
     private static readonly TimeSpan PauseBetweenRuns = TimeSpan.FromSeconds(5.5);
     private static readonly TimeSpan SettleLimit = TimeSpan.FromSeconds(6);
 
@@ -28,8 +34,10 @@ internal static class FailureDetectionBenchmark
             ["restart"] = MeasureFullRestartAsync,
             ["loss"] = MeasurePacketLossAsync,
             ["pauses"] = MeasurePausesAsync,
-            ["one-way"] = options => MeasureStabilizationAsync("one-way link failure", options, network => network.DropPacketsFrom(2, source: 1)),
-            ["mesh"] = options => MeasureStabilizationAsync("link failure between two of three nodes", options, network => network.BlockTraffic(1, 2)),
+            ["one-way"] =
+                options => MeasureStabilizationAsync("one-way link failure", options, network => network.DropPacketsFrom(2, source: 1)),
+            ["mesh"] = options =>
+                MeasureStabilizationAsync("link failure between two of three nodes", options, network => network.BlockTraffic(1, 2)),
         };
 
     private static async IAsyncEnumerable<ResultRow> MeasureKillAsync(DetectionBenchmarkOptions options)
@@ -55,7 +63,8 @@ internal static class FailureDetectionBenchmark
         }
 
         yield return ResultRow.FromTimes("SIGKILL: new view on all survivors", killed, TimeSpan.FromSeconds(0.2));
-        yield return ResultRow.FromTimes("restart after SIGKILL: node has rejoined (including process startup)", rejoined, TimeSpan.FromSeconds(3));
+        yield return ResultRow.FromTimes(
+            "restart after SIGKILL: node has rejoined (including process startup)", rejoined, TimeSpan.FromSeconds(3));
     }
 
     private static async IAsyncEnumerable<ResultRow> MeasureIsolationAsync(DetectionBenchmarkOptions options)
@@ -125,7 +134,8 @@ internal static class FailureDetectionBenchmark
             times.Add(Stopwatch.GetElapsedTime(startedAt));
         }
 
-        yield return ResultRow.FromTimes("all daemons killed and restarted: common view on all nodes (including process startup)", times, TimeSpan.FromSeconds(5));
+        yield return ResultRow.FromTimes(
+            "all daemons killed and restarted: common view on all nodes (including process startup)", times, TimeSpan.FromSeconds(5));
     }
 
     private static async IAsyncEnumerable<ResultRow> MeasurePacketLossAsync(DetectionBenchmarkOptions options)
@@ -133,7 +143,8 @@ internal static class FailureDetectionBenchmark
         await using var cluster = await NamespaceCluster.StartAsync(CreatePlan(options));
         foreach (var node in cluster.Nodes) cluster.Network.AddPacketLoss(node.Id, percent: 10);
 
-        yield return await ObserveUnderFaultAsync("10 % packet loss on every node", cluster, options.ObservationTime, () => Task.Delay(options.ObservationTime));
+        yield return await ObserveUnderFaultAsync(
+            "10 % packet loss on every node", cluster, options.ObservationTime, () => Task.Delay(options.ObservationTime));
     }
 
     private static async IAsyncEnumerable<ResultRow> MeasurePausesAsync(DetectionBenchmarkOptions options)
@@ -155,7 +166,8 @@ internal static class FailureDetectionBenchmark
         });
     }
 
-    private static async IAsyncEnumerable<ResultRow> MeasureStabilizationAsync(string title, DetectionBenchmarkOptions options, Action<VirtualNetwork> fault)
+    private static async IAsyncEnumerable<ResultRow> MeasureStabilizationAsync(
+        string title, DetectionBenchmarkOptions options, Action<VirtualNetwork> fault)
     {
         await using var cluster = await NamespaceCluster.StartAsync(CreatePlan(options) with { NodeCount = 3 });
         await using var views = await ViewChangeRecorder.StartAsync(cluster, cluster.Nodes);
@@ -169,7 +181,9 @@ internal static class FailureDetectionBenchmark
         await Task.Delay(options.ObservationTime);
 
         var after = views.RegularViewCount - before;
-        yield return ResultRow.FromObservation($"{title}: time until stable, view changes after 6 s", $"{options.ObservationTime.TotalSeconds:0} s", $"{settled.TotalSeconds:0.00} s, {after}", "<= 6 s, 0", settled <= SettleLimit && after == 0);
+        yield return ResultRow.FromObservation(
+            $"{title}: time until stable, view changes after 6 s", $"{options.ObservationTime.TotalSeconds:0} s",
+            $"{settled.TotalSeconds:0.00} s, {after}", "<= 6 s, 0", settled <= SettleLimit && after == 0);
     }
 
     private static async Task<ResultRow> ObserveUnderFaultAsync(string title, NamespaceCluster cluster, TimeSpan duration, Func<Task> fault)
@@ -182,8 +196,11 @@ internal static class FailureDetectionBenchmark
 
         var changes = views.RegularViewCount - before;
         var lost = load.SentCount - load.DeliveredCount;
-        return ResultRow.FromObservation($"{title}: view changes, messages without a receipt", $"{duration.TotalSeconds:0} s", $"{changes}, {lost} of {load.SentCount}", "0, 0", changes == 0 && lost == 0);
+        return ResultRow.FromObservation(
+            $"{title}: view changes, messages without a receipt", $"{duration.TotalSeconds:0} s", $"{changes}, {lost} of {load.SentCount}",
+            "0, 0", changes == 0 && lost == 0);
     }
 
-    private static NamespaceClusterOptions CreatePlan(DetectionBenchmarkOptions options) => new() { NodeCount = options.Nodes, LinkCount = 2, Timing = options.Timing };
+    private static NamespaceClusterOptions CreatePlan(DetectionBenchmarkOptions options) =>
+        new() { NodeCount = options.Nodes, LinkCount = 2, Timing = options.Timing };
 }

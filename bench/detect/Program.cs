@@ -1,4 +1,5 @@
-// Measures how fast a cluster of real daemons detects failures, and checks that packet loss and short pauses cause no false detections. Prints a Markdown table.
+// Measures how fast a cluster of real daemons detects failures, and checks that packet loss and short pauses cause no false detections.
+// Prints a Markdown table.
 //
 //   dotnet run -c Release --project bench/detect -- [--runs 50] [--look 60] [--only kill,cut,...] [--nodes 5] [--timing lan]
 //
@@ -15,11 +16,13 @@ if (NamespaceTestRequirements.DescribeMissing() is { } missing)
 var options = DetectionBenchmarkOptions.Parse(args);
 if (options is null)
 {
-    Console.Error.WriteLine($"usage: detect [--runs N] [--look SECONDS] [--only {string.Join(',', FailureDetectionBenchmark.All.Keys)}] [--nodes N] [--timing lan|fast]");
+    Console.Error.WriteLine(
+        $"usage: detect [--runs N] [--look SECONDS] [--only {string.Join(',', FailureDetectionBenchmark.All.Keys)}] [--nodes N] [--timing lan|fast]");
     return 64;
 }
 
-Console.WriteLine($"{options.Nodes} nodes, two links each, profile {options.Timing}, load 2 x {FailureDetectionBenchmark.LoadMessagesPerSecond} messages/s of {FailureDetectionBenchmark.LoadMessageBytes} bytes, {Environment.ProcessorCount} cores, {options.RunCount} runs");
+Console.WriteLine(
+    $"{options.Nodes} nodes, two links each, profile {options.Timing}, load 2 x {FailureDetectionBenchmark.LoadMessagesPerSecond} messages/s of {FailureDetectionBenchmark.LoadMessageBytes} bytes, {Environment.ProcessorCount} cores, {options.RunCount} runs");
 Console.WriteLine();
 Console.WriteLine("| measurement | runs | p50 | p99 | max | target | |");
 Console.WriteLine("| --- | --- | --- | --- | --- | --- | --- |");

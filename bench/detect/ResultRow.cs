@@ -13,7 +13,10 @@ internal sealed record ResultRow(string Text, bool IsTargetMet)
         var sorted = times.Order().ToArray();
         var p99 = Percentile(sorted, 0.99);
         var met = p99 <= target;
-        return new ResultRow(FormatRow(title, $"{sorted.Length}", FormatSeconds(Percentile(sorted, 0.50)), FormatSeconds(p99), FormatSeconds(sorted[^1]), $"p99 <= {FormatSeconds(target)}", met ? "met" : "**missed**"), met);
+        return new ResultRow(
+            FormatRow(
+                title, $"{sorted.Length}", FormatSeconds(Percentile(sorted, 0.50)), FormatSeconds(p99), FormatSeconds(sorted[^1]),
+                $"p99 <= {FormatSeconds(target)}", met ? "met" : "**missed**"), met);
     }
 
     /// <summary>Creates the row for an observation period during which the cluster must remain stable.</summary>
@@ -25,5 +28,6 @@ internal sealed record ResultRow(string Text, bool IsTargetMet)
     private static string FormatSeconds(TimeSpan time) => string.Create(CultureInfo.InvariantCulture, $"{time.TotalSeconds:0.000} s");
 
     /// <summary>Returns a percentile by the nearest-rank method.</summary>
-    private static TimeSpan Percentile(TimeSpan[] sorted, double fraction) => sorted[Math.Max(0, (int)Math.Ceiling(fraction * sorted.Length) - 1)];
+    private static TimeSpan Percentile(TimeSpan[] sorted, double fraction) =>
+        sorted[Math.Max(0, (int)Math.Ceiling(fraction * sorted.Length) - 1)];
 }

@@ -12,10 +12,15 @@ internal sealed class ViewChangeRecorder : IAsyncDisposable
     public static async Task<ViewChangeRecorder> StartAsync(NamespaceCluster cluster, IReadOnlyList<ClusterNode> nodes) =>
         new(await cluster.StartRecordingViewsAsync(nodes));
 
-    /// <summary>The total number of regular views that the watched nodes have installed so far. Transitional views are not counted.</summary>
+    /// <summary>
+    /// The total number of regular views that the watched nodes have installed so far. Transitional views are not counted.
+    /// </summary>
     public int RegularViewCount => _recorders.Sum(recorder => recorder.RegularViews.Count);
 
-    /// <summary>Waits until every watched node among <paramref name="members"/> has installed a view of exactly those members. Returns the time from <paramref name="since"/> to the last installation.</summary>
+    /// <summary>
+    /// Waits until every watched node among <paramref name="members"/> has installed a view of exactly those members. Returns the time from
+    /// <paramref name="since"/> to the last installation.
+    /// </summary>
     /// <param name="since">A timestamp of the host's monotonic clock, in nanoseconds.</param>
     public async Task<TimeSpan> MeasureTimeToViewAsync(long since, IReadOnlyList<ClusterNode> members, TimeSpan timeout)
     {
@@ -25,9 +30,14 @@ internal sealed class ViewChangeRecorder : IAsyncDisposable
         await Eventually.HoldsAsync($"a view of {string.Join(',', wanted)}", timeout, () =>
         {
             for (var i = 0; i < watched.Length; i++)
-                installed[i] = watched[i].RegularViews.FirstOrDefault(view => view.TNs > since && view.Members.Select(member => member.Node).SequenceEqual(wanted))?.TNs;
+                installed[i] = watched[i].RegularViews.FirstOrDefault(
+                    view => view.TNs > since && view.Members.Select(member => member.Node).SequenceEqual(wanted))?.TNs;
             return installed.All(at => at is not null);
-        }, () => string.Join("; ", watched.Select(recorder => $"node {recorder.Node}: {string.Join(" -> ", recorder.Views.Select(view => $"{view.Id} of {string.Join(',', view.Members.Select(member => member.Node))}"))}")));
+        },
+            () => string.Join(
+                "; ",
+                watched.Select(recorder =>
+                    $"node {recorder.Node}: {string.Join(" -> ", recorder.Views.Select(view => $"{view.Id} of {string.Join(',', view.Members.Select(member => member.Node))}"))}")));
         return TimeSpan.FromTicks((installed.Max(at => at ?? 0) - since) / TimeSpan.NanosecondsPerTick);
     }
 

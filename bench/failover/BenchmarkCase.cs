@@ -10,7 +10,9 @@ namespace Membership.Bench.Failover;
 /// <param name="Failure">The failure that the table row is named after.</param>
 internal sealed record BenchmarkCase(FailoverSystem System, FailoverSystem ConfiguredSystem, FailureScenario Failure)
 {
-    /// <summary>The maximum number of test beds per case. A test bed is replaced after an error, and the case is abandoned at this limit.</summary>
+    /// <summary>
+    /// The maximum number of test beds per case. A test bed is replaced after an error, and the case is abandoned at this limit.
+    /// </summary>
     private const int TestBedsMax = 3;
 
     private readonly List<RoundResult> _roundResults = [];
@@ -63,10 +65,12 @@ internal sealed record BenchmarkCase(FailoverSystem System, FailoverSystem Confi
         }
         finally
         {
-            if (options.LogDirectory is not null) bed.CopyLogs(Path.Combine(options.LogDirectory, $"{System.Name}.{Failure.Name}.{_measurementErrors.Count}"));
+            if (options.LogDirectory is not null)
+                bed.CopyLogs(Path.Combine(options.LogDirectory, $"{System.Name}.{Failure.Name}.{_measurementErrors.Count}"));
         }
     }
 
     private void LogProgress(FormattableString text) =>
-        Console.Error.WriteLine($"{DateTime.Now.ToString("HH:mm:ss.fff", CultureInfo.InvariantCulture)} {System.Name}, {Failure.Name}, {text.ToString(CultureInfo.InvariantCulture)}");
+        Console.Error.WriteLine(
+            $"{DateTime.Now.ToString("HH:mm:ss.fff", CultureInfo.InvariantCulture)} {System.Name}, {Failure.Name}, {text.ToString(CultureInfo.InvariantCulture)}");
 }

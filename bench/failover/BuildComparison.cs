@@ -3,10 +3,16 @@ using Membership.Bench.Failover.Systems;
 
 namespace Membership.Bench.Failover;
 
-/// <summary>Compares two builds by alternating between them for every failure. Each series has its own machines, which recover from one failure while the other series are measured.</summary>
+/// <summary>
+/// Compares two builds by alternating between them for every failure. Each series has its own machines, which recover from one failure
+/// while the other series are measured.
+/// </summary>
 internal sealed class BuildComparison(FailoverBenchmarkOptions options, BuildExecutables baseline, CancellationToken cancellationToken)
 {
-    /// <summary>The noise floors of the metrics. A client does not notice a downtime of two ping intervals, and the ARP probes that detect split brain are sent every 5 ms.</summary>
+    /// <summary>
+    /// The noise floors of the metrics. A client does not notice a downtime of two ping intervals, and the ARP probes that detect split
+    /// brain are sent every 5 ms.
+    /// </summary>
     private const double DowntimeNoiseFloor = 0.02, SplitBrainNoiseFloor = 0.01, LostPingsNoiseFloor = 1;
 
     private readonly BuildComparisonTable _comparison = new(options.Rounds);
@@ -14,7 +20,8 @@ internal sealed class BuildComparison(FailoverBenchmarkOptions options, BuildExe
     /// <summary>Runs the comparison and returns the exit code, which is 1 if this build is slower in any row.</summary>
     public async Task<int> RunAsync()
     {
-        Console.WriteLine($"before: {baseline.Version}, now: {BuildExecutables.Current.Version}; {options.Rounds} rounds, times in seconds\n");
+        Console.WriteLine(
+            $"before: {baseline.Version}, now: {BuildExecutables.Current.Version}; {options.Rounds} rounds, times in seconds\n");
         foreach (var system in options.Systems)
             foreach (var rows in options.Failures.GroupBy(failure => failure.Setup))
                 if (system.ForSetup(rows.Key) is MembershipSystem measured) await CompareAsync(measured, [.. rows]);
@@ -23,13 +30,19 @@ internal sealed class BuildComparison(FailoverBenchmarkOptions options, BuildExe
 
     private async Task CompareAsync(MembershipSystem system, IReadOnlyList<FailureScenario> failures)
     {
-        var all = Enum.GetValues<ComparisonSeries>().ToDictionary(series => series, series => new SeriesTestBed(series == ComparisonSeries.Now ? system : system with { Build = baseline }, $"{system.Name}.{failures[0].Name}.{series}", options.LogDirectory, cancellationToken));
+        var all = Enum.GetValues<ComparisonSeries>()
+            .ToDictionary(
+                series => series,
+                series => new SeriesTestBed(
+                    series == ComparisonSeries.Now ? system : system with { Build = baseline },
+                    $"{system.Name}.{failures[0].Name}.{series}", options.LogDirectory, cancellationToken));
         try
         {
             for (var round = 0; round < options.Rounds && !all.Values.Any(machines => machines.IsAbandoned); round++)
                 foreach (var failure in failures)
                     foreach (var series in SeriesOrder.ForRound(round))
-                        if (await all[series].TryMeasureAsync(failure) is { } outcome) RecordRoundResult(system, failure, round, series, outcome);
+                        if (await all[series].TryMeasureAsync(failure) is { } outcome)
+                            RecordRoundResult(system, failure, round, series, outcome);
         }
         finally
         {
@@ -37,18 +50,21 @@ internal sealed class BuildComparison(FailoverBenchmarkOptions options, BuildExe
         }
     }
 
-    private void RecordRoundResult(MembershipSystem system, FailureScenario failure, int round, ComparisonSeries series, RoundResult outcome)
+    private void RecordRoundResult(
+        MembershipSystem system, FailureScenario failure, int round, ComparisonSeries series, RoundResult outcome)
     {
         var title = $"{system.Timing}, {failure.Title}: ";
         Add($"{title}{failure.MetricName}", DowntimeNoiseFloor, outcome.Time.TotalSeconds);
         Add($"{title}split-brain time", SplitBrainNoiseFloor, outcome.SplitBrainTime.TotalSeconds);
         if (failure.ReportsLostPings) Add($"{title}pings lost", LostPingsNoiseFloor, outcome.LostPings);
 
-        void Add(string row, double floor, double value) => _comparison.Add(new BenchmarkMetric(row, IsHigherBetter: false, floor), round, series, value);
+        void Add(string row, double floor, double value) =>
+            _comparison.Add(new BenchmarkMetric(row, IsHigherBetter: false, floor), round, series, value);
     }
 
     /// <summary>The test bed of one series. After an error, the next failure runs on a new test bed.</summary>
-    private sealed class SeriesTestBed(MembershipSystem system, string name, string? logs, CancellationToken cancellationToken) : IDisposable
+    private sealed class SeriesTestBed(MembershipSystem system, string name, string? logs, CancellationToken cancellationToken)
+        : IDisposable
     {
         private const int TestBedsMax = 3;
 
@@ -68,7 +84,9 @@ internal sealed class BuildComparison(FailoverBenchmarkOptions options, BuildExe
             {
                 _roundRunner ??= await StartAsync();
                 var outcome = await failure.RunAsync(_roundRunner);
-                Console.Error.WriteLine(FormattableString.Invariant($"{name}, {failure.Name}: {outcome.Time.TotalSeconds:0.000} s, split brain {outcome.SplitBrainTime.TotalSeconds:0.000} s, {outcome.LostPings} pings lost"));
+                Console.Error.WriteLine(
+                    FormattableString.Invariant(
+                        $"{name}, {failure.Name}: {outcome.Time.TotalSeconds:0.000} s, split brain {outcome.SplitBrainTime.TotalSeconds:0.000} s, {outcome.LostPings} pings lost"));
                 return outcome;
             }
             catch (Exception error) when (error is not OperationCanceledException)

@@ -5,12 +5,18 @@ using Membership.Namespaces;
 
 namespace Membership.Bench.Failover;
 
-/// <summary>An emulated machine. It always has its own network namespace, and while powered on also its own process, mount and hostname namespaces.</summary>
-/// <remarks>The machine's init process is a shell that starts the services and then sleeps. When that shell is killed, the kernel kills all processes of the machine at once.</remarks>
+/// <summary>
+/// An emulated machine. It always has its own network namespace, and while powered on also its own process, mount and hostname namespaces.
+/// </summary>
+/// <remarks>
+/// The machine's init process is a shell that starts the services and then sleeps. When that shell is killed, the kernel kills all
+/// processes of the machine at once.
+/// </remarks>
 internal sealed class EmulatedMachine : IDisposable
 {
     /// <summary>
-    /// The init script. System directories that some programs have hard-coded are replaced with per-machine copies, which survive a power loss like a disk. /run and shared memory are empty at each boot.
+    /// The init script. System directories that some programs have hard-coded are replaced with per-machine copies, which survive a power
+    /// loss like a disk. /run and shared memory are empty at each boot.
     /// </summary>
     private const string InitScript = """
         mount --make-rprivate /
@@ -66,13 +72,16 @@ internal sealed class EmulatedMachine : IDisposable
         File.SetUnixFileMode(full, mode);
     }
 
-    /// <summary>Powers the machine on and runs <paramref name="bootScript"/>, a shell script that starts the services in the background.</summary>
+    /// <summary>
+    /// Powers the machine on and runs <paramref name="bootScript"/>, a shell script that starts the services in the background.
+    /// </summary>
     public void PowerOn(string bootScript)
     {
         WriteFile("/boot", bootScript + "\n");
         _bed.Network.SetAllLinksPlugged(HostNumber, plugged: true);
         var start = new ProcessStartInfo("sh") { RedirectStandardInput = true };
-        // Drop CAP_SYS_BOOT and CAP_SYS_TIME. Some of these programs reboot a machine that they consider broken, or set its clock, and that would hit the real host.
+        // Drop CAP_SYS_BOOT and CAP_SYS_TIME. Some of these programs reboot a machine that they consider broken, or set its clock, and that
+        // would hit the real host.
         string[] arguments =
         [
             "-c", $"exec \"$@\" > '{DiskDirectory}/console' 2>&1", "sh",
@@ -86,7 +95,10 @@ internal sealed class EmulatedMachine : IDisposable
         PoweredOnAt = Stopwatch.GetTimestamp();
     }
 
-    /// <summary>Emulates a power loss: disconnects the network, then kills all processes. In the opposite order, peers would see the killed processes close their connections.</summary>
+    /// <summary>
+    /// Emulates a power loss: disconnects the network, then kills all processes. In the opposite order, peers would see the killed
+    /// processes close their connections.
+    /// </summary>
     public void PowerOff()
     {
         _bed.Network.SetAllLinksPlugged(HostNumber, plugged: false);
@@ -99,17 +111,25 @@ internal sealed class EmulatedMachine : IDisposable
 
     /// <summary>Runs a shell command on the machine and returns its output, regardless of the exit code.</summary>
     public string RunShellCommand(string line) => InitProcessId is { } initId
-        ? ExternalCommand.Execute("nsenter", "--target", $"{initId}", "--mount", "--pid", "--uts", "--ipc", "--net", "sh", "-c", line).Output
+        ? ExternalCommand.Execute(
+            "nsenter", "--target", $"{initId}", "--mount", "--pid", "--uts", "--ipc", "--net", "sh", "-c", line).Output
         : "";
 
-    /// <summary>Returns the ids of the machine's processes, except those that emulate the machine itself. If a name is given, returns only processes with that name.</summary>
+    /// <summary>
+    /// Returns the ids of the machine's processes, except those that emulate the machine itself. If a name is given, returns only processes
+    /// with that name.
+    /// </summary>
     public IReadOnlyList<int> ListProcesses(string? name = null)
     {
         string[] infrastructure = ["sleep", "unshare"];
         var initId = InitProcessId;
-        return [.. ExternalCommand.Run("ip", "netns", "pids", _bed.Network.GetNamespaceName(HostNumber)).Split('\n', StringSplitOptions.RemoveEmptyEntries)
-            .Select(id => int.Parse(id, CultureInfo.InvariantCulture))
-            .Where(id => id != initId && GetProcessName(id) is { } found && (name is null ? !infrastructure.Contains(found) : found == name))];
+        return
+        [
+            .. ExternalCommand.Run("ip", "netns", "pids", _bed.Network.GetNamespaceName(HostNumber))
+                .Split('\n', StringSplitOptions.RemoveEmptyEntries)
+                .Select(id => int.Parse(id, CultureInfo.InvariantCulture))
+                .Where(id =>
+                    id != initId && GetProcessName(id) is { } found && (name is null ? !infrastructure.Contains(found) : found == name))];
     }
 
     /// <summary>Kills all processes of the machine.</summary>
@@ -124,9 +144,10 @@ internal sealed class EmulatedMachine : IDisposable
     }
 
     /// <summary>The id of the machine's init process, in the PID namespace of the real host.</summary>
-    private int? InitProcessId => _launcher is not null && TryReadFile($"/proc/{_launcher.Id}/task/{_launcher.Id}/children") is { Length: > 0 } child
-        ? int.Parse(child.Split(' ')[0], CultureInfo.InvariantCulture)
-        : null;
+    private int? InitProcessId =>
+        _launcher is not null && TryReadFile($"/proc/{_launcher.Id}/task/{_launcher.Id}/children") is { Length: > 0 } child
+            ? int.Parse(child.Split(' ')[0], CultureInfo.InvariantCulture)
+            : null;
 
     private static string? GetProcessName(int process) => TryReadFile($"/proc/{process}/comm")?.TrimEnd();
 

@@ -11,8 +11,17 @@ namespace Membership.Bench.Failover;
 /// <param name="Parallel">How many cases run in parallel, each in its own test bed.</param>
 /// <param name="Json">Whether to print JSON instead of a table.</param>
 /// <param name="LogDirectory">The directory in which to keep the logs of all machines, or null to discard them.</param>
-/// <param name="BaselineClone">A clone that holds an older build to compare this build with, or null to compare the systems with each other.</param>
-internal sealed record FailoverBenchmarkOptions(IReadOnlyList<FailoverSystem> Systems, IReadOnlyList<FailureScenario> Failures, int Rounds, int Parallel, bool Json, string? LogDirectory, string? BaselineClone)
+/// <param name="BaselineClone">
+/// A clone that holds an older build to compare this build with, or null to compare the systems with each other.
+/// </param>
+internal sealed record FailoverBenchmarkOptions(
+    IReadOnlyList<FailoverSystem> Systems,
+    IReadOnlyList<FailureScenario> Failures,
+    int Rounds,
+    int Parallel,
+    bool Json,
+    string? LogDirectory,
+    string? BaselineClone)
 {
     private const int RoundsMax = 1000, ParallelMax = 16;
 
@@ -29,8 +38,11 @@ internal sealed record FailoverBenchmarkOptions(IReadOnlyList<FailoverSystem> Sy
     {
         var isComparison = arguments.Contains("--before");
         var options = isComparison
-            ? new FailoverBenchmarkOptions([FailoverSystem.All[0]], FailureScenario.All, BuildComparisonTable.DefaultRounds, 1, Json: false, LogDirectory: null, BaselineClone: null)
-            : new FailoverBenchmarkOptions(FailoverSystem.All, FailureScenario.All, 10, 4, Json: false, LogDirectory: null, BaselineClone: null);
+            ? new FailoverBenchmarkOptions(
+                [FailoverSystem.All[0]], FailureScenario.All, BuildComparisonTable.DefaultRounds, 1, Json: false, LogDirectory: null,
+                BaselineClone: null)
+            : new FailoverBenchmarkOptions(
+                FailoverSystem.All, FailureScenario.All, 10, 4, Json: false, LogDirectory: null, BaselineClone: null);
         for (var i = 0; i < arguments.Length; i++)
         {
             if (arguments[i] == "--json")
@@ -46,15 +58,23 @@ internal sealed record FailoverBenchmarkOptions(IReadOnlyList<FailoverSystem> Sy
             {
                 case "--rounds" when number is > 0 and <= RoundsMax: options = options with { Rounds = number }; break;
                 case "--parallel" when number is > 0 and <= ParallelMax: options = options with { Parallel = number }; break;
-                case "--systems" when SelectByName(value, [.. FailoverSystem.All, .. FailoverSystem.ResourceGroupSystems], system => system.Name) is { } systems: options = options with { Systems = systems }; break;
-                case "--rows" when SelectByName(value, FailureScenario.All, failure => failure.Name) is { } failures: options = options with { Failures = failures }; break;
+                case "--systems"
+                    when SelectByName(value, [.. FailoverSystem.All, .. FailoverSystem.ResourceGroupSystems], system => system.Name)
+                        is { } systems:
+                    options = options with { Systems = systems };
+                    break;
+                case "--rows" when SelectByName(value, FailureScenario.All, failure => failure.Name) is { } failures:
+                    options = options with { Failures = failures };
+                    break;
                 case "--before" when value.Length > 0: options = options with { BaselineClone = value }; break;
                 case "--logs" when value.Length > 0: options = options with { LogDirectory = Path.GetFullPath(value) }; break;
                 default: return null;
             }
         }
 
-        return isComparison && (options.Json || options.Parallel > 1 || options.Systems.Any(system => system is not MembershipSystem)) ? null : options;
+        return isComparison && (options.Json || options.Parallel > 1 || options.Systems.Any(system => system is not MembershipSystem))
+            ? null
+            : options;
     }
 
     /// <summary>Returns the items named in a comma-separated list, in table order, or null if a name is unknown.</summary>

@@ -20,10 +20,24 @@ internal sealed class FailoverBenchmarkReport(FailoverBenchmarkOptions options, 
         yield return FormatRow([.. Enumerable.Repeat("---", options.Systems.Count + 2)]);
         foreach (var failure in options.Failures)
         {
-            var row = options.Systems.Select(system => cases.SingleOrDefault(benchmarkCase => benchmarkCase.System == system && benchmarkCase.Failure == failure)).ToArray();
-            yield return FormatRow([$"{failure.Title}: {failure.MetricName}", .. row.Select(benchmarkCase => FormatTimes(benchmarkCase, outcome => outcome.Time)), FormatMinutes(row.Aggregate(TimeSpan.Zero, (sum, benchmarkCase) => sum + (benchmarkCase?.Duration ?? TimeSpan.Zero)))]);
+            var row = options.Systems
+                .Select(
+                    system => cases.SingleOrDefault(benchmarkCase => benchmarkCase.System == system && benchmarkCase.Failure == failure))
+                .ToArray();
+            yield return FormatRow(
+                [
+                    $"{failure.Title}: {failure.MetricName}",
+                    .. row.Select(benchmarkCase => FormatTimes(benchmarkCase, outcome => outcome.Time)),
+                    FormatMinutes(row.Aggregate(TimeSpan.Zero, (sum, benchmarkCase) => sum + (benchmarkCase?.Duration ?? TimeSpan.Zero))),
+                ]);
             if (failure.ReportsLostPings) yield return FormatRow(["pings lost (one sent every 10 ms)", .. row.Select(FormatLostPings), ""]);
-            yield return FormatRow(["split-brain time", .. row.Select(benchmarkCase => (benchmarkCase?.Outcomes.Any(outcome => outcome.EndsInSplitBrain) == true ? "> " : "") + FormatTimes(benchmarkCase, outcome => outcome.SplitBrainTime)), ""]);
+            yield return FormatRow(
+                [
+                    "split-brain time",
+                    .. row.Select(benchmarkCase =>
+                        (benchmarkCase?.Outcomes.Any(outcome => outcome.EndsInSplitBrain) == true ? "> " : "")
+                        + FormatTimes(benchmarkCase, outcome => outcome.SplitBrainTime)), "",
+                ]);
         }
 
         yield return "";
@@ -58,9 +72,11 @@ internal sealed class FailoverBenchmarkReport(FailoverBenchmarkOptions options, 
 
     private static string FormatRow(string[] cells) => $"| {string.Join(" | ", cells)} |";
 
-    private static string FormatTimes(BenchmarkCase? benchmarkCase, Func<RoundResult, TimeSpan> time) => FormatMedianAndRange(benchmarkCase, outcome => time(outcome).TotalSeconds, "0.00");
+    private static string FormatTimes(BenchmarkCase? benchmarkCase, Func<RoundResult, TimeSpan> time) =>
+        FormatMedianAndRange(benchmarkCase, outcome => time(outcome).TotalSeconds, "0.00");
 
-    private static string FormatLostPings(BenchmarkCase? benchmarkCase) => FormatMedianAndRange(benchmarkCase, outcome => outcome.LostPings, "0");
+    private static string FormatLostPings(BenchmarkCase? benchmarkCase) =>
+        FormatMedianAndRange(benchmarkCase, outcome => outcome.LostPings, "0");
 
     /// <param name="benchmarkCase">The case, or null if the system is not measured for this failure.</param>
     private static string FormatMedianAndRange(BenchmarkCase? benchmarkCase, Func<RoundResult, double> value, string format)
@@ -68,7 +84,9 @@ internal sealed class FailoverBenchmarkReport(FailoverBenchmarkOptions options, 
         if (benchmarkCase is null or { Outcomes.Count: 0 }) return "-";
         var sorted = benchmarkCase.Outcomes.Select(value).Order().ToArray();
         var median = (sorted[(sorted.Length - 1) / 2] + sorted[sorted.Length / 2]) / 2;
-        return sorted[^1] == 0 ? "0" : string.Create(CultureInfo.InvariantCulture, $"{Text(median)} ({Text(sorted[0])}-{Text(sorted[^1])})");
+        return sorted[^1] == 0
+            ? "0"
+            : string.Create(CultureInfo.InvariantCulture, $"{Text(median)} ({Text(sorted[0])}-{Text(sorted[^1])})");
 
         string Text(double number) => number.ToString(format, CultureInfo.InvariantCulture);
     }

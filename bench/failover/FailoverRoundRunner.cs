@@ -4,7 +4,10 @@ using Membership.Namespaces;
 
 namespace Membership.Bench.Failover;
 
-/// <summary>Runs benchmark rounds on a test bed. Each round waits for a stable cluster with one owner of the virtual IP, injects a failure, measures its effect and repairs it.</summary>
+/// <summary>
+/// Runs benchmark rounds on a test bed. Each round waits for a stable cluster with one owner of the virtual IP, injects a failure, measures
+/// its effect and repairs it.
+/// </summary>
 internal sealed class FailoverRoundRunner(FailoverSystem system, FailoverTestBed bed, CancellationToken cancellationToken)
 {
     /// <summary>The minimum duration of a fault that does not end by itself. The fault lasts longer if the failover takes longer.</summary>
@@ -13,8 +16,12 @@ internal sealed class FailoverRoundRunner(FailoverSystem system, FailoverTestBed
     private static readonly TimeSpan TakeoverTimeout = TimeSpan.FromSeconds(60);
     private static readonly TimeSpan SettleTimeout = TimeSpan.FromSeconds(90);
 
-    /// <summary>How long to keep observing after a takeover, when two machines may still respond, and after a repair, when a further disruption may follow.</summary>
-    private static readonly TimeSpan ObservationAfterTakeover = TimeSpan.FromSeconds(1), ObservationAfterRepair = TimeSpan.FromSeconds(3), AfterHeal = TimeSpan.FromSeconds(5);
+    /// <summary>
+    /// How long to keep observing after a takeover, when two machines may still respond, and after a repair, when a further disruption may
+    /// follow.
+    /// </summary>
+    private static readonly TimeSpan ObservationAfterTakeover = TimeSpan.FromSeconds(1), ObservationAfterRepair =
+        TimeSpan.FromSeconds(3), AfterHeal = TimeSpan.FromSeconds(5);
 
     /// <summary>How long a machine must be the only responder to count as the owner of the virtual IP.</summary>
     private static readonly TimeSpan StableOwnerTime = TimeSpan.FromSeconds(1);
@@ -70,7 +77,8 @@ internal sealed class FailoverRoundRunner(FailoverSystem system, FailoverTestBed
     public async Task<RoundResult> MeasurePassiveNodePowerOffAsync()
     {
         var owner = await WaitForStableOwnerAsync();
-        var other = bed.Machines.Where(machine => machine != owner).MinBy(machine => machine.PoweredOnAt) ?? throw new InvalidOperationException("the test bed has only one machine");
+        var other = bed.Machines.Where(machine => machine != owner).MinBy(machine => machine.PoweredOnAt)
+            ?? throw new InvalidOperationException("the test bed has only one machine");
         var at = Stopwatch.GetTimestamp();
         other.PowerOff();
         await WaitUntilElapsedAsync(at, FaultDuration);
@@ -85,7 +93,9 @@ internal sealed class FailoverRoundRunner(FailoverSystem system, FailoverTestBed
         var at = Stopwatch.GetTimestamp();
         system.MoveVirtualIp(bed, owner);
         await WaitForTakeoverAsync(owner, at);
-        await FailoverTestBed.WaitUntilAsync("another machine to become the only owner of the virtual IP", TakeoverTimeout, () => bed.FindSoleOwner(StableOwnerTime) is { } next && next != owner, cancellationToken);
+        await FailoverTestBed.WaitUntilAsync(
+            "another machine to become the only owner of the virtual IP", TakeoverTimeout,
+            () => bed.FindSoleOwner(StableOwnerTime) is { } next && next != owner, cancellationToken);
         var outcome = MeasureDowntime(at, at);
         system.ClearMoveConstraint(bed, owner);
         if (system.GetDaemonProcesses(owner).Count == 0) Restart(owner);   // This system moves the virtual IP by stopping its daemon.
@@ -98,7 +108,10 @@ internal sealed class FailoverRoundRunner(FailoverSystem system, FailoverTestBed
         return MeasureDowntime(at, healed);
     }
 
-    /// <summary>Measures the healing of a two-node partition. Both nodes are configured to serve during the partition, so split-brain time counts only after the cluster has settled on one owner.</summary>
+    /// <summary>
+    /// Measures the healing of a two-node partition. Both nodes are configured to serve during the partition, so split-brain time counts
+    /// only after the cluster has settled on one owner.
+    /// </summary>
     public async Task<RoundResult> MeasureTwoNodePartitionHealAsync()
     {
         var (_, healed) = await PartitionAndHealAsync();
@@ -128,18 +141,24 @@ internal sealed class FailoverRoundRunner(FailoverSystem system, FailoverTestBed
         await FailoverTestBed.WaitUntilAsync("a stable cluster with one owner of the virtual IP", SettleTimeout, () =>
         {
             owner = bed.FindSoleOwner(StableOwnerTime);
-            return owner is not null && bed.Machines.All(machine => HasBeenPoweredOnFor(machine, DaemonStartupTime)) && HasBeenPoweredOnFor(owner, system.MinimumUptime)
+            return owner is not null && bed.Machines.All(machine => HasBeenPoweredOnFor(machine, DaemonStartupTime))
+                && HasBeenPoweredOnFor(owner, system.MinimumUptime)
                 && system.IsSettled(bed, owner) && bed.FindSoleOwner(StableOwnerTime) == owner;
         }, cancellationToken, FailoverTestBed.SlowPollInterval);
         return owner ?? throw new InvalidOperationException("the wait for an owner succeeded, but there is no owner");
     }
 
-    private static bool HasBeenPoweredOnFor(EmulatedMachine machine, TimeSpan time) => Stopwatch.GetElapsedTime(machine.PoweredOnAt) >= time;
+    private static bool HasBeenPoweredOnFor(EmulatedMachine machine, TimeSpan time) =>
+        Stopwatch.GetElapsedTime(machine.PoweredOnAt) >= time;
 
-    /// <summary>Waits until a machine other than the previous owner has responded, and then for <see cref="ObservationAfterTakeover"/>.</summary>
+    /// <summary>
+    /// Waits until a machine other than the previous owner has responded, and then for <see cref="ObservationAfterTakeover"/>.
+    /// </summary>
     private async Task WaitForTakeoverAsync(EmulatedMachine previousOwner, long since)
     {
-        await FailoverTestBed.WaitUntilAsync($"a ping reply from a machine other than {previousOwner.Name}", TakeoverTimeout, () => bed.IpMonitor.GetResultsSince(since).GetFailoverTime(since, previousOwner.MacAddress) is not null, cancellationToken);
+        await FailoverTestBed.WaitUntilAsync(
+            $"a ping reply from a machine other than {previousOwner.Name}", TakeoverTimeout,
+            () => bed.IpMonitor.GetResultsSince(since).GetFailoverTime(since, previousOwner.MacAddress) is not null, cancellationToken);
         await Task.Delay(ObservationAfterTakeover, cancellationToken);
     }
 
@@ -150,7 +169,8 @@ internal sealed class FailoverRoundRunner(FailoverSystem system, FailoverTestBed
     private RoundResult MeasureFailoverTime(EmulatedMachine previousOwner, long since)
     {
         var answers = bed.IpMonitor.GetResultsSince(since);
-        var first = answers.GetFailoverTime(since, previousOwner.MacAddress) ?? throw new InvalidOperationException("the wait for a ping reply succeeded, but no reply is recorded");
+        var first = answers.GetFailoverTime(since, previousOwner.MacAddress)
+            ?? throw new InvalidOperationException("the wait for a ping reply succeeded, but no reply is recorded");
         return new RoundResult(first, answers.GetSplitBrainTime(), answers.EndsInSplitBrain(), answers.CountLostPings());
     }
 
@@ -159,7 +179,8 @@ internal sealed class FailoverRoundRunner(FailoverSystem system, FailoverTestBed
     private RoundResult MeasureDowntime(long at, long downtimeFrom)
     {
         var answers = bed.IpMonitor.GetResultsSince(at);
-        return new RoundResult(answers.GetLongestDowntime(downtimeFrom), answers.GetSplitBrainTime(), answers.EndsInSplitBrain(), answers.CountLostPings());
+        return new RoundResult(
+            answers.GetLongestDowntime(downtimeFrom), answers.GetSplitBrainTime(), answers.EndsInSplitBrain(), answers.CountLostPings());
     }
 
     private static long SignalDaemon(IReadOnlyList<int> daemon, int signal)

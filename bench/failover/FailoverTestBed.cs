@@ -13,7 +13,10 @@ internal sealed class FailoverTestBed : IDisposable
     private static readonly TimeSpan PingInterval = TimeSpan.FromMilliseconds(10), ManyAddressesPingInterval = TimeSpan.FromMilliseconds(1);
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(50);
 
-    /// <summary>The polling interval for conditions that start a process to check. Faster polling would slow down the measurements that run in parallel.</summary>
+    /// <summary>
+    /// The polling interval for conditions that start a process to check. Faster polling would slow down the measurements that run in
+    /// parallel.
+    /// </summary>
     public static readonly TimeSpan SlowPollInterval = TimeSpan.FromMilliseconds(500);
 
     /// <summary>Creates the test bed with all machines powered off.</summary>
@@ -26,7 +29,9 @@ internal sealed class FailoverTestBed : IDisposable
         try
         {
             Machines = [.. Enumerable.Range(1, machines).Select(host => new EmulatedMachine(this, host))];
-            IpMonitor = new VirtualIpMonitor(Network, ClientHost, ArpProberHost, [.. VirtualIps.Select(IPAddress.Parse)], addresses == 1 ? PingInterval : ManyAddressesPingInterval);
+            IpMonitor = new VirtualIpMonitor(
+                Network, ClientHost, ArpProberHost, [.. VirtualIps.Select(IPAddress.Parse)],
+                addresses == 1 ? PingInterval : ManyAddressesPingInterval);
         }
         catch
         {
@@ -47,11 +52,19 @@ internal sealed class FailoverTestBed : IDisposable
 
     public VirtualIpMonitor IpMonitor { get; }
 
-    /// <summary>Returns the machine that was the only responder for all virtual IPs during the most recent period, or null if there is none.</summary>
-    public EmulatedMachine? FindSoleOwner(TimeSpan period) => IpMonitor.GetResultsSince(Stopwatch.GetTimestamp() - StopwatchTicks.FromTimeSpan(period)).FindSoleOwner() is { } mac ? Machines.FirstOrDefault(machine => machine.MacAddress == mac) : null;
+    /// <summary>
+    /// Returns the machine that was the only responder for all virtual IPs during the most recent period, or null if there is none.
+    /// </summary>
+    public EmulatedMachine? FindSoleOwner(TimeSpan period) =>
+        IpMonitor.GetResultsSince(Stopwatch.GetTimestamp() - StopwatchTicks.FromTimeSpan(period)).FindSoleOwner() is { } mac
+            ? Machines.FirstOrDefault(machine => machine.MacAddress == mac)
+            : null;
 
     /// <summary>Partitions a machine from the other machines. The client and the ARP prober can still reach all of them.</summary>
-    /// <remarks>The switch drops the packets, because some systems read raw frames from the interface and so bypass their own machine's packet filter.</remarks>
+    /// <remarks>
+    /// The switch drops the packets, because some systems read raw frames from the interface and so bypass their own machine's packet
+    /// filter.
+    /// </remarks>
     public void Isolate(EmulatedMachine machine)
     {
         var others = string.Join(", ", Machines.Where(other => other != machine).Select(other => $"\"v{other.HostNumber}l0\""));
@@ -65,12 +78,14 @@ internal sealed class FailoverTestBed : IDisposable
 
     /// <summary>Polls until a condition holds.</summary>
     /// <exception cref="TimeoutException">The condition did not hold within the time limit.</exception>
-    public static async Task WaitUntilAsync(string description, TimeSpan timeout, Func<bool> condition, CancellationToken cancellationToken, TimeSpan? pollInterval = null)
+    public static async Task WaitUntilAsync(
+        string description, TimeSpan timeout, Func<bool> condition, CancellationToken cancellationToken, TimeSpan? pollInterval = null)
     {
         var started = Stopwatch.GetTimestamp();
         while (!condition())
         {
-            if (Stopwatch.GetElapsedTime(started) > timeout) throw new TimeoutException($"timed out after {timeout.TotalSeconds:0} s waiting for {description}");
+            if (Stopwatch.GetElapsedTime(started) > timeout)
+                throw new TimeoutException($"timed out after {timeout.TotalSeconds:0} s waiting for {description}");
             await Task.Delay(pollInterval ?? PollInterval, cancellationToken);
         }
     }

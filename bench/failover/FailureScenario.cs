@@ -3,7 +3,9 @@ namespace Membership.Bench.Failover;
 /// <summary>The measurements of one failover round.</summary>
 /// <param name="Time">The failover time or the longest downtime, depending on <see cref="FailureScenario.MetricName"/>.</param>
 /// <param name="SplitBrainTime">How long two machines both responded for the virtual IP (split brain).</param>
-/// <param name="EndsInSplitBrain">Whether the split brain lasted to the end of the round, so that only the recovery after the round ended it.</param>
+/// <param name="EndsInSplitBrain">
+/// Whether the split brain lasted to the end of the round, so that only the recovery after the round ended it.
+/// </param>
 /// <param name="LostPings">The number of pings that got no reply.</param>
 internal sealed record RoundResult(TimeSpan Time, TimeSpan SplitBrainTime, bool EndsInSplitBrain, int LostPings);
 
@@ -46,12 +48,23 @@ internal sealed record FailureScenario(string Name, string Title, string MetricN
     [
         new("power-off", "the active node loses power", FailoverTimeMetric, round => round.MeasureOwnerPowerOffAsync()),
         new("killed", "the active node's daemon is killed (SIGKILL)", FailoverTimeMetric, round => round.MeasureDaemonKillAsync()),
-        new("frozen", $"the active node's daemon is frozen for {FailoverRoundRunner.FaultDuration.TotalSeconds:0} s, then resumes", FailoverTimeMetric, round => round.MeasureFreezeAsync()),
-        new("other-off", "a passive node loses power", DowntimeMetric, round => round.MeasurePassiveNodePowerOffAsync()) { ReportsLostPings = true },
+        new(
+            "frozen", $"the active node's daemon is frozen for {FailoverRoundRunner.FaultDuration.TotalSeconds:0} s, then resumes",
+            FailoverTimeMetric, round => round.MeasureFreezeAsync()),
+        new("other-off", "a passive node loses power", DowntimeMetric, round =>
+            round.MeasurePassiveNodePowerOffAsync()) { ReportsLostPings = true },
         new("moved", "manual switchover", DowntimeMetric, round => round.MeasureManualMoveAsync()),
-        new("heal", $"the active node rejoins after a partition of {FailoverRoundRunner.FaultDuration.TotalSeconds:0} s", DowntimeMetric, round => round.MeasurePartitionHealAsync()),
-        new("pair-heal", $"two nodes reconnect after a partition of {FailoverRoundRunner.FaultDuration.TotalSeconds:0} s in which both were active", DowntimeMetric, round => round.MeasureTwoNodePartitionHealAsync()) { Setup = ClusterSetupKind.TwoNodeServeBoth },
-        new("many-off", $"the node with {ManyVirtualIpsCount} virtual IPs loses power", "failover time of the last virtual IP", round => round.MeasureOwnerPowerOffAsync()) { Setup = ClusterSetupKind.ManyAddresses },
-        new("exclusive-off", "the node with an exclusive virtual IP loses power, and its fence device confirms it", FailoverTimeMetric, round => round.MeasureOwnerPowerOffAsync()) { Setup = ClusterSetupKind.FenceDevices },
+        new(
+            "heal", $"the active node rejoins after a partition of {FailoverRoundRunner.FaultDuration.TotalSeconds:0} s", DowntimeMetric,
+            round => round.MeasurePartitionHealAsync()),
+        new(
+            "pair-heal",
+            $"two nodes reconnect after a partition of {FailoverRoundRunner.FaultDuration.TotalSeconds:0} s in which both were active",
+            DowntimeMetric, round => round.MeasureTwoNodePartitionHealAsync()) { Setup = ClusterSetupKind.TwoNodeServeBoth },
+        new("many-off", $"the node with {ManyVirtualIpsCount} virtual IPs loses power", "failover time of the last virtual IP", round =>
+            round.MeasureOwnerPowerOffAsync()) { Setup = ClusterSetupKind.ManyAddresses },
+        new(
+            "exclusive-off", "the node with an exclusive virtual IP loses power, and its fence device confirms it", FailoverTimeMetric,
+            round => round.MeasureOwnerPowerOffAsync()) { Setup = ClusterSetupKind.FenceDevices },
     ];
 }

@@ -1,7 +1,9 @@
-// Measures how soon a virtual IP responds again after a node fails, and whether two nodes ever respond for it (split brain). Compares Membership with keepalived, ucarp, heartbeat and Pacemaker in one run.
+// Measures how soon a virtual IP responds again after a node fails, and whether two nodes ever respond for it (split brain). Compares
+// Membership with keepalived, ucarp, heartbeat and Pacemaker in one run.
 //
 //   dotnet run -c Release --project bench/failover -- [--rounds 10] [--systems A,B] [--rows X,Y] [--parallel 4] [--json] [--logs DIR]
-//   dotnet run -c Release --project bench/failover -- --before DIR [--rounds 11] [--systems A,B] [--rows X,Y] [--logs DIR]     checks whether this build is slower than the build in another clone
+// dotnet run -c Release --project bench/failover -- --before DIR [--rounds 11] [--systems A,B] [--rows X,Y] [--logs DIR] checks whether
+// this build is slower than the build in another clone
 //
 // Prints a Markdown table. Progress goes to standard error. Requires root, iproute2, nftables and the systems being measured.
 using System.Diagnostics;
@@ -26,10 +28,15 @@ if (NamespaceTestRequirements.DescribeMissing("unshare", "nsenter", "setpriv") i
     return Missing;
 }
 
-var packages = options.Systems.SelectMany(system => system.RequiredFiles).Where(need => !File.Exists(need.File)).Select(need => need.Package).Distinct().ToArray();
+var packages = options.Systems.SelectMany(system => system.RequiredFiles)
+    .Where(need => !File.Exists(need.File))
+    .Select(need => need.Package)
+    .Distinct()
+    .ToArray();
 if (packages.Length > 0)
 {
-    Console.Error.WriteLine($"failover: packages are missing. Run: apt-get install --no-install-recommends {string.Join(' ', packages)} (or select other systems with --systems)");
+    Console.Error.WriteLine(
+        $"failover: packages are missing. Run: apt-get install --no-install-recommends {string.Join(' ', packages)} (or select other systems with --systems)");
     return Missing;
 }
 
@@ -60,13 +67,21 @@ if (options.BaselineClone is not null)
 }
 
 var started = Stopwatch.GetTimestamp();
-BenchmarkCase[] cases = [.. options.Systems.SelectMany(system => options.Failures.Where(failure => system.ForSetup(failure.Setup) is not null).Select(failure => new BenchmarkCase(system, system.ForSetup(failure.Setup)!, failure)))];   // The Where clause excludes null.
+// The Where clause excludes null.
+BenchmarkCase[] cases =
+[
+    .. options.Systems.SelectMany(system =>
+        options.Failures.Where(failure => system.ForSetup(failure.Setup) is not null)
+            .Select(failure => new BenchmarkCase(system, system.ForSetup(failure.Setup)!, failure))),
+];
 try
 {
-    // Starting membershipd keeps a CPU busy for a second, while the other systems are mostly idle. So the Membership cases run one at a time, in parallel with the others.
+    // Starting membershipd keeps a CPU busy for a second, while the other systems are mostly idle. So the Membership cases run one at a
+    // time, in parallel with the others.
     var membershipCases = MeasureAsync(cases.Where(one => one.System is MembershipSystem), parallelism: 1);
     if (options.Parallel == 1) await membershipCases;
-    await Task.WhenAll(membershipCases, MeasureAsync(cases.Where(one => one.System is not MembershipSystem), Math.Max(1, options.Parallel - 1)));
+    await Task.WhenAll(
+        membershipCases, MeasureAsync(cases.Where(one => one.System is not MembershipSystem), Math.Max(1, options.Parallel - 1)));
 }
 catch (OperationCanceledException)
 {
@@ -81,7 +96,8 @@ return cases.Any(one => one.Outcomes.Count < options.Rounds) ? 1 : 0;
 
 Task MeasureAsync(IEnumerable<BenchmarkCase> selected, int parallelism) =>
     // The last cases in the table take longest. Start them first, so that they do not run alone at the end.
-    Parallel.ForEachAsync(selected.Reverse(), new ParallelOptions { MaxDegreeOfParallelism = parallelism, CancellationToken = interrupted.Token },
+    Parallel.ForEachAsync(
+        selected.Reverse(), new ParallelOptions { MaxDegreeOfParallelism = parallelism, CancellationToken = interrupted.Token },
         async (one, cancellationToken) => await one.MeasureAsync(options, cancellationToken));
 
 static int ReportInterruption()

@@ -4,7 +4,10 @@ using Membership.Namespaces;
 namespace Membership.Bench.Groups;
 
 /// <summary>Compares the group joins per second of two builds of the daemon, alternating between them.</summary>
-/// <remarks>Both builds are driven by this build's client library, because hundreds of clients run in this process. The daemons are restarted for each measurement.</remarks>
+/// <remarks>
+/// Both builds are driven by this build's client library, because hundreds of clients run in this process. The daemons are restarted for
+/// each measurement.
+/// </remarks>
 internal sealed class BuildComparison(BuildExecutables baseline, BuildExecutables current, int nodes, ChurnOptions options)
 {
     private static readonly BenchmarkMetric Joins = new("joins/s", IsHigherBetter: true, NoiseFloor: 1);
@@ -20,7 +23,8 @@ internal sealed class BuildComparison(BuildExecutables baseline, BuildExecutable
         {
             foreach (var series in SeriesOrder.ForRound(round))
             {
-                await using var cluster = new LoopbackCluster(nodes) { DaemonExecutablePath = (series == ComparisonSeries.Now ? current : baseline).DaemonPath };
+                await using var cluster =
+                    new LoopbackCluster(nodes) { DaemonExecutablePath = (series == ComparisonSeries.Now ? current : baseline).DaemonPath };
                 await cluster.StartAllAsync();
                 var result = await GroupChurnWorkload.ForCluster(cluster, nodes, options).RunAsync();
                 if (result.InconclusiveReason is null) comparison.Add(Joins, round, series, result.Joins / result.Duration.TotalSeconds);

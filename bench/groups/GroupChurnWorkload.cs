@@ -22,11 +22,20 @@ internal sealed record ChurnOptions(int Groups, int Clients, TimeSpan Time, int 
 /// <param name="Messages">The number of messages that were sent and ordered.</param>
 /// <param name="Duration">The duration of the run.</param>
 /// <param name="Ledger">The events that the group members received.</param>
-/// <param name="InconclusiveReason">The reason why the run is inconclusive (a view change or a disconnected client), or null if the run is valid.</param>
-internal sealed record ChurnResult(long Joins, long Leaves, long Messages, TimeSpan Duration, GroupEventOrderChecker Ledger, string? InconclusiveReason);
+/// <param name="InconclusiveReason">
+/// The reason why the run is inconclusive (a view change or a disconnected client), or null if the run is valid.
+/// </param>
+internal sealed record ChurnResult(
+    long Joins, long Leaves, long Messages, TimeSpan Duration, GroupEventOrderChecker Ledger, string? InconclusiveReason);
 
-/// <summary>A workload in which clients join and leave groups at random and occasionally send. One observer per node is a member of all groups for the whole run.</summary>
-/// <remarks>The observers keep each group alive, so that all nodes number its membership changes identically. They receive every event, and so are the reference for the other clients.</remarks>
+/// <summary>
+/// A workload in which clients join and leave groups at random and occasionally send. One observer per node is a member of all groups for
+/// the whole run.
+/// </summary>
+/// <remarks>
+/// The observers keep each group alive, so that all nodes number its membership changes identically. They receive every event, and so are
+/// the reference for the other clients.
+/// </remarks>
 /// <param name="createClient">Creates a client for a node. Nodes are numbered from 1.</param>
 /// <param name="nodes">The number of nodes.</param>
 /// <param name="options">The size of the workload.</param>
@@ -44,11 +53,22 @@ internal sealed class GroupChurnWorkload(Func<int, MembershipClient> createClien
     private string? _view;
     private string? _inconclusiveReason;
 
-    /// <summary>Creates the workload for a cluster. The clients have long timeouts and do not reconnect, so a lost daemon connection ends the run.</summary>
+    /// <summary>
+    /// Creates the workload for a cluster. The clients have long timeouts and do not reconnect, so a lost daemon connection ends the run.
+    /// </summary>
     public static GroupChurnWorkload ForCluster(LoopbackCluster cluster, int nodes, ChurnOptions options) => new(
-        node => MembershipClient.Create(new MembershipClientOptions { Endpoint = cluster.GetSocketPath(node), ConnectFor = TimeSpan.FromSeconds(30), CallTimeout = TimeSpan.FromSeconds(30), ReconnectFor = TimeSpan.Zero }), nodes, options);
+        node => MembershipClient.Create(new MembershipClientOptions
+        {
+            Endpoint = cluster.GetSocketPath(node),
+            ConnectFor = TimeSpan.FromSeconds(30),
+            CallTimeout = TimeSpan.FromSeconds(30),
+            ReconnectFor = TimeSpan.Zero,
+        }), nodes, options);
 
-    /// <summary>Runs the workload once. A view change or a daemon failure does not throw, but is reported in <see cref="ChurnResult.InconclusiveReason"/>.</summary>
+    /// <summary>
+    /// Runs the workload once. A view change or a daemon failure does not throw, but is reported in
+    /// <see cref="ChurnResult.InconclusiveReason"/>.
+    /// </summary>
     public async Task<ChurnResult> RunAsync()
     {
         var observers = Enumerable.Range(1, nodes).Select(node => new GroupObserverClient(createClient(node))).ToArray();
@@ -57,7 +77,8 @@ internal sealed class GroupChurnWorkload(Func<int, MembershipClient> createClien
             await Task.WhenAll(observers.Select(ObserveAsync));
             var from = Stopwatch.GetTimestamp();
             using (var stop = new CancellationTokenSource(options.Time))
-                await Task.WhenAll(Enumerable.Range(0, options.Clients).Select(number => Task.Run(() => JoinAndLeaveAsync(number, stop.Token))));
+                await Task.WhenAll(
+                    Enumerable.Range(0, options.Clients).Select(number => Task.Run(() => JoinAndLeaveAsync(number, stop.Token))));
             var took = Stopwatch.GetElapsedTime(from);
             if (_inconclusiveReason is null) await CompareObserversAsync(observers);
             return new ChurnResult(_joinCount, _leaveCount, _messageCount, took, _orderChecker, _inconclusiveReason);
@@ -74,8 +95,9 @@ internal sealed class GroupChurnWorkload(Func<int, MembershipClient> createClien
     {
         try
         {
-            await Parallel.ForAsync(0, options.Groups, new ParallelOptions { MaxDegreeOfParallelism = ConcurrentJoinsMax }, async (group, _) =>
-                observer.Add(FormatGroupName(group), await JoinAndReadAsync(observer.Client, FormatGroupName(group))));
+            await Parallel.ForAsync(
+                0, options.Groups, new ParallelOptions { MaxDegreeOfParallelism = ConcurrentJoinsMax }, async (group, _) =>
+                    observer.Add(FormatGroupName(group), await JoinAndReadAsync(observer.Client, FormatGroupName(group))));
         }
         catch (MembershipException failed)
         {
@@ -97,7 +119,8 @@ internal sealed class GroupChurnWorkload(Func<int, MembershipClient> createClien
             await foreach (var update in group.ReadAllAsync())
             {
                 if (!recorder.Record(update)) MarkInconclusive($"{group.Name}: {(update as GroupUpdate.Interrupted)?.Cause.Message}");
-                else if (Interlocked.CompareExchange(ref _view, recorder.ViewId, null) is { } view && view != recorder.ViewId) MarkInconclusive($"the view changed from {view} to {recorder.ViewId}");
+                else if (Interlocked.CompareExchange(ref _view, recorder.ViewId, null) is { } view && view != recorder.ViewId)
+                    MarkInconclusive($"the view changed from {view} to {recorder.ViewId}");
                 if (_inconclusiveReason is not null) return;
             }
         }
@@ -159,17 +182,22 @@ internal sealed class GroupChurnWorkload(Func<int, MembershipClient> createClien
         Interlocked.Increment(ref _leaveCount);
     }
 
-    /// <summary>Checks that each group has the same last event and only the observers as members on every node. Called after all other clients have left.</summary>
+    /// <summary>
+    /// Checks that each group has the same last event and only the observers as members on every node. Called after all other clients have
+    /// left.
+    /// </summary>
     private async Task CompareObserversAsync(GroupObserverClient[] observers)
     {
         using var limit = new CancellationTokenSource(ConvergenceTimeout);
         foreach (var name in Enumerable.Range(0, options.Groups).Select(FormatGroupName))
         {
-            while (observers.Select(observer => observer.GetGroup(name).Recorder.LastEventId).Distinct().Count() > 1 || observers.Any(observer => observer.GetGroup(name).Group.Members.Count != nodes))
+            while (observers.Select(observer => observer.GetGroup(name).Recorder.LastEventId).Distinct().Count() > 1
+                || observers.Any(observer => observer.GetGroup(name).Group.Members.Count != nodes))
             {
                 if (limit.IsCancellationRequested)
                 {
-                    _orderChecker.RecordMismatch($"{name}: the observers disagree at the end of the run: {string.Join(" and ", observers.Select(observer => $"{observer.GetGroup(name).Recorder.LastEventId} with {observer.GetGroup(name).Group.Members.Count} members"))}");
+                    _orderChecker.RecordMismatch(
+                        $"{name}: the observers disagree at the end of the run: {string.Join(" and ", observers.Select(observer => $"{observer.GetGroup(name).Recorder.LastEventId} with {observer.GetGroup(name).Group.Members.Count} members"))}");
                     break;
                 }
                 await Task.Delay(ComparePollInterval, CancellationToken.None);

@@ -3,17 +3,24 @@ using Membership.Client;
 
 namespace Membership.Bench.Groups;
 
-/// <summary>Identifies a group event in the same way for all members: by the number of a membership change, or by the log position of a message.</summary>
+/// <summary>
+/// Identifies a group event in the same way for all members: by the number of a membership change, or by the log position of a message.
+/// </summary>
 internal readonly record struct EventId(ulong Change, OrderPosition? Message)
 {
     public override string ToString() => Message is { } position ? $"message {position}" : $"change {Change}";
 }
 
-/// <summary>Checks that all members of a group receive the same events in the same order. Stores each event's content hash and predecessor, and counts a mismatch when two members disagree.</summary>
+/// <summary>
+/// Checks that all members of a group receive the same events in the same order. Stores each event's content hash and predecessor, and
+/// counts a mismatch when two members disagree.
+/// </summary>
 /// <remarks>A missing, duplicated or reordered event shows up as a different predecessor. This class is thread-safe.</remarks>
 internal sealed class GroupEventOrderChecker
 {
-    /// <summary>The maximum number of mismatches that are described in <see cref="MismatchDescriptions"/>. Further mismatches are only counted.</summary>
+    /// <summary>
+    /// The maximum number of mismatches that are described in <see cref="MismatchDescriptions"/>. Further mismatches are only counted.
+    /// </summary>
     public const int MismatchDescriptionsMax = 10;
 
     private readonly ConcurrentDictionary<(string Group, EventId Id), EventRecord> _eventRecords = new();
@@ -79,17 +86,27 @@ internal sealed class MemberEventRecorder(GroupEventOrderChecker orderChecker, s
     /// <summary>The id of the regular view in which the last membership change was received.</summary>
     public string ViewId { get; private set; } = "";
 
-    /// <summary>Records the next update. Returns false if the group membership was interrupted, which ends the sequence of events.</summary>
+    /// <summary>
+    /// Records the next update. Returns false if the group membership was interrupted, which ends the sequence of events.
+    /// </summary>
     public bool Record(GroupUpdate update)
     {
         switch (update)
         {
             case GroupUpdate.MembersChanged changed:
                 ViewId = changed.ViewId;
-                Add(new EventId(changed.Change, null), Hash([(ulong)changed.Reason, .. EncodeMembers(changed.Members), ulong.MaxValue, .. EncodeMembers(changed.Joined), ulong.MaxValue, .. EncodeMembers(changed.Left)]));
+                Add(
+                    new EventId(changed.Change, null),
+                    Hash(
+                    [
+                        (ulong)changed.Reason, .. EncodeMembers(changed.Members), ulong.MaxValue, .. EncodeMembers(changed.Joined),
+                        ulong.MaxValue, .. EncodeMembers(changed.Left),
+                    ]));
                 return true;
             case GroupUpdate.Message message:
-                Add(new EventId(0, message.Position), Hash([.. EncodeMembers([message.Sender]), message.Counter, Hash(message.Payload.Span)]));
+                Add(
+                    new EventId(0, message.Position),
+                    Hash([.. EncodeMembers([message.Sender]), message.Counter, Hash(message.Payload.Span)]));
                 return true;
             default:
                 return false;
@@ -102,7 +119,8 @@ internal sealed class MemberEventRecorder(GroupEventOrderChecker orderChecker, s
         _last = id;
     }
 
-    private static IEnumerable<ulong> EncodeMembers(IReadOnlyList<Member> members) => members.Select(static member => ((ulong)member.Node << 32) | member.Session);
+    private static IEnumerable<ulong> EncodeMembers(IReadOnlyList<Member> members) =>
+        members.Select(static member => ((ulong)member.Node << 32) | member.Session);
 
     // FNV-1a is enough: the hash detects accidental differences and need not resist an attacker.
     private static ulong Hash(ReadOnlySpan<byte> bytes)

@@ -1,10 +1,12 @@
-// Checks that all members of many groups receive events in the same order while many clients join and leave, and measures the throughput. Prints a Markdown table.
+// Checks that all members of many groups receive events in the same order while many clients join and leave, and measures the throughput.
+// Prints a Markdown table.
 //
 //   dotnet run -c Release --project bench/groups -- [--groups 1000] [--clients 200] [--seconds 30] [--seed N]
-//   dotnet run -c Release --project bench/groups -- --before DIR [--seconds 5] [--rounds 11]     checks whether this build's daemon is slower than the one in another clone
+// dotnet run -c Release --project bench/groups -- --before DIR [--seconds 5] [--rounds 11] checks whether this build's daemon is slower
+// than the one in another clone
 //
-// Runs three daemons on loopback addresses and does not need root. Exit codes: 0 if all members agreed; 1 if members disagreed or no client joined;
-// 2 if the run is inconclusive, because the view changed or a client lost its daemon (an overloaded host).
+// Runs three daemons on loopback addresses and does not need root. Exit codes: 0 if all members agreed; 1 if members disagreed or no client
+// joined; 2 if the run is inconclusive, because the view changed or a client lost its daemon (an overloaded host).
 using System.Globalization;
 using Membership.Bench.Builds;
 using Membership.Bench.Groups;
@@ -27,14 +29,16 @@ for (var i = 0; i < args.Length; i += 2)
         case "--rounds" when isNumber && number >= 1: rounds = number; break;
         case "--before" when i + 1 < args.Length: older = args[i + 1]; break;
         default:
-            Console.Error.WriteLine("usage: groups [--groups 1..4096] [--clients 1..900] [--seconds N] [--seed N] [--before DIR [--rounds N]]");
+            Console.Error.WriteLine(
+                "usage: groups [--groups 1..4096] [--clients 1..900] [--seconds N] [--seed N] [--before DIR [--rounds N]]");
             return Usage;
     }
 }
 
 try
 {
-    if (older is not null) return await new BuildComparison(BuildExecutables.FromClone(older), BuildExecutables.Current, Nodes, options).RunAsync(rounds);
+    if (older is not null)
+        return await new BuildComparison(BuildExecutables.FromClone(older), BuildExecutables.Current, Nodes, options).RunAsync(rounds);
 }
 catch (IncompleteBuildException incomplete)
 {
@@ -48,9 +52,11 @@ var before = Enumerable.Range(1, Nodes).Max(node => cluster.Daemon(node).Residen
 var result = await GroupChurnWorkload.ForCluster(cluster, Nodes, options).RunAsync();
 var after = Enumerable.Range(1, Nodes).Max(node => cluster.Daemon(node).ResidentBytes) / Mebibyte;
 
-Console.WriteLine($"{options.Groups} groups, {options.Clients} clients on {Nodes} daemons, {options.Time.TotalSeconds:0} s, seed {options.Seed}, {Environment.ProcessorCount} cores");
+Console.WriteLine(
+    $"{options.Groups} groups, {options.Clients} clients on {Nodes} daemons, {options.Time.TotalSeconds:0} s, seed {options.Seed}, {Environment.ProcessorCount} cores");
 Console.WriteLine();
-Console.WriteLine("| joins/s | leaves/s | messages/s | events/s received | events compared | mismatches | largest daemon RSS MiB before, after |");
+Console.WriteLine(
+    "| joins/s | leaves/s | messages/s | events/s received | events compared | mismatches | largest daemon RSS MiB before, after |");
 Console.WriteLine("| --- | --- | --- | --- | --- | --- | --- |");
 var seconds = result.Duration.TotalSeconds;
 Console.WriteLine(string.Create(CultureInfo.InvariantCulture,

@@ -1,6 +1,6 @@
 // Measures the CPU, memory and network use of idle daemons. Prints a Markdown table.
 //
-//   dotnet run -c Release --project bench/idle -- [--nodes 3,5,8,16] [--timing lan,fast] [--links 1] [--look 20] [--settle 30] [--resources]
+// dotnet run -c Release --project bench/idle -- [--nodes 3,5,8,16] [--timing lan,fast] [--links 1] [--look 20] [--settle 30] [--resources]
 //
 // Requires root, iproute2 and nftables. CPU is the daemon's user and system time, in percent of one core. Packets are the kernel's counts
 // for the node's own interface. Both are measured for --look seconds, after a warm-up of --settle seconds in which the JIT compiler
@@ -25,7 +25,8 @@ for (var i = 0; i + 1 < args.Length; i += 2)
         case "--look": measurementTime = TimeSpan.FromSeconds(int.Parse(args[i + 1], CultureInfo.InvariantCulture)); break;
         case "--settle": warmUpTime = TimeSpan.FromSeconds(int.Parse(args[i + 1], CultureInfo.InvariantCulture)); break;
         default:
-            Console.Error.WriteLine("usage: idle [--nodes 3,5] [--timing lan,fast] [--links N] [--look SECONDS] [--settle SECONDS] [--resources]");
+            Console.Error.WriteLine(
+                "usage: idle [--nodes 3,5] [--timing lan,fast] [--links N] [--look SECONDS] [--settle SECONDS] [--resources]");
             return 64;
     }
 }
@@ -36,15 +37,23 @@ if (NamespaceTestRequirements.DescribeMissing() is { } missing)
     return 77;
 }
 
-Console.WriteLine($"{links} link(s) per node, {Environment.ProcessorCount} cores, measured for {measurementTime.TotalSeconds:0} s after {warmUpTime.TotalSeconds:0} s of warm-up");
+Console.WriteLine(
+    $"{links} link(s) per node, {Environment.ProcessorCount} cores, measured for {measurementTime.TotalSeconds:0} s after {warmUpTime.TotalSeconds:0} s of warm-up");
 Console.WriteLine();
-Console.WriteLine($"| profile | nodes | CPU % per node | packets/s sent per node and link | packets/s received | bytes/s sent | RSS MiB per node |{(hasResources ? " keeper: CPU % | RSS MiB |" : "")}");
+Console.WriteLine(
+    $"| profile | nodes | CPU % per node | packets/s sent per node and link | packets/s received | bytes/s sent | RSS MiB per node |{(hasResources ? " keeper: CPU % | RSS MiB |" : "")}");
 Console.WriteLine($"| --- | --- | --- | --- | --- | --- | --- |{(hasResources ? " --- | --- |" : "")}");
 foreach (var timing in timings)
 {
     foreach (var size in sizes)
     {
-        await using var cluster = await NamespaceCluster.StartAsync(new NamespaceClusterOptions { NodeCount = size, LinkCount = links, Timing = timing, ExtraConfiguration = hasResources ? Address : "" });
+        await using var cluster = await NamespaceCluster.StartAsync(new NamespaceClusterOptions
+        {
+            NodeCount = size,
+            LinkCount = links,
+            Timing = timing,
+            ExtraConfiguration = hasResources ? Address : "",
+        });
         await Task.Delay(warmUpTime);
         Process[] keepers = hasResources ? [.. cluster.Nodes.Select(FindKeeper)] : [];
         var keeperCpu = SumProcessorTime(keepers);
@@ -71,7 +80,9 @@ static Process FindKeeper(ClusterNode node)
 {
     foreach (var process in Process.GetProcessesByName("membership-keeper").Concat(Process.GetProcessesByName("dotnet")))
     {
-        if (File.ReadAllText($"/proc/{process.Id}/cmdline").Split('\0') is { } arguments && arguments.Contains(Path.Combine(node.StateDirectory, "keeper"))) return process;
+        if (File.ReadAllText($"/proc/{process.Id}/cmdline").Split('\0') is { } arguments
+            && arguments.Contains(Path.Combine(node.StateDirectory, "keeper")))
+            return process;
     }
 
     throw new InvalidOperationException($"no keeper process found for {node.Name}");
@@ -83,7 +94,8 @@ static TimeSpan SumProcessorTime(Process[] processes)
     return processes.Aggregate(TimeSpan.Zero, (sum, process) => sum + process.TotalProcessorTime);
 }
 
-static TimeSpan SumDaemonProcessorTime(NamespaceCluster cluster) => cluster.Nodes.Aggregate(TimeSpan.Zero, (sum, node) => sum + node.Daemon.ProcessorTime);
+static TimeSpan SumDaemonProcessorTime(NamespaceCluster cluster) =>
+    cluster.Nodes.Aggregate(TimeSpan.Zero, (sum, node) => sum + node.Daemon.ProcessorTime);
 
 static (long Sent, long Received, long Bytes) SumTraffic(NamespaceCluster cluster)
 {

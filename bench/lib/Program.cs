@@ -1,7 +1,8 @@
 // Gives the shell script benchmarks access to the build comparison code of the C# benchmarks.
 //
 //   dotnet run -c Release --project bench/lib -- programs DIR      prints the paths of the daemon and mbr in a built clone, one per line
-//   dotnet run -c Release --project bench/lib -- judge ROUNDS      reads results, one JSON object per line, and prints which rows are slower; see Comparison
+// dotnet run -c Release --project bench/lib -- judge ROUNDS reads results, one JSON object per line, and prints which rows are slower; see
+// Comparison
 using System.Globalization;
 using System.Text.Json;
 using System.Text.Json.Serialization;

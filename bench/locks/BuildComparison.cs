@@ -7,8 +7,9 @@ namespace Membership.Bench.Locks;
 
 /// <summary>Compares the lock throughput of two builds, alternating between them.</summary>
 /// <remarks>
-/// Each build uses its own client: <c>mbr lock bench</c> runs that build's SDK against that build's daemons. An application's latency includes both, and a regression in the SDK alone would otherwise go unnoticed.
-/// The daemons are restarted for each round, because the JIT compiler's decisions persist for the life of a process.
+/// Each build uses its own client: <c>mbr lock bench</c> runs that build's SDK against that build's daemons. An application's latency
+/// includes both, and a regression in the SDK alone would otherwise go unnoticed. The daemons are restarted for each round, because the JIT
+/// compiler's decisions persist for the life of a process.
 /// </remarks>
 internal sealed class BuildComparison(BuildExecutables baseline, BuildExecutables current, int rounds, int seconds)
 {
@@ -45,7 +46,8 @@ internal sealed class BuildComparison(BuildExecutables baseline, BuildExecutable
         var build = series == ComparisonSeries.Now ? current : baseline;
         await using var cluster = new LoopbackCluster(Nodes) { DaemonExecutablePath = build.DaemonPath };
         await cluster.StartAllAsync();
-        // Warm up with both client counts. A single client takes different code paths in the daemon, and without a warm-up the first case would measure JIT compilation.
+        // Warm up with both client counts. A single client takes different code paths in the daemon, and without a warm-up the first case
+        // would measure JIT compilation.
         RunLockBench(build, cluster, WarmUpSeconds, ["--clients", "32"]);
         RunLockBench(build, cluster, WarmUpSeconds, ["--clients", "1"]);
         foreach (var (name, arguments) in Cases)
@@ -57,11 +59,14 @@ internal sealed class BuildComparison(BuildExecutables baseline, BuildExecutable
         }
     }
 
-    private static (double Pairs, double Median) RunLockBench(BuildExecutables build, LoopbackCluster cluster, int seconds, string[] arguments)
+    private static (double Pairs, double Median) RunLockBench(
+        BuildExecutables build, LoopbackCluster cluster, int seconds, string[] arguments)
     {
         var sockets = string.Join(',', Enumerable.Range(1, Nodes).Select(cluster.GetSocketPath));
         var time = seconds.ToString(CultureInfo.InvariantCulture) + "s";
-        var (code, output, error) = ExternalCommand.Execute(build.CliPath, TimeSpan.FromSeconds(seconds) + ExitGracePeriod, ["lock", "bench", "--json", "--at", sockets, "--seconds", time, .. arguments]);
+        var (code, output, error) = ExternalCommand.Execute(
+            build.CliPath, TimeSpan.FromSeconds(seconds) + ExitGracePeriod,
+            ["lock", "bench", "--json", "--at", sockets, "--seconds", time, .. arguments]);
         if (code != 0) throw new CommandFailedException($"{build.CliPath} lock bench: exit {code}: {error.Trim()}");
         using var result = JsonDocument.Parse(output);
         return (result.RootElement.GetProperty("pairs_per_second").GetDouble(), result.RootElement.GetProperty("p50_us").GetDouble());

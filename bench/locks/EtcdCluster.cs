@@ -21,7 +21,8 @@ internal sealed class EtcdCluster : IDisposable
                 "--listen-client-urls", GetClientUrl(member), "--advertise-client-urls", GetClientUrl(member),
                 "--listen-peer-urls", GetPeerUrl(member), "--initial-advertise-peer-urls", GetPeerUrl(member), "--initial-cluster", all,
             ];
-            _members.Add(Process.Start(new ProcessStartInfo("etcd", arguments) { RedirectStandardError = true })!);   // Null only with UseShellExecute.
+            // Null only with UseShellExecute.
+            _members.Add(Process.Start(new ProcessStartInfo("etcd", arguments) { RedirectStandardError = true })!);
         }
     }
 

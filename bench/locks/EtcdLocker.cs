@@ -18,9 +18,12 @@ internal sealed class EtcdLocker : ILocker
 
     public async Task<TimeSpan> AcquireAndReleaseAsync(string name, CancellationToken cancellationToken)
     {
-        if (_lease == 0) _lease = (await new Lease.LeaseClient(_channel).LeaseGrantAsync(new LeaseGrantRequest { TTL = LeaseSeconds }, cancellationToken: cancellationToken)).ID;
+        if (_lease == 0)
+            _lease = (await new Lease.LeaseClient(_channel)
+                .LeaseGrantAsync(new LeaseGrantRequest { TTL = LeaseSeconds }, cancellationToken: cancellationToken)).ID;
         var began = Stopwatch.GetTimestamp();
-        var taken = await _locks.LockAsync(new LockRequest { Name = ByteString.CopyFromUtf8(name), Lease = _lease }, cancellationToken: cancellationToken);
+        var taken = await _locks.LockAsync(
+            new LockRequest { Name = ByteString.CopyFromUtf8(name), Lease = _lease }, cancellationToken: cancellationToken);
         var acquireTime = Stopwatch.GetElapsedTime(began);
         await _locks.UnlockAsync(new UnlockRequest { Key = taken.Key }, cancellationToken: CancellationToken.None);
         return acquireTime;

@@ -28,8 +28,12 @@ internal sealed record LockBenchmarkOptions(LockBenchmarkMode Mode, int? Seconds
             {
                 case "--handover" when isModeUnset: options = options with { Mode = LockBenchmarkMode.Handover }; continue;
                 case "--contention" when isModeUnset: options = options with { Mode = LockBenchmarkMode.Contention }; continue;
-                case "--held" when isModeUnset && number > 0: options = options with { Mode = LockBenchmarkMode.Held, HeldLockCount = number }; break;
-                case "--before" when isModeUnset && value.Length > 0: options = options with { Mode = LockBenchmarkMode.CompareBuilds, BaselineClone = value }; break;
+                case "--held" when isModeUnset && number > 0:
+                    options = options with { Mode = LockBenchmarkMode.Held, HeldLockCount = number };
+                    break;
+                case "--before" when isModeUnset && value.Length > 0:
+                    options = options with { Mode = LockBenchmarkMode.CompareBuilds, BaselineClone = value };
+                    break;
                 case "--seconds" when number > 0: options = options with { Seconds = number }; break;
                 case "--rounds" when number > 0: options = options with { Rounds = number }; break;
                 default: return null;

@@ -19,24 +19,34 @@ internal sealed class LockContenderProcess : IDisposable
 
     /// <summary>Starts a contender process that connects to the daemon at the given socket.</summary>
     public LockContenderProcess(string socket) =>
-        _process = Process.Start(new ProcessStartInfo("dotnet", [typeof(LockContenderProcess).Assembly.Location, CommandFlag, socket]) { RedirectStandardInput = true, RedirectStandardOutput = true })!;   // Null only with UseShellExecute.
+        // Null only with UseShellExecute.
+        _process = Process.Start(new ProcessStartInfo(
+            "dotnet",
+            [
+                typeof(LockContenderProcess).Assembly.Location, CommandFlag, socket,
+            ]) { RedirectStandardInput = true, RedirectStandardOutput = true })!;
 
     /// <summary>Waits until the contender has connected and is waiting for <see cref="StartAcquiring"/>.</summary>
     public async Task WaitUntilReadyAsync()
     {
-        if (await _process.StandardOutput.ReadLineAsync() != ReadyMessage) throw new InvalidOperationException("a contending lock client failed to start; see its error output above");
+        if (await _process.StandardOutput.ReadLineAsync() != ReadyMessage)
+            throw new InvalidOperationException("a contending lock client failed to start; see its error output above");
     }
 
     /// <summary>Signals the contender to start acquiring locks.</summary>
     public void StartAcquiring() => _process.StandardInput.WriteLine();
 
-    /// <summary>Stops the contender. Returns how many times it acquired all locks, and the error that ended it early (empty if there was none).</summary>
+    /// <summary>
+    /// Stops the contender. Returns how many times it acquired all locks, and the error that ended it early (empty if there was none).
+    /// </summary>
     public async Task<(int Times, string Trouble)> StopAsync()
     {
         _process.StandardInput.Close();
         var fields = (await _process.StandardOutput.ReadToEndAsync()).Split(' ', 2);
         await _process.WaitForExitAsync();
-        return fields is [var acquisitions, var error] ? (int.Parse(acquisitions, CultureInfo.InvariantCulture), error.Trim()) : (0, "the process crashed");
+        return fields is [var acquisitions, var error]
+            ? (int.Parse(acquisitions, CultureInfo.InvariantCulture), error.Trim())
+            : (0, "the process crashed");
     }
 
     public void Dispose()
@@ -45,7 +55,9 @@ internal sealed class LockContenderProcess : IDisposable
         _process.Dispose();
     }
 
-    /// <summary>The entry point of the contender process. Starts acquiring after one line of standard input and stops at the end of the input.</summary>
+    /// <summary>
+    /// The entry point of the contender process. Starts acquiring after one line of standard input and stops at the end of the input.
+    /// </summary>
     public static async Task RunAsync(string socket)
     {
         await using var client = MembershipClient.Create(new MembershipClientOptions { Endpoint = socket });

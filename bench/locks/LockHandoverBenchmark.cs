@@ -10,7 +10,10 @@ internal sealed class LockHandoverBenchmark(LoopbackCluster cluster, int rounds)
 {
     private const string LockName = "handover";
 
-    /// <summary>The first command-line argument that makes this executable run as the lock holder. The holder acquires the lock and optionally releases it, which leaves it cached in the client.</summary>
+    /// <summary>
+    /// The first command-line argument that makes this executable run as the lock holder. The holder acquires the lock and optionally
+    /// releases it, which leaves it cached in the client.
+    /// </summary>
     public const string HolderFlag = "--holder";
 
     private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(30);
@@ -31,7 +34,9 @@ internal sealed class LockHandoverBenchmark(LoopbackCluster cluster, int rounds)
         Console.WriteLine("| --- | --- |");
         await MeasureAsync("the holder is killed", static (holder, _) => holder.Kill());
         await MeasureAsync("the holder is frozen", static (holder, _) => LinuxSystemCalls.Signal(holder.Id, LinuxSystemCalls.SignalStop));
-        await MeasureAsync("the holder is frozen while it only caches the released lock", static (holder, _) => LinuxSystemCalls.Signal(holder.Id, LinuxSystemCalls.SignalStop), isCached: true);
+        await MeasureAsync(
+            "the holder is frozen while it only caches the released lock",
+            static (holder, _) => LinuxSystemCalls.Signal(holder.Id, LinuxSystemCalls.SignalStop), isCached: true);
         await MeasureAsync("the holder's daemon is frozen", static (_, daemon) => daemon.Pause());
         await MeasureAsync("the holder's daemon is killed", static (_, daemon) => daemon.Kill());
     }
@@ -44,10 +49,18 @@ internal sealed class LockHandoverBenchmark(LoopbackCluster cluster, int rounds)
             await using var next = MembershipClient.Create(new MembershipClientOptions { Endpoint = cluster.GetSocketPath(2) });
             await using (await next.Locks.AcquireAsync("connected")) { }
 
-            using var holder = Process.Start(new ProcessStartInfo("dotnet", [typeof(LockHandoverBenchmark).Assembly.Location, HolderFlag, cluster.GetSocketPath(1), $"{isCached}"]) { RedirectStandardOutput = true })!;   // Null only with UseShellExecute.
+            // Null only with UseShellExecute.
+            using var holder = Process.Start(new ProcessStartInfo(
+                "dotnet",
+                [
+                    typeof(LockHandoverBenchmark).Assembly.Location, HolderFlag, cluster.GetSocketPath(1), $"{isCached}",
+                ]) { RedirectStandardOutput = true })!;
             await holder.StandardOutput.ReadLineAsync();
-            var waiting = isCached ? null : next.Locks.AcquireAsync(LockName);   // Request a held lock before the failure. A request for a cached lock would make the holder give it up.
-            if (!isCached) await Eventually.HoldsAsync("a client is waiting for the lock", WaitTimeout, async () => (await next.Locks.ListAsync(LockName)).Locks.Any(static known => known.Waiting.Count > 0));
+            // Request a held lock before the failure. A request for a cached lock would make the holder give it up.
+            var waiting = isCached ? null : next.Locks.AcquireAsync(LockName);
+            if (!isCached)
+                await Eventually.HoldsAsync("a client is waiting for the lock", WaitTimeout, async () =>
+                    (await next.Locks.ListAsync(LockName)).Locks.Any(static known => known.Waiting.Count > 0));
             var began = Stopwatch.GetTimestamp();
             injectFailure(holder, cluster.Daemon(1));
             await using (await (waiting ?? next.Locks.AcquireAsync(LockName))) seconds.Add(Stopwatch.GetElapsedTime(began).TotalSeconds);
@@ -59,6 +72,9 @@ internal sealed class LockHandoverBenchmark(LoopbackCluster cluster, int rounds)
         }
 
         seconds.Sort();
-        Console.WriteLine(string.Create(CultureInfo.InvariantCulture, $"| {title} | {seconds[seconds.Count / 2]:0.000} ({seconds[0]:0.000}-{seconds[^1]:0.000}) |"));
+        Console.WriteLine(
+            string.Create(
+                CultureInfo.InvariantCulture,
+                $"| {title} | {seconds[seconds.Count / 2]:0.000} ({seconds[0]:0.000}-{seconds[^1]:0.000}) |"));
     }
 }

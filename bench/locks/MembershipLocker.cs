@@ -6,7 +6,8 @@ namespace Membership.Bench.Locks;
 /// <summary>A client of Membership's locks. Lock caching is disabled, so every acquisition goes through the cluster.</summary>
 internal sealed class MembershipLocker(string socket) : ILocker
 {
-    private readonly MembershipClient _client = MembershipClient.Create(new MembershipClientOptions { Endpoint = socket, KeepsLocks = false });
+    private readonly MembershipClient _client = MembershipClient.Create(
+        new MembershipClientOptions { Endpoint = socket, KeepsLocks = false });
 
     public async Task<TimeSpan> AcquireAndReleaseAsync(string name, CancellationToken cancellationToken)
     {

@@ -1,12 +1,16 @@
-// Measures lock acquire/release pairs per second, compared with etcd, ZooKeeper and a single Redis server in the same run. Prints a Markdown table.
+// Measures lock acquire/release pairs per second, compared with etcd, ZooKeeper and a single Redis server in the same run. Prints a
+// Markdown table.
 //
 //   dotnet run -c Release --project bench/locks -- [--seconds 5] [--rounds 3]
 //   dotnet run -c Release --project bench/locks -- --handover [--rounds 3]       time until the next client gets a failed holder's lock
-//   dotnet run -c Release --project bench/locks -- --held 1000000                memory per lock, and the time to transfer all to a joining node
-//   dotnet run -c Release --project bench/locks -- --contention [--seconds 60]   side effects of 5 clients contending for 1000 locks; needs root
+// dotnet run -c Release --project bench/locks -- --held 1000000 memory per lock, and the time to transfer all to a joining node
+// dotnet run -c Release --project bench/locks -- --contention [--seconds 60] side effects of 5 clients contending for 1000 locks; needs
+// root
 //   dotnet run -c Release --project bench/locks -- --before DIR [--seconds 3] [--rounds 11]     comparison with the build in another clone
 //
-// Only the first form needs the other systems. It runs three daemons, three etcd members (Debian: etcd-server) and three ZooKeeper servers (Debian: zookeeper) on the loopback interface, the latter two with their data in memory, and one Redis server (Debian: redis-server) without persistence. It does not need root.
+// Only the first form needs the other systems. It runs three daemons, three etcd members (Debian: etcd-server) and three ZooKeeper servers
+// (Debian: zookeeper) on the loopback interface, the latter two with their data in memory, and one Redis server (Debian: redis-server)
+// without persistence. It does not need root.
 // The systems are measured in turn. The first round is discarded as warm-up, and the median of the others is reported.
 using Membership.Bench.Builds;
 using Membership.Bench.Locks;
@@ -36,7 +40,9 @@ switch (options.Mode)
     case LockBenchmarkMode.CompareBuilds:
         try
         {
-            return await new BuildComparison(BuildExecutables.FromClone(options.BaselineClone), BuildExecutables.Current, options.Rounds ?? BuildComparisonTable.DefaultRounds, options.Seconds ?? 3).RunAsync();
+            return await new BuildComparison(
+                BuildExecutables.FromClone(options.BaselineClone), BuildExecutables.Current,
+                options.Rounds ?? BuildComparisonTable.DefaultRounds, options.Seconds ?? 3).RunAsync();
         }
         catch (IncompleteBuildException incomplete)
         {

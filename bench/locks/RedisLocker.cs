@@ -3,7 +3,10 @@ using System.Net.Sockets;
 
 namespace Membership.Bench.Locks;
 
-/// <summary>The usual lock pattern on a single Redis server: SET NX with an expiry. It has no replication and no fencing token, and waiting clients poll.</summary>
+/// <summary>
+/// The usual lock pattern on a single Redis server: SET NX with an expiry. It has no replication and no fencing token, and waiting clients
+/// poll.
+/// </summary>
 internal sealed class RedisLocker(string socket) : ILocker
 {
     private readonly Socket _socket = new(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);

@@ -19,15 +19,32 @@ internal sealed class ZooKeeperCluster : IDisposable
 
     public ZooKeeperCluster(int servers)
     {
-        var all = Enumerable.Range(1, servers).Select(server => $"server.{server}=127.0.0.1:{PortMin + 100 + server}:{PortMin + 200 + server}").ToList();
+        var all = Enumerable.Range(1, servers)
+            .Select(server => $"server.{server}=127.0.0.1:{PortMin + 100 + server}:{PortMin + 200 + server}")
+            .ToList();
         foreach (var server in Enumerable.Range(1, servers))
         {
             var folder = Directory.CreateDirectory(Path.Combine(_folder, $"z{server}")).FullName;
             var settings = Path.Combine(folder, "zoo.cfg");
             File.WriteAllText(Path.Combine(folder, "myid"), $"{server}");
-            File.WriteAllLines(settings, ["tickTime=2000", "initLimit=10", "syncLimit=5", "maxClientCnxns=0", "admin.enableServer=false", $"dataDir={folder}", "clientPortAddress=127.0.0.1", $"clientPort={GetClientPort(server)}", .. all]);
-            string[] arguments = ["-Xmx512m", "-Dzookeeper.jmx.log4j.disable=true", "-cp", ServerJar, "org.apache.zookeeper.server.quorum.QuorumPeerMain", settings];
-            var started = Process.Start(new ProcessStartInfo("java", arguments) { RedirectStandardOutput = true, RedirectStandardError = true, WorkingDirectory = folder })!;   // Null only with UseShellExecute.
+            File.WriteAllLines(
+                settings,
+                [
+                    "tickTime=2000", "initLimit=10", "syncLimit=5", "maxClientCnxns=0", "admin.enableServer=false", $"dataDir={folder}",
+                    "clientPortAddress=127.0.0.1", $"clientPort={GetClientPort(server)}", .. all,
+                ]);
+            string[] arguments =
+            [
+                "-Xmx512m", "-Dzookeeper.jmx.log4j.disable=true", "-cp", ServerJar, "org.apache.zookeeper.server.quorum.QuorumPeerMain",
+                settings,
+            ];
+            // Null only with UseShellExecute.
+            var started = Process.Start(new ProcessStartInfo("java", arguments)
+            {
+                RedirectStandardOutput = true,
+                RedirectStandardError = true,
+                WorkingDirectory = folder,
+            })!;
             started.BeginOutputReadLine();
             started.BeginErrorReadLine();
             _servers.Add(started);

@@ -2,7 +2,10 @@ using System.Diagnostics;
 
 namespace Membership.Bench.Locks;
 
-/// <summary>A client that implements ZooKeeper's standard lock recipe. Each contender creates a sequential znode under the lock's name. The lowest holds the lock, and the others wait for their predecessor's deletion.</summary>
+/// <summary>
+/// A client that implements ZooKeeper's standard lock recipe. Each contender creates a sequential znode under the lock's name. The lowest
+/// holds the lock, and the others wait for their predecessor's deletion.
+/// </summary>
 internal sealed class ZooKeeperLocker(int port) : ILocker
 {
     private readonly ZooKeeperSession _session = new();
@@ -16,7 +19,8 @@ internal sealed class ZooKeeperLocker(int port) : ILocker
         var ownPath = await _session.CreateAsync($"/{name}/", ZooKeeperSession.EphemeralSequential, cancellationToken);
         while (await FindPredecessorAsync(name, ownPath, cancellationToken) is { } predecessor)
         {
-            if (await _session.ExistsAsync(predecessor, cancellationToken)) await _session.WaitForWatchAsync(predecessor, cancellationToken);
+            if (await _session.ExistsAsync(predecessor, cancellationToken))
+                await _session.WaitForWatchAsync(predecessor, cancellationToken);
         }
 
         var acquireTime = Stopwatch.GetElapsedTime(began);
@@ -26,7 +30,9 @@ internal sealed class ZooKeeperLocker(int port) : ILocker
 
     public ValueTask DisposeAsync() => _session.DisposeAsync();
 
-    /// <summary>Returns the znode that immediately precedes this client's znode, or null if there is none and the client holds the lock.</summary>
+    /// <summary>
+    /// Returns the znode that immediately precedes this client's znode, or null if there is none and the client holds the lock.
+    /// </summary>
     private async Task<string?> FindPredecessorAsync(string name, string ownPath, CancellationToken cancellationToken)
     {
         var all = (await _session.GetChildrenAsync($"/{name}", cancellationToken)).Select(child => $"/{name}/{child}");

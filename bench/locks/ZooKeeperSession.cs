@@ -9,7 +9,9 @@ internal sealed class ZooKeeperSession : IAsyncDisposable
     /// <summary>The create mode for a znode that exists until it is deleted.</summary>
     public const int Persistent = 0;
 
-    /// <summary>The create mode for a znode that is deleted when its session ends, and whose name gets a sequence number as its suffix.</summary>
+    /// <summary>
+    /// The create mode for a znode that is deleted when its session ends, and whose name gets a sequence number as its suffix.
+    /// </summary>
     public const int EphemeralSequential = 3;
 
     private const int TimeoutMs = 30_000;
@@ -56,7 +58,9 @@ internal sealed class ZooKeeperSession : IAsyncDisposable
         await ReadAsync(cancellationToken);
     }
 
-    /// <summary>Creates a znode and returns its path, including the sequence number if it has one. An existing znode is left unchanged.</summary>
+    /// <summary>
+    /// Creates a znode and returns its path, including the sequence number if it has one. An existing znode is left unchanged.
+    /// </summary>
     public async Task<string> CreateAsync(string path, int kind, CancellationToken cancellationToken)
     {
         var (error, response) = await SendRequestAsync(
@@ -84,12 +88,18 @@ internal sealed class ZooKeeperSession : IAsyncDisposable
         },
         cancellationToken);
 
-    /// <summary>Returns whether a znode exists, and sets a watch on it. After a result of true, <see cref="WaitForWatchAsync"/> returns when the znode is deleted.</summary>
-    public async Task<bool> ExistsAsync(string path, CancellationToken cancellationToken) => (await SendRequestAsync(OpCode.Exists, request => WritePathAndWatchFlag(request, path, true), cancellationToken)).Error != NoNodeError;
+    /// <summary>
+    /// Returns whether a znode exists, and sets a watch on it. After a result of true, <see cref="WaitForWatchAsync"/> returns when the
+    /// znode is deleted.
+    /// </summary>
+    public async Task<bool> ExistsAsync(string path, CancellationToken cancellationToken) =>
+        (await SendRequestAsync(
+            OpCode.Exists, request => WritePathAndWatchFlag(request, path, true), cancellationToken)).Error != NoNodeError;
 
     public async Task<IReadOnlyList<string>> GetChildrenAsync(string path, CancellationToken cancellationToken)
     {
-        var (_, response) = await SendRequestAsync(OpCode.Children, request => WritePathAndWatchFlag(request, path, false), cancellationToken);
+        var (_, response) = await SendRequestAsync(
+            OpCode.Children, request => WritePathAndWatchFlag(request, path, false), cancellationToken);
         var children = new string[response.ReadInt32()];
         for (var i = 0; i < children.Length; i++) children[i] = response.ReadString();
         return children;
@@ -123,7 +133,8 @@ internal sealed class ZooKeeperSession : IAsyncDisposable
         request.WriteBoolean(isWatched);
     }
 
-    private async Task<(int Error, JuteReader Answer)> SendRequestAsync(OpCode kind, Action<JuteWriter> write, CancellationToken cancellationToken)
+    private async Task<(int Error, JuteReader Answer)> SendRequestAsync(
+        OpCode kind, Action<JuteWriter> write, CancellationToken cancellationToken)
     {
         var xid = ++_lastXid;
         await SendAsync(xid, kind, write, cancellationToken);

@@ -17,7 +17,8 @@ try
         Console.WriteLine(update switch
         {
             GroupUpdate.Message message => message.Text,
-            GroupUpdate.MembersChanged changed => $"* {changed.Members.Count} here{Names(" joined", changed.Joined)}{Names(" left", changed.Left)}",
+            GroupUpdate.MembersChanged changed =>
+                $"* {changed.Members.Count} here{Names(" joined", changed.Joined)}{Names(" left", changed.Left)}",
             GroupUpdate.Interrupted interrupted => $"* lines may be missing here: {interrupted.Cause.Message}",
             _ => "",
         });

@@ -1,6 +1,9 @@
 using System.Globalization;
 
-/// <summary>A shared ledger file with one line per entry: the writer's fencing token and the balance. It stands in for a database, where the token check would be the condition of an UPDATE.</summary>
+/// <summary>
+/// A shared ledger file with one line per entry: the writer's fencing token and the balance. It stands in for a database, where the token
+/// check would be the condition of an UPDATE.
+/// </summary>
 internal sealed class LedgerStore(string path)
 {
     public long Read()
@@ -22,7 +25,8 @@ internal sealed class LedgerStore(string path)
     private static (ulong Token, long Balance) ReadLastEntry(FileStream file)
     {
         using var reader = new StreamReader(file, leaveOpen: true);
-        return reader.ReadToEnd().Split('\n', StringSplitOptions.RemoveEmptyEntries) is [.., var last] && last.Split(' ') is [var token, var balance]
+        return reader.ReadToEnd().Split('\n', StringSplitOptions.RemoveEmptyEntries) is [.., var last]
+            && last.Split(' ') is [var token, var balance]
             ? (ulong.Parse(token, CultureInfo.InvariantCulture), long.Parse(balance, CultureInfo.InvariantCulture))
             : (0, 0);
     }

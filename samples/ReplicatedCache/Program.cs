@@ -33,4 +33,5 @@ async Task ReadCommandsAsync()
 }
 
 // There is no need to await the receipt: the change takes effect when the message is delivered back in the total order.
-async Task SendAsync(Operation operation) => await group.PostAsync(JsonSerializer.SerializeToUtf8Bytes(operation), cancellationToken: stop.Token);
+async Task SendAsync(Operation operation) =>
+    await group.PostAsync(JsonSerializer.SerializeToUtf8Bytes(operation), cancellationToken: stop.Token);

@@ -5,14 +5,18 @@ using Membership.Client;
 /// <param name="Key">The key to change.</param>
 /// <param name="Value">The new value, or null to remove the key.</param>
 /// <param name="State">The snapshot, taken at a membership change.</param>
-/// <param name="For">The snapshot's recipients, each with the number of membership changes that it had seen when the snapshot was taken.</param>
+/// <param name="For">
+/// The snapshot's recipients, each with the number of membership changes that it had seen when the snapshot was taken.
+/// </param>
 internal sealed record Operation(string? Key, string? Value, SortedDictionary<string, string>? State, Dictionary<string, int>? For);
 
 /// <summary>One member's copy of the state. Performs no I/O: it takes group updates and returns the messages to send.</summary>
 internal sealed class Replica
 {
-    private readonly Dictionary<Member, int> _membersAwaitingState = [];   // Members without the state, and the membership changes since each joined.
-    private readonly List<Operation> _bufferedChanges = [];              // Changes since the last membership change, buffered until the snapshot arrives.
+    // Members without the state, and the membership changes since each joined.
+    private readonly Dictionary<Member, int> _membersAwaitingState = [];
+    // Changes since the last membership change, buffered until the snapshot arrives.
+    private readonly List<Operation> _bufferedChanges = [];
     private SortedDictionary<string, string> _state = [];
     private List<Member> _possibleDonors = [];                        // Members that may have the state that this member is waiting for.
     private Member _self;
@@ -56,13 +60,18 @@ internal sealed class Replica
         _bufferedChanges.Clear();   // The snapshot will be taken at this membership change or a later one.
         foreach (var member in _membersAwaitingState.Keys.ToList()) _membersAwaitingState[member]++;
 
-        bool isDonor = HasFullState && _membersAwaitingState.Count > 0 && changed.Members.First(member => !_membersAwaitingState.ContainsKey(member)) == _self;
-        return isDonor ? new Operation(null, null, _state, _membersAwaitingState.ToDictionary(entry => entry.Key.ToString(), entry => entry.Value)) : null;
+        bool isDonor = HasFullState && _membersAwaitingState.Count > 0
+            && changed.Members.First(member => !_membersAwaitingState.ContainsKey(member)) == _self;
+        return isDonor
+            ? new Operation(null, null, _state, _membersAwaitingState.ToDictionary(entry => entry.Key.ToString(), entry => entry.Value))
+            : null;
     }
 
     private void ApplySnapshot(Operation snapshot)
     {
-        var recipients = _membersAwaitingState.Where(entry => snapshot.For!.GetValueOrDefault(entry.Key.ToString()) == entry.Value).Select(entry => entry.Key).ToList();
+        var recipients = _membersAwaitingState.Where(entry => snapshot.For!.GetValueOrDefault(entry.Key.ToString()) == entry.Value)
+            .Select(entry => entry.Key)
+            .ToList();
         if (recipients.Contains(_self))
         {
             _state = snapshot.State!;   // The caller checked for null.

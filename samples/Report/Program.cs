@@ -14,7 +14,8 @@ internal sealed class Report : IFailoverConsumer
     {
         while (!cancellationToken.IsCancellationRequested)
         {
-            Console.WriteLine($"report {hold.Number} works {Stopwatch.GetTimestamp()}");   // A real store would reject numbers below the highest it has seen.
+            // A real store would reject numbers below the highest it has seen.
+            Console.WriteLine($"report {hold.Number} works {Stopwatch.GetTimestamp()}");
             await Task.Delay(TimeSpan.FromMilliseconds(50), cancellationToken);
         }
     }

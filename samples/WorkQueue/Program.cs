@@ -1,4 +1,5 @@
-// Group members distribute tasks without negotiating. All see tasks and membership changes in the same order, so all compute the same owner.
+// Group members distribute tasks without negotiating. All see tasks and membership changes in the same order, so all compute the same
+// owner.
 using System.Security.Cryptography;
 using System.Text;
 using Membership.Client;

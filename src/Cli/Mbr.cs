@@ -20,10 +20,14 @@ using Membership.Cli.WhatIf;
 
 namespace Membership.Cli;
 
-/// <summary>The <c>mbr</c> command line: builds the command tree, runs one command, and converts any error into a message and an exit code.</summary>
+/// <summary>
+/// The <c>mbr</c> command line: builds the command tree, runs one command, and converts any error into a message and an exit code.
+/// </summary>
 internal static class Mbr
 {
-    /// <summary>The time a command gets to clean up after a termination signal. Most need milliseconds; the margin is for heavily loaded hosts.</summary>
+    /// <summary>
+    /// The time a command gets to clean up after a termination signal. Most need milliseconds; the margin is for heavily loaded hosts.
+    /// </summary>
     private static readonly TimeSpan TerminationTimeout = TimeSpan.FromSeconds(15);
 
     /// <summary>Runs one command line and returns its exit code. Never throws.</summary>
@@ -52,11 +56,19 @@ internal static class Mbr
         var root = new RootCommand("Manage a high-availability cluster: membership, quorum, distributed locks, failover and fencing.");
         StatusCommand.AddTo(root, host);
         root.Subcommands.Add(StatusCommand.Create(host));
-        root.Subcommands.Add(CreateCommandGroup("problem", "List cluster problems and how to fix them, or hide a known problem.", ProblemCommands.CreateListCommand(host), ProblemCommands.CreateHideCommand(host), ProblemCommands.CreateShowCommand(host)));
-        root.Subcommands.Add(CreateCommandGroup("node", "List and manage the configured nodes.", NodeListCommand.Create(host), NodeChangeCommands.CreateAddCommand(host), NodeChangeCommands.CreateRemoveCommand(host), NodeStopCommand.Create(host),
-            NodeResourceCommands.CreateStandbyCommand(host), NodeResourceCommands.CreateOnlineCommand(host), NodeResourceCommands.CreateConfirmDownCommand(host)));
-        root.Subcommands.Add(CreateCommandGroup("resource", "List and manage resources: services and virtual IPs that run on exactly one node.", ResourceCommands.CreateListCommand(host), ResourceCommands.CreateShowCommand(host), ResourceCommands.CreateMoveCommand(host),
-            ResourceCommands.CreateStartCommand(host), ResourceCommands.CreateStopCommand(host), ResourceCommands.CreateHoldCommand(host), ResourceCommands.CreateReleaseCommand(host), ResourceCommands.CreateClearCommand(host)));
+        root.Subcommands.Add(CreateCommandGroup(
+            "problem", "List cluster problems and how to fix them, or hide a known problem.", ProblemCommands.CreateListCommand(host),
+            ProblemCommands.CreateHideCommand(host), ProblemCommands.CreateShowCommand(host)));
+        root.Subcommands.Add(CreateCommandGroup(
+            "node", "List and manage the configured nodes.", NodeListCommand.Create(host), NodeChangeCommands.CreateAddCommand(host),
+            NodeChangeCommands.CreateRemoveCommand(host), NodeStopCommand.Create(host),
+            NodeResourceCommands.CreateStandbyCommand(host), NodeResourceCommands.CreateOnlineCommand(host),
+            NodeResourceCommands.CreateConfirmDownCommand(host)));
+        root.Subcommands.Add(CreateCommandGroup(
+            "resource", "List and manage resources: services and virtual IPs that run on exactly one node.",
+            ResourceCommands.CreateListCommand(host), ResourceCommands.CreateShowCommand(host), ResourceCommands.CreateMoveCommand(host),
+            ResourceCommands.CreateStartCommand(host), ResourceCommands.CreateStopCommand(host), ResourceCommands.CreateHoldCommand(host),
+            ResourceCommands.CreateReleaseCommand(host), ResourceCommands.CreateClearCommand(host)));
         root.Subcommands.Add(ExplainPlacementCommand.Create(host));
         root.Subcommands.Add(WhatIfCommand.Create(host));
         root.Subcommands.Add(HistoryCommand.Create(host));
@@ -64,25 +76,45 @@ internal static class Mbr
         root.Subcommands.Add(RecordReplayCommands.CreateReplayCommand(host));
         root.Subcommands.Add(PageCommand.Create(host));
         root.Subcommands.Add(CreateCommandGroup("fence", "Fence nodes (STONITH), test fence devices and show the fencing history.",
-            FenceCommands.CreateListCommand(host), FenceCommands.CreateTestCommand(host), FenceCommands.CreatePowerOffCommand(host), FenceCommands.CreatePowerOnCommand(host), FenceCommands.CreateHistoryCommand(host)));
+            FenceCommands.CreateListCommand(host), FenceCommands.CreateTestCommand(host), FenceCommands.CreatePowerOffCommand(host),
+            FenceCommands.CreatePowerOnCommand(host), FenceCommands.CreateHistoryCommand(host)));
         root.Subcommands.Add(CreateCommandGroup(
             "lock", "Acquire, inspect and release cluster-wide locks.",
-            LockRunCommand.Create(host), LockInspectionCommands.CreateListCommand(host), LockInspectionCommands.CreateShowCommand(host), LockInspectionCommands.CreateWaitGraphCommand(host), LockReleaseCommand.Create(host), LockBenchCommand.Create(host)));
-        root.Subcommands.Add(CreateCommandGroup("link", "Show the network links between the nodes.", LinkListCommand.Create(host), LinkMatrixCommand.Create(host)));
-        root.Subcommands.Add(CreateCommandGroup("quorum", "Show the quorum state and change votes.", QuorumCommands.CreateStatusCommand(host), QuorumCommands.CreateWatchCommand(host),
-            QuorumCommands.CreateSetExpectedCommand(host), QuorumCommands.CreateSetVotesCommand(host), QuorumCommands.CreateCancelWaitForAllCommand(host)));
-        root.Subcommands.Add(CreateCommandGroup("group", "Inspect closed process groups (CPG) and send messages to them.", GroupCommands.CreateListCommand(host), GroupCommands.CreateMembersCommand(host), GroupCommands.CreateWatchCommand(host), GroupCommands.CreateSendCommand(host)));
+            LockRunCommand.Create(host), LockInspectionCommands.CreateListCommand(host), LockInspectionCommands.CreateShowCommand(host),
+            LockInspectionCommands.CreateWaitGraphCommand(host), LockReleaseCommand.Create(host), LockBenchCommand.Create(host)));
+        root.Subcommands.Add(CreateCommandGroup(
+            "link", "Show the network links between the nodes.", LinkListCommand.Create(host), LinkMatrixCommand.Create(host)));
+        root.Subcommands.Add(CreateCommandGroup(
+            "quorum", "Show the quorum state and change votes.", QuorumCommands.CreateStatusCommand(host),
+            QuorumCommands.CreateWatchCommand(host),
+            QuorumCommands.CreateSetExpectedCommand(host), QuorumCommands.CreateSetVotesCommand(host),
+            QuorumCommands.CreateCancelWaitForAllCommand(host)));
+        root.Subcommands.Add(CreateCommandGroup(
+            "group", "Inspect closed process groups (CPG) and send messages to them.", GroupCommands.CreateListCommand(host),
+            GroupCommands.CreateMembersCommand(host), GroupCommands.CreateWatchCommand(host), GroupCommands.CreateSendCommand(host)));
         root.Subcommands.Add(CreateCommandGroup("view", "Show the history of membership views.", ViewListCommand.Create(host)));
         root.Subcommands.Add(WatchCommand.Create(host));
-        root.Subcommands.Add(CreateCommandGroup("ring", "Send and read totally ordered messages directly on the ring.", RingCommands.CreateTailCommand(host), RingCommands.CreateSendCommand(host)));
-        root.Subcommands.Add(CreateCommandGroup("bench", "Measure the throughput and latency of the ring and of process groups.", BenchCommand.CreateRingCommand(host), BenchCommand.CreateCpgCommand(host)));
+        root.Subcommands.Add(CreateCommandGroup(
+            "ring", "Send and read totally ordered messages directly on the ring.", RingCommands.CreateTailCommand(host),
+            RingCommands.CreateSendCommand(host)));
+        root.Subcommands.Add(CreateCommandGroup(
+            "bench", "Measure the throughput and latency of the ring and of process groups.", BenchCommand.CreateRingCommand(host),
+            BenchCommand.CreateCpgCommand(host)));
         root.Subcommands.Add(CreateCommandGroup("key", "Generate the cluster's encryption keys.", KeyGenerateCommand.Create(host)));
-        root.Subcommands.Add(CreateCommandGroup("config", "Create, import, check, compare and reload the configuration.", ConfigCommands.CreateCheckCommand(host), ConfigCommands.CreateShowCommand(host), ConfigReloadCommand.Create(host), ConfigDiffCommand.Create(host),
+        root.Subcommands.Add(CreateCommandGroup(
+            "config", "Create, import, check, compare and reload the configuration.", ConfigCommands.CreateCheckCommand(host),
+            ConfigCommands.CreateShowCommand(host), ConfigReloadCommand.Create(host), ConfigDiffCommand.Create(host),
             ConfigInitCommand.Create(host), ConfigImportCommand.Create(host)));
-        root.Subcommands.Add(CreateCommandGroup("check", "Run health checks for a monitoring system such as Nagios or Prometheus.", CheckCommands.CreateProblemsCommand(host), CheckCommands.CreateQuorumCommand(host), CheckCommands.CreateLinksCommand(host), CheckCommands.CreateResourcesCommand(host)));
+        root.Subcommands.Add(CreateCommandGroup(
+            "check", "Run health checks for a monitoring system such as Nagios or Prometheus.", CheckCommands.CreateProblemsCommand(host),
+            CheckCommands.CreateQuorumCommand(host), CheckCommands.CreateLinksCommand(host), CheckCommands.CreateResourcesCommand(host)));
         root.Subcommands.Add(DoctorCommand.Create(host));
-        root.Subcommands.Add(CreateCommandGroup("auth", "Show your identity, role and permissions on the daemon.", AuthCommands.CreateWhoAmICommand(host), AuthCommands.CreateCanICommand(host)));
-        root.Subcommands.Add(CreateCommandGroup("ca", "Manage TLS certificates for remote access to daemons.", CaCommands.CreateInitCommand(host), CaCommands.CreateIssueCommand(host), CaCommands.CreateListCommand(host)));
+        root.Subcommands.Add(CreateCommandGroup(
+            "auth", "Show your identity, role and permissions on the daemon.", AuthCommands.CreateWhoAmICommand(host),
+            AuthCommands.CreateCanICommand(host)));
+        root.Subcommands.Add(CreateCommandGroup(
+            "ca", "Manage TLS certificates for remote access to daemons.", CaCommands.CreateInitCommand(host),
+            CaCommands.CreateIssueCommand(host), CaCommands.CreateListCommand(host)));
         root.Subcommands.Add(DemoCommand.Create(host));
         root.Subcommands.Add(DemoService.Create(host));
         root.Subcommands.Add(ExplainCommand.Create(host));
@@ -142,7 +174,8 @@ internal static class Mbr
         }
         catch (Exception unexpected) when (unexpected is not CliException)
         {
-            throw new CliException(ErrorCatalogue.InternalError, unexpected, ("kind", unexpected.GetType().Name), ("detail", unexpected.Message));
+            throw new CliException(
+                ErrorCatalogue.InternalError, unexpected, ("kind", unexpected.GetType().Name), ("detail", unexpected.Message));
         }
     }
 }

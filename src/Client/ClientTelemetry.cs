@@ -4,7 +4,9 @@ using Membership.V1;
 
 namespace Membership.Client;
 
-/// <summary>The SDK's tracing and metrics: an <see cref="ActivitySource"/> and a <see cref="Meter"/>, both named <c>Membership.Client</c>.</summary>
+/// <summary>
+/// The SDK's tracing and metrics: an <see cref="ActivitySource"/> and a <see cref="Meter"/>, both named <c>Membership.Client</c>.
+/// </summary>
 /// <remarks>Calls and group joins create spans. Individual messages are only counted.</remarks>
 /// <example>
 /// <code>
@@ -87,14 +89,17 @@ public static class ClientTelemetry
         }
         catch (Exception failure)
         {
-            outcome = failure is MembershipException known ? FormatReasonLabel(known.Reason) : failure is OperationCanceledException ? "cancelled" : "internal";
+            outcome = failure is MembershipException known ? FormatReasonLabel(known.Reason)
+                : failure is OperationCanceledException ? "cancelled"
+                : "internal";
             activity?.SetStatus(ActivityStatusCode.Error, failure.Message);
             throw;
         }
         finally
         {
             activity?.SetTag("outcome", outcome);
-            CallDuration.Record(Stopwatch.GetElapsedTime(started).TotalSeconds, new("operation", operation.ToLowerInvariant()), new("outcome", outcome));
+            CallDuration.Record(
+                Stopwatch.GetElapsedTime(started).TotalSeconds, new("operation", operation.ToLowerInvariant()), new("outcome", outcome));
         }
     }
 

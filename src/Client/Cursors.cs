@@ -90,7 +90,8 @@ internal sealed class RingCursor(SubscribeOptions options)
         bool reportsDisconnect = response.Events.Count > 0 && response.Events[0].EventCase is RingEvent.EventOneofCase.Cut;
         if (continues && !reportsDisconnect)
         {
-            throw new SubscriptionCutException(0, Position, $"The daemon restarted. This subscription missed the events after position {Position} of the previous run.");
+            throw new SubscriptionCutException(
+                0, Position, $"The daemon restarted. This subscription missed the events after position {Position} of the previous run.");
         }
         IncarnationId = response.Boot;
     }
@@ -100,7 +101,8 @@ internal sealed class RingCursor(SubscribeOptions options)
         bool isContiguous = Position == 0 || options.ViewsOnly || ringEvent.Position == Position + 1;
         if (isContiguous) return;
         throw new SubscriptionCutException(
-            ringEvent.Position - 1, Position, $"The daemon skipped to position {ringEvent.Position} after {Position}. This subscription missed the events in between.");
+            ringEvent.Position - 1, Position,
+            $"The daemon skipped to position {ringEvent.Position} after {Position}. This subscription missed the events in between.");
     }
 
     private void FillOmittedFields(RingEvent ringEvent)

@@ -1,6 +1,8 @@
 namespace Membership.Client;
 
-/// <summary>Interprets the daemon's error codes where they are more specific than the gRPC status. The codes are listed in docs/sdk.md.</summary>
+/// <summary>
+/// Interprets the daemon's error codes where they are more specific than the gRPC status. The codes are listed in docs/sdk.md.
+/// </summary>
 internal static class DaemonErrorCodes
 {
     /// <summary>The daemon no longer retains the subscription's position.</summary>
@@ -18,7 +20,9 @@ internal static class DaemonErrorCodes
     /// <summary>Waiting for the lock would deadlock.</summary>
     public const string LockDeadlock = "LOCK_DEADLOCK";
 
-    /// <summary>The metadata key, sent with <see cref="PositionNoLongerRetained"/>, for the position after which a subscription can resume.</summary>
+    /// <summary>
+    /// The metadata key, sent with <see cref="PositionNoLongerRetained"/>, for the position after which a subscription can resume.
+    /// </summary>
     public const string OldestPositionKey = "oldest_position";
 
     /// <summary>Maps an error code to a reason. Returns null if the gRPC status decides, as it does for codes from newer daemons.</summary>

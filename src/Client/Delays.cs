@@ -15,7 +15,10 @@ internal static class Delays
         return ticks < longest.Ticks ? TimeSpan.FromTicks((long)ticks) : longest;
     }
 
-    /// <summary>Converts a timeout for use with a timer. A value above <see cref="MaxDelay"/>, such as <see cref="TimeSpan.MaxValue"/>, becomes infinite.</summary>
+    /// <summary>
+    /// Converts a timeout for use with a timer. A value above <see cref="MaxDelay"/>, such as <see cref="TimeSpan.MaxValue"/>, becomes
+    /// infinite.
+    /// </summary>
     public static TimeSpan ToTimeout(TimeSpan limit) => limit > MaxDelay ? Timeout.InfiniteTimeSpan : limit;
 
     /// <summary>Clamps a delay to at most <see cref="MaxDelay"/> for use with a timer.</summary>

@@ -38,7 +38,9 @@ internal abstract record Endpoint
     /// <summary>Parses a URI, rejecting IPv4 hosts that .NET would reinterpret, such as 010.0.0.1 (read as 8.0.0.1).</summary>
     public static bool TryParseUri(string text, [NotNullWhen(true)] out Uri? address)
     {
-        if (Uri.TryCreate(text, UriKind.Absolute, out address) && address.HostNameType == UriHostNameType.IPv4 && !text.Contains(address.Host, StringComparison.Ordinal)) address = null;
+        if (Uri.TryCreate(text, UriKind.Absolute, out address) && address.HostNameType == UriHostNameType.IPv4
+            && !text.Contains(address.Host, StringComparison.Ordinal))
+            address = null;
         return address is not null;
     }
 
@@ -71,7 +73,8 @@ internal abstract record Endpoint
             await TlsChannel.ConnectAsync(Address, GetTlsFiles(options), cancellationToken).ConfigureAwait(false);
 
         private TlsFiles GetTlsFiles(MembershipClientOptions options) =>
-            options.Tls ?? throw new ArgumentException($"The endpoint {Address} needs certificates: set {nameof(MembershipClientOptions.Tls)}.");
+            options.Tls
+            ?? throw new ArgumentException($"The endpoint {Address} needs certificates: set {nameof(MembershipClientOptions.Tls)}.");
     }
 
     /// <summary>HTTP/2 without TLS.</summary>
@@ -104,17 +107,22 @@ internal abstract record Endpoint
 
         private int _currentIndex;
 
-        /// <summary>Parses a comma-separated list. Returns null if the text is invalid or a single endpoint, whose path may contain commas.</summary>
+        /// <summary>
+        /// Parses a comma-separated list. Returns null if the text is invalid or a single endpoint, whose path may contain commas.
+        /// </summary>
         public static EndpointList? TryParse(string text)
         {
             if (!text.Contains(',')) return null;
-            var all = text.Split(',', StringSplitOptions.TrimEntries).Select(static part => Endpoint.TryParse(part, out var endpoint, out _) ? endpoint : null).ToList();
+            var all = text.Split(',', StringSplitOptions.TrimEntries)
+                .Select(static part => Endpoint.TryParse(part, out var endpoint, out _) ? endpoint : null)
+                .ToList();
             return all.TrueForAll(static endpoint => endpoint is not null) ? new EndpointList([.. all.OfType<Endpoint>()]) : null;
         }
 
         public override bool RequiresTls => All.Any(static endpoint => endpoint.RequiresTls);
 
-        public override GrpcChannel OpenChannel(MembershipClientOptions options) => ClientChannel.Open(PlaceholderHost, token => ConnectAsync(options, token), MaxReceiveBytes);
+        public override GrpcChannel OpenChannel(MembershipClientOptions options) =>
+            ClientChannel.Open(PlaceholderHost, token => ConnectAsync(options, token), MaxReceiveBytes);
 
         private protected override async Task<Stream> ConnectAsync(MembershipClientOptions options, CancellationToken cancellationToken)
         {

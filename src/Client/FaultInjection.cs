@@ -33,7 +33,9 @@ public sealed class FaultInjection
     /// <summary>Removes all injected faults of the daemon.</summary>
     public Task ClearAsync(CancellationToken cancellationToken = default) => SetAsync([], cancellationToken);
 
-    /// <summary>Pauses the daemon's ring thread to simulate a stalled node. Returns as soon as the daemon has accepted the request.</summary>
+    /// <summary>
+    /// Pauses the daemon's ring thread to simulate a stalled node. Returns as soon as the daemon has accepted the request.
+    /// </summary>
     /// <param name="duration">The length of the pause, from 1 ms to 600 s.</param>
     public async Task FreezeAsync(TimeSpan duration, CancellationToken cancellationToken = default)
     {

@@ -2,7 +2,9 @@ using Membership.V1;
 
 namespace Membership.Client;
 
-/// <summary>Reads the cluster's event history as seen by the connected node, including events from before its daemon last started.</summary>
+/// <summary>
+/// Reads the cluster's event history as seen by the connected node, including events from before its daemon last started.
+/// </summary>
 public sealed class HistoryClient
 {
     private readonly HistoryService.HistoryServiceClient _service;
@@ -19,7 +21,11 @@ public sealed class HistoryClient
     /// <param name="cancellationToken">Cancels the wait for the response.</param>
     /// <remarks>Fails with <see cref="MembershipReason.Unsupported"/> if the daemon is too old to support this call.</remarks>
     public async Task<ReadOnlyMemory<byte>> GetDecisionsAsync(bool withoutText = false, CancellationToken cancellationToken = default) =>
-        (await _client.CallAsync("Reading decisions", call => _service.GetDecisionsAsync(new GetDecisionsRequest { WithoutText = withoutText }, call), cancellationToken).ConfigureAwait(false)).File.Memory;
+        (await _client
+            .CallAsync(
+                "Reading decisions", call => _service.GetDecisionsAsync(new GetDecisionsRequest { WithoutText = withoutText }, call),
+                cancellationToken)
+            .ConfigureAwait(false)).File.Memory;
 
     /// <summary>Gets the history events that match the request, oldest first.</summary>
     /// <remarks>Fails with <see cref="MembershipReason.Unsupported"/> if the daemon is too old to support this call.</remarks>

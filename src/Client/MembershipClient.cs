@@ -31,9 +31,17 @@ public sealed class MembershipClient : IAsyncDisposable
     private readonly Func<Random> _random;
 
     private MembershipClient(MembershipClientOptions options, Func<Random> random, Endpoint endpoint, GrpcChannel channel)
-        : this(options, random, channel.CreateCallInvoker(), endpoint is Endpoint.EndpointList several ? new LockDaemonSelector(several.All, options) : null, FastPathAddress.FromEndpoint(endpoint, options)) => _channel = channel;
+        : this(
+            options, random, channel.CreateCallInvoker(),
+            endpoint is Endpoint.EndpointList several ? new LockDaemonSelector(several.All, options) : null,
+            FastPathAddress.FromEndpoint(endpoint, options)) => _channel = channel;
 
-    private MembershipClient(MembershipClientOptions options, Func<Random> random, CallInvoker calls, LockDaemonSelector? lockDaemons = null, FastPathAddress? fastPath = null)
+    private MembershipClient(
+        MembershipClientOptions options,
+        Func<Random> random,
+        CallInvoker calls,
+        LockDaemonSelector? lockDaemons = null,
+        FastPathAddress? fastPath = null)
     {
         _options = options;
         _random = random;
@@ -70,17 +78,23 @@ public sealed class MembershipClient : IAsyncDisposable
     /// <summary>Acquires and inspects cluster-wide distributed locks.</summary>
     public LockClient Locks { get; }
 
-    /// <summary>Injects faults for demonstrations and tests. The daemon must have been started with <c>--allow-fault-injection</c>.</summary>
+    /// <summary>
+    /// Injects faults for demonstrations and tests. The daemon must have been started with <c>--allow-fault-injection</c>.
+    /// </summary>
     public FaultInjection Faults { get; }
 
     /// <summary>Creates a client for the given endpoint with default options.</summary>
     /// <param name="endpoint">The daemon's address, in the format of <see cref="MembershipClientOptions.Endpoint"/>.</param>
     public static MembershipClient Create(string endpoint) => Create(new MembershipClientOptions { Endpoint = endpoint });
 
-    /// <summary>Creates a client for the local daemon, or for the endpoint in the <c>MBR_SOCKET</c> environment variable if it is set.</summary>
+    /// <summary>
+    /// Creates a client for the local daemon, or for the endpoint in the <c>MBR_SOCKET</c> environment variable if it is set.
+    /// </summary>
     public static MembershipClient Create() => Create(new MembershipClientOptions());
 
-    /// <summary>Creates a client that connects on first use. Throws <see cref="ArgumentException"/> if the endpoint or another option is invalid.</summary>
+    /// <summary>
+    /// Creates a client that connects on first use. Throws <see cref="ArgumentException"/> if the endpoint or another option is invalid.
+    /// </summary>
     public static MembershipClient Create(MembershipClientOptions options) => Create(options, static () => new Random());
 
     /// <summary>Gets the cluster status as the daemon currently sees it, with everything that a status screen needs.</summary>
@@ -97,7 +111,10 @@ public sealed class MembershipClient : IAsyncDisposable
         ulong afterRevision = 0, [EnumeratorCancellation] CancellationToken cancellationToken = default)
     {
         var cursor = new RevisionCursor(afterRevision);
-        using var reader = CreateResumingReader("Watching views", cancel => _service.WatchViews(new WatchViewsRequest { AfterRevision = cursor.Revision, Boot = cursor.IncarnationId }, cancellationToken: cancel));
+        using var reader = CreateResumingReader(
+            "Watching views",
+            cancel => _service.WatchViews(
+                new WatchViewsRequest { AfterRevision = cursor.Revision, Boot = cursor.IncarnationId }, cancellationToken: cancel));
         while (true)
         {
             var response = await reader.ReadAsync(cancellationToken).ConfigureAwait(false);
@@ -108,16 +125,21 @@ public sealed class MembershipClient : IAsyncDisposable
     /// <summary>Gets the quorum state as the daemon currently sees it.</summary>
     public async Task<Quorum> GetQuorumAsync(CancellationToken cancellationToken = default)
     {
-        var response = await CallAsync("Quorum", call => _quorum.GetQuorumAsync(new GetQuorumRequest(), call), cancellationToken).ConfigureAwait(false);
+        var response = await CallAsync("Quorum", call => _quorum.GetQuorumAsync(new GetQuorumRequest(), call), cancellationToken)
+            .ConfigureAwait(false);
         return response.Quorum ?? new Quorum();
     }
 
-    /// <summary>Gets the quorum lease, during which only this node's partition may act. Check it before a step that must not run in two partitions. Does not wait for the lease to start.</summary>
+    /// <summary>
+    /// Gets the quorum lease, during which only this node's partition may act. Check it before a step that must not run in two partitions.
+    /// Does not wait for the lease to start.
+    /// </summary>
     public async Task<ExclusiveTime> GetExclusiveTimeAsync(CancellationToken cancellationToken = default)
     {
         var requestedAt = _options.TimeProvider.GetTimestamp();
         var quorum = await GetQuorumAsync(cancellationToken).ConfigureAwait(false);
-        return ExclusiveTime.FromQuorum(quorum, _options.TimeProvider, requestedAt, isLocal: Endpoint.Parse(_options.Endpoint) is Endpoint.UnixSocket);
+        return ExclusiveTime.FromQuorum(
+            quorum, _options.TimeProvider, requestedAt, isLocal: Endpoint.Parse(_options.Endpoint) is Endpoint.UnixSocket);
     }
 
     /// <summary>Streams the current quorum state and every later one, without gaps or duplicates. Reconnects automatically.</summary>
@@ -132,7 +154,10 @@ public sealed class MembershipClient : IAsyncDisposable
         ulong afterRevision = 0, [EnumeratorCancellation] CancellationToken cancellationToken = default)
     {
         var cursor = new RevisionCursor(afterRevision);
-        using var reader = CreateResumingReader("Watching quorum", cancel => _quorum.WatchQuorum(new WatchQuorumRequest { AfterRevision = cursor.Revision, Boot = cursor.IncarnationId }, cancellationToken: cancel));
+        using var reader = CreateResumingReader(
+            "Watching quorum",
+            cancel => _quorum.WatchQuorum(
+                new WatchQuorumRequest { AfterRevision = cursor.Revision, Boot = cursor.IncarnationId }, cancellationToken: cancel));
         while (true)
         {
             var response = await reader.ReadAsync(cancellationToken).ConfigureAwait(false);
@@ -140,7 +165,9 @@ public sealed class MembershipClient : IAsyncDisposable
         }
     }
 
-    /// <summary>Joins a process group and returns once this client is a member. The group's first update is this client's own join.</summary>
+    /// <summary>
+    /// Joins a process group and returns once this client is a member. The group's first update is this client's own join.
+    /// </summary>
     /// <remarks>
     /// All groups of a client share one stream. A client can join each group once; other clients in the same process are separate
     /// members. Dispose the group to leave it. Throws <see cref="MembershipException"/> on failure, including when the daemon does not
@@ -152,7 +179,8 @@ public sealed class MembershipClient : IAsyncDisposable
     public Task<ProcessGroup> JoinAsync(string group, GroupOptions? options = null, CancellationToken cancellationToken = default)
     {
         ArgumentException.ThrowIfNullOrEmpty(group);
-        return ClientTelemetry.TraceOperationAsync("join", () => _groups.JoinAsync(group, options ?? new GroupOptions(), cancellationToken), group);
+        return ClientTelemetry.TraceOperationAsync(
+            "join", () => _groups.JoinAsync(group, options ?? new GroupOptions(), cancellationToken), group);
     }
 
     /// <summary>Lists all process groups in the cluster with their members, sorted by name.</summary>
@@ -163,7 +191,8 @@ public sealed class MembershipClient : IAsyncDisposable
         do
         {
             var request = new ListGroupsRequest { After = groups.Count > 0 ? groups[^1].Name : "", WithMembers = true };
-            page = await CallAsync("Listing groups", call => _groupService.ListGroupsAsync(request, call), cancellationToken).ConfigureAwait(false);
+            page = await CallAsync("Listing groups", call => _groupService.ListGroupsAsync(request, call), cancellationToken)
+                .ConfigureAwait(false);
             groups.AddRange(page.Groups);
         }
         while (page.More && page.Groups.Count > 0);
@@ -185,7 +214,8 @@ public sealed class MembershipClient : IAsyncDisposable
     {
         ArgumentException.ThrowIfNullOrEmpty(group);
         var cursor = new GroupWatchCursor(group, options ?? new GroupWatchOptions());
-        using var reader = CreateResumingReader($"Watching group {group}", cancel => _groupService.WatchGroup(cursor.CreateResumeRequest(), cancellationToken: cancel));
+        using var reader = CreateResumingReader(
+            $"Watching group {group}", cancel => _groupService.WatchGroup(cursor.CreateResumeRequest(), cancellationToken: cancel));
         while (true)
         {
             var response = await ReadAsync(reader, () => cursor.Position, cancellationToken).ConfigureAwait(false);
@@ -203,7 +233,8 @@ public sealed class MembershipClient : IAsyncDisposable
         SubscribeOptions? options = null, [EnumeratorCancellation] CancellationToken cancellationToken = default)
     {
         var cursor = new RingCursor(options ?? new SubscribeOptions());
-        using var reader = CreateResumingReader("Subscribing to the ring", cancel => _service.Subscribe(cursor.CreateResumeRequest(), cancellationToken: cancel));
+        using var reader = CreateResumingReader(
+            "Subscribing to the ring", cancel => _service.Subscribe(cursor.CreateResumeRequest(), cancellationToken: cancel));
         while (true)
         {
             var response = await ReadAsync(reader, () => cursor.Position, cancellationToken).ConfigureAwait(false);
@@ -234,7 +265,8 @@ public sealed class MembershipClient : IAsyncDisposable
         {
             call.Dispose();
             throw new MembershipException(
-                MembershipReason.TimedOut, $"Opening a multicast: the daemon did not respond within {_options.CallTimeout.TotalMilliseconds} ms.", slow);
+                MembershipReason.TimedOut,
+                $"Opening a multicast: the daemon did not respond within {_options.CallTimeout.TotalMilliseconds} ms.", slow);
         }
         catch (OperationCanceledException)
         {
@@ -243,7 +275,9 @@ public sealed class MembershipClient : IAsyncDisposable
         }
     }
 
-    /// <summary>Sends one message on the raw ring and waits for its receipt. For many messages use <see cref="OpenMulticastAsync"/>.</summary>
+    /// <summary>
+    /// Sends one message on the raw ring and waits for its receipt. For many messages use <see cref="OpenMulticastAsync"/>.
+    /// </summary>
     public async Task<MulticastReceipt> MulticastAsync(
         ReadOnlyMemory<byte> payload, DeliveryLevel level = DeliveryLevel.Agreed, CancellationToken cancellationToken = default)
     {
@@ -314,31 +348,41 @@ public sealed class MembershipClient : IAsyncDisposable
 
     /// <summary>Streams responses without tracking a position. After a lost connection the stream starts over.</summary>
     internal async IAsyncEnumerable<TResponse> StreamAsync<TResponse>(
-        string operation, Func<CancellationToken, AsyncServerStreamingCall<TResponse>> open, [EnumeratorCancellation] CancellationToken cancellationToken)
+        string operation,
+        Func<CancellationToken, AsyncServerStreamingCall<TResponse>> open,
+        [EnumeratorCancellation] CancellationToken cancellationToken)
     {
         using var reader = CreateResumingReader(operation, open);
         while (true) yield return await reader.ReadAsync(cancellationToken).ConfigureAwait(false);
     }
 
-    internal async Task ServeAsync(ResourceService.ResourceServiceClient service, string name, Func<FailoverHold, CancellationToken, Task> run, CancellationToken cancellationToken)
+    internal async Task ServeAsync(
+        ResourceService.ResourceServiceClient service,
+        string name,
+        Func<FailoverHold, CancellationToken, Task> run,
+        CancellationToken cancellationToken)
     {
         using var serving = new ConsumerResourceSession(service, _options, new ReconnectPolicy(_options, _random()), name, run);
         await serving.RunAsync(cancellationToken).ConfigureAwait(false);
     }
 
     // Reports a position that is no longer available as a SubscriptionCutException.
-    private static async Task<TResponse> ReadAsync<TResponse>(ReconnectingStreamReader<TResponse> reader, Func<ulong> position, CancellationToken cancellationToken)
+    private static async Task<TResponse> ReadAsync<TResponse>(
+        ReconnectingStreamReader<TResponse> reader, Func<ulong> position, CancellationToken cancellationToken)
     {
         try
         {
             return await reader.ReadAsync(cancellationToken).ConfigureAwait(false);
         }
-        catch (MembershipException refused) when (refused.ErrorCode is DaemonErrorCodes.PositionNoLongerRetained or DaemonErrorCodes.PositionAhead or DaemonErrorCodes.WatchDisconnected)
+        catch (MembershipException refused)
+            when (refused.ErrorCode is DaemonErrorCodes.PositionNoLongerRetained or DaemonErrorCodes.PositionAhead
+                or DaemonErrorCodes.WatchDisconnected)
         {
             throw SubscriptionCutException.From(refused, position());
         }
     }
 
-    private ReconnectingStreamReader<TResponse> CreateResumingReader<TResponse>(string operation, Func<CancellationToken, AsyncServerStreamingCall<TResponse>> open) =>
+    private ReconnectingStreamReader<TResponse> CreateResumingReader<TResponse>(
+        string operation, Func<CancellationToken, AsyncServerStreamingCall<TResponse>> open) =>
         new(operation, _options, new ReconnectPolicy(_options, _random()), open);
 }

@@ -17,63 +17,97 @@ public sealed record MembershipClientOptions
     /// <summary>The name of the environment variable that overrides the default endpoint, for both the SDK and <c>mbr</c>.</summary>
     public const string EndpointVariable = "MBR_SOCKET";
 
-    /// <summary>The maximum payload bytes of one group's queued messages that are batched into one request. A larger message is sent alone.</summary>
+    /// <summary>
+    /// The maximum payload bytes of one group's queued messages that are batched into one request. A larger message is sent alone.
+    /// </summary>
     internal const int GroupBatchBytes = 64 * 1024;
 
-    /// <summary>The daemon's address. Defaults to the <c>MBR_SOCKET</c> environment variable, or else <see cref="DefaultEndpoint"/>.</summary>
-    /// <remarks>Use <c>unix:///path</c>, <c>/path</c> or <c>./path</c> for a Unix socket, <c>https://host:port</c> with <see cref="Tls"/> for a remote daemon, or <c>http://host:port</c> (HTTP/2 without TLS) for local tests. With a comma-separated list, the client uses the first daemon that responds, and its locks migrate to another daemon if that one is lost or stops.</remarks>
-    public string Endpoint { get; set; } = Environment.GetEnvironmentVariable(EndpointVariable) is { Length: > 0 } named ? named : DefaultEndpoint;
+    /// <summary>
+    /// The daemon's address. Defaults to the <c>MBR_SOCKET</c> environment variable, or else <see cref="DefaultEndpoint"/>.
+    /// </summary>
+    /// <remarks>
+    /// Use <c>unix:///path</c>, <c>/path</c> or <c>./path</c> for a Unix socket, <c>https://host:port</c> with <see cref="Tls"/> for a
+    /// remote daemon, or <c>http://host:port</c> (HTTP/2 without TLS) for local tests. With a comma-separated list, the client uses the
+    /// first daemon that responds, and its locks migrate to another daemon if that one is lost or stops.
+    /// </remarks>
+    public string Endpoint { get; set; } = Environment.GetEnvironmentVariable(EndpointVariable) is { Length: > 0 } named
+        ? named
+        : DefaultEndpoint;
 
     /// <summary>
-    /// The certificate, key and CA files for <c>https://</c> endpoints. They are read for each connection, so they can be rotated without a restart. As for <c>mbr</c>, the default is the files named by <see cref="TlsFiles.AuthoritiesVariable"/>, <see cref="TlsFiles.CertificateVariable"/> and <see cref="TlsFiles.KeyVariable"/>, if all three are set.
+    /// The certificate, key and CA files for <c>https://</c> endpoints. They are read for each connection, so they can be rotated without a
+    /// restart. As for <c>mbr</c>, the default is the files named by <see cref="TlsFiles.AuthoritiesVariable"/>,
+    /// <see cref="TlsFiles.CertificateVariable"/> and <see cref="TlsFiles.KeyVariable"/>, if all three are set.
     /// </summary>
     public TlsFiles? Tls { get; set; } = TlsFiles.FromEnvironment(Environment.GetEnvironmentVariable);
 
     /// <summary>The client name shown to operators, at most 64 bytes. Defaults to the process name.</summary>
     public string ProgramName { get; set; } = AppDomain.CurrentDomain.FriendlyName;
 
-    /// <summary>The timeout for a single call. Default 5 s. A shorter timeout can fail on a loaded host; a longer one detects a frozen daemon later.</summary>
+    /// <summary>
+    /// The timeout for a single call. Default 5 s. A shorter timeout can fail on a loaded host; a longer one detects a frozen daemon later.
+    /// </summary>
     public TimeSpan CallTimeout { get; set; } = TimeSpan.FromSeconds(5);
 
     /// <summary>How long a stream retries its initial connection. The default is zero, which throws the first failure.</summary>
     public TimeSpan ConnectFor { get; set; } = TimeSpan.Zero;
 
-    /// <summary>How long a stream tries to reconnect after losing its connection. The default is infinite. Repeated internal errors end the attempts sooner.</summary>
+    /// <summary>
+    /// How long a stream tries to reconnect after losing its connection. The default is infinite. Repeated internal errors end the attempts
+    /// sooner.
+    /// </summary>
     public TimeSpan ReconnectFor { get; set; } = Timeout.InfiniteTimeSpan;
 
-    /// <summary>The delay before the first reconnect attempt. It doubles with each attempt, and random jitter shortens it by up to half. Default 50 ms.</summary>
+    /// <summary>
+    /// The delay before the first reconnect attempt. It doubles with each attempt, and random jitter shortens it by up to half. Default 50
+    /// ms.
+    /// </summary>
     public TimeSpan ReconnectDelayMin { get; set; } = TimeSpan.FromMilliseconds(50);
 
-    /// <summary>The maximum delay between reconnect attempts. Default 2 s. A longer delay slows recovery after a daemon restart; a shorter one makes many clients reconnect at once.</summary>
+    /// <summary>
+    /// The maximum delay between reconnect attempts. Default 2 s. A longer delay slows recovery after a daemon restart; a shorter one makes
+    /// many clients reconnect at once.
+    /// </summary>
     public TimeSpan ReconnectDelayMax { get; set; } = TimeSpan.FromSeconds(2);
 
     /// <summary>The user ids that may own the daemon's socket, in addition to root and the current user.</summary>
     public IReadOnlyCollection<uint> TrustedServerUsers { get; set; } = [];
 
-    /// <summary>The maximum time to wait for a group message's receipt, including time while the daemon is unreachable. Default 30 s.</summary>
+    /// <summary>
+    /// The maximum time to wait for a group message's receipt, including time while the daemon is unreachable. Default 30 s.
+    /// </summary>
     public TimeSpan SendTimeout { get; set; } = TimeSpan.FromSeconds(30);
 
-    /// <summary>Whether the client caches a released lock until another client requests it, so that reacquiring it needs no message. Default true.</summary>
+    /// <summary>
+    /// Whether the client caches a released lock until another client requests it, so that reacquiring it needs no message. Default true.
+    /// </summary>
     public bool KeepsLocks { get; set; } = true;
 
     /// <summary>
-    /// The maximum time to busy-wait for a lock grant from a local daemon. The client spins only while it acquires locks in quick succession and responses arrive within this time. Default 0.3 ms, at most 10 ms. Zero disables spinning, which saves CPU time but adds latency.
+    /// The maximum time to busy-wait for a lock grant from a local daemon. The client spins only while it acquires locks in quick
+    /// succession and responses arrive within this time. Default 0.3 ms, at most 10 ms. Zero disables spinning, which saves CPU time but
+    /// adds latency.
     /// </summary>
     public TimeSpan LockPollMax { get; set; } = TimeSpan.FromMicroseconds(300);
 
     /// <summary>The maximum number of outstanding messages across all groups. Sends wait at this limit. Default 4096, at least 1.</summary>
     public int GroupOutstandingMax { get; set; } = 4096;
 
-    /// <summary>The maximum payload bytes of outstanding group messages. Sends wait at this limit, and a larger message is sent alone. Default 16 MiB.</summary>
+    /// <summary>
+    /// The maximum payload bytes of outstanding group messages. Sends wait at this limit, and a larger message is sent alone. Default 16
+    /// MiB.
+    /// </summary>
     public long GroupOutstandingBytesMax { get; set; } = 16 << 20;
 
     /// <summary>
-    /// The receive window: the maximum bytes received but not yet read, across all groups. Default 4 MiB, at least 64 KiB. A smaller window reduces memory use and throughput; a larger one lets a slow reader fall further behind before it is disconnected.
+    /// The receive window: the maximum bytes received but not yet read, across all groups. Default 4 MiB, at least 64 KiB. A smaller window
+    /// reduces memory use and throughput; a larger one lets a slow reader fall further behind before it is disconnected.
     /// </summary>
     public int GroupWindowBytes { get; set; } = 4 << 20;
 
     /// <summary>
-    /// Called whenever a stream loses or regains its connection. It runs on the stream's own thread and must not block. An exception from the callback ends that stream: a watch rethrows it, and all of the client's groups fail with it.
+    /// Called whenever a stream loses or regains its connection. It runs on the stream's own thread and must not block. An exception from
+    /// the callback ends that stream: a watch rethrows it, and all of the client's groups fail with it.
     /// </summary>
     public Action<ConnectionState>? ConnectionChanged { get; set; }
 
@@ -89,18 +123,26 @@ public sealed record MembershipClientOptions
     {
         var errors = new List<string>();
         if (!Client.Endpoint.TryParse(Endpoint, out var endpoint, out string? error)) errors.Add($"{nameof(Endpoint)}: {error}");
-        if (endpoint is { RequiresTls: true } && Tls is null) errors.Add($"{nameof(Tls)} is not set; {Endpoint} needs certificates. Set it, or all of {TlsFiles.AuthoritiesVariable}, {TlsFiles.CertificateVariable} and {TlsFiles.KeyVariable}.");
+        if (endpoint is { RequiresTls: true } && Tls is null)
+            errors.Add($"{nameof(Tls)} is not set; {Endpoint} needs certificates. Set it, or all of {TlsFiles.AuthoritiesVariable}, {TlsFiles.CertificateVariable} and {TlsFiles.KeyVariable}.");
         CheckPositive(errors, nameof(CallTimeout), CallTimeout);
         CheckPositive(errors, nameof(SendTimeout), SendTimeout);
         CheckPositive(errors, nameof(ReconnectDelayMin), ReconnectDelayMin);
-        if (ReconnectDelayMax < ReconnectDelayMin) errors.Add($"{nameof(ReconnectDelayMax)} is {ReconnectDelayMax}, below {nameof(ReconnectDelayMin)} ({ReconnectDelayMin}).");
-        if (ConnectFor < TimeSpan.Zero && ConnectFor != Timeout.InfiniteTimeSpan) errors.Add($"{nameof(ConnectFor)} is {ConnectFor}; it must not be negative.");
-        if (ReconnectFor < TimeSpan.Zero && ReconnectFor != Timeout.InfiniteTimeSpan) errors.Add($"{nameof(ReconnectFor)} is {ReconnectFor}; it must not be negative.");
-        if (System.Text.Encoding.UTF8.GetByteCount(ProgramName) > ProgramNameBytesMax) errors.Add($"{nameof(ProgramName)} is longer than {ProgramNameBytesMax} bytes.");
-        if (LockPollMax < TimeSpan.Zero || LockPollMax > LockPollMaxUpperBound) errors.Add($"{nameof(LockPollMax)} is {LockPollMax}; it must be from zero to {LockPollMaxUpperBound}.");
+        if (ReconnectDelayMax < ReconnectDelayMin)
+            errors.Add($"{nameof(ReconnectDelayMax)} is {ReconnectDelayMax}, below {nameof(ReconnectDelayMin)} ({ReconnectDelayMin}).");
+        if (ConnectFor < TimeSpan.Zero && ConnectFor != Timeout.InfiniteTimeSpan)
+            errors.Add($"{nameof(ConnectFor)} is {ConnectFor}; it must not be negative.");
+        if (ReconnectFor < TimeSpan.Zero && ReconnectFor != Timeout.InfiniteTimeSpan)
+            errors.Add($"{nameof(ReconnectFor)} is {ReconnectFor}; it must not be negative.");
+        if (System.Text.Encoding.UTF8.GetByteCount(ProgramName) > ProgramNameBytesMax)
+            errors.Add($"{nameof(ProgramName)} is longer than {ProgramNameBytesMax} bytes.");
+        if (LockPollMax < TimeSpan.Zero || LockPollMax > LockPollMaxUpperBound)
+            errors.Add($"{nameof(LockPollMax)} is {LockPollMax}; it must be from zero to {LockPollMaxUpperBound}.");
         if (GroupOutstandingMax < 1) errors.Add($"{nameof(GroupOutstandingMax)} is {GroupOutstandingMax}; it must be at least 1.");
-        if (GroupOutstandingBytesMax < 1) errors.Add($"{nameof(GroupOutstandingBytesMax)} is {GroupOutstandingBytesMax}; it must be at least 1.");
-        if (GroupWindowBytes < GroupWindowBytesMin) errors.Add($"{nameof(GroupWindowBytes)} is {GroupWindowBytes}; it must be at least {GroupWindowBytesMin}.");
+        if (GroupOutstandingBytesMax < 1)
+            errors.Add($"{nameof(GroupOutstandingBytesMax)} is {GroupOutstandingBytesMax}; it must be at least 1.");
+        if (GroupWindowBytes < GroupWindowBytesMin)
+            errors.Add($"{nameof(GroupWindowBytes)} is {GroupWindowBytes}; it must be at least {GroupWindowBytesMin}.");
         return errors;
     }
 

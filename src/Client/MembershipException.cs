@@ -26,7 +26,9 @@ public enum MembershipReason
     /// <summary>The requested object does not exist.</summary>
     NotFound,
 
-    /// <summary>The current state of the cluster or the object does not allow the operation, for example because there is no quorum.</summary>
+    /// <summary>
+    /// The current state of the cluster or the object does not allow the operation, for example because there is no quorum.
+    /// </summary>
     NotPossibleNow,
 
     /// <summary>A size, queue or rate limit was reached.</summary>
@@ -54,7 +56,10 @@ public enum MembershipReason
 /// </example>
 public class MembershipException : Exception
 {
-    /// <summary>Creates the exception. If <paramref name="innerException"/> is a <see cref="MembershipException"/>, its error code and metadata are copied.</summary>
+    /// <summary>
+    /// Creates the exception. If <paramref name="innerException"/> is a <see cref="MembershipException"/>, its error code and metadata are
+    /// copied.
+    /// </summary>
     public MembershipException(MembershipReason reason, string message, Exception? innerException = null)
         : base(message, innerException)
     {
@@ -77,20 +82,26 @@ public class MembershipException : Exception
     /// <summary>The earlier name of <see cref="ErrorCode"/>. Both always have the same value.</summary>
     public string? Word => ErrorCode;
 
-    /// <summary>The details that the daemon sent with the error code, or an empty dictionary. Keys are lower_snake_case, for example <c>role_needed</c>.</summary>
+    /// <summary>
+    /// The details that the daemon sent with the error code, or an empty dictionary. Keys are lower_snake_case, for example
+    /// <c>role_needed</c>.
+    /// </summary>
     public IReadOnlyDictionary<string, string> Metadata { get; internal init; } = ReadOnlyDictionary<string, string>.Empty;
 
     /// <summary>The error message without the operation name prefix.</summary>
     internal string Detail { get => field ?? Message; init; }
 
     /// <summary>Whether a retry may succeed without any intervention. Retrying a send can deliver the message twice.</summary>
-    public bool IsTransient => DaemonErrorCodes.IsTransient(ErrorCode) ?? Reason is MembershipReason.Unavailable or MembershipReason.TimedOut or MembershipReason.NotPossibleNow;
+    public bool IsTransient =>
+        DaemonErrorCodes.IsTransient(ErrorCode)
+        ?? Reason is MembershipReason.Unavailable or MembershipReason.TimedOut or MembershipReason.NotPossibleNow;
 
     internal static MembershipException From(RpcException failure, string operation)
     {
         var errorInfo = RichError.From(failure);
         string detail = failure.Status.Detail.Length > 0 ? failure.Status.Detail : failure.StatusCode.ToString();
-        return new MembershipException(DaemonErrorCodes.ToReason(errorInfo?.Reason) ?? MapStatusCode(failure.StatusCode), $"{operation}: {detail}", failure)
+        return new MembershipException(
+            DaemonErrorCodes.ToReason(errorInfo?.Reason) ?? MapStatusCode(failure.StatusCode), $"{operation}: {detail}", failure)
         {
             Detail = detail,
             ErrorCode = errorInfo?.Reason,
@@ -116,8 +127,13 @@ public class MembershipException : Exception
     };
 }
 
-/// <summary>The exception that is thrown when a subscription or watch is disconnected because its reader was too slow or the daemon restarted.</summary>
-/// <remarks>If <see cref="ResumePosition"/> equals <see cref="LastPosition"/> and is not 0, resuming there loses nothing. Otherwise the events between the two are lost.</remarks>
+/// <summary>
+/// The exception that is thrown when a subscription or watch is disconnected because its reader was too slow or the daemon restarted.
+/// </summary>
+/// <remarks>
+/// If <see cref="ResumePosition"/> equals <see cref="LastPosition"/> and is not 0, resuming there loses nothing. Otherwise the events
+/// between the two are lost.
+/// </remarks>
 /// <example>
 /// <code>
 /// catch (SubscriptionCutException cut)
@@ -140,7 +156,9 @@ public sealed class SubscriptionCutException : MembershipException
     /// <summary>Creates the exception for a daemon's refusal to resume after a position.</summary>
     internal static SubscriptionCutException From(MembershipException refused, ulong lastPosition)
     {
-        bool hasOldest = ulong.TryParse(refused.Metadata.GetValueOrDefault(DaemonErrorCodes.OldestPositionKey), NumberStyles.None, CultureInfo.InvariantCulture, out ulong oldest);
+        bool hasOldest = ulong.TryParse(
+            refused.Metadata.GetValueOrDefault(DaemonErrorCodes.OldestPositionKey), NumberStyles.None, CultureInfo.InvariantCulture,
+            out ulong oldest);
         ulong resume = refused.ErrorCode is DaemonErrorCodes.WatchDisconnected ? lastPosition : hasOldest ? oldest : 0;
         return new SubscriptionCutException(resume, lastPosition, refused.Message, refused);
     }
@@ -152,7 +170,9 @@ public sealed class SubscriptionCutException : MembershipException
     public ulong LastPosition { get; }
 }
 
-/// <summary>The exception that is thrown when a multicast stream loses its connection. Unconfirmed messages may or may not have been delivered.</summary>
+/// <summary>
+/// The exception that is thrown when a multicast stream loses its connection. Unconfirmed messages may or may not have been delivered.
+/// </summary>
 /// <example>
 /// <code>
 /// catch (MulticastInterruptedException interrupted)
@@ -165,7 +185,8 @@ public sealed class MulticastInterruptedException : MembershipException
 {
     /// <summary>Creates the exception with the numbers of confirmed and unconfirmed messages.</summary>
     public MulticastInterruptedException(long confirmed, long unconfirmed, MembershipException cause)
-        : base(cause.Reason, $"{cause.Message} {confirmed} messages have a receipt; {unconfirmed} may or may not have been delivered.", cause)
+        : base(
+            cause.Reason, $"{cause.Message} {confirmed} messages have a receipt; {unconfirmed} may or may not have been delivered.", cause)
     {
         Confirmed = confirmed;
         Unconfirmed = unconfirmed;

@@ -10,13 +10,20 @@ namespace Membership.Client;
 /// </example>
 public sealed record MulticastOptions
 {
-    /// <summary>The delivery guarantee. Agreed delivers in total order; Safe also waits until every member of the view has the message.</summary>
+    /// <summary>
+    /// The delivery guarantee. Agreed delivers in total order; Safe also waits until every member of the view has the message.
+    /// </summary>
     public DeliveryLevel Level { get; init; } = DeliveryLevel.Agreed;
 
-    /// <summary>The maximum number of sent messages whose receipts have not been read. Sends wait at this limit. Default 4096, at least 1.</summary>
+    /// <summary>
+    /// The maximum number of sent messages whose receipts have not been read. Sends wait at this limit. Default 4096, at least 1.
+    /// </summary>
     public int MaxOutstanding { get; init; } = 4096;
 
-    /// <summary>The maximum payload bytes of sent messages whose receipts have not been read. Sends wait at this limit, and a larger message is sent alone. Default 64 MiB.</summary>
+    /// <summary>
+    /// The maximum payload bytes of sent messages whose receipts have not been read. Sends wait at this limit, and a larger message is sent
+    /// alone. Default 64 MiB.
+    /// </summary>
     public long MaxOutstandingBytes { get; init; } = 64 << 20;
 
     /// <summary>The maximum payload bytes batched into one request. A larger message is sent alone. Default 64 KiB.</summary>
@@ -48,6 +55,8 @@ public readonly record struct MulticastReceipt(
     /// <summary>Whether the message was delivered in the total order.</summary>
     public bool IsDelivered => Failure is null;
 
-    /// <summary>For a failed message, whether other nodes may still have delivered it. If false, no node has delivered it or ever will.</summary>
+    /// <summary>
+    /// For a failed message, whether other nodes may still have delivered it. If false, no node has delivered it or ever will.
+    /// </summary>
     public bool IsIndeterminate { get; init; }
 }

@@ -8,7 +8,9 @@ using Membership.V1;
 
 namespace Membership.Client;
 
-/// <summary>A pipelined sender for the raw ring. A bounded number of messages is outstanding, and receipts are returned in send order.</summary>
+/// <summary>
+/// A pipelined sender for the raw ring. A bounded number of messages is outstanding, and receipts are returned in send order.
+/// </summary>
 /// <remarks>
 /// One task may send while another reads the receipts. You must read them, because sends wait once
 /// <see cref="MulticastOptions.MaxOutstanding"/> messages have no read receipt. Disposing the stream flushes the accepted messages and
@@ -36,8 +38,10 @@ public sealed class MulticastStream : IAsyncDisposable
     private readonly TimeProvider _time;
     private readonly OutstandingMessageLimiter _outstanding;
     private readonly ConcurrentQueue<int> _outstandingSizes = new();
-    private readonly Channel<ByteString> _acceptedPayloads = Channel.CreateUnbounded<ByteString>(new UnboundedChannelOptions { SingleReader = true });
-    private readonly Channel<(MulticastReceipt Receipt, int Bytes)> _receipts = Channel.CreateUnbounded<(MulticastReceipt, int)>(new UnboundedChannelOptions { SingleWriter = true });
+    private readonly Channel<ByteString> _acceptedPayloads = Channel.CreateUnbounded<ByteString>(
+        new UnboundedChannelOptions { SingleReader = true });
+    private readonly Channel<(MulticastReceipt Receipt, int Bytes)> _receipts =
+        Channel.CreateUnbounded<(MulticastReceipt, int)>(new UnboundedChannelOptions { SingleWriter = true });
     private readonly Task _sendLoop;
     private readonly Task _receiveLoop;
     private readonly Lock _acceptGate = new();
@@ -66,8 +70,13 @@ public sealed class MulticastStream : IAsyncDisposable
     /// <summary>The number of receipts received so far, including those of rejected messages.</summary>
     public long ConfirmedCount => Interlocked.Read(ref _confirmedCount);
 
-    /// <summary>Queues a message for sending, and waits if too many are outstanding. The payload is copied before this method returns.</summary>
-    /// <remarks>If the stream has failed, this throws the same exception as <see cref="CompleteAsync"/>. If the call is canceled, the message was not accepted.</remarks>
+    /// <summary>
+    /// Queues a message for sending, and waits if too many are outstanding. The payload is copied before this method returns.
+    /// </summary>
+    /// <remarks>
+    /// If the stream has failed, this throws the same exception as <see cref="CompleteAsync"/>. If the call is canceled, the message was
+    /// not accepted.
+    /// </remarks>
     public ValueTask SendAsync(ReadOnlyMemory<byte> payload, CancellationToken cancellationToken = default)
     {
         var message = ByteString.CopyFrom(payload.Span);
@@ -77,9 +86,14 @@ public sealed class MulticastStream : IAsyncDisposable
         return ValueTask.CompletedTask;
     }
 
-    /// <summary>Streams one receipt per message, in send order. After <see cref="CompleteAsync"/>, the sequence ends with the last receipt.</summary>
-    /// <remarks>If the connection is lost, throws <see cref="MulticastInterruptedException"/> after the last receipt that arrived.</remarks>
-    public async IAsyncEnumerable<MulticastReceipt> ReadReceiptsAsync([EnumeratorCancellation] CancellationToken cancellationToken = default)
+    /// <summary>
+    /// Streams one receipt per message, in send order. After <see cref="CompleteAsync"/>, the sequence ends with the last receipt.
+    /// </summary>
+    /// <remarks>
+    /// If the connection is lost, throws <see cref="MulticastInterruptedException"/> after the last receipt that arrived.
+    /// </remarks>
+    public async IAsyncEnumerable<MulticastReceipt> ReadReceiptsAsync(
+        [EnumeratorCancellation] CancellationToken cancellationToken = default)
     {
         while (await _receipts.Reader.WaitToReadAsync(cancellationToken).ConfigureAwait(false))
         {
@@ -92,7 +106,9 @@ public sealed class MulticastStream : IAsyncDisposable
     }
 
     /// <summary>Stops accepting messages and waits until every accepted message has a receipt.</summary>
-    /// <remarks>Throws <see cref="MulticastInterruptedException"/> if the connection is lost first. Cancellation only stops the wait.</remarks>
+    /// <remarks>
+    /// Throws <see cref="MulticastInterruptedException"/> if the connection is lost first. Cancellation only stops the wait.
+    /// </remarks>
     public async Task CompleteAsync(CancellationToken cancellationToken = default)
     {
         StopAccepting();
@@ -100,7 +116,9 @@ public sealed class MulticastStream : IAsyncDisposable
         if (Volatile.Read(ref _failure) is { } failure) throw failure;
     }
 
-    /// <summary>Flushes the accepted messages, waits up to <see cref="MulticastOptions.FlushTimeout"/> for their receipts, and closes the stream.</summary>
+    /// <summary>
+    /// Flushes the accepted messages, waits up to <see cref="MulticastOptions.FlushTimeout"/> for their receipts, and closes the stream.
+    /// </summary>
     public async ValueTask DisposeAsync()
     {
         if (Interlocked.Exchange(ref _disposed, 1) != 0) return;
@@ -152,12 +170,16 @@ public sealed class MulticastStream : IAsyncDisposable
     }
 
     private Exception CreateClosedException() =>
-        Volatile.Read(ref _failure) ?? (Exception)new InvalidOperationException("The multicast stream is completed and accepts no more messages.");
+        Volatile.Read(ref _failure)
+        ?? (Exception)new InvalidOperationException("The multicast stream is completed and accepts no more messages.");
 
-    /// <summary>Batches the accepted messages into requests. Failures are reported by the receive loop, which gets the call's status.</summary>
+    /// <summary>
+    /// Batches the accepted messages into requests. Failures are reported by the receive loop, which gets the call's status.
+    /// </summary>
     private async Task SendAcceptedAsync()
     {
-        var requests = Channel.CreateBounded<MulticastRequest>(new BoundedChannelOptions(PreparedRequestsMax) { SingleReader = true, SingleWriter = true });
+        var requests = Channel.CreateBounded<MulticastRequest>(
+            new BoundedChannelOptions(PreparedRequestsMax) { SingleReader = true, SingleWriter = true });
         var writing = WriteAsync(requests);
         try
         {
@@ -208,7 +230,8 @@ public sealed class MulticastStream : IAsyncDisposable
     {
         try
         {
-            while (await _call.ResponseStream.MoveNext(CancellationToken.None).ConfigureAwait(false)) PublishReceipts(_call.ResponseStream.Current);
+            while (await _call.ResponseStream.MoveNext(CancellationToken.None).ConfigureAwait(false))
+                PublishReceipts(_call.ResponseStream.Current);
             if (AcceptedCount == ConfirmedCount && _acceptedPayloads.Reader.Completion.IsCompleted) EndStream(null);
             else EndStream(new MembershipException(MembershipReason.Unavailable, "Multicast: the daemon ended the stream."));
         }
@@ -228,8 +251,11 @@ public sealed class MulticastStream : IAsyncDisposable
         {
             long number = Interlocked.Increment(ref _confirmedCount);
             string? failure = receipt.Failure.Length > 0 ? receipt.Failure : null;
-            var given = new MulticastReceipt(number, receipt.Counter, receipt.RingId, receipt.Seq, receipt.Index, receipt.TNs, failure) { IsIndeterminate = receipt.InDoubt };
-            if (!_outstandingSizes.TryDequeue(out int bytes)) continue;   // An unexpected receipt. It was counted above, so the mismatch is reported when the stream ends.
+            var given = new MulticastReceipt(
+                number, receipt.Counter, receipt.RingId, receipt.Seq, receipt.Index, receipt.TNs,
+                failure) { IsIndeterminate = receipt.InDoubt };
+            // An unexpected receipt. It was counted above, so the mismatch is reported when the stream ends.
+            if (!_outstandingSizes.TryDequeue(out int bytes)) continue;
             if (_options.DiscardReceipts) _outstanding.Exit(bytes);
             else _receipts.Writer.TryWrite((given, bytes));
         }

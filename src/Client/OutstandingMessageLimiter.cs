@@ -1,7 +1,10 @@
 namespace Membership.Client;
 
 /// <summary>Limits the number and total size of outstanding messages. Senders over the limit wait in FIFO order.</summary>
-/// <remarks>Thread-safe. A message larger than the byte limit is admitted alone. After the gate is closed, all current and future waits return false.</remarks>
+/// <remarks>
+/// Thread-safe. A message larger than the byte limit is admitted alone. After the gate is closed, all current and future waits return
+/// false.
+/// </remarks>
 internal sealed class OutstandingMessageLimiter(int maxMessages, long maxBytes)
 {
     private readonly Lock _lock = new();
@@ -21,7 +24,9 @@ internal sealed class OutstandingMessageLimiter(int maxMessages, long maxBytes)
         }
     }
 
-    /// <summary>Waits until the message is admitted. Returns false if the gate is closed. A canceled wait does not admit the message.</summary>
+    /// <summary>
+    /// Waits until the message is admitted. Returns false if the gate is closed. A canceled wait does not admit the message.
+    /// </summary>
     public async ValueTask<bool> EnterAsync(long bytes, CancellationToken cancellationToken)
     {
         LinkedListNode<Waiter> waiterNode;
@@ -36,7 +41,8 @@ internal sealed class OutstandingMessageLimiter(int maxMessages, long maxBytes)
             waiterNode = _waiters.AddLast(new Waiter(bytes));
         }
 
-        await using var registration = cancellationToken.UnsafeRegister(_ => CancelWait(waiterNode, cancellationToken), null).ConfigureAwait(false);
+        await using var registration = cancellationToken.UnsafeRegister(_ => CancelWait(waiterNode, cancellationToken), null)
+            .ConfigureAwait(false);
         return await waiterNode.Value.Entered.Task.ConfigureAwait(false);
     }
 

@@ -26,7 +26,8 @@ internal sealed class ReconnectPolicy(MembershipClientOptions options, Random ra
         {
             _internalErrors.RecordError(now);
             if (_internalErrors.IsExhausted) return null;
-            _failures = Math.Max(_failures, _internalErrors.ErrorCount - 1);   // Keep increasing the delay even though each connection succeeds.
+            // Keep increasing the delay even though each connection succeeds.
+            _failures = Math.Max(_failures, _internalErrors.ErrorCount - 1);
         }
 
         _brokenSince ??= now;
@@ -45,7 +46,8 @@ internal sealed class ReconnectPolicy(MembershipClientOptions options, Random ra
 
     private TimeSpan NextDelay()
     {
-        var pause = Delays.ComputeBackoff(Delays.ClampDelay(options.ReconnectDelayMin), Delays.ClampDelay(options.ReconnectDelayMax), _failures);
+        var pause = Delays.ComputeBackoff(
+            Delays.ClampDelay(options.ReconnectDelayMin), Delays.ClampDelay(options.ReconnectDelayMax), _failures);
         if (_failures < int.MaxValue) _failures++;
         return pause * (1 - (random.NextDouble() / 2));
     }

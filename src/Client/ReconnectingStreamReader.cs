@@ -2,9 +2,14 @@ using Grpc.Core;
 
 namespace Membership.Client;
 
-/// <summary>Reads a server stream and reopens it after a lost connection. The caller's cursor determines where the new stream resumes.</summary>
+/// <summary>
+/// Reads a server stream and reopens it after a lost connection. The caller's cursor determines where the new stream resumes.
+/// </summary>
 internal sealed class ReconnectingStreamReader<TResponse>(
-    string operation, MembershipClientOptions options, ReconnectPolicy reconnect, Func<CancellationToken, AsyncServerStreamingCall<TResponse>> open)
+    string operation,
+    MembershipClientOptions options,
+    ReconnectPolicy reconnect,
+    Func<CancellationToken, AsyncServerStreamingCall<TResponse>> open)
     : IDisposable
 {
     private readonly long _startedAt = options.TimeProvider.GetTimestamp();

@@ -2,7 +2,9 @@ using Membership.V1;
 
 namespace Membership.Client;
 
-/// <summary>Predicts the effect of failures and operator commands by running the cluster's own logic on a copy of its state. Nothing is changed.</summary>
+/// <summary>
+/// Predicts the effect of failures and operator commands by running the cluster's own logic on a copy of its state. Nothing is changed.
+/// </summary>
 /// <example>
 /// <code>
 /// var then = await client.WhatIf.SimulateAsync([new Supposition { Power = 1 }], cancellationToken);
@@ -20,10 +22,14 @@ public sealed class WhatIfClient
         _client = client;
     }
 
-    /// <summary>Simulates a scenario. Failures and returning nodes are applied together, followed by operator commands in the given order.</summary>
+    /// <summary>
+    /// Simulates a scenario. Failures and returning nodes are applied together, followed by operator commands in the given order.
+    /// </summary>
     /// <remarks>Fails with <see cref="MembershipReason.Unsupported"/> if the daemon is too old to support this call.</remarks>
     /// <param name="suppositions">The events of the scenario. At least one is required.</param>
     /// <param name="cancellationToken">Cancels the wait for the response.</param>
     public Task<SimulateResponse> SimulateAsync(IEnumerable<Supposition> suppositions, CancellationToken cancellationToken = default) =>
-        _client.CallAsync("Asking what if", call => _service.SimulateAsync(new SimulateRequest { Suppositions = { suppositions } }, call), cancellationToken);
+        _client.CallAsync(
+            "Asking what if", call => _service.SimulateAsync(new SimulateRequest { Suppositions = { suppositions } }, call),
+            cancellationToken);
 }

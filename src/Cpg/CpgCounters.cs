@@ -27,7 +27,9 @@ public enum GroupError
     /// <summary>A join list belongs to another view or was not expected. This is common after a short-lived view.</summary>
     StaleJoinList,
 
-    /// <summary>The sender's memberships are unknown because the view ended before all join lists arrived. This is common after a short-lived view.</summary>
+    /// <summary>
+    /// The sender's memberships are unknown because the view ended before all join lists arrived. This is common after a short-lived view.
+    /// </summary>
     NotSynchronised,
 }
 

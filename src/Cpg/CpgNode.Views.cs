@@ -26,7 +26,10 @@ namespace Membership.Cpg;
 public sealed partial class CpgNode
 {
     /// <summary>Handles a regular or transitional view at its position in the total order.</summary>
-    /// <remarks>Group members on nodes that did not continue from the previous view leave here (I37). A join list exchange starts if the memberships of any node in the view are unknown.</remarks>
+    /// <remarks>
+    /// Group members on nodes that did not continue from the previous view leave here (I37). A join list exchange starts if the memberships
+    /// of any node in the view are unknown.
+    /// </remarks>
     public void OnView(View view, ICpgEffects effects)
     {
         ArgumentNullException.ThrowIfNull(view);
@@ -47,17 +50,23 @@ public sealed partial class CpgNode
         SubmitPendingJoinList(effects);
     }
 
-    /// <summary>Submits this node's join list once all parts of its previous list have been delivered, so at most one list is queued however often the view changes.</summary>
+    /// <summary>
+    /// Submits this node's join list once all parts of its previous list have been delivered, so at most one list is queued however often
+    /// the view changes.
+    /// </summary>
     /// <remarks>The delay does not affect the content, because this node's memberships cannot change during an exchange.</remarks>
     private void SubmitPendingJoinList(ICpgEffects effects)
     {
         if (!_isJoinListPending || _ownJoinListPartsInFlight > 0 || !_joinLists.IsActive) return;
         Invariant.Holds(_table.TryGetNode(_self.Node, _self.Incarnation, out var own), "CPG-1", $"node {_self.Node}");
         _isJoinListPending = false;
-        _ownJoinListPartsInFlight = new JoinListWriter(_view.Ring, ControlMessageBytesMax, effects).Write(_table.GetSortedGroups(), own!);   // not null: checked above
+        // Not null: checked above.
+        _ownJoinListPartsInFlight = new JoinListWriter(_view.Ring, ControlMessageBytesMax, effects).Write(_table.GetSortedGroups(), own!);
     }
 
-    /// <summary>Handles the delivery of one part of this node's own join list, possibly in a later view than the one it was written for.</summary>
+    /// <summary>
+    /// Handles the delivery of one part of this node's own join list, possibly in a later view than the one it was written for.
+    /// </summary>
     private void OnOwnJoinListPart(ICpgEffects effects)
     {
         if (_ownJoinListPartsInFlight > 0) _ownJoinListPartsInFlight--;
@@ -70,8 +79,12 @@ public sealed partial class CpgNode
         if (_joinLists.IsComplete) CompleteJoinListExchange(effects);
     }
 
-    /// <summary>Completes the exchange: replaces each node's memberships with its join list, then processes the buffered messages.</summary>
-    /// <remarks>Nodes from different views hold different state. The result is the same on all of them only because it depends on the lists alone.</remarks>
+    /// <summary>
+    /// Completes the exchange: replaces each node's memberships with its join list, then processes the buffered messages.
+    /// </summary>
+    /// <remarks>
+    /// Nodes from different views hold different state. The result is the same on all of them only because it depends on the lists alone.
+    /// </remarks>
     private void CompleteJoinListExchange(ICpgEffects effects)
     {
         Counters.JoinListExchangeCount++;
@@ -101,7 +114,9 @@ public sealed partial class CpgNode
             var reader = new JoinListReader(part);
             while (reader.TryReadNext(out var entry))
             {
-                if (node.MembershipsBySlot.TryGetValue(entry.Slot, out var membership) && !_table.TryConfirmMembership(membership, entry, reader.CurrentGroupName)) RemoveUnconfirmedMembership(node, membership);
+                if (node.MembershipsBySlot.TryGetValue(entry.Slot, out var membership)
+                    && !_table.TryConfirmMembership(membership, entry, reader.CurrentGroupName))
+                    RemoveUnconfirmedMembership(node, membership);
             }
         }
 
@@ -115,14 +130,18 @@ public sealed partial class CpgNode
         if (node.ViewMember.Node == _options.Self) _localMemberships.Remove(unconfirmed.Slot);
     }
 
-    /// <summary>Adds the new memberships from one part of a join list. If a slot occurs more than once, the first entry wins, as in <see cref="RemoveUnconfirmedMemberships"/>.</summary>
+    /// <summary>
+    /// Adds the new memberships from one part of a join list. If a slot occurs more than once, the first entry wins, as in
+    /// <see cref="RemoveUnconfirmedMemberships"/>.
+    /// </summary>
     private void ApplyJoinListPart(NodeGroupMemberships node, byte[] part)
     {
         var reader = new JoinListReader(part);
         while (reader.TryReadNext(out var entry))
         {
             if (node.MembershipsBySlot.ContainsKey(entry.Slot)) continue;
-            if (_table.StageJoin(node, entry.Slot, entry.Session, entry.Pid, reader.CurrentGroupName) is { } error) Counters.RecordDrop(error);
+            if (_table.StageJoin(node, entry.Slot, entry.Session, entry.Pid, reader.CurrentGroupName) is { } error)
+                Counters.RecordDrop(error);
         }
     }
 

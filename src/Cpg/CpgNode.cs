@@ -5,8 +5,8 @@ namespace Membership.Cpg;
 
 /// <summary>This node's replica of all process groups in the cluster. Single-threaded; performs no I/O.</summary>
 /// <remarks>
-/// The inputs are requests from local sessions, views and ordered group messages. A request takes effect only when its message is delivered,
-/// so every node applies it at the same position in the total order. CpgNode.Views.cs describes view changes.
+/// The inputs are requests from local sessions, views and ordered group messages. A request takes effect only when its message is
+/// delivered, so every node applies it at the same position in the total order. CpgNode.Views.cs describes view changes.
 /// </remarks>
 public sealed partial class CpgNode
 {
@@ -33,7 +33,9 @@ public sealed partial class CpgNode
     /// <summary>Process group counters since this node started.</summary>
     public CpgCounters Counters { get; } = new();
 
-    /// <summary>True while the join list exchange of a new view is in progress. Group messages and membership changes are buffered meanwhile.</summary>
+    /// <summary>
+    /// True while the join list exchange of a new view is in progress. Group messages and membership changes are buffered meanwhile.
+    /// </summary>
     public bool IsExchangingJoinLists => _joinLists.IsActive;
 
     /// <summary>The names of all non-empty groups, in ascending UTF-8 byte order.</summary>
@@ -42,7 +44,9 @@ public sealed partial class CpgNode
     /// <summary>Returns the members of a group in ascending order, or an empty list if the group does not exist.</summary>
     public IReadOnlyList<GroupMember> MembersOf(string group) => _table.MembersOf(group);
 
-    /// <summary>Submits a join for a local session. The session becomes a member when <see cref="ICpgEffects.Changed"/> lists it as joined.</summary>
+    /// <summary>
+    /// Submits a join for a local session. The session becomes a member when <see cref="ICpgEffects.Changed"/> lists it as joined.
+    /// </summary>
     public JoinResult Join(uint session, uint pid, string group, ICpgEffects effects)
     {
         if (GroupName.Validate(group) is not null) return new JoinResult(GroupRequestStatus.BadName, 0);
@@ -76,7 +80,9 @@ public sealed partial class CpgNode
             SubmitLeave(slots, GroupChangeReason.ProcessDown, effects);
     }
 
-    /// <summary>Reports a group's messages on this node even if the group has no local member. Watching is local and is not replicated.</summary>
+    /// <summary>
+    /// Reports a group's messages on this node even if the group has no local member. Watching is local and is not replicated.
+    /// </summary>
     public void Watch(string group) => _watchCountsByGroup[group] = _watchCountsByGroup.GetValueOrDefault(group) + 1;
 
     /// <summary>Cancels one call to <see cref="Watch"/>.</summary>
@@ -89,7 +95,8 @@ public sealed partial class CpgNode
     /// <summary>Sends a message to the group of the given membership, whose join may still be pending. Does not allocate.</summary>
     public SendResult Send(uint slot, ReadOnlySpan<byte> payload, DeliveryLevel level, ICpgEffects effects)
     {
-        if (!_localMemberships.TryGet(slot, out var membership) || membership.IsLeaving) return new SendResult(GroupRequestStatus.NotJoined, 0);
+        if (!_localMemberships.TryGet(slot, out var membership) || membership.IsLeaving)
+            return new SendResult(GroupRequestStatus.NotJoined, 0);
         if (payload.Length > _options.MessageBytesMax) return new SendResult(GroupRequestStatus.TooLarge, 0);
         if (_bufferedMessages.BytesInUse > CpgOptions.BufferedBytesMax) return new SendResult(GroupRequestStatus.QueueFull, 0);
         Span<byte> header = stackalloc byte[GroupWire.MessageHeaderBytesMax];
@@ -181,10 +188,13 @@ public sealed partial class CpgNode
         EmitStagedChanges((GroupChangeReason)reason, effects);
     }
 
-    /// <summary>Validates a whole leave message before any of it is applied: the slots must ascend and must all belong to the sender.</summary>
+    /// <summary>
+    /// Validates a whole leave message before any of it is applied: the slots must ascend and must all belong to the sender.
+    /// </summary>
     private static GroupError? ValidateLeave(NodeGroupMemberships node, GroupMessageReader reader, byte reason)
     {
-        if (reader.HasFailed || reader.IsAtEnd || reason is not ((byte)GroupChangeReason.Leave or (byte)GroupChangeReason.ProcessDown)) return GroupError.Malformed;
+        if (reader.HasFailed || reader.IsAtEnd || reason is not ((byte)GroupChangeReason.Leave or (byte)GroupChangeReason.ProcessDown))
+            return GroupError.Malformed;
         for (uint last = 0; !reader.IsAtEnd;)
         {
             var slot = reader.ReadVarint();
@@ -199,7 +209,8 @@ public sealed partial class CpgNode
     /// <summary>The maximum size of a control message in bytes, capped at the ring's message limit.</summary>
     private int ControlMessageBytesMax => Math.Min(GroupWire.ControlMessageBytesMax, _options.MessageBytesMax);
 
-    private void EmitStagedChanges(GroupChangeReason reason, ICpgEffects effects) => Counters.MembershipChangeCount += _table.ApplyAndEmitStagedChanges(reason, _view, effects);
+    private void EmitStagedChanges(GroupChangeReason reason, ICpgEffects effects) =>
+        Counters.MembershipChangeCount += _table.ApplyAndEmitStagedChanges(reason, _view, effects);
 
     private static void SubmitLeave(ReadOnlySpan<uint> slots, GroupChangeReason reason, ICpgEffects effects)
     {

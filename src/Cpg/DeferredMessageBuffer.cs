@@ -3,7 +3,10 @@ using Membership.Totem;
 namespace Membership.Cpg;
 
 /// <summary>Buffers delivered messages, in order, until the join list exchange of a new view ends.</summary>
-/// <remarks>Payloads are copied into chunks. The size is bounded, because all nodes reject new sends above <see cref="CpgOptions.BufferedBytesMax"/>; only messages already queued can follow.</remarks>
+/// <remarks>
+/// Payloads are copied into chunks. The size is bounded, because all nodes reject new sends above
+/// <see cref="CpgOptions.BufferedBytesMax"/>; only messages already queued can follow.
+/// </remarks>
 internal sealed class DeferredMessageBuffer
 {
     private const int ChunkBytes = 64 * 1024;
@@ -22,7 +25,8 @@ internal sealed class DeferredMessageBuffer
 
     public void Add(in Delivery delivery, ReadOnlySpan<byte> payload)
     {
-        if (_chunk.Length - _chunkBytesUsed < payload.Length) (_chunk, _chunkBytesUsed) = (new byte[Math.Max(ChunkBytes, payload.Length)], 0);
+        if (_chunk.Length - _chunkBytesUsed < payload.Length)
+            (_chunk, _chunkBytesUsed) = (new byte[Math.Max(ChunkBytes, payload.Length)], 0);
         payload.CopyTo(_chunk.AsSpan(_chunkBytesUsed));
         _entries.Add(new Entry(delivery, _chunk, _chunkBytesUsed, payload.Length));
         _chunkBytesUsed += payload.Length;

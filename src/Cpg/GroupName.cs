@@ -4,10 +4,13 @@ using System.Text;
 
 namespace Membership.Cpg;
 
-/// <summary>Validates group names: 1 to 255 bytes of valid UTF-8, with no leading or trailing space and no control, format, separator, surrogate, private-use or unassigned character.</summary>
+/// <summary>
+/// Validates group names: 1 to 255 bytes of valid UTF-8, with no leading or trailing space and no control, format, separator, surrogate,
+/// private-use or unassigned character.
+/// </summary>
 /// <remarks>
-/// The only separator allowed is U+0020 inside the name. The set of assigned characters depends on the runtime's Unicode tables, so only the
-/// node that receives the client's request applies the full rule. Names from other nodes get the runtime-independent check
+/// The only separator allowed is U+0020 inside the name. The set of assigned characters depends on the runtime's Unicode tables, so only
+/// the node that receives the client's request applies the full rule. Names from other nodes get the runtime-independent check
 /// <see cref="IsWellFormed"/>, because all nodes must accept or drop the same messages.
 /// </remarks>
 public static class GroupName
@@ -25,12 +28,15 @@ public static class GroupName
         {
             if (Rune.DecodeFromUtf16(name.AsSpan(at), out var rune, out var length) != OperationStatus.Done)
                 return FormatErrorAt($"contains an unpaired surrogate (U+{(int)name[at]:X4})", at);
-            if (DescribeInvalidCharacter(rune) is { } description) return FormatErrorAt(string.Create(CultureInfo.InvariantCulture, $"contains {description} (U+{rune.Value:X4})"), at);
+            if (DescribeInvalidCharacter(rune) is { } description)
+                return FormatErrorAt(string.Create(CultureInfo.InvariantCulture, $"contains {description} (U+{rune.Value:X4})"), at);
             bytes += rune.Utf8SequenceLength;
             at += length;
         }
 
-        if (bytes > BytesMax) return string.Create(CultureInfo.InvariantCulture, $"The group name is {bytes} bytes long in UTF-8. The maximum is {BytesMax}.");
+        if (bytes > BytesMax)
+            return string.Create(
+                CultureInfo.InvariantCulture, $"The group name is {bytes} bytes long in UTF-8. The maximum is {BytesMax}.");
         return name[0] == ' ' || name[^1] == ' ' ? "The group name begins or ends with a space. Remove the space." : null;
     }
 
@@ -70,7 +76,8 @@ public static class GroupName
         {
             UnicodeCategory.Control => "a control character",
             UnicodeCategory.Format => "a format character",
-            UnicodeCategory.SpaceSeparator or UnicodeCategory.LineSeparator or UnicodeCategory.ParagraphSeparator => "a separator other than the space",
+            UnicodeCategory.SpaceSeparator or UnicodeCategory.LineSeparator or UnicodeCategory.ParagraphSeparator =>
+                "a separator other than the space",
             UnicodeCategory.PrivateUse => "a private-use character",
             UnicodeCategory.OtherNotAssigned => "an unassigned character",
             _ => null,

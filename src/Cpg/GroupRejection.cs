@@ -3,7 +3,9 @@ using System.Globalization;
 
 namespace Membership.Cpg;
 
-/// <summary>Error codes and messages for rejected group requests, shared by all code that serves sessions. The codes are part of the public API.</summary>
+/// <summary>
+/// Error codes and messages for rejected group requests, shared by all code that serves sessions. The codes are part of the public API.
+/// </summary>
 public static class GroupRejection
 {
     /// <summary>The error code for an invalid group name. <see cref="GroupName.Validate"/> supplies the message.</summary>
@@ -26,7 +28,9 @@ public static class GroupRejection
 
     /// <summary>The message for <see cref="GroupLimitCode"/>.</summary>
     public static string GroupsLimitMessage { get; } =
-        string.Create(CultureInfo.InvariantCulture, $"the session has reached the limit of {SessionGroupsMax} groups. Leave a group, or open another session.");
+        string.Create(
+            CultureInfo.InvariantCulture,
+            $"the session has reached the limit of {SessionGroupsMax} groups. Leave a group, or open another session.");
 
     /// <summary>Returns the error code for a rejected request.</summary>
     public static string GetErrorCode(GroupRequestStatus status) => status switch
@@ -44,8 +48,10 @@ public static class GroupRejection
     public static string GetMessage(GroupRequestStatus status) => status switch
     {
         GroupRequestStatus.BadName => "the group name is invalid.",
-        GroupRequestStatus.AlreadyJoined => "the session is already in the group, or its leave is still pending. Wait for the leave event, or join from another session.",
-        GroupRequestStatus.NotJoined => "the session has not joined a group with this handle, or is leaving that group. Join the group first.",
+        GroupRequestStatus.AlreadyJoined =>
+            "the session is already in the group, or its leave is still pending. Wait for the leave event, or join from another session.",
+        GroupRequestStatus.NotJoined =>
+            "the session has not joined a group with this handle, or is leaving that group. Join the group first.",
         GroupRequestStatus.TooLarge => "the message is too large.",
         GroupRequestStatus.NotRunning => "the node is leaving the cluster. Use another node.",
         GroupRequestStatus.LimitReached => "this node has reached its limit of group memberships. Leave some groups, or use another node.",

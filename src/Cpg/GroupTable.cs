@@ -50,7 +50,9 @@ internal sealed class NodeGroupMemberships(ViewMember name)
 }
 
 /// <summary>The replicated group state: the nodes whose memberships are known, and the members of each group.</summary>
-/// <remarks>A change is staged one membership at a time. <see cref="ApplyAndEmitStagedChanges"/> then applies it and emits one event per group.</remarks>
+/// <remarks>
+/// A change is staged one membership at a time. <see cref="ApplyAndEmitStagedChanges"/> then applies it and emits one event per group.
+/// </remarks>
 internal sealed class GroupTable(NodeId self)
 {
     private readonly Dictionary<string, ProcessGroupState> _groups = new(StringComparer.Ordinal);
@@ -121,21 +123,31 @@ internal sealed class GroupTable(NodeId self)
         StageRemoval(membership);
     }
 
-    /// <summary>Starts checking the table against the join lists. Call <see cref="TryConfirmMembership"/> for each entry, then <see cref="GetUnconfirmedMemberships"/>.</summary>
+    /// <summary>
+    /// Starts checking the table against the join lists. Call <see cref="TryConfirmMembership"/> for each entry, then
+    /// <see cref="GetUnconfirmedMemberships"/>.
+    /// </summary>
     public void BeginJoinListCheck() => _exchangeNumber++;
 
-    /// <summary>Marks a membership as confirmed by the join list entry for its slot. Returns false if the entry describes a different membership.</summary>
+    /// <summary>
+    /// Marks a membership as confirmed by the join list entry for its slot. Returns false if the entry describes a different membership.
+    /// </summary>
     public bool TryConfirmMembership(ReplicatedMembership membership, in JoinListEntry entry, ReadOnlySpan<byte> name)
     {
         if (membership.ConfirmedInExchange == _exchangeNumber) return true;
-        if (membership.Member.Session != entry.Session || membership.Member.Pid != entry.Pid || !GroupName.AreSame(membership.Group.Name, name)) return false;
+        if (membership.Member.Session != entry.Session || membership.Member.Pid != entry.Pid
+            || !GroupName.AreSame(membership.Group.Name, name))
+            return false;
         membership.ConfirmedInExchange = _exchangeNumber;
         return true;
     }
 
     /// <summary>Returns the node's memberships that its join list did not confirm.</summary>
     public ReplicatedMembership[] GetUnconfirmedMemberships(NodeGroupMemberships node) =>
-        [.. node.MembershipsBySlot.Values.Where(membership => membership.ConfirmedInExchange != _exchangeNumber).OrderBy(membership => membership.Slot)];
+        [
+            .. node.MembershipsBySlot.Values.Where(membership => membership.ConfirmedInExchange != _exchangeNumber)
+                .OrderBy(membership => membership.Slot),
+        ];
 
     /// <summary>Applies the staged changes and emits one event per group, in name order. Returns the number of events.</summary>
     public int ApplyAndEmitStagedChanges(GroupChangeReason reason, ViewId view, ICpgEffects effects)
@@ -155,7 +167,8 @@ internal sealed class GroupTable(NodeId self)
             }
 
             RemoveIfEmpty(group);
-            effects.Changed(new GroupChange(group.Name, view, group.Members, isJoin ? staged : [], isJoin ? [] : staged, reason, ++group.ChangeCount));
+            effects.Changed(
+                new GroupChange(group.Name, view, group.Members, isJoin ? staged : [], isJoin ? [] : staged, reason, ++group.ChangeCount));
         }
 
         var events = _changedGroups.Count;

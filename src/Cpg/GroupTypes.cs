@@ -3,7 +3,10 @@ using Membership.Totem;
 
 namespace Membership.Cpg;
 
-/// <summary>Identifies a group member by its node, its process id (0 for a remote client) and its session id, which is unique within one incarnation of the daemon.</summary>
+/// <summary>
+/// Identifies a group member by its node, its process id (0 for a remote client) and its session id, which is unique within one incarnation
+/// of the daemon.
+/// </summary>
 public readonly record struct GroupMember(NodeId Node, uint Pid, uint Session) : IComparable<GroupMember>
 {
     /// <summary>Compares by node, then by session. Member lists use this order.</summary>
@@ -36,7 +39,9 @@ public enum GroupChangeReason
 /// <param name="Joined">The members that joined, in ascending order.</param>
 /// <param name="Left">The members that left, in ascending order.</param>
 /// <param name="Reason">The cause of the change. Each event has exactly one.</param>
-/// <param name="Change">The sequence number of this group's membership events on this node. Starts at 1, and restarts after the group has been empty.</param>
+/// <param name="Change">
+/// The sequence number of this group's membership events on this node. Starts at 1, and restarts after the group has been empty.
+/// </param>
 public sealed record GroupChange(
     string Group,
     ViewId View,
@@ -71,7 +76,10 @@ public enum GroupRequestStatus
     /// <summary>The message exceeds <see cref="CpgOptions.MessageBytesMax"/>.</summary>
     TooLarge,
 
-    /// <summary>The ring's send queue is full, or more than <see cref="CpgOptions.BufferedBytesMax"/> bytes are buffered during a join list exchange. Retry after further deliveries.</summary>
+    /// <summary>
+    /// The ring's send queue is full, or more than <see cref="CpgOptions.BufferedBytesMax"/> bytes are buffered during a join list
+    /// exchange. Retry after further deliveries.
+    /// </summary>
     QueueFull,
 
     /// <summary>The node is leaving or has not started.</summary>
@@ -84,7 +92,10 @@ public enum GroupRequestStatus
 /// <summary>The result of a join. The slot identifies the membership in all later calls and on the wire.</summary>
 public readonly record struct JoinResult(GroupRequestStatus Status, uint Slot);
 
-/// <summary>The result of a send. The counter identifies the message later in <see cref="GroupDelivery.Order"/> or <see cref="ICpgEffects.Dropped"/>.</summary>
+/// <summary>
+/// The result of a send. The counter identifies the message later in <see cref="GroupDelivery.Order"/> or
+/// <see cref="ICpgEffects.Dropped"/>.
+/// </summary>
 public readonly record struct SendResult(GroupRequestStatus Status, ulong Counter);
 
 /// <summary>The immutable limits of the process group service.</summary>
@@ -114,15 +125,22 @@ public interface ICpgEffects
     /// <summary>Immediately submits the header and payload to the ring as one process group message.</summary>
     SubmitResult Submit(ReadOnlySpan<byte> header, ReadOnlySpan<byte> payload, DeliveryLevel level);
 
-    /// <summary>Submits a control message for agreed delivery, in FIFO order with <see cref="Submit"/>. The message is never rejected and is lost only if this node stops.</summary>
+    /// <summary>
+    /// Submits a control message for agreed delivery, in FIFO order with <see cref="Submit"/>. The message is never rejected and is lost
+    /// only if this node stops.
+    /// </summary>
     void SubmitControl(ReadOnlySpan<byte> payload);
 
     /// <summary>Reports a membership change. Called for every group, with or without local members.</summary>
     void Changed(GroupChange change);
 
-    /// <summary>Delivers a message if its group has local members or watchers, or if its sender is local. The payload is valid only during the call.</summary>
+    /// <summary>
+    /// Delivers a message if its group has local members or watchers, or if its sender is local. The payload is valid only during the call.
+    /// </summary>
     void Message(in GroupDelivery message, ReadOnlySpan<byte> payload);
 
-    /// <summary>Reports that a local message was ordered but not delivered, because its sender was not a group member at that position.</summary>
+    /// <summary>
+    /// Reports that a local message was ordered but not delivered, because its sender was not a group member at that position.
+    /// </summary>
     void Dropped(ulong counter);
 }

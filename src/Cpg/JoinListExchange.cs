@@ -3,7 +3,10 @@ using Membership.Totem;
 namespace Membership.Cpg;
 
 /// <summary>Collects the join lists at the start of a view. In its join list, each node reports its own group memberships.</summary>
-/// <remarks>A malformed list counts as empty, so the exchange still ends and all nodes get the same result. Memory is bounded by <see cref="CpgOptions.MembershipsPerNodeMax"/> entries per node.</remarks>
+/// <remarks>
+/// A malformed list counts as empty, so the exchange still ends and all nodes get the same result. Memory is bounded by
+/// <see cref="CpgOptions.MembershipsPerNodeMax"/> entries per node.
+/// </remarks>
 internal sealed class JoinListExchange
 {
     private readonly List<(ViewMember Name, JoinList List)> _lists = [];
@@ -42,9 +45,11 @@ internal sealed class JoinListExchange
         var part = reader.ReadVarint();
         var ring = reader.ReadRingId();
         if (!reader.HasFailed && ring != _ring) return GroupError.StaleJoinList;
-        if (Find(new ViewMember(delivery.Sender, delivery.SenderIncarnation)) is not { IsClosed: false } list) return GroupError.StaleJoinList;
+        if (Find(new ViewMember(delivery.Sender, delivery.SenderIncarnation)) is not { IsClosed: false } list)
+            return GroupError.StaleJoinList;
         var isLast = flags == GroupWire.LastPartFlag;
-        if (reader.HasFailed || flags > GroupWire.LastPartFlag || part != list.Parts.Count || (reader.IsAtEnd && !isLast) || !list.TryAdd(reader.Remaining))
+        if (reader.HasFailed || flags > GroupWire.LastPartFlag || part != list.Parts.Count || (reader.IsAtEnd && !isLast)
+            || !list.TryAdd(reader.Remaining))
         {
             list.Reject();
             _missingListCount--;
@@ -166,7 +171,9 @@ internal sealed class JoinListWriter(RingId ring, int partBytes, ICpgEffects eff
     {
         for (var rank = 0; rank < groups.Length; rank++) groups[rank].SortedIndex = (uint)rank;
         ReplicatedMembership[] memberships = [.. own.MembershipsBySlot.Values];
-        Array.Sort(Array.ConvertAll(memberships, static membership => ((ulong)membership.Group.SortedIndex << 32) | membership.Member.Session), memberships);
+        Array.Sort(
+            Array.ConvertAll(memberships, static membership => ((ulong)membership.Group.SortedIndex << 32) | membership.Member.Session),
+            memberships);
         BeginPart();
         for (var start = 0; start < memberships.Length;)
         {

@@ -15,7 +15,9 @@ internal sealed class LocalMembership(uint slot, uint session, string group)
     public bool IsLeaving { get; set; }
 }
 
-/// <summary>The memberships that local sessions have requested. Unlike the replicated state, this includes requests not yet delivered.</summary>
+/// <summary>
+/// The memberships that local sessions have requested. Unlike the replicated state, this includes requests not yet delivered.
+/// </summary>
 internal sealed class LocalMemberships(int max)
 {
     private readonly Dictionary<uint, LocalMembership> _bySlot = [];

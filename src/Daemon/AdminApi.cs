@@ -12,7 +12,10 @@ using Proto = Membership.V1;
 
 namespace Membership.Daemon;
 
-/// <summary>Implements AdminService (proto/membership/v1/admin.proto): cluster-wide vote changes, leaving the cluster, and reloading the configuration and keys. Calls are authorized before they reach this class.</summary>
+/// <summary>
+/// Implements AdminService (proto/membership/v1/admin.proto): cluster-wide vote changes, leaving the cluster, and reloading the
+/// configuration and keys. Calls are authorized before they reach this class.
+/// </summary>
 /// <param name="host">The host of the ring thread.</param>
 /// <param name="configuration">The active configuration, used to look up nodes.</param>
 /// <param name="records">The pending vote changes and the resulting quorum and configuration states.</param>
@@ -33,7 +36,9 @@ internal sealed class AdminApi(
 {
     void IDaemonModule.MapServices(IEndpointRouteBuilder services) => services.MapGrpcService(this);
 
-    /// <summary>The timeout for a vote change, after which its outcome is reported as unknown. The call's own deadline may be shorter.</summary>
+    /// <summary>
+    /// The timeout for a vote change, after which its outcome is reported as unknown. The call's own deadline may be shorter.
+    /// </summary>
     public static readonly TimeSpan VoteChangeTimeout = TimeSpan.FromSeconds(30);
 
     private readonly ConfigurationProtoMapper _protoConfiguration = new(configuration, records.Views, reload);
@@ -43,18 +48,24 @@ internal sealed class AdminApi(
 
     public override async Task<Proto.SetVotesResponse> SetVotes(Proto.SetVotesRequest request, ServerCallContext context)
     {
-        await ChangeQuorumAsync(new QuorumChange.SetVotes(ApiErrors.FindNode(configuration.Value, request.Node), request.Votes), context.CancellationToken);
+        await ChangeQuorumAsync(
+            new QuorumChange.SetVotes(ApiErrors.FindNode(configuration.Value, request.Node), request.Votes), context.CancellationToken);
         return new Proto.SetVotesResponse { VotesExpected = records.QuorumStates.Current?.State.Expected ?? 0 };
     }
 
-    public override async Task<Proto.SetExpectedVotesResponse> SetExpectedVotes(Proto.SetExpectedVotesRequest request, ServerCallContext context)
+    public override async Task<Proto.SetExpectedVotesResponse> SetExpectedVotes(
+        Proto.SetExpectedVotesRequest request, ServerCallContext context)
     {
-        if (request.Votes == 0) throw ApiErrors.InvalidArgument("EXPECTED_VOTES", "expected votes must be at least 1, but 0 was given. Specify the total votes of all nodes in the cluster.");
+        if (request.Votes == 0)
+            throw ApiErrors.InvalidArgument(
+                "EXPECTED_VOTES",
+                "expected votes must be at least 1, but 0 was given. Specify the total votes of all nodes in the cluster.");
         await ChangeQuorumAsync(new QuorumChange.SetExpectedVotes(request.Votes), context.CancellationToken);
         return new Proto.SetExpectedVotesResponse { VotesNeeded = records.QuorumStates.Current?.State.Needed ?? 0 };
     }
 
-    public override async Task<Proto.CancelWaitForAllResponse> CancelWaitForAll(Proto.CancelWaitForAllRequest request, ServerCallContext context)
+    public override async Task<Proto.CancelWaitForAllResponse> CancelWaitForAll(
+        Proto.CancelWaitForAllRequest request, ServerCallContext context)
     {
         await ChangeQuorumAsync(new QuorumChange.CancelWaitForAll(), context.CancellationToken);
         return new Proto.CancelWaitForAllResponse();
@@ -70,7 +81,8 @@ internal sealed class AdminApi(
     /// <summary>Reports what a reload of the files would change. If requested, also applies the changes that need no restart.</summary>
     public override async Task<Proto.ReloadResponse> Reload(Proto.ReloadRequest request, ServerCallContext context)
     {
-        var response = await reload.RunAsync(request is { Apply: true, Everywhere: false }, context.CancellationToken).WithStoppedAsRpcError();
+        var response = await reload.RunAsync(request is { Apply: true, Everywhere: false }, context.CancellationToken)
+            .WithStoppedAsRpcError();
         if (request is { Apply: true, Everywhere: true } && response.Mistakes.Count == 0)
         {
             await ReloadOnAllMembersAsync(context.CancellationToken).WithStoppedAsRpcError();
@@ -80,13 +92,19 @@ internal sealed class AdminApi(
         return response;
     }
 
-    public override async Task<Proto.GetConfigurationResponse> GetConfiguration(Proto.GetConfigurationRequest request, ServerCallContext context)
+    public override async Task<Proto.GetConfigurationResponse> GetConfiguration(
+        Proto.GetConfigurationRequest request, ServerCallContext context)
     {
-        var (configuration, resources) = await host.QueryAsync(static ring => (ring.Node.Configuration, ring.Node.Resources), context.CancellationToken).WithStoppedAsRpcError();
+        var (configuration, resources) = await host
+            .QueryAsync(static ring => (ring.Node.Configuration, ring.Node.Resources), context.CancellationToken)
+            .WithStoppedAsRpcError();
         return _protoConfiguration.ToProto(configuration, resources);
     }
 
-    /// <summary>Asks every member to reload its configuration file. A member that does not respond in time shows up in the configuration report that follows.</summary>
+    /// <summary>
+    /// Asks every member to reload its configuration file. A member that does not respond in time shows up in the configuration report that
+    /// follows.
+    /// </summary>
     private async Task ReloadOnAllMembersAsync(CancellationToken cancellationToken)
     {
         var requestId = (ulong)Random.Shared.NextInt64(1, long.MaxValue);
@@ -97,7 +115,8 @@ internal sealed class AdminApi(
         {
             for (var revision = records.Configurations.LastRevision; ; revision = records.Configurations.LastRevision)
             {
-                var (files, members) = await host.QueryAsync(static ring => (ring.Node.Configuration.Files, ring.Node.View?.Members.Count), linked.Token);
+                var (files, members) = await host.QueryAsync(
+                    static ring => (ring.Node.Configuration.Files, ring.Node.View?.Members.Count), linked.Token);
                 if (files.Count(file => file.ReloadRequestId == requestId) >= Math.Max(files.Count, 1) || members is null) return;
                 await records.Configurations.WaitForNewerRevisionAsync(revision, linked.Token);
             }
@@ -108,7 +127,8 @@ internal sealed class AdminApi(
         }
     }
 
-    public override Task<Proto.WhoAmIResponse> WhoAmI(Proto.WhoAmIRequest request, ServerCallContext context) => Task.FromResult(whoAmI(context, request.Can));
+    public override Task<Proto.WhoAmIResponse> WhoAmI(Proto.WhoAmIRequest request, ServerCallContext context) =>
+        Task.FromResult(whoAmI(context, request.Can));
 
     private async Task ChangeQuorumAsync(QuorumChange change, CancellationToken cancellationToken)
     {
@@ -117,9 +137,13 @@ internal sealed class AdminApi(
         {
             await host.InvokeAsync(loop => loop.Node.ChangeQuorum(loop.Now, change, tag, loop), cancellationToken).WithStoppedAsRpcError();
             var ended = await Task.WhenAny(done, host.Completion).WaitAsync(VoteChangeTimeout, time, cancellationToken);
-            if (ended != done) throw ApiErrors.DaemonStopped("this node left the cluster before the change was decided. Check the current state on another node.");
+            if (ended != done)
+                throw ApiErrors.DaemonStopped(
+                    "this node left the cluster before the change was decided. Check the current state on another node.");
             if (await done is { } refused)
-                throw RichError.Of(StatusCode.FailedPrecondition, "QUORUM_CHANGE_REFUSED", $"{protoQuorum.Format(refused)}. Nothing was changed.").ToException();
+                throw RichError
+                    .Of(StatusCode.FailedPrecondition, "QUORUM_CHANGE_REFUSED", $"{protoQuorum.Format(refused)}. Nothing was changed.")
+                    .ToException();
         }
         catch (TimeoutException)
         {

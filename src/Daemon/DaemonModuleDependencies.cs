@@ -15,7 +15,9 @@ using Membership.Links;
 
 namespace Membership.Daemon;
 
-/// <summary>What exists once the ring thread is running. <see cref="DaemonModules"/> builds the daemon's modules from these parts.</summary>
+/// <summary>
+/// What exists once the ring thread is running. <see cref="DaemonModules"/> builds the daemon's modules from these parts.
+/// </summary>
 internal sealed record DaemonModuleDependencies
 {
     public required DaemonContext DaemonContext { get; init; }

@@ -22,7 +22,9 @@ using Microsoft.Extensions.Logging;
 namespace Membership.Daemon;
 
 /// <summary>Builds the daemon's modules. Each module receives all its dependencies through its constructor.</summary>
-/// <remarks>To add a module, create it here and add it to <see cref="All"/>. Nothing runs until <see cref="DaemonProcess"/> starts it.</remarks>
+/// <remarks>
+/// To add a module, create it here and add it to <see cref="All"/>. Nothing runs until <see cref="DaemonProcess"/> starts it.
+/// </remarks>
 internal sealed class DaemonModules
 {
     private readonly DaemonModuleDependencies _parts;
@@ -61,7 +63,9 @@ internal sealed class DaemonModules
             problems,
             whatIf,
             CreateReconfigurationModule(reload),
-            new AdminApi(RingHost, CurrentConfiguration, records, node.QuorumFormatter, reload, () => parts.RequestStop("an operator's request"), parts.Access.AccessControl.DescribeCaller, TimeProvider.System),
+            new AdminApi(
+                RingHost, CurrentConfiguration, records, node.QuorumFormatter, reload, () => parts.RequestStop("an operator's request"),
+                parts.Access.AccessControl.DescribeCaller, TimeProvider.System),
             new FaultInjectionApi(RingHost, CurrentConfiguration, parts.CommandLine.AllowFaultInjection),
             new ServiceManagerNotifier(parts.ServiceManager, node, records.Views),
             history,
@@ -96,20 +100,26 @@ internal sealed class DaemonModules
     {
         var (records, views) = (_parts.RingRecords, new ViewProtoMapper(CurrentConfiguration));
         var status = new StatusResponseBuilder(_parts.DaemonContext.Identity, views, _parts.DaemonContext.QuorumFormatter);
-        return new MembershipApi(RingHost, records.Deliveries, records.Views, records.QuorumStates, records.Receipts, problems.GetStatusAsync, status, views, StartupConfiguration.Ring.MessageBytesMax, Incarnation, slowClients, leaving);
+        return new MembershipApi(
+            RingHost, records.Deliveries, records.Views, records.QuorumStates, records.Receipts, problems.GetStatusAsync, status, views,
+            StartupConfiguration.Ring.MessageBytesMax, Incarnation, slowClients, leaving);
     }
 
     private GroupApi CreateGroupApi(SlowClientLog slowClients, FastPathListener? fastPath, CancellationToken leaving)
     {
         var records = _parts.RingRecords;
-        var bytesMax = Math.Min(StartupConfiguration.Ring.MessageBytesMax, ClusterConfiguration.CreateGroupOptions(Self.Id).MessageBytesMax);
-        var services = new GroupClientDependencies(Self.Id, Incarnation, RingHost, records.Groups, _parts.GroupLog, records.Receipts, bytesMax, TimeProvider.System, slowClients) { FastPath = fastPath };
+        var bytesMax = Math.Min(
+            StartupConfiguration.Ring.MessageBytesMax, ClusterConfiguration.CreateGroupOptions(Self.Id).MessageBytesMax);
+        var services = new GroupClientDependencies(
+            Self.Id, Incarnation, RingHost, records.Groups, _parts.GroupLog, records.Receipts, bytesMax, TimeProvider.System,
+            slowClients) { FastPath = fastPath };
         return new GroupApi(services, leaving);
     }
 
     private ReconfigurationModule CreateReconfigurationModule(ConfigurationReloader reload)
     {
-        var follower = new CommittedConfigurationApplier(RingHost, StartupConfiguration, Self, CurrentConfiguration, reload, _parts.ConfigurationSignals, OnCommitted, Logger);
+        var follower = new CommittedConfigurationApplier(
+            RingHost, StartupConfiguration, Self, CurrentConfiguration, reload, _parts.ConfigurationSignals, OnCommitted, Logger);
         return new ReconfigurationModule(new ReloadLoop(_parts.ConfigurationSignals, reload, Logger), follower);
 
         void OnCommitted(ClusterConfiguration committed)
@@ -122,11 +132,16 @@ internal sealed class DaemonModules
     private ProblemMonitor CreateProblemMonitor(ConfigurationReloader reload)
     {
         var (node, records) = (_parts.DaemonContext, _parts.RingRecords);
-        var ring = new RingSnapshotSource<RingSnapshot>(cancel => RingHost.QueryAsync(loop => RingSnapshot.Capture(loop, records.States, _parts.RingMetrics, CurrentConfiguration.Value), cancel), TimeProvider.System);
+        var ring = new RingSnapshotSource<RingSnapshot>(
+            cancel => RingHost.QueryAsync(
+                loop => RingSnapshot.Capture(loop, records.States, _parts.RingMetrics, CurrentConfiguration.Value), cancel),
+            TimeProvider.System);
         var hidden = new HiddenProblemsFile(node.StateDirectory, node.Counters.RecordDiskError);
         _parts.Problems.RestoreHidden(hidden.Read());
         var inspector = new HostInspector(StartupConfiguration.FilePath, node.StateDirectory, TimeProvider.System);
-        var facts = new ProblemFactsCollector(Self, CurrentConfiguration, ring, records.QuorumStates, _parts.ResourceFeed, SampleProcess, inspector, node.QuorumFormatter, _parts.Problems, reload, _parts.CommandLine.AllowFaultInjection);
+        var facts = new ProblemFactsCollector(
+            Self, CurrentConfiguration, ring, records.QuorumStates, _parts.ResourceFeed, SampleProcess, inspector, node.QuorumFormatter,
+            _parts.Problems, reload, _parts.CommandLine.AllowFaultInjection);
         return new ProblemMonitor(RingHost, _parts.Problems, facts.CollectAsync, TimeProvider.System, hidden, facts.GetLocalStateHash);
     }
 
@@ -134,34 +149,46 @@ internal sealed class DaemonModules
     {
         if (!StartupConfiguration.NeedsKeeper) return null;
         var launcher = _parts.ServiceManager.IsStartedBySystemd ? null : new KeeperLauncher(_parts.KeeperDirectory, Self.Name, Logger);
-        return new KeeperSession(_parts.KeeperDirectory, Self.Name, Self.Id, ViewProtoMapper.FormatIncarnationId(Incarnation), RingHost, _parts.ResourceFeed, () => CurrentConfiguration.Value.Find(Self.Id)?.Watchdog, launcher, Logger, TimeProvider.System);
+        return new KeeperSession(
+            _parts.KeeperDirectory, Self.Name, Self.Id, ViewProtoMapper.FormatIncarnationId(Incarnation), RingHost, _parts.ResourceFeed,
+            () => CurrentConfiguration.Value.Find(Self.Id)?.Watchdog, launcher, Logger, TimeProvider.System);
     }
 
     private TelemetrySource CreateTelemetrySource(ProblemMonitor problems)
     {
         var (states, groups) = (_parts.RingRecords.States, StartupConfiguration.Telemetry.Groups);
-        var ring = new RingSnapshotSource<RingTelemetrySnapshot>(cancel => RingHost.QueryAsync(loop => RingTelemetrySnapshot.Capture(loop, states, CurrentConfiguration.Value, _parts.RingMetrics, groups), cancel), TimeProvider.System);
-        return new TelemetrySource(_parts.DaemonContext.Identity, ring, SampleProcess, async cancel => (await problems.GetStatusAsync(cancel)).Problems);
+        var ring = new RingSnapshotSource<RingTelemetrySnapshot>(
+            cancel => RingHost.QueryAsync(
+                loop => RingTelemetrySnapshot.Capture(loop, states, CurrentConfiguration.Value, _parts.RingMetrics, groups), cancel),
+            TimeProvider.System);
+        return new TelemetrySource(
+            _parts.DaemonContext.Identity, ring, SampleProcess, async cancel => (await problems.GetStatusAsync(cancel)).Problems);
     }
 
     private Func<HttpContext, Task<bool>>? CreateWebPage(WhatIfApi whatIf, HistoryModule history, CancellationToken leaving)
     {
         if (StartupConfiguration.Api.PageDetailLevel == PageDetailLevel.Nothing) return null;
         var json = new WebPageJsonSerializer(StartupConfiguration.Api.PageDetailLevel == PageDetailLevel.Reasons);
-        var source = new PageSnapshotSource(_parts.DaemonContext, _membership.BuildStatusAsync, _parts.ResourceFeed, json, () => _parts.Problems.ChangeCount);
+        var source = new PageSnapshotSource(
+            _parts.DaemonContext, _membership.BuildStatusAsync, _parts.ResourceFeed, json, () => _parts.Problems.ChangeCount);
         return new WebPageHandler(source, whatIf, history, json, CurrentConfiguration, leaving).TryHandleAsync;
     }
 
     private Task<DecisionLogFile> ReadDecisionLogAsync(CancellationToken cancellationToken) =>
-        RingHost.QueryAsync(ring => DecisionLogFile.Create(Self.Id, _parts.DecisionLog.Steps, _parts.DecisionLog.IsCut, ring.Now, TimeProvider.System.GetUtcNow()), cancellationToken);
+        RingHost.QueryAsync(
+            ring => DecisionLogFile.Create(
+                Self.Id, _parts.DecisionLog.Steps, _parts.DecisionLog.IsCut, ring.Now, TimeProvider.System.GetUtcNow()), cancellationToken);
 
     private ProcessMetricsSnapshot SampleProcess()
     {
         // Both APIs report slow clients to the same log, so the time since the last one is the same in both.
         var (ring, groups) = (_membership.StreamStats, _groups.ClientStats);
-        var clients = new ClientStreamStats(ring.Connected + groups.Connected, ring.QueuedBytes + groups.QueuedBytes, ring.Closed + groups.Closed, ring.DisconnectedAsSlow + groups.DisconnectedAsSlow, ring.SinceSlowDisconnect);
+        var clients = new ClientStreamStats(
+            ring.Connected + groups.Connected, ring.QueuedBytes + groups.QueuedBytes, ring.Closed + groups.Closed,
+            ring.DisconnectedAsSlow + groups.DisconnectedAsSlow, ring.SinceSlowDisconnect);
         var gauges = new DaemonGauges(clients, _parts.Access.CertificateTimeRemaining, _parts.Witness.GetState()?.Granted);
-        return ProcessMetricsSnapshot.Capture(_parts.DaemonContext.Counters, StartupConfiguration.KeyFile, _parts.DaemonContext.StateDirectory, gauges);
+        return ProcessMetricsSnapshot.Capture(
+            _parts.DaemonContext.Counters, StartupConfiguration.KeyFile, _parts.DaemonContext.StateDirectory, gauges);
     }
 
     private void ReportKeysReloaded(IReadOnlyList<ClusterKey> inUse, IReadOnlyList<ClusterKey> installed)

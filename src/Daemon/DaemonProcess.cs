@@ -32,7 +32,10 @@ using Microsoft.Extensions.Logging;
 namespace Membership.Daemon;
 
 /// <summary>Runs the daemon from the parsed command line to the exit code.</summary>
-/// <remarks>The startup order is configuration, keys, state directory, socket, ring thread, client API. Readiness is reported last. Shutdown runs in reverse order.</remarks>
+/// <remarks>
+/// The startup order is configuration, keys, state directory, socket, ring thread, client API. Readiness is reported last. Shutdown runs in
+/// reverse order.
+/// </remarks>
 internal sealed class DaemonProcess
 {
     private const string SigTerm = "SIGTERM";
@@ -40,10 +43,15 @@ internal sealed class DaemonProcess
     /// <summary>The timeout for leaving the ring gracefully.</summary>
     private static readonly TimeSpan LeaveTimeout = TimeSpan.FromSeconds(5);
 
-    /// <summary>How long to wait for the ring thread to stop after a graceful leave has timed out. After that the thread is considered hung, and the process exits without it.</summary>
+    /// <summary>
+    /// How long to wait for the ring thread to stop after a graceful leave has timed out. After that the thread is considered hung, and the
+    /// process exits without it.
+    /// </summary>
     private static readonly TimeSpan RingStopTimeout = TimeSpan.FromSeconds(1);
 
-    /// <summary>How long clients have to read their last receipts after the node has left the ring. Calls that are still open then are aborted.</summary>
+    /// <summary>
+    /// How long clients have to read their last receipts after the node has left the ring. Calls that are still open then are aborted.
+    /// </summary>
     private static readonly TimeSpan ServerStopTimeout = TimeSpan.FromSeconds(5);
 
     private readonly CommandLine _commandLine;
@@ -82,7 +90,8 @@ internal sealed class DaemonProcess
         _ringLog = new RingEventLogger(_logger, self.Name, _currentConfiguration, TimeProvider.System);
         _historyFile = new HistoryFile(commandLine.StateDirectory, _counters.RecordDiskError);
         _history = new HistoryRecorder(self.Id, _currentConfiguration, _historyFile, TimeProvider.System);
-        _serviceManager = SystemdNotifier.FromEnvironment((state, why) => Log.SystemdNotifyFailed(_logger, state, why, Environment.GetEnvironmentVariable("NOTIFY_SOCKET") ?? ""));
+        _serviceManager = SystemdNotifier.FromEnvironment(
+            (state, why) => Log.SystemdNotifyFailed(_logger, state, why, Environment.GetEnvironmentVariable("NOTIFY_SOCKET") ?? ""));
     }
 
     /// <summary>Runs the daemon until it receives a stop signal or the ring thread ends. Returns the exit code.</summary>
@@ -90,10 +99,12 @@ internal sealed class DaemonProcess
     public static async Task<int> RunAsync(CommandLine commandLine)
     {
         var result = ConfigurationCheck.Read(commandLine.ConfigFile, commandLine.NodeName);
-        if (result.Configuration is not { } configuration) throw new DaemonStartException(ExitCode.Configuration, string.Join('\n', result.Errors));
-        var self = (commandLine.NodeName is { } name ? configuration.FindNode(name) : LocalNodeDetector.Detect(configuration.Nodes)) ?? throw new DaemonStartException(
-            ExitCode.InputOutput,   // systemd retries on this code: a host may boot before its switch and have no address yet
-            $"{commandLine.ConfigFile}: this host ({Dns.GetHostName()}) matches none of the nodes {string.Join(", ", configuration.Nodes.Select(node => node.Name))} by host name or by current IP address. Correct the node names, or start with --node NAME.");
+        if (result.Configuration is not { } configuration)
+            throw new DaemonStartException(ExitCode.Configuration, string.Join('\n', result.Errors));
+        var self = (commandLine.NodeName is { } name ? configuration.FindNode(name) : LocalNodeDetector.Detect(configuration.Nodes))
+            ?? throw new DaemonStartException(
+                ExitCode.InputOutput,   // systemd retries on this code: a host may boot before its switch and have no address yet
+                $"{commandLine.ConfigFile}: this host ({Dns.GetHostName()}) matches none of the nodes {string.Join(", ", configuration.Nodes.Select(node => node.Name))} by host name or by current IP address. Correct the node names, or start with --node NAME.");
         using var loggers = LogSetup.CreateLoggerFactory(commandLine.LogFormat ?? LogSetup.DefaultFormat, commandLine.LogLevel);
         var daemon = new DaemonProcess(commandLine, loggers, configuration, self);
         foreach (var warning in result.Warnings) Log.ConfigurationWarning(daemon._logger, warning.ToString());
@@ -109,24 +120,31 @@ internal sealed class DaemonProcess
 
     private async Task<int> RunAsync()
     {
-        using var failures = BackgroundTaskSupervisor.SubscribeToFailures(_logger, _stopRequested, static exception => exception is RingStoppedException);
+        using var failures = BackgroundTaskSupervisor.SubscribeToFailures(
+            _logger, _stopRequested, static exception => exception is RingStoppedException);
         var logging = _ringLog.RunAsync();
         logging.StopProcessOnFailure("ring event logging");
         using var term = Signals.Register(PosixSignal.SIGTERM, () => _stopRequested.TrySetResult(SigTerm));
         using var interrupt = Signals.Register(PosixSignal.SIGINT, () => _stopRequested.TrySetResult("SIGINT"));
         using var hangup = Signals.Register(PosixSignal.SIGHUP, _configurationSignals.RequestReload);
-        var keys = ConfigurationReloader.ReadKeys(_startupConfiguration.KeyFile, out var errors) ?? throw new DaemonStartException(ExitCode.Configuration, string.Join('\n', errors));
+        var keys = ConfigurationReloader.ReadKeys(_startupConfiguration.KeyFile, out var errors)
+            ?? throw new DaemonStartException(ExitCode.Configuration, string.Join('\n', errors));
         WitnessSetup.ValidateNodeCertificate(_startupConfiguration, _self);
         using var state = OpenStateDirectory();
-        _currentConfiguration.Value = CommittedConfigurationApplier.ResolveStartupConfiguration(_startupConfiguration, state.QuorumRecord, out var parseError);
+        _currentConfiguration.Value = CommittedConfigurationApplier.ResolveStartupConfiguration(
+            _startupConfiguration, state.QuorumRecord, out var parseError);
         if (parseError.Length > 0) Log.ConfigurationNotUnderstood(_logger, _self.Name, parseError);
-        var access = ClientAccessModule.Open(_startupConfiguration, _self, _socketPath, _logger, _counters, TimeProvider.System, _history.RecordCommand);
+        var access = ClientAccessModule.Open(
+            _startupConfiguration, _self, _socketPath, _logger, _counters, TimeProvider.System, _history.RecordCommand);
 
         Span<byte> random = stackalloc byte[20];
         RandomNumberGenerator.Fill(random);
         var incarnation = new IncarnationId(BitConverter.ToUInt64(random), BitConverter.ToUInt64(random[8..]));
         var seed = BitConverter.ToInt32(random[16..]);
-        Log.Starting(_logger, DaemonVersion.Text, _startupConfiguration.ClusterName, _self.Name, _self.Id.Value, ViewProtoMapper.FormatIncarnationId(incarnation.ShortId), _startupConfiguration.Timing.Profile, seed, _startupConfiguration.FilePath, _startupConfiguration.Digest.ToString("x16", null));
+        Log.Starting(
+            _logger, DaemonVersion.Text, _startupConfiguration.ClusterName, _self.Name, _self.Id.Value,
+            ViewProtoMapper.FormatIncarnationId(incarnation.ShortId), _startupConfiguration.Timing.Profile, seed,
+            _startupConfiguration.FilePath, _startupConfiguration.Digest.ToString("x16", null));
         if (_commandLine.AllowFaultInjection) Log.FaultInjectionAllowed(_logger);
         _counters.SetKeys(keys);
         var identity = new DaemonIdentity(_currentConfiguration, _self, incarnation, _commandLine.AllowFaultInjection);
@@ -134,10 +152,14 @@ internal sealed class DaemonProcess
         if (state.QuorumRecord is { } record) feed.QuorumPersisted(record);
         using var keeper = AcquireKeeperDirectory();
         var resources = keeper?.Feed ?? new ResourceOutputRouter(null);
-        var observer = new RingObserver(_self.Id, incarnation.ShortId, _records, OnRingEvent, feed, resources, _lockEventRouter, _configurationSignals, _problems);
+        var observer = new RingObserver(
+            _self.Id, incarnation.ShortId, _records, OnRingEvent, feed, resources, _lockEventRouter, _configurationSignals, _problems);
         await using var host = StartRing(keys, incarnation, seed, state, observer);
         var witness = WitnessSetup.CreateClientSupervisor(_currentConfiguration.Value, _self, incarnation, feed, host, _logger);
-        var node = new DaemonContext(host, identity, _records.QuorumStates, new QuorumProtoMapper(_currentConfiguration, new ViewProtoMapper(_currentConfiguration), witness.GetState), _counters, _commandLine.StateDirectory, _logger);
+        var node = new DaemonContext(
+            host, identity, _records.QuorumStates,
+            new QuorumProtoMapper(_currentConfiguration, new ViewProtoMapper(_currentConfiguration), witness.GetState), _counters,
+            _commandLine.StateDirectory, _logger);
         var code = await ServeAsync(new DaemonModuleDependencies
         {
             DaemonContext = node,
@@ -173,7 +195,9 @@ internal sealed class DaemonProcess
         using var leaving = new CancellationTokenSource();
         await using var fastPath = access.OpenFastPathListener(node.Host.Clients, MaxRequestBytes);
         var built = new DaemonModules(parts, fastPath, leaving.Token);
-        await using var telemetry = await DaemonTelemetry.StartAsync(node.Identity, built.TelemetrySource, node.Host.Clock, _commandLine.PageEndpoint ?? _startupConfiguration.Api.PageEndpoint, _loggers, built.WebPageRequestHandler);
+        await using var telemetry = await DaemonTelemetry.StartAsync(
+            node.Identity, built.TelemetrySource, node.Host.Clock, _commandLine.PageEndpoint ?? _startupConfiguration.Api.PageEndpoint,
+            _loggers, built.WebPageRequestHandler);
         Volatile.Write(ref _telemetry, telemetry);
         IReadOnlyList<IDaemonModule> modules = [.. built.All, telemetry];
         _configurationSignals.NotifyChanged();   // triggers the initial check of the committed configuration
@@ -188,7 +212,10 @@ internal sealed class DaemonProcess
         _serviceManager.NotifyReady($"node {_self.Name} of {_startupConfiguration.ClusterName}: looking for other nodes");
 
         using var backgroundStop = new CancellationTokenSource();
-        var backgroundLoops = Task.WhenAll(modules.SelectMany(module => module.Start(backgroundStop.Token)).Select(loop => BackgroundTaskSupervisor.SuperviseAsync(loop, _stopRequested)).ToList());
+        var backgroundLoops = Task.WhenAll(
+            modules.SelectMany(module => module.Start(backgroundStop.Token))
+                .Select(loop => BackgroundTaskSupervisor.SuperviseAsync(loop, _stopRequested))
+                .ToList());
         await Task.WhenAny(_stopRequested.Task, node.Host.Completion);
         var signal = _stopRequested.Task.IsCompleted ? await _stopRequested.Task : null;
         _serviceManager.NotifyStopping();
@@ -211,7 +238,8 @@ internal sealed class DaemonProcess
     {
         try
         {
-            var state = StateDirectory.Open(_commandLine.StateDirectory, _commandLine.AcceptNewIdentity, onWriteFailed: _counters.RecordDiskError);
+            var state = StateDirectory.Open(
+                _commandLine.StateDirectory, _commandLine.AcceptNewIdentity, onWriteFailed: _counters.RecordDiskError);
             if (state.LoadWarning is { } warning) Log.StateDirectoryWarning(_logger, _commandLine.StateDirectory, warning);
             return state;
         }
@@ -224,14 +252,24 @@ internal sealed class DaemonProcess
     private int MaxRequestBytes => Math.Max((2 * _startupConfiguration.Ring.MessageBytesMax) + 65536, LockApi.RequestBytesMax);
 
     private string KeeperDirectory =>
-        Path.GetFullPath(_commandLine.KeeperDirectory ?? (_serviceManager.IsStartedBySystemd ? CommandLine.DefaultKeeperDirectory : Path.Combine(_commandLine.StateDirectory, "keeper")));
+        Path.GetFullPath(
+            _commandLine.KeeperDirectory
+            ?? (_serviceManager.IsStartedBySystemd
+                ? CommandLine.DefaultKeeperDirectory
+                : Path.Combine(_commandLine.StateDirectory, "keeper")));
 
     /// <summary>Opens this node's keeper directory. Returns null if the configuration needs no keeper.</summary>
     private KeeperDirectoryLock? AcquireKeeperDirectory() => !_startupConfiguration.NeedsKeeper
         ? null
-        : KeeperDirectoryLock.Acquire(KeeperDirectory, lease => new ConsumerResourceRunner(_self, KeeperDirectory, lease, () => ReplicationOptions.LeaseDurationFor(_currentConfiguration.Value.Timing.LinkDownTimeout), _logger, TimeProvider.System));
+        : KeeperDirectoryLock.Acquire(
+            KeeperDirectory,
+            lease => new ConsumerResourceRunner(
+                _self, KeeperDirectory, lease,
+                () => ReplicationOptions.LeaseDurationFor(_currentConfiguration.Value.Timing.LinkDownTimeout), _logger,
+                TimeProvider.System));
 
-    private RingHost StartRing(IReadOnlyList<ClusterKey> keys, IncarnationId incarnation, int seed, StateDirectory state, RingObserver observer)
+    private RingHost StartRing(
+        IReadOnlyList<ClusterKey> keys, IncarnationId incarnation, int seed, StateDirectory state, RingObserver observer)
     {
         var options = new RingHostOptions
         {
@@ -242,8 +280,15 @@ internal sealed class DaemonProcess
             FaultSeed = seed,
         };
         var start = new NodeStartOptions(
-            _currentConfiguration.Value.CreateLinkOptions(_self.Id, keys), _currentConfiguration.Value.CreateTotemOptions(_self.Id), _startupConfiguration.CreateQuorumOptions(_self.Id), state.QuorumRecord, ClusterConfiguration.CreateGroupOptions(_self.Id), incarnation, state.RingSequence, state.RingSequence, seed)
-        { ConfigurationText = ConfigurationDigest.ToCanonicalText(_startupConfiguration), Resources = _startupConfiguration.Resources, PersistedTables = state.Tables, DecisionRecorder = _decisions };
+            _currentConfiguration.Value.CreateLinkOptions(_self.Id, keys), _currentConfiguration.Value.CreateTotemOptions(_self.Id),
+            _startupConfiguration.CreateQuorumOptions(_self.Id), state.QuorumRecord, ClusterConfiguration.CreateGroupOptions(_self.Id),
+            incarnation, state.RingSequence, state.RingSequence, seed)
+        {
+            ConfigurationText = ConfigurationDigest.ToCanonicalText(_startupConfiguration),
+            Resources = _startupConfiguration.Resources,
+            PersistedTables = state.Tables,
+            DecisionRecorder = _decisions,
+        };
         try
         {
             return RingHost.Start(options, start, new AesGcmSuite(), observer, state);
@@ -270,11 +315,15 @@ internal sealed class DaemonProcess
         }
         catch (Exception error) when (error is IOException or UnauthorizedAccessException or System.Net.Sockets.SocketException)
         {
-            throw new DaemonStartException(ExitCode.InputOutput, $"cannot listen for clients at {_socketPath}{(_startupConfiguration.Api.Tcp is { } tcp ? $" and {tcp}" : "")}: {error.Message} Choose another socket with --socket PATH, or correct api.tcp.");
+            throw new DaemonStartException(
+                ExitCode.InputOutput,
+                $"cannot listen for clients at {_socketPath}{(_startupConfiguration.Api.Tcp is { } tcp ? $" and {tcp}" : "")}: {error.Message} Choose another socket with --socket PATH, or correct api.tcp.");
         }
     }
 
-    /// <summary>Leaves the ring unless the ring thread has already ended. Returns the thread's exit status, or null if the thread hangs.</summary>
+    /// <summary>
+    /// Leaves the ring unless the ring thread has already ended. Returns the thread's exit status, or null if the thread hangs.
+    /// </summary>
     /// <param name="signal">The reason for the shutdown, or null if the ring thread ended by itself.</param>
     private async Task<RingThreadExit?> LeaveRingAsync(RingHost host, string? signal)
     {
@@ -302,7 +351,8 @@ internal sealed class DaemonProcess
         return exit;
     }
 
-    // Every accepted message has a receipt by now. Slow clients get time to read their receipts, because stopping the server would reset their streams.
+    // Every accepted message has a receipt by now. Slow clients get time to read their receipts, because stopping the server would reset
+    // their streams.
     private async Task EndCallsAsync(IReadOnlyList<IDaemonModule> modules, CancellationToken limit)
     {
         try
@@ -311,7 +361,8 @@ internal sealed class DaemonProcess
         }
         catch (OperationCanceledException)
         {
-            Log.ReceiptsNotRead(_logger, _self.Name, modules.Sum(static module => module.OpenCallCount), (long)ServerStopTimeout.TotalMilliseconds);
+            Log.ReceiptsNotRead(
+                _logger, _self.Name, modules.Sum(static module => module.OpenCallCount), (long)ServerStopTimeout.TotalMilliseconds);
         }
     }
 }

@@ -5,7 +5,9 @@ using Membership.Daemon.Views;
 
 namespace Membership.Daemon;
 
-/// <summary>The stores that hold the ring thread's events for the gRPC services to read. Only <see cref="RingObserver"/> writes to them.</summary>
+/// <summary>
+/// The stores that hold the ring thread's events for the gRPC services to read. Only <see cref="RingObserver"/> writes to them.
+/// </summary>
 /// <param name="Deliveries">Recent messages and views, in total order.</param>
 /// <param name="Views">Recent views.</param>
 /// <param name="QuorumStates">Recent quorum states.</param>
@@ -14,7 +16,13 @@ namespace Membership.Daemon;
 /// <param name="Receipts">The senders that are waiting for the receipt of a message.</param>
 /// <param name="States">The membership state of each configured node.</param>
 internal sealed record RingEventStores(
-    DeliveryLog Deliveries, ViewHistory Views, QuorumHistory QuorumStates, PendingChanges Changes, GroupEventRouter Groups, ReceiptTable Receipts, NodeStateTracker States)
+    DeliveryLog Deliveries,
+    ViewHistory Views,
+    QuorumHistory QuorumStates,
+    PendingChanges Changes,
+    GroupEventRouter Groups,
+    ReceiptTable Receipts,
+    NodeStateTracker States)
 {
     /// <summary>The history of the cluster's committed configuration and of the configuration files that its members reported.</summary>
     public ConfigurationHistory Configurations { get; } = new();

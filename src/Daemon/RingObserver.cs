@@ -15,9 +15,19 @@ using Membership.Totem;
 
 namespace Membership.Daemon;
 
-/// <summary>Routes the node's events to the components that store or act on them: the delivery log, view history, receipts, node states, log and feeds. Called on the ring thread.</summary>
+/// <summary>
+/// Routes the node's events to the components that store or act on them: the delivery log, view history, receipts, node states, log and
+/// feeds. Called on the ring thread.
+/// </summary>
 internal sealed class RingObserver(
-    NodeId self, ulong incarnation, RingEventStores records, Action<RingEvent> logLine, WitnessReportSource? witness = null, ResourceOutputRouter? resources = null, LockEventRouter? locks = null, ConfigurationSignals? configuration = null,
+    NodeId self,
+    ulong incarnation,
+    RingEventStores records,
+    Action<RingEvent> logLine,
+    WitnessReportSource? witness = null,
+    ResourceOutputRouter? resources = null,
+    LockEventRouter? locks = null,
+    ConfigurationSignals? configuration = null,
     ProblemRegistry? problems = null) : IRingObserver
 {
     /// <summary>The ring metrics that this observer collects for telemetry.</summary>
@@ -44,7 +54,8 @@ internal sealed class RingObserver(
 
     public void OnMessageAccepted(ulong counter) => Metrics.RecordMessageAccepted(counter, _now);
 
-    public void OnTokenVisited(TimeSpan duration, TotemCounters counters) => Metrics.RecordTokenVisit(duration, counters.MeasuredRotations, counters.LastRotationNanoseconds);
+    public void OnTokenVisited(TimeSpan duration, TotemCounters counters) =>
+        Metrics.RecordTokenVisit(duration, counters.MeasuredRotations, counters.LastRotationNanoseconds);
 
     public void OnInputMeasured(string input, TimeSpan cpuTime, Instant now) => Metrics.Inputs.RecordCpuTime(input, cpuTime, now);
 
@@ -121,7 +132,8 @@ internal sealed class RingObserver(
 
     public void KeeperKnown() => resources?.StartExtendingLease();
 
-    public void LeaseRenewed(Instant until) => resources?.RecordLeaseRenewal(until.Nanoseconds + _nowMonotonicNanoseconds - _now.Nanoseconds);
+    public void LeaseRenewed(Instant until) =>
+        resources?.RecordLeaseRenewal(until.Nanoseconds + _nowMonotonicNanoseconds - _now.Nanoseconds);
 
     public void OnLockEvent(in LockEvent lockEvent) => locks?.NotifyClient(lockEvent, _wakeups);
 
@@ -154,7 +166,10 @@ internal sealed class RingObserver(
         _wakeups.WakeDeferred();
     }
 
-    /// <summary>Publishes the resource state, then completes the finished operations. In this order, a caller whose operation has completed always sees its effect.</summary>
+    /// <summary>
+    /// Publishes the resource state, then completes the finished operations. In this order, a caller whose operation has completed always
+    /// sees its effect.
+    /// </summary>
     private void PublishResources()
     {
         if (resources is null) return;

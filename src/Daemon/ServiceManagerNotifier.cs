@@ -5,13 +5,16 @@ using Membership.KeeperContract;
 
 namespace Membership.Daemon;
 
-/// <summary>Sends watchdog keep-alives to systemd while the ring thread is responsive, and reports the current view as the unit's status.</summary>
+/// <summary>
+/// Sends watchdog keep-alives to systemd while the ring thread is responsive, and reports the current view as the unit's status.
+/// </summary>
 /// <param name="manager">The service manager to notify.</param>
 /// <param name="node">The local node.</param>
 /// <param name="views">The history of recent views.</param>
 internal sealed class ServiceManagerNotifier(SystemdNotifier manager, DaemonContext node, ViewHistory views) : IDaemonModule
 {
-    public IEnumerable<Task> Start(CancellationToken cancellationToken) => [FeedWatchdogAsync(cancellationToken), ReportViewsAsync(cancellationToken)];
+    public IEnumerable<Task> Start(CancellationToken cancellationToken) =>
+        [FeedWatchdogAsync(cancellationToken), ReportViewsAsync(cancellationToken)];
 
     private async Task FeedWatchdogAsync(CancellationToken cancellationToken)
     {
@@ -48,7 +51,8 @@ internal sealed class ServiceManagerNotifier(SystemdNotifier manager, DaemonCont
             {
                 await views.WaitForNewerRevisionAsync(revision, cancellationToken);
                 if (views.LastRegularView is { } installed)
-                    manager.NotifyStatus($"node {node.Identity.Self.Name} of {node.CurrentConfiguration.Value.ClusterName}: view {installed.View.Number} with {installed.View.Members.Count} of {node.CurrentConfiguration.Value.Nodes.Count} nodes");
+                    manager.NotifyStatus(
+                        $"node {node.Identity.Self.Name} of {node.CurrentConfiguration.Value.ClusterName}: view {installed.View.Number} with {installed.View.Members.Count} of {node.CurrentConfiguration.Value.Nodes.Count} nodes");
             }
         }
         catch (OperationCanceledException)

@@ -2,26 +2,36 @@ using Membership.Quorum;
 
 namespace Membership.Dlm;
 
-/// <summary>Searches the wait-for graph for a <see cref="DeadlockCycle"/> through one work unit, the target. Results are cached across the searches of one lock operation.</summary>
+/// <summary>
+/// Searches the wait-for graph for a <see cref="DeadlockCycle"/> through one work unit, the target. Results are cached across the searches
+/// of one lock operation.
+/// </summary>
 /// <remarks>
-/// An entry that was visited without reaching the target is not visited again. This is sound because only the target starts new waits within an operation.
-/// All searches of one operation together are therefore linear in the number of waiters, and each finds the same cycle by the same path as an uncached search.
+/// An entry that was visited without reaching the target is not visited again. This is sound because only the target starts new waits
+/// within an operation. All searches of one operation together are therefore linear in the number of waiters, and each finds the same cycle
+/// by the same path as an uncached search.
 /// </remarks>
 internal sealed class DeadlockDetector
 {
     /// <summary>For a work unit with more locks than this, the quick check for "has no waiters" is skipped.</summary>
     private const int QuickCheckLocksMax = 2 * LockOperation.BatchLocksMax;
 
-    private readonly Dictionary<LockEntry, LockEntry?> _predecessors = [];     // each waiting entry visited, with its predecessor on the path
-    private readonly HashSet<AdditionalWorkUnitLocks> _expandedWorkUnits = [];                    // work units whose waiting entries have all been visited
-    private readonly Dictionary<AdditionalWorkUnitLocks, List<LockEntry>> _waitingEntriesByWorkUnit = [];   // each work unit's waiting entries at its first visit
+    // Each waiting entry visited, with its predecessor on the path.
+    private readonly Dictionary<LockEntry, LockEntry?> _predecessors = [];
+    // Work units whose waiting entries have all been visited.
+    private readonly HashSet<AdditionalWorkUnitLocks> _expandedWorkUnits = [];
+    // Each work unit's waiting entries at its first visit.
+    private readonly Dictionary<AdditionalWorkUnitLocks, List<LockEntry>> _waitingEntriesByWorkUnit = [];
     private readonly Queue<LockEntry> _frontier = new();
     private readonly List<LockEntry> _visitedThisSearch = [];                      // visited by the current search
     private readonly List<AdditionalWorkUnitLocks> _expandedThisSearch = [];
-    private readonly HashSet<LockQueue> _uncontendedQueues = [];                       // locks on which the target has an entry that nobody waits for
-    private Dictionary<LockEntry, (int Compared, int All)> _checkedWaiters = [];    // per waiter: the modes already checked against it and those ahead of it, and the modes that they request
+    // Locks on which the target has an entry that nobody waits for.
+    private readonly HashSet<LockQueue> _uncontendedQueues = [];
+    // Per waiter: the modes already checked against it and those ahead of it, and the modes that they request.
+    private Dictionary<LockEntry, (int Compared, int All)> _checkedWaiters = [];
     private Dictionary<LockQueue, (int Compared, LockEntry? Except)> _checkedHolders = [];
-    private readonly Dictionary<(LockOwner, ulong), (List<LockEntry> Path, int From)> _pathsToTarget = [];   // work units known to wait for the target, each with its path
+    // Work units known to wait for the target, each with its path.
+    private readonly Dictionary<(LockOwner, ulong), (List<LockEntry> Path, int From)> _pathsToTarget = [];
     private (LockOwner? Owner, ulong Work) _targetWorkUnit;
     private bool _hasNoWaiters;
     private bool _hasSearchedAllWaits;
@@ -45,7 +55,10 @@ internal sealed class DeadlockDetector
         ClearQueueCaches();
     }
 
-    /// <summary>Returns the cycle that this entry created for its work unit, or null if there is none. Of several cycles, returns the one through the work unit's oldest waiting entry.</summary>
+    /// <summary>
+    /// Returns the cycle that this entry created for its work unit, or null if there is none. Of several cycles, returns the one through
+    /// the work unit's oldest waiting entry.
+    /// </summary>
     public DeadlockCycle? FindCycle(LockEntry cause)
     {
         var isNew = _targetWorkUnit != (cause.Owner, cause.WorkUnit);
@@ -56,7 +69,8 @@ internal sealed class DeadlockDetector
         foreach (var wait in _hasSearchedAllWaits ? [cause] : GetWaitingEntries(cause))
         {
             if (SearchFrom(wait) is not { } path) continue;
-            for (var index = 1; index < path.Count && wait.WorkUnit == cause.WorkUnit; index++) _pathsToTarget.TryAdd((path[index].Owner, path[index].WorkUnit), (path, index));
+            for (var index = 1; index < path.Count && wait.WorkUnit == cause.WorkUnit; index++)
+                _pathsToTarget.TryAdd((path[index].Owner, path[index].WorkUnit), (path, index));
             return DeadlockCycle.FromPath(path);
         }
 
@@ -65,8 +79,9 @@ internal sealed class DeadlockDetector
     }
 
     /// <summary>
-    /// Returns all cycles through this entry's work unit after others started to wait for it. They are ordered by request number, because a table restored from a snapshot does not know the arrival order.
-    /// The caller must break each cycle, by refusing its victim, before it reads the next one.
+    /// Returns all cycles through this entry's work unit after others started to wait for it. They are ordered by request number, because a
+    /// table restored from a snapshot does not know the arrival order. The caller must break each cycle, by refusing its victim, before it
+    /// reads the next one.
     /// </summary>
     public IEnumerable<DeadlockCycle> FindAllCycles(LockEntry cause)
     {
@@ -78,13 +93,22 @@ internal sealed class DeadlockDetector
         }
     }
 
-    /// <summary>Returns true if the entry is the first lock of its work unit and not granted, so the work unit holds nothing. A request resent after a view change may already have further locks; protocol version 0 ignores those.</summary>
-    private bool WorkUnitHoldsNothing(LockEntry cause) => cause is { HeldMode: null, FirstRequestOfWorkUnit: 0 } && (ProtocolVersion < ProtocolFeatures.WorkUnitDeadlocks || cause.Owner.AdditionalLocksOf(cause.WorkUnit) is null);
+    /// <summary>
+    /// Returns true if the entry is the first lock of its work unit and not granted, so the work unit holds nothing. A request resent after
+    /// a view change may already have further locks; protocol version 0 ignores those.
+    /// </summary>
+    private bool WorkUnitHoldsNothing(LockEntry cause) =>
+        cause is { HeldMode: null, FirstRequestOfWorkUnit: 0 }
+        && (ProtocolVersion < ProtocolFeatures.WorkUnitDeadlocks || cause.Owner.AdditionalLocksOf(cause.WorkUnit) is null);
 
     /// <summary>Returns the waiting entries of an entry's work unit, oldest first.</summary>
-    private static IEnumerable<LockEntry> GetWaitingEntries(LockEntry entry) => entry.Owner.GetWorkUnitLocks(entry.WorkUnit).Where(static one => one.WantedMode is not null);
+    private static IEnumerable<LockEntry> GetWaitingEntries(LockEntry entry) =>
+        entry.Owner.GetWorkUnitLocks(entry.WorkUnit).Where(static one => one.WantedMode is not null);
 
-    /// <summary>Returns a cycle built from a cached path, or null. When one operation requests many locks from a work unit that waits for the target, only the first request needs a full search. Later ones check just the holders and earlier waiters.</summary>
+    /// <summary>
+    /// Returns a cycle built from a cached path, or null. When one operation requests many locks from a work unit that waits for the
+    /// target, only the first request needs a full search. Later ones check just the holders and earlier waiters.
+    /// </summary>
     private List<LockEntry>? FindCachedPath(LockEntry cause)
     {
         if (_pathsToTarget.Count == 0 || cause is { SemaphoreSlots: > 1, HeldMode: null }) return null;
@@ -92,27 +116,36 @@ internal sealed class DeadlockDetector
         foreach (var other in cause.Queue.GetEntriesAhead(cause))
         {
             VisitedEntryCount++;
-            if (!LockModes.IsCompatibleWithAll(other.WantedMode!.Value, modes) && CachedPathVia(cause, other) is { } path) return path;   // waiters have Wanted set
+            // Waiters have Wanted set.
+            if (!LockModes.IsCompatibleWithAll(other.WantedMode!.Value, modes) && CachedPathVia(cause, other) is { } path) return path;
             modes |= LockModes.ToMask(other.WantedMode.Value);
         }
 
         for (var holder = cause.Queue.Holders.First; holder is not null; holder = holder.Next)
         {
             VisitedEntryCount++;
-            if (holder != cause && !holder.IsCached && !LockModes.IsCompatibleWithAll(holder.HeldMode!.Value, modes) && CachedPathVia(cause, holder) is { } path) return path;   // holders have Held set
+            // Holders have Held set.
+            if (holder != cause && !holder.IsCached && !LockModes.IsCompatibleWithAll(holder.HeldMode!.Value, modes)
+                && CachedPathVia(cause, holder) is { } path)
+                return path;
         }
 
         return null;
     }
 
     private List<LockEntry>? CachedPathVia(LockEntry cause, LockEntry blocker) =>
-        !blocker.Owner.HasNodeLeftView && !blocker.Owner.HasEnded && _pathsToTarget.TryGetValue((blocker.Owner, blocker.WorkUnit), out var known) ? [cause, .. known.Path.Skip(known.From)] : null;
+        !blocker.Owner.HasNodeLeftView && !blocker.Owner.HasEnded
+            && _pathsToTarget.TryGetValue((blocker.Owner, blocker.WorkUnit), out var known)
+            ? [cause, .. known.Path.Skip(known.From)]
+            : null;
 
     /// <summary>Searches breadth-first for a path from a waiting entry back to its own work unit. Returns null if there is none.</summary>
     private List<LockEntry>? SearchFrom(LockEntry first)
     {
         // A work unit's first lock may itself belong to another work unit. That is a different target, so the cache does not apply.
-        if (_targetWorkUnit != (first.Owner, first.WorkUnit)) return new DeadlockDetector { ProtocolVersion = ProtocolVersion, _targetWorkUnit = (first.Owner, first.WorkUnit) }.SearchFrom(first);
+        if (_targetWorkUnit != (first.Owner, first.WorkUnit))
+            return new DeadlockDetector { ProtocolVersion = ProtocolVersion, _targetWorkUnit = (first.Owner, first.WorkUnit) }
+                .SearchFrom(first);
         _visitedThisSearch.Clear();
         _expandedThisSearch.Clear();
         _frontier.Clear();
@@ -135,7 +168,10 @@ internal sealed class DeadlockDetector
         _hasNoWaiters = _hasSearchedAllWaits = false;
     }
 
-    /// <summary>Returns true if nobody waits for any lock of the target, so it cannot be in a cycle. Further requests of the same operation join the end of their queues and add no waiters.</summary>
+    /// <summary>
+    /// Returns true if nobody waits for any lock of the target, so it cannot be in a cycle. Further requests of the same operation join the
+    /// end of their queues and add no waiters.
+    /// </summary>
     private bool HasNoWaiters(LockEntry cause, bool isNew)
     {
         if (!isNew) return _hasNoWaiters = _hasNoWaiters && _uncontendedQueues.Add(cause.Queue) && !IsWaitedFor(cause);
@@ -151,13 +187,16 @@ internal sealed class DeadlockDetector
     }
 
     private static bool IsWaitedFor(LockEntry entry) =>
-        entry.HeldMode is null ? entry.Next is not null : entry.Queue.Waiters.First is not null || entry.Queue.PendingConversions.Count > (entry.WantedMode is null ? 0 : 1);
+        entry.HeldMode is null
+            ? entry.Next is not null
+            : entry.Queue.Waiters.First is not null || entry.Queue.PendingConversions.Count > (entry.WantedMode is null ? 0 : 1);
 
     /// <summary>Returns true if this entry waits directly for the target. Queues every other work unit that it waits for.</summary>
     private bool WaitsForTarget(LockEntry wait)
     {
         if (wait is { SemaphoreSlots: > 1, HeldMode: null }) return false;
-        var modes = LockModes.ToMask(wait.WantedMode!.Value);   // accumulates the modes of this waiter and of those that must be served first
+        // Accumulates the modes of this waiter and of those that must be served first.
+        var modes = LockModes.ToMask(wait.WantedMode!.Value);
         return VisitEarlierWaiters(wait, ref modes) || VisitHolders(wait, modes);
     }
 
@@ -175,7 +214,8 @@ internal sealed class DeadlockDetector
                 break;
             }
 
-            if (!LockModes.IsCompatibleWithAll(other.WantedMode!.Value, modes) && VisitBlocker(other, wait)) return true;   // waiters have Wanted set
+            // Waiters have Wanted set.
+            if (!LockModes.IsCompatibleWithAll(other.WantedMode!.Value, modes) && VisitBlocker(other, wait)) return true;
             passed.Add((other, modes | known.Compared));
             modes |= LockModes.ToMask(other.WantedMode.Value);
         }
@@ -192,7 +232,10 @@ internal sealed class DeadlockDetector
 
     private bool VisitHolders(LockEntry wait, int modes)
     {
-        bool BlocksViaTarget(LockEntry holder) => holder != wait && !holder.IsCached && !holder.Owner.HasNodeLeftView && !LockModes.IsCompatibleWithAll(holder.HeldMode!.Value, modes) && VisitBlocker(holder, wait);   // holders have Held set
+        // Holders have Held set.
+        bool BlocksViaTarget(LockEntry holder) =>
+            holder != wait && !holder.IsCached && !holder.Owner.HasNodeLeftView
+            && !LockModes.IsCompatibleWithAll(holder.HeldMode!.Value, modes) && VisitBlocker(holder, wait);
         var (compared, except) = _checkedHolders.GetValueOrDefault(wait.Queue);
         if ((modes & ~compared) == 0) return except is not null && BlocksViaTarget(except);
         for (var holder = wait.Queue.Holders.First; holder is not null; holder = holder.Next)
@@ -205,16 +248,20 @@ internal sealed class DeadlockDetector
         return false;
     }
 
-    /// <summary>Returns true if the blocking entry belongs to the target. Otherwise queues the waiting entries of the blocker's work unit.</summary>
+    /// <summary>
+    /// Returns true if the blocking entry belongs to the target. Otherwise queues the waiting entries of the blocker's work unit.
+    /// </summary>
     private bool VisitBlocker(LockEntry blocker, LockEntry wait)
     {
         if (_targetWorkUnit == (blocker.Owner, blocker.WorkUnit)) return true;
-        if (blocker.Owner.HasEnded || blocker.Owner.HasNodeLeftView) return false;   // its locks are released without any action by the client
+        // Its locks are released without any action by the client.
+        if (blocker.Owner.HasEnded || blocker.Owner.HasNodeLeftView) return false;
         if (blocker.Owner.AdditionalLocksOf(blocker.WorkUnit) is { } further)
         {
             if (!_expandedWorkUnits.Add(further)) return false;
             _expandedThisSearch.Add(further);
-            if (!_waitingEntriesByWorkUnit.TryGetValue(further, out var waits)) _waitingEntriesByWorkUnit[further] = waits = CollectWaitingEntries(blocker);
+            if (!_waitingEntriesByWorkUnit.TryGetValue(further, out var waits))
+                _waitingEntriesByWorkUnit[further] = waits = CollectWaitingEntries(blocker);
             foreach (var next in waits) Enqueue(next, wait);
         }
         else if (blocker.Owner.Locks.GetValueOrDefault(blocker.WorkUnit) is { } only) Enqueue(only, wait);
@@ -250,7 +297,9 @@ internal sealed class DeadlockDetector
         return path;
     }
 
-    /// <summary>Discards what the current search visited. The search stopped at a cycle, so some of those entries do lead to the target.</summary>
+    /// <summary>
+    /// Discards what the current search visited. The search stopped at a cycle, so some of those entries do lead to the target.
+    /// </summary>
     private void DiscardCurrentSearch()
     {
         foreach (var wait in _visitedThisSearch) _predecessors.Remove(wait);

@@ -13,7 +13,8 @@ internal sealed class LockOwner(SessionId id)
 {
     private readonly Dictionary<ulong, LockEntry> _locks = [];
     private readonly Dictionary<ulong, AdditionalWorkUnitLocks> _additionalLocks = [];   // only for work units with more than one lock
-    private (int Copy, SessionId Id, bool IsRevoked, bool HasEnded) _snapshotState;   // the state at the start of the snapshot with this number
+    // The state at the start of the snapshot with this number.
+    private (int Copy, SessionId Id, bool IsRevoked, bool HasEnded) _snapshotState;
 
     /// <summary>The session's id. It changes when the client migrates to another node.</summary>
     public SessionId Id { get; set; } = id;
@@ -21,10 +22,14 @@ internal sealed class LockOwner(SessionId id)
     /// <summary>The session's lock entries, keyed by request number.</summary>
     public IReadOnlyDictionary<ulong, LockEntry> Locks => _locks;
 
-    /// <summary>True if the session's node has left the view. The client may use its locks until its lease expires, but no member represents it.</summary>
+    /// <summary>
+    /// True if the session's node has left the view. The client may use its locks until its lease expires, but no member represents it.
+    /// </summary>
     public bool HasNodeLeftView { get; set; }
 
-    /// <summary>True if an operator revoked the session. It keeps its locks until its lease expires, and cannot migrate to another node.</summary>
+    /// <summary>
+    /// True if an operator revoked the session. It keeps its locks until its lease expires, and cannot migrate to another node.
+    /// </summary>
     public bool IsRevoked { get; set; }
 
     /// <summary>True if the session has ended. Its remaining locks count as held until they are swept.</summary>
@@ -33,20 +38,25 @@ internal sealed class LockOwner(SessionId id)
     /// <summary>True if the client closed the session itself, so its lock values are not in doubt.</summary>
     public bool IsClosedCleanly { get; set; }
 
-    /// <summary>Saves the session's state for a snapshot in progress. Call this before a change: the receiver gets the state at the start of the snapshot and then replays later operations.</summary>
+    /// <summary>
+    /// Saves the session's state for a snapshot in progress. Call this before a change: the receiver gets the state at the start of the
+    /// snapshot and then replays later operations.
+    /// </summary>
     public void SaveForSnapshot(int snapshot)
     {
         if (_snapshotState.Copy != snapshot) _snapshotState = GetStateAtSnapshotStart(snapshot);
     }
 
     /// <summary>Returns the session's state at the start of the given snapshot, which must be the latest one.</summary>
-    public (int Copy, SessionId Id, bool IsRevoked, bool HasEnded) GetStateAtSnapshotStart(int snapshot) => _snapshotState.Copy == snapshot ? _snapshotState : (snapshot, Id, IsRevoked, HasEnded);
+    public (int Copy, SessionId Id, bool IsRevoked, bool HasEnded) GetStateAtSnapshotStart(int snapshot) =>
+        _snapshotState.Copy == snapshot ? _snapshotState : (snapshot, Id, IsRevoked, HasEnded);
 
     public void Add(LockEntry entry)
     {
         _locks[entry.RequestNumber] = entry;
         if (entry.FirstRequestOfWorkUnit == 0) return;
-        if (!_additionalLocks.TryGetValue(entry.FirstRequestOfWorkUnit, out var additional)) _additionalLocks[entry.FirstRequestOfWorkUnit] = additional = new AdditionalWorkUnitLocks();
+        if (!_additionalLocks.TryGetValue(entry.FirstRequestOfWorkUnit, out var additional))
+            _additionalLocks[entry.FirstRequestOfWorkUnit] = additional = new AdditionalWorkUnitLocks();
         additional.Add(entry);
     }
 
@@ -109,11 +119,15 @@ internal sealed class LockEntry(LockQueue queue, LockOwner owner, ulong request)
     /// <summary>The request number of the first lock of this entry's work unit; 0 if this entry is the first.</summary>
     public ulong FirstRequestOfWorkUnit { get; init; }
 
-    /// <summary>The id of the work unit that this entry belongs to. A work unit is a client task that can finish only after it has acquired all its locks. Work units are the nodes of the wait-for graph.</summary>
+    /// <summary>
+    /// The id of the work unit that this entry belongs to. A work unit is a client task that can finish only after it has acquired all its
+    /// locks. Work units are the nodes of the wait-for graph.
+    /// </summary>
     public ulong WorkUnit => FirstRequestOfWorkUnit > 0 ? FirstRequestOfWorkUnit : RequestNumber;
 
     /// <summary>True if this is the first of several locks of its work unit and has not been granted yet.</summary>
-    public bool IsWaitingFirstLock => this is { HeldMode: null, FirstRequestOfWorkUnit: 0 } && Owner.AdditionalLocksOf(RequestNumber) is not null;
+    public bool IsWaitingFirstLock =>
+        this is { HeldMode: null, FirstRequestOfWorkUnit: 0 } && Owner.AdditionalLocksOf(RequestNumber) is not null;
 
     /// <summary>The entry's index in the <see cref="AdditionalWorkUnitLocks"/> of its work unit.</summary>
     public int IndexInWorkUnit { get; set; }
@@ -133,15 +147,23 @@ internal sealed class LockEntry(LockQueue queue, LockOwner owner, ulong request)
     /// <summary>The mode that the entry waits for; null if it is not waiting.</summary>
     public LockMode? WantedMode { get; set; }
 
-    /// <summary>The number of exclusive holders allowed at once, including this one. A value above 1 makes the lock a counting semaphore.</summary>
+    /// <summary>
+    /// The number of exclusive holders allowed at once, including this one. A value above 1 makes the lock a counting semaphore.
+    /// </summary>
     public ushort SemaphoreSlots { get; set; } = 1;
 
-    /// <summary>True if the client may cache the lock while not using it. When another session wants it, the client releases it or reports that it is in use.</summary>
+    /// <summary>
+    /// True if the client may cache the lock while not using it. When another session wants it, the client releases it or reports that it
+    /// is in use.
+    /// </summary>
     public bool IsCached { get; set; }
 
     /// <summary>True for a try-lock, which waits only until it is known whether the lock is free.</summary>
     public bool IsTryLock { get; init; }
 
-    /// <summary>True if the holder has been notified of a waiter. This is not replicated state, so the notification is repeated when the holder's node reloads the table.</summary>
+    /// <summary>
+    /// True if the holder has been notified of a waiter. This is not replicated state, so the notification is repeated when the holder's
+    /// node reloads the table.
+    /// </summary>
     public bool IsNotifiedOfWaiter { get; set; }
 }

@@ -9,9 +9,20 @@ namespace Membership.Dlm;
 /// <param name="Value">For a grant, the lock value left by the last writer.</param>
 /// <param name="IsInDoubt">True if a holder that could have changed <paramref name="Value"/> was lost.</param>
 /// <param name="DeadlockDescription">For a deadlock, a description of the cycle.</param>
-public readonly record struct LockEvent(SessionId Session, ulong Request, LockEventKind Kind, LockMode Mode = LockMode.Null, ulong Token = 0, byte[]? Value = null, bool IsInDoubt = false, string? DeadlockDescription = null)
+public readonly record struct LockEvent(
+    SessionId Session,
+    ulong Request,
+    LockEventKind Kind,
+    LockMode Mode = LockMode.Null,
+    ulong Token = 0,
+    byte[]? Value = null,
+    bool IsInDoubt = false,
+    string? DeadlockDescription = null)
 {
-    /// <summary>The number of times that the client may acquire the lock locally under this grant, incrementing the fencing token each time. 0 and 1 both mean once.</summary>
+    /// <summary>
+    /// The number of times that the client may acquire the lock locally under this grant, incrementing the fencing token each time. 0 and 1
+    /// both mean once.
+    /// </summary>
     public uint LocalAcquisitionsAllowed { get; init; }
 }
 
@@ -36,7 +47,10 @@ public enum LockEventKind
     /// <summary>An operator revoked the session. Its locks end when its lease expires.</summary>
     Revoked,
 
-    /// <summary>The session has taken over from a session of another node. All its held locks have been reported, and its waiting requests are still queued.</summary>
+    /// <summary>
+    /// The session has taken over from a session of another node. All its held locks have been reported, and its waiting requests are still
+    /// queued.
+    /// </summary>
     Resumed,
 }
 
@@ -81,7 +95,8 @@ public enum LockSubmitResult
 /// <param name="IsLost">True if the session's node has left the view. The lock is released once all earlier leases have expired.</param>
 /// <param name="Slots">The number of exclusive holders allowed at once.</param>
 /// <param name="IsCached">True if the client may be caching the lock. It then releases the lock on request, unless it is in use.</param>
-public readonly record struct LockEntryState(string Name, SessionId Session, ulong Request, LockMode? Held, LockMode? Wanted, ulong Token, bool IsLost, int Slots, bool IsCached);
+public readonly record struct LockEntryState(
+    string Name, SessionId Session, ulong Request, LockMode? Held, LockMode? Wanted, ulong Token, bool IsLost, int Slots, bool IsCached);
 
 /// <summary>The state of one named lock, as known to this node.</summary>
 /// <param name="Name">The lock's name.</param>

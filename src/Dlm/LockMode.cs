@@ -37,15 +37,22 @@ public static class LockModes
     /// <summary>Returns true if the mode is compatible with every mode in the bit mask.</summary>
     internal static bool IsCompatibleWithAll(LockMode mode, int mask) => (mask & ~CompatibilityMasks[(int)mode]) == 0;
 
-    /// <summary>Returns true if <paramref name="mode"/> is compatible with every mode that <paramref name="held"/> is compatible with.</summary>
-    internal static bool IsNoStrongerThan(LockMode mode, LockMode held) => (CompatibilityMasks[(int)held] & ~CompatibilityMasks[(int)mode]) == 0;
+    /// <summary>
+    /// Returns true if <paramref name="mode"/> is compatible with every mode that <paramref name="held"/> is compatible with.
+    /// </summary>
+    internal static bool IsNoStrongerThan(LockMode mode, LockMode held) =>
+        (CompatibilityMasks[(int)held] & ~CompatibilityMasks[(int)mode]) == 0;
 
     /// <summary>
-    /// Returns true for ConcurrentWrite and stronger modes, whose grants carry fencing tokens. Any two modes that are compatible with such a mode are compatible with each other.
-    /// So while a member holds it, a compatible grant cannot conflict with an unknown holder outside the view.
+    /// Returns true for ConcurrentWrite and stronger modes, whose grants carry fencing tokens. Any two modes that are compatible with such
+    /// a mode are compatible with each other. So while a member holds it, a compatible grant cannot conflict with an unknown holder outside
+    /// the view.
     /// </summary>
     public static bool HasFencingToken(LockMode mode) => mode >= LockMode.ConcurrentWrite;
 
-    /// <summary>Returns the mode that a holder may rely on during a conversion: the strongest one that both the held and the requested mode cover.</summary>
-    public static LockMode ModeDuringConversion(LockMode held, LockMode wanted) => IsNoStrongerThan(held, wanted) ? held : IsNoStrongerThan(wanted, held) ? wanted : LockMode.ConcurrentRead;
+    /// <summary>
+    /// Returns the mode that a holder may rely on during a conversion: the strongest one that both the held and the requested mode cover.
+    /// </summary>
+    public static LockMode ModeDuringConversion(LockMode held, LockMode wanted) =>
+        IsNoStrongerThan(held, wanted) ? held : IsNoStrongerThan(wanted, held) ? wanted : LockMode.ConcurrentRead;
 }

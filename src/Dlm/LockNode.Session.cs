@@ -17,7 +17,10 @@ public sealed partial class LockNode
         /// <summary>The time at which the session ends unless the client renews it.</summary>
         public Instant ExpiresAt { get; set; }
 
-        /// <summary>The latest time at which the client can still be using its locks, given all leases issued to it by any daemon and allowing for clock drift.</summary>
+        /// <summary>
+        /// The latest time at which the client can still be using its locks, given all leases issued to it by any daemon and allowing for
+        /// clock drift.
+        /// </summary>
         public Instant MayUseLocksUntil { get; set; }
 
         /// <summary>True if the session has lost all its locks. It is retained until the client has certainly stopped using them.</summary>
@@ -26,7 +29,10 @@ public sealed partial class LockNode
         /// <summary>True if an operator revoked the session. Its lease is no longer renewed.</summary>
         public bool IsRevoked { get; set; }
 
-        /// <summary>The number of the pending operation by which this session takes over from a session of another node; 0 if there is none or it has completed.</summary>
+        /// <summary>
+        /// The number of the pending operation by which this session takes over from a session of another node; 0 if there is none or it
+        /// has completed.
+        /// </summary>
         public ulong ResumeOperationNumber { get; set; }
 
         public bool HoldsAnyLock => Locks.Values.Any(static local => local.Held is not null);
@@ -45,9 +51,13 @@ public sealed partial class LockNode
     /// <param name="OperationNumber">The number of the operation that carries that request.</param>
     private sealed record LocalLock(LockMode? Held, LockOperation? PendingRequest = null, ulong OperationNumber = 0)
     {
-        private static readonly LocalLock[] SharedInstancesByMode = [.. Enum.GetValues<LockMode>().Select(static mode => new LocalLock(mode))];
+        private static readonly LocalLock[] SharedInstancesByMode =
+            [.. Enum.GetValues<LockMode>().Select(static mode => new LocalLock(mode))];
 
-        /// <summary>Returns the shared instance for a lock that is held with no pending request. There can be a million such locks, so each mode has one instance.</summary>
+        /// <summary>
+        /// Returns the shared instance for a lock that is held with no pending request. There can be a million such locks, so each mode has
+        /// one instance.
+        /// </summary>
         public static LocalLock ForHeldMode(LockMode mode) => SharedInstancesByMode[(int)mode];
     }
 }

@@ -9,14 +9,19 @@ public sealed partial class LockNode
 {
     void IReplicatedTable.SetProtocolVersion(uint protocolVersion)
     {
-        if (_table.ProtocolVersion < ProtocolFeatures.WorkUnitDeadlocks && protocolVersion >= ProtocolFeatures.DeadlockRecheck) QueueDeadlockChecks();
+        if (_table.ProtocolVersion < ProtocolFeatures.WorkUnitDeadlocks && protocolVersion >= ProtocolFeatures.DeadlockRecheck)
+            QueueDeadlockChecks();
         _table.ProtocolVersion = protocolVersion;
     }
 
     byte[] IReplicatedTable.Rewrite(ReadOnlySpan<byte> operation, uint encodedVersion) => LockOperation.Read(operation) switch
     {
-        LockOperation.Release release => (release with { IsReplay = true }).ToBytes(),   // another session may have held the lock since, in a view that this table has not seen
-        LockOperation.Close close when encodedVersion < ProtocolFeatures.LockValueInDoubt && _table.ProtocolVersion >= ProtocolFeatures.LockValueInDoubt => (close with { IsLost = true }).ToBytes(),   // protocol version 0 does not record whether the close was clean
+        // Another session may have held the lock since, in a view that this table has not seen.
+        LockOperation.Release release => (release with { IsReplay = true }).ToBytes(),
+        // Protocol version 0 does not record whether the close was clean.
+        LockOperation.Close close
+            when encodedVersion < ProtocolFeatures.LockValueInDoubt && _table.ProtocolVersion >= ProtocolFeatures.LockValueInDoubt =>
+            (close with { IsLost = true }).ToBytes(),
         _ => operation.ToArray(),
     };
 
@@ -36,12 +41,18 @@ public sealed partial class LockNode
             var reader = new StateReader(member.Local.Span);
             ReadSessions(ref reader, member, reader.ReadBoolean() ? interrupted : sessions);
             if (member.ProtocolVersion >= ProtocolFeatures.LockSessionState) ReadSessions(ref reader, member, sessions);
-            if ((member.ProtocolVersion >= ProtocolFeatures.StaleLockTable && reader.ReadBoolean()) || member.HasDivergentState) outOfStep.Add(member.Node);
-            Invariant.Holds(reader.IsComplete, "DLM-2", $"{member.Local.Length} bytes of node {member.Node}, protocol version {member.ProtocolVersion}");   // the bytes come from WriteLocal on another member
+            if ((member.ProtocolVersion >= ProtocolFeatures.StaleLockTable && reader.ReadBoolean()) || member.HasDivergentState)
+                outOfStep.Add(member.Node);
+            // The bytes come from WriteLocal on another member.
+            Invariant.Holds(
+                reader.IsComplete, "DLM-2",
+                $"{member.Local.Length} bytes of node {member.Node}, protocol version {member.ProtocolVersion}");
         }
 
         MarkQueuedReleasesAsReplays();
-        _table.BeginView(position, members.Select(static member => KeyValuePair.Create(member.Node, member.Incarnation)), sessions, interrupted, earlierLeasesExpired, outOfStep);
+        _table.BeginView(
+            position, members.Select(static member => KeyValuePair.Create(member.Node, member.Incarnation)), sessions, interrupted,
+            earlierLeasesExpired, outOfStep);
         (HasCurrentTableInPrimaryView, _isSuspended, _wasInterrupted, _needsReconciliation) = (true, false, false, true);
         (_isSweeper, _sweepsInFlight) = (members[0].Node == _self, 0);
     }
@@ -66,14 +77,18 @@ public sealed partial class LockNode
         _wasInterrupted |= IsLeaseExpired;
         if (!_wasInterrupted) return;
 
-        // A migrating client that has not yet been notified of its locks still uses the lease from its previous node. That lease's end is known only in the next view.
-        foreach (var (session, migrating) in _sessions.Where(static session => session.Value is { ResumeOperationNumber: > 0, HasLostLocks: false }))
+        // A migrating client that has not yet been notified of its locks still uses the lease from its previous node. That lease's end is
+        // known only in the next view.
+        foreach (var (session, migrating) in _sessions.Where(
+            static session => session.Value is { ResumeOperationNumber: > 0, HasLostLocks: false }))
         {
-            if (_table.LocksOf(GetSessionId(session)).Any(static entry => entry.HeldMode is not null)) MarkLocksLost(migrating, Instant.Never);
+            if (_table.LocksOf(GetSessionId(session)).Any(static entry => entry.HeldMode is not null))
+                MarkLocksLost(migrating, Instant.Never);
         }
     }
 
-    void ISnapshotReplicatedTable.RollBackAfter(LogPosition position, IReadOnlyDictionary<NodeId, ulong> members) => _table.RollBackAfter(position, members);
+    void ISnapshotReplicatedTable.RollBackAfter(LogPosition position, IReadOnlyDictionary<NodeId, ulong> members) =>
+        _table.RollBackAfter(position, members);
 
     void ISnapshotReplicatedTable.WriteDigest(StateWriter writer) => writer.WriteUInt64(_table.Digest);
 
@@ -105,8 +120,10 @@ public sealed partial class LockNode
     }
 
     /// <summary>
-    /// Writes the local sessions in the format of protocol version 0. That format has a single list, and flagging it as interrupted releases its sessions' locks immediately.
-    /// So while a client that has lost its locks may still be using them, the flag is left unset and the list contains only such sessions. The other sessions hold nothing; they lose their queue positions and resend their requests.
+    /// Writes the local sessions in the format of protocol version 0. That format has a single list, and flagging it as interrupted
+    /// releases its sessions' locks immediately. So while a client that has lost its locks may still be using them, the flag is left unset
+    /// and the list contains only such sessions. The other sessions hold nothing; they lose their queue positions and resend their
+    /// requests.
     /// </summary>
     private void WriteLocalInVersion0Format(StateWriter writer)
     {
@@ -115,19 +132,24 @@ public sealed partial class LockNode
         WriteSessions(writer, session => session.HasLostLocks || !listsOnlyLostSessions);
     }
 
-    /// <summary>Queues a deadlock check for each work unit whose first lock is still waiting. Protocol version 0 misses a cycle that forms when the first lock is resent after the others.</summary>
+    /// <summary>
+    /// Queues a deadlock check for each work unit whose first lock is still waiting. Protocol version 0 misses a cycle that forms when the
+    /// first lock is resent after the others.
+    /// </summary>
     private void QueueDeadlockChecks()
     {
         foreach (var session in _sessions.Keys)
         {
             var firstLocks = _table.LocksOf(GetSessionId(session)).Where(static entry => entry.IsWaitingFirstLock);
-            foreach (var request in firstLocks.Select(static entry => entry.RequestNumber).Order()) _backlog.Enqueue(new LockOperation.CheckDeadlock(session, request));
+            foreach (var request in firstLocks.Select(static entry => entry.RequestNumber).Order())
+                _backlog.Enqueue(new LockOperation.CheckDeadlock(session, request));
         }
     }
 
     private static void ReadSessions(ref StateReader reader, ReplicaMember member, HashSet<SessionId> sessions)
     {
-        for (var left = reader.ReadUInt32(); left > 0 && !reader.HasFailed; left--) sessions.Add(new SessionId(member.Node, member.Incarnation, reader.ReadUInt32()));
+        for (var left = reader.ReadUInt32(); left > 0 && !reader.HasFailed; left--)
+            sessions.Add(new SessionId(member.Node, member.Incarnation, reader.ReadUInt32()));
     }
 
     private void WriteSessions(StateWriter writer, Func<Session, bool> filter)

@@ -7,9 +7,10 @@ namespace Membership.Dlm;
 
 /// <summary>The lock manager of one node: the replicated lock table, and the sessions of this daemon's clients.</summary>
 /// <remarks>
-/// Single-threaded; performs no I/O. A session is notified only of events that the next primary view will also know, so events ordered during a view change are withheld until that view starts.
-/// A session lives as long as its client renews its lease. It loses all its locks if it misses a renewal, or if this node's lease expires while it holds a lock.
-/// In both cases the client detects the loss by its own clock.
+/// Single-threaded; performs no I/O. A session is notified only of events that the next primary view will also know, so events ordered
+/// during a view change are withheld until that view starts. A session lives as long as its client renews its lease. It loses all its locks
+/// if it misses a renewal, or if this node's lease expires while it holds a lock. In both cases the client detects the loss by its own
+/// clock.
 /// </remarks>
 public sealed partial class LockNode : ISnapshotReplicatedTable
 {
@@ -19,7 +20,10 @@ public sealed partial class LockNode : ISnapshotReplicatedTable
     /// <summary>The maximum number of holders and waiters of one lock: enough for every client on 64 nodes.</summary>
     public const int EntriesPerLockMax = 262_144;
 
-    /// <summary>The number of waiters in the cluster above which a work unit cannot request an additional lock. This bounds the deadlock detection that every node must run.</summary>
+    /// <summary>
+    /// The number of waiters in the cluster above which a work unit cannot request an additional lock. This bounds the deadlock detection
+    /// that every node must run.
+    /// </summary>
     public const int WaitersMax = 500_000;
 
     private const int SweepsInFlightMax = 8;
@@ -42,11 +46,13 @@ public sealed partial class LockNode : ISnapshotReplicatedTable
     /// <param name="self">The id of the local node.</param>
     /// <param name="incarnation">The short incarnation id of this daemon run.</param>
     /// <param name="resources">The resource table, which knows the absent nodes that an operator has confirmed as down.</param>
-    public LockNode(NodeId self, ulong incarnation, IReplicatedTable resources) => (_self, _incarnation, _resources) = (self, incarnation, resources);
+    public LockNode(NodeId self, ulong incarnation, IReplicatedTable resources) =>
+        (_self, _incarnation, _resources) = (self, incarnation, resources);
 
     /// <summary>
-    /// True if this node's lease has expired. If that happens outside a primary view, other nodes may have reassigned every lock that the table lists for this node's sessions,
-    /// including grants and releases that the sessions have not yet been notified of. Inside a primary view the sessions still own those locks.
+    /// True if this node's lease has expired. If that happens outside a primary view, other nodes may have reassigned every lock that the
+    /// table lists for this node's sessions, including grants and releases that the sessions have not yet been notified of. Inside a
+    /// primary view the sessions still own those locks.
     /// </summary>
     public bool IsLeaseExpired
     {
@@ -67,7 +73,9 @@ public sealed partial class LockNode : ISnapshotReplicatedTable
     /// <summary>True if this node is in a primary view and has the current lock table.</summary>
     public bool HasCurrentTableInPrimaryView { get; private set; }
 
-    /// <summary>True if all earlier leases have expired. No node outside the view can hold a lock, so any free lock may be granted.</summary>
+    /// <summary>
+    /// True if all earlier leases have expired. No node outside the view can hold a lock, so any free lock may be granted.
+    /// </summary>
     public bool EarlierLeasesExpired => HasCurrentTableInPrimaryView && _table.EarlierLeasesExpired;
 
     /// <summary>The time at which <see cref="OnTick"/> must next be called.</summary>
@@ -90,7 +98,8 @@ public sealed partial class LockNode : ISnapshotReplicatedTable
     public uint OpenSession(Instant now, Instant holdsUntil, TimeSpan lease)
     {
         do _lastSessionNumber++;
-        while (_lastSessionNumber == 0 || _sessions.ContainsKey(_lastSessionNumber));   // after the counter wraps, early sessions may still be open
+        // After the counter wraps, early sessions may still be open.
+        while (_lastSessionNumber == 0 || _sessions.ContainsKey(_lastSessionNumber));
         _sessions[_lastSessionNumber] = new Session();
         RenewSessionLease(_lastSessionNumber, now, holdsUntil, lease);
         return _lastSessionNumber;
@@ -99,10 +108,16 @@ public sealed partial class LockNode : ISnapshotReplicatedTable
     /// <summary>Returns the cluster-wide id of a local session.</summary>
     public SessionId GetSessionId(uint session) => new(_self, _incarnation, session);
 
-    /// <summary>Returns the number of locks that a session holds or has requested. For a local session this includes requests that are not ordered yet.</summary>
-    public int CountSessionLocks(SessionId id) => id == GetSessionId(id.Number) ? Find(id.Number)?.Locks.Count ?? 0 : _table.LocksOf(id).Count();
+    /// <summary>
+    /// Returns the number of locks that a session holds or has requested. For a local session this includes requests that are not ordered
+    /// yet.
+    /// </summary>
+    public int CountSessionLocks(SessionId id) =>
+        id == GetSessionId(id.Number) ? Find(id.Number)?.Locks.Count ?? 0 : _table.LocksOf(id).Count();
 
-    /// <summary>Renews a session's lease. Returns the time until which the client may use its locks, or null if the session has ended.</summary>
+    /// <summary>
+    /// Renews a session's lease. Returns the time until which the client may use its locks, or null if the session has ended.
+    /// </summary>
     /// <param name="session">The local session number.</param>
     /// <param name="now">The current time.</param>
     /// <param name="holdsUntil">The expiry of this node's lease.</param>
@@ -114,7 +129,8 @@ public sealed partial class LockNode : ISnapshotReplicatedTable
         found.RecordLease(now, holdsUntil);
         var end = holdsUntil > now + lease ? holdsUntil : now + lease;
 
-        // Apply the drift margin to the whole remaining time, which exceeds one lease if the duration was just shortened. Never move the expiry back, because the client may rely on an earlier response.
+        // Apply the drift margin to the whole remaining time, which exceeds one lease if the duration was just shortened. Never move the
+        // expiry back, because the client may rely on an earlier response.
         var expiresAt = end + ((end - now) / QuorumOptions.ClockDriftDivisor);
         if (expiresAt > found.ExpiresAt) found.ExpiresAt = expiresAt;
         if (found.ExpiresAt < NextDeadline) NextDeadline = found.ExpiresAt;
@@ -122,18 +138,23 @@ public sealed partial class LockNode : ISnapshotReplicatedTable
     }
 
     /// <summary>
-    /// Lets a new session take over from a session of another member, which the client has left permanently. The client receives its locks and then <see cref="LockEventKind.Resumed"/>,
-    /// and must not send requests or use its locks before that. Returns false if too many operations are in flight.
+    /// Lets a new session take over from a session of another member, which the client has left permanently. The client receives its locks
+    /// and then <see cref="LockEventKind.Resumed"/>, and must not send requests or use its locks before that. Returns false if too many
+    /// operations are in flight.
     /// </summary>
     public bool ResumeMigratedSession(uint session, SessionId former, ILockEffects effects)
     {
-        if (Find(session) is not { Locks.Count: 0 } found) return true;   // either the client is notified that the session has ended, or the request is invalid
+        // Either the client is notified that the session has ended, or the request is invalid.
+        if (Find(session) is not { Locks.Count: 0 } found) return true;
         found.ResumeOperationNumber = Submit(new LockOperation.Resume(session, former), effects);
-        if (found.ResumeOperationNumber > 0) found.ExpiresAt = Instant.Never;   // the previous node may have issued a longer lease; the expiry is set when the migration completes
+        // The previous node may have issued a longer lease; the expiry is set when the migration completes.
+        if (found.ResumeOperationNumber > 0) found.ExpiresAt = Instant.Never;
         return found.ResumeOperationNumber > 0;
     }
 
-    /// <summary>Cancels the requests that were still waiting when the session migrated to this node. Returns their request numbers.</summary>
+    /// <summary>
+    /// Cancels the requests that were still waiting when the session migrated to this node. Returns their request numbers.
+    /// </summary>
     public IReadOnlyList<ulong> CancelInheritedRequests(uint session, ILockEffects effects)
     {
         if (Find(session) is not { } found) return [];
@@ -143,30 +164,46 @@ public sealed partial class LockNode : ISnapshotReplicatedTable
         return requested;
     }
 
-    /// <summary>Requests one or more locks at a single log position. The results arrive through <see cref="ILockEffects.OnLockEvent"/>.</summary>
+    /// <summary>
+    /// Requests one or more locks at a single log position. The results arrive through <see cref="ILockEffects.OnLockEvent"/>.
+    /// </summary>
     public LockSubmitResult Acquire(uint session, IReadOnlyList<LockOperation.Acquire> requested, ILockEffects effects)
     {
         if (Find(session) is not { } found) return LockSubmitResult.Accepted;   // the client is notified that the session has ended
-        if (found.InheritedRequests.Count > 0) requested = [.. requested.Where(one => !found.InheritedRequests.Remove(one.Request) || !found.Locks.ContainsKey(one.Request))];   // inherited requests are still queued or already granted
+        // Inherited requests are still queued or already granted.
+        if (found.InheritedRequests.Count > 0)
+            requested = [.. requested.Where(one => !found.InheritedRequests.Remove(one.Request) || !found.Locks.ContainsKey(one.Request))];
         if (requested.Count == 0) return LockSubmitResult.Accepted;
         if (requested.Any(one => found.Locks.ContainsKey(one.Request))) return LockSubmitResult.NumberInUse;
         if (_table.EntryCount + requested.Count > LockEntriesMax) return LockSubmitResult.TableFull;
         if (requested.Any(one => _table.Find(one.Name) is { EntryCount: >= EntriesPerLockMax })) return LockSubmitResult.QueueFull;
-        if (_table.WaiterCount > WaitersMax && requested.Any(static one => one.FirstRequestOfWorkUnit > 0)) return LockSubmitResult.TooManyWaiters;
-        if (requested.Count > 1 && new LockOperation.AcquireBatch(session, requested).ToBytes().Length > OperationBytesMax) return LockSubmitResult.TooLarge;
-        var number = requested is [var only] ? Submit(only, effects, IsUncontendedByOtherNodes(_table.Find(only.Name)) ? LatencyHint.SenderWaits : LatencyHint.AnyMemberWaits) : Submit(new LockOperation.AcquireBatch(session, requested), effects);
+        if (_table.WaiterCount > WaitersMax && requested.Any(static one => one.FirstRequestOfWorkUnit > 0))
+            return LockSubmitResult.TooManyWaiters;
+        if (requested.Count > 1 && new LockOperation.AcquireBatch(session, requested).ToBytes().Length > OperationBytesMax)
+            return LockSubmitResult.TooLarge;
+        var number = requested is [var only]
+            ? Submit(
+                only, effects, IsUncontendedByOtherNodes(_table.Find(only.Name)) ? LatencyHint.SenderWaits : LatencyHint.AnyMemberWaits)
+            : Submit(new LockOperation.AcquireBatch(session, requested), effects);
         if (number == 0) return LockSubmitResult.TooManyInFlight;
         foreach (var one in requested) found.Locks[one.Request] = new LocalLock(null, one, number);
         return LockSubmitResult.Accepted;
     }
 
-    /// <summary>Requests a different mode for a held lock. The session keeps the old mode while it waits. Requesting the old mode cancels a pending conversion.</summary>
+    /// <summary>
+    /// Requests a different mode for a held lock. The session keeps the old mode while it waits. Requesting the old mode cancels a pending
+    /// conversion.
+    /// </summary>
     public LockSubmitResult ConvertLockMode(uint session, LockOperation.Convert requested, ILockEffects effects)
     {
         if (Find(session) is not { } found) return LockSubmitResult.Accepted;   // the client is notified that the session has ended
         if (!found.Locks.TryGetValue(requested.Request, out var local) || local.Held is null) return LockSubmitResult.NotHeld;
-        if (local.PendingRequest is not null && (_table.ProtocolVersion < ProtocolFeatures.LockConversionCancel || local.Held != requested.Mode)) return LockSubmitResult.Converting;
-        return SubmitRequest(found, requested.Request, local, requested, effects) ? LockSubmitResult.Accepted : LockSubmitResult.TooManyInFlight;
+        if (local.PendingRequest is not null
+            && (_table.ProtocolVersion < ProtocolFeatures.LockConversionCancel || local.Held != requested.Mode))
+            return LockSubmitResult.Converting;
+        return SubmitRequest(found, requested.Request, local, requested, effects)
+            ? LockSubmitResult.Accepted
+            : LockSubmitResult.TooManyInFlight;
     }
 
     /// <summary>Reports that a session is using a lock that it may otherwise have been caching.</summary>
@@ -175,22 +212,34 @@ public sealed partial class LockNode : ISnapshotReplicatedTable
         if (Find(session)?.Locks.ContainsKey(request) == true) SubmitOrQueue(new LockOperation.Use(session, request), effects);
     }
 
-    /// <summary>Stores a lock value for later holders. The session must hold a mode that may write it. Returns false if too many operations are in flight.</summary>
+    /// <summary>
+    /// Stores a lock value for later holders. The session must hold a mode that may write it. Returns false if too many operations are in
+    /// flight.
+    /// </summary>
     public bool WriteLockValue(uint session, ulong request, byte[] value, ILockEffects effects) =>
         Find(session)?.Locks.ContainsKey(request) != true || Submit(new LockOperation.Write(session, request, value), effects) > 0;
 
     /// <summary>Revokes a session of any node on an operator's request. Returns false if too many operations are in flight.</summary>
-    public bool RevokeSession(SessionId session, ILockEffects effects) => effects.SubmitLockOperation(new LockOperation.Revoke(session.Number, session.Node, _table.ProtocolVersion >= ProtocolFeatures.LockSessionState ? session.Incarnation : 0).ToBytes()) > 0;
+    public bool RevokeSession(SessionId session, ILockEffects effects) =>
+        effects.SubmitLockOperation(
+            new LockOperation.Revoke(
+                session.Number, session.Node, _table.ProtocolVersion >= ProtocolFeatures.LockSessionState ? session.Incarnation : 0)
+                .ToBytes()) > 0;
 
     /// <summary>Releases a lock or cancels a waiting request. This is always accepted.</summary>
     public void Release(uint session, ulong request, ILockEffects effects)
     {
         if (Find(session)?.Locks.Remove(request) != true) return;
-        SubmitOrQueue(new LockOperation.Release(session, request), effects, _table.Find(GetSessionId(session), request) is { Queue.EntryCount: 1 } ? LatencyHint.NoMemberWaits : LatencyHint.AnyMemberWaits);
+        SubmitOrQueue(
+            new LockOperation.Release(session, request), effects,
+            _table.Find(GetSessionId(session), request) is { Queue.EntryCount: 1 }
+                ? LatencyHint.NoMemberWaits
+                : LatencyHint.AnyMemberWaits);
     }
 
     /// <summary>Returns true if a constant-time check shows that no client of another node holds or waits for this lock.</summary>
-    private bool IsUncontendedByOtherNodes(LockQueue? queue) => queue is null || (queue.EntryCount == 1 && queue.Holders.First?.Owner.Id.Node == _self);
+    private bool IsUncontendedByOtherNodes(LockQueue? queue) =>
+        queue is null || (queue.EntryCount == 1 && queue.Holders.First?.Owner.Id.Node == _self);
 
     /// <summary>Closes a session whose client no longer uses its locks. This is always accepted.</summary>
     /// <param name="session">The local session number.</param>
@@ -198,21 +247,27 @@ public sealed partial class LockNode : ISnapshotReplicatedTable
     /// <param name="effects">Receives the resulting effects.</param>
     public void CloseSession(uint session, bool isLost, ILockEffects effects)
     {
-        if (_sessions.Remove(session, out var found) && (found.Locks.Count > 0 || found.ResumeOperationNumber > 0)) SubmitOrQueue(new LockOperation.Close(session, isLost && _table.ProtocolVersion >= ProtocolFeatures.LockValueInDoubt), effects);
+        if (_sessions.Remove(session, out var found) && (found.Locks.Count > 0 || found.ResumeOperationNumber > 0))
+            SubmitOrQueue(new LockOperation.Close(session, isLost && _table.ProtocolVersion >= ProtocolFeatures.LockValueInDoubt), effects);
     }
 
     /// <summary>Handles the expiry of this node's lease. Every session that holds a lock loses all its locks and is notified.</summary>
     public void OnLeaseExpired(ILockEffects effects)
     {
         HoldsAnyLock = false;
-        foreach (var (session, lost) in _sessions.Where(static session => session.Value is { HoldsAnyLock: true, HasLostLocks: false }).ToList())   // copied, because a notified client may close its session immediately
+        // Copied, because a notified client may close its session immediately.
+        foreach (var (session, lost) in _sessions.Where(static session => session.Value is { HoldsAnyLock: true, HasLostLocks: false })
+            .ToList())
         {
             MarkLocksLost(lost, lost.MayUseLocksUntil);
             effects.OnLockEvent(new LockEvent(GetSessionId(session), 0, LockEventKind.Lost));
         }
     }
 
-    /// <summary>Marks a session as having lost its locks. They are released only at <paramref name="mayUseLocksUntil"/>, because the client may be on another host, miss the notification and have a slow clock.</summary>
+    /// <summary>
+    /// Marks a session as having lost its locks. They are released only at <paramref name="mayUseLocksUntil"/>, because the client may be
+    /// on another host, miss the notification and have a slow clock.
+    /// </summary>
     private void MarkLocksLost(Session session, Instant mayUseLocksUntil)
     {
         (session.HasLostLocks, session.ExpiresAt) = (true, mayUseLocksUntil);
@@ -229,14 +284,19 @@ public sealed partial class LockNode : ISnapshotReplicatedTable
     }
 
     /// <summary>True if <see cref="ProcessPendingWork"/> has work to do.</summary>
-    public bool HasPendingWork => _needsReconciliation || _table.PendingEvents.Count > 0 || _table.LocksFreedByFailures.Count > 0 || (HasCurrentTableInPrimaryView && (_backlog.Count > 0 || MaySweep));
+    public bool HasPendingWork =>
+        _needsReconciliation || _table.PendingEvents.Count > 0 || _table.LocksFreedByFailures.Count > 0
+        || (HasCurrentTableInPrimaryView && (_backlog.Count > 0 || MaySweep));
 
     private bool MaySweep => _isSweeper && _table.IsSweeping && _sweepsInFlight < SweepsInFlightMax && !_isSuspended;
 
     /// <summary>Delivers the events that an input produced, and submits queued operations.</summary>
     /// <param name="applied">The number of this node's last operation that has been applied to the table.</param>
     /// <param name="remoteLeasesExpireAt">The time until which a client may still rely on a lease from another node.</param>
-    /// <param name="hasLease">True if this node's lease is valid. Without a lease, a client could not use a grant and would lose it on the next input, so events are withheld until there is one.</param>
+    /// <param name="hasLease">
+    /// True if this node's lease is valid. Without a lease, a client could not use a grant and would lose it on the next input, so events
+    /// are withheld until there is one.
+    /// </param>
     /// <param name="effects">Receives the resulting effects.</param>
     public void ProcessPendingWork(ulong applied, Instant remoteLeasesExpireAt, bool hasLease, ILockEffects effects)
     {
@@ -251,11 +311,14 @@ public sealed partial class LockNode : ISnapshotReplicatedTable
 
     private void NotifySessions(ulong applied, bool hasLease, ILockEffects effects)
     {
-        if (_isSuspended || (_needsReconciliation && !HasCurrentTableInPrimaryView)) return;   // the next view may have a different table; sessions are reconciled then
+        // The next view may have a different table; sessions are reconciled then.
+        if (_isSuspended || (_needsReconciliation && !HasCurrentTableInPrimaryView)) return;
         if (!hasLease)
         {
             _needsReconciliation |= _table.PendingEvents.Count > 0;
-            foreach (var end in _table.PendingEvents.Where(static lockEvent => lockEvent is { Request: 0, Kind: LockEventKind.Lost })) NotifySession(end, effects);   // the end of a session is reported even without a lease
+            // The end of a session is reported even without a lease.
+            foreach (var end in _table.PendingEvents.Where(static lockEvent => lockEvent is { Request: 0, Kind: LockEventKind.Lost }))
+                NotifySession(end, effects);
         }
         else if (_needsReconciliation) ReconcileSessions(applied, effects);
         else
@@ -267,7 +330,10 @@ public sealed partial class LockNode : ISnapshotReplicatedTable
     private static LockState ToLockState(LockQueue queue) => new(queue.Name, queue.Value, queue.IsValueInDoubt, [.. ToEntryStates(queue)]);
 
     private static IEnumerable<LockEntryState> ToEntryStates(LockQueue queue) => queue.Holders.All.Concat(queue.Waiters.All)
-        .Select(entry => new LockEntryState(queue.Name, entry.Owner.Id, entry.RequestNumber, entry.HeldMode, entry.WantedMode, entry.FencingToken, entry.Owner.HasNodeLeftView, entry.SemaphoreSlots, entry.IsCached));
+        .Select(entry =>
+            new LockEntryState(
+                queue.Name, entry.Owner.Id, entry.RequestNumber, entry.HeldMode, entry.WantedMode, entry.FencingToken,
+                entry.Owner.HasNodeLeftView, entry.SemaphoreSlots, entry.IsCached));
 
     /// <summary>Closes a session and notifies its client that all its locks are lost.</summary>
     private void EndSession(uint session, ILockEffects effects)
@@ -288,10 +354,17 @@ public sealed partial class LockNode : ISnapshotReplicatedTable
         if (Submit(operation, effects, whoWaits) == 0) _backlog.Enqueue(operation);
     }
 
-    /// <summary>Submits an operation and returns its number, or 0 if too many are in flight. Also returns 0 while the backlog is not empty, to preserve order.</summary>
-    private ulong Submit(LockOperation operation, ILockEffects effects, LatencyHint whoWaits = LatencyHint.AnyMemberWaits) => _backlog.Count > 0 ? 0 : effects.SubmitLockOperation(operation.ToBytes(), whoWaits);
+    /// <summary>
+    /// Submits an operation and returns its number, or 0 if too many are in flight. Also returns 0 while the backlog is not empty, to
+    /// preserve order.
+    /// </summary>
+    private ulong Submit(LockOperation operation, ILockEffects effects, LatencyHint whoWaits = LatencyHint.AnyMemberWaits) =>
+        _backlog.Count > 0 ? 0 : effects.SubmitLockOperation(operation.ToBytes(), whoWaits);
 
-    /// <summary>Marks the queued releases as replays, because a new view may have granted those locks to others since. <see cref="ReconcileSessions"/> can miss them, because the original acquire may still be in flight.</summary>
+    /// <summary>
+    /// Marks the queued releases as replays, because a new view may have granted those locks to others since.
+    /// <see cref="ReconcileSessions"/> can miss them, because the original acquire may still be in flight.
+    /// </summary>
     private void MarkQueuedReleasesAsReplays()
     {
         for (var left = _backlog.Count; left > 0; left--)
@@ -311,8 +384,11 @@ public sealed partial class LockNode : ISnapshotReplicatedTable
 
     private void NotifySession(in LockEvent lockEvent, ILockEffects effects)
     {
-        if (lockEvent.Session.Node != _self || lockEvent.Session.Incarnation != _incarnation || !_sessions.TryGetValue(lockEvent.Session.Number, out var session)) return;
-        if (session.HasLostLocks && lockEvent is not { Kind: LockEventKind.Lost, Request: 0 }) return;   // the session ends when its lease expires or when it migrates
+        if (lockEvent.Session.Node != _self || lockEvent.Session.Incarnation != _incarnation
+            || !_sessions.TryGetValue(lockEvent.Session.Number, out var session))
+            return;
+        // The session ends when its lease expires or when it migrates.
+        if (session.HasLostLocks && lockEvent is not { Kind: LockEventKind.Lost, Request: 0 }) return;
         if (lockEvent.Kind == LockEventKind.Revoked)
         {
             session.IsRevoked = true;   // renewals now fail, so the session expires normally
@@ -327,8 +403,10 @@ public sealed partial class LockNode : ISnapshotReplicatedTable
             session.Locks[lockEvent.Request] = LocalLock.ForHeldMode(lockEvent.Mode);
             HoldsAnyLock = true;
         }
-        else if (lockEvent.Kind == LockEventKind.Lost || (lockEvent.Kind != LockEventKind.Wanted && local.Held is null)) session.Locks.Remove(lockEvent.Request);
-        else if (lockEvent.Kind != LockEventKind.Wanted) session.Locks[lockEvent.Request] = LocalLock.ForHeldMode(local.Held!.Value);   // an entry without a held mode was removed above
+        else if (lockEvent.Kind == LockEventKind.Lost || (lockEvent.Kind != LockEventKind.Wanted && local.Held is null))
+            session.Locks.Remove(lockEvent.Request);
+        // An entry without a held mode was removed above.
+        else if (lockEvent.Kind != LockEventKind.Wanted) session.Locks[lockEvent.Request] = LocalLock.ForHeldMode(local.Held!.Value);
         effects.OnLockEvent(lockEvent);
     }
 
@@ -343,39 +421,60 @@ public sealed partial class LockNode : ISnapshotReplicatedTable
             LockOperation? requested = entry switch
             {
                 { WantedMode: null } => null,
-                { HeldMode: null, WantedMode: { } first } => new LockOperation.Acquire(id.Number, entry.RequestNumber, entry.Queue.Name, first, !entry.IsTryLock, entry.IsCached, entry.SemaphoreSlots, entry.FirstRequestOfWorkUnit),
+                { HeldMode: null, WantedMode: { } first } =>
+                    new LockOperation.Acquire(
+                        id.Number, entry.RequestNumber, entry.Queue.Name, first, !entry.IsTryLock, entry.IsCached, entry.SemaphoreSlots,
+                        entry.FirstRequestOfWorkUnit),
                 { WantedMode: { } other } => new LockOperation.Convert(id.Number, entry.RequestNumber, other, Waits: true),
             };
             session.Locks[entry.RequestNumber] = new LocalLock(null, requested);
             if (entry.HeldMode is null) session.InheritedRequests.Add(entry.RequestNumber);
             ReportEntryState(id, entry, null, effects);
-            if (entry is { HeldMode: not null, WantedMode: not null }) session.Locks[entry.RequestNumber] = new LocalLock(entry.HeldMode, requested);
+            if (entry is { HeldMode: not null, WantedMode: not null })
+                session.Locks[entry.RequestNumber] = new LocalLock(entry.HeldMode, requested);
         }
 
         effects.OnLockEvent(new LockEvent(id, 0, LockEventKind.Resumed));
     }
 
-    /// <summary>Notifies a session if the mode that it holds differs from the one last reported, and if others are waiting for the lock.</summary>
+    /// <summary>
+    /// Notifies a session if the mode that it holds differs from the one last reported, and if others are waiting for the lock.
+    /// </summary>
     private void ReportEntryState(SessionId id, LockEntry entry, LockMode? reportedMode, ILockEffects effects)
     {
         if (entry.HeldMode is not { } held) return;
-        var mayHaveDowngraded = _table.MayBeStale && reportedMode is { } has && !LockModes.IsNoStrongerThan(held, has);   // the client may have downgraded, and a node outside the view may have been granted the difference
-        if (reportedMode != held && !mayHaveDowngraded) NotifySession(new LockEvent(id, entry.RequestNumber, LockEventKind.Granted, held, LockModes.HasFencingToken(held) ? entry.FencingToken : 0, entry.Queue.Value, entry.Queue.IsValueInDoubt), effects);
-        if (entry.IsNotifiedOfWaiter) NotifySession(new LockEvent(id, entry.RequestNumber, LockEventKind.Wanted, LockMode.Exclusive), effects);
+        // The client may have downgraded, and a node outside the view may have been granted the difference.
+        var mayHaveDowngraded = _table.MayBeStale && reportedMode is { } has && !LockModes.IsNoStrongerThan(held, has);
+        if (reportedMode != held && !mayHaveDowngraded)
+            NotifySession(
+                new LockEvent(
+                    id, entry.RequestNumber, LockEventKind.Granted, held, LockModes.HasFencingToken(held) ? entry.FencingToken : 0,
+                    entry.Queue.Value, entry.Queue.IsValueInDoubt), effects);
+        if (entry.IsNotifiedOfWaiter)
+            NotifySession(new LockEvent(id, entry.RequestNumber, LockEventKind.Wanted, LockMode.Exclusive), effects);
     }
 
-    /// <summary>Reconciles each session with the table after a view change or a lease gap. The table may be stale, so requests that vanished unanswered are resent, and releases are repeated.</summary>
+    /// <summary>
+    /// Reconciles each session with the table after a view change or a lease gap. The table may be stale, so requests that vanished
+    /// unanswered are resent, and releases are repeated.
+    /// </summary>
     private void ReconcileSessions(ulong applied, ILockEffects effects)
     {
         _needsReconciliation = false;
-        foreach (var lost in _sessions.Values.Where(static session => session is { HasLostLocks: true } && session.ExpiresAt == Instant.Never)) MarkLocksLost(lost, _remoteLeasesExpireAt);
+        foreach (var lost in _sessions.Values.Where(
+            static session => session is { HasLostLocks: true } && session.ExpiresAt == Instant.Never))
+            MarkLocksLost(lost, _remoteLeasesExpireAt);
         var backlog = _backlog.ToHashSet();
         foreach (var (number, session) in _sessions.Where(static session => !session.Value.HasLostLocks).ToList())
         {
             var id = GetSessionId(number);
             session.IsRevoked |= _table.IsRevoked(id);
             if (session.ResumeOperationNumber <= applied) CompleteMigration(id, session, effects);
-            foreach (var release in _table.LocksOf(id).Where(entry => !session.Locks.ContainsKey(entry.RequestNumber)).Select(entry => new LockOperation.Release(number, entry.RequestNumber, IsReplay: true)).OrderBy(static release => release.Request).ToList())
+            foreach (var release in _table.LocksOf(id)
+                .Where(entry => !session.Locks.ContainsKey(entry.RequestNumber))
+                .Select(entry => new LockOperation.Release(number, entry.RequestNumber, IsReplay: true))
+                .OrderBy(static release => release.Request)
+                .ToList())
             {
                 if (!backlog.Contains(release)) SubmitOrQueue(release, effects);
             }
@@ -385,7 +484,9 @@ public sealed partial class LockNode : ISnapshotReplicatedTable
                 var entry = _table.Find(id, request);
                 if (entry is not null) ReportEntryState(id, entry, local.Held, effects);
                 else if (local.Held is not null) NotifySession(new LockEvent(id, request, LockEventKind.Lost), effects);
-                if (entry?.WantedMode is null && session.Locks.GetValueOrDefault(request) is { PendingRequest: { } pendingRequest } now && now.OperationNumber <= applied && !SubmitRequest(session, request, now, pendingRequest, effects)) NotifySession(new LockEvent(id, request, LockEventKind.Busy), effects);
+                if (entry?.WantedMode is null && session.Locks.GetValueOrDefault(request) is { PendingRequest: { } pendingRequest } now
+                    && now.OperationNumber <= applied && !SubmitRequest(session, request, now, pendingRequest, effects))
+                    NotifySession(new LockEvent(id, request, LockEventKind.Busy), effects);
             }
         }
     }

@@ -4,7 +4,10 @@ using Membership.Quorum;
 
 namespace Membership.Dlm;
 
-/// <summary>A replicated operation on the lock table. Apart from view changes, only these operations modify the table. A node sends them on behalf of its own sessions.</summary>
+/// <summary>
+/// A replicated operation on the lock table. Apart from view changes, only these operations modify the table. A node sends them on behalf
+/// of its own sessions.
+/// </summary>
 /// <param name="Session">The session's number within its daemon.</param>
 public abstract record LockOperation(uint Session)
 {
@@ -23,15 +26,32 @@ public abstract record LockOperation(uint Session)
     /// <param name="Name">The lock name, 1 to 255 bytes.</param>
     /// <param name="Mode">The requested mode.</param>
     /// <param name="Waits">False for a try-lock, which is refused if another session uses or waits for the lock.</param>
-    /// <param name="IsCached">True if the client may cache the lock while not using it. When others want it, the client responds with <see cref="Release"/> or <see cref="Use"/>.</param>
+    /// <param name="IsCached">
+    /// True if the client may cache the lock while not using it. When others want it, the client responds with <see cref="Release"/> or
+    /// <see cref="Use"/>.
+    /// </param>
     /// <param name="Slots">The number of exclusive holders allowed at once, at least 1. All of them must request multiple slots.</param>
-    /// <param name="FirstRequestOfWorkUnit">An earlier request of the session whose holder also needs this lock; 0 if none. Deadlock detection treats such requests as one work unit.</param>
-    public sealed record Acquire(uint Session, ulong Request, string Name, LockMode Mode, bool Waits, bool IsCached = false, ushort Slots = 1, ulong FirstRequestOfWorkUnit = 0) : LockOperation(Session);
+    /// <param name="FirstRequestOfWorkUnit">
+    /// An earlier request of the session whose holder also needs this lock; 0 if none. Deadlock detection treats such requests as one work
+    /// unit.
+    /// </param>
+    public sealed record Acquire(
+        uint Session,
+        ulong Request,
+        string Name,
+        LockMode Mode,
+        bool Waits,
+        bool IsCached = false,
+        ushort Slots = 1,
+        ulong FirstRequestOfWorkUnit = 0) : LockOperation(Session);
 
     /// <summary>Requests several locks at one log position. Two such requests can never deadlock with each other.</summary>
     public sealed record AcquireBatch(uint Session, IReadOnlyList<Acquire> Locks) : LockOperation(Session);
 
-    /// <summary>Requests a different mode for a held lock. The session keeps the old mode while it waits. Requesting the held mode cancels a pending conversion.</summary>
+    /// <summary>
+    /// Requests a different mode for a held lock. The session keeps the old mode while it waits. Requesting the held mode cancels a pending
+    /// conversion.
+    /// </summary>
     public sealed record Convert(uint Session, ulong Request, LockMode Mode, bool Waits) : LockOperation(Session);
 
     /// <summary>Marks a cached lock as in use until it is released.</summary>
@@ -43,27 +63,44 @@ public abstract record LockOperation(uint Session)
     /// <summary>Releases a lock or cancels a waiting request.</summary>
     /// <param name="Session">The session's number within its daemon.</param>
     /// <param name="Request">The lock's request number.</param>
-    /// <param name="IsReplay">True if this repeats an earlier release that this table missed. Another session may have acquired the lock since, so the release does not prove that it is free.</param>
+    /// <param name="IsReplay">
+    /// True if this repeats an earlier release that this table missed. Another session may have acquired the lock since, so the release
+    /// does not prove that it is free.
+    /// </param>
     public sealed record Release(uint Session, ulong Request, bool IsReplay = false) : LockOperation(Session);
 
     /// <summary>Ends a session and releases all its locks.</summary>
     /// <param name="Session">The session's number within its daemon.</param>
-    /// <param name="IsLost">True if the client did not close the session itself, so its lock values are in doubt. Sent from protocol version 1 on.</param>
+    /// <param name="IsLost">
+    /// True if the client did not close the session itself, so its lock values are in doubt. Sent from protocol version 1 on.
+    /// </param>
     public sealed record Close(uint Session, bool IsLost = false) : LockOperation(Session);
 
     /// <summary>Revokes a session of any node on an operator's request. That node stops renewing the session's lease.</summary>
     /// <param name="Session">The session's number within its daemon.</param>
     /// <param name="Node">The session's node.</param>
-    /// <param name="Incarnation">The daemon's incarnation, so that a late revoke cannot hit a restarted daemon's session with the same number. 0 matches any incarnation, as in protocol version 0.</param>
+    /// <param name="Incarnation">
+    /// The daemon's incarnation, so that a late revoke cannot hit a restarted daemon's session with the same number. 0 matches any
+    /// incarnation, as in protocol version 0.
+    /// </param>
     public sealed record Revoke(uint Session, NodeId Node, ulong Incarnation = 0) : LockOperation(Session);
 
-    /// <summary>Moves all locks and waiting requests of a client from its session on another member to this session. Must be this session's first operation.</summary>
+    /// <summary>
+    /// Moves all locks and waiting requests of a client from its session on another member to this session. Must be this session's first
+    /// operation.
+    /// </summary>
     public sealed record Resume(uint Session, SessionId Former) : LockOperation(Session);
 
-    /// <summary>A no-op that advances a sweep. Every operation advances it, so this one ensures progress when there is no other traffic. Used from protocol version 1 on.</summary>
+    /// <summary>
+    /// A no-op that advances a sweep. Every operation advances it, so this one ensures progress when there is no other traffic. Used from
+    /// protocol version 1 on.
+    /// </summary>
     public sealed record Sweep() : LockOperation(0);
 
-    /// <summary>Checks the work unit that waits for this lock, the first of several, for deadlock and breaks any cycle. Used from protocol version 3 on.</summary>
+    /// <summary>
+    /// Checks the work unit that waits for this lock, the first of several, for deadlock and breaks any cycle. Used from protocol version 3
+    /// on.
+    /// </summary>
     public sealed record CheckDeadlock(uint Session, ulong Request) : LockOperation(Session);
 
     /// <summary>Serializes the operation for the ring.</summary>
@@ -96,7 +133,9 @@ public abstract record LockOperation(uint Session)
             13 => new CheckDeadlock(session, reader.ReadUInt64()),
             _ => null,
         };
-        return reader.IsComplete && operation is not (Convert { Mode: > LockMode.Exclusive } or Write { Value.Length: > ValueBytesMax }) ? operation : null;
+        return reader.IsComplete && operation is not (Convert { Mode: > LockMode.Exclusive } or Write { Value.Length: > ValueBytesMax })
+            ? operation
+            : null;
     }
 
     /// <summary>Returns true if the string is a valid lock name.</summary>
@@ -182,7 +221,9 @@ public abstract record LockOperation(uint Session)
 
     private static Acquire? ReadAcquire(uint session, ref StateReader reader)
     {
-        var acquire = new Acquire(session, reader.ReadUInt64(), reader.ReadString(), (LockMode)reader.ReadByte(), reader.ReadBoolean(), reader.ReadBoolean(), reader.ReadUInt16(), reader.ReadUInt64());
+        var acquire = new Acquire(
+            session, reader.ReadUInt64(), reader.ReadString(), (LockMode)reader.ReadByte(), reader.ReadBoolean(), reader.ReadBoolean(),
+            reader.ReadUInt16(), reader.ReadUInt64());
         return IsValidName(acquire.Name) && acquire is { Mode: <= LockMode.Exclusive, Slots: > 0 } ? acquire : null;
     }
 

@@ -27,7 +27,10 @@ internal sealed class LockQueue(string name)
     /// <summary>The next entry to be served; null if none is waiting.</summary>
     public LockEntry? NextWaiter => _converting?.First ?? _waiting.First;
 
-    /// <summary>The last era in which a sole exclusive holder released the lock after holding it without interruption. During that era no node outside the view can hold the lock.</summary>
+    /// <summary>
+    /// The last era in which a sole exclusive holder released the lock after holding it without interruption. During that era no node
+    /// outside the view can hold the lock.
+    /// </summary>
     public ulong ReleasedInEra { get; set; }
 
     /// <summary>The lock value left by the last writer. It is kept while the lock has a holder or a waiter.</summary>
@@ -36,7 +39,10 @@ internal sealed class LockQueue(string name)
     /// <summary>True if a holder that could have changed <see cref="Value"/> was lost.</summary>
     public bool IsValueInDoubt { get; set; }
 
-    /// <summary>True if the lock has waiters, or is kept only to record that it is free. The table re-evaluates such locks when a view starts and when all earlier leases have expired.</summary>
+    /// <summary>
+    /// True if the lock has waiters, or is kept only to record that it is free. The table re-evaluates such locks when a view starts and
+    /// when all earlier leases have expired.
+    /// </summary>
     public bool NeedsReevaluation { get; set; }
 
     /// <summary>Returns true if holding the given mode blocks a pending conversion.</summary>
@@ -75,14 +81,20 @@ internal sealed class LockQueue(string name)
         for (var holder = _holders.First; holder is not null; holder = holder.Next)
         {
             steps++;
-            if (holder == entry || LockModes.AreCompatible(holder.HeldMode!.Value, mode) || (ignoresCached && holder is { IsCached: true, Owner.HasNodeLeftView: false })) continue;   // holders have Held set
+            // Holders have Held set.
+            if (holder == entry || LockModes.AreCompatible(holder.HeldMode!.Value, mode)
+                || (ignoresCached && holder is { IsCached: true, Owner.HasNodeLeftView: false }))
+                continue;
             if (holder.SemaphoreSlots == 1 || ++conflicting >= slots) return false;
         }
 
         return true;
     }
 
-    /// <summary>Returns true if a holder inside the view has a mode that rules out any conflicting holder outside the view. See <see cref="LockModes.HasFencingToken"/>.</summary>
+    /// <summary>
+    /// Returns true if a holder inside the view has a mode that rules out any conflicting holder outside the view. See
+    /// <see cref="LockModes.HasFencingToken"/>.
+    /// </summary>
     public bool HolderRulesOutRemoteConflict(LockEntry entry, LockMode mode, ref long steps)
     {
         for (var holder = _holders.First; holder is not null; holder = holder.Next)
@@ -90,7 +102,10 @@ internal sealed class LockQueue(string name)
             steps++;
 
             // The entry's own hold is proof only for a mode that is no stronger than the one it has.
-            if (holder is { Owner.HasNodeLeftView: false, SemaphoreSlots: 1 } && LockModes.HasFencingToken(holder.HeldMode!.Value) && (holder != entry || LockModes.IsNoStrongerThan(mode, holder.HeldMode.Value))) return true;   // holders have Held set
+            // Holders have Held set.
+            if (holder is { Owner.HasNodeLeftView: false, SemaphoreSlots: 1 } && LockModes.HasFencingToken(holder.HeldMode!.Value)
+                && (holder != entry || LockModes.IsNoStrongerThan(mode, holder.HeldMode.Value)))
+                return true;
         }
 
         return false;
@@ -103,7 +118,10 @@ internal sealed class LockQueue(string name)
     }
 }
 
-/// <summary>An intrusive doubly linked list of lock entries. An entry is in one list at a time. The list allocates nothing, which keeps uncontended locks small.</summary>
+/// <summary>
+/// An intrusive doubly linked list of lock entries. An entry is in one list at a time. The list allocates nothing, which keeps uncontended
+/// locks small.
+/// </summary>
 internal struct EntryList
 {
     /// <summary>The first entry. Its <see cref="LockEntry.Previous"/> points to the last entry.</summary>
@@ -171,7 +189,9 @@ internal sealed class ConvertingHolders
         return false;
     }
 
-    /// <summary>Returns the entries ahead of the given one, nearest first. Returns all entries if the given one is not converting.</summary>
+    /// <summary>
+    /// Returns the entries ahead of the given one, nearest first. Returns all entries if the given one is not converting.
+    /// </summary>
     public IEnumerable<LockEntry> GetEntriesAhead(LockEntry entry)
     {
         var node = _nodes.TryGetValue(entry, out var own) ? own.Previous : _queue.Last;

@@ -44,30 +44,42 @@ internal sealed partial class LockTable
         entry.WantedMode = mode;
     }
 
-    /// <summary>Removes all entries of a session. Waiters are served only after every session that ends at this log position is removed, so that grants do not depend on iteration order.</summary>
+    /// <summary>
+    /// Removes all entries of a session. Waiters are served only after every session that ends at this log position is removed, so that
+    /// grants do not depend on iteration order.
+    /// </summary>
     private void RemoveSessionEntries(LockOwner owner, bool isClosedCleanly = false)
     {
         foreach (var entry in owner.Locks.Values.ToList()) EndEntry(entry, isClosedCleanly);
     }
 
-    /// <summary>Like <see cref="RemoveSessionEntries(LockOwner, bool)"/>, but removes only held locks. They are not marked as free, because another session may have acquired them and may still hold them.</summary>
+    /// <summary>
+    /// Like <see cref="RemoveSessionEntries(LockOwner, bool)"/>, but removes only held locks. They are not marked as free, because another
+    /// session may have acquired them and may still hold them.
+    /// </summary>
     private void RemoveHeldLocks(LockOwner owner)
     {
-        foreach (var entry in owner.Locks.Values.Where(static entry => entry.HeldMode is not null).ToList()) EndEntry(entry, isClosedCleanly: false, isKnownToBeFree: false);
+        foreach (var entry in owner.Locks.Values.Where(static entry => entry.HeldMode is not null).ToList())
+            EndEntry(entry, isClosedCleanly: false, isKnownToBeFree: false);
     }
 
     private void EndEntry(LockEntry entry, bool isClosedCleanly, bool isKnownToBeFree = true)
     {
         Remove(entry);
-        if (isKnownToBeFree && entry is { HeldMode: LockMode.Exclusive, SemaphoreSlots: 1, Owner.HasNodeLeftView: false }) entry.Queue.ReleasedInEra = CurrentViewEra;
+        if (isKnownToBeFree && entry is { HeldMode: LockMode.Exclusive, SemaphoreSlots: 1, Owner.HasNodeLeftView: false })
+            entry.Queue.ReleasedInEra = CurrentViewEra;
         if (!isClosedCleanly) MarkValueInDoubt(entry);
         SetNeedsReevaluation(entry.Queue, needsReevaluation: true);
     }
 
-    /// <summary>Marks the lock value as in doubt if this holder could have changed it. In protocol version 0, an empty value is never in doubt.</summary>
+    /// <summary>
+    /// Marks the lock value as in doubt if this holder could have changed it. In protocol version 0, an empty value is never in doubt.
+    /// </summary>
     private void MarkValueInDoubt(LockEntry entry)
     {
-        if (entry.HeldMode is LockMode.ProtectedWrite or LockMode.Exclusive && (ProtocolVersion >= ProtocolFeatures.LockValueInDoubt || entry.Queue.Value.Length > 0)) entry.Queue.IsValueInDoubt = true;
+        if (entry.HeldMode is LockMode.ProtectedWrite or LockMode.Exclusive
+            && (ProtocolVersion >= ProtocolFeatures.LockValueInDoubt || entry.Queue.Value.Length > 0))
+            entry.Queue.IsValueInDoubt = true;
     }
 
     /// <summary>Like <see cref="RemoveSessionEntries(LockOwner, bool)"/>, but cancels only waiting requests and conversions.</summary>

@@ -4,13 +4,15 @@ using Membership.Quorum;
 namespace Membership.Dlm;
 
 /// <content>
-/// Snapshot transfer to a member that needs the table. The snapshot shows the table at one log position, but is written in chunks while the table keeps changing.
-/// A lock that is about to change before its turn is written first (copy-on-write). A chunk is a list of self-contained entries, so it can end after any entry.
+/// Snapshot transfer to a member that needs the table. The snapshot shows the table at one log position, but is written in chunks while the
+/// table keeps changing. A lock that is about to change before its turn is written first (copy-on-write). A chunk is a list of
+/// self-contained entries, so it can end after any entry.
 /// </content>
 internal sealed partial class LockTable
 {
     private readonly Queue<byte[]> _unsentEntries = new();                                 // serialized entries that are not sent yet
-    private readonly HashSet<string> _locksWrittenEarly = new(StringComparer.Ordinal);           // locks written ahead of their turn, or created after the snapshot began
+    // Locks written ahead of their turn, or created after the snapshot began.
+    private readonly HashSet<string> _locksWrittenEarly = new(StringComparer.Ordinal);
     private string? _lastWrittenLockName;                                                    // null if no snapshot is in progress
     private LockQueue? _queueBeingRead;
     private readonly Dictionary<SessionId, LockOwner> _endedSessionsInSnapshot = [];              // ended sessions read from a snapshot
@@ -18,7 +20,10 @@ internal sealed partial class LockTable
     private int _snapshotNumber;
 
     /// <summary>An order-independent hash of the table, used to detect replicas that differ.</summary>
-    public ulong Digest => _owners.Values.Concat(_endedSessions).SelectMany(static owner => owner.Locks.Values).Aggregate(0UL, static (sum, entry) => unchecked(sum + DigestOf(entry)));
+    public ulong Digest =>
+        _owners.Values.Concat(_endedSessions)
+            .SelectMany(static owner => owner.Locks.Values)
+            .Aggregate(0UL, static (sum, entry) => unchecked(sum + DigestOf(entry)));
 
     /// <summary>Starts a snapshot of the table's current state.</summary>
     public void BeginSnapshot()
@@ -51,12 +56,16 @@ internal sealed partial class LockTable
         return true;
     }
 
-    /// <summary>Reads a snapshot chunk into a table that contains only the earlier chunks. Malformed input marks the reader as failed.</summary>
+    /// <summary>
+    /// Reads a snapshot chunk into a table that contains only the earlier chunks. Malformed input marks the reader as failed.
+    /// </summary>
     public void ReadSnapshotChunk(ref StateReader reader)
     {
         while (!reader.HasFailed && !reader.IsComplete)
         {
-            if (reader.ReadString() is { Length: > 0 } name) _queues.Add(_queueBeingRead = new LockQueue(name) { Value = reader.ReadBlob().ToArray(), IsValueInDoubt = reader.ReadBoolean() });
+            if (reader.ReadString() is { Length: > 0 } name)
+                _queues.Add(
+                    _queueBeingRead = new LockQueue(name) { Value = reader.ReadBlob().ToArray(), IsValueInDoubt = reader.ReadBoolean() });
             if (_queueBeingRead is null) reader.MarkFailed();
             else ReadEntry(ref reader, _queueBeingRead);
         }
@@ -65,7 +74,9 @@ internal sealed partial class LockTable
     /// <summary>Writes a lock to the snapshot in progress if it has not been written yet. Call this before changing the lock.</summary>
     private void SaveForSnapshot(LockQueue queue)
     {
-        if (_lastWrittenLockName is not null && string.CompareOrdinal(queue.Name, _lastWrittenLockName) > 0 && _locksWrittenEarly.Add(queue.Name)) SerializeQueue(queue);
+        if (_lastWrittenLockName is not null && string.CompareOrdinal(queue.Name, _lastWrittenLockName) > 0
+            && _locksWrittenEarly.Add(queue.Name))
+            SerializeQueue(queue);
     }
 
     private void SerializeQueue(LockQueue queue)
@@ -73,7 +84,9 @@ internal sealed partial class LockTable
         var isFirst = true;
 
         // Write converting holders in their queue order, so that the receiver rebuilds the same queue.
-        foreach (var entry in queue.Holders.All.Where(static entry => entry.WantedMode is null).Concat(queue.PendingConversions).Concat(queue.Waiters.All))
+        foreach (var entry in queue.Holders.All.Where(static entry => entry.WantedMode is null)
+            .Concat(queue.PendingConversions)
+            .Concat(queue.Waiters.All))
         {
             var writer = new StateWriter();
             writer.WriteString(isFirst ? queue.Name : "");
@@ -111,14 +124,26 @@ internal sealed partial class LockTable
     {
         var session = LockOperation.ReadSession(ref reader);
         var isRevoked = reader.ReadBoolean();
-        var (request, first, token, held, wanted) = (reader.ReadUInt64(), reader.ReadUInt64(), reader.ReadUInt64(), ReadMode(ref reader), ReadMode(ref reader));
+        var (request, first, token, held, wanted) =
+            (reader.ReadUInt64(), reader.ReadUInt64(), reader.ReadUInt64(), ReadMode(ref reader), ReadMode(ref reader));
         var (slots, isCached, isTryLock) = (reader.ReadUInt16(), reader.ReadBoolean(), reader.ReadBoolean());
-        var (hasEnded, isClosedCleanly) = reader.ProtocolVersion >= ProtocolFeatures.LockSessionState ? (reader.ReadBoolean(), reader.ReadBoolean()) : default;
+        var (hasEnded, isClosedCleanly) = reader.ProtocolVersion >= ProtocolFeatures.LockSessionState
+            ? (reader.ReadBoolean(), reader.ReadBoolean())
+            : default;
         if (held is null && wanted is null) reader.MarkFailed();
         if (reader.HasFailed) return;
         var owner = GetOrAddOwner(session, hasEnded, isClosedCleanly);
         owner.IsRevoked = isRevoked;
-        var entry = new LockEntry(queue, owner, request) { FirstRequestOfWorkUnit = first, FencingToken = token, HeldMode = held, WantedMode = wanted, SemaphoreSlots = slots, IsCached = isCached, IsTryLock = isTryLock };
+        var entry = new LockEntry(queue, owner, request)
+        {
+            FirstRequestOfWorkUnit = first,
+            FencingToken = token,
+            HeldMode = held,
+            WantedMode = wanted,
+            SemaphoreSlots = slots,
+            IsCached = isCached,
+            IsTryLock = isTryLock,
+        };
         Add(entry);
         if (entry is { HeldMode: not null, WantedMode: not null }) queue.BeginConverting(entry);
         SetNeedsReevaluation(queue, queue.NextWaiter is not null);
@@ -151,7 +176,12 @@ internal sealed partial class LockTable
     {
         var (held, wanted) = (entry.HeldMode is { } has ? (ulong)has + 1 : 0, entry.WantedMode is { } wants ? (ulong)wants + 1 : 0);
         var sum = entry.RequestNumber;
-        foreach (var part in (ReadOnlySpan<ulong>)[entry.Owner.Id.Incarnation, entry.Owner.Id.Number, entry.FencingToken, held, wanted, entry.SemaphoreSlots, entry.IsCached ? 1UL : 0, entry.Queue.IsValueInDoubt ? 1UL : 0]) sum = MixHash(sum, part);
+        foreach (var part in (ReadOnlySpan<ulong>)
+        [
+            entry.Owner.Id.Incarnation, entry.Owner.Id.Number, entry.FencingToken, held, wanted, entry.SemaphoreSlots,
+            entry.IsCached ? 1UL : 0, entry.Queue.IsValueInDoubt ? 1UL : 0,
+        ])
+            sum = MixHash(sum, part);
         foreach (var part in entry.Queue.Value) sum = MixHash(sum, part);
         if (entry.Owner.HasEnded) sum = MixHash(sum, entry.Owner.IsClosedCleanly ? 2UL : 1);   // never true in protocol version 0
         return sum;

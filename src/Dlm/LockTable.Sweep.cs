@@ -5,9 +5,10 @@ using Membership.Replication;
 namespace Membership.Dlm;
 
 /// <content>
-/// Spreads bulk releases over several operations (protocol version 1 and later). They occur when a large session ends, when a node fails, or when all earlier leases expire.
-/// One step marks the sessions. Each later operation sweeps a fixed number of locks in name order, so all members do the same work. A marked lock counts as held until it is swept.
-/// Small releases are not marked: they are applied, and their waiters served, immediately.
+/// Spreads bulk releases over several operations (protocol version 1 and later). They occur when a large session ends, when a node fails,
+/// or when all earlier leases expire. One step marks the sessions. Each later operation sweeps a fixed number of locks in name order, so
+/// all members do the same work. A marked lock counts as held until it is swept. Small releases are not marked: they are applied, and their
+/// waiters served, immediately.
 /// </content>
 internal sealed partial class LockTable
 {
@@ -42,17 +43,22 @@ internal sealed partial class LockTable
         foreach (var queue in QueuesAfter(_lastSweptLockName))
         {
             names.Add(queue);
-            if (!queue.IsEmpty && ++count == NamesPerSweep) break;   // empty queues are not in snapshots, so counting them would make replicas diverge
+            // Empty queues are not in snapshots, so counting them would make replicas diverge.
+            if (!queue.IsEmpty && ++count == NamesPerSweep) break;
         }
 
-        (_lastSweptLockName, _needsAnotherSweep) = count == NamesPerSweep ? (names[^1].Name, _needsAnotherSweep) : (_needsAnotherSweep ? "" : null, false);
+        (_lastSweptLockName, _needsAnotherSweep) = count == NamesPerSweep
+            ? (names[^1].Name, _needsAnotherSweep)
+            : (_needsAnotherSweep ? "" : null, false);
         foreach (var queue in names) Sweep(queue);
     }
 
     private void Sweep(LockQueue queue)
     {
         _entryVisitCount += queue.EntryCount;
-        foreach (var entry in queue.Holders.All.Concat(queue.Waiters.All).Where(static entry => entry.Owner.HasEnded || entry is { Owner.HasNodeLeftView: true, WantedMode: not null }).ToList())
+        foreach (var entry in queue.Holders.All.Concat(queue.Waiters.All)
+            .Where(static entry => entry.Owner.HasEnded || entry is { Owner.HasNodeLeftView: true, WantedMode: not null })
+            .ToList())
         {
             if (entry.Owner.HasEnded) EndEntry(entry, entry.Owner.IsClosedCleanly);
             else CancelWaiting(entry);
@@ -71,10 +77,14 @@ internal sealed partial class LockTable
         BeginSweep();
     }
 
-    /// <summary>Removes the sessions that have ended and cancels the waiting requests of the others. Large batches are deferred to a sweep, by a threshold that all members evaluate identically.</summary>
+    /// <summary>
+    /// Removes the sessions that have ended and cancels the waiting requests of the others. Large batches are deferred to a sweep, by a
+    /// threshold that all members evaluate identically.
+    /// </summary>
     private void EndLostSessions(List<LockOwner> owners, Func<LockOwner, bool> hasEnded)
     {
-        var isBulk = ProtocolVersion >= ProtocolFeatures.BatchedLockRelease && owners.Sum(static owner => (long)owner.Locks.Count) > LocksPerStepMax;
+        var isBulk = ProtocolVersion >= ProtocolFeatures.BatchedLockRelease
+            && owners.Sum(static owner => (long)owner.Locks.Count) > LocksPerStepMax;
         foreach (var lost in owners.Where(hasEnded).GroupBy(static owner => owner.Id.Node)) RecordFreedLocks(lost.Key, lost, isBulk);
         foreach (var owner in owners)
         {
@@ -88,7 +98,15 @@ internal sealed partial class LockTable
 
     private void RecordFreedLocks(NodeId node, IEnumerable<LockOwner> owners, bool isBulk)
     {
-        List<string> held = isBulk ? [] : [.. owners.SelectMany(static owner => owner.Locks.Values).Where(static entry => entry.HeldMode is not null).Select(static entry => entry.Queue.Name).Order(StringComparer.Ordinal)];
+        List<string> held = isBulk
+            ? []
+            :
+            [
+                .. owners.SelectMany(static owner => owner.Locks.Values)
+                    .Where(static entry => entry.HeldMode is not null)
+                    .Select(static entry => entry.Queue.Name)
+                    .Order(StringComparer.Ordinal),
+            ];
         var count = isBulk ? owners.Sum(static owner => owner.Locks.Count) : held.Count;
         if (count > 0) LocksFreedByFailures.Add(new LocksFreedByDaemonFailure(node, count, [.. held.Take(ReportedNamesMax)]));
     }

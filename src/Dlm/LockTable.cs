@@ -6,9 +6,10 @@ namespace Membership.Dlm;
 
 /// <summary>The replicated lock table, identical on every member of the primary view.</summary>
 /// <remarks>
-/// Invariant DLM-1: all holders of a lock have compatible modes. A lock is granted only if no node outside the view can hold it in a conflicting mode. Either all earlier leases have expired,
-/// or a member holds or has just released the lock in a mode that rules this out. The table emits each event once, in order, for all sessions; each node delivers those of its own sessions.
-/// See LockTable.Snapshot.cs for the transfer to a new member.
+/// Invariant DLM-1: all holders of a lock have compatible modes. A lock is granted only if no node outside the view can hold it in a
+/// conflicting mode. Either all earlier leases have expired, or a member holds or has just released the lock in a mode that rules this out.
+/// The table emits each event once, in order, for all sessions; each node delivers those of its own sessions. See LockTable.Snapshot.cs for
+/// the transfer to a new member.
 /// </remarks>
 internal sealed partial class LockTable
 {
@@ -23,7 +24,10 @@ internal sealed partial class LockTable
     private bool _mayBeHeldOutsideIndefinitely;
     private long _entryVisitCount;
 
-    /// <summary>The cluster protocol version that governs the table's decisions, the same on all members. 0 is the behaviour of the first release with locks.</summary>
+    /// <summary>
+    /// The cluster protocol version that governs the table's decisions, the same on all members. 0 is the behaviour of the first release
+    /// with locks.
+    /// </summary>
     public uint ProtocolVersion
     {
         get;
@@ -40,8 +44,9 @@ internal sealed partial class LockTable
     public bool EarlierLeasesExpired { get; private set; }
 
     /// <summary>
-    /// True if the table may be stale: a member may have released a lock in operations that the table missed, and a node now outside the view may have acquired it.
-    /// Until all earlier leases have expired, a holder inside the view then proves nothing about holders outside it.
+    /// True if the table may be stale: a member may have released a lock in operations that the table missed, and a node now outside the
+    /// view may have acquired it. Until all earlier leases have expired, a holder inside the view then proves nothing about holders outside
+    /// it.
     /// </summary>
     public bool MayBeStale { get; private set; }
 
@@ -60,12 +65,15 @@ internal sealed partial class LockTable
 
     /// <summary>Returns the locks whose names sort after the given one, in ascending order.</summary>
     public IEnumerable<LockQueue> QueuesAfter(string name) =>
-        _queues.Max is { } last && string.CompareOrdinal(name, last.Name) < 0 ? _queues.GetViewBetween(new LockQueue(name), last).Where(queue => queue.Name != name) : [];
+        _queues.Max is { } last && string.CompareOrdinal(name, last.Name) < 0
+            ? _queues.GetViewBetween(new LockQueue(name), last).Where(queue => queue.Name != name)
+            : [];
 
     public LockQueue? Find(string name) => _queues.TryGetValue(new LockQueue(name), out var queue) ? queue : null;
 
     /// <summary>Returns a session's entry with the given request number, or null if there is none.</summary>
-    public LockEntry? Find(SessionId session, ulong request) => _owners.TryGetValue(session, out var owner) ? owner.Locks.GetValueOrDefault(request) : null;
+    public LockEntry? Find(SessionId session, ulong request) =>
+        _owners.TryGetValue(session, out var owner) ? owner.Locks.GetValueOrDefault(request) : null;
 
     /// <summary>Returns true if an operator has revoked the session.</summary>
     public bool IsRevoked(SessionId session) => _owners.TryGetValue(session, out var owner) && owner.IsRevoked;
@@ -77,25 +85,38 @@ internal sealed partial class LockTable
     /// <param name="position">The log position at which the view starts.</param>
     /// <param name="members">The members, with their incarnations.</param>
     /// <param name="sessions">The sessions that members report as live. They have held their locks without interruption.</param>
-    /// <param name="interrupted">The live sessions whose node's lease expired in between. They keep their waiting requests but lose their held locks.</param>
+    /// <param name="interrupted">
+    /// The live sessions whose node's lease expired in between. They keep their waiting requests but lose their held locks.
+    /// </param>
     /// <param name="earlierLeasesExpired">True if all earlier leases have expired, so no node outside the view holds a lock.</param>
     /// <param name="outOfStep">The members that may have newer state for their own sessions than this table has.</param>
-    public void BeginView(LogPosition position, IEnumerable<KeyValuePair<NodeId, ulong>> members, IReadOnlySet<SessionId> sessions, IReadOnlySet<SessionId> interrupted, bool earlierLeasesExpired, IReadOnlySet<NodeId> outOfStep)
+    public void BeginView(
+        LogPosition position,
+        IEnumerable<KeyValuePair<NodeId, ulong>> members,
+        IReadOnlySet<SessionId> sessions,
+        IReadOnlySet<SessionId> interrupted,
+        bool earlierLeasesExpired,
+        IReadOnlySet<NodeId> outOfStep)
     {
         BeginStep(position);
         _viewStartEra = position.Era;
-        (EarlierLeasesExpired, _mayBeHeldOutsideIndefinitely, _lastSweptLockName, _needsAnotherSweep) = (earlierLeasesExpired, false, null, false);
+        (EarlierLeasesExpired, _mayBeHeldOutsideIndefinitely, _lastSweptLockName, _needsAnotherSweep) =
+            (earlierLeasesExpired, false, null, false);
         ClearUndoLog();
         if (_endedSessions.Count > 0) BeginSweep();
         _incarnations.Clear();
         foreach (var (node, incarnation) in members) _incarnations[node] = incarnation;
         foreach (var owner in _owners.Values) owner.HasNodeLeftView = !sessions.Contains(owner.Id) && !interrupted.Contains(owner.Id);
-        MayBeStale = ProtocolVersion >= ProtocolFeatures.StaleLockTable && !earlierLeasesExpired && sessions.Any(session => outOfStep.Contains(session.Node) && LocksOf(session).Any(static entry => entry.HeldMode is not null));
+        MayBeStale = ProtocolVersion >= ProtocolFeatures.StaleLockTable && !earlierLeasesExpired
+            && sessions.Any(
+                session => outOfStep.Contains(session.Node) && LocksOf(session).Any(static entry => entry.HeldMode is not null));
         foreach (var owner in _endedSessions) owner.HasNodeLeftView = true;   // another session may have held these locks since
         foreach (var owner in _owners.Values.Where(owner => interrupted.Contains(owner.Id)).ToList()) RemoveHeldLocks(owner);
 
-        // If a member no longer reports one of its sessions, that session's lease has expired. Sessions of other daemons keep their locks until all earlier leases have expired.
-        EndLostSessions([.. _owners.Values.Where(static owner => owner.HasNodeLeftView)], owner => earlierLeasesExpired || (_incarnations.TryGetValue(owner.Id.Node, out var incarnation) && incarnation == owner.Id.Incarnation));
+        // If a member no longer reports one of its sessions, that session's lease has expired. Sessions of other daemons keep their locks
+        // until all earlier leases have expired.
+        EndLostSessions([.. _owners.Values.Where(static owner => owner.HasNodeLeftView)], owner =>
+            earlierLeasesExpired || (_incarnations.TryGetValue(owner.Id.Node, out var incarnation) && incarnation == owner.Id.Incarnation));
         ServeAllWaiters();
     }
 
@@ -108,7 +129,10 @@ internal sealed partial class LockTable
         ServeAllWaiters();
     }
 
-    /// <summary>Records that a node outside the view may hold locks for as long as it stays away. Try-locks are then refused instead of waiting for its lease to expire.</summary>
+    /// <summary>
+    /// Records that a node outside the view may hold locks for as long as it stays away. Try-locks are then refused instead of waiting for
+    /// its lease to expire.
+    /// </summary>
     public void OnIndefinitePartition(LogPosition position)
     {
         BeginStep(position);
@@ -129,19 +153,35 @@ internal sealed partial class LockTable
             case LockOperation.AcquireBatch batch:
                 foreach (var acquire in batch.Locks) Acquire(session, acquire);
                 break;
-            case LockOperation.Convert convert when Find(session, convert.Request) is { HeldMode: not null, WantedMode: null } entry: ConvertLockMode(entry, convert); break;
-            case LockOperation.Convert convert when ProtocolVersion >= ProtocolFeatures.LockConversionCancel && Find(session, convert.Request) is { HeldMode: { } held } entry && held == convert.Mode: CancelConversion(entry, held); break;
+            case LockOperation.Convert convert when Find(session, convert.Request) is { HeldMode: not null, WantedMode: null } entry:
+                ConvertLockMode(entry, convert);
+                break;
+            case LockOperation.Convert convert
+                when ProtocolVersion >= ProtocolFeatures.LockConversionCancel
+                    && Find(session, convert.Request) is { HeldMode: { } held } entry && held == convert.Mode:
+                CancelConversion(entry, held);
+                break;
             case LockOperation.Release release when Find(session, release.Request) is { } entry: Release(entry, release.IsReplay); break;
-            case LockOperation.CheckDeadlock check when ProtocolVersion >= ProtocolFeatures.DeadlockRecheck && Find(session, check.Request) is { IsWaitingFirstLock: true } entry: BreakDeadlocks(entry); break;
+            case LockOperation.CheckDeadlock check
+                when ProtocolVersion >= ProtocolFeatures.DeadlockRecheck
+                    && Find(session, check.Request) is { IsWaitingFirstLock: true } entry:
+                BreakDeadlocks(entry);
+                break;
             case LockOperation.Use use when Find(session, use.Request) is { IsCached: true } entry: MarkCachedLockInUse(entry); break;
-            case LockOperation.Write write when Find(session, write.Request) is { HeldMode: LockMode.ProtectedWrite or LockMode.Exclusive } entry:
+            case LockOperation.Write write
+                when Find(session, write.Request) is { HeldMode: LockMode.ProtectedWrite or LockMode.Exclusive } entry:
                 SaveForSnapshot(entry.Queue);
                 (entry.Queue.Value, entry.Queue.IsValueInDoubt) = (write.Value, false);
                 break;
-            case LockOperation.Close close when (ProtocolVersion >= ProtocolFeatures.LockValueInDoubt || !close.IsLost) && _owners.TryGetValue(session, out var owner):
+            case LockOperation.Close close
+                when (ProtocolVersion >= ProtocolFeatures.LockValueInDoubt || !close.IsLost) && _owners.TryGetValue(session, out var owner):
                 CloseSession(owner, isClosedCleanly: ProtocolVersion >= ProtocolFeatures.LockValueInDoubt && !close.IsLost);
                 break;
-            case LockOperation.Revoke revoke when _incarnations.TryGetValue(revoke.Node, out var targetIncarnation) && (revoke.Incarnation == 0 || revoke.Incarnation == targetIncarnation): RevokeSession(new SessionId(revoke.Node, targetIncarnation, revoke.Session)); break;
+            case LockOperation.Revoke revoke
+                when _incarnations.TryGetValue(revoke.Node, out var targetIncarnation)
+                    && (revoke.Incarnation == 0 || revoke.Incarnation == targetIncarnation):
+                RevokeSession(new SessionId(revoke.Node, targetIncarnation, revoke.Session));
+                break;
             case LockOperation.Resume resume: MigrateSession(session, resume.Former); break;
             default: break;   // the operation refers to a lock or session that has ended
         }
@@ -172,12 +212,14 @@ internal sealed partial class LockTable
     }
 
     /// <summary>
-    /// Migrates a client's locks to its new session on another node. The old node must still be a member, because then any release that it makes goes through the same total order.
-    /// A node outside the view might be in a partition that still has quorum, expire the session and reassign its locks.
+    /// Migrates a client's locks to its new session on another node. The old node must still be a member, because then any release that it
+    /// makes goes through the same total order. A node outside the view might be in a partition that still has quorum, expire the session
+    /// and reassign its locks.
     /// </summary>
     private void MigrateSession(SessionId session, SessionId former)
     {
-        if (!_owners.ContainsKey(session) && _incarnations.TryGetValue(former.Node, out var incarnation) && incarnation == former.Incarnation && _owners.TryGetValue(former, out var owner) && !owner.IsRevoked)
+        if (!_owners.ContainsKey(session) && _incarnations.TryGetValue(former.Node, out var incarnation)
+            && incarnation == former.Incarnation && _owners.TryGetValue(former, out var owner) && !owner.IsRevoked)
         {
             owner.SaveForSnapshot(_snapshotNumber);
             _owners.Remove(former);
@@ -198,21 +240,37 @@ internal sealed partial class LockTable
         else _queues.Add(queue);
         SaveForSnapshot(queue);
         var isFirst = queue.NextWaiter is null;
-        var entry = new LockEntry(queue, owner, requested.Request) { WantedMode = requested.Mode, IsCached = requested.IsCached, IsTryLock = !requested.Waits, SemaphoreSlots = requested.Slots, FirstRequestOfWorkUnit = requested.FirstRequestOfWorkUnit };
+        var entry = new LockEntry(queue, owner, requested.Request)
+        {
+            WantedMode = requested.Mode,
+            IsCached = requested.IsCached,
+            IsTryLock = !requested.Waits,
+            SemaphoreSlots = requested.Slots,
+            FirstRequestOfWorkUnit = requested.FirstRequestOfWorkUnit,
+        };
         Add(entry);
         if (!requested.Waits && !isFirst && !MayQueueTryLock(entry)) RefuseRequest(entry, LockEventKind.Busy);
-        else if (!requested.Waits) _deadlockDetector.Reset();   // a try-lock may wait without having been searched, which invalidates the cache
-        else if ((ProtocolVersion < ProtocolFeatures.WorkUnitDeadlocks || !isFirst || !CanGrant(entry, requested.Mode)) && _deadlockDetector.FindCycle(entry) is { } cycle) RefuseRequest(entry, LockEventKind.Deadlock, cycle.Description);   // an immediate grant cannot deadlock
+        // A try-lock may wait without having been searched, which invalidates the cache.
+        else if (!requested.Waits) _deadlockDetector.Reset();
+        // An immediate grant cannot deadlock.
+        else if ((ProtocolVersion < ProtocolFeatures.WorkUnitDeadlocks || !isFirst || !CanGrant(entry, requested.Mode))
+            && _deadlockDetector.FindCycle(entry) is { } cycle)
+            RefuseRequest(entry, LockEventKind.Deadlock, cycle.Description);
         ServeWaiters(queue);
     }
 
-    /// <summary>Returns true if all earlier waiters are try-locks for the same shareable mode. They are no reason to refuse this try-lock as busy.</summary>
+    /// <summary>
+    /// Returns true if all earlier waiters are try-locks for the same shareable mode. They are no reason to refuse this try-lock as busy.
+    /// </summary>
     private bool MayQueueTryLock(LockEntry entry)
     {
         if (ProtocolVersion < ProtocolFeatures.QueuedTryLock || entry.Queue.PendingConversions.Count > 0) return false;
         var last = entry.Previous!;   // the entry is not first, and its predecessor passed the same check
-        var (mode, isShared) = (entry.WantedMode!.Value, entry.SemaphoreSlots > 1 || LockModes.AreCompatible(entry.WantedMode.Value, entry.WantedMode.Value));   // a try-lock has Wanted set
-        return isShared && last.IsTryLock && (last.WantedMode, last.SemaphoreSlots) == (mode, entry.SemaphoreSlots) && IsTryLockUndecided(entry);
+        // A try-lock has Wanted set.
+        var (mode, isShared) =
+            (entry.WantedMode!.Value, entry.SemaphoreSlots > 1 || LockModes.AreCompatible(entry.WantedMode.Value, entry.WantedMode.Value));
+        return isShared && last.IsTryLock && (last.WantedMode, last.SemaphoreSlots) == (mode, entry.SemaphoreSlots)
+            && IsTryLockUndecided(entry);
     }
 
     private void ConvertLockMode(LockEntry entry, LockOperation.Convert requested)
@@ -251,7 +309,8 @@ internal sealed partial class LockTable
     /// <param name="isReplay">True if this repeats an earlier release; see <see cref="LockOperation.Release"/>.</param>
     private void Release(LockEntry entry, bool isReplay)
     {
-        if (!isReplay && entry is { HeldMode: LockMode.Exclusive, SemaphoreSlots: 1, Owner.HasNodeLeftView: false }) entry.Queue.ReleasedInEra = CurrentViewEra;
+        if (!isReplay && entry is { HeldMode: LockMode.Exclusive, SemaphoreSlots: 1, Owner.HasNodeLeftView: false })
+            entry.Queue.ReleasedInEra = CurrentViewEra;
         if (isReplay && ProtocolVersion >= ProtocolFeatures.LockValueInDoubt) MarkValueInDoubt(entry);
         Remove(entry);
         ServeWaiters(entry.Queue);
@@ -266,7 +325,9 @@ internal sealed partial class LockTable
         ServeWaiters(entry.Queue);
     }
 
-    /// <summary>Breaks deadlocks after an entry has gained waiters. Refuses each waiting request of the entry's work unit that is part of a cycle.</summary>
+    /// <summary>
+    /// Breaks deadlocks after an entry has gained waiters. Refuses each waiting request of the entry's work unit that is part of a cycle.
+    /// </summary>
     private void BreakDeadlocks(LockEntry entry)
     {
         foreach (var cycle in _deadlockDetector.FindAllCycles(entry))
@@ -276,20 +337,32 @@ internal sealed partial class LockTable
         }
     }
 
-    /// <summary>The era that identifies the current view in <see cref="LockQueue.ReleasedInEra"/>. Before protocol version 3 it was the current era, so each new era discarded the proof that a lock was free.</summary>
+    /// <summary>
+    /// The era that identifies the current view in <see cref="LockQueue.ReleasedInEra"/>. Before protocol version 3 it was the current era,
+    /// so each new era discarded the proof that a lock was free.
+    /// </summary>
     private ulong CurrentViewEra => ProtocolVersion >= ProtocolFeatures.StaleLockTable ? _viewStartEra : _position.Era;
 
     /// <summary>Returns true if no holder inside or outside the view can conflict with granting this mode (DLM-1).</summary>
     private bool CanGrant(LockEntry entry, LockMode mode) =>
-        entry.Queue.IsFreeFor(entry, mode, ref _entryVisitCount) && (EarlierLeasesExpired || mode == LockMode.Null || (!MayBeStale && (entry.Queue.ReleasedInEra == CurrentViewEra || entry.Queue.HolderRulesOutRemoteConflict(entry, mode, ref _entryVisitCount))));
+        entry.Queue.IsFreeFor(entry, mode, ref _entryVisitCount)
+        && (EarlierLeasesExpired || mode == LockMode.Null
+            || (!MayBeStale
+                && (entry.Queue.ReleasedInEra == CurrentViewEra
+                    || entry.Queue.HolderRulesOutRemoteConflict(entry, mode, ref _entryVisitCount))));
 
     private void Grant(LockEntry entry, LockMode mode)
     {
         var queue = entry.Queue;
         SaveForSnapshot(queue);
         RecordUndo(entry);
-        var sharesSlots = ProtocolVersion >= ProtocolFeatures.SemaphoreUpgradeTokens && entry.SemaphoreSlots > 1;   // holders of other slots may have higher tokens
-        if (LockModes.HasFencingToken(mode) && (sharesSlots || entry.HeldMode is not { } held || !LockModes.HasFencingToken(held) || !LockModes.IsNoStrongerThan(mode, held))) entry.FencingToken = (_position.Era << 32) | (_position.Step << AcquisitionCountBits);   // an era ends before its step count overflows these bits
+        // Holders of other slots may have higher tokens.
+        var sharesSlots = ProtocolVersion >= ProtocolFeatures.SemaphoreUpgradeTokens && entry.SemaphoreSlots > 1;
+        // An era ends before its step count overflows these bits.
+        if (LockModes.HasFencingToken(mode)
+            && (sharesSlots || entry.HeldMode is not { } held || !LockModes.HasFencingToken(held)
+                || !LockModes.IsNoStrongerThan(mode, held)))
+            entry.FencingToken = (_position.Era << 32) | (_position.Step << AcquisitionCountBits);
         if (entry.HeldMode is null)
         {
             queue.Waiters.Remove(entry);
@@ -309,9 +382,14 @@ internal sealed partial class LockTable
     }
 
     private void EmitGrant(LockEntry entry, LockMode mode, uint acquisitionsAllowed = 0) =>
-        PendingEvents.Add(new LockEvent(entry.Owner.Id, entry.RequestNumber, LockEventKind.Granted, mode, LockModes.HasFencingToken(mode) ? entry.FencingToken : 0, entry.Queue.Value, entry.Queue.IsValueInDoubt) { LocalAcquisitionsAllowed = acquisitionsAllowed });
+        PendingEvents.Add(new LockEvent(
+            entry.Owner.Id, entry.RequestNumber, LockEventKind.Granted, mode, LockModes.HasFencingToken(mode) ? entry.FencingToken : 0,
+            entry.Queue.Value, entry.Queue.IsValueInDoubt) { LocalAcquisitionsAllowed = acquisitionsAllowed });
 
-    /// <summary>The number of low bits of a fencing token in which the client counts its local acquisitions under one grant. In protocol version 0 these bits belong to the step number.</summary>
+    /// <summary>
+    /// The number of low bits of a fencing token in which the client counts its local acquisitions under one grant. In protocol version 0
+    /// these bits belong to the step number.
+    /// </summary>
     private int AcquisitionCountBits => ProtocolVersion >= ProtocolFeatures.CachedLockTokens ? 10 : 0;
 
     /// <summary>Refuses an entry's pending request. The entry keeps any mode that it already holds.</summary>
@@ -329,7 +407,9 @@ internal sealed partial class LockTable
         for (var next = queue.NextWaiter; next is not null; next = queue.NextWaiter)
         {
             var mode = next.WantedMode!.Value;   // waiters have Wanted set
-            if (next.Owner.HasEnded || (ProtocolVersion >= ProtocolFeatures.BatchedLockRelease && next.Owner.HasNodeLeftView)) CancelWaiting(next);   // the sweep has not reached this entry yet
+            // The sweep has not reached this entry yet.
+            if (next.Owner.HasEnded || (ProtocolVersion >= ProtocolFeatures.BatchedLockRelease && next.Owner.HasNodeLeftView))
+                CancelWaiting(next);
             else if ((mode == sharedMode && next is { HeldMode: null, SemaphoreSlots: 1 }) || CanGrant(next, mode))
             {
                 if (_grantsLeftInStep <= 0)
@@ -343,7 +423,8 @@ internal sealed partial class LockTable
             }
 
             // A try-lock never waits behind another waiter.
-            else if (queue.Waiters.First is { IsTryLock: true } trying && (trying != next || !IsTryLockUndecided(trying))) RefuseRequest(trying, LockEventKind.Busy);
+            else if (queue.Waiters.First is { IsTryLock: true } trying && (trying != next || !IsTryLockUndecided(trying)))
+                RefuseRequest(trying, LockEventKind.Busy);
             else
             {
                 NotifyBlockingHolders(queue, next);
@@ -356,9 +437,15 @@ internal sealed partial class LockTable
         if (!isHeld && !queue.NeedsReevaluation) _queues.Remove(queue);
     }
 
-    /// <summary>Returns true if a try-lock's outcome is not known yet. It waits for holders of cached locks to respond, or for the leases outside the view to expire.</summary>
+    /// <summary>
+    /// Returns true if a try-lock's outcome is not known yet. It waits for holders of cached locks to respond, or for the leases outside
+    /// the view to expire.
+    /// </summary>
     private bool IsTryLockUndecided(LockEntry entry) =>
-        entry.Queue.IsFreeFor(entry, entry.WantedMode!.Value, ref _entryVisitCount, ignoresCached: true) && (EarlierLeasesExpired || !_mayBeHeldOutsideIndefinitely || !entry.Queue.IsFreeFor(entry, entry.WantedMode.Value, ref _entryVisitCount));   // a try-lock has Wanted set
+        // A try-lock has Wanted set.
+        entry.Queue.IsFreeFor(entry, entry.WantedMode!.Value, ref _entryVisitCount, ignoresCached: true)
+        && (EarlierLeasesExpired || !_mayBeHeldOutsideIndefinitely
+            || !entry.Queue.IsFreeFor(entry, entry.WantedMode.Value, ref _entryVisitCount));
 
     private void SetNeedsReevaluation(LockQueue queue, bool needsReevaluation)
     {
@@ -373,7 +460,10 @@ internal sealed partial class LockTable
         for (var holder = queue.Holders.First; holder is not null; holder = holder.Next)
         {
             _entryVisitCount++;
-            if (holder == entry || holder.IsNotifiedOfWaiter || holder.Owner.HasNodeLeftView || LockModes.AreCompatible(holder.HeldMode!.Value, entry.WantedMode!.Value)) continue;   // holders have Held set, and waiters have Wanted set
+            // Holders have Held set, and waiters have Wanted set.
+            if (holder == entry || holder.IsNotifiedOfWaiter || holder.Owner.HasNodeLeftView
+                || LockModes.AreCompatible(holder.HeldMode!.Value, entry.WantedMode!.Value))
+                continue;
             holder.IsNotifiedOfWaiter = true;
             PendingEvents.Add(new LockEvent(holder.Owner.Id, holder.RequestNumber, LockEventKind.Wanted, entry.WantedMode.Value));
         }

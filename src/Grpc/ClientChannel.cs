@@ -24,6 +24,13 @@ public static class ClientChannel
             InitialHttp2StreamWindowSize = StreamWindowBytes,
             ConnectCallback = async (_, cancellationToken) => await connect(cancellationToken).ConfigureAwait(false),
         };
-        return GrpcChannel.ForAddress(address, new GrpcChannelOptions { HttpHandler = new StatusMappingHandler(handler), DisposeHttpClient = true, MaxReceiveMessageSize = maxReceiveBytes });
+        return GrpcChannel.ForAddress(
+            address,
+            new GrpcChannelOptions
+            {
+                HttpHandler = new StatusMappingHandler(handler),
+                DisposeHttpClient = true,
+                MaxReceiveMessageSize = maxReceiveBytes,
+            });
     }
 }

@@ -3,14 +3,17 @@ using Grpc.Core;
 
 namespace Membership.Grpc;
 
-/// <summary>Writes gRPC streams efficiently: messages that are ready together are batched, and the batch is flushed as soon as no more are ready.</summary>
+/// <summary>
+/// Writes gRPC streams efficiently: messages that are ready together are batched, and the batch is flushed as soon as no more are ready.
+/// </summary>
 public static class StreamWriterExtensions
 {
     private static readonly WriteOptions MoreFollows = new(WriteFlags.BufferHint);
 
     /// <summary>Writes all messages from a channel to the stream until the channel is completed.</summary>
     /// <remarks>Messages are flushed when the channel is empty, and at least every 32 kB. Cancellation ends the call.</remarks>
-    public static async Task WriteAllAsync<T>(this IAsyncStreamWriter<T> writer, ChannelReader<T> source, CancellationToken cancellationToken)
+    public static async Task WriteAllAsync<T>(
+        this IAsyncStreamWriter<T> writer, ChannelReader<T> source, CancellationToken cancellationToken)
     {
         ArgumentNullException.ThrowIfNull(writer);
         ArgumentNullException.ThrowIfNull(source);

@@ -6,7 +6,8 @@ using Membership.KeeperContract;
 namespace Membership.Keeper;
 
 /// <summary>Accepts connections from the daemon and dispatches its commands. Resources keep running when the daemon disconnects.</summary>
-internal sealed class DaemonCommandServer(Socket listener, HeldResources resources, ProbeRunner probes, FenceExecutor fencing, KeeperLog log)
+internal sealed class DaemonCommandServer(
+    Socket listener, HeldResources resources, ProbeRunner probes, FenceExecutor fencing, KeeperLog log)
 {
     /// <summary>The maximum number of events queued for a daemon that is not reading. On overflow its connection is closed.</summary>
     private const int QueuedEventsMax = 4096;
@@ -50,7 +51,8 @@ internal sealed class DaemonCommandServer(Socket listener, HeldResources resourc
     private async Task ServeAsync(Socket socket, CancellationToken cancellationToken)
     {
         await using var stream = new NetworkStream(socket, ownsSocket: true);
-        var events = Channel.CreateBounded<KeeperEvent>(new BoundedChannelOptions(QueuedEventsMax) { SingleReader = true, FullMode = BoundedChannelFullMode.Wait });
+        var events = Channel.CreateBounded<KeeperEvent>(
+            new BoundedChannelOptions(QueuedEventsMax) { SingleReader = true, FullMode = BoundedChannelFullMode.Wait });
         var writing = WriteEventsAsync(stream, events.Reader);
         writing.StopProcessOnFailure("writing to the daemon");   // Fatal: the daemon's commands would never get a response.
         try
@@ -80,8 +82,10 @@ internal sealed class DaemonCommandServer(Socket listener, HeldResources resourc
         while (await lines.ReadAsync(cancellationToken) is { } line)
         {
             if (!KeeperJson.TryRead(line.Span, out KeeperCommand? command, out var error)) events.TryWrite(new KeeperEvent.Rejected(error));
-            else if (command is KeeperCommand.Probe probe) probes.HandleAsync(probe, events).LogOnFailure("a probe");   // Not awaited: a probe can take seconds.
-            else if (command is KeeperCommand.Fence fenceCommand && resources.IsActiveDaemon(events)) fencing.HandleAsync(fenceCommand, events).LogOnFailure("a fencing operation");
+            // Not awaited: a probe can take seconds.
+            else if (command is KeeperCommand.Probe probe) probes.HandleAsync(probe, events).LogOnFailure("a probe");
+            else if (command is KeeperCommand.Fence fenceCommand && resources.IsActiveDaemon(events))
+                fencing.HandleAsync(fenceCommand, events).LogOnFailure("a fencing operation");
             else resources.HandleCommand(command, events);
         }
     }

@@ -2,17 +2,26 @@ using System.Collections.Immutable;
 
 namespace Membership.Keeper;
 
-/// <content>Tracks exclusive resources, which must never run on two nodes at once. The watchdog is not fed while one remains after the lease has expired.</content>
+/// <content>
+/// Tracks exclusive resources, which must never run on two nodes at once. The watchdog is not fed while one remains after the lease has
+/// expired.
+/// </content>
 internal sealed partial class HeldResources
 {
-    /// <summary>Changes to the exclusive flag that the daemon sent after the start because the configuration changed, by hold ID. Immutable, so it can be read without the lock.</summary>
+    /// <summary>
+    /// Changes to the exclusive flag that the daemon sent after the start because the configuration changed, by hold ID. Immutable, so it
+    /// can be read without the lock.
+    /// </summary>
     private ImmutableDictionary<ulong, bool> _exclusiveOverrides = ImmutableDictionary<ulong, bool>.Empty;
 
     /// <summary>Whether an exclusive resource may still be active on this node.</summary>
     public bool HasExclusiveResource => _isAdopting || _supervisors.Any(supervisor => GetCurrentRecord(supervisor).Exclusive is not false);
 
     /// <summary>Returns the record to persist for a resource, with the latest value of its exclusive flag.</summary>
-    private HoldRecord GetCurrentRecord(ResourceSupervisor supervisor) => _exclusiveOverrides.TryGetValue(supervisor.Record.Hold, out var isExclusive) ? supervisor.Record with { Exclusive = isExclusive } : supervisor.Record;
+    private HoldRecord GetCurrentRecord(ResourceSupervisor supervisor) =>
+        _exclusiveOverrides.TryGetValue(supervisor.Record.Hold, out var isExclusive)
+            ? supervisor.Record with { Exclusive = isExclusive }
+            : supervisor.Record;
 
     /// <summary>Updates the exclusive flag when the daemon repeats a start command.</summary>
     /// <param name="supervisor">The supervisor of the hold that the command names.</param>
@@ -21,7 +30,8 @@ internal sealed partial class HeldResources
     {
         if (isExclusive is not { } newValue || GetCurrentRecord(supervisor).Exclusive == newValue) return;
         _exclusiveOverrides = _exclusiveOverrides.SetItem(supervisor.Record.Hold, newValue);
-        log.WriteLine($"{supervisor.Record.Name}: {(newValue ? "is now exclusive (must never run on two nodes at once)" : "is no longer exclusive")}");
+        log.WriteLine(
+            $"{supervisor.Record.Name}: {(newValue ? "is now exclusive (must never run on two nodes at once)" : "is no longer exclusive")}");
         if (!TrySaveState(out var failure)) log.WriteLine(failure);
     }
 }

@@ -26,7 +26,10 @@ internal sealed partial class HeldResources
         _restartBackoff.RecordFailure(ended.Name);
     }
 
-    /// <summary>Notifies the daemon when a failed resource's missing prerequisite is back, unless the resource was started here again in the meantime.</summary>
+    /// <summary>
+    /// Notifies the daemon when a failed resource's missing prerequisite is back, unless the resource was started here again in the
+    /// meantime.
+    /// </summary>
     private async Task WaitForPrerequisitesAsync(HeldResourceStatus ended, Func<bool> hasPrerequisites)
     {
         bool IsLatestHold()

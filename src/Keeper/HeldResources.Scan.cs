@@ -31,13 +31,23 @@ internal sealed partial class HeldResources
     {
         try
         {
-            var targets = all.Where(each => !IsHeld(each.Name)).Select(each => (Resource: each, Latest: GetLatestHoldId(each.Name))).ToList();
-            KeeperCommand.AddScanTarget[] held = [.. _supervisors.Select(static supervisor => new KeeperCommand.AddScanTarget(supervisor.Record.Name, supervisor.Record.Type, supervisor.Record.Settings))];
+            var targets = all.Where(each => !IsHeld(each.Name))
+                .Select(each => (Resource: each, Latest: GetLatestHoldId(each.Name)))
+                .ToList();
+            KeeperCommand.AddScanTarget[] held =
+            [
+                .. _supervisors.Select(static supervisor =>
+                    new KeeperCommand.AddScanTarget(supervisor.Record.Name, supervisor.Record.Type, supervisor.Record.Settings)),
+            ];
             var (seen, warnings) = await scanner.ScanAsync([.. targets.Select(static each => each.Resource)], held);
             lock (_gate)
             {
                 // Skip resources that were started or stopped during the scan: it may have seen the keeper's own instance.
-                var names = targets.Where(each => seen.Contains(each.Resource.Name) && !IsHeld(each.Resource.Name) && _latestHoldIds.GetValueOrDefault(each.Resource.Name) == each.Latest).Select(static each => each.Resource.Name);
+                var names = targets
+                    .Where(each =>
+                        seen.Contains(each.Resource.Name) && !IsHeld(each.Resource.Name)
+                        && _latestHoldIds.GetValueOrDefault(each.Resource.Name) == each.Latest)
+                    .Select(static each => each.Resource.Name);
                 _lastScanResult = new KeeperEvent.ScanResult(number, [.. names], warnings);
                 SendScanResult();
             }
@@ -52,7 +62,9 @@ internal sealed partial class HeldResources
         }
     }
 
-    /// <summary>Reports an address conflict immediately, without waiting for the next scan, because client traffic is already being misdirected.</summary>
+    /// <summary>
+    /// Reports an address conflict immediately, without waiting for the next scan, because client traffic is already being misdirected.
+    /// </summary>
     private void ReportAddressConflicts()
     {
         lock (_gate) SendScanResult();
@@ -60,7 +72,13 @@ internal sealed partial class HeldResources
 
     private void SendScanResult()
     {
-        if (_lastScanResult is { } seen) SendEvent(seen with { Names = [.. seen.Names.Where(name => !IsHeld(name))], Remarks = [.. seen.Remarks!, .. _supervisors.Select(static supervisor => supervisor.ConflictWarning).OfType<ScanWarning>()] });   // This keeper always sets Remarks.
+        // This keeper always sets Remarks.
+        if (_lastScanResult is { } seen)
+            SendEvent(seen with
+            {
+                Names = [.. seen.Names.Where(name => !IsHeld(name))],
+                Remarks = [.. seen.Remarks!, .. _supervisors.Select(static supervisor => supervisor.ConflictWarning).OfType<ScanWarning>()],
+            });
     }
 
     private ulong GetLatestHoldId(string name)

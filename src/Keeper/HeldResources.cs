@@ -7,9 +7,20 @@ using Membership.Linux;
 
 namespace Membership.Keeper;
 
-/// <summary>The set of resources that this keeper holds. Executes the commands of the active daemon (the last to send hello), reports state changes to it, and persists the state for the next keeper.</summary>
-/// <remarks>Thread-safe. <see cref="ForceStopAll"/> does not take the lock, because the lock is held during disk writes, which can be slow.</remarks>
-internal sealed partial class HeldResources(string stateFile, LeaseMonitor lease, ResourceFactory types, UnmanagedResourceScanner scanner, WatchdogController watchdog, KeeperLog log)
+/// <summary>
+/// The set of resources that this keeper holds. Executes the commands of the active daemon (the last to send hello), reports state changes
+/// to it, and persists the state for the next keeper.
+/// </summary>
+/// <remarks>
+/// Thread-safe. <see cref="ForceStopAll"/> does not take the lock, because the lock is held during disk writes, which can be slow.
+/// </remarks>
+internal sealed partial class HeldResources(
+    string stateFile,
+    LeaseMonitor lease,
+    ResourceFactory types,
+    UnmanagedResourceScanner scanner,
+    WatchdogController watchdog,
+    KeeperLog log)
 {
     private const string CgroupPrefix = "membership-";
     private const int NameLengthMax = 64;
@@ -32,7 +43,9 @@ internal sealed partial class HeldResources(string stateFile, LeaseMonitor lease
     /// <summary>Whether every resource has stopped completely.</summary>
     public bool IsEmpty => _supervisors.IsEmpty;
 
-    /// <summary>Adopts the resources of the previous keeper. Returns when those that the lease no longer covers have stopped or are stuck.</summary>
+    /// <summary>
+    /// Adopts the resources of the previous keeper. Returns when those that the lease no longer covers have stopped or are stuck.
+    /// </summary>
     /// <exception cref="KeeperStartException">The previous keeper held a resource that this version does not support.</exception>
     public async Task AdoptAsync(IReadOnlyList<HoldRecord> records)
     {
@@ -46,25 +59,32 @@ internal sealed partial class HeldResources(string stateFile, LeaseMonitor lease
             _isAdopting = false;
         }
 
-        foreach (var supervisor in _supervisors.Where(supervisor => supervisor.Record.State is HeldState.Stopping)) supervisor.RequestStop("stopped on request");
-        if (lease.StopAllIfExpired(ForceStopAll)) await Task.WhenAll(_supervisors.Select(static supervisor => Task.WhenAny(supervisor.Completion, supervisor.FirstStopFailure)));
+        foreach (var supervisor in _supervisors.Where(supervisor => supervisor.Record.State is HeldState.Stopping))
+            supervisor.RequestStop("stopped on request");
+        if (lease.StopAllIfExpired(ForceStopAll))
+            await Task.WhenAll(_supervisors.Select(static supervisor => Task.WhenAny(supervisor.Completion, supervisor.FirstStopFailure)));
     }
 
-    /// <summary>Executes a daemon command. Commands other than hello are rejected unless they come from the connection that sent hello last.</summary>
+    /// <summary>
+    /// Executes a daemon command. Commands other than hello are rejected unless they come from the connection that sent hello last.
+    /// </summary>
     /// <param name="from">The sender's event channel, which receives the responses and all later events.</param>
     public void HandleCommand(KeeperCommand command, ChannelWriter<KeeperEvent> from)
     {
         lock (_gate)
         {
             if (command is KeeperCommand.Hello hello) HandleHello(hello, from);
-            else if (from != _daemonEvents) from.TryWrite(new KeeperEvent.Rejected("commands are accepted only from the connection that sent hello last"));
+            else if (from != _daemonEvents)
+                from.TryWrite(new KeeperEvent.Rejected("commands are accepted only from the connection that sent hello last"));
             else if (command is KeeperCommand.Start start) HandleStartCommand(start);
             else if (command is KeeperCommand.Stop stop) HandleStopCommand(stop);
             else if (command is KeeperCommand.Leave) _handoverDone?.TrySetResult();
-            else if (command is KeeperCommand.AddScanTarget seek && _scanTargets.Count < KeeperDirectory.ResourcesMax) _scanTargets.Add(seek);
+            else if (command is KeeperCommand.AddScanTarget seek && _scanTargets.Count < KeeperDirectory.ResourcesMax)
+                _scanTargets.Add(seek);
             else if (command is KeeperCommand.Scan look) StartUnmanagedScan(look.Number);
             else if (command is KeeperCommand.Announce) AnnounceAddresses();
-            else if (command is KeeperCommand.ConfigureWatchdog watchdogCommand) watchdog.HandleCommand(watchdogCommand, status => SendWatchdogStatus(status, from));
+            else if (command is KeeperCommand.ConfigureWatchdog watchdogCommand)
+                watchdog.HandleCommand(watchdogCommand, status => SendWatchdogStatus(status, from));
         }
     }
 
@@ -74,14 +94,18 @@ internal sealed partial class HeldResources(string stateFile, LeaseMonitor lease
         lock (_gate) return from == _daemonEvents;
     }
 
-    /// <summary>Begins a permanent shutdown: asks the daemon to stop the held resources in dependency order, so that they start on other nodes. Completes when nothing remains to be stopped, which lease expiry also achieves.</summary>
+    /// <summary>
+    /// Begins a permanent shutdown: asks the daemon to stop the held resources in dependency order, so that they start on other nodes.
+    /// Completes when nothing remains to be stopped, which lease expiry also achieves.
+    /// </summary>
     public Task HandOverForShutdownAsync()
     {
         lock (_gate)
         {
             _handoverDone = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
             if (_daemonSentVersion) SendEvent(new KeeperEvent.Leaving());
-            var willBeStopped = _daemonEvents is null ? !lease.IsUnlimited : _daemonSentVersion;   // Without a daemon, lease expiry stops everything, unless an operator made the lease unlimited.
+            // Without a daemon, lease expiry stops everything, unless an operator made the lease unlimited.
+            var willBeStopped = _daemonEvents is null ? !lease.IsUnlimited : _daemonSentVersion;
             if (IsEmpty || !willBeStopped) _handoverDone.SetResult();
             return _handoverDone.Task;
         }
@@ -97,9 +121,14 @@ internal sealed partial class HeldResources(string stateFile, LeaseMonitor lease
     {
         if (daemon != _daemonEvents) _daemonEvents?.TryComplete();
         (_daemonEvents, _daemonSentVersion, _lastScanResult) = (daemon, hello.Version is not null, null);
-        log.WriteLine($"node {hello.Node}: daemon connected (incarnation {hello.Boot}{(hello.Version is null ? "" : $", version {hello.Version}")}); resources held: {(IsEmpty ? "none" : string.Join(", ", _supervisors.Select(supervisor => supervisor.Record.Name)))}");
-        var held = _supervisors.Select(supervisor => new HeldResourceStatus(supervisor.Record.Name, supervisor.Record.Hold, supervisor.Record.State, supervisor.StateDescription, supervisor.WasStoppedByLeaseExpiry, GetCurrentRecord(supervisor).Exclusive));
-        SendEvent(new KeeperEvent.Inventory([.. held, .. _finalStatusByName.Values], KeeperVersion.Text, watchdog.ReliableTimeoutMs, Fences: true));
+        log.WriteLine(
+            $"node {hello.Node}: daemon connected (incarnation {hello.Boot}{(hello.Version is null ? "" : $", version {hello.Version}")}); resources held: {(IsEmpty ? "none" : string.Join(", ", _supervisors.Select(supervisor => supervisor.Record.Name)))}");
+        var held = _supervisors.Select(supervisor =>
+            new HeldResourceStatus(
+                supervisor.Record.Name, supervisor.Record.Hold, supervisor.Record.State, supervisor.StateDescription,
+                supervisor.WasStoppedByLeaseExpiry, GetCurrentRecord(supervisor).Exclusive));
+        SendEvent(new KeeperEvent.Inventory(
+            [.. held, .. _finalStatusByName.Values], KeeperVersion.Text, watchdog.ReliableTimeoutMs, Fences: true));
         foreach (var supervisor in _supervisors) ReportProblem(supervisor);
         if (_handoverDone is not null) SendEvent(new KeeperEvent.Leaving());
     }
@@ -122,7 +151,9 @@ internal sealed partial class HeldResources(string stateFile, LeaseMonitor lease
 
         if (!IsValidName(start.Name))
         {
-            SendEvent(new KeeperEvent.Stopped(start.Name, start.Hold, $"a resource name must be 1 to {NameLengthMax} characters from a-z, A-Z, 0-9, '-', '_', '.'", Failed: true, LeaseEnded: false));
+            SendEvent(new KeeperEvent.Stopped(
+                start.Name, start.Hold, $"a resource name must be 1 to {NameLengthMax} characters from a-z, A-Z, 0-9, '-', '_', '.'",
+                Failed: true, LeaseEnded: false));
             return;
         }
 
@@ -154,19 +185,25 @@ internal sealed partial class HeldResources(string stateFile, LeaseMonitor lease
         var group = ControlGroup.TryCreate(CgroupPrefix, start.Hold);
         try
         {
-            var record = new HoldRecord(start.Name, start.Hold, start.Type, start.Settings, start.StopTimeoutMs, HeldState.Starting, Trace: null, group?.Path, start.Exclusive);
+            var record = new HoldRecord(
+                start.Name, start.Hold, start.Type, start.Settings, start.StopTimeoutMs, HeldState.Starting, Trace: null, group?.Path,
+                start.Exclusive);
             var supervisor = AddSupervisor(CreateSupervisor(record));
             // Persist the hold before starting it, so that the next keeper finds it no matter when this one exits.
             if (!TrySaveState(out var reason))
             {
                 RemoveSupervisor(supervisor);
                 group?.Remove();
-                CompleteHold(new HeldResourceStatus(start.Name, start.Hold, HeldState.Failed, reason, LeaseEnded: false), lackedPrerequisites: true, CanSaveState);
+                CompleteHold(
+                    new HeldResourceStatus(start.Name, start.Hold, HeldState.Failed, reason, LeaseEnded: false), lackedPrerequisites: true,
+                    CanSaveState);
                 return;
             }
 
             _finalStatusByName.Remove(start.Name);
-            supervisor.StartSupervising(Task.WhenAll([.. older.Select(each => each.Completion), Task.Delay(_restartBackoff.GetDelay(start.Name))]), isAdopted: false);
+            supervisor.StartSupervising(
+                Task.WhenAll([.. older.Select(each => each.Completion), Task.Delay(_restartBackoff.GetDelay(start.Name))]),
+                isAdopted: false);
             lease.Wake();
         }
         catch (ResourceException e)
@@ -177,16 +214,22 @@ internal sealed partial class HeldResources(string stateFile, LeaseMonitor lease
     }
 
     private static bool IsValidName(string name) =>
-        name.Length is > 0 and <= NameLengthMax && name.All(character => char.IsAsciiLetterOrDigit(character) || character is '-' or '_' or '.');
+        name.Length is > 0 and <= NameLengthMax
+        && name.All(character => char.IsAsciiLetterOrDigit(character) || character is '-' or '_' or '.');
 
     private string? ValidateStart(KeeperCommand.Start start)
     {
-        if (start.StopTimeoutMs < 0 || start.StopTimeoutMs > StopTimeoutMsMax) return $"stop_timeout_ms must be between 0 and {StopTimeoutMsMax}";
-        return _supervisors.Length >= KeeperDirectory.ResourcesMax ? $"the keeper has reached its limit of {KeeperDirectory.ResourcesMax} resources" : null;
+        if (start.StopTimeoutMs < 0 || start.StopTimeoutMs > StopTimeoutMsMax)
+            return $"stop_timeout_ms must be between 0 and {StopTimeoutMsMax}";
+        return _supervisors.Length >= KeeperDirectory.ResourcesMax
+            ? $"the keeper has reached its limit of {KeeperDirectory.ResourcesMax} resources"
+            : null;
     }
 
     private void RejectStart(KeeperCommand.Start start, string reason, bool leaseEnded) =>
-        CompleteHold(new HeldResourceStatus(start.Name, start.Hold, HeldState.Failed, reason, leaseEnded), lackedPrerequisites: false, static () => true);
+        CompleteHold(
+            new HeldResourceStatus(start.Name, start.Hold, HeldState.Failed, reason, leaseEnded), lackedPrerequisites: false,
+            static () => true);
 
     private void HandleStopCommand(KeeperCommand.Stop stop)
     {
@@ -222,7 +265,10 @@ internal sealed partial class HeldResources(string stateFile, LeaseMonitor lease
                 log.WriteLine($"{record.Name}: is running");
                 SendEvent(new KeeperEvent.Running(record.Name, record.Hold));
             }
-            else if (!supervisor.MayBeActive) CompleteHold(new HeldResourceStatus(record.Name, record.Hold, record.State, reason, supervisor.WasStoppedByLeaseExpiry), supervisor.LackedPrerequisites, () => supervisor.HasPrerequisites);
+            else if (!supervisor.MayBeActive)
+                CompleteHold(
+                    new HeldResourceStatus(record.Name, record.Hold, record.State, reason, supervisor.WasStoppedByLeaseExpiry),
+                    supervisor.LackedPrerequisites, () => supervisor.HasPrerequisites);
             if (IsEmpty) _handoverDone?.TrySetResult();
         }
     }
@@ -255,7 +301,10 @@ internal sealed partial class HeldResources(string stateFile, LeaseMonitor lease
     private void SendStopped(HeldResourceStatus ended) =>
         SendEvent(new KeeperEvent.Stopped(ended.Name, ended.Hold, ended.Reason, ended.State is HeldState.Failed, ended.LeaseEnded));
 
-    /// <summary>Queues an event for the daemon. If the queue is full, the connection is closed; after reconnecting, the daemon gets the current state in <see cref="KeeperEvent.Inventory"/>.</summary>
+    /// <summary>
+    /// Queues an event for the daemon. If the queue is full, the connection is closed; after reconnecting, the daemon gets the current
+    /// state in <see cref="KeeperEvent.Inventory"/>.
+    /// </summary>
     private void SendEvent(KeeperEvent keeperEvent)
     {
         if (_daemonEvents is null || _daemonEvents.TryWrite(keeperEvent)) return;
@@ -271,7 +320,9 @@ internal sealed partial class HeldResources(string stateFile, LeaseMonitor lease
         }
         catch (ResourceException e)
         {
-            throw new KeeperStartException(ExitCode.DirectoryInUse, $"membership-keeper: cannot adopt resource {record.Name} from the previous keeper version: {e.Message}. Start the previous version, or stop the running resources and remove {stateFile}.");
+            throw new KeeperStartException(
+                ExitCode.DirectoryInUse,
+                $"membership-keeper: cannot adopt resource {record.Name} from the previous keeper version: {e.Message}. Start the previous version, or stop the running resources and remove {stateFile}.");
         }
     }
 
@@ -304,7 +355,11 @@ internal sealed partial class HeldResources(string stateFile, LeaseMonitor lease
         failure = "";
         try
         {
-            HoldFile.Create([.. _supervisors.Select(supervisor => (GetCurrentRecord(supervisor), supervisor.LeaseExpiryCount))], lease.HandledExpiryCount).Write(stateFile);
+            HoldFile
+                .Create(
+                    [.. _supervisors.Select(supervisor => (GetCurrentRecord(supervisor), supervisor.LeaseExpiryCount))],
+                    lease.HandledExpiryCount)
+                .Write(stateFile);
             return true;
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)

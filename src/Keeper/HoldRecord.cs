@@ -7,29 +7,55 @@ namespace Membership.Keeper;
 
 /// <summary>The persisted state of one hold (one run of a resource, from start to stop), which lets a restarted keeper adopt it.</summary>
 /// <param name="Trace">The resource's main process. Null before the start, and for resource types that track no process.</param>
-/// <param name="Group">The directory of the <see cref="ControlGroup"/> that contains its processes, or null if cgroups are unavailable.</param>
+/// <param name="Group">
+/// The directory of the <see cref="ControlGroup"/> that contains its processes, or null if cgroups are unavailable.
+/// </param>
 /// <param name="Exclusive">Whether the resource must never run on two nodes at once. Null means unspecified and is treated as true.</param>
-internal sealed record HoldRecord(string Name, ulong Hold, string Type, string Settings, long StopTimeoutMs, HeldState State, ProcessKey? Trace, string? Group = null, bool? Exclusive = null)
+internal sealed record HoldRecord(
+    string Name,
+    ulong Hold,
+    string Type,
+    string Settings,
+    long StopTimeoutMs,
+    HeldState State,
+    ProcessKey? Trace,
+    string? Group = null,
+    bool? Exclusive = null)
 {
-    /// <summary>Whether the service already reported running before the keeper started it. See <see cref="Resources.StopAttempt.RanBeforeStart"/>.</summary>
+    /// <summary>
+    /// Whether the service already reported running before the keeper started it. See <see cref="Resources.StopAttempt.RanBeforeStart"/>.
+    /// </summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public bool RanBeforeStart { get; init; }
 }
 
 /// <summary>The contents of the keeper's state file, which lists the held resources so that they can outlive this keeper process.</summary>
-/// <param name="Boot">The kernel's boot ID. Records from an earlier boot are invalid: their processes are gone and the PIDs were reused.</param>
-/// <param name="Breaks">The lease expiry count that the holds belong to. If the lease page shows another count, the lease has expired since.</param>
+/// <param name="Boot">
+/// The kernel's boot ID. Records from an earlier boot are invalid: their processes are gone and the PIDs were reused.
+/// </param>
+/// <param name="Breaks">
+/// The lease expiry count that the holds belong to. If the lease page shows another count, the lease has expired since.
+/// </param>
 internal sealed record HoldFile(string Boot, long Breaks, IReadOnlyList<HoldRecord> Holds)
 {
     /// <summary>The kernel's ID of the current boot.</summary>
     public static string CurrentBootId { get; } = File.ReadAllText("/proc/sys/kernel/random/boot_id").Trim();
 
     /// <summary>Creates the file contents for the currently held resources.</summary>
-    /// <remarks>The keeper may exit after a lease expires but before it has stopped that lease's resources. The file stores the oldest expiry count, so that the next keeper does not treat those resources as covered by the current lease.</remarks>
+    /// <remarks>
+    /// The keeper may exit after a lease expires but before it has stopped that lease's resources. The file stores the oldest expiry count,
+    /// so that the next keeper does not treat those resources as covered by the current lease.
+    /// </remarks>
     /// <param name="held">Each hold, with the number of lease expiries that the keeper had handled when the hold started.</param>
     /// <param name="handledExpiries">The number of lease expiries that the keeper has handled so far.</param>
     public static HoldFile Create(IReadOnlyList<(HoldRecord Record, long Breaks)> held, long handledExpiries) =>
-        new(CurrentBootId, held.Where(static each => each.Record.State is HeldState.Starting or HeldState.Running).Select(static each => each.Breaks).Append(handledExpiries).Min(), [.. held.Select(static each => each.Record)]);
+        new(
+            CurrentBootId,
+            held.Where(static each => each.Record.State is HeldState.Starting or HeldState.Running)
+                .Select(static each => each.Breaks)
+                .Append(handledExpiries)
+                .Min(),
+            [.. held.Select(static each => each.Record)]);
 
     /// <summary>Reads the state that a previous keeper wrote during this boot. Returns an empty state if there is none.</summary>
     /// <exception cref="KeeperStartException">The file cannot be read or parsed (exit code 74).</exception>
@@ -37,13 +63,16 @@ internal sealed record HoldFile(string Boot, long Breaks, IReadOnlyList<HoldReco
     {
         try
         {
-            if (File.Exists(path) && JsonSerializer.Deserialize(File.ReadAllBytes(path), HoldJsonContext.Default.HoldFile) is { } file && file.Boot == CurrentBootId) return file;
+            if (File.Exists(path) && JsonSerializer.Deserialize(File.ReadAllBytes(path), HoldJsonContext.Default.HoldFile) is { } file
+                && file.Boot == CurrentBootId)
+                return file;
             return new HoldFile(CurrentBootId, 0, []);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or JsonException)
         {
-            throw new KeeperStartException(ExitCode.IoError, $"membership-keeper: cannot read the previous keeper's state file {path}: {e.Message}. "
-                + "Stop any resources that are still running (their processes have MEMBERSHIP_HOLD in their environment), then remove the file.");
+            throw new KeeperStartException(
+                ExitCode.IoError, $"membership-keeper: cannot read the previous keeper's state file {path}: {e.Message}. "
+                    + "Stop any resources that are still running (their processes have MEMBERSHIP_HOLD in their environment), then remove the file.");
         }
     }
 
@@ -56,6 +85,8 @@ internal sealed record HoldFile(string Boot, long Breaks, IReadOnlyList<HoldReco
     }
 }
 
-[JsonSourceGenerationOptions(PropertyNamingPolicy = JsonKnownNamingPolicy.SnakeCaseLower, RespectNullableAnnotations = true, RespectRequiredConstructorParameters = true)]
+[JsonSourceGenerationOptions(
+    PropertyNamingPolicy = JsonKnownNamingPolicy.SnakeCaseLower, RespectNullableAnnotations = true,
+    RespectRequiredConstructorParameters = true)]
 [JsonSerializable(typeof(HoldFile))]
 internal sealed partial class HoldJsonContext : JsonSerializerContext;

@@ -29,7 +29,9 @@ internal sealed record KeeperCommandLine
     public bool ShowHelp { get; private init; }
 
     /// <summary>Parses the command-line arguments. <c>--dir DIR</c> and <c>--dir=DIR</c> are equivalent.</summary>
-    /// <exception cref="KeeperStartException">An argument is invalid (exit code 64). The message names it and points to the correct usage.</exception>
+    /// <exception cref="KeeperStartException">
+    /// An argument is invalid (exit code 64). The message names it and points to the correct usage.
+    /// </exception>
     public static KeeperCommandLine Parse(IReadOnlyList<string> arguments)
     {
         var options = new KeeperCommandLine();
@@ -51,7 +53,10 @@ internal sealed record KeeperCommandLine
     }
 
     private static string ParseDirectory(string value) =>
-        value.Length == 0 || value.StartsWith("--", StringComparison.Ordinal) ? throw UsageError("--dir requires a directory") : Path.TrimEndingDirectorySeparator(Path.GetFullPath(value));
+        value.Length == 0 || value.StartsWith("--", StringComparison.Ordinal)
+            ? throw UsageError("--dir requires a directory")
+            : Path.TrimEndingDirectorySeparator(Path.GetFullPath(value));
 
-    private static KeeperStartException UsageError(string text) => new(ExitCode.UsageError, $"membership-keeper: {text}. See membership-keeper --help.");
+    private static KeeperStartException UsageError(string text) =>
+        new(ExitCode.UsageError, $"membership-keeper: {text}. See membership-keeper --help.");
 }

@@ -13,12 +13,16 @@ using Membership.Linux;
 
 namespace Membership.Keeper;
 
-/// <summary>The keeper's main routine: locks the directory, adopts the resources recorded there, serves the daemon, and shuts down. Running resources are left for the next keeper, unless systemd is stopping the unit permanently.</summary>
+/// <summary>
+/// The keeper's main routine: locks the directory, adopts the resources recorded there, serves the daemon, and shuts down. Running
+/// resources are left for the next keeper, unless systemd is stopping the unit permanently.
+/// </summary>
 internal static class KeeperProcess
 {
     private const UnixFileMode OwnerOnlyDirectoryMode = UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute;
     private const UnixFileMode OwnerOnlyFileMode = UnixFileMode.UserRead | UnixFileMode.UserWrite;
-    private const UnixFileMode WorldWritableFileMode = OwnerOnlyFileMode | UnixFileMode.GroupRead | UnixFileMode.GroupWrite | UnixFileMode.OtherRead | UnixFileMode.OtherWrite;
+    private const UnixFileMode WorldWritableFileMode = OwnerOnlyFileMode | UnixFileMode.GroupRead | UnixFileMode.GroupWrite
+        | UnixFileMode.OtherRead | UnixFileMode.OtherWrite;
     private const string LockFileName = "lock";
     private const string StateFileName = "held.json";
     private const string WatchdogFileName = "watchdog.json";
@@ -38,16 +42,20 @@ internal static class KeeperProcess
         // Mark inherited file descriptors close-on-exec, so that they do not leak into child processes.
         foreach (var path in Directory.EnumerateFiles("/proc/self/fd"))
         {
-            if (int.Parse(Path.GetFileName(path), CultureInfo.InvariantCulture) is > 2 and var descriptor) FileCalls.SetCloseOnExec(descriptor);
+            if (int.Parse(Path.GetFileName(path), CultureInfo.InvariantCulture) is > 2 and var descriptor)
+                FileCalls.SetCloseOnExec(descriptor);
         }
 
         var log = new KeeperLog(Console.Error);
-        if (!ProcessCalls.TryBecomeSubreaper()) log.WriteLine($"cannot become a child subreaper, so orphaned processes of resources may not be found: {Libc.Describe(Libc.Errno)}");
+        if (!ProcessCalls.TryBecomeSubreaper())
+            log.WriteLine(
+                $"cannot become a child subreaper, so orphaned processes of resources may not be found: {Libc.Describe(Libc.Errno)}");
         var fatal = new TaskCompletionSource<int>(TaskCreationOptions.RunContinuationsAsynchronously);
         using var failures = BackgroundTasks.SubscribeToFailures(failure =>
         {
             var outcome = failure.IsFatal ? "the keeper exits, and the next keeper adopts its resources" : "the keeper keeps running";
-            log.WriteLine($"{failure.TaskDescription} failed with an unexpected exception; {outcome}. Please report this: {failure.Exception}");
+            log.WriteLine(
+                $"{failure.TaskDescription} failed with an unexpected exception; {outcome}. Please report this: {failure.Exception}");
             if (failure.IsFatal) fatal.TrySetResult(ExitCode.InternalError);
         });
         try
@@ -62,7 +70,8 @@ internal static class KeeperProcess
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or SocketException or ArgumentException)
         {
-            throw new KeeperStartException(ExitCode.IoError, $"membership-keeper: cannot use directory {options.RuntimeDirectory}: {e.Message}");
+            throw new KeeperStartException(
+                ExitCode.IoError, $"membership-keeper: cannot use directory {options.RuntimeDirectory}: {e.Message}");
         }
         finally
         {
@@ -83,7 +92,8 @@ internal static class KeeperProcess
         using var terminated = PosixSignalRegistration.Create(PosixSignal.SIGTERM, OnStopSignal);
         using var interrupted = PosixSignalRegistration.Create(PosixSignal.SIGINT, OnStopSignal);
         var manager = SystemdNotifier.FromEnvironment((state, reason) => log.WriteLine($"cannot send {state} to systemd: {reason}"));
-        var feeding = FeedSystemdWatchdogAsync(manager, shutdown.Token);   // Started first: adopting resources may take longer than systemd's watchdog timeout.
+        // Started first: adopting resources may take longer than systemd's watchdog timeout.
+        var feeding = FeedSystemdWatchdogAsync(manager, shutdown.Token);
         feeding.StopProcessOnFailure("feeding the service manager's watchdog");
         var stateFile = Path.Combine(options.RuntimeDirectory, StateFileName);
         var previousState = HoldFile.Read(stateFile);
@@ -91,21 +101,30 @@ internal static class KeeperProcess
         var children = new ChildProcesses();
         var interfaces = new InterfaceMonitor();
         var hostQueries = new HostQueries(Path.Combine(options.RuntimeDirectory, "watchdog.answer"), children);
-        var watchdog = new WatchdogController(watchdogs, new SystemdDescriptorStore(manager, hostQueries.CountStoredDescriptorsAsync), hostQueries.DetectHypervisorAsync, Path.Combine(options.RuntimeDirectory, WatchdogFileName), log);
-        var resources = new HeldResources(stateFile, lease, new ResourceFactory(options.RuntimeDirectory, page, lease, interfaces, children, log), new UnmanagedResourceScanner(options.RuntimeDirectory, interfaces, children, log), watchdog, log);
+        var watchdog = new WatchdogController(
+            watchdogs, new SystemdDescriptorStore(manager, hostQueries.CountStoredDescriptorsAsync), hostQueries.DetectHypervisorAsync,
+            Path.Combine(options.RuntimeDirectory, WatchdogFileName), log);
+        var resources = new HeldResources(
+            stateFile, lease, new ResourceFactory(options.RuntimeDirectory, page, lease, interfaces, children, log),
+            new UnmanagedResourceScanner(options.RuntimeDirectory, interfaces, children, log), watchdog, log);
         // With an unlimited lease an operator has pinned the resources here. No other node takes them over, so no reset is needed.
-        watchdog.Start(SystemdDescriptorStore.GetInheritedDescriptor(), () => !lease.IsExpired, () => !resources.HasExclusiveResource || lease.IsUnlimited);
+        watchdog.Start(SystemdDescriptorStore.GetInheritedDescriptor(), () => !lease.IsExpired, () =>
+            !resources.HasExclusiveResource || lease.IsUnlimited);
         var fencing = new FenceExecutor(options.RuntimeDirectory, lease, children, log);
         await fencing.KillOrphanedAgentsAsync();
         await resources.AdoptAsync(previousState.Holds);
         lease.Start(() => !resources.IsEmpty || fencing.DependsOnLease, resources.ForceStopAll);
 
         using var listener = Listen(KeeperDirectory.GetSocketPath(options.RuntimeDirectory), OwnerOnlyFileMode);
-        if (TryListenForLockCommands(KeeperDirectory.GetLockCommandSocketPath(options.RuntimeDirectory), log) is { } commands) new LockCommandServer(commands, log).Start();   // Not disposed: the server's thread uses the socket until the process exits.
+        // Not disposed: the server's thread uses the socket until the process exits.
+        if (TryListenForLockCommands(KeeperDirectory.GetLockCommandSocketPath(options.RuntimeDirectory), log) is { } commands)
+            new LockCommandServer(commands, log).Start();
         log.WriteLine($"listening in {options.RuntimeDirectory}");
         var server = new DaemonCommandServer(listener, resources, new ProbeRunner(children), fencing, log);
         var serving = server.RunAsync(shutdown.Token);
-        var idle = options.ExitWhenIdle ? WaitUntilIdleAsync(() => resources.IsEmpty && !fencing.DependsOnLease && !server.IsConnected, shutdown.Token) : Task.Delay(Timeout.Infinite, shutdown.Token);
+        var idle = options.ExitWhenIdle
+            ? WaitUntilIdleAsync(() => resources.IsEmpty && !fencing.DependsOnLease && !server.IsConnected, shutdown.Token)
+            : Task.Delay(Timeout.Infinite, shutdown.Token);
         idle.StopProcessOnFailure("waiting for the keeper to become idle");
         if (await Task.WhenAny(serving, idle, stopRequested.Task) == serving) await serving;
         var isPermanent = stopRequested.Task.IsCompleted && await QueryUnitJobAsync(options.RuntimeDirectory, children) == UnitJob.Stop;
@@ -121,11 +140,15 @@ internal static class KeeperProcess
         await shutdown.CancelAsync();
         await Task.WhenAny(serving, Task.Delay(FinalFlushTimeout));
         await feeding;
-        log.WriteLine(resources.IsEmpty ? "exiting; no resources are held" : "exiting; resources keep running and the next keeper adopts them");
+        log.WriteLine(
+            resources.IsEmpty ? "exiting; no resources are held" : "exiting; resources keep running and the next keeper adopts them");
         return ExitCode.Ok;
     }
 
-    /// <summary>Sends keep-alive notifications to systemd. If the keeper freezes or its thread pool starves, systemd kills it and the next keeper adopts the resources.</summary>
+    /// <summary>
+    /// Sends keep-alive notifications to systemd. If the keeper freezes or its thread pool starves, systemd kills it and the next keeper
+    /// adopts the resources.
+    /// </summary>
     private static async Task FeedSystemdWatchdogAsync(SystemdNotifier manager, CancellationToken cancellationToken)
     {
         if (manager.WatchdogFeedInterval is not { } interval) return;
@@ -141,14 +164,24 @@ internal static class KeeperProcess
         }
     }
 
-    /// <summary>Queries whether systemd is stopping or restarting the keeper. If the query fails (for example, /run is full), resources keep running.</summary>
+    /// <summary>
+    /// Queries whether systemd is stopping or restarting the keeper. If the query fails (for example, /run is full), resources keep
+    /// running.
+    /// </summary>
     private static async Task<UnitJob> QueryUnitJobAsync(string directory, ChildProcesses children)
     {
-        string[] environment = [.. Environment.GetEnvironmentVariables().Cast<DictionaryEntry>().Select(static variable => $"{variable.Key}={variable.Value}")];
+        string[] environment =
+        [
+            .. Environment.GetEnvironmentVariables().Cast<DictionaryEntry>().Select(static variable => $"{variable.Key}={variable.Value}"),
+        ];
         try
         {
             using var outputPipe = new CommandOutputPipe(Path.Combine(directory, "systemd.answer"));
-            return await UnitJobQuery.QueryAsync(async command => await outputPipe.RunAsync(children, new SpawnRequest(command, "/", environment), UnitJobQuery.CommandTimeout) is ({ IsSuccess: true }, var text) ? text : null);
+            return await UnitJobQuery.QueryAsync(async command =>
+                await outputPipe.RunAsync(children, new SpawnRequest(command, "/", environment), UnitJobQuery.CommandTimeout)
+                    is ({ IsSuccess: true }, var text)
+                    ? text
+                    : null);
         }
         catch (ResourceException)
         {
@@ -166,11 +199,15 @@ internal static class KeeperProcess
         }
         catch (IOException e) when (File.Exists(path))
         {
-            throw new KeeperStartException(ExitCode.DirectoryInUse, $"membership-keeper: another keeper is already using {directory}: {e.Message}");
+            throw new KeeperStartException(
+                ExitCode.DirectoryInUse, $"membership-keeper: another keeper is already using {directory}: {e.Message}");
         }
     }
 
-    /// <summary>Opens the socket for <c>mbr lock run</c> commands, or returns null. Without it, those commands lose the keeper as one of their safeguards.</summary>
+    /// <summary>
+    /// Opens the socket for <c>mbr lock run</c> commands, or returns null. Without it, those commands lose the keeper as one of their
+    /// safeguards.
+    /// </summary>
     private static Socket? TryListenForLockCommands(string path, KeeperLog log)
     {
         try

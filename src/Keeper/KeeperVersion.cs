@@ -7,5 +7,6 @@ internal static class KeeperVersion
 {
     /// <summary>The version without build metadata, for example 0.1.0.</summary>
     public static string Text { get; } =
-        typeof(KeeperVersion).Assembly.GetCustomAttribute<AssemblyInformationalVersionAttribute>()?.InformationalVersion.Split('+')[0] ?? "unknown";
+        typeof(KeeperVersion).Assembly.GetCustomAttribute<AssemblyInformationalVersionAttribute>()?.InformationalVersion.Split('+')[0]
+            ?? "unknown";
 }

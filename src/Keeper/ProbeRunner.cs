@@ -5,7 +5,10 @@ using Membership.Linux;
 
 namespace Membership.Keeper;
 
-/// <summary>Runs probes (commands that test whether this node is fit to run a resource) concurrently. The daemon cannot run them, because its sandbox hides the host's /tmp, home directories and most of the file system.</summary>
+/// <summary>
+/// Runs probes (commands that test whether this node is fit to run a resource) concurrently. The daemon cannot run them, because its
+/// sandbox hides the host's /tmp, home directories and most of the file system.
+/// </summary>
 internal sealed class ProbeRunner(ChildProcesses children)
 {
     /// <summary>The maximum number of concurrent probes. Further probes are not run and their result is reported as unknown.</summary>
@@ -13,7 +16,9 @@ internal sealed class ProbeRunner(ChildProcesses children)
 
     private const string NullDevice = "/dev/null";
 
-    /// <summary>A shell wrapper for the probe. If the program is on a hung file system, only the child process blocks, not the keeper.</summary>
+    /// <summary>
+    /// A shell wrapper for the probe. If the program is on a hung file system, only the child process blocks, not the keeper.
+    /// </summary>
     private static readonly string[] ShellWrapper = ["/bin/sh", "-c", "exec \"$@\"", "probe"];
 
     private static readonly string[] ProbeEnvironment = ["PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin", "LC_ALL=C"];
@@ -24,7 +29,8 @@ internal sealed class ProbeRunner(ChildProcesses children)
     /// <summary>Runs a probe and sends its result when it exits or times out.</summary>
     /// <param name="from">Receives the result. The result is dropped if the channel is full or closed.</param>
     public async Task HandleAsync(KeeperCommand.Probe probe, ChannelWriter<KeeperEvent> from) =>
-        from.TryWrite(new KeeperEvent.ProbeResult(probe.Number, await Run(probe.Command, TimeSpan.FromMilliseconds(Math.Clamp(probe.TimeoutMs, 1, int.MaxValue)))));
+        from.TryWrite(new KeeperEvent.ProbeResult(
+            probe.Number, await Run(probe.Command, TimeSpan.FromMilliseconds(Math.Clamp(probe.TimeoutMs, 1, int.MaxValue)))));
 
     private Task<bool?> Run(IReadOnlyList<string> command, TimeSpan timeout)
     {
@@ -69,7 +75,8 @@ internal sealed class ProbeRunner(ChildProcesses children)
 
     private async Task RemoveOnExitAsync(string name, Task exited)
     {
-        await exited.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);   // Yield, so that the caller has added the entry before it is removed.
+        // Yield, so that the caller has added the entry before it is removed.
+        await exited.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
         lock (_runningProbes) _runningProbes.Remove(name);
     }
 }

@@ -10,13 +10,17 @@ namespace Membership.Keeper;
 /// <param name="Timeout">The time allowed for a graceful stop before the resource is killed.</param>
 internal sealed record StopCause(string Reason, bool Failed, bool LeaseEnded, TimeSpan Timeout);
 
-/// <summary>Supervises one hold (one run of a resource): starts the resource, monitors it, and stops it until nothing of it remains.</summary>
+/// <summary>
+/// Supervises one hold (one run of a resource): starts the resource, monitors it, and stops it until nothing of it remains.
+/// </summary>
 internal sealed partial class ResourceSupervisor
 {
     /// <summary>The stop timeout for the leftover processes of a resource that exited on its own.</summary>
     private static readonly TimeSpan LeftoverStopTimeout = TimeSpan.FromSeconds(2);
 
-    /// <summary>A resource that still exists this long after it was killed is reported as stuck. It is probably blocked on I/O, possibly forever.</summary>
+    /// <summary>
+    /// A resource that still exists this long after it was killed is reported as stuck. It is probably blocked on I/O, possibly forever.
+    /// </summary>
     private static readonly TimeSpan StuckReportDelay = TimeSpan.FromSeconds(30);
 
     private static readonly TimeSpan StopRetryInterval = TimeSpan.FromSeconds(1);
@@ -28,7 +32,8 @@ internal sealed partial class ResourceSupervisor
 
     /// <param name="leaseExpiryCount">The number of lease expiries that the keeper had handled when the resource was started.</param>
     /// <param name="changed">Called after each state change. Calls are never concurrent.</param>
-    public ResourceSupervisor(HoldRecord record, long leaseExpiryCount, IResource resource, Action<ResourceSupervisor> changed) => (Record, LeaseExpiryCount, _resource, _onStateChanged) = (record, leaseExpiryCount, resource, changed);
+    public ResourceSupervisor(HoldRecord record, long leaseExpiryCount, IResource resource, Action<ResourceSupervisor> changed) =>
+        (Record, LeaseExpiryCount, _resource, _onStateChanged) = (record, leaseExpiryCount, resource, changed);
 
     /// <summary>The number of lease expiries that the keeper had handled when the resource was started.</summary>
     public long LeaseExpiryCount { get; }
@@ -42,14 +47,17 @@ internal sealed partial class ResourceSupervisor
     /// <summary>Whether the resource was stopped because the lease expired.</summary>
     public bool WasStoppedByLeaseExpiry { get; private set; }
 
-    /// <summary>Whether the node meets the resource's prerequisites, as far as that can be checked without starting it. May block on disk I/O.</summary>
+    /// <summary>
+    /// Whether the node meets the resource's prerequisites, as far as that can be checked without starting it. May block on disk I/O.
+    /// </summary>
     public bool HasPrerequisites => _resource.HasPrerequisites;
 
     /// <summary>Whether a prerequisite was missing on this node when the resource failed.</summary>
     public bool LackedPrerequisites { get; private set; }
 
     /// <summary>A warning that another host claims the running resource's address, or null if there is no conflict.</summary>
-    public ScanWarning? ConflictWarning => _resource.AddressConflict is { } conflict ? new ScanWarning(Record.Name, "claimed", conflict, "") : null;
+    public ScanWarning? ConflictWarning =>
+        _resource.AddressConflict is { } conflict ? new ScanWarning(Record.Name, "claimed", conflict, "") : null;
 
     /// <summary>Whether any part of the resource may still be active on this node.</summary>
     public bool MayBeActive => Record.State is not (HeldState.Stopped or HeldState.Failed);
@@ -63,12 +71,15 @@ internal sealed partial class ResourceSupervisor
     /// <param name="reason">The explanation shown to the operator.</param>
     /// <param name="timeoutMs">The stop timeout in milliseconds, or null to use the one from the start command.</param>
     public void RequestStop(string reason, long? timeoutMs = null) =>
-        _stopRequested.TrySetResult(new StopCause(reason, Failed: false, LeaseEnded: false, timeoutMs is { } changed ? TimeSpan.FromMilliseconds(Math.Clamp(changed, 0, HeldResources.StopTimeoutMsMax)) : StopTimeout));
+        _stopRequested.TrySetResult(new StopCause(
+            reason, Failed: false, LeaseEnded: false,
+            timeoutMs is { } changed ? TimeSpan.FromMilliseconds(Math.Clamp(changed, 0, HeldResources.StopTimeoutMsMax)) : StopTimeout));
 
     /// <summary>Forces the resource to stop immediately, in any state, because the lease has expired.</summary>
     public void ForceStop()
     {
-        _stopRequested.TrySetResult(new StopCause("was stopped because this node's lease expired", Failed: true, LeaseEnded: true, TimeSpan.Zero));
+        _stopRequested.TrySetResult(
+            new StopCause("was stopped because this node's lease expired", Failed: true, LeaseEnded: true, TimeSpan.Zero));
         _resource.ForceStop();
     }
 
@@ -116,8 +127,11 @@ internal sealed partial class ResourceSupervisor
             try
             {
                 var stopping = _resource.StopAsync(cause.Timeout);
-                if (cause is { Failed: true, LeaseEnded: false } && await Task.WhenAny(stopping, Task.Delay(ProblemReportDelay)) != stopping && Problem is null) ReportProblem(HeldResourceProblem.Stopping, cause.Reason);
-                if (await Task.WhenAny(stopping, Task.Delay(cause.Timeout + StuckReportDelay)) != stopping) ReportProblem(HeldResourceProblem.Stuck, "is still running after being killed");
+                if (cause is { Failed: true, LeaseEnded: false } && await Task.WhenAny(stopping, Task.Delay(ProblemReportDelay)) != stopping
+                    && Problem is null)
+                    ReportProblem(HeldResourceProblem.Stopping, cause.Reason);
+                if (await Task.WhenAny(stopping, Task.Delay(cause.Timeout + StuckReportDelay)) != stopping)
+                    ReportProblem(HeldResourceProblem.Stuck, "is still running after being killed");
                 await stopping;
                 return;
             }

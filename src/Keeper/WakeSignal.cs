@@ -1,6 +1,8 @@
 namespace Membership.Keeper;
 
-/// <summary>An auto-reset signal that wakes one thread. A signal set while no thread waits is remembered; repeated signals count as one.</summary>
+/// <summary>
+/// An auto-reset signal that wakes one thread. A signal set while no thread waits is remembered; repeated signals count as one.
+/// </summary>
 internal sealed class WakeSignal
 {
     private readonly object _gate = new();

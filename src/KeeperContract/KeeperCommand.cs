@@ -2,7 +2,10 @@ using System.Text.Json.Serialization;
 
 namespace Membership.KeeperContract;
 
-/// <summary>A command from the daemon to its keeper (the privileged resource executor). Each is one line of JSON whose <c>message</c> property names the type.</summary>
+/// <summary>
+/// A command from the daemon to its keeper (the privileged resource executor). Each is one line of JSON whose <c>message</c> property names
+/// the type.
+/// </summary>
 [JsonPolymorphic(TypeDiscriminatorPropertyName = "message")]
 [JsonDerivedType(typeof(Hello), "hello")]
 [JsonDerivedType(typeof(Start), "start")]
@@ -20,64 +23,129 @@ public abstract record KeeperCommand
     {
     }
 
-    /// <summary>The first command on a connection, answered by <see cref="KeeperEvent.Inventory"/>. The keeper then accepts commands only from this connection and closes the previous one.</summary>
+    /// <summary>
+    /// The first command on a connection, answered by <see cref="KeeperEvent.Inventory"/>. The keeper then accepts commands only from this
+    /// connection and closes the previous one.
+    /// </summary>
     /// <param name="Node">The node's name, used in the keeper's log.</param>
     /// <param name="Boot">The daemon's incarnation ID (one run of the daemon), used in the keeper's log.</param>
-    /// <param name="Version">The daemon's version. Null for a daemon that predates this field and does not understand <see cref="KeeperEvent.Leaving"/>.</param>
+    /// <param name="Version">
+    /// The daemon's version. Null for a daemon that predates this field and does not understand <see cref="KeeperEvent.Leaving"/>.
+    /// </param>
     public sealed record Hello(string Node, string Boot, string? Version = null) : KeeperCommand;
 
     /// <summary>Starts a resource, after stopping any earlier hold (run) of the same resource.</summary>
     /// <remarks>
-    /// The response is <see cref="KeeperEvent.Running"/> or <see cref="KeeperEvent.Stopped"/>. The command is idempotent: repeating it repeats the response, and never restarts a hold that has ended.
+    /// The response is <see cref="KeeperEvent.Running"/> or <see cref="KeeperEvent.Stopped"/>. The command is idempotent: repeating it
+    /// repeats the response, and never restarts a hold that has ended.
     /// </remarks>
     /// <param name="Name">The resource name: 1 to 64 characters from a-z, A-Z, 0-9, '-', '_' and '.'.</param>
     /// <param name="Hold">The hold ID, which identifies this run of the resource and is never reused.</param>
     /// <param name="Type">The resource type, such as <c>process</c>.</param>
     /// <param name="Settings">The type-specific settings, as the text of a JSON object.</param>
     /// <param name="StopTimeoutMs">The time in milliseconds that a stop may take before the resource is killed.</param>
-    /// <param name="Breaks">The lease expiry count (<see cref="LeasePage.ExpiryCount"/>) when the command was issued. A frozen keeper may read the command under a later lease, when another node already owns the resource. Null from an older daemon.</param>
-    /// <param name="Exclusive">Whether the resource must never run on two nodes at once. The watchdog is not fed while such a resource outlives the lease. Null, from an older daemon, counts as true. Repeating the command updates only this flag.</param>
-    public sealed record Start(string Name, ulong Hold, string Type, [property: JsonConverter(typeof(JsonTextConverter))] string Settings, long StopTimeoutMs, long? Breaks = null, bool? Exclusive = null) : KeeperCommand;
+    /// <param name="Breaks">
+    /// The lease expiry count (<see cref="LeasePage.ExpiryCount"/>) when the command was issued. A frozen keeper may read the command under
+    /// a later lease, when another node already owns the resource. Null from an older daemon.
+    /// </param>
+    /// <param name="Exclusive">
+    /// Whether the resource must never run on two nodes at once. The watchdog is not fed while such a resource outlives the lease. Null,
+    /// from an older daemon, counts as true. Repeating the command updates only this flag.
+    /// </param>
+    public sealed record Start(
+        string Name,
+        ulong Hold,
+        string Type,
+        [property: JsonConverter(typeof(JsonTextConverter))] string Settings,
+        long StopTimeoutMs,
+        long? Breaks = null,
+        bool? Exclusive = null) : KeeperCommand;
 
-    /// <summary>Stops a hold (one run of a resource). The keeper responds with <see cref="KeeperEvent.Stopped"/> when it has stopped completely, even if it was not running.</summary>
+    /// <summary>
+    /// Stops a hold (one run of a resource). The keeper responds with <see cref="KeeperEvent.Stopped"/> when it has stopped completely,
+    /// even if it was not running.
+    /// </summary>
     /// <param name="Name">The resource name, as in <see cref="Start"/>.</param>
     /// <param name="Hold">The hold ID from the start command.</param>
-    /// <param name="StopTimeoutMs">The stop timeout in milliseconds, because the configuration may have changed since the start. Null to use the start command's value.</param>
+    /// <param name="StopTimeoutMs">
+    /// The stop timeout in milliseconds, because the configuration may have changed since the start. Null to use the start command's value.
+    /// </param>
     public sealed record Stop(string Name, ulong Hold, long? StopTimeoutMs = null) : KeeperCommand;
 
-    /// <summary>The response to <see cref="KeeperEvent.Leaving"/>: no more stop commands will follow. Resources still held keep running, because an operator requested that.</summary>
+    /// <summary>
+    /// The response to <see cref="KeeperEvent.Leaving"/>: no more stop commands will follow. Resources still held keep running, because an
+    /// operator requested that.
+    /// </summary>
     public sealed record Leave : KeeperCommand;
 
     /// <summary>Adds a resource to the next scan for unmanaged resources (<see cref="Scan"/>).</summary>
     /// <param name="Name">The resource name. The name, type and settings are as in <see cref="Start"/>.</param>
-    public sealed record AddScanTarget(string Name, string Type, [property: JsonConverter(typeof(JsonTextConverter))] string Settings) : KeeperCommand;
+    public sealed record AddScanTarget(string Name, string Type, [property: JsonConverter(typeof(JsonTextConverter))] string Settings)
+        : KeeperCommand;
 
-    /// <summary>Scans for resources that run on this node although the keeper does not hold them, among those added since the last scan. The response is <see cref="KeeperEvent.ScanResult"/>. There is no response if an earlier scan is still running.</summary>
+    /// <summary>
+    /// Scans for resources that run on this node although the keeper does not hold them, among those added since the last scan. The
+    /// response is <see cref="KeeperEvent.ScanResult"/>. There is no response if an earlier scan is still running.
+    /// </summary>
     /// <param name="Number">The request ID, which the response repeats.</param>
     public sealed record Scan(ulong Number) : KeeperCommand;
 
-    /// <summary>Announces this node's virtual IPs again, because a node that may have had them has joined or left the view. Sent only to a keeper that reports a version.</summary>
+    /// <summary>
+    /// Announces this node's virtual IPs again, because a node that may have had them has joined or left the view. Sent only to a keeper
+    /// that reports a version.
+    /// </summary>
     public sealed record Announce : KeeperCommand;
 
-    /// <summary>Runs a probe, a command that tests this node's fitness. The response is <see cref="KeeperEvent.ProbeResult"/>; responses may arrive in any order. Sent only to a keeper that reports a version.</summary>
+    /// <summary>
+    /// Runs a probe, a command that tests this node's fitness. The response is <see cref="KeeperEvent.ProbeResult"/>; responses may arrive
+    /// in any order. Sent only to a keeper that reports a version.
+    /// </summary>
     /// <param name="Number">The request ID, which the response repeats.</param>
     /// <param name="Command">The program's absolute path, followed by its arguments.</param>
     /// <param name="TimeoutMs">The time in milliseconds after which the probe is killed and counts as failed.</param>
     public sealed record Probe(ulong Number, IReadOnlyList<string> Command, long TimeoutMs) : KeeperCommand;
 
-    /// <summary>Queries or switches another node's power through its fence devices (STONITH). The response is <see cref="KeeperEvent.FenceResult"/>. The operation is aborted, even midway, when the lease expires. Sent only to a keeper that reports <see cref="KeeperEvent.Inventory.Fences"/>.</summary>
+    /// <summary>
+    /// Queries or switches another node's power through its fence devices (STONITH). The response is <see cref="KeeperEvent.FenceResult"/>.
+    /// The operation is aborted, even midway, when the lease expires. Sent only to a keeper that reports
+    /// <see cref="KeeperEvent.Inventory.Fences"/>.
+    /// </summary>
     /// <param name="Number">The request ID, which the response repeats.</param>
     /// <param name="Node">The name of the target node, used in the log.</param>
     /// <param name="Action">The fencing action to perform.</param>
-    /// <param name="Levels">The alternative fencing levels, most preferred first. All devices of a level act together: a node with two power supplies is off only when both are.</param>
-    /// <param name="Until">The deadline on the <see cref="LeasePage.MonotonicNowNs"/> clock. It prevents a keeper that was frozen from fencing a node that has since rejoined.</param>
-    /// <param name="Breaks">The lease expiry count (<see cref="LeasePage.ExpiryCount"/>) when the command was issued. Under a later lease, the keeper does nothing. Null for an operator's request, which needs no lease.</param>
-    /// <param name="Hurries">Whether a status query is urgent because something is waiting for the node. If so, slow levels are ignored once one level reports "on". Otherwise all levels are awaited, so that an unresponsive device is found before it is needed.</param>
-    public sealed record Fence(ulong Number, string Node, PowerAction Action, IReadOnlyList<IReadOnlyList<FenceDeviceSpec>> Levels, long Until, long? Breaks = null, bool Hurries = false) : KeeperCommand;
+    /// <param name="Levels">
+    /// The alternative fencing levels, most preferred first. All devices of a level act together: a node with two power supplies is off
+    /// only when both are.
+    /// </param>
+    /// <param name="Until">
+    /// The deadline on the <see cref="LeasePage.MonotonicNowNs"/> clock. It prevents a keeper that was frozen from fencing a node that has
+    /// since rejoined.
+    /// </param>
+    /// <param name="Breaks">
+    /// The lease expiry count (<see cref="LeasePage.ExpiryCount"/>) when the command was issued. Under a later lease, the keeper does
+    /// nothing. Null for an operator's request, which needs no lease.
+    /// </param>
+    /// <param name="Hurries">
+    /// Whether a status query is urgent because something is waiting for the node. If so, slow levels are ignored once one level reports
+    /// "on". Otherwise all levels are awaited, so that an unresponsive device is found before it is needed.
+    /// </param>
+    public sealed record Fence(
+        ulong Number,
+        string Node,
+        PowerAction Action,
+        IReadOnlyList<IReadOnlyList<FenceDeviceSpec>> Levels,
+        long Until,
+        long? Breaks = null,
+        bool Hurries = false) : KeeperCommand;
 
-    /// <summary>Arms a watchdog, or disarms the current one. The response is <see cref="KeeperEvent.WatchdogStatus"/>, which is sent again if the status changes. Sent only to a keeper that reports <see cref="KeeperEvent.Inventory.Fences"/>.</summary>
+    /// <summary>
+    /// Arms a watchdog, or disarms the current one. The response is <see cref="KeeperEvent.WatchdogStatus"/>, which is sent again if the
+    /// status changes. Sent only to a keeper that reports <see cref="KeeperEvent.Inventory.Fences"/>.
+    /// </summary>
     /// <param name="Device">The watchdog's device path, or null to disarm.</param>
-    /// <param name="IsTrusted">Whether to rely on the watchdog for self-fencing even if it is a software timer or the host can be paused.</param>
+    /// <param name="IsTrusted">
+    /// Whether to rely on the watchdog for self-fencing even if it is a software timer or the host can be paused.
+    /// </param>
     public sealed record ConfigureWatchdog(string? Device, bool IsTrusted) : KeeperCommand;
 }
 
@@ -102,7 +170,9 @@ public enum PowerAction
 /// <param name="Agent">The fence agent that controls the device, such as <c>fence_ipmilan</c>.</param>
 /// <param name="Parameters">The agent's parameters, by the names in its metadata.</param>
 /// <param name="SecretFile">The file that contains the agent's <c>password</c> parameter, or null if it needs none.</param>
-/// <param name="TimeoutMs">The total time in milliseconds that one operation may spend on this device. After that, the agent is killed and has failed.</param>
+/// <param name="TimeoutMs">
+/// The total time in milliseconds that one operation may spend on this device. After that, the agent is killed and has failed.
+/// </param>
 public sealed record FenceDeviceSpec(string Agent, IReadOnlyDictionary<string, string> Parameters, string? SecretFile, long TimeoutMs)
 {
     /// <summary>Additional parameters whose values the keeper reads from files, as file paths by parameter name.</summary>
@@ -111,9 +181,13 @@ public sealed record FenceDeviceSpec(string Agent, IReadOnlyDictionary<string, s
     /// <summary>The names of the <see cref="Parameters"/> whose values are masked in the agent's output.</summary>
     public IReadOnlyList<string>? SecretParameters { get; init; }
 
-    /// <summary>The names of the <see cref="Parameters"/> that are omitted from status queries, because they would falsify the result.</summary>
+    /// <summary>
+    /// The names of the <see cref="Parameters"/> that are omitted from status queries, because they would falsify the result.
+    /// </summary>
     public IReadOnlyList<string>? NotForStatus { get; init; }
 
-    /// <summary>The reason why the agent must not be run, in which case the device's state is always unknown. Null for a usable device.</summary>
+    /// <summary>
+    /// The reason why the agent must not be run, in which case the device's state is always unknown. Null for a usable device.
+    /// </summary>
     public string? Refusal { get; init; }
 }

@@ -3,7 +3,9 @@ using System.Runtime.CompilerServices;
 
 namespace Membership.KeeperContract;
 
-/// <summary>The daemon's end of one connection to its keeper. It does not reconnect: the caller creates a new connection and sends hello again.</summary>
+/// <summary>
+/// The daemon's end of one connection to its keeper. It does not reconnect: the caller creates a new connection and sends hello again.
+/// </summary>
 /// <remarks>Any thread may send. Only one may read.</remarks>
 public sealed class KeeperConnection : IAsyncDisposable
 {
@@ -50,13 +52,18 @@ public sealed class KeeperConnection : IAsyncDisposable
         }
     }
 
-    /// <summary>Reads the keeper's events in order, until the connection is lost or <see cref="DisposeAsync"/> is called. A line that cannot be parsed, such as one from a newer keeper, is returned as <see cref="KeeperEvent.Rejected"/>.</summary>
+    /// <summary>
+    /// Reads the keeper's events in order, until the connection is lost or <see cref="DisposeAsync"/> is called. A line that cannot be
+    /// parsed, such as one from a newer keeper, is returned as <see cref="KeeperEvent.Rejected"/>.
+    /// </summary>
     public async IAsyncEnumerable<KeeperEvent> ReadAsync([EnumeratorCancellation] CancellationToken cancellationToken)
     {
         var lines = new LineReader(_stream);
         while (await ReadLineOrNullAsync(lines, cancellationToken) is { } line)
         {
-            yield return KeeperJson.TryRead(line.Span, out KeeperEvent? keeperEvent, out var error) ? Sanitize(keeperEvent) : new KeeperEvent.Rejected($"cannot parse a message from the keeper: {error}");
+            yield return KeeperJson.TryRead(line.Span, out KeeperEvent? keeperEvent, out var error)
+                ? Sanitize(keeperEvent)
+                : new KeeperEvent.Rejected($"cannot parse a message from the keeper: {error}");
         }
     }
 
@@ -65,10 +72,19 @@ public sealed class KeeperConnection : IAsyncDisposable
     {
         KeeperEvent.Stopped stopped => stopped with { Reason = SingleLineText.Sanitize(stopped.Reason) },
         KeeperEvent.Troubled troubled => troubled with { Reason = SingleLineText.Sanitize(troubled.Reason) },
-        KeeperEvent.FenceResult powered => powered with { Reason = SingleLineText.Sanitize(powered.Reason), Silent = powered.Silent is { } silent ? SingleLineText.Sanitize(silent) : null },
+        KeeperEvent.FenceResult powered =>
+            powered with
+            {
+                Reason = SingleLineText.Sanitize(powered.Reason),
+                Silent = powered.Silent is { } silent ? SingleLineText.Sanitize(silent) : null,
+            },
         KeeperEvent.WatchdogStatus guarded => guarded with { Reason = SingleLineText.Sanitize(guarded.Reason) },
         KeeperEvent.Rejected rejected => rejected with { Reason = SingleLineText.Sanitize(rejected.Reason) },
-        KeeperEvent.Inventory holding => holding with { Resources = [.. holding.Resources.Select(static held => held with { Reason = SingleLineText.Sanitize(held.Reason) })] },
+        KeeperEvent.Inventory holding =>
+            holding with
+            {
+                Resources = [.. holding.Resources.Select(static held => held with { Reason = SingleLineText.Sanitize(held.Reason) })],
+            },
         _ => keeperEvent,
     };
 

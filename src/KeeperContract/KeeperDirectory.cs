@@ -18,7 +18,9 @@ public static class KeeperDirectory
     /// <summary>Returns the path of the socket that the daemon connects to.</summary>
     public static string GetSocketPath(string directory) => Path.Combine(directory, SocketName);
 
-    /// <summary>Returns the path of the socket for <c>mbr lock run</c> commands. It is outside the directory, which ordinary users cannot access.</summary>
+    /// <summary>
+    /// Returns the path of the socket for <c>mbr lock run</c> commands. It is outside the directory, which ordinary users cannot access.
+    /// </summary>
     public static string GetLockCommandSocketPath(string directory) => directory + ".commands";
 
     /// <summary>Returns the path of the memory-mapped lease file.</summary>

@@ -2,7 +2,9 @@ using System.Text.Json.Serialization;
 
 namespace Membership.KeeperContract;
 
-/// <summary>An event or response from the keeper to the daemon. Each is one line of JSON whose <c>message</c> property names the type.</summary>
+/// <summary>
+/// An event or response from the keeper to the daemon. Each is one line of JSON whose <c>message</c> property names the type.
+/// </summary>
 [JsonPolymorphic(TypeDiscriminatorPropertyName = "message")]
 [JsonDerivedType(typeof(Inventory), "holding")]
 [JsonDerivedType(typeof(Running), "running")]
@@ -21,11 +23,19 @@ public abstract record KeeperEvent
     {
     }
 
-    /// <summary>The response to hello, sent before any other event. It lists the held resources, and how the last hold of each other resource ended.</summary>
+    /// <summary>
+    /// The response to hello, sent before any other event. It lists the held resources, and how the last hold of each other resource ended.
+    /// </summary>
     /// <param name="Version">The keeper's version, or null for a keeper that predates this field.</param>
-    /// <param name="WatchdogMs">The time in milliseconds after the last feed at which the armed watchdog resets this host. 0 if there is no watchdog that is reliable for self-fencing.</param>
-    /// <param name="Fences">Whether the keeper supports <see cref="KeeperCommand.Fence"/> and <see cref="KeeperCommand.ConfigureWatchdog"/>.</param>
-    public sealed record Inventory(IReadOnlyList<HeldResourceStatus> Resources, string? Version = null, long WatchdogMs = 0, bool Fences = false) : KeeperEvent;
+    /// <param name="WatchdogMs">
+    /// The time in milliseconds after the last feed at which the armed watchdog resets this host. 0 if there is no watchdog that is
+    /// reliable for self-fencing.
+    /// </param>
+    /// <param name="Fences">
+    /// Whether the keeper supports <see cref="KeeperCommand.Fence"/> and <see cref="KeeperCommand.ConfigureWatchdog"/>.
+    /// </param>
+    public sealed record Inventory(
+        IReadOnlyList<HeldResourceStatus> Resources, string? Version = null, long WatchdogMs = 0, bool Fences = false) : KeeperEvent;
 
     /// <summary>Reports that the resource is running and that its health check, if it has one, has succeeded.</summary>
     public sealed record Running(string Name, ulong Hold) : KeeperEvent;
@@ -36,34 +46,55 @@ public abstract record KeeperEvent
     /// <param name="LeaseEnded">True if the resource was stopped, or never started, because the lease had expired.</param>
     public sealed record Stopped(string Name, ulong Hold, string Reason, bool Failed, bool LeaseEnded) : KeeperEvent;
 
-    /// <summary>Reports that the keeper is shutting down permanently. It keeps running until all its resources have been stopped for handover, or until the daemon sends <see cref="KeeperCommand.Leave"/>.</summary>
+    /// <summary>
+    /// Reports that the keeper is shutting down permanently. It keeps running until all its resources have been stopped for handover, or
+    /// until the daemon sends <see cref="KeeperCommand.Leave"/>.
+    /// </summary>
     public sealed record Leaving : KeeperEvent;
 
-    /// <summary>The result of a scan for unmanaged resources (<see cref="KeeperCommand.Scan"/>). It omits resources that were started or stopped during the scan.</summary>
+    /// <summary>
+    /// The result of a scan for unmanaged resources (<see cref="KeeperCommand.Scan"/>). It omits resources that were started or stopped
+    /// during the scan.
+    /// </summary>
     /// <param name="Names">The resources that run on this node although the cluster did not start them here.</param>
     /// <param name="Remarks">Warnings for the operator about this node. Null from an older keeper.</param>
     public sealed record ScanResult(ulong Number, IReadOnlyList<string> Names, IReadOnlyList<ScanWarning>? Remarks = null) : KeeperEvent;
 
-    /// <summary>Reports that a held resource is not running or stopping normally. A later <see cref="Running"/> or <see cref="Stopped"/> event clears this. Sent only to a daemon that reports a version.</summary>
+    /// <summary>
+    /// Reports that a held resource is not running or stopping normally. A later <see cref="Running"/> or <see cref="Stopped"/> event
+    /// clears this. Sent only to a daemon that reports a version.
+    /// </summary>
     /// <param name="Reason">The explanation shown to the operator.</param>
     public sealed record Troubled(string Name, ulong Hold, HeldResourceProblem Trouble, string Reason) : KeeperEvent;
 
-    /// <summary>Reports that the missing prerequisite (a link, interface or disk) that made a resource fail is available again. Sent only to a daemon that reports a version.</summary>
+    /// <summary>
+    /// Reports that the missing prerequisite (a link, interface or disk) that made a resource fail is available again. Sent only to a
+    /// daemon that reports a version.
+    /// </summary>
     public sealed record PrerequisitesRestored(string Name, ulong Hold) : KeeperEvent;
 
     /// <summary>The result of a <see cref="KeeperCommand.Probe"/> command.</summary>
-    /// <param name="Succeeded">Whether the probe exited with code 0 in time. Null if it could not be run, so that the result is unknown.</param>
+    /// <param name="Succeeded">
+    /// Whether the probe exited with code 0 in time. Null if it could not be run, so that the result is unknown.
+    /// </param>
     public sealed record ProbeResult(ulong Number, bool? Succeeded) : KeeperEvent;
 
     /// <summary>The result of a fencing operation (<see cref="KeeperCommand.Fence"/>).</summary>
     /// <param name="State">The target node's power state, as its fence devices report it after the operation.</param>
     /// <param name="Reason">The explanation shown to the operator: what was done, or which device did not respond and why.</param>
-    /// <param name="Silent">A description of the faulty devices: those that gave no status, or report "off" although the node is not off. Null if there are none.</param>
+    /// <param name="Silent">
+    /// A description of the faulty devices: those that gave no status, or report "off" although the node is not off. Null if there are
+    /// none.
+    /// </param>
     public sealed record FenceResult(ulong Number, PowerState State, string Reason, string? Silent = null) : KeeperEvent;
 
     /// <summary>The watchdog's status, sent in response to <see cref="KeeperCommand.ConfigureWatchdog"/>.</summary>
-    /// <param name="WatchdogMs">The watchdog timeout in milliseconds that other nodes may rely on, or 0, as in <see cref="Inventory"/>.</param>
-    /// <param name="Reason">The explanation shown to the operator: which watchdog is armed, why none is, or why it is not reliable for self-fencing.</param>
+    /// <param name="WatchdogMs">
+    /// The watchdog timeout in milliseconds that other nodes may rely on, or 0, as in <see cref="Inventory"/>.
+    /// </param>
+    /// <param name="Reason">
+    /// The explanation shown to the operator: which watchdog is armed, why none is, or why it is not reliable for self-fencing.
+    /// </param>
     public sealed record WatchdogStatus(long WatchdogMs, string Reason) : KeeperEvent;
 
     /// <summary>Reports that a line was rejected and had no effect.</summary>
@@ -121,7 +152,9 @@ public enum HeldState
 
 /// <summary>A warning about something on this node that conflicts with a resource, or will do so.</summary>
 /// <param name="Name">The name of the affected resource.</param>
-/// <param name="Kind"><c>starts-by-itself</c> if the host also starts the resource on its own, or <c>claimed</c> if another host claims the address.</param>
+/// <param name="Kind">
+/// <c>starts-by-itself</c> if the host also starts the resource on its own, or <c>claimed</c> if another host claims the address.
+/// </param>
 /// <param name="Text">The explanation shown to the operator.</param>
 /// <param name="Command">A shell command that fixes the problem when run on this node, or empty if there is none.</param>
 public sealed record ScanWarning(string Name, string Kind, string Text, string Command);

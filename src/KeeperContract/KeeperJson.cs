@@ -22,7 +22,8 @@ public static class KeeperJson
     public static bool TryRead(ReadOnlySpan<byte> line, [NotNullWhen(true)] out KeeperEvent? keeperEvent, out string error) =>
         TryRead(line, KeeperJsonContext.Default.KeeperEvent, out keeperEvent, out error);
 
-    private static byte[] SerializeLine<T>(T value, JsonTypeInfo<T> type) => [.. JsonSerializer.SerializeToUtf8Bytes(value, type), (byte)'\n'];
+    private static byte[] SerializeLine<T>(T value, JsonTypeInfo<T> type) =>
+        [.. JsonSerializer.SerializeToUtf8Bytes(value, type), (byte)'\n'];
 
     private static bool TryRead<T>(ReadOnlySpan<byte> line, JsonTypeInfo<T> type, [NotNullWhen(true)] out T? value, out string error)
         where T : class
@@ -32,7 +33,8 @@ public static class KeeperJson
         {
             value = JsonSerializer.Deserialize(line, type);
             if (value is null) error = "expected a message, not null";
-            else if (!KeeperMessageValidator.IsValid(value, line)) (value, error) = (null, "the message contains a null item, an unknown enum value or invalid text");
+            else if (!KeeperMessageValidator.IsValid(value, line))
+                (value, error) = (null, "the message contains a null item, an unknown enum value or invalid text");
         }
         catch (Exception e) when (e is JsonException or NotSupportedException)
         {

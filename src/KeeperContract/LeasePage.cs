@@ -3,7 +3,9 @@ using System.IO.MemoryMappedFiles;
 
 namespace Membership.KeeperContract;
 
-/// <summary>The memory page shared by daemon and keeper that holds the lease deadline: the time until which this node may run its resources.</summary>
+/// <summary>
+/// The memory page shared by daemon and keeper that holds the lease deadline: the time until which this node may run its resources.
+/// </summary>
 /// <remarks>
 /// Offset 0: the deadline in CLOCK_MONOTONIC nanoseconds, a little-endian int64.
 /// Offset 8: the expiry count, an int64 that counts how often the lease had expired before it was renewed.
@@ -17,7 +19,9 @@ public sealed unsafe class LeasePage : IDisposable
     /// <summary>The size of the lease file in bytes.</summary>
     public const int PageBytes = 4096;
 
-    /// <summary>The deadline of a lease that never expires. Used when an operator wants resources to keep running while no daemon is present.</summary>
+    /// <summary>
+    /// The deadline of a lease that never expires. Used when an operator wants resources to keep running while no daemon is present.
+    /// </summary>
     public const long UnlimitedDeadline = long.MaxValue;
 
     private const int ExpiryCountOffset = 8;
@@ -33,7 +37,8 @@ public sealed unsafe class LeasePage : IDisposable
 
     private LeasePage(FileStream file)
     {
-        _file = MemoryMappedFile.CreateFromFile(file, null, PageBytes, MemoryMappedFileAccess.ReadWrite, HandleInheritability.None, leaveOpen: false);
+        _file = MemoryMappedFile.CreateFromFile(
+            file, null, PageBytes, MemoryMappedFileAccess.ReadWrite, HandleInheritability.None, leaveOpen: false);
         _view = _file.CreateViewAccessor(0, PageBytes);
         _view.SafeMemoryMappedViewHandle.AcquirePointer(ref _page);
     }
@@ -58,15 +63,21 @@ public sealed unsafe class LeasePage : IDisposable
     /// <exception cref="IOException">The file does not exist or cannot be mapped.</exception>
     public static LeasePage Open(string path) => Map(path, FileMode.Open);
 
-    /// <summary>The number of times <see cref="WriteDeadline"/> renewed a lease that had already expired. A reader that sees the count change knows that it missed an expiry.</summary>
+    /// <summary>
+    /// The number of times <see cref="WriteDeadline"/> renewed a lease that had already expired. A reader that sees the count change knows
+    /// that it missed an expiry.
+    /// </summary>
     public long ExpiryCount => Volatile.Read(ref *(long*)(_page + ExpiryCountOffset));
 
     /// <summary>Returns the lease deadline on the <see cref="MonotonicNowNs"/> clock.</summary>
     public long ReadDeadline()
     {
-        // Read the deadline before the flag. While the flag is set the new deadline is unverified, and once it is clear any expiry has been counted.
+        // Read the deadline before the flag. While the flag is set the new deadline is unverified, and once it is clear any expiry has been
+        // counted.
         var deadline = Volatile.Read(ref *(long*)_page);
-        return Volatile.Read(ref *(long*)(_page + UnverifiedFlagOffset)) == 0 ? deadline : Math.Min(deadline, Volatile.Read(ref *(long*)(_page + PreviousDeadlineOffset)));
+        return Volatile.Read(ref *(long*)(_page + UnverifiedFlagOffset)) == 0
+            ? deadline
+            : Math.Min(deadline, Volatile.Read(ref *(long*)(_page + PreviousDeadlineOffset)));
     }
 
     /// <summary>Sets the lease deadline. Makes no system call, and must always be called from the same thread.</summary>
@@ -104,7 +115,8 @@ public sealed unsafe class LeasePage : IDisposable
         });
         try
         {
-            // Allocate the page's disk space now, leaving the used bytes unchanged. On a full disk this throws, whereas a later write to the mapping would kill the process.
+            // Allocate the page's disk space now, leaving the used bytes unchanged. On a full disk this throws, whereas a later write to
+            // the mapping would kill the process.
             if (mode is not FileMode.Open) RandomAccess.Write(file.SafeFileHandle, new byte[PageBytes - UsedBytes], UsedBytes);
             return new LeasePage(file);
         }

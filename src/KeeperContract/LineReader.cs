@@ -10,7 +10,10 @@ public sealed class LineReader(Stream stream)
     private int _start;
     private int _end;
 
-    /// <summary>Returns the next line without its line feed, valid until the next call, or null at the end of the stream. Bytes after the last line feed are discarded.</summary>
+    /// <summary>
+    /// Returns the next line without its line feed, valid until the next call, or null at the end of the stream. Bytes after the last line
+    /// feed are discarded.
+    /// </summary>
     /// <exception cref="InvalidDataException">The line is too long. The reader cannot be used afterwards.</exception>
     public async ValueTask<ReadOnlyMemory<byte>?> ReadAsync(CancellationToken cancellationToken)
     {

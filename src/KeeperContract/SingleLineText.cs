@@ -3,7 +3,10 @@ using System.Text;
 
 namespace Membership.KeeperContract;
 
-/// <summary>Sanitizes text from programs and other nodes for lists, logs and JSON. The result is one line of limited length, without characters that move the cursor or hide text.</summary>
+/// <summary>
+/// Sanitizes text from programs and other nodes for lists, logs and JSON. The result is one line of limited length, without characters that
+/// move the cursor or hide text.
+/// </summary>
 public static class SingleLineText
 {
     /// <summary>The maximum length of a reason text in characters.</summary>
@@ -12,7 +15,9 @@ public static class SingleLineText
     /// <summary>The maximum length in characters of program output quoted inside a reason text.</summary>
     public const int QuotedOutputLengthMax = 300;
 
-    /// <summary>Truncates long text with "..." and escapes control characters, line breaks and bidirectional formatting characters as \u{..}.</summary>
+    /// <summary>
+    /// Truncates long text with "..." and escapes control characters, line breaks and bidirectional formatting characters as \u{..}.
+    /// </summary>
     public static string Sanitize(string text, int max = ReasonLengthMax)
     {
         if (text.Length <= max && text.All(static character => character is >= ' ' and <= '~')) return text;
@@ -27,6 +32,8 @@ public static class SingleLineText
         return line.ToString();
     }
 
-    private static bool IsPrintable(Rune rune) => Rune.GetUnicodeCategory(rune) is not (UnicodeCategory.Control or UnicodeCategory.Format or UnicodeCategory.LineSeparator
-        or UnicodeCategory.ParagraphSeparator or UnicodeCategory.Surrogate or UnicodeCategory.PrivateUse or UnicodeCategory.OtherNotAssigned);
+    private static bool IsPrintable(Rune rune) =>
+        Rune.GetUnicodeCategory(rune) is not (UnicodeCategory.Control or UnicodeCategory.Format or UnicodeCategory.LineSeparator
+            or UnicodeCategory.ParagraphSeparator or UnicodeCategory.Surrogate or UnicodeCategory.PrivateUse
+            or UnicodeCategory.OtherNotAssigned);
 }

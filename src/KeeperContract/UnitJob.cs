@@ -33,10 +33,14 @@ public static class UnitJobQuery
     /// <summary>The timeout of one command. On a busy host, <c>systemctl</c> can take seconds.</summary>
     public static TimeSpan CommandTimeout { get; } = TimeSpan.FromSeconds(10);
 
-    /// <summary>Whether this process runs in a unit and <c>systemctl</c> is installed. If so, a query without a response should be retried.</summary>
+    /// <summary>
+    /// Whether this process runs in a unit and <c>systemctl</c> is installed. If so, a query without a response should be retried.
+    /// </summary>
     public static bool CanQuery => FindOwnUnit() is not null && File.Exists(SystemctlPath);
 
-    /// <summary>Returns the current job of this process's unit. A failed command is retried for two seconds, and a slow one is awaited.</summary>
+    /// <summary>
+    /// Returns the current job of this process's unit. A failed command is retried for two seconds, and a slow one is awaited.
+    /// </summary>
     /// <param name="run">Runs a command and returns its output, or null if it fails or exceeds <see cref="CommandTimeout"/>.</param>
     public static async Task<UnitJob> QueryAsync(Func<IReadOnlyList<string>, Task<string?>> run)
     {
@@ -49,31 +53,46 @@ public static class UnitJobQuery
                 // A process started from a shell or script inside a unit is not that unit's main process.
                 if (GetProperty(output, "MainPID") != Environment.ProcessId.ToString(CultureInfo.InvariantCulture)) return UnitJob.NoUnit;
                 if (GetProperty(output, "Job") is not { Length: > 0 } job || job == "0") return UnitJob.None;
-                if (await run([.. systemctl, "list-jobs", "--no-legend", "--plain", "--full"]) is { } jobs && FindJobType(job, jobs) is { } type) return type == "stop" ? UnitJob.Stop : UnitJob.Restart;
+                if (await run([.. systemctl, "list-jobs", "--no-legend", "--plain", "--full"]) is { } jobs
+                    && FindJobType(job, jobs) is { } type)
+                    return type == "stop" ? UnitJob.Stop : UnitJob.Restart;
             }
 
             if (TimeProvider.System.GetElapsedTime(since) > RetryDuration) return UnitJob.Unknown;
         }
     }
 
-    /// <summary>Queries one property of this process's unit, without retrying. Returns null if there is no unit or systemd does not respond.</summary>
+    /// <summary>
+    /// Queries one property of this process's unit, without retrying. Returns null if there is no unit or systemd does not respond.
+    /// </summary>
     /// <param name="run">Runs a command and returns its output, as for <see cref="QueryAsync"/>.</param>
     public static async Task<string?> QueryPropertyAsync(string name, Func<IReadOnlyList<string>, Task<string?>> run) =>
-        FindOwnUnit() is { } unit && File.Exists(SystemctlPath) && await run([.. GetSystemctlCommand(), "show", $"--property={name}", "--", unit]) is { } output ? GetProperty(output, name) : null;
+        FindOwnUnit() is { } unit && File.Exists(SystemctlPath)
+            && await run([.. GetSystemctlCommand(), "show", $"--property={name}", "--", unit]) is { } output
+            ? GetProperty(output, name)
+            : null;
 
-    private static string[] GetSystemctlCommand() => Environment.GetEnvironmentVariable("MANAGERPID") is null ? [SystemctlPath] : [SystemctlPath, "--user"];
+    private static string[] GetSystemctlCommand() =>
+        Environment.GetEnvironmentVariable("MANAGERPID") is null ? [SystemctlPath] : [SystemctlPath, "--user"];
 
     private static string? FindOwnUnit() => FindUnit(File.ReadLines("/proc/self/cgroup"));
 
-    /// <summary>Returns the service unit that a process belongs to, from its cgroup paths. Nested cgroups count too, because the keeper enters one while it starts a program.</summary>
+    /// <summary>
+    /// Returns the service unit that a process belongs to, from its cgroup paths. Nested cgroups count too, because the keeper enters one
+    /// while it starts a program.
+    /// </summary>
     /// <param name="groups">The lines of <c>/proc/PID/cgroup</c>.</param>
     public static string? FindUnit(IEnumerable<string> groups) =>
-        groups.Select(static line => line.Split('/').LastOrDefault(static name => name.EndsWith(".service", StringComparison.Ordinal))).FirstOrDefault(static unit => unit is not null);
+        groups.Select(static line => line.Split('/').LastOrDefault(static name => name.EndsWith(".service", StringComparison.Ordinal)))
+            .FirstOrDefault(static unit => unit is not null);
 
     private static string? GetProperty(string output, string property) =>
-        output.Split('\n').FirstOrDefault(line => line.StartsWith($"{property}=", StringComparison.Ordinal))?[(property.Length + 1)..].Trim();
+        output.Split('\n')
+            .FirstOrDefault(line => line.StartsWith($"{property}=", StringComparison.Ordinal))?[(property.Length + 1)..].Trim();
 
     /// <summary>Finds a job's type in the output of <c>systemctl list-jobs</c>, whose columns are job ID, unit, type and state.</summary>
     private static string? FindJobType(string job, string jobs) =>
-        jobs.Split('\n').Select(static line => line.Split(' ', StringSplitOptions.RemoveEmptyEntries)).FirstOrDefault(fields => fields.Length > 2 && fields[0] == job)?[2];
+        jobs.Split('\n')
+            .Select(static line => line.Split(' ', StringSplitOptions.RemoveEmptyEntries))
+            .FirstOrDefault(fields => fields.Length > 2 && fields[0] == job)?[2];
 }

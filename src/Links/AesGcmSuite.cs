@@ -4,13 +4,17 @@ using System.Security.Cryptography;
 namespace Membership.Links;
 
 /// <summary>The production ciphers: AES-256-GCM, and ChaCha20-Poly1305 for traffic from hosts without AES instructions.</summary>
-/// <remarks>OpenSSL contexts are created once per key and reused, so neither encryption nor a failed tag check allocates or throws. If libcrypto
-/// cannot be loaded, the .NET ciphers are used (<see cref="FrameworkCipher"/>).</remarks>
+/// <remarks>
+/// OpenSSL contexts are created once per key and reused, so neither encryption nor a failed tag check allocates or throws. If libcrypto
+/// cannot be loaded, the .NET ciphers are used (<see cref="FrameworkCipher"/>).
+/// </remarks>
 public sealed class AesGcmSuite : ICipherSuite
 {
     private readonly LibCrypto? _libCrypto;
 
-    /// <summary>Creates the suite and runs a self-test: a message must survive a round trip and must be rejected after one bit is flipped.</summary>
+    /// <summary>
+    /// Creates the suite and runs a self-test: a message must survive a round trip and must be rejected after one bit is flipped.
+    /// </summary>
     /// <exception cref="CryptographicException">The self-test failed. The node must not start.</exception>
     public AesGcmSuite() : this(LibCrypto.Instance, HasAesInstructions)
     {
@@ -36,7 +40,8 @@ public sealed class AesGcmSuite : ICipherSuite
 
     public ICipher Create(ReadOnlySpan<byte> key, AeadAlgorithm algorithm)
     {
-        if (key.Length != KeyRing.KeyBytes) throw new ArgumentException($"a key must be {KeyRing.KeyBytes} bytes long, not {key.Length}", nameof(key));
+        if (key.Length != KeyRing.KeyBytes)
+            throw new ArgumentException($"a key must be {KeyRing.KeyBytes} bytes long, not {key.Length}", nameof(key));
         return _libCrypto is null ? new FrameworkCipher(key, algorithm) : new LibCryptoCipher(_libCrypto, key, algorithm);
     }
 
@@ -54,7 +59,8 @@ public sealed class AesGcmSuite : ICipherSuite
         var opens = cipher.TryOpen(nonce, key, sealedBytes, text) && text.IndexOfAnyExcept((byte)2) < 0;
         sealedBytes[3] ^= 1;
         if (opens && !cipher.TryOpen(nonce, key, sealedBytes, text)) return;
-        throw new CryptographicException($"the {algorithm} self-test failed, so encryption on this host cannot be trusted. Check the libcrypto installation.");
+        throw new CryptographicException(
+            $"the {algorithm} self-test failed, so encryption on this host cannot be trusted. Check the libcrypto installation.");
     }
 }
 
@@ -81,9 +87,12 @@ internal sealed class LibCryptoCipher : ICipher
 
     public void Seal(ReadOnlySpan<byte> nonce, ReadOnlySpan<byte> associatedData, ReadOnlySpan<byte> plaintext, Span<byte> sealedBytes)
     {
-        Invariant.Holds(nonce.Length == 12 && sealedBytes.Length == plaintext.Length + ICipher.TagBytes, "LINKS-1", $"nonce {nonce.Length}, text {plaintext.Length}, sealed {sealedBytes.Length} bytes");
+        Invariant.Holds(
+            nonce.Length == 12 && sealedBytes.Length == plaintext.Length + ICipher.TagBytes, "LINKS-1",
+            $"nonce {nonce.Length}, text {plaintext.Length}, sealed {sealedBytes.Length} bytes");
         if (_encryptContext == 0) _encryptContext = _library.NewContext(_algorithm, _key, encrypt: true);
-        if (!_library.Seal(_encryptContext, nonce, associatedData, plaintext, sealedBytes)) throw new CryptographicException("libcrypto failed to encrypt a datagram");
+        if (!_library.Seal(_encryptContext, nonce, associatedData, plaintext, sealedBytes))
+            throw new CryptographicException("libcrypto failed to encrypt a datagram");
         GC.KeepAlive(this);
     }
 
@@ -112,7 +121,10 @@ internal sealed class LibCryptoCipher : ICipher
 }
 
 /// <summary>A cipher for one key on top of the .NET AEAD classes. It avoids their Decrypt methods, which throw on a wrong tag.</summary>
-/// <remarks>Both algorithms XOR the data with a key stream. Encrypting the ciphertext with the same nonce therefore yields the plaintext, and encrypting that plaintext yields the expected tag.</remarks>
+/// <remarks>
+/// Both algorithms XOR the data with a key stream. Encrypting the ciphertext with the same nonce therefore yields the plaintext, and
+/// encrypting that plaintext yields the expected tag.
+/// </remarks>
 internal sealed class FrameworkCipher : ICipher
 {
     private readonly AesGcm? _aes;

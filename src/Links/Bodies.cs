@@ -70,15 +70,27 @@ internal readonly record struct DatagramDestination(NodeId Node, ulong ShortInca
     }
 }
 
-/// <summary>The sender's view of connectivity. It is the body of heartbeats, probes and probe replies, and follows the kind and the target.</summary>
+/// <summary>
+/// The sender's view of connectivity. It is the body of heartbeats, probes and probe replies, and follows the kind and the target.
+/// </summary>
 /// <param name="Sequence">The report's sequence number for this target and link. Gaps indicate packet loss.</param>
-/// <param name="IsNeighbour">True if the sender treats the target as a ring neighbour and sends again within one heartbeat interval. Otherwise the longer non-neighbour interval applies.</param>
+/// <param name="IsNeighbour">
+/// True if the sender treats the target as a ring neighbour and sends again within one heartbeat interval. Otherwise the longer
+/// non-neighbour interval applies.
+/// </param>
 /// <param name="ReceivingLinksMask">One bit for each link on which the sender receives from the target.</param>
 /// <param name="ReachableNodes">The nodes with which the sender has two-way contact, including itself.</param>
 /// <param name="Timestamp">The sender's clock in microseconds, modulo 2^32.</param>
 /// <param name="EchoedTimestamp">The latest timestamp received from the target on this link, or 0 if there is none.</param>
 /// <param name="EchoDelayMicroseconds">The time since the echoed timestamp arrived.</param>
-internal readonly record struct ConnectivityReport(uint Sequence, bool IsNeighbour, byte ReceivingLinksMask, NodeSet ReachableNodes, uint Timestamp, uint EchoedTimestamp, uint EchoDelayMicroseconds)
+internal readonly record struct ConnectivityReport(
+    uint Sequence,
+    bool IsNeighbour,
+    byte ReceivingLinksMask,
+    NodeSet ReachableNodes,
+    uint Timestamp,
+    uint EchoedTimestamp,
+    uint EchoDelayMicroseconds)
 {
     /// <summary>The encoded size in wire version 1, where node sets are bitmasks over node table positions.</summary>
     public const int Bytes = HeaderBytes + sizeof(ulong) + TimestampFieldsBytes;
@@ -97,7 +109,9 @@ internal readonly record struct ConnectivityReport(uint Sequence, bool IsNeighbo
     public static bool TryReadWithIds(ReadOnlySpan<byte> body, NodeTable nodes, out ConnectivityReport report)
     {
         report = default;
-        if (body.Length < HeaderBytes + TimestampFieldsBytes || !NodeListCodec.TryRead(body[(HeaderBytes + TimestampFieldsBytes)..], nodes, out var row)) return false;
+        if (body.Length < HeaderBytes + TimestampFieldsBytes
+            || !NodeListCodec.TryRead(body[(HeaderBytes + TimestampFieldsBytes)..], nodes, out var row))
+            return false;
         report = Read(body, body[HeaderBytes..], row);
         return true;
     }
@@ -140,7 +154,9 @@ internal readonly record struct ConnectivityReport(uint Sequence, bool IsNeighbo
     }
 }
 
-/// <summary>The header of a fragment: frame number, fragment index and count, frame length, and the length of every fragment except the last.</summary>
+/// <summary>
+/// The header of a fragment: frame number, fragment index and count, frame length, and the length of every fragment except the last.
+/// </summary>
 internal readonly record struct FragmentHeader(uint FrameNumber, byte Index, byte FragmentCount, int FrameBytes, int FragmentBytes)
 {
     public const int Bytes = 12;
@@ -195,18 +211,31 @@ internal readonly record struct ChallengeBits(ulong Low, ulong High)
     public bool IsNone => Low == 0 && High == 0;
 }
 
-/// <summary>The body of all three handshake messages. The format is FROZEN: every product version must read and write exactly this layout.</summary>
+/// <summary>
+/// The body of all three handshake messages. The format is FROZEN: every product version must read and write exactly this layout.
+/// </summary>
 internal readonly record struct HandshakeBody(
-    HandshakeKind Kind, DatagramDestination Target, byte VersionMin, byte VersionMax, AeadAlgorithm Algorithm, IncarnationId Incarnation, ulong ConfigurationDigest,
+    HandshakeKind Kind,
+    DatagramDestination Target,
+    byte VersionMin,
+    byte VersionMax,
+    AeadAlgorithm Algorithm,
+    IncarnationId Incarnation,
+    ulong ConfigurationDigest,
     ChallengeBits Challenge, ChallengeBits Echo)
 {
-    /// <summary>The digest of the settings that two nodes must share to join one ring, or 0 if the sender supports only wire version 1.</summary>
+    /// <summary>
+    /// The digest of the settings that two nodes must share to join one ring, or 0 if the sender supports only wire version 1.
+    /// </summary>
     public ulong RingDigest { get; init; }
 
     /// <summary>The size of the product version field, which is zero-padded ASCII.</summary>
     public const int ProductVersionBytes = 32;
 
-    /// <summary>The offset of the ring digest inside the product version field. Readers of the version stop at the zero byte before it. A wire version 1 sender may have text at this offset.</summary>
+    /// <summary>
+    /// The offset of the ring digest inside the product version field. Readers of the version stop at the zero byte before it. A wire
+    /// version 1 sender may have text at this offset.
+    /// </summary>
     private const int RingDigestOffset = ProductVersionBytes - sizeof(ulong);
 
     /// <summary>The maximum length of the product version, which leaves space for a zero byte and the ring digest.</summary>
@@ -239,10 +268,12 @@ internal readonly record struct HandshakeBody(
         body[12] = VersionMin;
         body[13] = VersionMax;
         body[14] = (byte)Algorithm;
-        ReadOnlySpan<ulong> numbers = [Incarnation.Low, Incarnation.High, ConfigurationDigest, Challenge.Low, Challenge.High, Echo.Low, Echo.High];
+        ReadOnlySpan<ulong> numbers =
+            [Incarnation.Low, Incarnation.High, ConfigurationDigest, Challenge.Low, Challenge.High, Echo.Low, Echo.High];
         for (var i = 0; i < numbers.Length; i++) BinaryPrimitives.WriteUInt64LittleEndian(body[(15 + (8 * i))..], numbers[i]);
         product.CopyTo(body[ProductVersionOffset..]);
-        if (VersionMax >= WireHeader.FirstVersionWithNodeIds) BinaryPrimitives.WriteUInt64LittleEndian(body[(ProductVersionOffset + RingDigestOffset)..], RingDigest);
+        if (VersionMax >= WireHeader.FirstVersionWithNodeIds)
+            BinaryPrimitives.WriteUInt64LittleEndian(body[(ProductVersionOffset + RingDigestOffset)..], RingDigest);
     }
 
     /// <summary>Reads the sender's product version for display. Bytes other than printable ASCII become '?'.</summary>

@@ -1,6 +1,8 @@
 namespace Membership.Links;
 
-/// <summary>Datagrams that are sent on one link in a single call. All have the same targets and size, except that the last may be shorter.</summary>
+/// <summary>
+/// Datagrams that are sent on one link in a single call. All have the same targets and size, except that the last may be shorter.
+/// </summary>
 internal sealed class DatagramBatch
 {
     /// <summary>The maximum batch size in bytes. The kernel's limit for one segmented send is 65507 over IPv4.</summary>
@@ -28,7 +30,8 @@ internal sealed class DatagramBatch
     /// <summary>Reserves space for one datagram, which the caller fills. The caller must check <see cref="CanAppend"/> first.</summary>
     public Span<byte> ReserveDatagram(NodeSet targets, int bytes)
     {
-        Invariant.Holds(CanAppend(targets, bytes) && bytes <= BytesMax, "LINKS-2", $"{bytes} bytes do not fit in a batch of {Count} datagrams");
+        Invariant.Holds(
+            CanAppend(targets, bytes) && bytes <= BytesMax, "LINKS-2", $"{bytes} bytes do not fit in a batch of {Count} datagrams");
         if (Count == 0)
         {
             Targets = targets;

@@ -1,6 +1,9 @@
 namespace Membership.Links;
 
-/// <summary>A histogram of durations with a count and a sum per fixed bucket. Adding does not allocate. Only one thread may add and call <see cref="TakeSnapshot"/>.</summary>
+/// <summary>
+/// A histogram of durations with a count and a sum per fixed bucket. Adding does not allocate. Only one thread may add and call
+/// <see cref="TakeSnapshot"/>.
+/// </summary>
 public sealed class DurationHistogram
 {
     /// <summary>The inclusive upper bounds of the buckets in nanoseconds. An additional bucket holds longer durations.</summary>

@@ -1,13 +1,19 @@
 namespace Membership.Links;
 
 /// <summary>Reassembles the fragmented frames from one peer. A frame is returned complete or not at all.</summary>
-/// <remarks>At most <see cref="IncompleteFramesMax"/> frames are in progress; a newer frame evicts the oldest. Buffers are allocated when the first authentic fragment needs them and are then reused.</remarks>
+/// <remarks>
+/// At most <see cref="IncompleteFramesMax"/> frames are in progress; a newer frame evicts the oldest. Buffers are allocated when the first
+/// authentic fragment needs them and are then reused.
+/// </remarks>
 internal sealed class FragmentReassembler
 {
     /// <summary>The maximum number of incomplete frames per peer.</summary>
     public const int IncompleteFramesMax = 4;
 
-    /// <summary>An upper bound on reordering, in frames. A frame number that appears older than this has wrapped around while this node was not a recipient.</summary>
+    /// <summary>
+    /// An upper bound on reordering, in frames. A frame number that appears older than this has wrapped around while this node was not a
+    /// recipient.
+    /// </summary>
     private const uint ReorderedFramesMax = 1 << 20;
 
     private readonly PartialFrame?[] _slots = new PartialFrame?[IncompleteFramesMax];
@@ -36,7 +42,9 @@ internal sealed class FragmentReassembler
         frame = default;
         var slot = Find(header);
         if (slot is null) return Outcome.Rejected;
-        if (slot.Header.FragmentCount != header.FragmentCount || slot.Header.FrameBytes != header.FrameBytes || slot.Header.FragmentBytes != header.FragmentBytes) return Outcome.Rejected;
+        if (slot.Header.FragmentCount != header.FragmentCount || slot.Header.FrameBytes != header.FrameBytes
+            || slot.Header.FragmentBytes != header.FragmentBytes)
+            return Outcome.Rejected;
         var bit = 1UL << header.Index;
         if ((slot.MissingFragmentsMask & bit) == 0) return Outcome.Duplicate;
         slot.MissingFragmentsMask &= ~bit;
@@ -62,7 +70,9 @@ internal sealed class FragmentReassembler
         var behind = unchecked(_newestFrameNumber - header.FrameNumber);
         if (_hasNewest && behind is > 0 and < ReorderedFramesMax)
         {
-            if (behind >= IncompleteFramesMax || (slot.IsUsed && unchecked(slot.Header.FrameNumber - header.FrameNumber) < uint.MaxValue / 2)) return null;
+            if (behind >= IncompleteFramesMax
+                || (slot.IsUsed && unchecked(slot.Header.FrameNumber - header.FrameNumber) < uint.MaxValue / 2))
+                return null;
         }
         else
         {

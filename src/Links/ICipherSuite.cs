@@ -1,6 +1,9 @@
 namespace Membership.Links;
 
-/// <summary>The AEAD algorithm with which a node encrypts its traffic. The handshake announces it, so hosts with and without AES instructions interoperate.</summary>
+/// <summary>
+/// The AEAD algorithm with which a node encrypts its traffic. The handshake announces it, so hosts with and without AES instructions
+/// interoperate.
+/// </summary>
 public enum AeadAlgorithm
 {
     /// <summary>AES-256-GCM, used for all handshakes and for all traffic from hosts with AES instructions.</summary>
@@ -10,7 +13,9 @@ public enum AeadAlgorithm
     ChaCha20Poly1305,
 }
 
-/// <summary>Creates the ciphers that protect datagrams. The daemon uses real AES-GCM; most simulator runs substitute a cheap keyed hash.</summary>
+/// <summary>
+/// Creates the ciphers that protect datagrams. The daemon uses real AES-GCM; most simulator runs substitute a cheap keyed hash.
+/// </summary>
 public interface ICipherSuite
 {
     /// <summary>The algorithm with which this host encrypts its own traffic.</summary>
@@ -29,8 +34,10 @@ public interface ICipher : IDisposable
     /// <summary>The size of the authentication tag that follows the ciphertext.</summary>
     const int TagBytes = 16;
 
-    /// <summary>Encrypts and appends the tag: <c>sealedBytes.Length == plaintext.Length + TagBytes</c>. The 12-byte nonce must never be reused.
-    /// In-place encryption is allowed.</summary>
+    /// <summary>
+    /// Encrypts and appends the tag: <c>sealedBytes.Length == plaintext.Length + TagBytes</c>. The 12-byte nonce must never be reused.
+    /// In-place encryption is allowed.
+    /// </summary>
     void Seal(ReadOnlySpan<byte> nonce, ReadOnlySpan<byte> associatedData, ReadOnlySpan<byte> plaintext, Span<byte> sealedBytes);
 
     /// <summary>Verifies the tag and decrypts. If the tag is wrong, returns false and the plaintext must not be used.</summary>

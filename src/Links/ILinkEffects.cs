@@ -6,13 +6,19 @@ public enum PeerState
     /// <summary>No handshake with the peer's current incarnation has completed yet.</summary>
     Unknown,
 
-    /// <summary>All links to the peer have been silent for link_down and probes went unanswered, or its process is known to have ended.</summary>
+    /// <summary>
+    /// All links to the peer have been silent for link_down and probes went unanswered, or its process is known to have ended.
+    /// </summary>
     Dead,
 
-    /// <summary>This node receives from the peer, but the peer reports receiving nothing from this node or has not completed the handshake.</summary>
+    /// <summary>
+    /// This node receives from the peer, but the peer reports receiving nothing from this node or has not completed the handshake.
+    /// </summary>
     OneWay,
 
-    /// <summary>Both nodes have completed the handshake and receive from each other. Only reachable peers are candidates for ring membership.</summary>
+    /// <summary>
+    /// Both nodes have completed the handshake and receive from each other. Only reachable peers are candidates for ring membership.
+    /// </summary>
     Reachable,
 }
 
@@ -28,13 +34,18 @@ public enum PeerChangeReason
     /// <summary>The peer was silent on all links for link_down.</summary>
     Silent,
 
-    /// <summary>Probes went unanswered for 100 ms after a sign of a crash (ICMP port unreachable or a closed tripwire connection).</summary>
+    /// <summary>
+    /// Probes went unanswered for 100 ms after a sign of a crash (ICMP port unreachable or a closed tripwire connection).
+    /// </summary>
     ProcessGone,
 
     /// <summary>A new incarnation of the peer completed the handshake, so the previous one has ended.</summary>
     Restarted,
 
-    /// <summary>An incarnation that had been replaced completed the handshake again. A restart cannot cause this: two hosts are using the same node id.</summary>
+    /// <summary>
+    /// An incarnation that had been replaced completed the handshake again. A restart cannot cause this: two hosts are using the same node
+    /// id.
+    /// </summary>
     Returned,
 
     /// <summary>The peer reports that it receives nothing from this node.</summary>
@@ -43,7 +54,10 @@ public enum PeerChangeReason
     /// <summary>The peer announced that it is shutting down.</summary>
     Left,
 
-    /// <summary>This node's configuration changed, and the peer either was removed or supports only wire version 1, which requires identical configurations.</summary>
+    /// <summary>
+    /// This node's configuration changed, and the peer either was removed or supports only wire version 1, which requires identical
+    /// configurations.
+    /// </summary>
     Reconfigured,
 }
 
@@ -119,8 +133,11 @@ public enum DropReason
 /// <summary>The outputs of the link layer. The host executes them, or queues them in order, before it supplies the next input.</summary>
 public interface ILinkEffects
 {
-    /// <summary>Sends the same datagrams on one link to each target, given by its position in the current node table. Each datagram in <paramref name="datagrams"/> is
-    /// <paramref name="segmentBytes"/> long, except that the last may be shorter. The span is valid only during the call.</summary>
+    /// <summary>
+    /// Sends the same datagrams on one link to each target, given by its position in the current node table. Each datagram in
+    /// <paramref name="datagrams"/> is <paramref name="segmentBytes"/> long, except that the last may be shorter. The span is valid only
+    /// during the call.
+    /// </summary>
     void Transmit(LinkId link, NodeSet targets, ReadOnlySpan<byte> datagrams, int segmentBytes);
 
     /// <summary>Passes an authenticated, non-replayed frame from the given incarnation of a peer to the upper layer.</summary>
@@ -138,6 +155,9 @@ public interface ILinkEffects
     /// <summary>Reports the new size of the largest frame that reaches all reachable peers without fragmentation.</summary>
     void FrameLimitChanged(int frameBytesMax);
 
-    /// <summary>Reports that a sender with the cluster key has an incompatible wire version or configuration, and describes both nodes' values. Called at most once a minute per peer.</summary>
+    /// <summary>
+    /// Reports that a sender with the cluster key has an incompatible wire version or configuration, and describes both nodes' values.
+    /// Called at most once a minute per peer.
+    /// </summary>
     void IncompatiblePeerDetected(NodeId peer, string local, string remote);
 }

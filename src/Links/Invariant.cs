@@ -13,7 +13,8 @@ public static class Invariant
     /// <param name="id">The invariant's id in docs/protocol/invariants.md.</param>
     /// <param name="details">Diagnostic values, formatted only if the condition is false.</param>
     /// <exception cref="InvariantBrokenException">The condition is false.</exception>
-    public static void Holds([DoesNotReturnIf(false)] bool condition, string id, [InterpolatedStringHandlerArgument(nameof(condition))] InvariantDetails details)
+    public static void Holds(
+        [DoesNotReturnIf(false)] bool condition, string id, [InterpolatedStringHandlerArgument(nameof(condition))] InvariantDetails details)
     {
         if (!condition) throw new InvariantBrokenException(id, details.ToString());
     }
@@ -43,7 +44,8 @@ public readonly struct InvariantDetails
 }
 
 /// <summary>Thrown when an invariant is violated. The node must stop and report the invariant's id.</summary>
-public sealed class InvariantBrokenException(string id, string details) : Exception($"invariant {id} was violated: {details}; see docs/protocol/invariants.md")
+public sealed class InvariantBrokenException(string id, string details)
+    : Exception($"invariant {id} was violated: {details}; see docs/protocol/invariants.md")
 {
     /// <summary>The invariant's id in docs/protocol/invariants.md.</summary>
     public string Id { get; } = id;

@@ -5,7 +5,10 @@ using System.Text;
 namespace Membership.Links;
 
 /// <summary>Holds the cluster keys and derives this node's ciphers from them.</summary>
-/// <remarks>Each cluster key occupies one slot. Handshakes use one fixed derived key per slot. Other traffic uses a separate derived key for each sender, incarnation, link and slot.</remarks>
+/// <remarks>
+/// Each cluster key occupies one slot. Handshakes use one fixed derived key per slot. Other traffic uses a separate derived key for each
+/// sender, incarnation, link and slot.
+/// </remarks>
 internal sealed class KeyRing : IDisposable
 {
     /// <summary>The size of every key in bytes.</summary>
@@ -18,10 +21,13 @@ internal sealed class KeyRing : IDisposable
     private readonly ICipher[] _handshakeCiphers;
     private readonly ClusterKey[] _keys;
 
-    /// <exception cref="ArgumentException">There are no keys or too many, not exactly one key is active, a key has the wrong length, or an id is 0 or duplicated.</exception>
+    /// <exception cref="ArgumentException">
+    /// There are no keys or too many, not exactly one key is active, a key has the wrong length, or an id is 0 or duplicated.
+    /// </exception>
     public KeyRing(IReadOnlyList<ClusterKey> keys, string clusterName, ICipherSuite ciphers)
     {
-        if (keys.Count is 0 or > ClusterKey.KeysMax) throw new ArgumentException($"expected 1 to {ClusterKey.KeysMax} keys, got {keys.Count}", nameof(keys));
+        if (keys.Count is 0 or > ClusterKey.KeysMax)
+            throw new ArgumentException($"expected 1 to {ClusterKey.KeysMax} keys, got {keys.Count}", nameof(keys));
         if (keys.Count(key => key.Active) != 1) throw new ArgumentException("exactly one key must be active", nameof(keys));
         _clusterName = Encoding.UTF8.GetBytes(clusterName);
         _cipherSuite = ciphers;
@@ -32,13 +38,16 @@ internal sealed class KeyRing : IDisposable
         for (var slot = 0; slot < keys.Count; slot++)
         {
             var key = keys[slot];
-            if (key.Secret.Length != KeyBytes) throw new ArgumentException($"key {key.Id} must be {KeyBytes} bytes long, not {key.Secret.Length}", nameof(keys));
-            if (key.Id == 0 || _slotsByKeyId[key.Id] >= 0) throw new ArgumentException($"key id {key.Id} is zero or a duplicate", nameof(keys));
+            if (key.Secret.Length != KeyBytes)
+                throw new ArgumentException($"key {key.Id} must be {KeyBytes} bytes long, not {key.Secret.Length}", nameof(keys));
+            if (key.Id == 0 || _slotsByKeyId[key.Id] >= 0)
+                throw new ArgumentException($"key id {key.Id} is zero or a duplicate", nameof(keys));
             _slotsByKeyId[key.Id] = (short)slot;
             if (key.Active) ActiveKeySlot = slot;
             _secrets[slot] = GC.AllocateArray<byte>(KeyBytes, pinned: true);
             key.Secret.CopyTo(_secrets[slot], 0);
-            _handshakeCiphers[slot] = DeriveCipher(slot, default, "membership 1 handshake", new NodeId(0), new LinkId(0), AeadAlgorithm.AesGcm);
+            _handshakeCiphers[slot] = DeriveCipher(
+                slot, default, "membership 1 handshake", new NodeId(0), new LinkId(0), AeadAlgorithm.AesGcm);
         }
     }
 

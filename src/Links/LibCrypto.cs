@@ -54,7 +54,8 @@ internal sealed unsafe class LibCrypto
 
     public void FreeContext(nint context) => _freeContext(context);
 
-    public bool Seal(nint context, ReadOnlySpan<byte> nonce, ReadOnlySpan<byte> associatedData, ReadOnlySpan<byte> plaintext, Span<byte> sealedBytes)
+    public bool Seal(
+        nint context, ReadOnlySpan<byte> nonce, ReadOnlySpan<byte> associatedData, ReadOnlySpan<byte> plaintext, Span<byte> sealedBytes)
     {
         fixed (byte* nonceBytes = nonce, associated = associatedData, input = plaintext, output = sealedBytes)
         {
@@ -67,7 +68,8 @@ internal sealed unsafe class LibCrypto
         }
     }
 
-    public bool TryOpen(nint context, ReadOnlySpan<byte> nonce, ReadOnlySpan<byte> associatedData, ReadOnlySpan<byte> sealedBytes, Span<byte> plaintext)
+    public bool TryOpen(
+        nint context, ReadOnlySpan<byte> nonce, ReadOnlySpan<byte> associatedData, ReadOnlySpan<byte> sealedBytes, Span<byte> plaintext)
     {
         var length = plaintext.Length;
         byte none;

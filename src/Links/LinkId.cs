@@ -1,6 +1,8 @@
 namespace Membership.Links;
 
-/// <summary>Identifies one of up to eight redundant links between each pair of nodes. Links are named A to H in configuration order.</summary>
+/// <summary>
+/// Identifies one of up to eight redundant links between each pair of nodes. Links are named A to H in configuration order.
+/// </summary>
 public readonly record struct LinkId(byte Index)
 {
     /// <summary>The maximum number of links per node.</summary>

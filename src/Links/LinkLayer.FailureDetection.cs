@@ -1,6 +1,8 @@
 namespace Membership.Links;
 
-/// <content>Failure detection. Silence, crash hints and suspicion messages trigger probes; unanswered probes mark a link down or a peer dead.</content>
+/// <content>
+/// Failure detection. Silence, crash hints and suspicion messages trigger probes; unanswered probes mark a link down or a peer dead.
+/// </content>
 public sealed partial class LinkLayer
 {
     /// <summary>The number of probes in one burst.</summary>
@@ -14,10 +16,16 @@ public sealed partial class LinkLayer
 
     private static readonly TimeSpan ProbeBurstInterval = TimeSpan.FromMilliseconds(20);
 
-    /// <summary>After a crash hint, the peer is declared dead if it does not reply within this time. The timeout is extended on links with a long round-trip time.</summary>
+    /// <summary>
+    /// After a crash hint, the peer is declared dead if it does not reply within this time. The timeout is extended on links with a long
+    /// round-trip time.
+    /// </summary>
     private static readonly TimeSpan CrashHintTimeout = TimeSpan.FromMilliseconds(100);
 
-    /// <summary>Datagrams that arrive this soon after a crash hint may have been sent before the crash. During this period only a probe reply clears the hint.</summary>
+    /// <summary>
+    /// Datagrams that arrive this soon after a crash hint may have been sent before the crash. During this period only a probe reply clears
+    /// the hint.
+    /// </summary>
     private static readonly TimeSpan CrashHintGracePeriod = TimeSpan.FromMilliseconds(20);
 
     /// <summary>The end of this node's last stall. Silence before this instant does not count against a peer.</summary>
@@ -26,15 +34,22 @@ public sealed partial class LinkLayer
     /// <summary>The last time a suspicion from the upper layer was broadcast to the peers.</summary>
     private Instant? _lastSuspicionBroadcast;
 
-    /// <summary>Returns how long a link may be silent before probing starts. For a non-neighbour, the threshold tolerates one lost heartbeat.</summary>
-    private TimeSpan GetSilenceBeforeProbing(PeerLink link) => link.PeerIsNeighbour ? _heartbeatInterval * 3 / 2 : _options.NonNeighbourHeartbeatInterval * 2;
+    /// <summary>
+    /// Returns how long a link may be silent before probing starts. For a non-neighbour, the threshold tolerates one lost heartbeat.
+    /// </summary>
+    private TimeSpan GetSilenceBeforeProbing(PeerLink link) =>
+        link.PeerIsNeighbour ? _heartbeatInterval * 3 / 2 : _options.NonNeighbourHeartbeatInterval * 2;
 
     private static Instant Later(Instant one, Instant other) => one > other ? one : other;
 
-    /// <summary>Returns the instant from which a link's silence counts: the last receive or the end of the last local stall, whichever is later.</summary>
+    /// <summary>
+    /// Returns the instant from which a link's silence counts: the last receive or the end of the last local stall, whichever is later.
+    /// </summary>
     private Instant LastReceiveOrStall(PeerLink link) => Later(link.LastReceivedAt ?? _lastStallEnd, _lastStallEnd);
 
-    /// <summary>Escalates silence on a link: first probes the peer, then notifies the other peers, and finally marks the link down.</summary>
+    /// <summary>
+    /// Escalates silence on a link: first probes the peer, then notifies the other peers, and finally marks the link down.
+    /// </summary>
     private void CheckSilence(Instant now, Peer peer, PeerLink link, ILinkEffects effects)
     {
         if (!link.IsReceiving) return;
@@ -44,8 +59,10 @@ public sealed partial class LinkLayer
             if (now < probeAt) { ScheduleTick(probeAt); return; }
             BeginProbes(now, peer, link, link.PeerIsNeighbour ? LastReceiveOrStall(link) : now, isBurst: true);
         }
-        if (link.UnansweredProbes >= ProbesBeforeSuspicion && !peer.IsSuspicionSent && IsSilentOnAllLinks(now, peer)) BroadcastSuspicion(now, peer, effects);
-        var downAt = Later(Later(link.SilentSince, LastReceiveOrStall(link)) + _options.LinkDownTimeout, link.LastProbeAt + ProbeBurstInterval);
+        if (link.UnansweredProbes >= ProbesBeforeSuspicion && !peer.IsSuspicionSent && IsSilentOnAllLinks(now, peer))
+            BroadcastSuspicion(now, peer, effects);
+        var downAt = Later(
+            Later(link.SilentSince, LastReceiveOrStall(link)) + _options.LinkDownTimeout, link.LastProbeAt + ProbeBurstInterval);
         if (link.UnansweredProbes < ProbesBeforeLinkDown) return;
         if (now < downAt) { ScheduleTick(downAt); return; }
         EndProbes(link);
@@ -101,7 +118,8 @@ public sealed partial class LinkLayer
             link.UnansweredProbes++;
             link.LastProbeAt = now;
             if (link.BurstProbesLeft > 0) link.BurstProbesLeft--;
-            link.NextProbeAt = now + (link.BurstProbesLeft > 0 || _heartbeatInterval / 2 < ProbeBurstInterval ? ProbeBurstInterval : _heartbeatInterval / 2);
+            link.NextProbeAt = now
+                + (link.BurstProbesLeft > 0 || _heartbeatInterval / 2 < ProbeBurstInterval ? ProbeBurstInterval : _heartbeatInterval / 2);
         }
         ScheduleTick(link.NextProbeAt);
     }
@@ -169,14 +187,16 @@ public sealed partial class LinkLayer
         return set;
     }
 
-    private void OnPeerSuspicion(Instant now, Peer peer, PeerLink link, DatagramBodyKind kind, ReadOnlySpan<byte> rest, ILinkEffects effects)
+    private void OnPeerSuspicion(
+        Instant now, Peer peer, PeerLink link, DatagramBodyKind kind, ReadOnlySpan<byte> rest, ILinkEffects effects)
     {
         if (!TryReadSuspicion(peer, kind, rest, out var body)) { CountDrop(DropReason.Malformed); return; }
         RecordReceive(now, peer, link, isReplyAfterHint: false, effects);
         var silentSince = Later(now + -body.SilenceDuration, _lastStallEnd);
         foreach (var position in body.Suspects & _options.Nodes.All.Without(_selfPosition).Without(peer.Position))
             if (_peersByPosition[position] is { IsReceivingOnAnyLink: true } suspect)
-                foreach (var each in suspect.Links) BeginProbes(now, suspect, each, GetLinkDownTimerStart(each, silentSince), isBurst: true);
+                foreach (var each in suspect.Links)
+                    BeginProbes(now, suspect, each, GetLinkDownTimerStart(each, silentSince), isBurst: true);
         ProbeQuietPeers(now, silentSince);
     }
 
@@ -195,9 +215,14 @@ public sealed partial class LinkLayer
     {
         foreach (var peer in _peers)
             foreach (var link in peer.Links)
-                if (link.IsReceiving && now - LastReceiveOrStall(link) > _heartbeatInterval) BeginProbes(now, peer, link, GetLinkDownTimerStart(link, silentSince), isBurst: false);
+                if (link.IsReceiving && now - LastReceiveOrStall(link) > _heartbeatInterval)
+                    BeginProbes(now, peer, link, GetLinkDownTimerStart(link, silentSince), isBurst: false);
     }
 
-    /// <summary>Returns the instant from which the link_down timeout runs: the last receive for a ring neighbour, and no earlier than the first suspicion for any other peer.</summary>
-    private Instant GetLinkDownTimerStart(PeerLink link, Instant noticed) => link.PeerIsNeighbour ? LastReceiveOrStall(link) : Later(LastReceiveOrStall(link), noticed);
+    /// <summary>
+    /// Returns the instant from which the link_down timeout runs: the last receive for a ring neighbour, and no earlier than the first
+    /// suspicion for any other peer.
+    /// </summary>
+    private Instant GetLinkDownTimerStart(PeerLink link, Instant noticed) =>
+        link.PeerIsNeighbour ? LastReceiveOrStall(link) : Later(LastReceiveOrStall(link), noticed);
 }

@@ -4,15 +4,23 @@ using System.Security.Cryptography;
 
 namespace Membership.Links;
 
-/// <content>The three-step mutual handshake. A peer's incarnation is accepted only after it has echoed a fresh challenge from this node, so replayed datagrams cannot establish a session.</content>
+/// <content>
+/// The three-step mutual handshake. A peer's incarnation is accepted only after it has echoed a fresh challenge from this node, so replayed
+/// datagrams cannot establish a session.
+/// </content>
 public sealed partial class LinkLayer
 {
     private const int OneWayHandshakesMax = 8;
 
-    /// <summary>The amount by which send counters skip ahead after a suspected VM snapshot rollback. It exceeds what a host can send between snapshot and rollback, and a 64-bit counter allows 2^32 such skips.</summary>
+    /// <summary>
+    /// The amount by which send counters skip ahead after a suspected VM snapshot rollback. It exceeds what a host can send between
+    /// snapshot and rollback, and a 64-bit counter allows 2^32 such skips.
+    /// </summary>
     private const ulong RollbackCounterSkip = 1UL << 32;
 
-    /// <summary>The maximum number of hellos answered per second for each peer and link. This limits the effect of a replay flood.</summary>
+    /// <summary>
+    /// The maximum number of hellos answered per second for each peer and link. This limits the effect of a replay flood.
+    /// </summary>
     private const int HelloRepliesPerSecondMax = 20;
 
     /// <summary>The time after which an unanswered challenge is replaced. It spans several hello retries.</summary>
@@ -22,14 +30,25 @@ public sealed partial class LinkLayer
 
     private ulong _challengeCounter;
 
-    /// <summary>The nonce counter for handshake messages. It starts at a random value, so that incarnations, which share the handshake key, do not reuse a nonce.</summary>
+    /// <summary>
+    /// The nonce counter for handshake messages. It starts at a random value, so that incarnations, which share the handshake key, do not
+    /// reuse a nonce.
+    /// </summary>
     private ulong _handshakeNonceCounter;
 
     private void OnHandshake(Instant now, Peer peer, PeerLink link, in WireHeader header, ReadOnlySpan<byte> body, ILinkEffects effects)
     {
-        if (!HandshakeBody.TryRead(body, out var message) || message.Incarnation.ShortId != header.ShortIncarnation) { CountDrop(DropReason.Malformed); return; }
+        if (!HandshakeBody.TryRead(body, out var message) || message.Incarnation.ShortId != header.ShortIncarnation)
+        {
+            CountDrop(DropReason.Malformed);
+            return;
+        }
         if (message.Target.Node != _options.Self || message.Target.Link != link.Id) { CountDrop(DropReason.WrongTarget); return; }
-        if (message.Kind != HandshakeKind.Hello && message.Target.ShortIncarnation != _incarnation.ShortId) { CountDrop(DropReason.WrongTarget); return; }
+        if (message.Kind != HandshakeKind.Hello && message.Target.ShortIncarnation != _incarnation.ShortId)
+        {
+            CountDrop(DropReason.WrongTarget);
+            return;
+        }
         if (message.Incarnation == _incarnation) { CountDrop(DropReason.UnexpectedHandshake); return; }
         if (message.Kind == HandshakeKind.Hello)
         {
@@ -41,14 +60,17 @@ public sealed partial class LinkLayer
         if (message.Kind != HandshakeKind.Hello) OnChallengeEcho(now, peer, link, message, body, effects);
     }
 
-    private void OnChallengeEcho(Instant now, Peer peer, PeerLink link, in HandshakeBody message, ReadOnlySpan<byte> body, ILinkEffects effects)
+    private void OnChallengeEcho(
+        Instant now, Peer peer, PeerLink link, in HandshakeBody message, ReadOnlySpan<byte> body, ILinkEffects effects)
     {
-        if (peer.Session is { } present && present.Incarnation == message.Incarnation && message.Echo == peer.LastEchoedChallenge) return; // a duplicate from another link
+        // A duplicate from another link.
+        if (peer.Session is { } present && present.Incarnation == message.Incarnation && message.Echo == peer.LastEchoedChallenge) return;
         if (peer.Challenge.IsNone || message.Echo != peer.Challenge) { CountDrop(DropReason.UnexpectedHandshake); return; }
         peer.LastEchoedChallenge = peer.Challenge;
         peer.Challenge = default;
         peer.NeedsDigestUpdate = false;
-        if (message.Kind == HandshakeKind.Challenge) SendHandshake(now, peer, link, HandshakeKind.Response, message.Incarnation.ShortId, message.Challenge, effects);
+        if (message.Kind == HandshakeKind.Challenge)
+            SendHandshake(now, peer, link, HandshakeKind.Response, message.Incarnation.ShortId, message.Challenge, effects);
         if (peer.Session?.Incarnation == message.Incarnation)
         {
             SkipCountersIfRolledBack(peer);
@@ -59,7 +81,10 @@ public sealed partial class LinkLayer
         EstablishSession(now, peer, link, message, effects);
     }
 
-    /// <summary>Skips the send counters ahead if a peer keeps completing handshakes but receives no other traffic. That happens when this host was restored from a memory snapshot: the peer has already seen higher counters and drops new datagrams as replays.</summary>
+    /// <summary>
+    /// Skips the send counters ahead if a peer keeps completing handshakes but receives no other traffic. That happens when this host was
+    /// restored from a memory snapshot: the peer has already seen higher counters and drops new datagrams as replays.
+    /// </summary>
     private void SkipCountersIfRolledBack(Peer peer)
     {
         peer.OneWayHandshakeCount = Array.Exists(peer.Links, static link => link.IsPeerReceiving) ? 0 : peer.OneWayHandshakeCount + 1;
@@ -77,7 +102,8 @@ public sealed partial class LinkLayer
             RetainEndedSession(old);
         }
         var known = TryResumeSession(peer.Node, message.Incarnation);
-        peer.Session = known ?? new PeerSession(_keys, peer.Node, message.Incarnation, _options.LinkCount, message.Algorithm, peer.WireVersion);
+        peer.Session = known
+            ?? new PeerSession(_keys, peer.Node, message.Incarnation, _options.LinkCount, message.Algorithm, peer.WireVersion);
         peer.Session.HasLeft = false;   // it has just completed a handshake
         peer.ReportedReachableNodes = null;
         peer.CrashHintAt = null;
@@ -92,7 +118,8 @@ public sealed partial class LinkLayer
         }
         link.IsReceiving = true;
         link.LastReceivedAt = now;
-        UpdateLinkAndPeerState(now, peer, link, known is { WasReplaced: true } ? PeerChangeReason.Returned : PeerChangeReason.Handshake, effects);
+        UpdateLinkAndPeerState(
+            now, peer, link, known is { WasReplaced: true } ? PeerChangeReason.Returned : PeerChangeReason.Handshake, effects);
         ScheduleTick(now);
     }
 
@@ -120,8 +147,12 @@ public sealed partial class LinkLayer
         RecordPeerVersions(peer, message, body);
         effects.IncompatiblePeerDetected(
             peer.Node,
-            FormatVersions(_options.WireVersionMin, _options.WireVersionMax, _options.ProductVersion, usesNodeIds, usesNodeIds ? _options.RingDigest : _options.ConfigurationDigest),
-            FormatVersions(message.VersionMin, message.VersionMax, peer.ProductVersion, usesNodeIds, usesNodeIds ? message.RingDigest : message.ConfigurationDigest));
+            FormatVersions(
+                _options.WireVersionMin, _options.WireVersionMax, _options.ProductVersion, usesNodeIds,
+                usesNodeIds ? _options.RingDigest : _options.ConfigurationDigest),
+            FormatVersions(
+                message.VersionMin, message.VersionMax, peer.ProductVersion, usesNodeIds,
+                usesNodeIds ? message.RingDigest : message.ConfigurationDigest));
         return false;
     }
 
@@ -141,15 +172,18 @@ public sealed partial class LinkLayer
     }
 
     private static string FormatVersions(byte min, byte max, string product, bool isRingDigest, ulong digest) => string.Create(
-        CultureInfo.InvariantCulture, $"wire version {min}-{max} (product {product}), {(isRingDigest ? "ring settings" : "configuration")} {digest:x16}");
+        CultureInfo.InvariantCulture,
+        $"wire version {min}-{max} (product {product}), {(isRingDigest ? "ring settings" : "configuration")} {digest:x16}");
 
     private void SendHello(Instant now, Peer peer, PeerLink link, ILinkEffects effects) =>
         SendHandshake(now, peer, link, HandshakeKind.Hello, 0, default, effects);
 
-    private void SendHandshake(Instant now, Peer peer, PeerLink link, HandshakeKind kind, ulong shortIncarnation, ChallengeBits echo, ILinkEffects effects)
+    private void SendHandshake(
+        Instant now, Peer peer, PeerLink link, HandshakeKind kind, ulong shortIncarnation, ChallengeBits echo, ILinkEffects effects)
     {
         var body = new HandshakeBody(
-            kind, new DatagramDestination(peer.Node, shortIncarnation, link.Id), _options.WireVersionMin, _options.WireVersionMax, _cipherSuite.PreferredAlgorithm, _incarnation,
+            kind, new DatagramDestination(peer.Node, shortIncarnation, link.Id), _options.WireVersionMin, _options.WireVersionMax,
+            _cipherSuite.PreferredAlgorithm, _incarnation,
             _options.ConfigurationDigest, GetOrRenewChallenge(now, peer), echo)
         { RingDigest = _options.RingDigest };
         var datagram = ReserveDatagram(link.Id, peer.SingletonSet, WireHeader.HeaderAndTagBytes + HandshakeBody.Bytes, effects);
@@ -166,7 +200,10 @@ public sealed partial class LinkLayer
         return peer.Challenge;
     }
 
-    /// <summary>Generates 128 unpredictable, non-repeating bits. The seeded generator alone has too little entropy, so its output and a counter go through an HMAC keyed with this incarnation's secret.</summary>
+    /// <summary>
+    /// Generates 128 unpredictable, non-repeating bits. The seeded generator alone has too little entropy, so its output and a counter go
+    /// through an HMAC keyed with this incarnation's secret.
+    /// </summary>
     private ChallengeBits GenerateChallenge()
     {
         Span<byte> input = stackalloc byte[16];

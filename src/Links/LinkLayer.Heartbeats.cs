@@ -8,13 +8,19 @@ public sealed partial class LinkLayer
     /// <summary>An upper bound on the time a datagram spends in transit, used to recognise reordered reports.</summary>
     private static readonly TimeSpan TransitTimeMax = TimeSpan.FromSeconds(10);
 
-    /// <summary>The retry interval for hellos and for heartbeats to dead peers, as a fraction of link_down. A healed partition is noticed within half of link_down.</summary>
+    /// <summary>
+    /// The retry interval for hellos and for heartbeats to dead peers, as a fraction of link_down. A healed partition is noticed within
+    /// half of link_down.
+    /// </summary>
     private const double RetryIntervalFraction = 0.4;
 
     /// <summary>The minimum retry interval for hellos and for heartbeats to dead peers.</summary>
     private static readonly TimeSpan RetryIntervalMin = TimeSpan.FromMilliseconds(100);
 
-    /// <summary>The maximum retry interval, however large link_down is. A two-node cluster without a witness can be in split brain until it notices that its link is back.</summary>
+    /// <summary>
+    /// The maximum retry interval, however large link_down is. A two-node cluster without a witness can be in split brain until it notices
+    /// that its link is back.
+    /// </summary>
     private static readonly TimeSpan RetryIntervalMax = TimeSpan.FromMilliseconds(250);
 
     /// <summary>The maximum delay that rate limiting adds to a heartbeat that reports a connectivity change.</summary>
@@ -54,23 +60,29 @@ public sealed partial class LinkLayer
         if (now >= link.NextHeartbeatAt)
         {
             var isNeighbour = _neighbours.Contains(peer.Position);
-            var isCoveredByTraffic = !link.MustSendHeartbeat && link.State == LinkState.Up && isNeighbour && link.LastSentAt > link.LastHeartbeatAt
+            var isCoveredByTraffic = !link.MustSendHeartbeat && link.State == LinkState.Up && isNeighbour
+                && link.LastSentAt > link.LastHeartbeatAt
                 && now - link.LastSentAt < _heartbeatInterval && now - link.LastHeartbeatAt < _options.LinkDownTimeout;
             if (isCoveredByTraffic) link.NextHeartbeatAt = link.LastSentAt + _heartbeatInterval;
             else
             {
-                // Without two-way contact, the peer may lack a session: it may have restarted, or our response to its challenge may have been lost.
+                // Without two-way contact, the peer may lack a session: it may have restarted, or our response to its challenge may have
+                // been lost.
                 if (peer.State != PeerState.Reachable || peer.NeedsDigestUpdate) SendHello(now, peer, link, effects);
                 SendConnectivityReport(now, peer, link, DatagramBodyKind.Heartbeat, echo: link.PeerTimestamp, effects);
                 link.LastHeartbeatAt = now;
                 link.MustSendHeartbeat = false;
-                link.NextHeartbeatAt = now + (link.State == LinkState.Down || peer.State == PeerState.Dead ? _retryInterval : isNeighbour ? _heartbeatInterval : _options.NonNeighbourHeartbeatInterval);
+                link.NextHeartbeatAt = now
+                    + (link.State == LinkState.Down || peer.State == PeerState.Dead ? _retryInterval
+                        : isNeighbour ? _heartbeatInterval
+                        : _options.NonNeighbourHeartbeatInterval);
             }
         }
         ScheduleTick(link.NextHeartbeatAt);
     }
 
-    private void OnConnectivityReport(Instant now, Peer peer, PeerLink link, DatagramBodyKind kind, ReadOnlySpan<byte> rest, ILinkEffects effects)
+    private void OnConnectivityReport(
+        Instant now, Peer peer, PeerLink link, DatagramBodyKind kind, ReadOnlySpan<byte> rest, ILinkEffects effects)
     {
         if (!TryReadConnectivityReport(peer, kind, rest, out var report)) { CountDrop(DropReason.Malformed); return; }
         MeasureLossAndRtt(now, link, report);
@@ -79,8 +91,11 @@ public sealed partial class LinkLayer
         link.PeerIsNeighbour = report.IsNeighbour;
         ScheduleTick(now + GetSilenceBeforeProbing(link));
         RecordReceive(now, peer, link, IsReplyAfterCrashHint(peer, kind, report), effects);
-        if (kind is DatagramBodyKind.Probe or DatagramBodyKind.ProbeWithIds) SendConnectivityReport(now, peer, link, DatagramBodyKind.ProbeReply, report.Timestamp, effects);
-        if (peer.NewestReport is { } newest && now - newest.At < TransitTimeMax && unchecked((int)(report.Timestamp - newest.Stamp)) < 0) return;   // a newer report has already arrived on a faster link
+        if (kind is DatagramBodyKind.Probe or DatagramBodyKind.ProbeWithIds)
+            SendConnectivityReport(now, peer, link, DatagramBodyKind.ProbeReply, report.Timestamp, effects);
+        // A newer report has already arrived on a faster link.
+        if (peer.NewestReport is { } newest && now - newest.At < TransitTimeMax && unchecked((int)(report.Timestamp - newest.Stamp)) < 0)
+            return;
         peer.NewestReport = (report.Timestamp, now);
         ApplyPeerReceivingLinks(now, peer, report.ReceivingLinksMask, effects);
         if (peer.ReportedReachableNodes == report.ReachableNodes) return;
@@ -88,7 +103,9 @@ public sealed partial class LinkLayer
         effects.PeerConnectivityReported(peer.Node, GetRequiredSession(peer).Incarnation, report.ReachableNodes);
     }
 
-    /// <summary>Parses a report in the session's wire version. The bitmask form is accepted only from a peer known to have the same node table.</summary>
+    /// <summary>
+    /// Parses a report in the session's wire version. The bitmask form is accepted only from a peer known to have the same node table.
+    /// </summary>
     private bool TryReadConnectivityReport(Peer peer, DatagramBodyKind kind, ReadOnlySpan<byte> rest, out ConnectivityReport report)
     {
         report = default;
@@ -102,7 +119,8 @@ public sealed partial class LinkLayer
 
     /// <summary>Returns true if the report replies to a probe that was sent after the pending crash hint.</summary>
     private static bool IsReplyAfterCrashHint(Peer peer, DatagramBodyKind kind, in ConnectivityReport report) =>
-        kind is DatagramBodyKind.ProbeReply or DatagramBodyKind.ProbeReplyWithIds && peer.CrashHintAt is { } hintAt && unchecked((int)(report.EchoedTimestamp - ToTimestamp(hintAt))) >= 0;
+        kind is DatagramBodyKind.ProbeReply or DatagramBodyKind.ProbeReplyWithIds && peer.CrashHintAt is { } hintAt
+        && unchecked((int)(report.EchoedTimestamp - ToTimestamp(hintAt))) >= 0;
 
     private static void MeasureLossAndRtt(Instant now, PeerLink link, in ConnectivityReport report)
     {
@@ -128,7 +146,10 @@ public sealed partial class LinkLayer
         }
     }
 
-    /// <summary>Records that an authentic datagram arrived. Shortly after a crash hint, only a probe reply proves that the peer is alive, because other datagrams may predate the crash.</summary>
+    /// <summary>
+    /// Records that an authentic datagram arrived. Shortly after a crash hint, only a probe reply proves that the peer is alive, because
+    /// other datagrams may predate the crash.
+    /// </summary>
     private void RecordReceive(Instant now, Peer peer, PeerLink link, bool isReplyAfterHint, ILinkEffects effects)
     {
         link.LastReceivedAt = now;
@@ -145,7 +166,9 @@ public sealed partial class LinkLayer
         UpdateLinkAndPeerState(now, peer, link, PeerChangeReason.Heard, effects);
     }
 
-    /// <summary>Schedules an immediate heartbeat on every link to report a change, delayed only if the previous heartbeat was very recent.</summary>
+    /// <summary>
+    /// Schedules an immediate heartbeat on every link to report a change, delayed only if the previous heartbeat was very recent.
+    /// </summary>
     private void ScheduleUpdateHeartbeats(Instant now, Peer peer)
     {
         foreach (var link in peer.Links)
@@ -209,7 +232,9 @@ public sealed partial class LinkLayer
             if (each.State == PeerState.Reachable) ScheduleUpdateHeartbeats(now, each);
     }
 
-    /// <summary>Discards a dead peer's last report of the links on which it receives from this node, because that report is stale.</summary>
+    /// <summary>
+    /// Discards a dead peer's last report of the links on which it receives from this node, because that report is stale.
+    /// </summary>
     private void ClearPeerReceivingLinks(Instant now, Peer peer, ILinkEffects effects)
     {
         foreach (var link in peer.Links)
@@ -234,9 +259,11 @@ public sealed partial class LinkLayer
         var held = (now - link.PeerTimestampReceivedAt).TotalMicroseconds;
         if (held > EchoDelayMicrosecondsMax) echo = 0;
         var report = new ConnectivityReport(
-            ++link.LastReportSequence, _neighbours.Contains(peer.Position), peer.ReceivingLinksMask, _reachable, ToTimestamp(now), echo, echo == 0 ? 0 : (uint)held);
+            ++link.LastReportSequence, _neighbours.Contains(peer.Position), peer.ReceivingLinksMask, _reachable, ToTimestamp(now), echo,
+            echo == 0 ? 0 : (uint)held);
         var bytes = DatagramDestination.Bytes + (session.UsesNodeIds ? report.BytesWithIds : ConnectivityReport.Bytes);
-        var body = BeginEncryptedDatagram(now, link.Id, peer.SingletonSet, session.UsesNodeIds ? ToKindWithIds(kind) : kind, bytes, effects, out var datagram);
+        var body = BeginEncryptedDatagram(
+            now, link.Id, peer.SingletonSet, session.UsesNodeIds ? ToKindWithIds(kind) : kind, bytes, effects, out var datagram);
         target.Write(body);
         if (session.UsesNodeIds) report.WriteWithIds(body[DatagramDestination.Bytes..], _options.Nodes);
         else report.Write(body[DatagramDestination.Bytes..]);

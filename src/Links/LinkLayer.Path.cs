@@ -22,7 +22,9 @@ public sealed partial class LinkLayer
 
     private void SendMtuProbe(Instant now, Peer peer, PeerLink link, int size, ILinkEffects effects)
     {
-        var body = BeginEncryptedDatagram(now, link.Id, peer.SingletonSet, DatagramBodyKind.PathProbe, size - WireHeader.HeaderAndTagBytes - 1, effects, out var datagram);
+        var body = BeginEncryptedDatagram(
+            now, link.Id, peer.SingletonSet, DatagramBodyKind.PathProbe, size - WireHeader.HeaderAndTagBytes - 1, effects,
+            out var datagram);
         new DatagramDestination(peer.Node, GetRequiredSession(peer).Incarnation.ShortId, link.Id).Write(body);
         body[DatagramDestination.Bytes..].Clear();
         EndEncryptedDatagram(link.Id, datagram);
@@ -32,7 +34,9 @@ public sealed partial class LinkLayer
     private void OnMtuProbe(Instant now, Peer peer, PeerLink link, int datagramBytes, ILinkEffects effects)
     {
         RecordReceive(now, peer, link, isReplyAfterHint: false, effects);
-        var body = BeginEncryptedDatagram(now, link.Id, peer.SingletonSet, DatagramBodyKind.PathReply, DatagramDestination.Bytes + sizeof(ushort), effects, out var datagram);
+        var body = BeginEncryptedDatagram(
+            now, link.Id, peer.SingletonSet, DatagramBodyKind.PathReply, DatagramDestination.Bytes + sizeof(ushort), effects,
+            out var datagram);
         new DatagramDestination(peer.Node, GetRequiredSession(peer).Incarnation.ShortId, link.Id).Write(body);
         BinaryPrimitives.WriteUInt16LittleEndian(body[DatagramDestination.Bytes..], (ushort)datagramBytes);
         EndEncryptedDatagram(link.Id, datagram);

@@ -3,8 +3,18 @@ namespace Membership.Links;
 /// <content>The receive path: validates, decrypts and dispatches each datagram.</content>
 public sealed partial class LinkLayer
 {
-    /// <summary>Checks a datagram's header, session, replay counter and tag, and decrypts it. The only protocol state that changes is the replay window.</summary>
-    private bool TryDecryptDatagram(LinkId link, NodeId? source, ReadOnlySpan<byte> datagram, out Peer peer, out WireHeader header, out ReadOnlySpan<byte> body, out DropReason reason)
+    /// <summary>
+    /// Checks a datagram's header, session, replay counter and tag, and decrypts it. The only protocol state that changes is the replay
+    /// window.
+    /// </summary>
+    private bool TryDecryptDatagram(
+        LinkId link,
+        NodeId? source,
+        ReadOnlySpan<byte> datagram,
+        out Peer peer,
+        out WireHeader header,
+        out ReadOnlySpan<byte> body,
+        out DropReason reason)
     {
         peer = _peers.Length > 0 ? _peers[0] : null!; // not used before the sender is known
         header = default;
@@ -30,13 +40,15 @@ public sealed partial class LinkLayer
             : TryDecryptSessionTraffic(slot, peer, header, datagram, out body, out reason);
     }
 
-    private bool TryDecryptHandshake(int slot, scoped in WireHeader header, ReadOnlySpan<byte> datagram, out ReadOnlySpan<byte> body, out DropReason reason)
+    private bool TryDecryptHandshake(
+        int slot, scoped in WireHeader header, ReadOnlySpan<byte> datagram, out ReadOnlySpan<byte> body, out DropReason reason)
     {
         reason = DropReason.BadTag;
         return TryDecryptWithCipher(_keys.GetHandshakeCipher(slot), header, datagram, out body);
     }
 
-    private bool TryDecryptSessionTraffic(int slot, Peer peer, scoped in WireHeader header, ReadOnlySpan<byte> datagram, out ReadOnlySpan<byte> body, out DropReason reason)
+    private bool TryDecryptSessionTraffic(
+        int slot, Peer peer, scoped in WireHeader header, ReadOnlySpan<byte> datagram, out ReadOnlySpan<byte> body, out DropReason reason)
     {
         body = default;
         reason = DropReason.StaleSession;
@@ -66,7 +78,11 @@ public sealed partial class LinkLayer
         if (HasTargetField(kind))
         {
             if (rest.Length < DatagramDestination.Bytes) { CountDrop(DropReason.Malformed); return; }
-            if (DatagramDestination.Read(rest) != new DatagramDestination(_options.Self, _incarnation.ShortId, link.Id)) { CountDrop(DropReason.WrongTarget); return; }
+            if (DatagramDestination.Read(rest) != new DatagramDestination(_options.Self, _incarnation.ShortId, link.Id))
+            {
+                CountDrop(DropReason.WrongTarget);
+                return;
+            }
             rest = rest[DatagramDestination.Bytes..];
         }
         switch (kind)
@@ -90,9 +106,11 @@ public sealed partial class LinkLayer
         }
     }
 
-    private static bool HasTargetField(DatagramBodyKind kind) => kind is DatagramBodyKind.Heartbeat or DatagramBodyKind.Probe or DatagramBodyKind.ProbeReply
-        or DatagramBodyKind.HeartbeatWithIds or DatagramBodyKind.ProbeWithIds or DatagramBodyKind.ProbeReplyWithIds
-        or DatagramBodyKind.PathProbe or DatagramBodyKind.PathReply or DatagramBodyKind.TargetedFrame or DatagramBodyKind.TargetedFragment;
+    private static bool HasTargetField(DatagramBodyKind kind) =>
+        kind is DatagramBodyKind.Heartbeat or DatagramBodyKind.Probe or DatagramBodyKind.ProbeReply
+            or DatagramBodyKind.HeartbeatWithIds or DatagramBodyKind.ProbeWithIds or DatagramBodyKind.ProbeReplyWithIds
+            or DatagramBodyKind.PathProbe or DatagramBodyKind.PathReply or DatagramBodyKind.TargetedFrame
+            or DatagramBodyKind.TargetedFragment;
 
     private void OnFrame(Instant now, Peer peer, PeerLink link, ReadOnlySpan<byte> frame, ILinkEffects effects)
     {

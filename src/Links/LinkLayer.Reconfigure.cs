@@ -3,14 +3,24 @@ namespace Membership.Links;
 /// <content>Changes the node list and the timeouts at run time.</content>
 public sealed partial class LinkLayer
 {
-    /// <summary>Sessions ended by a reconfiguration or by a new incarnation of the peer, with their keys erased. If such an incarnation returns, its replay windows are reused; otherwise all its earlier datagrams could be replayed.</summary>
+    /// <summary>
+    /// Sessions ended by a reconfiguration or by a new incarnation of the peer, with their keys erased. If such an incarnation returns, its
+    /// replay windows are reused; otherwise all its earlier datagrams could be replayed.
+    /// </summary>
     private readonly List<PeerSession> _endedSessions = [];
 
     /// <summary>The maximum number of ended sessions to retain. The oldest is evicted first.</summary>
     private const int EndedSessionsMax = 256;
 
-    /// <summary>Applies new nodes, timeouts and digests. Remaining peers keep their sessions, replay windows, path MTUs and states. Keys, links and size limits do not change.</summary>
-    /// <remarks>Queued datagrams are flushed first, addressed by the old node table; every later node set refers to the new table. New nodes get a hello immediately. Removed peers are reported dead, as are wire version 1 peers if the nodes or the configuration digest changed. Newer peers are sent the new digest.</remarks>
+    /// <summary>
+    /// Applies new nodes, timeouts and digests. Remaining peers keep their sessions, replay windows, path MTUs and states. Keys, links and
+    /// size limits do not change.
+    /// </summary>
+    /// <remarks>
+    /// Queued datagrams are flushed first, addressed by the old node table; every later node set refers to the new table. New nodes get a
+    /// hello immediately. Removed peers are reported dead, as are wire version 1 peers if the nodes or the configuration digest changed.
+    /// Newer peers are sent the new digest.
+    /// </remarks>
     /// <exception cref="ArgumentException">A timeout is not positive, or the node list lacks this node. Nothing has changed.</exception>
     public void Reconfigure(Instant now, LinkOptions options, ILinkEffects effects)
     {
@@ -31,7 +41,8 @@ public sealed partial class LinkLayer
         foreach (var peer in _peers)
         {
             var needsSameConfiguration = peer.Session is { UsesNodeIds: false };
-            if (!next.Nodes.TryGetPosition(peer.Node, out _) || (needsSameConfiguration && (hasNewNodes || hasNewDigest))) EndSession(now, peer, effects);
+            if (!next.Nodes.TryGetPosition(peer.Node, out _) || (needsSameConfiguration && (hasNewNodes || hasNewDigest)))
+                EndSession(now, peer, effects);
             peer.NeedsDigestUpdate |= hasNewDigest;
         }
 
@@ -94,7 +105,10 @@ public sealed partial class LinkLayer
         _neighbours = nodes.TranslateSetFrom(_neighbours, old) | (nodes.All - nodes.TranslateSetFrom(old.All, old));
     }
 
-    /// <summary>Schedules an immediate heartbeat to every peer. If the node list changed, also probes every peer for a fresh report, because earlier reports were stripped of nodes unknown at the time.</summary>
+    /// <summary>
+    /// Schedules an immediate heartbeat to every peer. If the node list changed, also probes every peer for a fresh report, because earlier
+    /// reports were stripped of nodes unknown at the time.
+    /// </summary>
     private void AnnounceReconfiguration(Instant now, bool hasNewNodes)
     {
         foreach (var peer in _peers)

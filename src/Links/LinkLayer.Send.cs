@@ -2,7 +2,9 @@ using System.Numerics;
 
 namespace Membership.Links;
 
-/// <content>The send path: selects links, fragments frames that exceed the path MTU, encrypts once per link and batches the datagrams.</content>
+/// <content>
+/// The send path: selects links, fragments frames that exceed the path MTU, encrypts once per link and batches the datagrams.
+/// </content>
 public sealed partial class LinkLayer
 {
     /// <summary>The maximum overhead per frame in bytes: header, tag, kind and target.</summary>
@@ -25,7 +27,10 @@ public sealed partial class LinkLayer
     /// <summary>The smallest path MTU among the routes in use. A datagram of this size reaches every peer without fragmentation.</summary>
     private int _routedMtuMin;
 
-    /// <summary>Queues a frame for every other node in <paramref name="targets"/>, encrypted once per link. The frame is sent at the next <see cref="Flush"/>, or earlier if the batch fills up.</summary>
+    /// <summary>
+    /// Queues a frame for every other node in <paramref name="targets"/>, encrypted once per link. The frame is sent at the next
+    /// <see cref="Flush"/>, or earlier if the batch fills up.
+    /// </summary>
     /// <remarks>Unknown and dead peers are skipped. The frame is fragmented for peers whose path MTU is too small.</remarks>
     /// <exception cref="ArgumentException">The frame is longer than <see cref="FragmentedFrameBytesMax"/>.</exception>
     public void Send(Instant now, NodeSet targets, ReadOnlySpan<byte> frame, ILinkEffects effects)
@@ -39,18 +44,25 @@ public sealed partial class LinkLayer
         {
             var set = new NodeSet(perLink[link.Index]);
             if (set.IsEmpty) continue;
-            var needFragments = frame.Length + FrameOverhead <= _routedMtuMin ? NodeSet.Empty : PeersNeedingFragments(set, link, frame.Length + WireHeader.HeaderAndTagBytes + 1);
+            var needFragments = frame.Length + FrameOverhead <= _routedMtuMin
+                ? NodeSet.Empty
+                : PeersNeedingFragments(set, link, frame.Length + WireHeader.HeaderAndTagBytes + 1);
             if (!(set - needFragments).IsEmpty) SendToNodes(now, link, set - needFragments, DatagramBodyKind.Frame, frame, effects);
             if (!needFragments.IsEmpty) SendFragments(now, link, needFragments, target: null, frame, effects);
         }
     }
 
-    /// <summary>Queues a frame, such as the token, for one node. The frame is bound to that node's incarnation and link, so any other receiver drops it.</summary>
+    /// <summary>
+    /// Queues a frame, such as the token, for one node. The frame is bound to that node's incarnation and link, so any other receiver drops
+    /// it.
+    /// </summary>
     /// <exception cref="ArgumentException">The frame is longer than <see cref="FragmentedFrameBytesMax"/>.</exception>
     public void SendTo(Instant now, NodeId target, ReadOnlySpan<byte> frame, ILinkEffects effects)
     {
         CheckFrameSize(frame.Length);
-        if (_hasLeft || !_options.Nodes.TryGetPosition(target, out var position) || _peersByPosition[position] is not { Session: { } session } peer) return;
+        if (_hasLeft || !_options.Nodes.TryGetPosition(target, out var position)
+            || _peersByPosition[position] is not { Session: { } session } peer)
+            return;
         Span<ulong> perLink = stackalloc ulong[LinkId.LinksPerNodeMax];
         perLink.Clear();
         GroupTargetsByLink(peer.SingletonSet, perLink);
@@ -58,10 +70,13 @@ public sealed partial class LinkLayer
         {
             if (perLink[link.Index] == 0) continue;
             var bound = new DatagramDestination(peer.Node, session.Incarnation.ShortId, link);
-            if (peer.Links[link.Index].MtuSearch.ConfirmedMtuBytes < frame.Length + FrameOverhead) SendFragments(now, link, peer.SingletonSet, bound, frame, effects);
+            if (peer.Links[link.Index].MtuSearch.ConfirmedMtuBytes < frame.Length + FrameOverhead)
+                SendFragments(now, link, peer.SingletonSet, bound, frame, effects);
             else
             {
-                var body = BeginEncryptedDatagram(now, link, peer.SingletonSet, DatagramBodyKind.TargetedFrame, DatagramDestination.Bytes + frame.Length, effects, out var datagram);
+                var body = BeginEncryptedDatagram(
+                    now, link, peer.SingletonSet, DatagramBodyKind.TargetedFrame, DatagramDestination.Bytes + frame.Length, effects,
+                    out var datagram);
                 bound.Write(body);
                 frame.CopyTo(body[DatagramDestination.Bytes..]);
                 EndEncryptedDatagram(link, datagram);
@@ -91,7 +106,8 @@ public sealed partial class LinkLayer
 
     private static void CheckFrameSize(int bytes)
     {
-        if (bytes > FragmentedFrameBytesMax) throw new ArgumentException($"a frame must be at most {FragmentedFrameBytesMax} bytes long, not {bytes}", nameof(bytes));
+        if (bytes > FragmentedFrameBytesMax)
+            throw new ArgumentException($"a frame must be at most {FragmentedFrameBytesMax} bytes long, not {bytes}", nameof(bytes));
     }
 
     /// <summary>Adds each target to the target set of every link that the link policy selects for it.</summary>
@@ -106,7 +122,8 @@ public sealed partial class LinkLayer
                 case LinkPolicy.Passive: perLink[peer.BestLink.Index] |= peer.SingletonSet.Bits; break;
                 case LinkPolicy.RoundRobin: perLink[NextRoundRobinLink(peer.RouteLinksMask)] |= peer.SingletonSet.Bits; break;
                 default:
-                    for (uint rest = peer.RouteLinksMask; rest != 0; rest &= rest - 1) perLink[BitOperations.TrailingZeroCount(rest)] |= peer.SingletonSet.Bits;
+                    for (uint rest = peer.RouteLinksMask; rest != 0; rest &= rest - 1)
+                        perLink[BitOperations.TrailingZeroCount(rest)] |= peer.SingletonSet.Bits;
                     break;
             }
         }
@@ -123,7 +140,8 @@ public sealed partial class LinkLayer
     {
         var needFragments = NodeSet.Empty;
         foreach (var position in set)
-            if (_peersByPosition[position] is { } peer && peer.Links[link.Index].MtuSearch.ConfirmedMtuBytes < datagramBytes) needFragments |= peer.SingletonSet;
+            if (_peersByPosition[position] is { } peer && peer.Links[link.Index].MtuSearch.ConfirmedMtuBytes < datagramBytes)
+                needFragments |= peer.SingletonSet;
         return needFragments;
     }
 
@@ -135,7 +153,8 @@ public sealed partial class LinkLayer
         EndEncryptedDatagram(link, datagram);
     }
 
-    private void SendFragments(Instant now, LinkId link, NodeSet set, DatagramDestination? target, ReadOnlySpan<byte> frame, ILinkEffects effects)
+    private void SendFragments(
+        Instant now, LinkId link, NodeSet set, DatagramDestination? target, ReadOnlySpan<byte> frame, ILinkEffects effects)
     {
         var path = _options.DatagramBytesMax;
         foreach (var position in set)
@@ -149,7 +168,9 @@ public sealed partial class LinkLayer
             var header = new FragmentHeader(number, (byte)index, (byte)count, frame.Length, fragmentBytes);
             var fragment = frame[header.Offset..Math.Min(frame.Length, header.Offset + fragmentBytes)];
             var kind = target is null ? DatagramBodyKind.Fragment : DatagramBodyKind.TargetedFragment;
-            var body = BeginEncryptedDatagram(now, link, set, kind, (target is null ? 0 : DatagramDestination.Bytes) + FragmentHeader.Bytes + fragment.Length, effects, out var datagram);
+            var body = BeginEncryptedDatagram(
+                now, link, set, kind, (target is null ? 0 : DatagramDestination.Bytes) + FragmentHeader.Bytes + fragment.Length, effects,
+                out var datagram);
             if (target is { } bound)
             {
                 bound.Write(body);
@@ -161,8 +182,12 @@ public sealed partial class LinkLayer
         }
     }
 
-    /// <summary>Reserves a datagram in the link's batch and returns the <paramref name="bytes"/> bytes that follow the kind. Fill them, then call <see cref="EndEncryptedDatagram"/>.</summary>
-    private Span<byte> BeginEncryptedDatagram(Instant now, LinkId link, NodeSet set, DatagramBodyKind kind, int bytes, ILinkEffects effects, out Span<byte> datagram)
+    /// <summary>
+    /// Reserves a datagram in the link's batch and returns the <paramref name="bytes"/> bytes that follow the kind. Fill them, then call
+    /// <see cref="EndEncryptedDatagram"/>.
+    /// </summary>
+    private Span<byte> BeginEncryptedDatagram(
+        Instant now, LinkId link, NodeSet set, DatagramBodyKind kind, int bytes, ILinkEffects effects, out Span<byte> datagram)
     {
         datagram = ReserveDatagram(link, set, WireHeader.HeaderAndTagBytes + 1 + bytes, effects);
         RecordSend(now, link, set, datagram.Length);
@@ -183,7 +208,8 @@ public sealed partial class LinkLayer
     private void EncryptInPlace(LinkId link, DatagramClass wireClass, ulong counter, ICipher cipher, Span<byte> datagram)
     {
         var header = new WireHeader(
-            WireHeader.HeaderFormatVersion, wireClass, _keys.GetKeyId(_keys.ActiveKeySlot), link, _options.Self, datagram.Length, counter, _incarnation.ShortId);
+            WireHeader.HeaderFormatVersion, wireClass, _keys.GetKeyId(_keys.ActiveKeySlot), link, _options.Self, datagram.Length, counter,
+            _incarnation.ShortId);
         header.Write(datagram);
         Span<byte> nonce = stackalloc byte[WireHeader.NonceBytes];
         header.WriteNonce(nonce);
@@ -233,7 +259,9 @@ public sealed partial class LinkLayer
         effects.FrameLimitChanged(frameBytes);
     }
 
-    /// <summary>Returns the bitmask of links to use for a peer: those that are up, or else the one-way links. Unknown and dead peers have none.</summary>
+    /// <summary>
+    /// Returns the bitmask of links to use for a peer: those that are up, or else the one-way links. Unknown and dead peers have none.
+    /// </summary>
     private static byte GetUsableLinksMask(Peer peer)
     {
         if (peer.State is PeerState.Unknown or PeerState.Dead) return 0;

@@ -3,13 +3,19 @@ using System.Security.Cryptography;
 namespace Membership.Links;
 
 /// <summary>Manages all links from this node to its peers: encryption, replay protection, routing and failure detection.</summary>
-/// <remarks>Single-threaded and deterministic. The host supplies the incarnation id and the seed of <c>random</c>. Wire formats are in docs/protocol/wire.md.</remarks>
+/// <remarks>
+/// Single-threaded and deterministic. The host supplies the incarnation id and the seed of <c>random</c>. Wire formats are in
+/// docs/protocol/wire.md.
+/// </remarks>
 public sealed partial class LinkLayer : IDisposable
 {
     /// <summary>The maximum frame size in bytes on any path. A frame that exceeds the path MTU is sent in up to 64 fragments.</summary>
     public const int FragmentedFrameBytesMax = 64 * 1024;
 
-    /// <summary>The maximum number of timer passes per tick. One peer's failure can make work due for other peers; work left after the last pass waits for the next tick.</summary>
+    /// <summary>
+    /// The maximum number of timer passes per tick. One peer's failure can make work due for other peers; work left after the last pass
+    /// waits for the next tick.
+    /// </summary>
     private const int TimerPassesPerTickMax = 4;
 
     private LinkOptions _options;
@@ -84,15 +90,18 @@ public sealed partial class LinkLayer : IDisposable
         OnTick(now, effects);
     }
 
-    /// <summary>Handles a datagram from the socket. <paramref name="source"/> is the node configured with the datagram's source address on that
-    /// link, or null if there is none.</summary>
+    /// <summary>
+    /// Handles a datagram from the socket. <paramref name="source"/> is the node configured with the datagram's source address on that
+    /// link, or null if there is none.
+    /// </summary>
     public void OnDatagram(Instant now, LinkId link, NodeId? source, ReadOnlySpan<byte> datagram, ILinkEffects effects)
     {
         if (_hasLeft) return;
         if (!TryDecryptDatagram(link, source, datagram, out var peer, out var header, out var body, out var reason))
         {
             CountDrop(reason);
-            if (reason is DropReason.UnknownKey or DropReason.BadTag) peer.KeyMismatchAt = now;   // the source address has been checked against this peer
+            // The source address has been checked against this peer.
+            if (reason is DropReason.UnknownKey or DropReason.BadTag) peer.KeyMismatchAt = now;
             return;
         }
 
@@ -111,7 +120,8 @@ public sealed partial class LinkLayer : IDisposable
 
     /// <summary>Returns true if the link to the peer works in both directions.</summary>
     public bool IsLinkUp(NodeId peer, LinkId link) =>
-        _options.Nodes.TryGetPosition(peer, out var position) && _peersByPosition[position] is { } known && known.Links[link.Index].State == LinkState.Up;
+        _options.Nodes.TryGetPosition(peer, out var position) && _peersByPosition[position] is { } known
+        && known.Links[link.Index].State == LinkState.Up;
 
     /// <summary>Handles an unauthenticated sign that a peer has crashed by starting a burst of probes.</summary>
     public void OnCrashHint(Instant now, NodeId peer, CrashHint hint, ILinkEffects effects)
@@ -125,7 +135,10 @@ public sealed partial class LinkLayer : IDisposable
         FlushControlDatagrams(effects);
     }
 
-    /// <summary>Handles a suspected failure in the upper layer, such as token loss, by probing every peer that has been silent for one heartbeat interval.</summary>
+    /// <summary>
+    /// Handles a suspected failure in the upper layer, such as token loss, by probing every peer that has been silent for one heartbeat
+    /// interval.
+    /// </summary>
     public void OnSuspicion(Instant now, ILinkEffects effects)
     {
         if (_hasLeft) return;
@@ -136,7 +149,9 @@ public sealed partial class LinkLayer : IDisposable
         FlushControlDatagrams(effects);
     }
 
-    /// <summary>Handles a stall of this node. Silence before <paramref name="now"/> is disregarded, so every peer gets a full link_down to respond.</summary>
+    /// <summary>
+    /// Handles a stall of this node. Silence before <paramref name="now"/> is disregarded, so every peer gets a full link_down to respond.
+    /// </summary>
     public void OnLocalStall(Instant now)
     {
         _lastStallEnd = now;
@@ -166,7 +181,9 @@ public sealed partial class LinkLayer : IDisposable
         }
     }
 
-    /// <summary>Notifies every peer that this incarnation is shutting down, twice in case of packet loss, and then stops sending permanently.</summary>
+    /// <summary>
+    /// Notifies every peer that this incarnation is shutting down, twice in case of packet loss, and then stops sending permanently.
+    /// </summary>
     public void Leave(Instant now, ILinkEffects effects)
     {
         if (_hasLeft) return;
@@ -203,7 +220,11 @@ public sealed partial class LinkLayer : IDisposable
             [.. peer.Links.Select(link => new LinkStatus(
                 link.Id, link.State, link.IsReceiving, link.IsPeerReceiving, link.Rtt, link.Loss.LossRate, link.MtuSearch.ConfirmedMtuBytes,
                 link.LastReceivedAt is { } heard ? now - heard : null, link.RttHistogram.TakeSnapshot()))])
-        { WireVersion = peer.WireVersion, ConfigurationDigest = peer.ConfigurationDigest, TimeSinceKeyMismatch = peer.KeyMismatchAt is { } at ? now - at : null })];
+        {
+            WireVersion = peer.WireVersion,
+            ConfigurationDigest = peer.ConfigurationDigest,
+            TimeSinceKeyMismatch = peer.KeyMismatchAt is { } at ? now - at : null,
+        })];
 
     /// <summary>Zeroes all keys.</summary>
     public void Dispose()
@@ -216,13 +237,17 @@ public sealed partial class LinkLayer : IDisposable
 
     private static void CheckOptions(LinkOptions options)
     {
-        if (options.LinkCount is < 1 or > LinkId.LinksPerNodeMax) throw new ArgumentException($"expected 1 to {LinkId.LinksPerNodeMax} links, got {options.LinkCount}", nameof(options));
-        if (options.DatagramBytesMin < SupportedPathMtuMin || options.DatagramBytesMin > options.DatagramBytesMax || options.DatagramBytesMax > DatagramBatch.BytesMax)
+        if (options.LinkCount is < 1 or > LinkId.LinksPerNodeMax)
+            throw new ArgumentException($"expected 1 to {LinkId.LinksPerNodeMax} links, got {options.LinkCount}", nameof(options));
+        if (options.DatagramBytesMin < SupportedPathMtuMin || options.DatagramBytesMin > options.DatagramBytesMax
+            || options.DatagramBytesMax > DatagramBatch.BytesMax)
         {
             throw new ArgumentException(
-                $"invalid datagram size range of {options.DatagramBytesMin} to {options.DatagramBytesMax} bytes; the supported range is {SupportedPathMtuMin} to {DatagramBatch.BytesMax}", nameof(options));
+                $"invalid datagram size range of {options.DatagramBytesMin} to {options.DatagramBytesMax} bytes; the supported range is {SupportedPathMtuMin} to {DatagramBatch.BytesMax}",
+                nameof(options));
         }
-        if (options.LinkDownTimeout <= TimeSpan.Zero || options.NonNeighbourHeartbeatInterval <= TimeSpan.Zero) throw new ArgumentException("timeouts must be positive", nameof(options));
+        if (options.LinkDownTimeout <= TimeSpan.Zero || options.NonNeighbourHeartbeatInterval <= TimeSpan.Zero)
+            throw new ArgumentException("timeouts must be positive", nameof(options));
     }
 
     private void RunAllTimers(Instant now, ILinkEffects effects)
@@ -238,9 +263,11 @@ public sealed partial class LinkLayer : IDisposable
     private void ComputeIntervals()
     {
         _heartbeatInterval = _options.LinkDownTimeout / 4;
-        _mtuVerifyInterval = _options.LinkDownTimeout * 2 < MtuVerifyIntervalMax ? _options.LinkDownTimeout * 2 : MtuVerifyIntervalMax;   // detect a reduced MTU before the ring evicts a node that fails to receive
+        // Detect a reduced MTU before the ring evicts a node that fails to receive.
+        _mtuVerifyInterval = _options.LinkDownTimeout * 2 < MtuVerifyIntervalMax ? _options.LinkDownTimeout * 2 : MtuVerifyIntervalMax;
         _updateInterval = TimeSpan.FromTicks(Math.Min((_heartbeatInterval / 4).Ticks, UpdateHeartbeatDelayMax.Ticks));
-        _retryInterval = TimeSpan.FromTicks(Math.Clamp((_options.LinkDownTimeout * RetryIntervalFraction).Ticks, RetryIntervalMin.Ticks, RetryIntervalMax.Ticks));
+        _retryInterval = TimeSpan.FromTicks(
+            Math.Clamp((_options.LinkDownTimeout * RetryIntervalFraction).Ticks, RetryIntervalMin.Ticks, RetryIntervalMax.Ticks));
     }
 
     private void CountDrop(DropReason reason) => _dropCountsByReason[(int)reason]++;
@@ -263,11 +290,15 @@ public sealed partial class LinkLayer : IDisposable
 /// <summary>The status of one peer.</summary>
 /// <param name="Node">The peer's node id.</param>
 /// <param name="Incarnation">The peer's accepted incarnation, or the default value before the first handshake.</param>
-/// <param name="ProductVersion">The product version from the peer's last handshake, at most 32 printable characters. Empty until a handshake has completed or been rejected as incompatible.</param>
+/// <param name="ProductVersion">
+/// The product version from the peer's last handshake, at most 32 printable characters. Empty until a handshake has completed or been
+/// rejected as incompatible.
+/// </param>
 /// <param name="State">The peer's reachability.</param>
 /// <param name="Hears">The nodes with which the peer reports two-way contact.</param>
 /// <param name="Links">The status of each link to the peer.</param>
-public sealed record PeerStatus(NodeId Node, IncarnationId Incarnation, string ProductVersion, PeerState State, NodeSet Hears, IReadOnlyList<LinkStatus> Links)
+public sealed record PeerStatus(
+    NodeId Node, IncarnationId Incarnation, string ProductVersion, PeerState State, NodeSet Hears, IReadOnlyList<LinkStatus> Links)
 {
     /// <summary>The highest wire version that both nodes support, or 0 if it is unknown or there is none.</summary>
     public byte WireVersion { get; init; }
@@ -275,9 +306,23 @@ public sealed record PeerStatus(NodeId Node, IncarnationId Incarnation, string P
     /// <summary>The configuration digest from the peer's last handshake, or 0 if it is unknown.</summary>
     public ulong ConfigurationDigest { get; init; }
 
-    /// <summary>The time since a datagram from the peer's address last failed to decrypt with this node's keys, or null if none has failed.</summary>
+    /// <summary>
+    /// The time since a datagram from the peer's address last failed to decrypt with this node's keys, or null if none has failed.
+    /// </summary>
     public TimeSpan? TimeSinceKeyMismatch { get; init; }
 }
 
-/// <summary>The status of one link to one peer. <c>Rtt</c> is the smoothed round-trip time, and <c>RoundTrips</c> is the histogram of all samples. <c>Loss</c> is the loss rate (0 to 1) over the last minute. Values are null until measured.</summary>
-public sealed record LinkStatus(LinkId Link, LinkState State, bool IsReceiving, bool IsPeerReceiving, TimeSpan? Rtt, double? LossRate, int PathMtuBytes, TimeSpan? TimeSinceLastReceive, DurationHistogramSnapshot RttHistogram);
+/// <summary>
+/// The status of one link to one peer. <c>Rtt</c> is the smoothed round-trip time, and <c>RoundTrips</c> is the histogram of all samples.
+/// <c>Loss</c> is the loss rate (0 to 1) over the last minute. Values are null until measured.
+/// </summary>
+public sealed record LinkStatus(
+    LinkId Link,
+    LinkState State,
+    bool IsReceiving,
+    bool IsPeerReceiving,
+    TimeSpan? Rtt,
+    double? LossRate,
+    int PathMtuBytes,
+    TimeSpan? TimeSinceLastReceive,
+    DurationHistogramSnapshot RttHistogram);

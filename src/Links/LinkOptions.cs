@@ -23,7 +23,9 @@ public sealed record ClusterKey(byte Id, bool Active, byte[] Secret)
     public const int KeysMax = 8;
 }
 
-/// <summary>The immutable link settings of one node, built from the configuration file. They are identical on all nodes except for Self.</summary>
+/// <summary>
+/// The immutable link settings of one node, built from the configuration file. They are identical on all nodes except for Self.
+/// </summary>
 public sealed record LinkOptions
 {
     /// <summary>The cluster name, which is an input to every key derivation.</summary>
@@ -41,10 +43,15 @@ public sealed record LinkOptions
     /// <summary>The policy that distributes traffic over the links.</summary>
     public LinkPolicy Policy { get; init; } = LinkPolicy.Passive;
 
-    /// <summary>The priority of each link; missing entries default to 1. The passive policy uses the highest-priority link that is up.</summary>
+    /// <summary>
+    /// The priority of each link; missing entries default to 1. The passive policy uses the highest-priority link that is up.
+    /// </summary>
     public IReadOnlyList<int> LinkPriorities { get; init; } = [];
 
-    /// <summary>The time after which a silent link is marked down (profile fast: 150 ms, lan: 600 ms, wan: 3 s). The heartbeat interval is a quarter of it.</summary>
+    /// <summary>
+    /// The time after which a silent link is marked down (profile fast: 150 ms, lan: 600 ms, wan: 3 s). The heartbeat interval is a quarter
+    /// of it.
+    /// </summary>
     public TimeSpan LinkDownTimeout { get; init; } = TimeSpan.FromMilliseconds(600);
 
     /// <summary>The heartbeat interval for peers that are not ring neighbours.</summary>
@@ -56,16 +63,28 @@ public sealed record LinkOptions
     /// <summary>The largest UDP payload that path MTU discovery tries. The default, 8952 bytes, fits in a jumbo frame.</summary>
     public int DatagramBytesMax { get; init; } = 8952;
 
-    /// <summary>The UDP payload size used until path MTU discovery finds a larger one. The default is the IPv6 minimum MTU of 1280 bytes minus 48 bytes of headers.</summary>
+    /// <summary>
+    /// The UDP payload size used until path MTU discovery finds a larger one. The default is the IPv6 minimum MTU of 1280 bytes minus 48
+    /// bytes of headers.
+    /// </summary>
     public int DatagramBytesMin { get; init; } = 1232;
 
-    /// <summary>The digest of all cluster-wide configuration. Wire version 1 peers must have the same digest; for newer peers it is only shown in status.</summary>
+    /// <summary>
+    /// The digest of all cluster-wide configuration. Wire version 1 peers must have the same digest; for newer peers it is only shown in
+    /// status.
+    /// </summary>
     public ulong ConfigurationDigest { get; init; }
 
-    /// <summary>The digest of the cluster, link and ring settings that two nodes must share to communicate. Wire version 2 peers need to match only this digest, because they agree on the voter set through the ring.</summary>
+    /// <summary>
+    /// The digest of the cluster, link and ring settings that two nodes must share to communicate. Wire version 2 peers need to match only
+    /// this digest, because they agree on the voter set through the ring.
+    /// </summary>
     public ulong RingDigest { get; init; }
 
-    /// <summary>The product version, sent in the handshake so that an incompatible peer can report it. It must be printable ASCII and is truncated to 23 characters.</summary>
+    /// <summary>
+    /// The product version, sent in the handshake so that an incompatible peer can report it. It must be printable ASCII and is truncated
+    /// to 23 characters.
+    /// </summary>
     public string ProductVersion { get; init; } = "0.1.0";
 
     /// <summary>The lowest wire version that this build supports.</summary>

@@ -37,7 +37,8 @@ internal sealed class LossMeter
         RotateSlots(now);
         var gap = unchecked(sequence - _highestSequence);
         if (_hasSample && gap is > 0 and <= SequenceGapMax) _missedPerSlot[_currentSlot] += (int)gap - 1;
-        else if (_hasSample && unchecked(_highestSequence - sequence) <= SequenceGapMax && _missedPerSlot[_currentSlot] > 0) _missedPerSlot[_currentSlot]--;
+        else if (_hasSample && unchecked(_highestSequence - sequence) <= SequenceGapMax && _missedPerSlot[_currentSlot] > 0)
+            _missedPerSlot[_currentSlot]--;
         if (!_hasSample || gap <= SequenceGapMax || unchecked(_highestSequence - sequence) > SequenceGapMax) _highestSequence = sequence;
         _receivedPerSlot[_currentSlot]++;
         _hasSample = true;

@@ -21,7 +21,10 @@ internal static class NodeListCodec
         }
     }
 
-    /// <summary>Reads a list and returns false unless the input is exactly one valid list. Ids missing from <paramref name="nodes"/> are skipped, because the sender may know more nodes.</summary>
+    /// <summary>
+    /// Reads a list and returns false unless the input is exactly one valid list. Ids missing from <paramref name="nodes"/> are skipped,
+    /// because the sender may know more nodes.
+    /// </summary>
     public static bool TryRead(ReadOnlySpan<byte> bytes, NodeTable nodes, out NodeSet set)
     {
         set = NodeSet.Empty;

@@ -36,7 +36,9 @@ public readonly record struct NodeSet(ulong Bits)
     /// <summary>Members of <paramref name="left"/> that are not in <paramref name="right"/>.</summary>
     public static NodeSet operator -(NodeSet left, NodeSet right) => new(left.Bits & ~right.Bits);
 
-    /// <summary>Returns the first member at or after <paramref name="position"/>, or -1 if there is none. Intended for allocation-free loops.</summary>
+    /// <summary>
+    /// Returns the first member at or after <paramref name="position"/>, or -1 if there is none. Intended for allocation-free loops.
+    /// </summary>
     public int NextPositionFrom(int position)
     {
         if (position >= 64) return -1;

@@ -1,7 +1,9 @@
 namespace Membership.Links;
 
 /// <summary>The configured nodes, sorted by id. A node's index in this table is its position in a <see cref="NodeSet"/>.</summary>
-/// <remarks>Nodes can have different tables while the cluster grows or shrinks, so a set must be translated when it moves between tables.</remarks>
+/// <remarks>
+/// Nodes can have different tables while the cluster grows or shrinks, so a set must be translated when it moves between tables.
+/// </remarks>
 public sealed class NodeTable
 {
     /// <summary>The maximum number of configured nodes.</summary>
@@ -15,11 +17,13 @@ public sealed class NodeTable
     public NodeTable(IEnumerable<NodeId> nodes)
     {
         _nodes = [.. nodes.Order()];
-        if (_nodes.Length is 0 or > NodesMax) throw new ArgumentException($"expected 1 to {NodesMax} nodes, got {_nodes.Length}", nameof(nodes));
+        if (_nodes.Length is 0 or > NodesMax)
+            throw new ArgumentException($"expected 1 to {NodesMax} nodes, got {_nodes.Length}", nameof(nodes));
         Array.Fill(_positions, (short)-1);
         for (var i = 0; i < _nodes.Length; i++)
         {
-            if (_nodes[i].Value == 0 || _positions[_nodes[i].Value] >= 0) throw new ArgumentException($"node id {_nodes[i]} is zero or a duplicate", nameof(nodes));
+            if (_nodes[i].Value == 0 || _positions[_nodes[i].Value] >= 0)
+                throw new ArgumentException($"node id {_nodes[i]} is zero or a duplicate", nameof(nodes));
             _positions[_nodes[i].Value] = (short)i;
         }
         All = new NodeSet(_nodes.Length == 64 ? ulong.MaxValue : (1UL << _nodes.Length) - 1);
@@ -49,7 +53,9 @@ public sealed class NodeTable
     /// <summary>Returns true if both tables contain the same nodes, so that sets need no translation between them.</summary>
     public bool HasSameNodes(NodeTable other) => _nodes.AsSpan().SequenceEqual(other._nodes);
 
-    /// <summary>Converts <paramref name="set"/> from another table's positions to this table's. Nodes missing from this table are omitted.</summary>
+    /// <summary>
+    /// Converts <paramref name="set"/> from another table's positions to this table's. Nodes missing from this table are omitted.
+    /// </summary>
     public NodeSet TranslateSetFrom(NodeSet set, NodeTable from)
     {
         var translated = NodeSet.Empty;

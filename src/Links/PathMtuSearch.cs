@@ -1,14 +1,20 @@
 namespace Membership.Links;
 
 /// <summary>Path MTU discovery for one link to one peer, including black hole detection. Loosely follows RFC 8899.</summary>
-/// <remarks>The search tries the maximum size first, then common sizes, then bisects. While large datagrams are being sent, the current size is
-/// verified at least every second. If those probes go unanswered while small datagrams still arrive, the size falls back to the minimum and the search restarts.</remarks>
+/// <remarks>
+/// The search tries the maximum size first, then common sizes, then bisects. While large datagrams are being sent, the current size is
+/// verified at least every second. If those probes go unanswered while small datagrams still arrive, the size falls back to the minimum and
+/// the search restarts.
+/// </remarks>
 internal sealed class PathMtuSearch
 {
     /// <summary>The number of unanswered probes after which a candidate size counts as too large.</summary>
     public const int SearchTries = 3;
 
-    /// <summary>The number of unanswered probes after which the current size counts as black-holed. It exceeds <see cref="SearchTries"/> because a false alarm costs more.</summary>
+    /// <summary>
+    /// The number of unanswered probes after which the current size counts as black-holed. It exceeds <see cref="SearchTries"/> because a
+    /// false alarm costs more.
+    /// </summary>
     public const int VerifyTries = 5;
 
     /// <summary>Bisection stops when the remaining range is at most this many bytes.</summary>
@@ -67,7 +73,10 @@ internal sealed class PathMtuSearch
         if (_verifyAt == Instant.Never && _probeSize == 0) _verifyAt = now + within;
     }
 
-    /// <summary>Returns the size of the probe to send now, or 0 if none is due. <paramref name="hasShrunk"/> is true if the path now drops a size that it carried before.</summary>
+    /// <summary>
+    /// Returns the size of the probe to send now, or 0 if none is due. <paramref name="hasShrunk"/> is true if the path now drops a size
+    /// that it carried before.
+    /// </summary>
     public int TakeDueProbeSize(Instant now, Instant lastHeard, TimeSpan replyTimeout, out bool hasShrunk)
     {
         hasShrunk = false;
@@ -108,7 +117,10 @@ internal sealed class PathMtuSearch
 
     private int TriesMax => _probeSize == ConfirmedMtuBytes ? VerifyTries : SearchTries;
 
-    /// <summary>Rejects the probed size after the last try, but only if the peer has been heard since. Otherwise the loss may be an outage rather than an MTU limit.</summary>
+    /// <summary>
+    /// Rejects the probed size after the last try, but only if the peer has been heard since. Otherwise the loss may be an outage rather
+    /// than an MTU limit.
+    /// </summary>
     private bool GiveUpAfterLastTry(Instant now, Instant lastHeard)
     {
         if (_tryCount < TriesMax || lastHeard <= _lastTryAt) return false;
@@ -142,7 +154,9 @@ internal sealed class PathMtuSearch
         if (_smallestFailedBytes > _maxBytes) return _maxBytes > ConfirmedMtuBytes ? _maxBytes : 0;
         foreach (var size in CommonSizes)
             if (size > ConfirmedMtuBytes && size < _smallestFailedBytes) return size;
-        return _smallestFailedBytes - ConfirmedMtuBytes > GranularityBytes ? ConfirmedMtuBytes + ((_smallestFailedBytes - ConfirmedMtuBytes) / 2) : 0;
+        return _smallestFailedBytes - ConfirmedMtuBytes > GranularityBytes
+            ? ConfirmedMtuBytes + ((_smallestFailedBytes - ConfirmedMtuBytes) / 2)
+            : 0;
     }
 
     private void BeginProbing(int size, Instant now)

@@ -1,6 +1,9 @@
 namespace Membership.Links;
 
-/// <summary>The decryption ciphers and replay windows for one incarnation of a peer. A session is created only after that incarnation has echoed this node's challenge.</summary>
+/// <summary>
+/// The decryption ciphers and replay windows for one incarnation of a peer. A session is created only after that incarnation has echoed
+/// this node's challenge.
+/// </summary>
 internal sealed class PeerSession : IDisposable
 {
     private readonly ReplayWindow[] _replayWindows;
@@ -24,7 +27,9 @@ internal sealed class PeerSession : IDisposable
     /// <summary>The highest wire version that both nodes support.</summary>
     public byte WireVersion { get; }
 
-    /// <summary>True if node sets are encoded as lists of ids. Otherwise both nodes have the same node table, and sets are encoded as bitmasks.</summary>
+    /// <summary>
+    /// True if node sets are encoded as lists of ids. Otherwise both nodes have the same node table, and sets are encoded as bitmasks.
+    /// </summary>
     public bool UsesNodeIds => WireVersion >= WireHeader.FirstVersionWithNodeIds;
 
     /// <summary>True after the peer announced its shutdown. The session then accepts no more datagrams.</summary>
@@ -37,7 +42,10 @@ internal sealed class PeerSession : IDisposable
     /// <summary>True once another incarnation of the peer has replaced this one.</summary>
     public bool WasReplaced { get; set; }
 
-    /// <summary>Returns true if this session belongs to the given incarnation. A returning incarnation must reuse its ended session, whose replay windows reject its old datagrams.</summary>
+    /// <summary>
+    /// Returns true if this session belongs to the given incarnation. A returning incarnation must reuse its ended session, whose replay
+    /// windows reject its old datagrams.
+    /// </summary>
     public bool BelongsTo(NodeId node, IncarnationId incarnation) => _node == node && Incarnation == incarnation;
 
     /// <summary>Derives new ciphers from other cluster keys. The incarnation and the replay windows are kept.</summary>
@@ -92,13 +100,17 @@ internal sealed class Peer
     /// <summary>The product version from the last handshake that completed or was rejected as incompatible. Empty before that.</summary>
     public string ProductVersion { get; set; } = "";
 
-    /// <summary>The highest wire version that both nodes support according to the last handshake, or 0 if it is unknown or there is none.</summary>
+    /// <summary>
+    /// The highest wire version that both nodes support according to the last handshake, or 0 if it is unknown or there is none.
+    /// </summary>
     public byte WireVersion { get; set; }
 
     /// <summary>The configuration digest from the peer's last handshake.</summary>
     public ulong ConfigurationDigest { get; set; }
 
-    /// <summary>The last time a datagram from the peer's address failed to decrypt with this node's keys, or null if none has failed.</summary>
+    /// <summary>
+    /// The last time a datagram from the peer's address failed to decrypt with this node's keys, or null if none has failed.
+    /// </summary>
     public Instant? KeyMismatchAt { get; set; }
 
     /// <summary>True if the local configuration changed and the peer has not yet answered a hello that carries the new digest.</summary>
@@ -124,10 +136,14 @@ internal sealed class Peer
     /// <summary>The time at which the last suspicion message about this peer was sent.</summary>
     public Instant SuspicionSentAt { get; set; } = new(long.MinValue / 2);
 
-    /// <summary>The number of consecutive handshakes that the peer answered while it reported receiving no other traffic from this node.</summary>
+    /// <summary>
+    /// The number of consecutive handshakes that the peer answered while it reported receiving no other traffic from this node.
+    /// </summary>
     public int OneWayHandshakeCount { get; set; }
 
-    /// <summary>The peer's timestamp in the newest report from its current incarnation, and the local arrival time. Null before the first report.</summary>
+    /// <summary>
+    /// The peer's timestamp in the newest report from its current incarnation, and the local arrival time. Null before the first report.
+    /// </summary>
     public (uint Stamp, Instant At)? NewestReport { get; set; }
 
     /// <summary>The outstanding challenge that this node sent to the peer.</summary>
@@ -194,7 +210,9 @@ internal sealed class PeerLink(LinkId id, LinkOptions options)
 
     public Instant? LastReceivedAt { get; set; }
 
-    /// <summary>True if the peer sends on this link at the ring neighbour heartbeat interval rather than the longer non-neighbour interval.</summary>
+    /// <summary>
+    /// True if the peer sends on this link at the ring neighbour heartbeat interval rather than the longer non-neighbour interval.
+    /// </summary>
     public bool PeerIsNeighbour { get; set; } = true;
 
     /// <summary>The time at which the next heartbeat or hello is due.</summary>

@@ -1,7 +1,10 @@
 namespace Membership.Links;
 
 /// <summary>An anti-replay window that records which of the last 4096 counters were seen from one sender incarnation on one link.</summary>
-/// <remarks>The window is a circular bitmap indexed by counter. Only <see cref="MarkSeen"/> advances it, and that is called only after the tag has been verified.</remarks>
+/// <remarks>
+/// The window is a circular bitmap indexed by counter. Only <see cref="MarkSeen"/> advances it, and that is called only after the tag has
+/// been verified.
+/// </remarks>
 internal sealed class ReplayWindow
 {
     /// <summary>The window size. A counter that is at least this far behind the highest one is rejected.</summary>

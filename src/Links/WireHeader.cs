@@ -13,8 +13,12 @@ internal enum DatagramClass : byte
 }
 
 /// <summary>The 24-byte plaintext header of each datagram. The whole header is authenticated as associated data.</summary>
-/// <remarks>Layout, little-endian: version u8, class u8, key id u8, link u8, sender u16, total length u16, counter u64, low half of the incarnation id u64.</remarks>
-internal readonly record struct WireHeader(byte Version, DatagramClass Class, byte KeyId, LinkId Link, NodeId Sender, int Length, ulong Counter, ulong ShortIncarnation)
+/// <remarks>
+/// Layout, little-endian: version u8, class u8, key id u8, link u8, sender u16, total length u16, counter u64, low half of the incarnation
+/// id u64.
+/// </remarks>
+internal readonly record struct WireHeader(
+    byte Version, DatagramClass Class, byte KeyId, LinkId Link, NodeId Sender, int Length, ulong Counter, ulong ShortIncarnation)
 {
     /// <summary>The size of the header in bytes.</summary>
     public const int Bytes = 24;
@@ -25,7 +29,9 @@ internal readonly record struct WireHeader(byte Version, DatagramClass Class, by
     /// <summary>The header format version, stored in the first byte.</summary>
     public const byte HeaderFormatVersion = 1;
 
-    /// <summary>The first wire version that encodes node sets as lists of ids, which allows two nodes to have different node tables.</summary>
+    /// <summary>
+    /// The first wire version that encodes node sets as lists of ids, which allows two nodes to have different node tables.
+    /// </summary>
     public const byte FirstVersionWithNodeIds = 2;
 
     /// <summary>The size of an AEAD nonce in bytes.</summary>
@@ -54,7 +60,10 @@ internal readonly record struct WireHeader(byte Version, DatagramClass Class, by
         BinaryPrimitives.WriteUInt64LittleEndian(datagram[16..], ShortIncarnation);
     }
 
-    /// <summary>Writes the AEAD nonce. For regular traffic it is the link index and the counter. For a handshake it is the low 32 bits of the incarnation id and a counter with a random start.</summary>
+    /// <summary>
+    /// Writes the AEAD nonce. For regular traffic it is the link index and the counter. For a handshake it is the low 32 bits of the
+    /// incarnation id and a counter with a random start.
+    /// </summary>
     public void WriteNonce(Span<byte> nonce)
     {
         BinaryPrimitives.WriteUInt32LittleEndian(nonce, Class == DatagramClass.Sealed ? Link.Index : (uint)ShortIncarnation);

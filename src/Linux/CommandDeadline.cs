@@ -5,8 +5,13 @@ using Microsoft.Win32.SafeHandles;
 
 namespace Membership.Linux;
 
-/// <summary>The deadline until which a command may run under its lock, stored in an in-memory file. <c>mbr</c> writes it, and the processes that kill the command at the deadline read it.</summary>
-/// <remarks>A shared file is used instead of messages, so that a reader that was frozen sees the latest deadline and not the oldest queued one.</remarks>
+/// <summary>
+/// The deadline until which a command may run under its lock, stored in an in-memory file. <c>mbr</c> writes it, and the processes that
+/// kill the command at the deadline read it.
+/// </summary>
+/// <remarks>
+/// A shared file is used instead of messages, so that a reader that was frozen sees the latest deadline and not the oldest queued one.
+/// </remarks>
 public sealed partial class CommandDeadline(SafeFileHandle file) : IDisposable
 {
     private const uint CloseOnExec = 1;
@@ -16,7 +21,9 @@ public sealed partial class CommandDeadline(SafeFileHandle file) : IDisposable
 
     public int Descriptor => (int)file.DangerousGetHandle();
 
-    /// <summary>Returns the CLOCK_MONOTONIC timestamp that lies the given time in the future. All processes on the host share this clock.</summary>
+    /// <summary>
+    /// Returns the CLOCK_MONOTONIC timestamp that lies the given time in the future. All processes on the host share this clock.
+    /// </summary>
     public static long TimestampAfter(TimeSpan time) => Stopwatch.GetTimestamp() + (long)(time.TotalSeconds * Stopwatch.Frequency);
 
     /// <summary>Returns the time remaining until a CLOCK_MONOTONIC timestamp.</summary>

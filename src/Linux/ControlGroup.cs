@@ -4,7 +4,10 @@ using Microsoft.Win32.SafeHandles;
 namespace Membership.Linux;
 
 /// <summary>A cgroup (v2). A process started in it stays in it, regardless of what happens to its parent, session or environment.</summary>
-/// <remarks>Creating one requires write access to the process's own cgroup. Root, <c>systemd --user</c> services and units with <c>Delegate=yes</c> have it. In most containers no process does.</remarks>
+/// <remarks>
+/// Creating one requires write access to the process's own cgroup. Root, <c>systemd --user</c> services and units with <c>Delegate=yes</c>
+/// have it. In most containers no process does.
+/// </remarks>
 public sealed class ControlGroup
 {
     private const string ProcsFile = "cgroup.procs";
@@ -26,13 +29,16 @@ public sealed class ControlGroup
     public string Path { get; }
 
     /// <summary>The cgroup's path relative to the mount point, by which any process on the host can find it.</summary>
-    public string RelativePath => System.IO.Path.GetRelativePath(Hierarchy!.Value.Root, Path);   // An instance exists only if cgroup2 is mounted.
+    // An instance exists only if cgroup2 is mounted.
+    public string RelativePath => System.IO.Path.GetRelativePath(Hierarchy!.Value.Root, Path);
 
     /// <summary>Whether the cgroup contains any process.</summary>
     /// <exception cref="IOException">The cgroup no longer exists.</exception>
     public bool IsPopulated => File.ReadLines(System.IO.Path.Combine(Path, "cgroup.events")).Contains("populated 1");
 
-    /// <summary>Whether the cgroup contains any process. Unlike <see cref="IsPopulated"/>, it is false if the cgroup no longer exists.</summary>
+    /// <summary>
+    /// Whether the cgroup contains any process. Unlike <see cref="IsPopulated"/>, it is false if the cgroup no longer exists.
+    /// </summary>
     public bool HasProcesses
     {
         get
@@ -67,13 +73,16 @@ public sealed class ControlGroup
     }
 
     /// <summary>Returns the existing cgroup at a directory, or null if it no longer exists.</summary>
-    public static ControlGroup? Find(string? path) => path is not null && File.Exists(System.IO.Path.Combine(path, ProcsFile)) ? new ControlGroup(path) : null;
+    public static ControlGroup? Find(string? path) =>
+        path is not null && File.Exists(System.IO.Path.Combine(path, ProcsFile)) ? new ControlGroup(path) : null;
 
     /// <summary>Returns the cgroup with a name supplied by another process, or null if there is none.</summary>
     public static ControlGroup? FindByName(string name) =>
         Hierarchy is var (root, _) && !name.Split('/').Contains("..") ? Find(System.IO.Path.Join(root, name)) : null;
 
-    /// <summary>Opens <c>cgroup.kill</c>. Writing 1 to it kills every process in the cgroup. Only a process permitted to do that can open it.</summary>
+    /// <summary>
+    /// Opens <c>cgroup.kill</c>. Writing 1 to it kills every process in the cgroup. Only a process permitted to do that can open it.
+    /// </summary>
     /// <exception cref="IOException">The kernel is older than Linux 5.14.</exception>
     /// <exception cref="UnauthorizedAccessException">This process is not permitted to kill the cgroup.</exception>
     public SafeFileHandle OpenKillFile() => File.OpenHandle(KillFilePath, FileMode.Open, FileAccess.Write, FileShare.ReadWrite);
@@ -81,7 +90,10 @@ public sealed class ControlGroup
     /// <summary>The path of the cgroup's <c>cgroup.kill</c> file.</summary>
     public string KillFilePath => System.IO.Path.Combine(Path, "cgroup.kill");
 
-    /// <summary>Runs a callback whose child processes start in this cgroup. Calls must not overlap, because the whole calling process temporarily joins the cgroup.</summary>
+    /// <summary>
+    /// Runs a callback whose child processes start in this cgroup. Calls must not overlap, because the whole calling process temporarily
+    /// joins the cgroup.
+    /// </summary>
     public T SpawnInside<T>(Func<T> start)
     {
         var original = Hierarchy!.Value.Own;   // Resolve the original cgroup before leaving it. It exists, because this one is below it.
@@ -101,8 +113,13 @@ public sealed class ControlGroup
     {
         try
         {
-            var own = File.ReadLines(System.IO.Path.Combine(Path, ProcsFile)).Select(static line => int.Parse(line, CultureInfo.InvariantCulture));
-            return [.. own.Where(static process => process != Environment.ProcessId), .. Directory.GetDirectories(Path).SelectMany(static inner => new ControlGroup(inner).ListProcessIds())];
+            var own = File.ReadLines(System.IO.Path.Combine(Path, ProcsFile))
+                .Select(static line => int.Parse(line, CultureInfo.InvariantCulture));
+            return
+            [
+                .. own.Where(static process => process != Environment.ProcessId),
+                .. Directory.GetDirectories(Path).SelectMany(static inner => new ControlGroup(inner).ListProcessIds()),
+            ];
         }
         catch (IOException)
         {
@@ -118,7 +135,9 @@ public sealed class ControlGroup
         return [.. found.Where(entry => still.Contains(entry.Key.Id)).Select(static entry => entry.Key)];
     }
 
-    /// <summary>Removes cgroups with the given prefix whose creating process no longer exists. Cgroups that still contain processes are kept.</summary>
+    /// <summary>
+    /// Removes cgroups with the given prefix whose creating process no longer exists. Cgroups that still contain processes are kept.
+    /// </summary>
     /// <param name="except">The directories of cgroups to keep because they are being adopted.</param>
     public static void RemoveAbandoned(string prefix, IReadOnlyCollection<string?> except)
     {
@@ -126,7 +145,9 @@ public sealed class ControlGroup
         foreach (var path in Directory.EnumerateDirectories(own, $"{prefix}*"))
         {
             var creatorId = System.IO.Path.GetFileName(path)[prefix.Length..].Split('-')[0];
-            if (!except.Contains(path) && int.TryParse(creatorId, CultureInfo.InvariantCulture, out var process) && ProcessEntry.Read(process) is null) _ = new ControlGroup(path).TryRemove();
+            if (!except.Contains(path) && int.TryParse(creatorId, CultureInfo.InvariantCulture, out var process)
+                && ProcessEntry.Read(process) is null)
+                _ = new ControlGroup(path).TryRemove();
         }
     }
 
@@ -175,8 +196,11 @@ public sealed class ControlGroup
         try
         {
             // mountinfo fields, see proc(5): ID, parent ID, device, root, mount point, options, "-", file system type, ...
-            var mount = File.ReadLines("/proc/self/mountinfo").Select(static line => line.Split(' ')).FirstOrDefault(static fields => fields[Array.IndexOf(fields, "-") + 1] == FileSystemType);
-            var group = File.ReadLines("/proc/self/cgroup").FirstOrDefault(static line => line.StartsWith("0::/", StringComparison.Ordinal));
+            var mount = File.ReadLines("/proc/self/mountinfo")
+                .Select(static line => line.Split(' '))
+                .FirstOrDefault(static fields => fields[Array.IndexOf(fields, "-") + 1] == FileSystemType);
+            var group = File.ReadLines("/proc/self/cgroup")
+                .FirstOrDefault(static line => line.StartsWith("0::/", StringComparison.Ordinal));
             if (mount is null || group is null) return null;
             var own = System.IO.Path.Join(mount[4], group["0::".Length..]);
             return File.Exists(System.IO.Path.Combine(own, ProcsFile)) ? (mount[4], own) : null;

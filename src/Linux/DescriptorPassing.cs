@@ -2,7 +2,10 @@ using System.Runtime.InteropServices;
 
 namespace Membership.Linux;
 
-/// <summary>Passes file descriptors to another process over a Unix socket (unix(7), SCM_RIGHTS). The kernel keeps each file open until the last process closes it.</summary>
+/// <summary>
+/// Passes file descriptors to another process over a Unix socket (unix(7), SCM_RIGHTS). The kernel keeps each file open until the last
+/// process closes it.
+/// </summary>
 public static unsafe partial class DescriptorPassing
 {
     /// <summary>The maximum number of descriptors in one message.</summary>
@@ -36,18 +39,27 @@ public static unsafe partial class DescriptorPassing
         public ulong Length;
     }
 
-    /// <summary>Sends at least one byte, together with duplicates of the first <see cref="DescriptorsPerMessageMax"/> descriptors.</summary>
+    /// <summary>
+    /// Sends at least one byte, together with duplicates of the first <see cref="DescriptorsPerMessageMax"/> descriptors.
+    /// </summary>
     /// <exception cref="IOException">The message could not be sent.</exception>
     public static void Send(int socket, ReadOnlySpan<byte> bytes, IReadOnlyList<int> descriptors)
     {
         var count = Math.Min(descriptors.Count, DescriptorsPerMessageMax);
         var control = stackalloc byte[HeaderBytes + DescriptorsPerMessageMax * sizeof(int)];
-        (*(ulong*)control, *(int*)(control + 8), *(int*)(control + 12)) = ((ulong)(HeaderBytes + count * sizeof(int)), SocketLevel, ScmRights);
+        (*(ulong*)control, *(int*)(control + 8), *(int*)(control + 12)) =
+            ((ulong)(HeaderBytes + count * sizeof(int)), SocketLevel, ScmRights);
         for (var i = 0; i < count; i++) ((int*)(control + HeaderBytes))[i] = descriptors[i];
         fixed (byte* start = bytes)
         {
             var part = new IoVector { Start = start, Length = (ulong)bytes.Length };
-            var message = new Message { Parts = &part, PartCount = 1, Control = control, ControlLength = (ulong)((HeaderBytes + count * sizeof(int) + 7) & ~7) };
+            var message = new Message
+            {
+                Parts = &part,
+                PartCount = 1,
+                Control = control,
+                ControlLength = (ulong)((HeaderBytes + count * sizeof(int) + 7) & ~7),
+            };
             if (SendMessage(socket, &message, NoSignal) != bytes.Length) throw new IOException(Libc.Describe(Libc.Errno));
         }
     }
@@ -66,13 +78,20 @@ public static unsafe partial class DescriptorPassing
             nint read;
             do
             {
-                message = new Message { Parts = &part, PartCount = 1, Control = control, ControlLength = HeaderBytes + DescriptorsPerMessageMax * sizeof(int) };
+                message = new Message
+                {
+                    Parts = &part,
+                    PartCount = 1,
+                    Control = control,
+                    ControlLength = HeaderBytes + DescriptorsPerMessageMax * sizeof(int),
+                };
                 read = ReceiveMessage(socket, &message, CloseOnExecOfReceived);
             }
             while (read < 0 && Libc.Errno == Libc.Eintr);
 
             if (read <= 0) return 0;
-            var hasRights = message.ControlLength >= HeaderBytes && *(int*)(control + 8) == SocketLevel && *(int*)(control + 12) == ScmRights;
+            var hasRights = message.ControlLength >= HeaderBytes && *(int*)(control + 8) == SocketLevel
+                && *(int*)(control + 12) == ScmRights;
             for (var at = HeaderBytes; hasRights && at < (int)*(ulong*)control; at += sizeof(int)) descriptors.Add(*(int*)(control + at));
             return (int)read;
         }

@@ -3,7 +3,10 @@ using System.Text;
 
 namespace Membership.Linux;
 
-/// <summary>System calls on files and pipes, for cases where .NET hides the exact errno, flags, ownership or durability: directory-relative opens that do not follow symbolic links, statx, fsync of directories, and flock.</summary>
+/// <summary>
+/// System calls on files and pipes, for cases where .NET hides the exact errno, flags, ownership or durability: directory-relative opens
+/// that do not follow symbolic links, statx, fsync of directories, and flock.
+/// </summary>
 public static unsafe partial class FileCalls
 {
     public const int ReadOnly = 0;
@@ -64,7 +67,10 @@ public static unsafe partial class FileCalls
         return true;
     }
 
-    /// <summary>Reads until <paramref name="bytes"/> is full or the file ends, and returns the byte count. On failure, returns -1 and leaves the cause in <see cref="Libc.Errno"/>.</summary>
+    /// <summary>
+    /// Reads until <paramref name="bytes"/> is full or the file ends, and returns the byte count. On failure, returns -1 and leaves the
+    /// cause in <see cref="Libc.Errno"/>.
+    /// </summary>
     public static int Read(int descriptor, Span<byte> bytes)
     {
         var done = 0;
@@ -90,12 +96,16 @@ public static unsafe partial class FileCalls
         return length <= 0 ? "" : Encoding.ASCII.GetString(bytes[..length]).Trim();
     }
 
-    /// <summary>Returns a directory's device and inode numbers as a string. It is unique on this host, across mount namespaces, while the directory exists.</summary>
+    /// <summary>
+    /// Returns a directory's device and inode numbers as a string. It is unique on this host, across mount namespaces, while the directory
+    /// exists.
+    /// </summary>
     /// <exception cref="IOException">The directory does not exist.</exception>
     public static string GetDirectoryId(string directory)
     {
         var buffer = stackalloc byte[StatxBytes];
-        if (Statx(CurrentDirectory, directory, 0, StatxInodeMask, buffer) != 0) throw new IOException($"{directory}: {Libc.Describe(Libc.Errno)}");
+        if (Statx(CurrentDirectory, directory, 0, StatxInodeMask, buffer) != 0)
+            throw new IOException($"{directory}: {Libc.Describe(Libc.Errno)}");
         return $"{*(uint*)(buffer + StatxDeviceMajorOffset):x}_{*(uint*)(buffer + StatxDeviceMajorOffset + sizeof(uint)):x}_{*(ulong*)(buffer + StatxInodeOffset):x}";
     }
 

@@ -2,8 +2,13 @@ using System.Runtime.InteropServices;
 
 namespace Membership.Linux;
 
-/// <summary>Error numbers, and the system calls for sockets, polling and scheduling that .NET does not offer, such as batched I/O, ancillary data and high-resolution waits.</summary>
-/// <remarks>The structures and constants are those of 64-bit Linux, and are identical on x86-64 and arm64. The calls do not allocate.</remarks>
+/// <summary>
+/// Error numbers, and the system calls for sockets, polling and scheduling that .NET does not offer, such as batched I/O, ancillary data
+/// and high-resolution waits.
+/// </summary>
+/// <remarks>
+/// The structures and constants are those of 64-bit Linux, and are identical on x86-64 and arm64. The calls do not allocate.
+/// </remarks>
 public static unsafe partial class Libc
 {
     public const int AfInet = 2;
@@ -155,7 +160,8 @@ public static unsafe partial class Libc
     public static string Message(int errno) => Marshal.GetPInvokeErrorMessage(errno);
 
     /// <summary>Sets an integer socket option. On failure, returns false and leaves the cause in <see cref="Errno"/>.</summary>
-    public static bool TrySetSocketOption(int descriptor, int level, int option, int value) => SetOption(descriptor, level, option, &value, sizeof(int)) == 0;
+    public static bool TrySetSocketOption(int descriptor, int level, int option, int value) =>
+        SetOption(descriptor, level, option, &value, sizeof(int)) == 0;
 
     /// <summary>Reads an integer socket option. Returns 0 on failure.</summary>
     public static int GetSocketOption(int descriptor, int level, int option)
@@ -165,15 +171,23 @@ public static unsafe partial class Libc
         return GetOption(descriptor, level, option, &value, &length) == 0 ? value : 0;
     }
 
-    /// <summary>Minimizes the calling thread's timer slack (50 us by default), so that its waits end within microseconds of their deadline.</summary>
+    /// <summary>
+    /// Minimizes the calling thread's timer slack (50 us by default), so that its waits end within microseconds of their deadline.
+    /// </summary>
     public static void UseExactTimers() => _ = Prctl(PrSetTimerSlack, 1, 0, 0, 0);
 
-    /// <summary>Sets the nice value of the calling thread only (Linux keeps one per thread). On failure, returns false and leaves the cause in <see cref="Errno"/>.</summary>
-    /// <remarks>Threads created by this thread start at nice 0. This matters because completing a task here may create a thread pool thread.</remarks>
+    /// <summary>
+    /// Sets the nice value of the calling thread only (Linux keeps one per thread). On failure, returns false and leaves the cause in
+    /// <see cref="Errno"/>.
+    /// </summary>
+    /// <remarks>
+    /// Threads created by this thread start at nice 0. This matters because completing a task here may create a thread pool thread.
+    /// </remarks>
     public static bool TrySetNice(int nice)
     {
         var priority = 0;   // the only valid priority for SCHED_OTHER
-        return SetScheduler((int)CallingThread, SchedOther | SchedResetOnFork, &priority) == 0 && SetPriority(PrioProcess, CallingThread, nice) == 0;
+        return SetScheduler((int)CallingThread, SchedOther | SchedResetOnFork, &priority) == 0
+            && SetPriority(PrioProcess, CallingThread, nice) == 0;
     }
 
     /// <summary>Returns the CPU time that the calling thread has used.</summary>
@@ -192,7 +206,8 @@ public static unsafe partial class Libc
     {
         var descriptor = Socket(NetlinkFamily, RawSocket | FileCalls.CloseOnExec, protocol);
         if (descriptor < 0) return descriptor;
-        var address = stackalloc int[3] { NetlinkFamily, 0, groups };   // sockaddr_nl: family and padding, port ID (0: assigned by the kernel), groups.
+        // sockaddr_nl: family and padding, port ID (0: assigned by the kernel), groups.
+        var address = stackalloc int[3] { NetlinkFamily, 0, groups };
         if (Bind(descriptor, address, 3 * sizeof(int)) == 0) return descriptor;
         _ = Close(descriptor);
         return -1;

@@ -14,7 +14,9 @@ public static unsafe partial class ProcessCalls
     /// <summary>Flags for <see cref="SetSpawnFlags"/> that reset signal handlers and the signal mask, and start a new session.</summary>
     public const short SpawnResetSignalsAndSession = 0x4 | 0x8 | 0x80;
 
-    /// <summary>A buffer size large enough for <c>posix_spawnattr_t</c>, <c>posix_spawn_file_actions_t</c> or <c>sigset_t</c> in any C library.</summary>
+    /// <summary>
+    /// A buffer size large enough for <c>posix_spawnattr_t</c>, <c>posix_spawn_file_actions_t</c> or <c>sigset_t</c> in any C library.
+    /// </summary>
     public const int OpaqueStructBytes = 1024;
 
     private const int PrSetChildSubreaper = 36;
@@ -57,7 +59,8 @@ public static unsafe partial class ProcessCalls
     public static int OpenPidfd(int process) => (int)SystemCall(PidfdOpen, process, 0, 0, 0);
 
     /// <summary>Sends a signal through a pidfd from <see cref="OpenPidfd"/>.</summary>
-    public static void SignalViaPidfd(int processDescriptor, int signal) => _ = SystemCall(PidfdSendSignal, processDescriptor, signal, 0, 0);
+    public static void SignalViaPidfd(int processDescriptor, int signal) =>
+        _ = SystemCall(PidfdSendSignal, processDescriptor, signal, 0, 0);
 
     [LibraryImport("libc", EntryPoint = "kill", SetLastError = true)]
     public static partial int Kill(int process, int signal);

@@ -8,7 +8,10 @@ public readonly record struct ProcessKey(int Id, ulong Start);
 
 /// <summary>The fields of /proc/PID/stat that the keeper uses.</summary>
 /// <param name="IsZombie">Whether the process is a zombie: it has exited and has no threads left, but has not been reaped.</param>
-/// <param name="HasEnvironment">Whether the process has an environment or is about to get one. False for kernel threads, exiting processes and processes started with an empty environment.</param>
+/// <param name="HasEnvironment">
+/// Whether the process has an environment or is about to get one. False for kernel threads, exiting processes and processes started with an
+/// empty environment.
+/// </param>
 public readonly record struct ProcessEntry(ProcessKey Key, int Parent, int Session, bool IsZombie, bool HasEnvironment)
 {
     // Field indexes, counted after the command name, which is in parentheses and may contain any character.
@@ -46,8 +49,10 @@ public readonly record struct ProcessEntry(ProcessKey Key, int Parent, int Sessi
             int.Parse(fields[ParentField], CultureInfo.InvariantCulture),
             int.Parse(fields[SessionField], CultureInfo.InvariantCulture),
             hasExited && int.Parse(fields[ThreadsField], CultureInfo.InvariantCulture) <= 1,
-            !hasExited && (uint.Parse(fields[FlagsField], CultureInfo.InvariantCulture) & (ExitingFlag | KernelThreadFlag)) == 0 && fields.Length > EnvironmentEndField
-                && (fields[CodeStartField] == "0" || fields[EnvironmentEndField] != fields[EnvironmentStartField]));   // During execve, the code address and the end of the environment are not set yet.
+            !hasExited && (uint.Parse(fields[FlagsField], CultureInfo.InvariantCulture) & (ExitingFlag | KernelThreadFlag)) == 0
+                && fields.Length > EnvironmentEndField
+                // During execve, the code address and the end of the environment are not set yet.
+                && (fields[CodeStartField] == "0" || fields[EnvironmentEndField] != fields[EnvironmentStartField]));
     }
 
     /// <summary>Enumerates all processes on the host.</summary>
@@ -55,7 +60,9 @@ public readonly record struct ProcessEntry(ProcessKey Key, int Parent, int Sessi
     {
         foreach (var path in Directory.EnumerateDirectories("/proc"))
         {
-            if (int.TryParse(Path.GetFileName(path.AsSpan()), NumberStyles.None, CultureInfo.InvariantCulture, out var process) && Read(process) is { } entry) yield return entry;
+            if (int.TryParse(Path.GetFileName(path.AsSpan()), NumberStyles.None, CultureInfo.InvariantCulture, out var process)
+                && Read(process) is { } entry)
+                yield return entry;
         }
     }
 }

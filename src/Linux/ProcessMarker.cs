@@ -5,14 +5,18 @@ namespace Membership.Linux;
 /// <summary>Identifies processes by a marker variable that was put into their environment when they were started.</summary>
 public static class ProcessMarker
 {
-    /// <summary>The interval for rechecking a process that is in execve. That takes microseconds, or milliseconds on a busy host. Retries are limited, so that an unrelated process stuck there cannot delay a stop for long.</summary>
+    /// <summary>
+    /// The interval for rechecking a process that is in execve. That takes microseconds, or milliseconds on a busy host. Retries are
+    /// limited, so that an unrelated process stuck there cannot delay a stop for long.
+    /// </summary>
     private static readonly TimeSpan ExecRetryInterval = TimeSpan.FromMilliseconds(1);
     private const int ExecAttemptsMax = 500;
 
     private const int InitialBufferBytes = 64 * 1024;   // The buffer grows for larger environments.
 
     /// <summary>
-    /// Returns whether a process has the marker in its environment. The kernel shows an empty environment during execve, so such a process is rechecked. Otherwise a stop could be reported while the process is still running.
+    /// Returns whether a process has the marker in its environment. The kernel shows an empty environment during execve, so such a process
+    /// is rechecked. Otherwise a stop could be reported while the process is still running.
     /// </summary>
     public static bool HasMarker(ProcessEntry process, ReadOnlySpan<byte> marker)
     {
@@ -26,7 +30,10 @@ public static class ProcessMarker
         }
     }
 
-    /// <summary>Returns whether a file in /proc/PID contains the bytes, or null if it is empty. It uses a single read, because an execve between two reads could truncate the contents.</summary>
+    /// <summary>
+    /// Returns whether a file in /proc/PID contains the bytes, or null if it is empty. It uses a single read, because an execve between two
+    /// reads could truncate the contents.
+    /// </summary>
     public static bool? ProcFileContains(int process, string file, ReadOnlySpan<byte> bytes)
     {
         try

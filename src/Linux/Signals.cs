@@ -8,7 +8,9 @@ public static partial class Signals
     private const int SigHup = 1;
     private const nint SigDefault = 0;
 
-    /// <summary>Runs an action each time the signal arrives, instead of the signal's default behavior, until the registration is disposed.</summary>
+    /// <summary>
+    /// Runs an action each time the signal arrives, instead of the signal's default behavior, until the registration is disposed.
+    /// </summary>
     public static PosixSignalRegistration Register(PosixSignal signal, Action action)
     {
         // .NET does not handle a signal that was ignored at process start, and nohup ignores SIGHUP. Reset it, or reloading would not work.

@@ -8,7 +8,10 @@ using Membership.Totem;
 
 namespace Membership.Node;
 
-/// <summary>Receives a node's events in order. Payloads are valid only during the call. Every method does nothing by default, so implement only those you need.</summary>
+/// <summary>
+/// Receives a node's events in order. Payloads are valid only during the call. Every method does nothing by default, so implement only
+/// those you need.
+/// </summary>
 public interface INodeObserver
 {
     /// <summary>Delivers a raw ring message in total order.</summary>
@@ -21,22 +24,32 @@ public interface INodeObserver
     {
     }
 
-    /// <summary>Reports a change of the quorum state or of the view it applies to. Called in total order, after that view has been delivered.</summary>
+    /// <summary>
+    /// Reports a change of the quorum state or of the view it applies to. Called in total order, after that view has been delivered.
+    /// </summary>
     void QuorumChanged(QuorumState state)
     {
     }
 
-    /// <summary>Reports a change of the active cluster configuration or of the members' configuration files. The host applies the result by calling <see cref="MembershipNode.Reconfigure"/>.</summary>
+    /// <summary>
+    /// Reports a change of the active cluster configuration or of the members' configuration files. The host applies the result by calling
+    /// <see cref="MembershipNode.Reconfigure"/>.
+    /// </summary>
     void ConfigurationChanged(ClusterConfigurationState state)
     {
     }
 
-    /// <summary>Asks the host to reload this node's configuration file and pass the result to <see cref="MembershipNode.OnFileRead"/>.</summary>
+    /// <summary>
+    /// Asks the host to reload this node's configuration file and pass the result to <see cref="MembershipNode.OnFileRead"/>.
+    /// </summary>
     void ReloadRequested()
     {
     }
 
-    /// <summary>Reports the outcome of <see cref="MembershipNode.ChangeQuorum"/>. The error is null on success, or else the reason for the rejection.</summary>
+    /// <summary>
+    /// Reports the outcome of <see cref="MembershipNode.ChangeQuorum"/>. The error is null on success, or else the reason for the
+    /// rejection.
+    /// </summary>
     void QuorumChangeDone(ulong tag, NodeText? error)
     {
     }
@@ -51,12 +64,17 @@ public interface INodeObserver
     {
     }
 
-    /// <summary>Reports that an accepted local group message was not delivered, because it was ordered after its sender had left the group.</summary>
+    /// <summary>
+    /// Reports that an accepted local group message was not delivered, because it was ordered after its sender had left the group.
+    /// </summary>
     void GroupMessageDropped(ulong counter)
     {
     }
 
-    /// <summary>Reports that an accepted local message will not be delivered anywhere. This happens only when the node leaves. A message that was ordered but not yet delivered locally is not reported, because other nodes may still deliver it.</summary>
+    /// <summary>
+    /// Reports that an accepted local message will not be delivered anywhere. This happens only when the node leaves. A message that was
+    /// ordered but not yet delivered locally is not reported, because other nodes may still deliver it.
+    /// </summary>
     void MessageFailed(ulong counter)
     {
     }
@@ -71,22 +89,34 @@ public interface INodeObserver
     {
     }
 
-    /// <summary>Asks the local keeper to start a resource. The host passes the result to <see cref="MembershipNode.OnResourceStarted"/> or <see cref="MembershipNode.OnResourceEnded"/>.</summary>
+    /// <summary>
+    /// Asks the local keeper to start a resource. The host passes the result to <see cref="MembershipNode.OnResourceStarted"/> or
+    /// <see cref="MembershipNode.OnResourceEnded"/>.
+    /// </summary>
     void StartResource(ResourceSpec spec, ulong startNumber)
     {
     }
 
-    /// <summary>Asks the local keeper to stop the resource instance with this start number, and to kill it after the timeout. See <see cref="IFailoverEffects.StopResource"/>.</summary>
+    /// <summary>
+    /// Asks the local keeper to stop the resource instance with this start number, and to kill it after the timeout. See
+    /// <see cref="IFailoverEffects.StopResource"/>.
+    /// </summary>
     void StopResource(string name, ulong startNumber, TimeSpan? within)
     {
     }
 
-    /// <summary>Asks the local keeper to perform a fencing action on another node. The host passes the result to <see cref="MembershipNode.OnPower"/>.</summary>
+    /// <summary>
+    /// Asks the local keeper to perform a fencing action on another node. The host passes the result to
+    /// <see cref="MembershipNode.OnPower"/>.
+    /// </summary>
     void RunFencingAction(PowerOrder order)
     {
     }
 
-    /// <summary>Reports that all members know which resources the local keeper holds, so the host may start renewing its lease. Until then, the lease from the previous daemon runs down. Called before the first command to the keeper, and may be repeated.</summary>
+    /// <summary>
+    /// Reports that all members know which resources the local keeper holds, so the host may start renewing its lease. Until then, the
+    /// lease from the previous daemon runs down. Called before the first command to the keeper, and may be repeated.
+    /// </summary>
     void KeeperKnown()
     {
     }
@@ -96,7 +126,9 @@ public interface INodeObserver
     {
     }
 
-    /// <summary>Reports that the operation with this number from <see cref="MembershipNode.Operate"/> has been committed to the resource table.</summary>
+    /// <summary>
+    /// Reports that the operation with this number from <see cref="MembershipNode.Operate"/> has been committed to the resource table.
+    /// </summary>
     void OperationDone(ulong number)
     {
     }
@@ -133,7 +165,9 @@ public abstract record NodeLogEvent
     /// <summary>The state of one link to one peer changed.</summary>
     public sealed record Link(NodeId Node, LinkId LinkId, LinkState State) : NodeLogEvent;
 
-    /// <summary>A member's replicated tables diverged from the other members' at the same log position. All members adopt one of the states.</summary>
+    /// <summary>
+    /// A member's replicated tables diverged from the other members' at the same log position. All members adopt one of the states.
+    /// </summary>
     public sealed record TablesDiverged(NodeId Node, LogPosition Position) : NodeLogEvent;
 
     /// <summary>The locks held by the clients of a lost daemon were released.</summary>

@@ -7,12 +7,18 @@ using Membership.Totem;
 
 namespace Membership.Node;
 
-/// <summary>Routes each layer's effects to the other layers or to the host. Frames pass through immediately. Peer state changes are queued until the end
-/// of the input that caused them, so that no layer is re-entered while it iterates over its own state.</summary>
-internal sealed class LayerEffectRouter(LinkLayer links, TotemNode totem, QuorumNode quorum, CpgNode groups, TableReplica[] replicas, NodeTable nodes, DecisionLog? decisions)
+/// <summary>
+/// Routes each layer's effects to the other layers or to the host. Frames pass through immediately. Peer state changes are queued until the
+/// end of the input that caused them, so that no layer is re-entered while it iterates over its own state.
+/// </summary>
+internal sealed class LayerEffectRouter(
+    LinkLayer links, TotemNode totem, QuorumNode quorum, CpgNode groups, TableReplica[] replicas, NodeTable nodes, DecisionLog? decisions)
     : ILinkEffects, ITotemEffects, IQuorumEffects, ICpgEffects
 {
-    /// <summary>Client messages are rejected while the send queue holds this many bytes, or one token visit's worth if that is more. This bounds how long clients can delay quorum, lock and resource messages.</summary>
+    /// <summary>
+    /// Client messages are rejected while the send queue holds this many bytes, or one token visit's worth if that is more. This bounds how
+    /// long clients can delay quorum, lock and resource messages.
+    /// </summary>
     public const int ClientQueueBytesMax = 1024 * 1024;
 
     private readonly Queue<(byte Service, DeliveryLevel Level, LatencyHint LatencyHint, byte[] Payload)> _controlMessages = new();
@@ -29,9 +35,13 @@ internal sealed class LayerEffectRouter(LinkLayer links, TotemNode totem, Quorum
 
     private sealed record PendingSettings(LinkOptions Links, TotemOptions Totem);
 
-    private readonly record struct PeerUpdate(NodeId Peer, IncarnationId Incarnation, PeerState State, PeerChangeReason Reason, NodeSet? ReachableNodes);
+    private readonly record struct PeerUpdate(
+        NodeId Peer, IncarnationId Incarnation, PeerState State, PeerChangeReason Reason, NodeSet? ReachableNodes);
 
-    /// <summary>The number of control messages waiting for space in the ring's send queue. It is bounded by one view's quorum messages, one join list and the sessions' group requests.</summary>
+    /// <summary>
+    /// The number of control messages waiting for space in the ring's send queue. It is bounded by one view's quorum messages, one join
+    /// list and the sessions' group requests.
+    /// </summary>
     public int WaitingControlMessageCount => _controlMessages.Count;
 
     /// <summary>The kinds of deliveries since this property was last reset.</summary>
@@ -43,7 +53,10 @@ internal sealed class LayerEffectRouter(LinkLayer links, TotemNode totem, Quorum
         _host = host;
     }
 
-    /// <summary>Schedules new settings, which the layers adopt once no member is between two rings. The host already uses the new node table, so node sets are translated for it until then.</summary>
+    /// <summary>
+    /// Schedules new settings, which the layers adopt once no member is between two rings. The host already uses the new node table, so
+    /// node sets are translated for it until then.
+    /// </summary>
     public void Reconfigure(LinkOptions nextLinks, TotemOptions nextTotem)
     {
         _hostNodes = nextTotem.Nodes;
@@ -65,12 +78,16 @@ internal sealed class LayerEffectRouter(LinkLayer links, TotemNode totem, Quorum
     private TotemLogEvent ToHostPositions(TotemLogEvent totemEvent) => ReferenceEquals(_nodes, _hostNodes) ? totemEvent : totemEvent switch
     {
         TotemLogEvent.ConsensusReached consensus => consensus with { Members = ToHostPositions(consensus.Members) },
-        TotemLogEvent.Committing committing => committing with { Members = ToHostPositions(committing.Members), Proposal = ToHostPositions(committing.Proposal) },
-        TotemLogEvent.CommitRefused refused => refused with { Proposed = ToHostPositions(refused.Proposed), LocalProposal = ToHostPositions(refused.LocalProposal) },
+        TotemLogEvent.Committing committing =>
+            committing with { Members = ToHostPositions(committing.Members), Proposal = ToHostPositions(committing.Proposal) },
+        TotemLogEvent.CommitRefused refused =>
+            refused with { Proposed = ToHostPositions(refused.Proposed), LocalProposal = ToHostPositions(refused.LocalProposal) },
         _ => totemEvent,
     };
 
-    /// <summary>Passes queued peer state changes to the ring, and the ring's queued requests to the link layer, until nothing is left.</summary>
+    /// <summary>
+    /// Passes queued peer state changes to the ring, and the ring's queued requests to the link layer, until nothing is left.
+    /// </summary>
     public void DrainPeerUpdates()
     {
         while (true)
@@ -96,20 +113,28 @@ internal sealed class LayerEffectRouter(LinkLayer links, TotemNode totem, Quorum
         }
     }
 
-    /// <summary>Submits a client message. It is rejected while control messages are waiting for queue space, so that it cannot overtake them.</summary>
+    /// <summary>
+    /// Submits a client message. It is rejected while control messages are waiting for queue space, so that it cannot overtake them.
+    /// </summary>
     public SubmitResult SubmitClientMessage(ReadOnlySpan<byte> header, ReadOnlySpan<byte> payload, DeliveryLevel level, byte service)
     {
         FillRingSendQueue();
-        return _controlMessages.Count > 0 || totem.QueuedBytes >= Math.Max(ClientQueueBytesMax, totem.BytesPerTokenVisitMax) ? new SubmitResult(SubmitStatus.QueueFull, 0) : totem.Submit(header, payload, level, service);
+        return _controlMessages.Count > 0 || totem.QueuedBytes >= Math.Max(ClientQueueBytesMax, totem.BytesPerTokenVisitMax)
+            ? new SubmitResult(SubmitStatus.QueueFull, 0)
+            : totem.Submit(header, payload, level, service);
     }
 
     /// <summary>The host's observer for the current input.</summary>
     public INodeObserver Observer => _host.Observer;
 
     /// <summary>Queues a replication message for safe delivery. The message is never rejected.</summary>
-    public void SubmitSafe(ReadOnlySpan<byte> payload, LatencyHint latencyHint = LatencyHint.AnyMemberWaits) => EnqueueControlMessage(RingServiceId.Quorum, payload, DeliveryLevel.Safe, latencyHint);
+    public void SubmitSafe(ReadOnlySpan<byte> payload, LatencyHint latencyHint = LatencyHint.AnyMemberWaits) =>
+        EnqueueControlMessage(RingServiceId.Quorum, payload, DeliveryLevel.Safe, latencyHint);
 
-    /// <summary>Queues a problem report for the hosts of all members and drops any earlier report that is still queued here. Hosts resend their report in each view.</summary>
+    /// <summary>
+    /// Queues a problem report for the hosts of all members and drops any earlier report that is still queued here. Hosts resend their
+    /// report in each view.
+    /// </summary>
     public void SubmitProblemReport(ReadOnlySpan<byte> payload)
     {
         DropControlMessages(RingServiceId.ProblemReports);
@@ -119,14 +144,18 @@ internal sealed class LayerEffectRouter(LinkLayer links, TotemNode totem, Quorum
     /// <summary>Notifies the ring that leases are in use, so that it no longer holds an idle token for long.</summary>
     public void EnableLeases() => totem.HasLeases = true;
 
-    /// <summary>Raises the ring sequence number to the new era, so that the durable ring sequence reservation also keeps eras increasing across restarts.</summary>
+    /// <summary>
+    /// Raises the ring sequence number to the new era, so that the durable ring sequence reservation also keeps eras increasing across
+    /// restarts.
+    /// </summary>
     public void EraBegan(ulong era)
     {
         totem.RaiseRingSequence(era, this);
         _host.Observer.EraBegan(era);
     }
 
-    public void TablesDiverged(NodeId node, LogPosition position) => _host.Observer.LogEvent(new NodeLogEvent.TablesDiverged(node, position));
+    public void TablesDiverged(NodeId node, LogPosition position) =>
+        _host.Observer.LogEvent(new NodeLogEvent.TablesDiverged(node, position));
 
     public void PersistTables(PersistedTableState record) => _host.PersistTables(record);
 
@@ -156,29 +185,37 @@ internal sealed class LayerEffectRouter(LinkLayer links, TotemNode totem, Quorum
         }
     }
 
-    /// <summary>Returns true for quorum messages and state exchange reports. They grow with the configuration, so they are exempt from a small ring.message_max.</summary>
+    /// <summary>
+    /// Returns true for quorum messages and state exchange reports. They grow with the configuration, so they are exempt from a small
+    /// ring.message_max.
+    /// </summary>
     /// <remarks>
     /// A member with an older release discards them above that limit and then waits, which is safe. Operations and snapshot chunks are not
     /// exempt, because a member that missed one would continue with a diverged table.
     /// </remarks>
     private static bool IsEssentialMessage(byte service, byte[] payload) =>
-        service == RingServiceId.Quorum && (payload[0] < ReplicationOptions.FirstResourceMessageKind || ReplicationNode.IsStateReport(payload));
+        service == RingServiceId.Quorum
+        && (payload[0] < ReplicationOptions.FirstResourceMessageKind || ReplicationNode.IsStateReport(payload));
 
     private void NotifyReplicas(QuorumState state)
     {
         foreach (var replica in replicas) replica.OnQuorumState(_now, state);
     }
 
-    private void EnqueueControlMessage(byte service, ReadOnlySpan<byte> payload, DeliveryLevel level = DeliveryLevel.Agreed, LatencyHint latencyHint = LatencyHint.AnyMemberWaits)
+    private void EnqueueControlMessage(
+        byte service,
+        ReadOnlySpan<byte> payload,
+        DeliveryLevel level = DeliveryLevel.Agreed,
+        LatencyHint latencyHint = LatencyHint.AnyMemberWaits)
     {
         _controlMessages.Enqueue((service, level, latencyHint, payload.ToArray()));
         _hasNewControlMessages = true;
     }
 
     /// <summary>
-    /// Drops a service's messages that have not reached the ring's send queue. This is safe for quorum and replication at a regular view: their
-    /// messages carry the ring id of their view and are ignored on any other ring (I32), and both layers resend what is needed in the new view.
-    /// Without the drop, stale messages would accumulate during repeated view changes in which no token rotates.
+    /// Drops a service's messages that have not reached the ring's send queue. This is safe for quorum and replication at a regular view:
+    /// their messages carry the ring id of their view and are ignored on any other ring (I32), and both layers resend what is needed in the
+    /// new view. Without the drop, stale messages would accumulate during repeated view changes in which no token rotates.
     /// </summary>
     private void DropControlMessages(byte service)
     {
@@ -213,13 +250,16 @@ internal sealed class LayerEffectRouter(LinkLayer links, TotemNode totem, Quorum
         _host.Observer.LogEvent(new NodeLogEvent.Peer(peer, incarnation, state, reason));
     }
 
-    void ILinkEffects.PeerConnectivityReported(NodeId peer, IncarnationId incarnation, NodeSet hears) => _peerUpdates.Enqueue(new PeerUpdate(peer, incarnation, default, default, hears));
+    void ILinkEffects.PeerConnectivityReported(NodeId peer, IncarnationId incarnation, NodeSet hears) =>
+        _peerUpdates.Enqueue(new PeerUpdate(peer, incarnation, default, default, hears));
 
-    void ILinkEffects.LinkChanged(NodeId peer, LinkId link, LinkState state) => _host.Observer.LogEvent(new NodeLogEvent.Link(peer, link, state));
+    void ILinkEffects.LinkChanged(NodeId peer, LinkId link, LinkState state) =>
+        _host.Observer.LogEvent(new NodeLogEvent.Link(peer, link, state));
 
     void ILinkEffects.FrameLimitChanged(int frameBytesMax) => totem.SetFrameSizeLimit(frameBytesMax);
 
-    void ILinkEffects.IncompatiblePeerDetected(NodeId peer, string local, string remote) => _host.Observer.LogEvent(new NodeLogEvent.Incompatible(peer, local, remote));
+    void ILinkEffects.IncompatiblePeerDetected(NodeId peer, string local, string remote) =>
+        _host.Observer.LogEvent(new NodeLogEvent.Incompatible(peer, local, remote));
 
     void ITotemEffects.Send(NodeSet targets, ReadOnlySpan<byte> packet) => links.Send(_now, targets, packet, this);
 

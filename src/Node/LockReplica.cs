@@ -6,13 +6,19 @@ using Membership.Totem;
 
 namespace Membership.Node;
 
-/// <summary>This node's replica of the lock table. Locks are replicated separately from resources, so a member whose release lacks locks blocks only locks.</summary>
+/// <summary>
+/// This node's replica of the lock table. Locks are replicated separately from resources, so a member whose release lacks locks blocks only
+/// locks.
+/// </summary>
 internal sealed class LockReplica : TableReplica, ILockEffects
 {
     /// <summary>An upper bound on the size of the header that replication adds to an operation.</summary>
     private const int OperationHeaderBytesMax = 64;
 
-    /// <summary>The ratio of the message limit to the maximum snapshot chunk size. A chunk can overshoot its size by one entry, so it must stay well below the limit.</summary>
+    /// <summary>
+    /// The ratio of the message limit to the maximum snapshot chunk size. A chunk can overshoot its size by one entry, so it must stay well
+    /// below the limit.
+    /// </summary>
     private const int ChunksPerMessage = 4;
 
     /// <param name="messageBytesMax">The ring's message size limit. The ring drops larger messages.</param>
@@ -20,7 +26,8 @@ internal sealed class LockReplica : TableReplica, ILockEffects
     {
         options = options with { SnapshotChunkBytes = Math.Min(options.SnapshotChunkBytes, messageBytesMax / ChunksPerMessage) };
         Locks = new LockNode(options.Self, incarnation, resources) { OperationBytesMax = messageBytesMax - OperationHeaderBytesMax };
-        Replication = new ReplicationNode(options with { FirstMessageKind = FirstMessageKind, ServesRemoteClients = true }, incarnation, [Locks], null);
+        Replication = new ReplicationNode(
+            options with { FirstMessageKind = FirstMessageKind, ServesRemoteClients = true }, incarnation, [Locks], null);
     }
 
     public LockNode Locks { get; }
@@ -33,7 +40,10 @@ internal sealed class LockReplica : TableReplica, ILockEffects
 
     public override Instant NextDeadline => Replication.NextDeadline < Locks.NextDeadline ? Replication.NextDeadline : Locks.NextDeadline;
 
-    /// <summary>Starts processing an input. If the lease expired, for example during a stall, all local locks are declared lost before the input can renew the lease.</summary>
+    /// <summary>
+    /// Starts processing an input. If the lease expired, for example during a stall, all local locks are declared lost before the input can
+    /// renew the lease.
+    /// </summary>
     public override void BeginInput(Instant now)
     {
         Locks.IsLeaseExpired = now >= Replication.LeaseExpiresAt;
@@ -48,7 +58,9 @@ internal sealed class LockReplica : TableReplica, ILockEffects
 
     public override void EndInput(Instant now)
     {
-        if (Locks.HasPendingWork) Locks.ProcessPendingWork(Replication.LastCompletedOperation, now + Replication.LeaseExpiryWait, hasLease: now < Replication.LeaseExpiresAt, this);
+        if (Locks.HasPendingWork)
+            Locks.ProcessPendingWork(
+                Replication.LastCompletedOperation, now + Replication.LeaseExpiryWait, hasLease: now < Replication.LeaseExpiresAt, this);
         base.EndInput(now);
     }
 
@@ -59,9 +71,11 @@ internal sealed class LockReplica : TableReplica, ILockEffects
         // Sessions are notified through lock events instead.
     }
 
-    ulong ILockEffects.SubmitLockOperation(ReadOnlySpan<byte> operation, LatencyHint latencyHint) => Replication.Submit(0, operation, this, latencyHint);
+    ulong ILockEffects.SubmitLockOperation(ReadOnlySpan<byte> operation, LatencyHint latencyHint) =>
+        Replication.Submit(0, operation, this, latencyHint);
 
     void ILockEffects.OnLockEvent(in LockEvent lockEvent) => Router.Observer.OnLockEvent(lockEvent);
 
-    void ILockEffects.LocksFreed(LocksFreedByDaemonFailure freed) => Router.Observer.LogEvent(new NodeLogEvent.LocksFreed(freed, Replication.Position));
+    void ILockEffects.LocksFreed(LocksFreedByDaemonFailure freed) =>
+        Router.Observer.LogEvent(new NodeLogEvent.LocksFreed(freed, Replication.Position));
 }

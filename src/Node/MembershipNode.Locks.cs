@@ -16,10 +16,14 @@ public sealed partial class MembershipNode
     /// <summary>The local time until which this node's clients may use their locks.</summary>
     public Instant LockLeaseExpiresAt => _locks.Replication.LeaseExpiresAt;
 
-    /// <summary>The members whose missing state report blocks all lock operations. They have not reported yet, or run a release without locks.</summary>
+    /// <summary>
+    /// The members whose missing state report blocks all lock operations. They have not reported yet, or run a release without locks.
+    /// </summary>
     public IReadOnlyList<NodeId> NodesBlockingLocks => _locks.Replication.MembersYetToReport;
 
-    /// <summary>Opens a lock session for a client and returns its number. The client must keep renewing the session with <see cref="ExtendLocks"/>.</summary>
+    /// <summary>
+    /// Opens a lock session for a client and returns its number. The client must keep renewing the session with <see cref="ExtendLocks"/>.
+    /// </summary>
     public uint OpenLocks(Instant now, INodeEffects effects)
     {
         BeginInput(now, effects);
@@ -28,7 +32,10 @@ public sealed partial class MembershipNode
         return session;
     }
 
-    /// <summary>Renews a session's lease and returns the time until which it may use its locks. Returns null if the session has ended and lost its locks.</summary>
+    /// <summary>
+    /// Renews a session's lease and returns the time until which it may use its locks. Returns null if the session has ended and lost its
+    /// locks.
+    /// </summary>
     public Instant? ExtendLocks(Instant now, uint session, INodeEffects effects)
     {
         BeginInput(now, effects);
@@ -37,7 +44,10 @@ public sealed partial class MembershipNode
         return until;
     }
 
-    /// <summary>Migrates a session and all its locks from another node to a new, unused local session. The client must have stopped using the other node. Returns false if too many operations are in flight.</summary>
+    /// <summary>
+    /// Migrates a session and all its locks from another node to a new, unused local session. The client must have stopped using the other
+    /// node. Returns false if too many operations are in flight.
+    /// </summary>
     public bool ResumeLocks(Instant now, uint session, SessionId former, INodeEffects effects)
     {
         BeginInput(now, effects);
@@ -84,7 +94,10 @@ public sealed partial class MembershipNode
         EndInput();
     }
 
-    /// <summary>Stores a lock's value for later holders. The session must hold the lock in a mode that allows writing. Returns false if too many operations are in flight.</summary>
+    /// <summary>
+    /// Stores a lock's value for later holders. The session must hold the lock in a mode that allows writing. Returns false if too many
+    /// operations are in flight.
+    /// </summary>
     public bool WriteLock(Instant now, uint session, ulong request, byte[] value, INodeEffects effects)
     {
         BeginInput(now, effects);
@@ -93,7 +106,10 @@ public sealed partial class MembershipNode
         return isAccepted;
     }
 
-    /// <summary>Revokes a session on any node at an operator's request. Its client loses all locks when its lease expires. Returns false if too many operations are in flight.</summary>
+    /// <summary>
+    /// Revokes a session on any node at an operator's request. Its client loses all locks when its lease expires. Returns false if too many
+    /// operations are in flight.
+    /// </summary>
     public bool RevokeLocks(Instant now, SessionId session, INodeEffects effects)
     {
         BeginInput(now, effects);

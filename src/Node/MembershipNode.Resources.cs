@@ -10,13 +10,18 @@ public sealed partial class MembershipNode
     /// <summary>This node's current view of all resources.</summary>
     public FailoverState Resources => _resources.Failover.State;
 
-    /// <summary>Predicts the effect of a failure on the resources. Null if this node's view cannot make decisions or no resource is at stake.</summary>
+    /// <summary>
+    /// Predicts the effect of a failure on the resources. Null if this node's view cannot make decisions or no resource is at stake.
+    /// </summary>
     public Forecast? FailoverForecast => _resources.Failover.Forecast;
 
     /// <summary>The replication state of the resource table, including its log position. Callers must only read from it.</summary>
     public ReplicationNode Replication => _resources.Replication;
 
-    /// <summary>Submits an operator command for resources and returns its number, or 0 if too many are in flight. <see cref="INodeObserver.OperationDone"/> reports the number once the command is committed.</summary>
+    /// <summary>
+    /// Submits an operator command for resources and returns its number, or 0 if too many are in flight.
+    /// <see cref="INodeObserver.OperationDone"/> reports the number once the command is committed.
+    /// </summary>
     public ulong Operate(Instant now, Operation operation, INodeEffects effects)
     {
         BeginInput(now, effects);
@@ -25,10 +30,15 @@ public sealed partial class MembershipNode
         return number;
     }
 
-    /// <summary>Cancels a pending operation so that it cannot take effect later. An operation that is currently being ordered may still take effect.</summary>
+    /// <summary>
+    /// Cancels a pending operation so that it cannot take effect later. An operation that is currently being ordered may still take effect.
+    /// </summary>
     public void CancelOperation(ulong number) => _resources.CancelOperation(number);
 
-    /// <summary>Reports the resources that the local keeper holds. Null means that the keeper has been unresponsive for too long to be given resources.</summary>
+    /// <summary>
+    /// Reports the resources that the local keeper holds. Null means that the keeper has been unresponsive for too long to be given
+    /// resources.
+    /// </summary>
     public void OnKeeper(Instant now, IReadOnlyList<HeldResource>? held, INodeEffects effects)
     {
         BeginInput(now, effects);
@@ -37,7 +47,10 @@ public sealed partial class MembershipNode
         EndInput();
     }
 
-    /// <summary>Reports that the connection to the keeper closed and commands in flight were lost. No further commands are issued until <see cref="OnKeeper"/> is called.</summary>
+    /// <summary>
+    /// Reports that the connection to the keeper closed and commands in flight were lost. No further commands are issued until
+    /// <see cref="OnKeeper"/> is called.
+    /// </summary>
     public void OnKeeperLost() => _resources.Failover.OnKeeperLost();
 
     /// <summary>The resources for which the local keeper should check whether an unmanaged instance is running.</summary>
@@ -59,7 +72,10 @@ public sealed partial class MembershipNode
         EndInput();
     }
 
-    /// <summary>Moves this node's resources to other nodes before a shutdown. Call <see cref="Leave"/> once <see cref="HasReleasedResources"/> is true.</summary>
+    /// <summary>
+    /// Moves this node's resources to other nodes before a shutdown. Call <see cref="Leave"/> once <see cref="HasReleasedResources"/> is
+    /// true.
+    /// </summary>
     public void ReleaseResources(Instant now, INodeEffects effects)
     {
         BeginInput(now, effects);
@@ -73,7 +89,11 @@ public sealed partial class MembershipNode
     /// <summary>True if this node runs an exclusive resource, which would stay blocked if the daemon did not return.</summary>
     public bool HoldsExclusiveResource => _resources.Failover.HoldsExclusive;
 
-    /// <summary>Announces a daemon restart during which the resources keep running. Once <see cref="IsRestartAcknowledged"/> is true, extend their lease by the given time, counted from before this call, then call <see cref="Leave"/>. Returns false if the other nodes would not wait.</summary>
+    /// <summary>
+    /// Announces a daemon restart during which the resources keep running. Once <see cref="IsRestartAcknowledged"/> is true, extend their
+    /// lease by the given time, counted from before this call, then call <see cref="Leave"/>. Returns false if the other nodes would not
+    /// wait.
+    /// </summary>
     /// <param name="time">The time allowed for the next daemon to start, or null for no limit.</param>
     public bool KeepResources(Instant now, TimeSpan? time, INodeEffects effects)
     {
@@ -86,7 +106,9 @@ public sealed partial class MembershipNode
     /// <summary>True once the other nodes know of the restart and will not start this node's resources.</summary>
     public bool IsRestartAcknowledged => _resources.Failover.IsAwayKnown;
 
-    /// <summary>Reports that the keeper is shutting down permanently. It still stops its resources, which then move to other nodes.</summary>
+    /// <summary>
+    /// Reports that the keeper is shutting down permanently. It still stops its resources, which then move to other nodes.
+    /// </summary>
     public void OnKeeperLeaves(Instant now, INodeEffects effects)
     {
         BeginInput(now, effects);
@@ -113,7 +135,9 @@ public sealed partial class MembershipNode
         EndInput();
     }
 
-    /// <summary>Reports that a missing prerequisite of a resource, such as a network link or a disk, is available again on this node.</summary>
+    /// <summary>
+    /// Reports that a missing prerequisite of a resource, such as a network link or a disk, is available again on this node.
+    /// </summary>
     public void OnResourcePossible(Instant now, string name, INodeEffects effects)
     {
         BeginInput(now, effects);
@@ -137,7 +161,10 @@ public sealed partial class MembershipNode
         EndInput();
     }
 
-    /// <summary>Reports the result of <see cref="INodeObserver.RunFencingAction"/>. It comes from the keeper, or from the host if the keeper does not respond.</summary>
+    /// <summary>
+    /// Reports the result of <see cref="INodeObserver.RunFencingAction"/>. It comes from the keeper, or from the host if the keeper does
+    /// not respond.
+    /// </summary>
     public void OnPower(Instant now, ulong number, PowerAnswer answer, string reason, INodeEffects effects)
     {
         BeginInput(now, effects);
@@ -153,7 +180,10 @@ public sealed partial class MembershipNode
         EndInput();
     }
 
-    /// <summary>Reports the local watchdog's timeout, or zero if there is no usable watchdog. Call this before <see cref="OnKeeper"/> and before disarming the watchdog.</summary>
+    /// <summary>
+    /// Reports the local watchdog's timeout, or zero if there is no usable watchdog. Call this before <see cref="OnKeeper"/> and before
+    /// disarming the watchdog.
+    /// </summary>
     public void OnWatchdog(Instant now, TimeSpan time, INodeEffects effects)
     {
         BeginInput(now, effects);
@@ -161,7 +191,9 @@ public sealed partial class MembershipNode
         EndInput();
     }
 
-    /// <summary>Reports whether any local client has waited a long time for a lock that only an absent node, able to be quorate alone, could hold.</summary>
+    /// <summary>
+    /// Reports whether any local client has waited a long time for a lock that only an absent node, able to be quorate alone, could hold.
+    /// </summary>
     public void OnLocksWait(Instant now, bool areWaiting, INodeEffects effects)
     {
         BeginInput(now, effects);

@@ -12,14 +12,26 @@ namespace Membership.Node;
 /// <param name="Links">The link layer settings.</param>
 /// <param name="Totem">The ring settings.</param>
 /// <param name="Quorum">The quorum settings, already validated.</param>
-/// <param name="QuorumRecord">The last record that an earlier incarnation persisted through <see cref="INodeEffects.PersistQuorum"/>, or null on the first start.</param>
+/// <param name="QuorumRecord">
+/// The last record that an earlier incarnation persisted through <see cref="INodeEffects.PersistQuorum"/>, or null on the first start.
+/// </param>
 /// <param name="Groups">The process group limits.</param>
 /// <param name="Incarnation">The random 128-bit id of this incarnation.</param>
-/// <param name="RingSequence">The highest ring sequence number that an earlier incarnation may have used: the latest valid reservation.</param>
+/// <param name="RingSequence">
+/// The highest ring sequence number that an earlier incarnation may have used: the latest valid reservation.
+/// </param>
 /// <param name="ReservedUpTo">The highest ring sequence number already durably reserved for this incarnation.</param>
 /// <param name="Seed">The seed of the node's only random number generator.</param>
 public sealed record NodeStartOptions(
-    LinkOptions Links, TotemOptions Totem, QuorumOptions Quorum, QuorumRecord? QuorumRecord, CpgOptions Groups, IncarnationId Incarnation, ulong RingSequence, ulong ReservedUpTo, int Seed)
+    LinkOptions Links,
+    TotemOptions Totem,
+    QuorumOptions Quorum,
+    QuorumRecord? QuorumRecord,
+    CpgOptions Groups,
+    IncarnationId Incarnation,
+    ulong RingSequence,
+    ulong ReservedUpTo,
+    int Seed)
 {
     /// <summary>The cluster-wide part of this node's configuration file. Quorum stores it with the voter set.</summary>
     public string ConfigurationText { get; init; } = "";
@@ -36,11 +48,15 @@ public sealed record NodeStartOptions(
     /// <summary>The log that records this node's quorum and resource decisions with their inputs, or null to record nothing.</summary>
     public DecisionLog? DecisionRecorder { get; init; }
 
-    /// <summary>The last record that an earlier incarnation persisted through <see cref="INodeEffects.PersistTables"/>, or null on the first start.</summary>
+    /// <summary>
+    /// The last record that an earlier incarnation persisted through <see cref="INodeEffects.PersistTables"/>, or null on the first start.
+    /// </summary>
     public PersistedTableState? PersistedTables { get; init; }
 }
 
-/// <summary>The complete protocol stack of one node, as a deterministic state machine without I/O. Its inputs are datagrams, ticks and commands.</summary>
+/// <summary>
+/// The complete protocol stack of one node, as a deterministic state machine without I/O. Its inputs are datagrams, ticks and commands.
+/// </summary>
 /// <remarks>Single-threaded; the daemon, the simulator and the replayer run this same type.</remarks>
 public sealed partial class MembershipNode : IDisposable
 {
@@ -63,13 +79,16 @@ public sealed partial class MembershipNode : IDisposable
     {
         _links = new LinkLayer(start.Links, start.Incarnation, ciphers, new Random(start.Seed));
         _totem = new TotemNode(start.Totem, start.Incarnation.ShortId, start.RingSequence, start.ReservedUpTo, _links.FrameBytesMax);
-        _quorum = new QuorumNode(WithRingTimeouts(start.Quorum, start.Totem), start.Incarnation.ShortId, start.QuorumRecord, start.ConfigurationText);
+        _quorum = new QuorumNode(
+            WithRingTimeouts(start.Quorum, start.Totem), start.Incarnation.ShortId, start.QuorumRecord, start.ConfigurationText);
 
         // Cap the group message size at the ring's limit, because a group control message that the ring rejected would be lost.
         _groups = new CpgNode(start.Groups with { MessageBytesMax = Math.Min(start.Groups.MessageBytesMax, start.Totem.MessageBytesMax) });
         var tables = new ReplicationOptions { Self = start.Totem.Self, SupportedProtocolVersion = start.Quorum.SupportedProtocolVersion };
         _resources = new ResourceReplica(tables, start.Incarnation.ShortId, start.Resources, start.PersistedTables, start.DecisionRecorder);
-        _locks = new LockReplica(tables with { SnapshotChunkBytes = start.SnapshotChunkBytes, PendingOperationsMax = start.PendingLockOperationsMax }, start.Incarnation.ShortId, _resources.Failover, start.Totem.MessageBytesMax);
+        _locks = new LockReplica(
+            tables with { SnapshotChunkBytes = start.SnapshotChunkBytes, PendingOperationsMax = start.PendingLockOperationsMax },
+            start.Incarnation.ShortId, _resources.Failover, start.Totem.MessageBytesMax);
         _replicas = [_resources, _locks];
         _wiring = new LayerEffectRouter(_links, _totem, _quorum, _groups, _replicas, start.Totem.Nodes, start.DecisionRecorder);
         SetStallThresholds(start.Totem.LinkDownTimeout);
@@ -101,7 +120,10 @@ public sealed partial class MembershipNode : IDisposable
     /// <summary>The active cluster configuration and the state of the members' configuration files.</summary>
     public ClusterConfigurationState Configuration => _quorum.Configuration;
 
-    /// <summary>The nodes that the host must pass to <see cref="Reconfigure"/>, in ascending order: the configured nodes and the current ring members.</summary>
+    /// <summary>
+    /// The nodes that the host must pass to <see cref="Reconfigure"/>, in ascending order: the configured nodes and the current ring
+    /// members.
+    /// </summary>
     public IReadOnlyList<NodeId> RequiredNodes => [.. Configuration.RequiredNodes.Union(_totem.RequiredNodes).Order()];
 
     /// <summary>The process groups. Callers must only read from them.</summary>
@@ -116,14 +138,18 @@ public sealed partial class MembershipNode : IDisposable
     /// <summary>The link layer, exposed only for status queries.</summary>
     public LinkLayer Links => _links;
 
-    /// <summary>The reachable nodes, by their positions in the host's latest configuration, which the links may not have adopted yet.</summary>
+    /// <summary>
+    /// The reachable nodes, by their positions in the host's latest configuration, which the links may not have adopted yet.
+    /// </summary>
     public NodeSet ReachableNodes => _wiring.ToHostPositions(_links.ReachableNodes);
 
     /// <summary>The status of the peers, with positions as in <see cref="ReachableNodes"/>.</summary>
     public IReadOnlyList<PeerStatus> GetPeerStatuses(Instant now) =>
         [.. _links.GetPeerStatuses(now).Select(peer => peer with { Hears = _wiring.ToHostPositions(peer.Hears) })];
 
-    /// <summary>The number of malformed quorum messages since startup. A nonzero value indicates a bug or a node with an incompatible version.</summary>
+    /// <summary>
+    /// The number of malformed quorum messages since startup. A nonzero value indicates a bug or a node with an incompatible version.
+    /// </summary>
     public long MalformedQuorumMessageCount => _quorum.MalformedCount;
 
     /// <summary>An upper bound on all ring sequence numbers that this node has used or seen.</summary>
@@ -147,7 +173,10 @@ public sealed partial class MembershipNode : IDisposable
         EndInput();
     }
 
-    /// <summary>Handles a received datagram. <paramref name="source"/> is the node configured with the datagram's source address on that link, or null if there is none.</summary>
+    /// <summary>
+    /// Handles a received datagram. <paramref name="source"/> is the node configured with the datagram's source address on that link, or
+    /// null if there is none.
+    /// </summary>
     public void OnDatagram(Instant now, LinkId link, NodeId? source, ReadOnlySpan<byte> datagram, INodeEffects effects)
     {
         BeginInput(now, effects);
@@ -156,7 +185,9 @@ public sealed partial class MembershipNode : IDisposable
         _wiring.DrainPeerUpdates();
     }
 
-    /// <summary>Ends a receive batch: flushes queued sends and completes deliveries. Call this once after each batch of datagrams.</summary>
+    /// <summary>
+    /// Ends a receive batch: flushes queued sends and completes deliveries. Call this once after each batch of datagrams.
+    /// </summary>
     public void OnBatchEnd(Instant now, INodeEffects effects)
     {
         _isDiscarding = false;
@@ -177,21 +208,31 @@ public sealed partial class MembershipNode : IDisposable
         EndInput();
     }
 
-    /// <summary>Submits a raw ring message. An accepted message is either delivered on this node too, or reported through <see cref="INodeObserver.MessageFailed"/>.</summary>
+    /// <summary>
+    /// Submits a raw ring message. An accepted message is either delivered on this node too, or reported through
+    /// <see cref="INodeObserver.MessageFailed"/>.
+    /// </summary>
     public SubmitResult Submit(Instant now, ReadOnlySpan<byte> payload, DeliveryLevel level, INodeEffects effects)
     {
         _wiring.BeginInput(now, effects);
         return _wiring.SubmitClientMessage([], payload, level, RingServiceId.Raw);
     }
 
-    /// <summary>Sends a message to the group of a local membership. An accepted message is reported through <see cref="INodeObserver.GroupMessage"/>, <see cref="INodeObserver.GroupMessageDropped"/> or <see cref="INodeObserver.MessageFailed"/>. Call <see cref="OnSubmitted"/> after each batch.</summary>
+    /// <summary>
+    /// Sends a message to the group of a local membership. An accepted message is reported through
+    /// <see cref="INodeObserver.GroupMessage"/>, <see cref="INodeObserver.GroupMessageDropped"/> or
+    /// <see cref="INodeObserver.MessageFailed"/>. Call <see cref="OnSubmitted"/> after each batch.
+    /// </summary>
     public SendResult SendToGroup(Instant now, uint slot, ReadOnlySpan<byte> payload, DeliveryLevel level, INodeEffects effects)
     {
         _wiring.BeginInput(now, effects);
         return _groups.Send(slot, payload, level, _wiring);
     }
 
-    /// <summary>Joins a local session to a group; see <see cref="CpgNode.Join"/>. If this node holds the token, the change is reported before the method returns.</summary>
+    /// <summary>
+    /// Joins a local session to a group; see <see cref="CpgNode.Join"/>. If this node holds the token, the change is reported before the
+    /// method returns.
+    /// </summary>
     public JoinResult JoinGroup(Instant now, uint session, uint pid, string group, INodeEffects effects)
     {
         BeginInput(now, effects);
@@ -223,7 +264,10 @@ public sealed partial class MembershipNode : IDisposable
     /// <summary>Cancels one call to <see cref="WatchGroup"/>.</summary>
     public void UnwatchGroup(string group) => _groups.Unwatch(group);
 
-    /// <summary>Requests an operator's change of votes or expected votes. <see cref="INodeObserver.QuorumChangeDone"/> reports the outcome, possibly before this method returns.</summary>
+    /// <summary>
+    /// Requests an operator's change of votes or expected votes. <see cref="INodeObserver.QuorumChangeDone"/> reports the outcome, possibly
+    /// before this method returns.
+    /// </summary>
     public void ChangeQuorum(Instant now, QuorumChange change, ulong tag, INodeEffects effects)
     {
         BeginInput(now, effects);
@@ -231,7 +275,10 @@ public sealed partial class MembershipNode : IDisposable
         EndInput();
     }
 
-    /// <summary>Supplies this node's reloaded configuration file. It becomes active once all members have the same configuration; see <see cref="INodeObserver.ConfigurationChanged"/>.</summary>
+    /// <summary>
+    /// Supplies this node's reloaded configuration file. It becomes active once all members have the same configuration; see
+    /// <see cref="INodeObserver.ConfigurationChanged"/>.
+    /// </summary>
     /// <param name="now">The current time.</param>
     /// <param name="file">The voter set and settings from the file, or null if the file has errors.</param>
     /// <param name="problem">The first error in the file, or an empty string if there is none.</param>
@@ -245,7 +292,10 @@ public sealed partial class MembershipNode : IDisposable
         EndInput();
     }
 
-    /// <summary>Asks every member of the view, including this node, to reload its configuration file. Each gets a call to <see cref="INodeObserver.ReloadRequested"/>.</summary>
+    /// <summary>
+    /// Asks every member of the view, including this node, to reload its configuration file. Each gets a call to
+    /// <see cref="INodeObserver.ReloadRequested"/>.
+    /// </summary>
     public void AskToRead(Instant now, ulong request, INodeEffects effects)
     {
         BeginInput(now, effects);
@@ -253,11 +303,22 @@ public sealed partial class MembershipNode : IDisposable
         EndInput();
     }
 
-    /// <summary>Broadcasts this host's problem report to every member's <see cref="INodeObserver.ProblemReportReceived"/>. It replaces any report that is still unsent. Nodes that join later need the report to be sent again.</summary>
-    /// <returns>False if the report cannot be sent now, because the ring is forming or a member that predates protocol versions would mistake it for a client message.</returns>
+    /// <summary>
+    /// Broadcasts this host's problem report to every member's <see cref="INodeObserver.ProblemReportReceived"/>. It replaces any report
+    /// that is still unsent. Nodes that join later need the report to be sent again.
+    /// </summary>
+    /// <returns>
+    /// False if the report cannot be sent now, because the ring is forming or a member that predates protocol versions would mistake it for
+    /// a client message.
+    /// </returns>
     public bool Report(Instant now, ReadOnlySpan<byte> payload, INodeEffects effects)
     {
-        if (_totem.State != TotemState.Operational || _quorum.State is not { ProtocolVersion: >= ProtocolFeatures.ProblemReports, IsSynchronizing: false, OutdatedMembers.Count: 0 }) return false;
+        if (_totem.State != TotemState.Operational
+            || _quorum.State is not
+            {
+                ProtocolVersion: >= ProtocolFeatures.ProblemReports, IsSynchronizing: false, OutdatedMembers.Count: 0
+            })
+            return false;
         BeginInput(now, effects);
         _wiring.SubmitProblemReport(payload);
         EndInput();
@@ -280,7 +341,9 @@ public sealed partial class MembershipNode : IDisposable
         EndInput();
     }
 
-    /// <summary>Reports the latest voting configuration number that the witness has persisted. The number is reported again in each view.</summary>
+    /// <summary>
+    /// Reports the latest voting configuration number that the witness has persisted. The number is reported again in each view.
+    /// </summary>
     public void OnWitnessTerms(Instant now, ulong number, INodeEffects effects)
     {
         BeginInput(now, effects);
@@ -315,9 +378,13 @@ public sealed partial class MembershipNode : IDisposable
         EndInput();
     }
 
-    /// <summary>Applies a new node list and new timeouts. The list must include every member of the current view and of any ring that is forming.</summary>
-    /// <remarks>The change applies immediately, or a few token rotations later if some members are still installing a ring. From this call on, every node set
-    /// passed to the host refers to the new node table, so the host must switch to that table before calling.</remarks>
+    /// <summary>
+    /// Applies a new node list and new timeouts. The list must include every member of the current view and of any ring that is forming.
+    /// </summary>
+    /// <remarks>
+    /// The change applies immediately, or a few token rotations later if some members are still installing a ring. From this call on, every
+    /// node set passed to the host refers to the new node table, so the host must switch to that table before calling.
+    /// </remarks>
     /// <exception cref="ArgumentException">A timeout is not positive, or the node list lacks this node.</exception>
     /// <exception cref="InvariantBrokenException">The node list lacks a current member.</exception>
     public void Reconfigure(Instant now, LinkOptions links, TotemOptions totem, INodeEffects effects)
@@ -336,7 +403,10 @@ public sealed partial class MembershipNode : IDisposable
         EndInput();
     }
 
-    /// <summary>Leaves the ring gracefully: waits up to the token timeout for queued messages to be ordered, notifies the other nodes, then calls <see cref="INodeEffects.LeaveCompleted"/>.</summary>
+    /// <summary>
+    /// Leaves the ring gracefully: waits up to the token timeout for queued messages to be ordered, notifies the other nodes, then calls
+    /// <see cref="INodeEffects.LeaveCompleted"/>.
+    /// </summary>
     public void Leave(Instant now, INodeEffects effects)
     {
         BeginInput(now, effects);
@@ -355,9 +425,14 @@ public sealed partial class MembershipNode : IDisposable
 
     private static Instant Min(Instant left, Instant right) => left < right ? left : right;
 
-    /// <summary>Derives the quorum lease timing from the ring's timeouts, unless the host has set it. A host sets it when its file may differ from the active configuration.</summary>
+    /// <summary>
+    /// Derives the quorum lease timing from the ring's timeouts, unless the host has set it. A host sets it when its file may differ from
+    /// the active configuration.
+    /// </summary>
     private static QuorumOptions WithRingTimeouts(QuorumOptions quorum, TotemOptions totem) =>
-        quorum.LinkDownTimeout > TimeSpan.Zero ? quorum : quorum with { LeaseDuration = totem.TokenTimeout + totem.ConsensusTimeout, LinkDownTimeout = totem.LinkDownTimeout };
+        quorum.LinkDownTimeout > TimeSpan.Zero
+            ? quorum
+            : quorum with { LeaseDuration = totem.TokenTimeout + totem.ConsensusTimeout, LinkDownTimeout = totem.LinkDownTimeout };
 
     private void EndInput()
     {
@@ -369,7 +444,10 @@ public sealed partial class MembershipNode : IDisposable
         _expectedWakeup = NextDeadline;
     }
 
-    /// <summary>Starts processing an input and detects a local stall from a missed deadline. A short stall resets link failure detection. A long stall also discards received datagrams and makes the node rejoin the ring.</summary>
+    /// <summary>
+    /// Starts processing an input and detects a local stall from a missed deadline. A short stall resets link failure detection. A long
+    /// stall also discards received datagrams and makes the node rejoin the ring.
+    /// </summary>
     private void BeginInput(Instant now, INodeEffects effects, [CallerMemberName] string call = "")
     {
         _wiring.BeginInput(now, effects);

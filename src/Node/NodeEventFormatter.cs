@@ -7,7 +7,10 @@ using Membership.Totem;
 
 namespace Membership.Node;
 
-/// <summary>Formats a node's events as text. Logs, scenarios and simulator traces share this format, so a production log can be compared with a trace.</summary>
+/// <summary>
+/// Formats a node's events as text. Logs, scenarios and simulator traces share this format, so a production log can be compared with a
+/// trace.
+/// </summary>
 /// <remarks>Nodes are shown by numeric id. Every result is a single line.</remarks>
 public static class NodeEventFormatter
 {
@@ -26,7 +29,10 @@ public static class NodeEventFormatter
         CultureInfo.InvariantCulture,
         $"deliver {FormatEnumName(delivery.Level)} from={delivery.Sender} seq={delivery.Seq}.{delivery.Index} counter={delivery.Counter} ring={delivery.Ring} size={size}");
 
-    /// <summary>Formats a group change, for example <c>group "chat" node-down left=(3.1) members=(1.1,2.1) change=4</c>. Members are shown as node.session.</summary>
+    /// <summary>
+    /// Formats a group change, for example <c>group "chat" node-down left=(3.1) members=(1.1,2.1) change=4</c>. Members are shown as
+    /// node.session.
+    /// </summary>
     public static string Format(GroupChange change)
     {
         var text = new StringBuilder("group \"").Append(change.Group).Append("\" ").Append(FormatEnumName(change.Reason));
@@ -41,26 +47,35 @@ public static class NodeEventFormatter
         CultureInfo.InvariantCulture,
         $"group \"{message.Group}\" message from={message.Sender.Node}.{message.Sender.Session} level={FormatEnumName(message.Order.Level)} seq={message.Order.Seq}.{message.Order.Index} counter={message.Order.Counter} size={size}");
 
-    /// <summary>Formats a quorum state, for example <c>quorum yes epoch=4 view=1.2a.9f3c51d0: 3 of 5 votes, need 3; nodes 4 and 5 are missing</c></summary>
+    /// <summary>
+    /// Formats a quorum state, for example <c>quorum yes epoch=4 view=1.2a.9f3c51d0: 3 of 5 votes, need 3; nodes 4 and 5 are missing</c>
+    /// </summary>
     public static string Format(QuorumState state)
     {
         var word = state.IsQuorate ? "yes" : "no";
         var synchronizing = state.IsSynchronizing ? " synchronizing" : "";
-        return string.Create(CultureInfo.InvariantCulture, $"quorum {word}{synchronizing} epoch={state.Epoch} view={state.View?.Id}: {state.Reason}");
+        return string.Create(
+            CultureInfo.InvariantCulture, $"quorum {word}{synchronizing} epoch={state.Epoch} view={state.View?.Id}: {state.Reason}");
     }
 
-    /// <summary>Formats an input as the method name and the services that received deliveries, for example <c>tick</c>, <c>acquire-locks</c> or <c>datagram+locks</c>.</summary>
+    /// <summary>
+    /// Formats an input as the method name and the services that received deliveries, for example <c>tick</c>, <c>acquire-locks</c> or
+    /// <c>datagram+locks</c>.
+    /// </summary>
     public static string Format(in NodeInput input)
     {
         var call = input.MethodName.StartsWith("On", StringComparison.Ordinal) ? input.MethodName[2..] : input.MethodName;
-        return input.Delivered == DeliveryKinds.Nothing ? ToKebabCase(call) : $"{ToKebabCase(call)}+{input.Delivered.ToString().ToLowerInvariant().Replace(", ", "+", StringComparison.Ordinal)}";
+        return input.Delivered == DeliveryKinds.Nothing
+            ? ToKebabCase(call)
+            : $"{ToKebabCase(call)}+{input.Delivered.ToString().ToLowerInvariant().Replace(", ", "+", StringComparison.Ordinal)}";
     }
 
     /// <summary>Formats a diagnostic event of a node.</summary>
     public static string Format(NodeLogEvent fact, NodeTable nodes) => fact switch
     {
         NodeLogEvent.Ring ring => Format(ring.Event, nodes),
-        NodeLogEvent.Peer peer => $"node {peer.Node} (boot {peer.Incarnation.ShortId:x16}) is {FormatEnumName(peer.State)} ({FormatEnumName(peer.Reason)})",
+        NodeLogEvent.Peer peer =>
+            $"node {peer.Node} (boot {peer.Incarnation.ShortId:x16}) is {FormatEnumName(peer.State)} ({FormatEnumName(peer.Reason)})",
         NodeLogEvent.Link link => $"link {link.LinkId} to node {link.Node} is {FormatEnumName(link.State)}",
         NodeLogEvent.Incompatible other => $"node {other.Node} is incompatible: here {other.Local}, there {other.Remote}",
         NodeLogEvent.TablesDiverged other => $"tables of node {other.Node} differed at {other.Position.Era}.{other.Position.Step}",
@@ -74,11 +89,17 @@ public static class NodeEventFormatter
         TotemLogEvent.StateChanged change => $"{FormatEnumName(change.From)} -> {FormatEnumName(change.To)} ring={change.Ring}",
         TotemLogEvent.Gathering gathering => FormatGathering(gathering),
         TotemLogEvent.ConsensusReached consensus => $"consensus on members={FormatNodes(consensus.Members, nodes)} ring={consensus.Ring}",
-        TotemLogEvent.Committing committing => $"commit of ring={committing.Ring} accepted: proposed={FormatNodes(committing.Members, nodes)} mine={FormatNodes(committing.Proposal, nodes)}",
-        TotemLogEvent.CommitRefused refused => $"commit of ring={refused.Ring} refused: proposed={FormatNodes(refused.Proposed, nodes)} mine={FormatNodes(refused.LocalProposal, nodes)}",
-        TotemLogEvent.Recovering recovering => string.Create(CultureInfo.InvariantCulture, $"recovering {recovering.Frames} frames of ring={recovering.OldRing} on ring={recovering.Ring}"),
+        TotemLogEvent.Committing committing =>
+            $"commit of ring={committing.Ring} accepted: proposed={FormatNodes(committing.Members, nodes)} mine={FormatNodes(committing.Proposal, nodes)}",
+        TotemLogEvent.CommitRefused refused =>
+            $"commit of ring={refused.Ring} refused: proposed={FormatNodes(refused.Proposed, nodes)} mine={FormatNodes(refused.LocalProposal, nodes)}",
+        TotemLogEvent.Recovering recovering =>
+            string.Create(
+                CultureInfo.InvariantCulture,
+                $"recovering {recovering.Frames} frames of ring={recovering.OldRing} on ring={recovering.Ring}"),
         TotemLogEvent.FlappingNodeExcluded held => $"node {held.Peer} is held out for {FormatMilliseconds(held.Duration)}",
-        TotemLogEvent.LocalNodeStalled stalled => $"this node was not scheduled for {FormatMilliseconds(stalled.Duration)}{(stalled.Rejoins ? " and rejoins" : "")}",
+        TotemLogEvent.LocalNodeStalled stalled =>
+            $"this node was not scheduled for {FormatMilliseconds(stalled.Duration)}{(stalled.Rejoins ? " and rejoins" : "")}",
         TotemLogEvent.MalformedPacketDropped malformed => $"malformed packet of node {malformed.Peer} dropped: {malformed.Description}",
         TotemLogEvent.FailedToReceive failed => $"node {failed.Peer} does not receive beyond seq={failed.Aru}",
         _ => fact.ToString(),
@@ -106,12 +127,14 @@ public static class NodeEventFormatter
         return $"gather ({FormatEnumName(gathering.Reason)}{by}{after}) ring={gathering.Ring}";
     }
 
-    private static string FormatMilliseconds(TimeSpan span) => string.Create(CultureInfo.InvariantCulture, $"{span.TotalMilliseconds:F0}ms");
+    private static string FormatMilliseconds(TimeSpan span) =>
+        string.Create(CultureInfo.InvariantCulture, $"{span.TotalMilliseconds:F0}ms");
 
     private static string FormatNodes(NodeSet set, NodeTable nodes) => $"({string.Join(',', nodes.ToNodeIds(set & nodes.All))})";
 
     private static void AppendMembers(StringBuilder text, IReadOnlyList<GroupMember> members) =>
         text.Append('(').AppendJoin(',', members.Select(member => $"{member.Node}.{member.Session}")).Append(')');
 
-    private static void AppendMembers(StringBuilder text, IReadOnlyList<ViewMember> members) => text.Append('(').AppendJoin(',', members.Select(m => m.Node)).Append(')');
+    private static void AppendMembers(StringBuilder text, IReadOnlyList<ViewMember> members) =>
+        text.Append('(').AppendJoin(',', members.Select(m => m.Node)).Append(')');
 }

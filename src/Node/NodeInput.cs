@@ -2,7 +2,9 @@ using Membership.Links;
 
 namespace Membership.Node;
 
-/// <summary>The kinds of ordered deliveries that occurred while one input was processed. The ring's own protocol packets do not count.</summary>
+/// <summary>
+/// The kinds of ordered deliveries that occurred while one input was processed. The ring's own protocol packets do not count.
+/// </summary>
 [Flags]
 public enum DeliveryKinds
 {

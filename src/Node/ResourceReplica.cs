@@ -14,11 +14,14 @@ internal sealed class ResourceReplica : TableReplica, IFailoverEffects
     /// <param name="resources">The resources defined in this node's configuration file.</param>
     /// <param name="record">The record that an earlier incarnation persisted, or null on the first start.</param>
     /// <param name="log">The log that records decisions with their inputs, or null to record nothing.</param>
-    public ResourceReplica(ReplicationOptions options, ulong incarnation, IReadOnlyList<ResourceSpec> resources, PersistedTableState? record, DecisionLog? log)
+    public ResourceReplica(
+        ReplicationOptions options, ulong incarnation, IReadOnlyList<ResourceSpec> resources, PersistedTableState? record, DecisionLog? log)
     {
         (Failover, _decisionLog) = (new FailoverNode(options.Self, resources), log);
         _decisionLog?.Read(resources);
-        Replication = new ReplicationNode(options with { FirstMessageKind = FirstMessageKind }, incarnation, [log is null ? Failover : new RecordedTable(Failover, log)], record);
+        Replication = new ReplicationNode(
+            options with { FirstMessageKind = FirstMessageKind }, incarnation, [log is null ? Failover : new RecordedTable(Failover, log)],
+            record);
     }
 
     public FailoverNode Failover { get; }
@@ -29,7 +32,8 @@ internal sealed class ResourceReplica : TableReplica, IFailoverEffects
 
     public override DeliveryKinds DeliveryKind => DeliveryKinds.Resources;
 
-    public override Instant NextDeadline => Replication.NextDeadline < Failover.NextDeadline ? Replication.NextDeadline : Failover.NextDeadline;
+    public override Instant NextDeadline =>
+        Replication.NextDeadline < Failover.NextDeadline ? Replication.NextDeadline : Failover.NextDeadline;
 
     public override void BeginInput(Instant now)
     {
@@ -83,7 +87,8 @@ internal sealed class ResourceReplica : TableReplica, IFailoverEffects
 
     void IFailoverEffects.StartResource(ResourceSpec spec, ulong startNumber) => Router.Observer.StartResource(spec, startNumber);
 
-    void IFailoverEffects.StopResource(string name, ulong startNumber, TimeSpan? within) => Router.Observer.StopResource(name, startNumber, within);
+    void IFailoverEffects.StopResource(string name, ulong startNumber, TimeSpan? within) =>
+        Router.Observer.StopResource(name, startNumber, within);
 
     void IFailoverEffects.Power(PowerOrder order) => Router.Observer.RunFencingAction(order);
 

@@ -5,7 +5,10 @@ using Membership.Totem;
 
 namespace Membership.Node;
 
-/// <summary>The base class that connects a replicated table to the ring and to quorum. All replicas receive the same calls, so a new replicated table needs only a new subclass.</summary>
+/// <summary>
+/// The base class that connects a replicated table to the ring and to quorum. All replicas receive the same calls, so a new replicated
+/// table needs only a new subclass.
+/// </summary>
 internal abstract class TableReplica : IReplicationEffects
 {
     /// <summary>The lowest message kind (first byte) of this replica. It owns all kinds below the next replica's first kind.</summary>
@@ -36,13 +39,15 @@ internal abstract class TableReplica : IReplicationEffects
 
     public virtual void OnTick(Instant now) => Replication.OnTick(now, this);
 
-    public void OnView(Instant now, View view, QuorumState quorum, Instant lastToken) => Replication.OnView(now, view, quorum, lastToken, this);
+    public void OnView(Instant now, View view, QuorumState quorum, Instant lastToken) =>
+        Replication.OnView(now, view, quorum, lastToken, this);
 
     public void OnQuorumState(Instant now, QuorumState quorum) => Replication.OnQuorumState(now, quorum, this);
 
     public void OnRingConfirmed(RingId ring, Instant until) => Replication.OnRingConfirmed(ring, until, this);
 
-    public void OnMessage(Instant now, in Delivery delivery, ReadOnlySpan<byte> payload) => Replication.OnMessage(now, delivery, payload, this);
+    public void OnMessage(Instant now, in Delivery delivery, ReadOnlySpan<byte> payload) =>
+        Replication.OnMessage(now, delivery, payload, this);
 
     /// <summary>Completes pending work at the end of the input that began at <paramref name="now"/>.</summary>
     public virtual void EndInput(Instant now) => Replication.PersistAndAcknowledge(this);
@@ -51,7 +56,9 @@ internal abstract class TableReplica : IReplicationEffects
 
     public abstract void OperationDone(ulong number, LogPosition position);
 
-    /// <summary>Handles a lease renewal. Leases are now in use and depend on token rotation, so an idle ring must not hold the token for long.</summary>
+    /// <summary>
+    /// Handles a lease renewal. Leases are now in use and depend on token rotation, so an idle ring must not hold the token for long.
+    /// </summary>
     public virtual void LeaseRenewed(Instant until) => Router.EnableLeases();
 
     void IReplicationEffects.SubmitSafe(ReadOnlySpan<byte> payload, LatencyHint latencyHint) => Router.SubmitSafe(payload, latencyHint);

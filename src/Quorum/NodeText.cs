@@ -55,7 +55,8 @@ public sealed class NodeText : IEquatable<NodeText>
 
     public void AppendFormatted(string text) => AppendLiteral(text);
 
-    public void AppendFormatted<T>(T number) where T : struct, IFormattable => AppendLiteral(number.ToString(null, CultureInfo.InvariantCulture));
+    public void AppendFormatted<T>(T number) where T : struct, IFormattable =>
+        AppendLiteral(number.ToString(null, CultureInfo.InvariantCulture));
 
     /// <summary>Returns the message with node names.</summary>
     /// <param name="nameOf">Returns a node's name, or null to show its id.</param>

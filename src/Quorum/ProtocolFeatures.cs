@@ -12,7 +12,9 @@ public static class ProtocolVersions
     public const uint Newest = V3;
 }
 
-/// <summary>The protocol version that introduced each feature. A feature is active when <c>version &gt;= ProtocolFeatures.Name</c>.</summary>
+/// <summary>
+/// The protocol version that introduced each feature. A feature is active when <c>version &gt;= ProtocolFeatures.Name</c>.
+/// </summary>
 /// <remarks>
 /// All members must make the same decisions from the same messages, also during a rolling upgrade. Any change to a replicated decision or
 /// to a message therefore needs a new version and an entry here, and the old behavior must stay for lower versions. The resource table in
@@ -23,13 +25,17 @@ public static class ProtocolFeatures
     /// <summary>Quorum messages and records carry protocol versions, and members agree on the highest one that all support.</summary>
     public const uint VersionNegotiation = ProtocolVersions.V1;
 
-    /// <summary>The voting configuration records which absent nodes could be quorate on their own, and the cluster waits for their leases.</summary>
+    /// <summary>
+    /// The voting configuration records which absent nodes could be quorate on their own, and the cluster waits for their leases.
+    /// </summary>
     public const uint AbsentNodeTracking = ProtocolVersions.V1;
 
     /// <summary>Members record the witness's grants, and learn whether another partition held a later one.</summary>
     public const uint WitnessGrantHistory = ProtocolVersions.V1;
 
-    /// <summary>Excluded nodes, and nodes without saved state, count again once every node that any configuration names is present.</summary>
+    /// <summary>
+    /// Excluded nodes, and nodes without saved state, count again once every node that any configuration names is present.
+    /// </summary>
     public const uint FullMembershipCheck = ProtocolVersions.V1;
 
     /// <summary>A partition without any votes cannot win a tie.</summary>
@@ -41,7 +47,9 @@ public static class ProtocolFeatures
     /// <summary>The replicated tables distinguish members that come from different primary views when they merge.</summary>
     public const uint DivergenceTracking = ProtocolVersions.V1;
 
-    /// <summary>Confirmations that earlier leases have expired also count in a transitional view, and the table is then written to disk.</summary>
+    /// <summary>
+    /// Confirmations that earlier leases have expired also count in a transitional view, and the table is then written to disk.
+    /// </summary>
     public const uint DurableLeaseExpiry = ProtocolVersions.V1;
 
     /// <summary>A new era begins after a configured number of steps.</summary>
@@ -50,10 +58,15 @@ public static class ProtocolFeatures
     /// <summary>Members send the problems that they detect to each other.</summary>
     public const uint ProblemReports = ProtocolVersions.V1;
 
-    /// <summary>Lock reports, snapshots and revocations identify sessions fully, so that a session survives a view change and its last operations can be undone.</summary>
+    /// <summary>
+    /// Lock reports, snapshots and revocations identify sessions fully, so that a session survives a view change and its last operations
+    /// can be undone.
+    /// </summary>
     public const uint LockSessionState = ProtocolVersions.V1;
 
-    /// <summary>The lock table distinguishes a lost session from a clean close, and marks a lock's value as in doubt after a loss.</summary>
+    /// <summary>
+    /// The lock table distinguishes a lost session from a clean close, and marks a lock's value as in doubt after a loss.
+    /// </summary>
     public const uint LockValueInDoubt = ProtocolVersions.V1;
 
     /// <summary>Large numbers of locks are released and granted in batches, so that no single step stalls the ring.</summary>
@@ -80,10 +93,15 @@ public static class ProtocolFeatures
     /// <summary>Expected votes that an operator lowered stay lowered, and the change counts every node that is present.</summary>
     public const uint ExpectedVotesOverride = ProtocolVersions.V3;
 
-    /// <summary>A cluster that lost all its state directories raises its configuration number above the one that the witness remembers.</summary>
+    /// <summary>
+    /// A cluster that lost all its state directories raises its configuration number above the one that the witness remembers.
+    /// </summary>
     public const uint WitnessCatchUp = ProtocolVersions.V3;
 
-    /// <summary>Members report that their lock table may be stale, and it then grants nothing until earlier leases have expired. The proof that a lock is free lasts for the whole view.</summary>
+    /// <summary>
+    /// Members report that their lock table may be stale, and it then grants nothing until earlier leases have expired. The proof that a
+    /// lock is free lasts for the whole view.
+    /// </summary>
     public const uint StaleLockTable = ProtocolVersions.V3;
 
     /// <summary>After an upgrade, waiting requests are checked again for deadlocks that protocol version 0 missed.</summary>

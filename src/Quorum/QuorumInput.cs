@@ -3,7 +3,9 @@ using Membership.Links;
 namespace Membership.Quorum;
 
 /// <summary>A member of a view, as described by its quorum report.</summary>
-/// <param name="WaitsForAll">True if the node still waits for all: since it started, it has seen neither all nodes nor a running primary view.</param>
+/// <param name="WaitsForAll">
+/// True if the node still waits for all: since it started, it has seen neither all nodes nor a running primary view.
+/// </param>
 /// <param name="WasQuorate">True if the node was quorate immediately before this view.</param>
 /// <param name="IsFresh">True if the node has no record of any primary view, because this is its first start or it lost its disk.</param>
 /// <param name="IsOutdated">True if the node does not support the cluster's protocol version. Its votes do not count.</param>
@@ -12,12 +14,16 @@ public readonly record struct PresentNode(NodeId Node, bool WaitsForAll, bool Wa
     /// <summary>The number of the latest witness grant to a primary view that this node knows of.</summary>
     public uint WitnessGrantNumber { get; init; }
 
-    /// <summary>The nodes that may have been in a primary view before <see cref="WitnessGrantNumber"/> without this node's knowledge.</summary>
+    /// <summary>
+    /// The nodes that may have been in a primary view before <see cref="WitnessGrantNumber"/> without this node's knowledge.
+    /// </summary>
     public IReadOnlyList<NodeId> UnaccountedNodes { get; init; } = [];
 }
 
 /// <summary>The complete input of a quorum decision.</summary>
-/// <param name="Options">The options to use for a voting configuration that has no voter set. <see cref="QuorumOptions.Self"/> is ignored.</param>
+/// <param name="Options">
+/// The options to use for a voting configuration that has no voter set. <see cref="QuorumOptions.Self"/> is ignored.
+/// </param>
 /// <param name="Record">The merged record of the present members.</param>
 /// <param name="Present">The members of the view, in ascending id order.</param>
 /// <param name="IsWitnessGranted">True if a present member holds the witness's grant for this view.</param>
@@ -45,7 +51,11 @@ public sealed record QuorumInput(QuorumOptions Options, QuorumRecord Record, IRe
         return this with
         {
             Options = file.Options,
-            Record = Record with { Voting = Record.Voting.WithVoterSet(file, quorumOptions, [.. Present.Select(static node => node.Node)]), Pending = [] },
+            Record = Record with
+            {
+                Voting = Record.Voting.WithVoterSet(file, quorumOptions, [.. Present.Select(static node => node.Node)]),
+                Pending = [],
+            },
             IsWitnessGranted = IsWitnessGranted && file.Options.WitnessName == quorumOptions.WitnessName,
             NodesInConfigurationFiles = [.. file.Options.Voters.Select(static voter => voter.Node)],
         };
@@ -57,7 +67,12 @@ public sealed record QuorumInput(QuorumOptions Options, QuorumRecord Record, IRe
     {
         var writer = new StateWriter();
         writer.WriteBlob(new VoterSet(MapTexts(Options, mapText), "").SerializedBytes);
-        writer.WriteBlob((Record with { Voting = MapTexts(Record.Voting, mapText), Pending = [.. Record.Pending.Select(voting => MapTexts(voting, mapText))] }).Encode());
+        writer.WriteBlob(
+            (Record with
+            {
+                Voting = MapTexts(Record.Voting, mapText),
+                Pending = [.. Record.Pending.Select(voting => MapTexts(voting, mapText))],
+            }).Encode());
         writer.WriteUInt16((ushort)Present.Count);
         foreach (var node in Present)
         {
@@ -81,13 +96,23 @@ public sealed record QuorumInput(QuorumOptions Options, QuorumRecord Record, IRe
         var reader = new StateReader(bytes);
         var (options, record) = (VoterSet.Read(reader.ReadBlob())?.Options, QuorumRecord.Decode(reader.ReadBlob()));
         var present = new PresentNode[reader.ReadCount(sizeof(ushort) + 4)];
-        for (var i = 0; i < present.Length; i++) present[i] = new PresentNode(reader.ReadNodeId(), reader.ReadBoolean(), reader.ReadBoolean(), reader.ReadBoolean(), reader.ReadBoolean()) { WitnessGrantNumber = reader.ReadUInt32(), UnaccountedNodes = reader.ReadNodeIds() };
+        for (var i = 0; i < present.Length; i++)
+            present[i] = new PresentNode(
+                reader.ReadNodeId(), reader.ReadBoolean(), reader.ReadBoolean(), reader.ReadBoolean(),
+                reader.ReadBoolean()) { WitnessGrantNumber = reader.ReadUInt32(), UnaccountedNodes = reader.ReadNodeIds() };
         var (isGranted, nodesInFiles) = (reader.ReadBoolean(), reader.ReadNodeIds());
-        return reader.IsComplete && options is not null && record is not null ? new QuorumInput(options, record, present, isGranted) { NodesInConfigurationFiles = nodesInFiles } : null;
+        return reader.IsComplete && options is not null && record is not null
+            ? new QuorumInput(options, record, present, isGranted) { NodesInConfigurationFiles = nodesInFiles }
+            : null;
     }
 
     private static VotingConfiguration MapTexts(VotingConfiguration voting, Func<string, string>? mapText) =>
-        mapText is null || voting.VoterSet is not { } voterSet ? voting : voting with { VoterSet = new VoterSet(MapTexts(voterSet.Options, mapText), mapText(voterSet.ClusterConfigurationText)) };
+        mapText is null || voting.VoterSet is not { } voterSet
+            ? voting
+            : voting with { VoterSet = new VoterSet(MapTexts(voterSet.Options, mapText), mapText(voterSet.ClusterConfigurationText)) };
 
-    private static QuorumOptions MapTexts(QuorumOptions quorumOptions, Func<string, string>? mapText) => mapText is null || quorumOptions.WitnessName.Length == 0 ? quorumOptions : quorumOptions with { WitnessName = mapText(quorumOptions.WitnessName) };
+    private static QuorumOptions MapTexts(QuorumOptions quorumOptions, Func<string, string>? mapText) =>
+        mapText is null || quorumOptions.WitnessName.Length == 0
+            ? quorumOptions
+            : quorumOptions with { WitnessName = mapText(quorumOptions.WitnessName) };
 }

@@ -4,9 +4,10 @@ using Membership.Totem;
 namespace Membership.Quorum;
 
 /// <content>
-/// Changes the voting configuration by joint consensus. A proposal is delivered in the total order, so all members validate it against the same state.
-/// Each member persists the new configuration as pending and then acknowledges it. The change commits when the last acknowledgement of the view is delivered.
-/// While it is pending, a partition needs quorum under both the old and the new configuration. If the view ends first, the next quorate view completes the change.
+/// Changes the voting configuration by joint consensus. A proposal is delivered in the total order, so all members validate it against the
+/// same state. Each member persists the new configuration as pending and then acknowledges it. The change commits when the last
+/// acknowledgement of the view is delivered. While it is pending, a partition needs quorum under both the old and the new configuration. If
+/// the view ends first, the next quorate view completes the change.
 /// </content>
 public sealed partial class QuorumNode
 {
@@ -21,24 +22,38 @@ public sealed partial class QuorumNode
     private ChangeRound? _changeRound;
     private ulong _witnessVotingNumber;   // highest configuration number that the witness has persisted, as reported in this view
 
-    /// <summary>The highest configuration number accepted from a witness. A higher one comes from a faulty witness and would leave no room for later changes.</summary>
+    /// <summary>
+    /// The highest configuration number accepted from a witness. A higher one comes from a faulty witness and would leave no room for later
+    /// changes.
+    /// </summary>
     private const ulong WitnessVotingNumberMax = 1UL << 62;
 
     private Instant _excludeAbsentAt = Instant.Never;
 
-    /// <summary>An unfinished change requested at this node. <c>Overrides</c> is true if it was requested without quorum, which means that the operator knew there was none.</summary>
+    /// <summary>
+    /// An unfinished change requested at this node. <c>Overrides</c> is true if it was requested without quorum, which means that the
+    /// operator knew there was none.
+    /// </summary>
     private readonly record struct LocalChange(ulong Tag, QuorumChange Change, bool IsForced);
 
-    /// <summary>A proposed change as delivered in the total order. The meaning of <c>Node</c> and <c>Votes</c> depends on its kind.</summary>
-    private readonly record struct Proposal(NodeId Sender, ulong Incarnation, ulong Tag, ProposalKind Kind, NodeId Node, ulong Votes, bool IsForced);
+    /// <summary>
+    /// A proposed change as delivered in the total order. The meaning of <c>Node</c> and <c>Votes</c> depends on its kind.
+    /// </summary>
+    private readonly record struct Proposal(
+        NodeId Sender, ulong Incarnation, ulong Tag, ProposalKind Kind, NodeId Node, ulong Votes, bool IsForced);
 
-    /// <summary>The voting configuration that the members of the view are currently acknowledging, and the proposal that started it, if any.</summary>
+    /// <summary>
+    /// The voting configuration that the members of the view are currently acknowledging, and the proposal that started it, if any.
+    /// </summary>
     private sealed record ChangeRound(VotingConfiguration Voting, Proposal? Origin)
     {
         public bool IsAcknowledgedLocally { get; set; }
     }
 
-    /// <summary>Proposes an operator's change. The result is reported through <see cref="IQuorumEffects.ChangeDone"/>, possibly before this call returns. A proposal that is lost in a view change is resent in the next view.</summary>
+    /// <summary>
+    /// Proposes an operator's change. The result is reported through <see cref="IQuorumEffects.ChangeDone"/>, possibly before this call
+    /// returns. A proposal that is lost in a view change is resent in the next view.
+    /// </summary>
     public void RequestChange(Instant now, QuorumChange change, ulong tag, IQuorumEffects effects)
     {
         if (_localChanges.Count >= LocalChangesMax)
@@ -51,7 +66,10 @@ public sealed partial class QuorumNode
         if (_view is not null && !_isSynchronizing) SendLocalChange(_localChanges[^1], effects);
     }
 
-    /// <summary>Handles the completion of <see cref="IQuorumEffects.Persist"/> for this record or a later one. Acknowledges the pending configuration if the record contains it.</summary>
+    /// <summary>
+    /// Handles the completion of <see cref="IQuorumEffects.Persist"/> for this record or a later one. Acknowledges the pending
+    /// configuration if the record contains it.
+    /// </summary>
     public void OnPersisted(Instant now, QuorumRecord record, IQuorumEffects effects)
     {
         if (_changeRound is not { IsAcknowledgedLocally: false } round || !record.Pending.Any(round.Voting.IsSame)) return;
@@ -91,11 +109,13 @@ public sealed partial class QuorumNode
 
     private bool OnChangeProposed(Instant now, in Delivery delivery, RingId ring, ref StateReader reader, IQuorumEffects effects)
     {
-        var (tag, kind, node, votes, isForced) = (reader.ReadUInt64(), (ProposalKind)reader.ReadByte(), new NodeId(reader.ReadUInt16()), reader.ReadUInt64(), reader.ReadByte());
+        var (tag, kind, node, votes, isForced) =
+            (reader.ReadUInt64(), (ProposalKind)reader.ReadByte(), new NodeId(reader.ReadUInt16()), reader.ReadUInt64(), reader.ReadByte());
         var proposal = new Proposal(delivery.Sender, delivery.SenderIncarnation, tag, kind, node, votes, isForced == 1);
         if (!reader.IsComplete || isForced > 1 || proposal.Kind is < ProposalKind.SetVotes or > ProposalKind.ConfirmDown) return false;
 
-        // Members may still differ in state, so they could not validate the proposal identically. The sender resends it after the state exchange.
+        // Members may still differ in state, so they could not validate the proposal identically. The sender resends it after the state
+        // exchange.
         if (!IsCurrentRing(ring) || _isSynchronizing || _isInTransitionalView) return true;
         _proposals.Enqueue(proposal);
         StartNextChange(now, effects);
@@ -111,7 +131,9 @@ public sealed partial class QuorumNode
         return true;
     }
 
-    /// <summary>Handles a member's report that the witness has persisted a configuration number. The current round may be waiting for it.</summary>
+    /// <summary>
+    /// Handles a member's report that the witness has persisted a configuration number. The current round may be waiting for it.
+    /// </summary>
     private bool OnWitnessVotingNumberMessage(Instant now, RingId ring, ref StateReader reader, IQuorumEffects effects)
     {
         var number = reader.ReadUInt64();
@@ -123,13 +145,27 @@ public sealed partial class QuorumNode
         return true;
     }
 
-    /// <summary>Commits the round's configuration once all members that are not outdated have persisted it. If this partition needs the witness's votes, the witness must have persisted its number too, because the witness may be the only voter shared with a later quorum under the old configuration.</summary>
+    /// <summary>
+    /// Commits the round's configuration once all members that are not outdated have persisted it. If this partition needs the witness's
+    /// votes, the witness must have persisted its number too, because the witness may be the only voter shared with a later quorum under
+    /// the old configuration.
+    /// </summary>
     private void TryCommitChangeRound(Instant now, IQuorumEffects effects)
     {
-        if (_changeRound is not { } round || _acknowledgedNodes.Count < _presentNodes.Count(static node => !node.IsOutdated) || (NeedsWitness(round.Voting) && _witnessVotingNumber < round.Voting.Number)) return;
+        if (_changeRound is not { } round || _acknowledgedNodes.Count < _presentNodes.Count(static node => !node.IsOutdated)
+            || (NeedsWitness(round.Voting) && _witnessVotingNumber < round.Voting.Number))
+            return;
         var highest = GetHighestExpectedVotes(round.Voting);
-        if (round.Voting.VoterSet!.Options.WitnessName != ActiveOptions.WitnessName) (_grantHolders, _witnessVotingNumber) = ([], 0);   // an agreed configuration has a voter set; grants from the previous witness no longer count
-        PersistRecord(Record with { Voting = round.Voting, Pending = [], HighestExpected = highest, EarlierLeaseDurations = GetEarlierLeaseDurations(round.Voting) }, effects);
+        // An agreed configuration has a voter set; grants from the previous witness no longer count.
+        if (round.Voting.VoterSet!.Options.WitnessName != ActiveOptions.WitnessName) (_grantHolders, _witnessVotingNumber) = ([], 0);
+        PersistRecord(
+            Record with
+            {
+                Voting = round.Voting,
+                Pending = [],
+                HighestExpected = highest,
+                EarlierLeaseDurations = GetEarlierLeaseDurations(round.Voting),
+            }, effects);
         StartEarlierLeasesTimer(now);
         AbortChangeRound();
         if (!_isInTransitionalView) DecideQuorum(now, effects);
@@ -138,13 +174,16 @@ public sealed partial class QuorumNode
     }
 
     /// <summary>
-    /// Returns the highest expected votes to record when <paramref name="next"/> commits. While an operator overrides the expected votes, the result follows the override.
-    /// Otherwise a new file, which ends the override, would bring back an old, higher value. Before protocol version 3, only a new override lowers the value.
+    /// Returns the highest expected votes to record when <paramref name="next"/> commits. While an operator overrides the expected votes,
+    /// the result follows the override. Otherwise a new file, which ends the override, would bring back an old, higher value. Before
+    /// protocol version 3, only a new override lowers the value.
     /// </summary>
     private ulong GetHighestExpectedVotes(VotingConfiguration next)
     {
         if (next.Expected == 0) return Record.HighestExpected;
-        if (next.ProtocolVersion >= ProtocolFeatures.ExpectedVotesOverride) return QuorumRule.GetExpectedVotes(next.VoterSet!.Options, next, 0);   // an agreed configuration has a voter set
+        // An agreed configuration has a voter set.
+        if (next.ProtocolVersion >= ProtocolFeatures.ExpectedVotesOverride)
+            return QuorumRule.GetExpectedVotes(next.VoterSet!.Options, next, 0);
         return next.Expected != Record.Voting.Expected ? next.Expected : Record.HighestExpected;
     }
 
@@ -164,7 +203,10 @@ public sealed partial class QuorumNode
         _acknowledgedNodes.Clear();
     }
 
-    /// <summary>Starts the next configuration change, one at a time. Changes left pending by an earlier view come first, then automatic changes, then proposals.</summary>
+    /// <summary>
+    /// Starts the next configuration change, one at a time. Changes left pending by an earlier view come first, then automatic changes,
+    /// then proposals.
+    /// </summary>
     private void StartNextChange(Instant now, IQuorumEffects effects)
     {
         while (_changeRound is null)
@@ -185,8 +227,13 @@ public sealed partial class QuorumNode
         if (_changeRound is null) ProposeDownscale(effects);
     }
 
-    /// <summary>True if the witness has a higher configuration number than the cluster, which happens when all nodes have lost their state directories. The witness would refuse its votes until the cluster's number catches up.</summary>
-    private bool IsConfigurationBehindWitness => _isPrimary && Record.Voting.ProtocolVersion >= ProtocolFeatures.WitnessCatchUp && _witnessVotingNumber > Record.Voting.Number && IsQuorateWithoutWitness(Record);
+    /// <summary>
+    /// True if the witness has a higher configuration number than the cluster, which happens when all nodes have lost their state
+    /// directories. The witness would refuse its votes until the cluster's number catches up.
+    /// </summary>
+    private bool IsConfigurationBehindWitness =>
+        _isPrimary && Record.Voting.ProtocolVersion >= ProtocolFeatures.WitnessCatchUp && _witnessVotingNumber > Record.Voting.Number
+        && IsQuorateWithoutWitness(Record);
 
     private void StartChangeRound(VotingConfiguration voting, Proposal? origin, IQuorumEffects effects)
     {
@@ -195,27 +242,41 @@ public sealed partial class QuorumNode
         PersistRecord(Record with { Pending = pending }, effects);
     }
 
-    /// <summary>The configuration that completes what an earlier view left pending: the newest pending one. Among conflicting voter sets with the same number, the winner is already the committed one and only gets a new number.</summary>
+    /// <summary>
+    /// The configuration that completes what an earlier view left pending: the newest pending one. Among conflicting voter sets with the
+    /// same number, the winner is already the committed one and only gets a new number.
+    /// </summary>
     private VotingConfiguration UnfinishedChange
     {
         get
         {
-            var newest = Record.Pending[^1].Number > Record.Voting.Number ? Record.Pending[^1] : Record.Voting with { Number = NextConfigurationNumber };
+            var newest = Record.Pending[^1].Number > Record.Voting.Number
+                ? Record.Pending[^1]
+                : Record.Voting with { Number = NextConfigurationNumber };
             var next = WithAbsentSoloNodes(newest);
-            return next.HasSameContentAs(newest) ? newest : next with { Number = NextConfigurationNumber };   // the members differ from those of the view that started the change
+            // The members differ from those of the view that started the change.
+            return next.HasSameContentAs(newest) ? newest : next with { Number = NextConfigurationNumber };
         }
     }
 
-    /// <summary>The number for the next configuration. Two partitions that held the witness's votes in turn may not know each other's changes, so each grant has its own range of numbers, above those of all earlier grants.</summary>
+    /// <summary>
+    /// The number for the next configuration. Two partitions that held the witness's votes in turn may not know each other's changes, so
+    /// each grant has its own range of numbers, above those of all earlier grants.
+    /// </summary>
     private ulong NextConfigurationNumber => Math.Max(
-        Math.Max(Record.Pending.Count > 0 ? Record.Pending[^1].Number : Record.Voting.Number, _witnessVotingNumber), (ulong)_grantNumber << VotingConfiguration.GrantNumberShift) + 1;
+        Math.Max(Record.Pending.Count > 0 ? Record.Pending[^1].Number : Record.Voting.Number, _witnessVotingNumber),
+        (ulong)_grantNumber << VotingConfiguration.GrantNumberShift) + 1;
 
-    /// <summary>Returns the configuration that this primary view adopts automatically because of its membership. Returns null if nothing would change or the view would lose quorum.</summary>
+    /// <summary>
+    /// Returns the configuration that this primary view adopts automatically because of its membership. Returns null if nothing would
+    /// change or the view would lose quorum.
+    /// </summary>
     private VotingConfiguration? FindAutomaticChange(VotingConfiguration voting)
     {
         NodeId[] absent = [.. voting.Excluded.Where(node => !IsPresent(node))];
         var next = WithAbsentSoloNodes(voting with { Number = NextConfigurationNumber, Excluded = absent });
-        if (ActiveOptions.TieBreaker != TieBreakerKind.None) next = next with { LastPrimaryMembers = [.. _presentNodes.Select(node => node.Node)] };
+        if (ActiveOptions.TieBreaker != TieBreakerKind.None)
+            next = next with { LastPrimaryMembers = [.. _presentNodes.Select(node => node.Node)] };
         if (absent.Length == 0 && voting.Excluded.Count > 0)
         {
             // All excluded nodes are back, so expected votes that an operator lowered return to the configured value.
@@ -239,7 +300,8 @@ public sealed partial class QuorumNode
 
         if (proposal.Kind == ProposalKind.EndWait)
         {
-            // Unlike an operator's cancellation, a timeout confirms nothing about absent nodes. Members without a record still do not count.
+            // Unlike an operator's cancellation, a timeout confirms nothing about absent nodes. Members without a record still do not
+            // count.
             _waitsForAll = false;
             _presentNodes = [.. _presentNodes.Select(node => node with { WaitsForAll = false })];
             DecideQuorum(now, effects);
@@ -254,7 +316,8 @@ public sealed partial class QuorumNode
     private (VotingConfiguration? Next, NodeText? Refusal) ValidateProposal(in Proposal proposal, IQuorumEffects effects)
     {
         if (Record.Pending.Count >= QuorumRecord.PendingConfigurationsMax)
-            return (null, $"{QuorumRecord.PendingConfigurationsMax} earlier changes are still pending; restore quorum so that they can complete, then try again");
+            return (null,
+                $"{QuorumRecord.PendingConfigurationsMax} earlier changes are still pending; restore quorum so that they can complete, then try again");
         switch (proposal.Kind)
         {
             case ProposalKind.SetVotes: return ValidateSetVotes(proposal.Node, proposal.Votes);
@@ -263,18 +326,24 @@ public sealed partial class QuorumNode
                 return (WithoutNodes(Record.Voting, AbsentVoters()), null);
             case ProposalKind.Downscale when ActiveOptions.AllowDownscale && _isPrimary && AbsentVoters().Contains(proposal.Node):
                 return (WithoutNodes(Record.Voting, [proposal.Node]), null);
-            case ProposalKind.ConfirmDown when _isPrimary && !IsPresent(proposal.Node): return (ApplyConfirmedDown(proposal.Node, proposal.IsForced, effects), null);
+            case ProposalKind.ConfirmDown when _isPrimary && !IsPresent(proposal.Node):
+                return (ApplyConfirmedDown(proposal.Node, proposal.IsForced, effects), null);
             default: return (null, null);
         }
     }
 
     private (VotingConfiguration? Next, NodeText? Refusal) ValidateSetVotes(NodeId node, ulong votes)
     {
-        if (ActiveOptions.Mode == QuorumMode.TwoNode) return (null, "votes cannot be changed in two-node mode, where a single node has quorum regardless of its votes");
+        if (ActiveOptions.Mode == QuorumMode.TwoNode)
+            return (null, "votes cannot be changed in two-node mode, where a single node has quorum regardless of its votes");
         var index = ActiveOptions.Voters.ToList().FindIndex(voter => voter.Node == node);
-        if (index < 0) return (null, $"node {node} is not configured; the configured node ids are {string.Join(", ", ActiveOptions.Voters.Select(voter => voter.Node))}");
+        if (index < 0)
+            return (null,
+                $"node {node} is not configured; the configured node ids are {string.Join(", ", ActiveOptions.Voters.Select(voter => voter.Node))}");
         if (votes > QuorumOptions.VotesMax) return (null, $"{votes} votes exceed the limit of {QuorumOptions.VotesMax} per node");
-        if (!_isPrimary) return (null, $"votes cannot be changed without quorum ({State.Explanation}); bring the missing nodes back, or lower the expected votes if you are sure that they are down");
+        if (!_isPrimary)
+            return (null,
+                $"votes cannot be changed without quorum ({State.Explanation}); bring the missing nodes back, or lower the expected votes if you are sure that they are down");
         var voter = ActiveOptions.Voters[index];
         var others = Record.Voting.Votes.Where(changed => changed.Node != node);
         if (votes != voter.Votes) others = others.Append(new Voter(node, votes));
@@ -284,9 +353,13 @@ public sealed partial class QuorumNode
 
     private (VotingConfiguration? Next, NodeText? Refusal) ValidateSetExpectedVotes(ulong expected, bool isForced)
     {
-        if (ActiveOptions.Mode == QuorumMode.TwoNode) return (null, "expected votes cannot be changed in two-node mode, where a single node has quorum");
-        if (expected > QuorumOptions.ExpectedVotesMax) return (null, $"{expected} expected votes exceed the limit of {QuorumOptions.ExpectedVotesMax}");
-        if (!_isPrimary && !isForced) return (null, $"quorum was lost after this change was requested ({State.Explanation}); if you are sure that the missing nodes are down, repeat the request");
+        if (ActiveOptions.Mode == QuorumMode.TwoNode)
+            return (null, "expected votes cannot be changed in two-node mode, where a single node has quorum");
+        if (expected > QuorumOptions.ExpectedVotesMax)
+            return (null, $"{expected} expected votes exceed the limit of {QuorumOptions.ExpectedVotesMax}");
+        if (!_isPrimary && !isForced)
+            return (null,
+                $"quorum was lost after this change was requested ({State.Explanation}); if you are sure that the missing nodes are down, repeat the request");
         var witness = ActiveOptions.Witness == WitnessAlgorithm.None ? 0 : ActiveOptions.WitnessVotes;
         var present = 0UL;
         foreach (var voter in ActiveOptions.Voters)
@@ -297,14 +370,18 @@ public sealed partial class QuorumNode
         if (expected < present + witness || expected <= witness)
         {
             var including = witness > 0 ? $", including the witness's {witness}" : "";
-            return (null, $"expected votes ({expected}) cannot be lower than the {present + witness} votes of the nodes that are present{including}");
+            return (null,
+                $"expected votes ({expected}) cannot be lower than the {present + witness} votes of the nodes that are present{including}");
         }
 
         var next = Record.Voting with { Expected = expected - witness };
-        if (!_isPrimary && next.ProtocolVersion >= ProtocolFeatures.ExpectedVotesOverride) next = next with { Excluded = [.. next.Excluded.Where(node => !IsPresent(node))] };   // an excluded node that is present again cannot vote in another partition
+        // An excluded node that is present again cannot vote in another partition.
+        if (!_isPrimary && next.ProtocolVersion >= ProtocolFeatures.ExpectedVotesOverride)
+            next = next with { Excluded = [.. next.Excluded.Where(node => !IsPresent(node))] };
 
         // Exclude the absent nodes when the expected votes drop. Their votes must not count in another partition as if nothing had changed.
-        if (expected - witness < QuorumRule.GetExpectedVotes(ActiveOptions, Record.Voting, Record.HighestExpected)) next = WithoutNodes(next, AbsentVoters());
+        if (expected - witness < QuorumRule.GetExpectedVotes(ActiveOptions, Record.Voting, Record.HighestExpected))
+            next = WithoutNodes(next, AbsentVoters());
         return DescribeQuorumLoss(next) is { } reason ? (null, reason) : (next, null);
     }
 
@@ -320,28 +397,39 @@ public sealed partial class QuorumNode
         voting with { Excluded = [.. voting.Excluded.Union(nodes).Order()] };
 
     private NodeId[] AbsentVoters() =>
-        [.. ActiveOptions.Voters.Where(voter => Record.Voting.GetEffectiveVotes(voter) > 0 && !IsPresent(voter.Node)).Select(voter => voter.Node)];
+        [
+            .. ActiveOptions.Voters.Where(voter => Record.Voting.GetEffectiveVotes(voter) > 0 && !IsPresent(voter.Node))
+                .Select(voter => voter.Node),
+        ];
 
     private bool IsPresent(NodeId node) => _presentNodes.Exists(present => present.Node == node);
 
     private void CompleteProposal(in Proposal proposal, NodeText? refusal, IQuorumEffects effects)
     {
-        if (proposal.Sender != _self || proposal.Incarnation != _incarnation || proposal.Kind is ProposalKind.ExcludeAbsent or ProposalKind.Downscale or ProposalKind.EndWait or ProposalKind.ConfirmDown) return;
+        if (proposal.Sender != _self || proposal.Incarnation != _incarnation
+            || proposal.Kind is ProposalKind.ExcludeAbsent or ProposalKind.Downscale or ProposalKind.EndWait or ProposalKind.ConfirmDown)
+            return;
         var tag = proposal.Tag;
         if (_localChanges.RemoveAll(own => own.Tag == tag) > 0) effects.ChangeDone(tag, refusal);
     }
 
-    /// <summary>Proposes to remove the votes of nodes that left cleanly (allow_downscale). Every member that saw the leave proposes it, and the first proposal takes effect.</summary>
+    /// <summary>
+    /// Proposes to remove the votes of nodes that left cleanly (allow_downscale). Every member that saw the leave proposes it, and the
+    /// first proposal takes effect.
+    /// </summary>
     private void ProposeDownscale(IQuorumEffects effects)
     {
         if (!ActiveOptions.AllowDownscale || !_isPrimary || _nodesLeftCleanly.Count == 0) return;
         foreach (var node in AbsentVoters())
         {
-            if (_nodesLeftCleanly.Contains(node) && _downscaleProposedNodes.Add(node)) Propose(ProposalKind.Downscale, 0, node, 0, false, effects);
+            if (_nodesLeftCleanly.Contains(node) && _downscaleProposedNodes.Add(node))
+                Propose(ProposalKind.Downscale, 0, node, 0, false, effects);
         }
     }
 
-    /// <summary>Starts the last-man-standing window if this partition is quorate and a voter is absent. Otherwise cancels the window.</summary>
+    /// <summary>
+    /// Starts the last-man-standing window if this partition is quorate and a voter is absent. Otherwise cancels the window.
+    /// </summary>
     private void UpdateLastManStandingTimer(Instant now)
     {
         var isDue = ActiveOptions.Mode == QuorumMode.LastManStanding && _isPrimary && AbsentVoters().Length > 0;
@@ -349,13 +437,19 @@ public sealed partial class QuorumNode
         else if (_excludeAbsentAt == Instant.Never) _excludeAbsentAt = now + ActiveOptions.LastManStandingWindow;
     }
 
-    /// <summary>Proposes to end wait-for-all once this daemon's configured start wait has elapsed. The proposal is repeated in each view until it is delivered.</summary>
+    /// <summary>
+    /// Proposes to end wait-for-all once this daemon's configured start wait has elapsed. The proposal is repeated in each view until it is
+    /// delivered.
+    /// </summary>
     private void ProposeEndWaitForAll(IQuorumEffects effects)
     {
         if (_hasWaitForAllTimedOut && _waitsForAll) Propose(ProposalKind.EndWait, 0, default, 0, false, effects);
     }
 
-    /// <summary>Handles the end of a last-man-standing window without further failures. The member with the lowest id proposes to exclude the absent voters.</summary>
+    /// <summary>
+    /// Handles the end of a last-man-standing window without further failures. The member with the lowest id proposes to exclude the absent
+    /// voters.
+    /// </summary>
     private void ProposeExcludeAbsent(IQuorumEffects effects)
     {
         _excludeAbsentAt = Instant.Never;

@@ -4,18 +4,25 @@ using Membership.Totem;
 namespace Membership.Quorum;
 
 /// <content>
-/// <para>Negotiates the cluster protocol version, which determines how all members decide about quorum, resources and locks. A release that decides differently introduces a higher version,
-/// and keeps the old behaviour until that version is committed.</para>
-/// <para>In each view that has new members, every member announces its highest supported version before it sends its report. A member whose report arrives without an announcement supports only version 0.
-/// When all voters are present and all members support a higher version, it is committed as a change of the voting configuration. Every node has then persisted it, so no later partition can miss it.
-/// A node that is downgraded afterwards cannot parse the reports, and its votes do not count.</para>
+/// <para>
+/// Negotiates the cluster protocol version, which determines how all members decide about quorum, resources and locks. A release that
+/// decides differently introduces a higher version, and keeps the old behaviour until that version is committed.
+/// </para>
+/// <para>
+/// In each view that has new members, every member announces its highest supported version before it sends its report. A member whose
+/// report arrives without an announcement supports only version 0. When all voters are present and all members support a higher version, it
+/// is committed as a change of the voting configuration. Every node has then persisted it, so no later partition can miss it. A node that
+/// is downgraded afterwards cannot parse the reports, and its votes do not count.
+/// </para>
 /// </content>
 public sealed partial class QuorumNode
 {
     private readonly uint _supportedProtocolVersion;
     private readonly SortedDictionary<NodeId, uint> _memberProtocolVersions = [];   // as announced by the members of this view
-    private uint _unsupportedPeerVersion;                                        // a version that a member uses and this node does not support
-    private bool _startedProtocolUpgrade;                                          // this view started the upgrade, so no other partition can have committed it
+    // A version that a member uses and this node does not support.
+    private uint _unsupportedPeerVersion;
+    // This view started the upgrade, so no other partition can have committed it.
+    private bool _startedProtocolUpgrade;
 
     /// <summary>True if another member uses a protocol version that this node does not support.</summary>
     private bool IsLocalVersionOutdated => _unsupportedPeerVersion > _supportedProtocolVersion;
@@ -31,7 +38,9 @@ public sealed partial class QuorumNode
         effects.Submit(writer.ToArray());
     }
 
-    /// <summary>Handles a member's protocol version announcement. Any bytes after the two version numbers come from a newer release and are ignored.</summary>
+    /// <summary>
+    /// Handles a member's protocol version announcement. Any bytes after the two version numbers come from a newer release and are ignored.
+    /// </summary>
     private bool OnProtocolVersionMessage(NodeId sender, RingId ring, ref StateReader reader, IQuorumEffects effects)
     {
         var (supported, active) = (reader.ReadUInt32(), reader.ReadUInt32());
@@ -40,11 +49,22 @@ public sealed partial class QuorumNode
         _memberProtocolVersions[sender] = supported;
         if (IsLocalVersionOutdated || active <= _supportedProtocolVersion) return true;
         _unsupportedPeerVersion = active;
-        PublishState(State with { View = _view, IsQuorate = false, Lease = null, IsSynchronizing = true, Explanation = $"node {sender} uses protocol version {active}, but this daemon supports only versions up to {_supportedProtocolVersion}: upgrade this daemon" }, effects);
+        PublishState(
+            State with
+            {
+                View = _view,
+                IsQuorate = false,
+                Lease = null,
+                IsSynchronizing = true,
+                Explanation = $"node {sender} uses protocol version {active}, but this daemon supports only versions up to {_supportedProtocolVersion}: upgrade this daemon"
+            }, effects);
         return true;
     }
 
-    /// <summary>Returns the configuration with the highest protocol version that all nodes support. Returns null if that version is already active, if a voter is absent, or if the cluster would lose quorum under it. In the last case an operator must change the votes first.</summary>
+    /// <summary>
+    /// Returns the configuration with the highest protocol version that all nodes support. Returns null if that version is already active,
+    /// if a voter is absent, or if the cluster would lose quorum under it. In the last case an operator must change the votes first.
+    /// </summary>
     private VotingConfiguration? FindProtocolUpgrade()
     {
         if (ActiveOptions.Voters.Any(voter => !IsPresent(voter.Node))) return null;
@@ -56,5 +76,11 @@ public sealed partial class QuorumNode
 
     private NodeId[] FindNodesBlockingUpgrade(View? view) => view is null || Record.Voting.ProtocolVersion >= _supportedProtocolVersion
         ? []
-        : [.. ActiveOptions.Voters.Select(static voter => voter.Node).Union(view.Members.Select(static member => member.Node)).Where(node => !Contains(view, node) || _memberProtocolVersions.GetValueOrDefault(node) < _supportedProtocolVersion).Order()];
+        :
+        [
+            .. ActiveOptions.Voters.Select(static voter => voter.Node)
+                .Union(view.Members.Select(static member => member.Node))
+                .Where(node => !Contains(view, node) || _memberProtocolVersions.GetValueOrDefault(node) < _supportedProtocolVersion)
+                .Order(),
+        ];
 }

@@ -4,10 +4,15 @@ using Membership.Totem;
 namespace Membership.Quorum;
 
 /// <content>
-/// <para>The voter set is replicated cluster state. It is bootstrapped from the configuration files in the first primary view. From then on it is part of the voting configuration:
-/// persisted, numbered and changed by joint consensus. A node uses the committed voter set even if its own file differs.</para>
-/// <para>Each member sends its file to the others in its report and after each reload. A change starts automatically when all members of a primary view have the same new file
-/// and would be quorate under it. Until then nothing is pending.</para>
+/// <para>
+/// The voter set is replicated cluster state. It is bootstrapped from the configuration files in the first primary view. From then on it is
+/// part of the voting configuration: persisted, numbered and changed by joint consensus. A node uses the committed voter set even if its
+/// own file differs.
+/// </para>
+/// <para>
+/// Each member sends its file to the others in its report and after each reload. A change starts automatically when all members of a
+/// primary view have the same new file and would be quorate under it. Until then nothing is pending.
+/// </para>
 /// </content>
 public sealed partial class QuorumNode
 {
@@ -17,7 +22,8 @@ public sealed partial class QuorumNode
     private ulong _reloadRequest;   // the latest reload request from an operator, completed or not
     private ulong _completedReloadRequest;
     private MemberConfigurationFile? _lastSentConfigFile;   // last sent in this view, possibly not delivered yet; null if nothing was sent
-    private QuorumRecord? _recordBeforeBootstrap;   // the record without the provisional voter set from the files; null once a voter set is committed
+    // The record without the provisional voter set from the files; null once a voter set is committed.
+    private QuorumRecord? _recordBeforeBootstrap;
     private Instant _earlierLeasesExpireAt = Instant.Never;
 
     /// <summary>The active configuration and the files that the members have reported.</summary>
@@ -31,11 +37,14 @@ public sealed partial class QuorumNode
     private QuorumOptions ActiveOptions => ActiveVoterSet.Options;
 
     /// <summary>The nodes listed in any member's file. The files arrive in the total order, so all members compute the same list.</summary>
-    private NodeId[] NodesInConfigFiles => [.. _memberConfigFiles.Values.SelectMany(static member => NodesListedIn(member.File)).Distinct()];
+    private NodeId[] NodesInConfigFiles =>
+        [.. _memberConfigFiles.Values.SelectMany(static member => NodesListedIn(member.File)).Distinct()];
 
     private static IEnumerable<NodeId> NodesListedIn(VoterSet file) => file.Options.Voters.Select(static voter => voter.Node);
 
-    private IEnumerable<QuorumOptions> ActiveAndPendingOptions => Record.Pending.Prepend(Record.Voting).Select(voting => voting.VoterSet!.Options);   // RestoreRecord and AdoptMergedRecord set the voter set
+    // RestoreRecord and AdoptMergedRecord set the voter set.
+    private IEnumerable<QuorumOptions> ActiveAndPendingOptions =>
+        Record.Pending.Prepend(Record.Voting).Select(voting => voting.VoterSet!.Options);
 
     /// <summary>This node's quorum record. The setter caches the lease durations, because they are read on every token rotation.</summary>
     private QuorumRecord Record
@@ -45,17 +54,27 @@ public sealed partial class QuorumNode
         {
             field = value;
             ShortestLeases = ActiveAndPendingOptions.Select(LeaseDurations.From).Aggregate(static (left, right) => left.Shorter(right));
-            LongestLeases = ActiveAndPendingOptions.Select(LeaseDurations.From).Aggregate(value.EarlierLeaseDurations, static (left, right) => left.Longer(right));
+            LongestLeases = ActiveAndPendingOptions.Select(LeaseDurations.From)
+                .Aggregate(value.EarlierLeaseDurations, static (left, right) => left.Longer(right));
         }
     }
 
-    /// <summary>The lease durations that a holder may rely on: the shortest among the committed and pending configurations. They can change without a change of quorum state, so callers read them on every token rotation.</summary>
+    /// <summary>
+    /// The lease durations that a holder may rely on: the shortest among the committed and pending configurations. They can change without
+    /// a change of quorum state, so callers read them on every token rotation.
+    /// </summary>
     public LeaseDurations ShortestLeases { get; private set; }
 
     private LeaseDurations LongestLeases { get; set; }
 
-    /// <summary>Asks every member of the view, including this node, to reload its file through <see cref="IQuorumEffects.ReadFile"/>. The request is lost if the view ends before it is delivered.</summary>
-    /// <param name="request">A random id chosen by the caller. It appears in <see cref="MemberConfigurationFile.ReloadRequestId"/> for each member that has reloaded.</param>
+    /// <summary>
+    /// Asks every member of the view, including this node, to reload its file through <see cref="IQuorumEffects.ReadFile"/>. The request is
+    /// lost if the view ends before it is delivered.
+    /// </summary>
+    /// <param name="request">
+    /// A random id chosen by the caller. It appears in <see cref="MemberConfigurationFile.ReloadRequestId"/> for each member that has
+    /// reloaded.
+    /// </param>
     /// <param name="effects">Receives the resulting effects.</param>
     public void RequestReload(ulong request, IQuorumEffects effects)
     {
@@ -113,26 +132,37 @@ public sealed partial class QuorumNode
         var request = reader.ReadUInt64();
         if (!reader.IsComplete || file is null) return false;
 
-        if (!IsCurrentRing(ring) || _isSynchronizing || _isInTransitionalView) return true;   // the sender resends it after the state exchange
+        // The sender resends it after the state exchange.
+        if (!IsCurrentRing(ring) || _isSynchronizing || _isInTransitionalView) return true;
         _memberConfigFiles[sender] = new MemberConfigurationFile(sender, file, problem, request);
-        if (_recordBeforeBootstrap is { } known) Record = QuorumReport.WithVoterSets(known, _memberConfigFiles.Values.Select(member => member.File));
+        if (_recordBeforeBootstrap is { } known)
+            Record = QuorumReport.WithVoterSets(known, _memberConfigFiles.Values.Select(member => member.File));
         DecideQuorum(now, effects);
         StartNextChange(now, effects);
         return true;
     }
 
-    /// <summary>Restores the record persisted by an earlier run. Older versions did not persist the voter set and used the file, so the file supplies it this one time.</summary>
+    /// <summary>
+    /// Restores the record persisted by an earlier run. Older versions did not persist the voter set and used the file, so the file
+    /// supplies it this one time.
+    /// </summary>
     private QuorumRecord RestoreRecord(QuorumRecord record)
     {
         if (record.Epoch == 0 && record.Voting.VoterSet is null) _recordBeforeBootstrap = record;
         return QuorumReport.WithVoterSets(record, [_localFileVoterSet]);
     }
 
-    /// <summary>Returns true if the record has no committed voter set and the file omits a member of the last primary view. Such a file describes a different cluster from the one in the record.</summary>
+    /// <summary>
+    /// Returns true if the record has no committed voter set and the file omits a member of the last primary view. Such a file describes a
+    /// different cluster from the one in the record.
+    /// </summary>
     private static bool FileContradictsRecord(VoterSet file, QuorumRecord record) =>
         record.Voting.VoterSet is null && record.Members.Any(member => file.Options.Voters.All(voter => voter.Node != member));
 
-    /// <summary>Returns the configuration that all members' files request. Returns null if the files differ, if it is already active, or if this view would not be quorate under it.</summary>
+    /// <summary>
+    /// Returns the configuration that all members' files request. Returns null if the files differ, if it is already active, or if this
+    /// view would not be quorate under it.
+    /// </summary>
     private VotingConfiguration? FindChangeFromFiles()
     {
         if (FindAgreedVoterSet() is not { } file || file == ActiveVoterSet) return null;
@@ -142,40 +172,65 @@ public sealed partial class QuorumNode
 
     private VoterSet? FindAgreedVoterSet()
     {
-        if (_memberConfigFiles.Count == 0 || _view!.Members.Any(member => !_memberConfigFiles.ContainsKey(member.Node))) return null;   // only called within a view
+        // Only called within a view.
+        if (_memberConfigFiles.Count == 0 || _view!.Members.Any(member => !_memberConfigFiles.ContainsKey(member.Node))) return null;
         var first = _memberConfigFiles.Values.First().File;
         return _memberConfigFiles.Values.All(member => member.File == first && member.Problem.Length == 0) ? first : null;
     }
 
-    private VotingConfiguration CreateVotingFromFile(VoterSet file) => WithAbsentSoloNodes(Record.Voting.WithVoterSet(file, ActiveOptions, [.. _presentNodes.Select(static node => node.Node)]) with { Number = NextConfigurationNumber });
+    private VotingConfiguration CreateVotingFromFile(VoterSet file) =>
+        WithAbsentSoloNodes(
+            Record.Voting.WithVoterSet(
+                file, ActiveOptions, [.. _presentNodes.Select(static node => node.Node)]) with { Number = NextConfigurationNumber });
 
     private void PublishConfiguration(IQuorumEffects effects)
     {
         var waitReason = _view is null || _isSynchronizing || _isInTransitionalView ? Configuration.WaitExplanation : DescribeWaitReason();
-        var upcoming = Record.Pending.Select(voting => voting.VoterSet!).Where(voterSet => voterSet != ActiveVoterSet).ToList();   // RestoreRecord and AdoptMergedRecord set the voter set
-        if (_view is not null && _isPrimary && FindAgreedVoterSet() is { } file && file != ActiveVoterSet && !upcoming.Contains(file)) upcoming.Add(file);
-        var state = new ClusterConfigurationState(ActiveVoterSet, upcoming, [.. _memberConfigFiles.Values], waitReason) { RequiredNodes = NodesToReach(upcoming) };
+        // RestoreRecord and AdoptMergedRecord set the voter set.
+        var upcoming = Record.Pending.Select(voting => voting.VoterSet!).Where(voterSet => voterSet != ActiveVoterSet).ToList();
+        if (_view is not null && _isPrimary && FindAgreedVoterSet() is { } file && file != ActiveVoterSet && !upcoming.Contains(file))
+            upcoming.Add(file);
+        var state = new ClusterConfigurationState(
+            ActiveVoterSet, upcoming, [.. _memberConfigFiles.Values], waitReason) { RequiredNodes = NodesToReach(upcoming) };
         if (state.HasSameContent(Configuration)) return;
         Configuration = state;
         effects.ConfigurationChanged(state);
     }
 
     private NodeId[] NodesToReach(IEnumerable<VoterSet> upcoming) =>
-        [.. (State is { IsQuorate: true } ? upcoming : upcoming.Append(_localFileVoterSet)).Append(ActiveVoterSet).SelectMany(voterSet => voterSet.Options.Voters).Select(voter => voter.Node).Distinct().Order()];
+        [
+            .. (State is { IsQuorate: true } ? upcoming : upcoming.Append(_localFileVoterSet))
+                .Append(ActiveVoterSet)
+                .SelectMany(voterSet => voterSet.Options.Voters)
+                .Select(voter => voter.Node)
+                .Distinct()
+                .Order(),
+        ];
 
     private NodeText DescribeWaitReason()
     {
-        if (_recordBeforeBootstrap is not null) return $"no configuration is active yet, because this partition has never had quorum{DescribeAbsentListedNodes()}";
-        if (!_isPrimary && _presentNodes.Find(static node => node.IsFresh) is { IsFresh: true } fresh && DescribeAbsentListedNodes() is { IsEmpty: false } absentListed)
+        if (_recordBeforeBootstrap is not null)
+            return $"no configuration is active yet, because this partition has never had quorum{DescribeAbsentListedNodes()}";
+        if (!_isPrimary && _presentNodes.Find(static node => node.IsFresh) is { IsFresh: true } fresh
+            && DescribeAbsentListedNodes() is { IsEmpty: false } absentListed)
             return $"node {fresh.Node} has no saved cluster state, so its votes count only when every node listed in any configuration file is present{absentListed}";
-        if (_memberConfigFiles.Values.All(member => member.File == ActiveVoterSet && member.Problem.Length == 0) && _memberConfigFiles.Count == _view!.Members.Count) return "";   // only called within a view
-        if (_memberConfigFiles.Values.FirstOrDefault(member => member.Problem.Length > 0) is { } broken) return $"the configuration file of node {broken.Node} has errors: {broken.Problem}";
-        var withoutFile = _view!.Members.Where(member => !_memberConfigFiles.ContainsKey(member.Node)).Select(member => member.Node).ToList();
+        // Only called within a view.
+        if (_memberConfigFiles.Values.All(member => member.File == ActiveVoterSet && member.Problem.Length == 0)
+            && _memberConfigFiles.Count == _view!.Members.Count)
+            return "";
+        if (_memberConfigFiles.Values.FirstOrDefault(member => member.Problem.Length > 0) is { } broken)
+            return $"the configuration file of node {broken.Node} has errors: {broken.Problem}";
+        var withoutFile = _view!.Members.Where(member => !_memberConfigFiles.ContainsKey(member.Node))
+            .Select(member => member.Node)
+            .ToList();
         if (withoutFile.Count > 0 && _memberConfigFiles.Values.All(member => member.File == ActiveVoterSet)) return "";
-        if (withoutFile.Count > 0) return $"{NodeText.FromNodeList(withoutFile)} {(withoutFile.Count == 1 ? "runs" : "run")} an older version that does not support configuration changes";
-        if (FindAgreedVoterSet() is not { } file) return $"the configuration files differ: {NodeText.Join("; ", _memberConfigFiles.Values.GroupBy(member => member.File).Select(DescribeFileGroup))}";
+        if (withoutFile.Count > 0)
+            return $"{NodeText.FromNodeList(withoutFile)} {(withoutFile.Count == 1 ? "runs" : "run")} an older version that does not support configuration changes";
+        if (FindAgreedVoterSet() is not { } file)
+            return $"the configuration files differ: {NodeText.Join("; ", _memberConfigFiles.Values.GroupBy(member => member.File).Select(DescribeFileGroup))}";
         if (Record.Pending.Count > 0) return "the configuration change is in progress";
-        if (!_isPrimary) return "all nodes in this partition have the same new configuration file; it will be applied when the partition has quorum";
+        if (!_isPrimary)
+            return "all nodes in this partition have the same new configuration file; it will be applied when the partition has quorum";
         return $"all members have the same new configuration file, but they would not have quorum under it: {EvaluateQuorum(Record with { Voting = CreateVotingFromFile(file) }).Explanation}";
     }
 
@@ -185,8 +240,14 @@ public sealed partial class QuorumNode
         List<NodeText> clauses = [];
         foreach (var member in _memberConfigFiles.Values)
         {
-            NodeId[] absent = [.. NodesListedIn(member.File).Where(node => !Contains(_view!, node) && _memberConfigFiles.Values.Any(other => !NodesListedIn(other.File).Contains(node)))];   // only called within a view
-            if (absent.Length > 0) clauses.Add($"; the file of node {member.Node} lists {NodeText.FromNodeList(absent)}, which {(absent.Length == 1 ? "is" : "are")} missing");
+            // Only called within a view.
+            NodeId[] absent =
+            [
+                .. NodesListedIn(member.File).Where(
+                    node => !Contains(_view!, node) && _memberConfigFiles.Values.Any(other => !NodesListedIn(other.File).Contains(node))),
+            ];
+            if (absent.Length > 0)
+                clauses.Add($"; the file of node {member.Node} lists {NodeText.FromNodeList(absent)}, which {(absent.Length == 1 ? "is" : "are")} missing");
         }
 
         return NodeText.Join("", clauses);
@@ -195,16 +256,24 @@ public sealed partial class QuorumNode
     private NodeText DescribeFileGroup(IGrouping<VoterSet?, MemberConfigurationFile> members) =>
         $"{NodeText.FromNodeList([.. members.Select(member => member.Node)])} {(members.Key == ActiveVoterSet ? "with the active configuration" : "with a different configuration")}";
 
-    /// <summary>Returns the earlier lease durations if they are longer than those of <paramref name="next"/>, because a node outside the view may still hold such a lease. Otherwise returns zero.</summary>
+    /// <summary>
+    /// Returns the earlier lease durations if they are longer than those of <paramref name="next"/>, because a node outside the view may
+    /// still hold such a lease. Otherwise returns zero.
+    /// </summary>
     private LeaseDurations GetEarlierLeaseDurations(VotingConfiguration next)
     {
         var times = LeaseDurations.From(next.VoterSet!.Options);   // an agreed configuration has a voter set
         return LongestLeases.Longer(times) == times ? default : LongestLeases;
     }
 
-    /// <summary>Starts the timer after which all leases of the earlier, longer duration have expired, allowing for clock drift. Until then this node waits by the longer duration. The quorum lease is the longest lease, because link_down is shorter than the token timeout.</summary>
+    /// <summary>
+    /// Starts the timer after which all leases of the earlier, longer duration have expired, allowing for clock drift. Until then this node
+    /// waits by the longer duration. The quorum lease is the longest lease, because link_down is shorter than the token timeout.
+    /// </summary>
     private void StartEarlierLeasesTimer(Instant now) =>
-        _earlierLeasesExpireAt = Record.EarlierLeaseDurations == default ? Instant.Never : now + AddDriftMargin(Record.EarlierLeaseDurations.Lease);
+        _earlierLeasesExpireAt = Record.EarlierLeaseDurations == default
+            ? Instant.Never
+            : now + AddDriftMargin(Record.EarlierLeaseDurations.Lease);
 
     private void ClearEarlierLeases(IQuorumEffects effects)
     {

@@ -4,12 +4,19 @@ using Membership.Totem;
 namespace Membership.Quorum;
 
 /// <content>
-/// <para>Counts the votes of the witness, an arbitrator on a third site. Each member announces in the total order whether it holds a grant for this view. The votes count while at least one member does.
-/// A grant expires by this node's clock even if the code that renews it hangs. The expiry is announced before any other input is handled, so all members reach the same quorum state (I32),
-/// and a lease that depends only on this node's grant ends with that grant. A full send queue can delay the announcement. If it is not delivered within the failure detection time (link_down),
-/// the ring is re-formed, because the witness may give its votes to another partition once it has waited for that detection.</para>
-/// <para>Two consecutive primary views that both need the witness may have no node in common. The witness therefore sends each node the latest grant that went to a ring without that node.
-/// If no member knows of that grant, an absent node may have started an exclusive resource. Such nodes are recorded until they rejoin or an operator confirms that they are down.</para>
+/// <para>
+/// Counts the votes of the witness, an arbitrator on a third site. Each member announces in the total order whether it holds a grant for
+/// this view. The votes count while at least one member does. A grant expires by this node's clock even if the code that renews it hangs.
+/// The expiry is announced before any other input is handled, so all members reach the same quorum state (I32), and a lease that depends
+/// only on this node's grant ends with that grant. A full send queue can delay the announcement. If it is not delivered within the failure
+/// detection time (link_down), the ring is re-formed, because the witness may give its votes to another partition once it has waited for
+/// that detection.
+/// </para>
+/// <para>
+/// Two consecutive primary views that both need the witness may have no node in common. The witness therefore sends each node the latest
+/// grant that went to a ring without that node. If no member knows of that grant, an absent node may have started an exclusive resource.
+/// Such nodes are recorded until they rejoin or an operator confirms that they are down.
+/// </para>
 /// </content>
 public sealed partial class QuorumNode
 {
@@ -25,13 +32,20 @@ public sealed partial class QuorumNode
     private Instant _grantExpiresAt = Instant.Never;
     private Instant _grantWithdrawalDeadline = Instant.Never;
 
-    /// <summary>The time at which this partition loses the witness's votes, as far as this node knows. <see cref="Instant.Never"/> if the partition does not need them, or if another member also holds the grant.</summary>
-    public Instant WitnessVotesExpireAt => _dependsOnWitness && _grantHolders.Count == 1 && _grantHolders.Contains(_self) ? _grantExpiresAt : Instant.Never;
+    /// <summary>
+    /// The time at which this partition loses the witness's votes, as far as this node knows. <see cref="Instant.Never"/> if the partition
+    /// does not need them, or if another member also holds the grant.
+    /// </summary>
+    public Instant WitnessVotesExpireAt =>
+        _dependsOnWitness && _grantHolders.Count == 1 && _grantHolders.Contains(_self) ? _grantExpiresAt : Instant.Never;
 
-    /// <summary>Handles the witness's response to this node, including each renewal. Null means that the session or its lease has ended.</summary>
+    /// <summary>
+    /// Handles the witness's response to this node, including each renewal. Null means that the session or its lease has ended.
+    /// </summary>
     public void OnWitnessResponse(Instant now, WitnessResponse? response, IQuorumEffects effects)
     {
-        if (_view is null || (ActiveOptions.Witness == WitnessAlgorithm.None && response is not null)) return;   // the grant of a removed witness can still be withdrawn
+        // The grant of a removed witness can still be withdrawn.
+        if (_view is null || (ActiveOptions.Witness == WitnessAlgorithm.None && response is not null)) return;
         var isGranted = response is { IsGranted: true } && response.Ring == _view.Id.Ring && now < response.ExpiresAt;
         _grantExpiresAt = isGranted ? response!.ExpiresAt : Min(_grantExpiresAt, now);   // isGranted implies a response
         if (isGranted == _hasAnnouncedGrant) return;
@@ -51,13 +65,18 @@ public sealed partial class QuorumNode
         effects.Submit(writer.ToArray());
     }
 
-    /// <summary>Withdraws this node's grant if it has expired, without waiting for the witness client to report it. Called before any other input.</summary>
+    /// <summary>
+    /// Withdraws this node's grant if it has expired, without waiting for the witness client to report it. Called before any other input.
+    /// </summary>
     public void WithdrawExpiredGrant(Instant now, IQuorumEffects effects)
     {
         if (_hasAnnouncedGrant && now >= _grantExpiresAt) OnWitnessResponse(now, null, effects);
     }
 
-    /// <summary>Announces that the witness has persisted this configuration number or a higher one. From then on the witness refuses its votes to partitions that know only older configurations.</summary>
+    /// <summary>
+    /// Announces that the witness has persisted this configuration number or a higher one. From then on the witness refuses its votes to
+    /// partitions that know only older configurations.
+    /// </summary>
     public void OnWitnessVotingNumber(ulong number, IQuorumEffects effects)
     {
         if (_view is null || number <= _witnessVotingNumber || number > WitnessVotingNumberMax) return;
@@ -98,7 +117,10 @@ public sealed partial class QuorumNode
         return true;
     }
 
-    /// <summary>Handles a member's report of the latest grant that excluded it. The minimum is kept and one report is enough, because a grant that no member knows of excluded all of them.</summary>
+    /// <summary>
+    /// Handles a member's report of the latest grant that excluded it. The minimum is kept and one report is enough, because a grant that
+    /// no member knows of excluded all of them.
+    /// </summary>
     private bool OnLastGrantElsewhereMessage(RingId ring, ref StateReader reader)
     {
         var number = reader.ReadUInt32();
@@ -108,20 +130,36 @@ public sealed partial class QuorumNode
     }
 
     private bool IsQuorateWithoutWitness(QuorumRecord record) =>
-        QuorumRule.Decide(new QuorumInput(ActiveOptions, record, _presentNodes, IsWitnessGranted: false) { NodesInConfigurationFiles = NodesInConfigFiles }).IsQuorate;
+        QuorumRule.Decide(new QuorumInput(
+            ActiveOptions, record, _presentNodes, IsWitnessGranted: false) { NodesInConfigurationFiles = NodesInConfigFiles }).IsQuorate;
 
-    /// <summary>Returns the record for a view that is about to become primary. It holds the latest grant that any member knows of, and the absent nodes that may have been in a primary view unknown to the members.</summary>
+    /// <summary>
+    /// Returns the record for a view that is about to become primary. It holds the latest grant that any member knows of, and the absent
+    /// nodes that may have been in a primary view unknown to the members.
+    /// </summary>
     private QuorumRecord WithGrantHistory(QuorumRecord record)
     {
         if (record.Voting.ProtocolVersion < ProtocolFeatures.WitnessGrantHistory) return record;
         var newest = _presentNodes.Max(static node => node.WitnessGrantNumber);
-        var unaccounted = _presentNodes.Where(node => node.WitnessGrantNumber == newest).SelectMany(static node => node.UnaccountedNodes);   // members with an older grant may list nodes that others have met since
-        if (_lastGrantWithoutMembers > newest && !IsQuorateWithoutWitness(record)) unaccounted = unaccounted.Concat(ActiveAndPendingOptions.SelectMany(static options => options.Voters).Select(static voter => voter.Node));
-        return record with { WitnessGrantNumber = Math.Max(newest, _grantNumber), UnaccountedNodes = [.. unaccounted.Distinct().Where(IsAbsentOrOutdated).Order()] };
+        // Members with an older grant may list nodes that others have met since.
+        var unaccounted = _presentNodes.Where(node => node.WitnessGrantNumber == newest).SelectMany(static node => node.UnaccountedNodes);
+        if (_lastGrantWithoutMembers > newest && !IsQuorateWithoutWitness(record))
+            unaccounted = unaccounted.Concat(
+                ActiveAndPendingOptions.SelectMany(static options => options.Voters).Select(static voter => voter.Node));
+        return record with
+        {
+            WitnessGrantNumber = Math.Max(newest, _grantNumber),
+            UnaccountedNodes = [.. unaccounted.Distinct().Where(IsAbsentOrOutdated).Order()],
+        };
     }
 
     /// <summary>Copies the record's grant history to all members, because the members of a primary view share it.</summary>
-    private void ShareGrantHistory() => _presentNodes = [.. _presentNodes.Select(node => node with { WitnessGrantNumber = Record.WitnessGrantNumber, UnaccountedNodes = Record.UnaccountedNodes })];
+    private void ShareGrantHistory() =>
+        _presentNodes =
+        [
+            .. _presentNodes.Select(
+                node => node with { WitnessGrantNumber = Record.WitnessGrantNumber, UnaccountedNodes = Record.UnaccountedNodes }),
+        ];
 
     /// <summary>Persists the number of a grant that the witness gave to a view that was already primary.</summary>
     private void PersistWitnessGrant(IQuorumEffects effects)

@@ -3,11 +3,15 @@ using Membership.Totem;
 
 namespace Membership.Quorum;
 
-/// <summary>The quorum state machine of one node. It follows views, exchanges reports in the total order and decides with <see cref="QuorumRule"/>. Single-threaded; performs no I/O.</summary>
+/// <summary>
+/// The quorum state machine of one node. It follows views, exchanges reports in the total order and decides with <see cref="QuorumRule"/>.
+/// Single-threaded; performs no I/O.
+/// </summary>
 /// <remarks>
-/// A view that only lost members needs no state exchange, because its members already have the same state. In a view with new members, each member multicasts one report.
-/// Quorum is decided when the last report is delivered. That is the same log position on every member, so all reach the same result (invariant I32).
-/// Until then quorum can be lost but not gained. See QuorumNode.Changes.cs for changes of the voting configuration.
+/// A view that only lost members needs no state exchange, because its members already have the same state. In a view with new members, each
+/// member multicasts one report. Quorum is decided when the last report is delivered. That is the same log position on every member, so all
+/// reach the same result (invariant I32). Until then quorum can be lost but not gained. See QuorumNode.Changes.cs for changes of the voting
+/// configuration.
 /// </remarks>
 public sealed partial class QuorumNode
 {
@@ -39,7 +43,11 @@ public sealed partial class QuorumNode
         _isFresh = record is null or { Epoch: 0 } || FileContradictsRecord(_localFileVoterSet, record);
         _waitsForAll = ActiveOptions.WaitForAll;
         _waitForAllTimeout = options.WaitForAllTimeout;
-        Configuration = new ClusterConfigurationState(ActiveVoterSet, [], [], "") { RequiredNodes = NodesToReach(Record.Pending.Select(voting => voting.VoterSet!)) };   // RestoreRecord set the voter sets
+        // RestoreRecord set the voter sets.
+        Configuration = new ClusterConfigurationState(ActiveVoterSet, [], [], "")
+        {
+            RequiredNodes = NodesToReach(Record.Pending.Select(voting => voting.VoterSet!)),
+        };
         var decision = QuorumRule.Decide(new QuorumInput(ActiveOptions, Record, [], false));
         State = CreateState(null, decision with { IsQuorate = false, Explanation = "this node has not formed a view yet" }, true);
     }
@@ -51,7 +59,10 @@ public sealed partial class QuorumNode
     public long MalformedCount { get; private set; }
 
     /// <summary>The time at which <see cref="OnTick"/> must next be called.</summary>
-    public Instant NextDeadline => Min(Min(_waitForAllEndsAt, _hasAnnouncedGrant ? _grantExpiresAt : _grantWithdrawalDeadline), Min(_excludeAbsentAt, _earlierLeasesExpireAt));
+    public Instant NextDeadline =>
+        Min(
+            Min(_waitForAllEndsAt, _hasAnnouncedGrant ? _grantExpiresAt : _grantWithdrawalDeadline),
+            Min(_excludeAbsentAt, _earlierLeasesExpireAt));
 
     /// <summary>Handles a regular or transitional view at its position in the total order.</summary>
     public void OnView(Instant now, View view, IQuorumEffects effects)
@@ -71,7 +82,8 @@ public sealed partial class QuorumNode
         BeginView(view);
         if (isAlreadySynchronized)
         {
-            _presentNodes = [.. _presentNodes.Where(node => Contains(view, node.Node)).Select(node => node with { WasQuorate = wasQuorate })];
+            _presentNodes =
+                [.. _presentNodes.Where(node => Contains(view, node.Node)).Select(node => node with { WasQuorate = wasQuorate })];
             OnStateSynchronized(now, effects);
         }
         else BeginStateExchange(view, wasQuorate, effects);
@@ -80,7 +92,9 @@ public sealed partial class QuorumNode
         CheckInvariants();
     }
 
-    /// <summary>Handles a quorum message at its position in the total order. Every member counts and drops a malformed message in the same way.</summary>
+    /// <summary>
+    /// Handles a quorum message at its position in the total order. Every member counts and drops a malformed message in the same way.
+    /// </summary>
     public void OnMessage(Instant now, in Delivery delivery, ReadOnlySpan<byte> payload, IQuorumEffects effects)
     {
         if (_view is null) return;
@@ -97,8 +111,10 @@ public sealed partial class QuorumNode
             QuorumMessageKind.Acknowledge => OnChangeAcknowledged(now, delivery.Sender, ring, ref reader, effects),
             QuorumMessageKind.Witness => OnWitnessMessage(now, delivery.Sender, ring, ref reader, effects),
             QuorumMessageKind.WitnessVotingNumber => OnWitnessVotingNumberMessage(now, ring, ref reader, effects),
-            QuorumMessageKind.LastGrantElsewhere when _supportedProtocolVersion >= ProtocolFeatures.WitnessGrantHistory => OnLastGrantElsewhereMessage(ring, ref reader),
-            QuorumMessageKind.ProtocolVersion when _supportedProtocolVersion >= ProtocolFeatures.VersionNegotiation => OnProtocolVersionMessage(delivery.Sender, ring, ref reader, effects),
+            QuorumMessageKind.LastGrantElsewhere when _supportedProtocolVersion >= ProtocolFeatures.WitnessGrantHistory =>
+                OnLastGrantElsewhereMessage(ring, ref reader),
+            QuorumMessageKind.ProtocolVersion when _supportedProtocolVersion >= ProtocolFeatures.VersionNegotiation =>
+                OnProtocolVersionMessage(delivery.Sender, ring, ref reader, effects),
             _ => false,
         };
         if (!isWellFormed) MalformedCount++;
@@ -153,7 +169,8 @@ public sealed partial class QuorumNode
     {
         _isSynchronizing = true;
         AnnounceProtocolVersion(effects);
-        var report = new QuorumReport(_waitsForAll, wasQuorate, _isFresh, _recordBeforeBootstrap ?? Record) { FileVoterSet = _localFileVoterSet };
+        var report =
+            new QuorumReport(_waitsForAll, wasQuorate, _isFresh, _recordBeforeBootstrap ?? Record) { FileVoterSet = _localFileVoterSet };
         var full = BeginMessage(QuorumMessageKind.FullReport);
         report.WriteWithVoterSets(full);
         effects.Submit(full.ToArray());
@@ -166,19 +183,31 @@ public sealed partial class QuorumNode
 
         // Local state is enough to detect that quorum is lost. Gaining quorum requires the reports of all members.
         PresentNode[] present = [.. view.Members.Select(member => new PresentNode(member.Node, false, wasQuorate, false))];
-        var decision = QuorumRule.Decide(new QuorumInput(ActiveOptions, Record, present, false) { NodesInConfigurationFiles = NodesInConfigFiles });
+        var decision = QuorumRule.Decide(
+            new QuorumInput(ActiveOptions, Record, present, false) { NodesInConfigurationFiles = NodesInConfigFiles });
         if (wasQuorate && !decision.IsQuorate) PublishState(CreateState(view, decision, true), effects);
         else State = State with { IsSynchronizing = true, OutdatedMembers = [], NodesBlockingUpgrade = [] };
     }
 
     private bool OnReport(Instant now, NodeId sender, RingId ring, QuorumReport? report, IQuorumEffects effects)
     {
-        if (report is null || report.Record.HighestProtocolVersion > _supportedProtocolVersion) return false;   // a release without that protocol version could not parse the report either
+        // A release without that protocol version could not parse the report either.
+        if (report is null || report.Record.HighestProtocolVersion > _supportedProtocolVersion) return false;
         if (!IsCurrentRing(ring) || !_isSynchronizing || _isInTransitionalView || IsLocalVersionOutdated) return true;
         if (!_reports.TryAdd(sender, report) || _reports.Count < _view!.Members.Count) return true;
         _isSynchronizing = false;
         var record = QuorumReport.Merge(_reports.Values);
-        _presentNodes = [.. _reports.Select(pair => new PresentNode(pair.Key, pair.Value.WaitsForAll, pair.Value.WasQuorate, pair.Value.IsFresh, _memberProtocolVersions.GetValueOrDefault(pair.Key) < record.HighestProtocolVersion) { WitnessGrantNumber = pair.Value.Record.WitnessGrantNumber, UnaccountedNodes = pair.Value.Record.UnaccountedNodes })];
+        _presentNodes =
+        [
+            .. _reports.Select(pair =>
+                new PresentNode(
+                    pair.Key, pair.Value.WaitsForAll, pair.Value.WasQuorate, pair.Value.IsFresh,
+                    _memberProtocolVersions.GetValueOrDefault(pair.Key) < record.HighestProtocolVersion)
+                    {
+                        WitnessGrantNumber = pair.Value.Record.WitnessGrantNumber,
+                        UnaccountedNodes = pair.Value.Record.UnaccountedNodes,
+                    }),
+        ];
         foreach (var (node, memberReport) in _reports)
         {
             if (memberReport.FileVoterSet is { } file) _memberConfigFiles[node] = new MemberConfigurationFile(node, file, "", 0);
@@ -211,7 +240,8 @@ public sealed partial class QuorumNode
             TrackHighestExpectedVotes(effects);
         }
 
-        if (_isPrimary && !decision.IsQuorate) AbortChangeRound();   // a change started with the witness's votes must not commit without them; it stays pending
+        // A change started with the witness's votes must not commit without them; it stays pending.
+        if (_isPrimary && !decision.IsQuorate) AbortChangeRound();
         _isPrimary = decision.IsQuorate;
         _dependsOnWitness = _isPrimary && _grantHolders.Count > 0 && !IsQuorateWithoutWitness(Record);
         UpdateLease(now, _view!, _isPrimary); // decided only within a view
@@ -219,12 +249,25 @@ public sealed partial class QuorumNode
         PublishState(CreateState(_view, decision, false), effects);
     }
 
-    /// <summary>The input of the current quorum decision. Pass a modified copy to <see cref="QuorumRule.Decide"/> to evaluate a different membership.</summary>
-    public QuorumInput DecisionInput => new(ActiveOptions, Record, _presentNodes, _grantHolders.Count > 0) { NodesInConfigurationFiles = NodesInConfigFiles, WitnessGrantHolders = [.. _grantHolders] };
+    /// <summary>
+    /// The input of the current quorum decision. Pass a modified copy to <see cref="QuorumRule.Decide"/> to evaluate a different
+    /// membership.
+    /// </summary>
+    public QuorumInput DecisionInput =>
+        new(ActiveOptions, Record, _presentNodes, _grantHolders.Count > 0)
+        {
+            NodesInConfigurationFiles = NodesInConfigFiles,
+            WitnessGrantHolders = [.. _grantHolders],
+        };
 
-    private QuorumDecision EvaluateQuorum(QuorumRecord record) => QuorumRule.Decide(new QuorumInput(ActiveOptions, record, _presentNodes, _grantHolders.Count > 0) { NodesInConfigurationFiles = NodesInConfigFiles });
+    private QuorumDecision EvaluateQuorum(QuorumRecord record) =>
+        QuorumRule.Decide(new QuorumInput(
+            ActiveOptions, record, _presentNodes, _grantHolders.Count > 0) { NodesInConfigurationFiles = NodesInConfigFiles });
 
-    /// <summary>Makes this view primary and persists the new epoch. Every member has now been in a primary view, so none is fresh or waits for all any longer.</summary>
+    /// <summary>
+    /// Makes this view primary and persists the new epoch. Every member has now been in a primary view, so none is fresh or waits for all
+    /// any longer.
+    /// </summary>
     private void BecomePrimary(IQuorumEffects effects)
     {
         var record = WithGrantHistory(Record);
@@ -239,7 +282,8 @@ public sealed partial class QuorumNode
     {
         if (!ActiveOptions.TrackExpectedVotes) return;
 
-        // Let a pending change complete first. It was agreed under fewer expected votes and might never reach quorum under more. Nodes without protocol versions do not wait, so if one is present no member waits.
+        // Let a pending change complete first. It was agreed under fewer expected votes and might never reach quorum under more. Nodes
+        // without protocol versions do not wait, so if one is present no member waits.
         if (Record.Pending.Count > 0 && _presentNodes.All(node => _memberProtocolVersions.GetValueOrDefault(node.Node) > 0)) return;
         var expected = QuorumRule.GetExpectedVotes(ActiveOptions, Record.Voting, Record.HighestExpected);
         if (expected > Record.HighestExpected) PersistRecord(Record with { HighestExpected = expected }, effects);
@@ -249,15 +293,19 @@ public sealed partial class QuorumNode
     {
         // A voter set taken from the files is provisional. It is left out of later reports until it has been active in a primary view.
         _recordBeforeBootstrap = record.Voting.VoterSet is null ? record : null;
-        record = QuorumReport.WithVoterSets(record with { WitnessGrantNumber = Record.WitnessGrantNumber, UnaccountedNodes = Record.UnaccountedNodes }, _memberConfigFiles.Values.Select(member => member.File).DefaultIfEmpty(_localFileVoterSet));
+        record = QuorumReport.WithVoterSets(
+            record with { WitnessGrantNumber = Record.WitnessGrantNumber, UnaccountedNodes = Record.UnaccountedNodes },
+            _memberConfigFiles.Values.Select(member => member.File).DefaultIfEmpty(_localFileVoterSet));
 
-        // A node must not persist a record before it has been in a primary view. After a restart it would be mistaken for a node that has kept its state.
+        // A node must not persist a record before it has been in a primary view. After a restart it would be mistaken for a node that has
+        // kept its state.
         if (_isFresh) Record = record;
         else if (!IsSame(record, Record)) PersistRecord(record, effects);
         StartEarlierLeasesTimer(now);
     }
 
-    // A fresh node also persists what is agreed, but with epoch 0, so it is still fresh after a restart. It was in no primary view, so others must not rely on its record.
+    // A fresh node also persists what is agreed, but with epoch 0, so it is still fresh after a restart. It was in no primary view, so
+    // others must not rely on its record.
     private void PersistRecord(QuorumRecord record, IQuorumEffects effects)
     {
         Record = record;
@@ -265,7 +313,9 @@ public sealed partial class QuorumNode
     }
 
     private static bool IsSame(QuorumRecord left, QuorumRecord right) =>
-        left.Epoch == right.Epoch && left.HighestExpected == right.HighestExpected && left.EarlierLeaseDurations == right.EarlierLeaseDurations && left.WitnessGrantNumber == right.WitnessGrantNumber && left.UnaccountedNodes.SequenceEqual(right.UnaccountedNodes) && left.Members.SequenceEqual(right.Members)
+        left.Epoch == right.Epoch && left.HighestExpected == right.HighestExpected
+        && left.EarlierLeaseDurations == right.EarlierLeaseDurations && left.WitnessGrantNumber == right.WitnessGrantNumber
+        && left.UnaccountedNodes.SequenceEqual(right.UnaccountedNodes) && left.Members.SequenceEqual(right.Members)
         && left.Voting.IsSame(right.Voting) && left.Pending.Count == right.Pending.Count
         && left.Pending.Zip(right.Pending).All(pair => pair.First.IsSame(pair.Second));
 
@@ -276,7 +326,10 @@ public sealed partial class QuorumNode
         decision.Needed,
         decision.Expected,
         decision.Explanation,
-        [.. ActiveOptions.Voters.Select(voter => new QuorumMember(voter.Node, Record.Voting.GetEffectiveVotes(voter), view is not null && Contains(view, voter.Node)))],
+        [
+            .. ActiveOptions.Voters.Select(voter =>
+                new QuorumMember(voter.Node, Record.Voting.GetEffectiveVotes(voter), view is not null && Contains(view, voter.Node))),
+        ],
         Record.Epoch,
         isSynchronizing,
         _grantHolders.Count > 0,
@@ -290,7 +343,9 @@ public sealed partial class QuorumNode
         ProtocolVersion = Record.Voting.ProtocolVersion,
         IsProtocolUpgradePending = !_startedProtocolUpgrade && Record.HighestProtocolVersion > Record.Voting.ProtocolVersion,
         OutdatedMembers = isSynchronizing ? [] : [.. _presentNodes.Where(static node => node.IsOutdated).Select(static node => node.Node)],
-        HasPreVersioningMember = !isSynchronizing && _presentNodes.Exists(node => node is { IsOutdated: true, WasQuorate: true } && !_memberProtocolVersions.ContainsKey(node.Node)),
+        HasPreVersioningMember = !isSynchronizing
+            && _presentNodes.Exists(
+                node => node is { IsOutdated: true, WasQuorate: true } && !_memberProtocolVersions.ContainsKey(node.Node)),
         NodesBlockingUpgrade = isSynchronizing ? [] : FindNodesBlockingUpgrade(view),
         NodesQuorateAlone = NodesQuorateAlone,
         PossiblyActiveAbsentNodes = decision.IsQuorate ? Record.UnaccountedNodes : [],
@@ -298,11 +353,18 @@ public sealed partial class QuorumNode
 
     private void PublishState(QuorumState state, IQuorumEffects effects)
     {
-        var isSame = state.View == State.View && state.IsQuorate == State.IsQuorate && state.Epoch == State.Epoch && state.Votes == State.Votes
-            && state.Needed == State.Needed && state.Expected == State.Expected && state.Reason == State.Reason && state.IsSynchronizing == State.IsSynchronizing
+        var isSame = state.View == State.View && state.IsQuorate == State.IsQuorate && state.Epoch == State.Epoch
+            && state.Votes == State.Votes
+            && state.Needed == State.Needed && state.Expected == State.Expected && state.Reason == State.Reason
+            && state.IsSynchronizing == State.IsSynchronizing
             && state.Members.SequenceEqual(State.Members) && state.Flags.SequenceEqual(State.Flags)
-            && ReferenceEquals(state.Lease, State.Lease) && state.ProtocolVersion == State.ProtocolVersion && state.IsProtocolUpgradePending == State.IsProtocolUpgradePending && state.OutdatedMembers.SequenceEqual(State.OutdatedMembers) && state.NodesBlockingUpgrade.SequenceEqual(State.NodesBlockingUpgrade);
-        var hasSameDetails = state.LongestLeases == State.LongestLeases && state.WitnessGrantNumber == State.WitnessGrantNumber && state.MinimumEra == State.MinimumEra && state.NodesQuorateAlone.SequenceEqual(State.NodesQuorateAlone) && state.PossiblyActiveAbsentNodes.SequenceEqual(State.PossiblyActiveAbsentNodes);
+            && ReferenceEquals(state.Lease, State.Lease) && state.ProtocolVersion == State.ProtocolVersion
+            && state.IsProtocolUpgradePending == State.IsProtocolUpgradePending
+            && state.OutdatedMembers.SequenceEqual(State.OutdatedMembers)
+            && state.NodesBlockingUpgrade.SequenceEqual(State.NodesBlockingUpgrade);
+        var hasSameDetails = state.LongestLeases == State.LongestLeases && state.WitnessGrantNumber == State.WitnessGrantNumber
+            && state.MinimumEra == State.MinimumEra && state.NodesQuorateAlone.SequenceEqual(State.NodesQuorateAlone)
+            && state.PossiblyActiveAbsentNodes.SequenceEqual(State.PossiblyActiveAbsentNodes);
         State = state;
         if (!isSame) effects.Changed(state);
         else if (!hasSameDetails) effects.DetailsChanged(state);
@@ -322,6 +384,7 @@ public sealed partial class QuorumNode
     {
         if (_view is null || _isSynchronizing || _isInTransitionalView) return;
         Invariant.Holds(_presentNodes.Count == _view.Members.Count, "QUORUM-1", $"{_presentNodes.Count} of {_view.Members.Count} members");
-        Invariant.Holds(State.View == _view && State.IsQuorate == _isPrimary, "QUORUM-3", $"quorate {State.IsQuorate}, primary {_isPrimary}");
+        Invariant.Holds(
+            State.View == _view && State.IsQuorate == _isPrimary, "QUORUM-3", $"quorate {State.IsQuorate}, primary {_isPrimary}");
     }
 }

@@ -8,16 +8,20 @@ namespace Membership.Quorum;
 /// <param name="Expected">The expected votes of the whole cluster, including the witness.</param>
 /// <param name="Explanation">A sentence that explains the result.</param>
 /// <param name="Flags">Keywords for the options and conditions that apply, such as two-node.</param>
-public sealed record QuorumDecision(bool IsQuorate, ulong Votes, ulong Needed, ulong Expected, NodeText Explanation, IReadOnlyList<string> Flags)
+public sealed record QuorumDecision(
+    bool IsQuorate, ulong Votes, ulong Needed, ulong Expected, NodeText Explanation, IReadOnlyList<string> Flags)
 {
     /// <summary><see cref="Explanation"/> with numeric node ids.</summary>
     public string Reason => Explanation.ToString();
 }
 
-/// <summary>Decides whether the members of a view have quorum. This is a pure function: the same input gives the same result on every node.</summary>
+/// <summary>
+/// Decides whether the members of a view have quorum. This is a pure function: the same input gives the same result on every node.
+/// </summary>
 /// <remarks>
-/// A partition needs a majority of the votes (or exactly half plus the tie-breaker node) under the committed configuration and under every pending one, which may have been committed elsewhere.
-/// This is joint consensus: a configuration change cannot make two partitions quorate. docs/operating/quorum.md describes the rule for operators.
+/// A partition needs a majority of the votes (or exactly half plus the tie-breaker node) under the committed configuration and under every
+/// pending one, which may have been committed elsewhere. This is joint consensus: a configuration change cannot make two partitions
+/// quorate. docs/operating/quorum.md describes the rule for operators.
 /// </remarks>
 public static class QuorumRule
 {
@@ -29,21 +33,31 @@ public static class QuorumRule
         foreach (var pending in input.Record.Pending)
         {
             var other = DecideForConfiguration(input, pending);
-            if (!other.IsQuorate) return other with { Explanation = $"{other.Explanation}; these numbers include a vote change that was pending when the members separated" };
+            if (!other.IsQuorate)
+                return other with
+                {
+                    Explanation = $"{other.Explanation}; these numbers include a vote change that was pending when the members separated",
+                };
         }
 
         return IsWaitingForAll(input) ? AsWaitingForAll(input, decision) : decision;
     }
 
     /// <summary>Returns the options of a configuration's voter set, or the input's options if it has none.</summary>
-    private static QuorumOptions GetEffectiveOptions(QuorumInput input, VotingConfiguration voting) => voting.VoterSet?.Options ?? input.Options;
+    private static QuorumOptions GetEffectiveOptions(QuorumInput input, VotingConfiguration voting) =>
+        voting.VoterSet?.Options ?? input.Options;
 
-    /// <summary>Decides quorum for the best case of these options: all nodes present, the witness's votes granted, and no history.</summary>
+    /// <summary>
+    /// Decides quorum for the best case of these options: all nodes present, the witness's votes granted, and no history.
+    /// </summary>
     public static QuorumDecision DecideWithAllPresent(QuorumOptions options) => Decide(new QuorumInput(
-        options, QuorumRecord.Empty, [.. options.Voters.Select(voter => new PresentNode(voter.Node, false, false, false))], options.Witness != WitnessAlgorithm.None));
+        options, QuorumRecord.Empty, [.. options.Voters.Select(voter => new PresentNode(voter.Node, false, false, false))],
+        options.Witness != WitnessAlgorithm.None));
 
     /// <summary>Returns the expected votes under a voting configuration, excluding the witness.</summary>
-    /// <remarks>The result is never below the sum of the votes that count. Otherwise two disjoint partitions could both have a majority.</remarks>
+    /// <remarks>
+    /// The result is never below the sum of the votes that count. Otherwise two disjoint partitions could both have a majority.
+    /// </remarks>
     public static ulong GetExpectedVotes(QuorumOptions options, VotingConfiguration voting, ulong highestExpected)
     {
         var sum = 0UL;
@@ -57,14 +71,20 @@ public static class QuorumRule
     {
         var options = GetEffectiveOptions(input, voting);
 
-        // Nodes are excluded because they might vote in another partition. With every node present there is no other partition, so all votes count again.
-        if (voting.ProtocolVersion >= ProtocolFeatures.FullMembershipCheck && voting.Excluded.Count > 0 && AreAllKnownNodesPresent(input)) voting = voting with { Excluded = [] };
-        var expected = GetExpectedVotes(options, voting, input.Record.HighestExpected) + (options.Witness == WitnessAlgorithm.None ? 0 : options.WitnessVotes);
+        // Nodes are excluded because they might vote in another partition. With every node present there is no other partition, so all
+        // votes count again.
+        if (voting.ProtocolVersion >= ProtocolFeatures.FullMembershipCheck && voting.Excluded.Count > 0 && AreAllKnownNodesPresent(input))
+            voting = voting with { Excluded = [] };
+        var expected = GetExpectedVotes(options, voting, input.Record.HighestExpected)
+            + (options.Witness == WitnessAlgorithm.None ? 0 : options.WitnessVotes);
 
         // A grant counts only for configurations that name the active witness. The witness of another configuration has not been asked.
         var isGranted = input.IsWitnessGranted && options.WitnessName == GetEffectiveOptions(input, input.Record.Voting).WitnessName;
         var votes = isGranted ? options.WitnessVotes : 0;
-        var ignoresFresh = input.Present.Any(static node => node.IsFresh) && !(voting.ProtocolVersion >= ProtocolFeatures.FullMembershipCheck ? AreAllKnownNodesPresent(input) : AreAllPresent(input, options));
+        var ignoresFresh = input.Present.Any(static node => node.IsFresh)
+            && !(voting.ProtocolVersion >= ProtocolFeatures.FullMembershipCheck
+                ? AreAllKnownNodesPresent(input)
+                : AreAllPresent(input, options));
         foreach (var voter in options.Voters)
         {
             if (TryFindPresentNode(input.Present, voter.Node, out var present) && Counts(present)) votes += voting.GetEffectiveVotes(voter);
@@ -73,9 +93,11 @@ public static class QuorumRule
         var needed = options.Mode == QuorumMode.TwoNode ? 1 : (expected / 2) + 1;
 
         // If all nodes with votes have left cleanly, the expected votes are 0. Zero of zero votes is not a tie.
-        var isTie = options.TieBreaker != TieBreakerKind.None && votes < needed && expected % 2 == 0 && votes == expected / 2 && (votes > 0 || voting.ProtocolVersion < ProtocolFeatures.NoTieWithoutVotes);
+        var isTie = options.TieBreaker != TieBreakerKind.None && votes < needed && expected % 2 == 0 && votes == expected / 2
+            && (votes > 0 || voting.ProtocolVersion < ProtocolFeatures.NoTieWithoutVotes);
         var tieBreakerNode = isTie ? FindTieBreakerNode(options, voting.LastPrimaryMembers) : null;
-        var isTieWon = tieBreakerNode is { } node && TryFindPresentNode(input.Present, node, out var tieBreakerMember) && Counts(tieBreakerMember);
+        var isTieWon = tieBreakerNode is { } node && TryFindPresentNode(input.Present, node, out var tieBreakerMember)
+            && Counts(tieBreakerMember);
         var flags = BuildFlags(options, voting, isGranted);
         if (isTieWon) flags.Add("tie-broken");
         if (ignoresFresh) flags.Add("no-record");
@@ -87,16 +109,21 @@ public static class QuorumRule
     }
 
     /// <summary>
-    /// Returns true if every node listed in the committed configuration, a pending one or any member's file is present. A fresh node may have lost a configuration that it acknowledged,
-    /// and the other members' records may be older than that. The lost configuration can still be in its file. Its votes therefore count only when this returns true,
-    /// or after a partition that is quorate without it has admitted it.
+    /// Returns true if every node listed in the committed configuration, a pending one or any member's file is present. A fresh node may
+    /// have lost a configuration that it acknowledged, and the other members' records may be older than that. The lost configuration can
+    /// still be in its file. Its votes therefore count only when this returns true, or after a partition that is quorate without it has
+    /// admitted it.
     /// </summary>
     private static bool AreAllKnownNodesPresent(QuorumInput input) =>
-        input.Record.Pending.Prepend(input.Record.Voting).All(voting => AreAllPresent(input, GetEffectiveOptions(input, voting))) && input.NodesInConfigurationFiles.All(node => TryFindPresentNode(input.Present, node, out _));
+        input.Record.Pending.Prepend(input.Record.Voting).All(voting => AreAllPresent(input, GetEffectiveOptions(input, voting)))
+        && input.NodesInConfigurationFiles.All(node => TryFindPresentNode(input.Present, node, out _));
 
-    private static bool AreAllPresent(QuorumInput input, QuorumOptions options) => options.Voters.All(voter => TryFindPresentNode(input.Present, voter.Node, out _));
+    private static bool AreAllPresent(QuorumInput input, QuorumOptions options) =>
+        options.Voters.All(voter => TryFindPresentNode(input.Present, voter.Node, out _));
 
-    /// <summary>Returns true if wait-for-all blocks quorum: every member is still waiting since its start, and a node whose votes count is absent.</summary>
+    /// <summary>
+    /// Returns true if wait-for-all blocks quorum: every member is still waiting since its start, and a node whose votes count is absent.
+    /// </summary>
     private static bool IsWaitingForAll(QuorumInput input)
     {
         var voting = input.Record.Voting;
@@ -159,20 +186,33 @@ public static class QuorumRule
         return flags;
     }
 
-    private static List<NodeText> BuildReason(QuorumInput input, QuorumOptions options, VotingConfiguration voting, bool isWitnessGranted, string votes, bool ignoresFresh)
+    private static List<NodeText> BuildReason(
+        QuorumInput input, QuorumOptions options, VotingConfiguration voting, bool isWitnessGranted, string votes, bool ignoresFresh)
     {
         List<NodeText> text = [votes];
-        Append(text, options.Voters.Where(voter => voting.GetEffectiveVotes(voter) > 0 && !TryFindPresentNode(input.Present, voter.Node, out _)), "missing");
-        Append(text, options.Voters.Where(voter => voting.Excluded.Contains(voter.Node) && !TryFindPresentNode(input.Present, voter.Node, out _)), "absent and not counted (left cleanly or excluded from voting)");
-        Append(text, options.Voters.Where(voter => voting.Excluded.Contains(voter.Node) && TryFindPresentNode(input.Present, voter.Node, out _)), "present but not counted until a quorate partition readmits it");
+        Append(
+            text,
+            options.Voters.Where(voter => voting.GetEffectiveVotes(voter) > 0 && !TryFindPresentNode(input.Present, voter.Node, out _)),
+            "missing");
+        Append(
+            text,
+            options.Voters.Where(voter => voting.Excluded.Contains(voter.Node) && !TryFindPresentNode(input.Present, voter.Node, out _)),
+            "absent and not counted (left cleanly or excluded from voting)");
+        Append(
+            text,
+            options.Voters.Where(voter => voting.Excluded.Contains(voter.Node) && TryFindPresentNode(input.Present, voter.Node, out _)),
+            "present but not counted until a quorate partition readmits it");
         if (ignoresFresh)
         {
             var fresh = input.Present.Where(node => node.IsFresh).Select(node => new Voter(node.Node, 0));
             Append(text, fresh, "present but not counted (no saved cluster state)");
         }
 
-        Append(text, input.Present.Where(static node => node.IsOutdated).Select(static node => new Voter(node.Node, 0)), "present but not counted (older version, upgrade needed)");
-        var listeners = input.Present.Where(node => options.Voters.All(voter => voter.Node != node.Node)).Select(node => new Voter(node.Node, 0));
+        Append(
+            text, input.Present.Where(static node => node.IsOutdated).Select(static node => new Voter(node.Node, 0)),
+            "present but not counted (older version, upgrade needed)");
+        var listeners = input.Present.Where(node => options.Voters.All(voter => voter.Node != node.Node))
+            .Select(node => new Voter(node.Node, 0));
         Append(text, listeners, "present but not in the active configuration");
 
         if (options.Witness == WitnessAlgorithm.None) return text;
@@ -189,7 +229,8 @@ public static class QuorumRule
 
     private static void Append(List<NodeText> text, NodeId? tieBreakerNode, bool isPresent)
     {
-        if (tieBreakerNode is not { } node) text.Add("even split, and the tie-breaker has no node from an earlier primary view to decide it");
+        if (tieBreakerNode is not { } node)
+            text.Add("even split, and the tie-breaker has no node from an earlier primary view to decide it");
         else text.Add($"even split, decided by tie-breaker node {node}, which is {(isPresent ? "present" : "missing")}");
     }
 }

@@ -15,7 +15,9 @@ public readonly record struct QuorumMember(NodeId Node, ulong Votes, bool IsPres
 /// <param name="Explanation">A sentence that states which votes counted and which were missing.</param>
 /// <param name="Members">All configured nodes, in ascending id order.</param>
 /// <param name="Epoch">The number of the last known primary view. It increases by one each time a view becomes quorate.</param>
-/// <param name="IsSynchronizing">True while the members' reports are being exchanged. Meanwhile quorum can be kept or lost, but not gained.</param>
+/// <param name="IsSynchronizing">
+/// True while the members' reports are being exchanged. Meanwhile quorum can be kept or lost, but not gained.
+/// </param>
 /// <param name="WitnessGranted">True if <paramref name="Votes"/> includes the witness's votes.</param>
 /// <param name="Flags">Keywords for the options and conditions that apply, such as wait-for-all or two-node.</param>
 public sealed record QuorumState(
@@ -34,43 +36,70 @@ public sealed record QuorumState(
     /// <summary><see cref="Explanation"/> with numeric node ids, for logs and traces.</summary>
     public string Reason => Explanation.ToString();
 
-    /// <summary>The interval in which this view may act exclusively, renewed while it has quorum. Null without quorum, or if the view can never be exclusive (a single node in two-node mode).</summary>
+    /// <summary>
+    /// The interval in which this view may act exclusively, renewed while it has quorum. Null without quorum, or if the view can never be
+    /// exclusive (a single node in two-node mode).
+    /// </summary>
     public QuorumLease? Lease { get; init; }
 
     /// <summary>The members that hold the witness's grant, each through its own session.</summary>
     public IReadOnlyCollection<NodeId> WitnessGrantHolders { get; init; } = [];
 
-    /// <summary>The number of the witness's grant to this view; 0 if there is none. If two views have consecutive numbers, no other partition had the votes in between.</summary>
+    /// <summary>
+    /// The number of the witness's grant to this view; 0 if there is none. If two views have consecutive numbers, no other partition had
+    /// the votes in between.
+    /// </summary>
     public uint WitnessGrantNumber { get; init; }
 
-    /// <summary>The lease durations to wait out for other nodes: the longest of any configuration that may still be in use somewhere.</summary>
+    /// <summary>
+    /// The lease durations to wait out for other nodes: the longest of any configuration that may still be in use somewhere.
+    /// </summary>
     public LeaseDurations LongestLeases { get; init; }
 
-    /// <summary>The nodes that can each be quorate alone, under the committed configuration or another one that may be in use elsewhere.</summary>
+    /// <summary>
+    /// The nodes that can each be quorate alone, under the committed configuration or another one that may be in use elsewhere.
+    /// </summary>
     public IReadOnlyCollection<NodeId> NodesQuorateAlone { get; init; } = [];
 
     /// <summary>
-    /// The cluster protocol version, which determines how all members decide about quorum, resources and locks. Members that applied an operation differently would diverge and could start a resource twice.
-    /// The version therefore increases at one log position, once every node supports it, and never decreases. 0 is the behaviour of releases that predate protocol versions.
+    /// The cluster protocol version, which determines how all members decide about quorum, resources and locks. Members that applied an
+    /// operation differently would diverge and could start a resource twice. The version therefore increases at one log position, once
+    /// every node supports it, and never decreases. 0 is the behaviour of releases that predate protocol versions.
     /// </summary>
     public uint ProtocolVersion { get; init; }
 
-    /// <summary>True if an earlier view started a protocol upgrade that another partition may have committed. No decisions are made under the old version until this view has committed the upgrade too.</summary>
+    /// <summary>
+    /// True if an earlier view started a protocol upgrade that another partition may have committed. No decisions are made under the old
+    /// version until this view has committed the upgrade too.
+    /// </summary>
     public bool IsProtocolUpgradePending { get; init; }
 
-    /// <summary>The members that do not support the cluster's protocol version. They take part in no decision until they are upgraded.</summary>
+    /// <summary>
+    /// The members that do not support the cluster's protocol version. They take part in no decision until they are upgraded.
+    /// </summary>
     public IReadOnlyCollection<NodeId> OutdatedMembers { get; init; } = [];
 
-    /// <summary>True if an outdated member was quorate until this view and predates protocol versions. Such a member never learns that it is excluded, and keeps what it holds while it stays in the ring.</summary>
+    /// <summary>
+    /// True if an outdated member was quorate until this view and predates protocol versions. Such a member never learns that it is
+    /// excluded, and keeps what it holds while it stays in the ring.
+    /// </summary>
     public bool HasPreVersioningMember { get; init; }
 
-    /// <summary>The nodes that block an upgrade to this node's highest protocol version, because they run an older release or are absent. Empty if that version is already active.</summary>
+    /// <summary>
+    /// The nodes that block an upgrade to this node's highest protocol version, because they run an older release or are absent. Empty if
+    /// that version is already active.
+    /// </summary>
     public IReadOnlyCollection<NodeId> NodesBlockingUpgrade { get; init; } = [];
 
-    /// <summary>Absent nodes that may have been in a primary view unknown to all members, and so may be running exclusive resources. Determined when the view becomes primary, identically on all members.</summary>
+    /// <summary>
+    /// Absent nodes that may have been in a primary view unknown to all members, and so may be running exclusive resources. Determined when
+    /// the view becomes primary, identically on all members.
+    /// </summary>
     public IReadOnlyCollection<NodeId> PossiblyActiveAbsentNodes { get; init; } = [];
 
-    /// <summary>The lowest era (epoch of the replicated state) that this view may use, according to the witness; 0 if the witness has not given one.</summary>
+    /// <summary>
+    /// The lowest era (epoch of the replicated state) that this view may use, according to the witness; 0 if the witness has not given one.
+    /// </summary>
     public uint MinimumEra { get; init; }
 }
 
@@ -104,20 +133,29 @@ public sealed record WitnessResponse(RingId Ring, bool IsGranted, ulong Epoch, s
     /// <summary>For a grant, its expiry on the clock of the node that holds it.</summary>
     public Instant ExpiresAt { get; init; } = Instant.Never;
 
-    /// <summary>For a grant, the number of the latest grant to a ring that did not include this node. Null if the witness lost its disk or runs an older version.</summary>
+    /// <summary>
+    /// For a grant, the number of the latest grant to a ring that did not include this node. Null if the witness lost its disk or runs an
+    /// older version.
+    /// </summary>
     public ulong? LastGrantWithoutNode { get; init; }
 }
 
 /// <summary>The actions that the quorum state machine requests from its host. The host executes them in order.</summary>
 public interface IQuorumEffects
 {
-    /// <summary>Multicasts a message on the quorum service with agreed ordering. The message is always accepted, and is lost only if this node fails.</summary>
+    /// <summary>
+    /// Multicasts a message on the quorum service with agreed ordering. The message is always accepted, and is lost only if this node
+    /// fails.
+    /// </summary>
     void Submit(ReadOnlySpan<byte> payload);
 
     /// <summary>Reports that the quorum state or its view has changed.</summary>
     void Changed(QuorumState state);
 
-    /// <summary>Reports a change in details that only the replicated tables need; the quorum decision is the same. Each node expires earlier lease durations by its own clock, so members get this call at different times.</summary>
+    /// <summary>
+    /// Reports a change in details that only the replicated tables need; the quorum decision is the same. Each node expires earlier lease
+    /// durations by its own clock, so members get this call at different times.
+    /// </summary>
     void DetailsChanged(QuorumState state)
     {
     }
@@ -127,19 +165,30 @@ public interface IQuorumEffects
     {
     }
 
-    /// <summary>Asks the host to reload this node's configuration file and then call <see cref="QuorumNode.OnConfigFileReloaded"/>.</summary>
+    /// <summary>
+    /// Asks the host to reload this node's configuration file and then call <see cref="QuorumNode.OnConfigFileReloaded"/>.
+    /// </summary>
     void ReadFile()
     {
     }
 
-    /// <summary>Asks the host to re-form the ring. The other members still count an expired witness grant, and its withdrawal is stuck behind other messages. A new view makes them recount.</summary>
+    /// <summary>
+    /// Asks the host to re-form the ring. The other members still count an expired witness grant, and its withdrawal is stuck behind other
+    /// messages. A new view makes them recount.
+    /// </summary>
     void ReformRing()
     {
     }
 
-    /// <summary>Asks the host to persist the record and then call <see cref="QuorumNode.OnPersisted"/>. Quorum decisions do not wait for the write, but changes of votes and expected votes do.</summary>
+    /// <summary>
+    /// Asks the host to persist the record and then call <see cref="QuorumNode.OnPersisted"/>. Quorum decisions do not wait for the write,
+    /// but changes of votes and expected votes do.
+    /// </summary>
     void Persist(QuorumRecord record);
 
-    /// <summary>Reports the result of the change with this tag. <paramref name="error"/> is null if it took effect, or else the reason for rejecting it.</summary>
+    /// <summary>
+    /// Reports the result of the change with this tag. <paramref name="error"/> is null if it took effect, or else the reason for rejecting
+    /// it.
+    /// </summary>
     void ChangeDone(ulong tag, NodeText? error);
 }

@@ -17,7 +17,10 @@ internal enum QuorumMessageKind : byte
     /// <summary>Announces whether the sender holds the witness's grant for this view.</summary>
     Witness = 4,
 
-    /// <summary>A <see cref="Report"/> that also has the voter sets and the sender's file. Older versions ignore it, so a plain report follows for them.</summary>
+    /// <summary>
+    /// A <see cref="Report"/> that also has the voter sets and the sender's file. Older versions ignore it, so a plain report follows for
+    /// them.
+    /// </summary>
     FullReport = 5,
 
     /// <summary>The sender has reloaded its configuration file.</summary>
@@ -29,10 +32,16 @@ internal enum QuorumMessageKind : byte
     /// <summary>An operator asks every member to reload its configuration file.</summary>
     ReadFiles = 8,
 
-    /// <summary>The sender's highest supported protocol version and the version that it uses. Sent before the report. Older versions ignore this message and never send it.</summary>
+    /// <summary>
+    /// The sender's highest supported protocol version and the version that it uses. Sent before the report. Older versions ignore this
+    /// message and never send it.
+    /// </summary>
     ProtocolVersion = 9,
 
-    /// <summary>The number of the latest witness grant to a ring without the sender. Precedes a <see cref="Witness"/> message that announces a grant, from protocol version 1 on.</summary>
+    /// <summary>
+    /// The number of the latest witness grant to a ring without the sender. Precedes a <see cref="Witness"/> message that announces a
+    /// grant, from protocol version 1 on.
+    /// </summary>
     LastGrantElsewhere = 10,
 }
 
@@ -122,7 +131,9 @@ internal static class QuorumRecordCodec
         return new VotingConfiguration(counter, votes, absent, expected, reader.ReadShortNodeList());
     }
 
-    /// <summary>Writes a one-byte count and the node ids. The list must be in ascending order and no longer than the maximum cluster size.</summary>
+    /// <summary>
+    /// Writes a one-byte count and the node ids. The list must be in ascending order and no longer than the maximum cluster size.
+    /// </summary>
     public static void WriteShortNodeList(this StateWriter writer, IReadOnlyList<NodeId> nodes)
     {
         writer.WriteByte((byte)nodes.Count);

@@ -5,7 +5,10 @@ using Membership.Totem;
 
 namespace Membership.Quorum;
 
-/// <summary>Reads the format of <see cref="StateWriter"/>. Checks every length against the remaining input, and records a failure instead of throwing.</summary>
+/// <summary>
+/// Reads the format of <see cref="StateWriter"/>. Checks every length against the remaining input, and records a failure instead of
+/// throwing.
+/// </summary>
 public ref struct StateReader(ReadOnlySpan<byte> bytes)
 {
     private ReadOnlySpan<byte> _unreadBytes = bytes;
@@ -79,7 +82,10 @@ public ref struct StateReader(ReadOnlySpan<byte> bytes)
     /// <summary>Reads a 16-bit element count and validates it with <see cref="ValidateCount"/>.</summary>
     public int ReadCount(int bytesEach) => ValidateCount(ReadUInt16(), bytesEach);
 
-    /// <summary>Returns the count if the remaining input can hold that many elements of the given minimum size; otherwise fails. This stops a corrupt count from causing a large allocation.</summary>
+    /// <summary>
+    /// Returns the count if the remaining input can hold that many elements of the given minimum size; otherwise fails. This stops a
+    /// corrupt count from causing a large allocation.
+    /// </summary>
     public int ValidateCount(int count, int bytesEach)
     {
         if (count * bytesEach <= _unreadBytes.Length) return count;

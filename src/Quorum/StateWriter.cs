@@ -5,7 +5,9 @@ using Membership.Totem;
 
 namespace Membership.Quorum;
 
-/// <summary>Serializes messages between members and records on disk. Numbers are little-endian; strings and lists are prefixed with their length.</summary>
+/// <summary>
+/// Serializes messages between members and records on disk. Numbers are little-endian; strings and lists are prefixed with their length.
+/// </summary>
 public sealed class StateWriter
 {
     private readonly List<byte> _bytes = [];

@@ -2,7 +2,10 @@ using System.Diagnostics.CodeAnalysis;
 
 namespace Membership.Quorum;
 
-/// <summary>The voting nodes and the quorum options, as defined by one configuration file. One voter set is active cluster-wide. Like votes, it changes by joint consensus.</summary>
+/// <summary>
+/// The voting nodes and the quorum options, as defined by one configuration file. One voter set is active cluster-wide. Like votes, it
+/// changes by joint consensus.
+/// </summary>
 public sealed class VoterSet : IEquatable<VoterSet>, IComparable<VoterSet>
 {
     private readonly byte[] _bytes;
@@ -38,7 +41,9 @@ public sealed class VoterSet : IEquatable<VoterSet>, IComparable<VoterSet>
         return hash.ToHashCode();
     }
 
-    /// <summary>Orders voter sets by their bytes. The order is arbitrary but fixed, so all nodes pick the same one of two conflicting sets.</summary>
+    /// <summary>
+    /// Orders voter sets by their bytes. The order is arbitrary but fixed, so all nodes pick the same one of two conflicting sets.
+    /// </summary>
     public int CompareTo(VoterSet? other) => other is null ? 1 : _bytes.AsSpan().SequenceCompareTo(other._bytes);
 
     /// <summary>Parses the format of <see cref="SerializedBytes"/>. Returns null if the input is malformed.</summary>

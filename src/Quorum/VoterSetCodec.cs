@@ -2,19 +2,28 @@ using Membership.Links;
 
 namespace Membership.Quorum;
 
-/// <summary>Serializes voter sets for messages and for disk (docs/protocol/wire.md, "Quorum"). Each distinct set is written once and then referenced by its index.</summary>
+/// <summary>
+/// Serializes voter sets for messages and for disk (docs/protocol/wire.md, "Quorum"). Each distinct set is written once and then referenced
+/// by its index.
+/// </summary>
 internal static class VoterSetCodec
 {
-    /// <summary>The most voter sets in one record: one for each pending configuration, one for the committed configuration and one for the file.</summary>
+    /// <summary>
+    /// The most voter sets in one record: one for each pending configuration, one for the committed configuration and one for the file.
+    /// </summary>
     private const int VoterSetsMax = QuorumRecord.PendingConfigurationsMax + 2;
 
     private const byte NoIndex = byte.MaxValue;
 
-    /// <summary>Writes the part of a record that older versions do not know: the voter set of each voting configuration, and the earlier lease durations. <paramref name="file"/> is an additional voter set that is not part of the record.</summary>
+    /// <summary>
+    /// Writes the part of a record that older versions do not know: the voter set of each voting configuration, and the earlier lease
+    /// durations. <paramref name="file"/> is an additional voter set that is not part of the record.
+    /// </summary>
     public static void WriteVoterSets(this StateWriter writer, QuorumRecord record, VoterSet? file)
     {
         List<VoterSet> list = [];
-        byte[] indexes = [.. record.Pending.Select(voting => voting.VoterSet).Prepend(record.Voting.VoterSet).Prepend(file).Select(IndexOfOrAdd)];
+        byte[] indexes =
+            [.. record.Pending.Select(voting => voting.VoterSet).Prepend(record.Voting.VoterSet).Prepend(file).Select(IndexOfOrAdd)];
         writer.WriteByte((byte)list.Count);
         foreach (var voterSet in list) writer.WriteBlob(voterSet.SerializedBytes);
         foreach (var index in indexes) writer.WriteByte(index);
@@ -42,7 +51,10 @@ internal static class VoterSetCodec
         }
     }
 
-    /// <summary>Reads the fields written by <see cref="WriteVoterSets(StateWriter, QuorumRecord, VoterSet?)"/> and returns the record with them added.</summary>
+    /// <summary>
+    /// Reads the fields written by <see cref="WriteVoterSets(StateWriter, QuorumRecord, VoterSet?)"/> and returns the record with them
+    /// added.
+    /// </summary>
     public static QuorumRecord ReadVoterSets(this ref StateReader reader, QuorumRecord record, out VoterSet? file)
     {
         var list = new VoterSet?[reader.ValidateCount(reader.ReadByte(), sizeof(uint))];
@@ -57,7 +69,12 @@ internal static class VoterSetCodec
         var voting = record.Voting with { VoterSet = ReadVoterSetReference(ref reader, list) };
         var pending = new VotingConfiguration[record.Pending.Count];
         for (var i = 0; i < pending.Length; i++) pending[i] = record.Pending[i] with { VoterSet = ReadVoterSetReference(ref reader, list) };
-        record = record with { Voting = voting, Pending = pending, EarlierLeaseDurations = new LeaseDurations(ReadDuration(ref reader), ReadDuration(ref reader)) };
+        record = record with
+        {
+            Voting = voting,
+            Pending = pending,
+            EarlierLeaseDurations = new LeaseDurations(ReadDuration(ref reader), ReadDuration(ref reader)),
+        };
         return reader.HasFailed || reader.IsComplete ? record : ReadVersionedFields(ref reader, record);
     }
 
@@ -66,12 +83,20 @@ internal static class VoterSetCodec
         var voting = ReadVersionedFields(ref reader, record.Voting);
         var pending = new VotingConfiguration[record.Pending.Count];
         for (var i = 0; i < pending.Length; i++) pending[i] = ReadVersionedFields(ref reader, record.Pending[i]);
-        record = record with { Voting = voting, Pending = pending, WitnessGrantNumber = reader.ReadUInt32(), UnaccountedNodes = reader.ReadShortNodeList() };
-        if (record.HighestProtocolVersion < ProtocolFeatures.VersionNegotiation) reader.MarkFailed();   // the writer omits these fields at protocol version 0
+        record = record with
+        {
+            Voting = voting,
+            Pending = pending,
+            WitnessGrantNumber = reader.ReadUInt32(),
+            UnaccountedNodes = reader.ReadShortNodeList(),
+        };
+        // The writer omits these fields at protocol version 0.
+        if (record.HighestProtocolVersion < ProtocolFeatures.VersionNegotiation) reader.MarkFailed();
         return record;
     }
 
-    private static VotingConfiguration ReadVersionedFields(ref StateReader reader, VotingConfiguration voting) => voting with { ProtocolVersion = reader.ReadUInt32(), AbsentNodesQuorateAlone = reader.ReadShortNodeList() };
+    private static VotingConfiguration ReadVersionedFields(ref StateReader reader, VotingConfiguration voting) =>
+        voting with { ProtocolVersion = reader.ReadUInt32(), AbsentNodesQuorateAlone = reader.ReadShortNodeList() };
 
     public static void WriteQuorumOptions(this StateWriter writer, QuorumOptions options)
     {
@@ -103,7 +128,8 @@ internal static class VoterSetCodec
         var (waits, window) = (reader.ReadBoolean(), ReadDuration(ref reader));
         var tie = CheckRange(ref reader, reader.ReadByte(), (byte)TieBreakerKind.List);
         var tieNodes = reader.ReadNodeIds();
-        var (downscale, track, hasExpected, expected) = (reader.ReadBoolean(), reader.ReadBoolean(), reader.ReadBoolean(), reader.ReadUInt64());
+        var (downscale, track, hasExpected, expected) =
+            (reader.ReadBoolean(), reader.ReadBoolean(), reader.ReadBoolean(), reader.ReadUInt64());
         var witness = CheckRange(ref reader, reader.ReadByte(), (byte)WitnessAlgorithm.LastManStanding);
         var (witnessVotes, witnessName) = (reader.ReadUInt64(), reader.ReadString());
         var (lease, linkDown) = (ReadDuration(ref reader), ReadDuration(ref reader));
@@ -114,7 +140,9 @@ internal static class VoterSetCodec
             if (voters[i].Votes > QuorumOptions.VotesMax || (i > 0 && voters[i].Node <= voters[i - 1].Node)) reader.MarkFailed();
         }
 
-        if (voters.Length is 0 or > NodeTable.NodesMax || witnessVotes > QuorumOptions.VotesMax || expected > QuorumOptions.ExpectedVotesMax) reader.MarkFailed();
+        if (voters.Length is 0 or > NodeTable.NodesMax || witnessVotes > QuorumOptions.VotesMax
+            || expected > QuorumOptions.ExpectedVotesMax)
+            reader.MarkFailed();
         return new QuorumOptions
         {
             Self = default,

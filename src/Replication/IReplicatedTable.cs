@@ -19,52 +19,79 @@ public readonly record struct LogPosition(ulong Era, ulong Step)
 /// <param name="ProtocolVersion">The protocol version in which the local data is encoded.</param>
 public sealed record ReplicaMember(NodeId Node, ulong Incarnation, ReadOnlyMemory<byte> Local, uint ProtocolVersion = 0)
 {
-    /// <summary>True if the member's state differs from the adopted state, or the member knows of an era later than its state. The adopted state's entries for this member may then have ended in a history that it does not include.</summary>
+    /// <summary>
+    /// True if the member's state differs from the adopted state, or the member knows of an era later than its state. The adopted state's
+    /// entries for this member may then have ended in a history that it does not include.
+    /// </summary>
     public bool HasDivergentState { get; init; }
 }
 
-/// <summary>A replicated state machine that is identical on all members of a primary view. <see cref="ReplicationNode"/> calls it in the same order on every member, and it must depend only on its arguments and its state.</summary>
+/// <summary>
+/// A replicated state machine that is identical on all members of a primary view. <see cref="ReplicationNode"/> calls it in the same order
+/// on every member, and it must depend only on its arguments and its state.
+/// </summary>
 public interface IReplicatedTable
 {
-    /// <summary>True if the table is empty and has nothing to report. No replication messages are sent while this is true for all tables on all members.</summary>
+    /// <summary>
+    /// True if the table is empty and has nothing to report. No replication messages are sent while this is true for all tables on all
+    /// members.
+    /// </summary>
     bool IsUnused { get; }
 
     /// <summary>The absent nodes that an operator has confirmed to be running nothing.</summary>
     IReadOnlyCollection<NodeId> ConfirmedDown { get; }
 
-    /// <summary>Sets the protocol version with which the table makes decisions and encodes operations. All members switch at the same position in the total order. Called before each view and after the state has been replaced.</summary>
+    /// <summary>
+    /// Sets the protocol version with which the table makes decisions and encodes operations. All members switch at the same position in
+    /// the total order. Called before each view and after the state has been replaced.
+    /// </summary>
     void SetProtocolVersion(uint protocolVersion)
     {
     }
 
-    /// <summary>Supplies the quorum state before a view begins and after each change. It is identical on all members at the start of the view, but later changes may reach them at different log positions.</summary>
+    /// <summary>
+    /// Supplies the quorum state before a view begins and after each change. It is identical on all members at the start of the view, but
+    /// later changes may reach them at different log positions.
+    /// </summary>
     void OnQuorumState(QuorumState quorum)
     {
     }
 
     /// <summary>
-    /// Returns a pending local operation in the form in which it must be resent. The operation was written for an earlier view, which did not order it, or for another protocol version.
+    /// Returns a pending local operation in the form in which it must be resent. The operation was written for an earlier view, which did
+    /// not order it, or for another protocol version.
     /// </summary>
     byte[] Rewrite(ReadOnlySpan<byte> operation, uint encodedVersion) => operation.ToArray();
 
-    /// <summary>Applies an operation in total order and ignores it if it is malformed. It must be applied even if its sender has since left, because other nodes may have acted on it.</summary>
+    /// <summary>
+    /// Applies an operation in total order and ignores it if it is malformed. It must be applied even if its sender has since left, because
+    /// other nodes may have acted on it.
+    /// </summary>
     void Apply(LogPosition position, NodeId sender, ReadOnlySpan<byte> operation);
 
     /// <summary>Starts a primary view. The table already holds the newest state that any member had.</summary>
     /// <param name="position">The log position at which the view starts.</param>
     /// <param name="members">The members, in ascending node order.</param>
-    /// <param name="earlierLeasesExpired">True if no node outside the view can hold a lease. Otherwise <see cref="OnEarlierLeasesExpired"/> follows, unless the view ends first.</param>
+    /// <param name="earlierLeasesExpired">
+    /// True if no node outside the view can hold a lease. Otherwise <see cref="OnEarlierLeasesExpired"/> follows, unless the view ends
+    /// first.
+    /// </param>
     void BeginView(LogPosition position, IReadOnlyList<ReplicaMember> members, bool earlierLeasesExpired);
 
     /// <summary>Reports that all earlier leases have expired, so no node outside the view holds anything from this position on.</summary>
     void OnEarlierLeasesExpired(LogPosition position);
 
-    /// <summary>Reports that earlier leases have expired except on absent nodes that can be quorate alone, which may keep running indefinitely. <see cref="OnEarlierLeasesExpired"/> may still follow.</summary>
+    /// <summary>
+    /// Reports that earlier leases have expired except on absent nodes that can be quorate alone, which may keep running indefinitely.
+    /// <see cref="OnEarlierLeasesExpired"/> may still follow.
+    /// </summary>
     void OnIndefinitePartition(LogPosition position)
     {
     }
 
-    /// <summary>Reports a transitional view. Operations applied from now until the next view may be missing from the next primary view's state.</summary>
+    /// <summary>
+    /// Reports a transitional view. Operations applied from now until the next view may be missing from the next primary view's state.
+    /// </summary>
     void Suspend()
     {
     }
@@ -76,27 +103,39 @@ public interface IReplicatedTable
     void WriteLocal(StateWriter writer);
 }
 
-/// <summary>A table whose entire state fits in each state exchange report, and part of which is persisted to survive a full cluster restart.</summary>
+/// <summary>
+/// A table whose entire state fits in each state exchange report, and part of which is persisted to survive a full cluster restart.
+/// </summary>
 public interface IInlineReplicatedTable : IReplicatedTable
 {
     /// <summary>Serializes the entire state. Equal states must produce identical bytes.</summary>
     void Write(StateWriter writer);
 
-    /// <summary>Replaces the state with one serialized by <see cref="Write"/>. Truncated or malformed input fails the reader and leaves the state unchanged.</summary>
+    /// <summary>
+    /// Replaces the state with one serialized by <see cref="Write"/>. Truncated or malformed input fails the reader and leaves the state
+    /// unchanged.
+    /// </summary>
     void Read(ref StateReader reader);
 
     /// <summary>Serializes the part of the state that must survive a full cluster restart.</summary>
     void WriteDurable(StateWriter writer);
 
-    /// <summary>Restores the state that an earlier incarnation wrote with <see cref="WriteDurable"/>. Malformed input leaves the state unchanged.</summary>
+    /// <summary>
+    /// Restores the state that an earlier incarnation wrote with <see cref="WriteDurable"/>. Malformed input leaves the state unchanged.
+    /// </summary>
     void ReadDurable(ref StateReader reader);
 }
 
-/// <summary>An in-memory table that is too large for one message. State exchange reports contain only its digest. A member that lacks the state receives a chunked snapshot while the other members continue.</summary>
+/// <summary>
+/// An in-memory table that is too large for one message. State exchange reports contain only its digest. A member that lacks the state
+/// receives a chunked snapshot while the other members continue.
+/// </summary>
 public interface ISnapshotReplicatedTable : IReplicatedTable
 {
     /// <summary>
-    /// Rolls back what the sessions of the given member incarnations were granted after a log position. Called before a primary view begins if an absent node may be quorate alone: that node may not have seen these grants and may issue conflicting ones. The rollback is safe because no client was notified of them.
+    /// Rolls back what the sessions of the given member incarnations were granted after a log position. Called before a primary view begins
+    /// if an absent node may be quorate alone: that node may not have seen these grants and may issue conflicting ones. The rollback is
+    /// safe because no client was notified of them.
     /// </summary>
     void RollBackAfter(LogPosition position, IReadOnlyDictionary<NodeId, ulong> members);
 

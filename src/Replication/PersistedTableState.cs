@@ -7,7 +7,10 @@ namespace Membership.Replication;
 /// <param name="Tables">The output of <see cref="IInlineReplicatedTable.WriteDurable"/> for each table.</param>
 public sealed record PersistedTableState(LogPosition Position, IReadOnlyList<byte[]> Tables)
 {
-    /// <summary>The protocol version in which the tables are encoded. A release that predates version numbers cannot read a record with a version above 0.</summary>
+    /// <summary>
+    /// The protocol version in which the tables are encoded. A release that predates version numbers cannot read a record with a version
+    /// above 0.
+    /// </summary>
     public uint ProtocolVersion { get; init; }
 
     public byte[] Encode()

@@ -5,8 +5,9 @@ using Membership.Totem;
 namespace Membership.Replication;
 
 /// <content>
-/// The state exchange that starts a primary view. Each member sends one report. When the last report is delivered, all members have the same input and compute the same result: the newest state,
-/// the new era, and the members that must confirm lease expiry. The exchange is repeated, with a new round number, if an existing view gains quorum.
+/// The state exchange that starts a primary view. Each member sends one report. When the last report is delivered, all members have the
+/// same input and compute the same result: the newest state, the new era, and the members that must confirm lease expiry. The exchange is
+/// repeated, with a new round number, if an existing view gains quorum.
 /// </content>
 public sealed partial class ReplicationNode
 {
@@ -20,12 +21,16 @@ public sealed partial class ReplicationNode
     private bool _startsProvisional;   // whether the state adopted at the start of the view was provisional
     private ReplicationReport? _adoptedReport;
 
-    /// <summary>The primary view that directly preceded the current view on this node, or the default value if the previous view was not primary.</summary>
+    /// <summary>
+    /// The primary view that directly preceded the current view on this node, or the default value if the previous view was not primary.
+    /// </summary>
     private readonly record struct PreviousPrimaryView(RingId Ring, int Count, bool EarlierLeasesExpired, bool MustConfirmExpiry);
 
     private void BeginStateExchange(View view, bool gainedQuorum, IReplicationEffects effects)
     {
-        _previousView = IsPrimary && !gainedQuorum ? new PreviousPrimaryView(_view!.Id.Ring, _view.Members.Count, EarlierLeasesExpired, _mustConfirmExpiry) : default;
+        _previousView = IsPrimary && !gainedQuorum
+            ? new PreviousPrimaryView(_view!.Id.Ring, _view.Members.Count, EarlierLeasesExpired, _mustConfirmExpiry)
+            : default;
         EndPrimaryView();
         _reports.Clear();
         (_isExchanging, _hasReported) = (true, false);
@@ -41,8 +46,14 @@ public sealed partial class ReplicationNode
         if (!_isExchanging || _hasReported || _isInTransitionalView) return;
         _hasReported = true;
         var writer = BeginMessage(MessageKind.Report);
-        var mustConfirmExpiry = _previousView == default ? _protocolVersion >= ProtocolFeatures.AbsentNodeTracking && _quorum!.NodesQuorateAlone.Contains(_options.Self) : _previousView.MustConfirmExpiry;   // not null: set by OnView
-        new ReplicationReport(_highestEra, Position, _isRestoredFromDisk, _previousView.Ring, _previousView.Count, _previousView.EarlierLeasesExpired, mustConfirmExpiry, _lastWitnessGrant, WriteState(), SerializeLocalTableState(), _announcedPosition, _isProvisional, _protocolVersion).Write(writer);
+        // Not null: set by OnView.
+        var mustConfirmExpiry = _previousView == default
+            ? _protocolVersion >= ProtocolFeatures.AbsentNodeTracking && _quorum!.NodesQuorateAlone.Contains(_options.Self)
+            : _previousView.MustConfirmExpiry;
+        new ReplicationReport(
+            _highestEra, Position, _isRestoredFromDisk, _previousView.Ring, _previousView.Count, _previousView.EarlierLeasesExpired,
+            mustConfirmExpiry, _lastWitnessGrant, WriteState(), SerializeLocalTableState(), _announcedPosition, _isProvisional,
+            _protocolVersion).Write(writer);
         effects.SubmitSafe(writer.ToArray());
     }
 
@@ -65,14 +76,18 @@ public sealed partial class ReplicationNode
         if (_quorum.IsQuorate) BeginPrimaryView(now, effects);
     }
 
-    private IEnumerable<NodeId> MissingReporters => _view!.Members.Select(static member => member.Node).Where(node => !_reports.ContainsKey(node) && !_quorum!.OutdatedMembers.Contains(node));   // both not null during an exchange
+    // Both not null during an exchange.
+    private IEnumerable<NodeId> MissingReporters =>
+        _view!.Members.Select(static member => member.Node)
+            .Where(node => !_reports.ContainsKey(node) && !_quorum!.OutdatedMembers.Contains(node));
 
     private void BeginPrimaryView(Instant now, IReplicationEffects effects)
     {
         var newest = FindMemberWithNewestState(effects);
         _adoptedReport = _reports[newest].Report;
 
-        // The ring sequence number keeps the era increasing across restarts. The witness's minimum era keeps it increasing when its vote moves between partitions.
+        // The ring sequence number keeps the era increasing across restarts. The witness's minimum era keeps it increasing when its vote
+        // moves between partitions.
         _highestEra = Math.Max(Math.Max(_highestEra + 1, _view!.Id.Ring.Sequence), _quorum!.MinimumEra);
         StartLeaseExpiryWait(FindContinuingMembers(newest), newest);
         RecordWitnessGrant();
@@ -94,7 +109,8 @@ public sealed partial class ReplicationNode
         if (LeaseExpiresAt > now) effects.LeaseRenewed(LeaseExpiresAt);   // renewals are not reported while the tables are unused
         for (var table = 0; table < _tables.Count; table++)
         {
-            ReplicaMember[] members = [.. _reports.Select(pair => CreateMember(pair.Key, pair.Value.Incarnation, pair.Value.Report, table))];
+            ReplicaMember[] members =
+                [.. _reports.Select(pair => CreateMember(pair.Key, pair.Value.Incarnation, pair.Value.Report, table))];
             _tables[table].OnQuorumState(_quorum!);   // not null in a primary view
             _tables[table].BeginView(Position, members, EarlierLeasesExpired);
         }
@@ -104,22 +120,34 @@ public sealed partial class ReplicationNode
     }
 
     private ReplicaMember CreateMember(NodeId node, ulong incarnation, ReplicationReport report, int table) =>
-        new(node, incarnation, report.Local[table], report.ProtocolVersion) { HasDivergentState = !report.HasSameStateAs(_adoptedReport!) || report.HighestEra > report.Position.Era };   // not null in a primary view
+        // Not null in a primary view.
+        new(node, incarnation, report.Local[table], report.ProtocolVersion)
+        {
+            HasDivergentState = !report.HasSameStateAs(_adoptedReport!) || report.HighestEra > report.Position.Era,
+        };
 
-    /// <summary>Returns the member with the newest state: the highest log position wins, then a live state over one restored from disk, then the lowest node id.</summary>
+    /// <summary>
+    /// Returns the member with the newest state: the highest log position wins, then a live state over one restored from disk, then the
+    /// lowest node id.
+    /// </summary>
     private NodeId FindMemberWithNewestState(IReplicationEffects effects)
     {
         var (newestNode, newest) = (_options.Self, _reports[_options.Self].Report);
         foreach (var (node, (_, report)) in _reports)
         {
-            var isAfter = report.Position == newest.Position && report.IsFromRecord == newest.IsFromRecord ? node < newestNode : report.HasNewerStateThan(newest);
+            var isAfter = report.Position == newest.Position && report.IsFromRecord == newest.IsFromRecord
+                ? node < newestNode
+                : report.HasNewerStateThan(newest);
             if (isAfter) (newestNode, newest) = (node, report);
         }
 
         foreach (var (node, (_, report)) in _reports)
         {
-            // Members from different partitions may have applied different transitional-view operations at the same position. Members from the same primary view must agree.
-            if (report.Position == newest.Position && report.PreviousRing != default && report.PreviousRing == newest.PreviousRing && !report.State.AsSpan().SequenceEqual(newest.State)) effects.StateDiverged(node, newest.Position);
+            // Members from different partitions may have applied different transitional-view operations at the same position. Members from
+            // the same primary view must agree.
+            if (report.Position == newest.Position && report.PreviousRing != default && report.PreviousRing == newest.PreviousRing
+                && !report.State.AsSpan().SequenceEqual(newest.State))
+                effects.StateDiverged(node, newest.Position);
         }
 
         return newestNode;
@@ -132,12 +160,14 @@ public sealed partial class ReplicationNode
         var reader = new StateReader(report.State) { ProtocolVersion = report.ProtocolVersion };
         _lastAppliedPerNode = ReadLastAppliedOperations(ref reader);
         foreach (var table in _inlineTables) table.Read(ref reader);
-        Invariant.Holds(reader.IsComplete, "REPLICATION-1", $"state of node {newest}, protocol version {report.ProtocolVersion}");   // the writer runs the same tables, so the state must parse
+        // The writer runs the same tables, so the state must parse.
+        Invariant.Holds(reader.IsComplete, "REPLICATION-1", $"state of node {newest}, protocol version {report.ProtocolVersion}");
     }
 
     /// <summary>
-    /// Returns the members of a previous primary view if all of them moved directly into this view, or else an empty set. None of them can have been in another primary view in between.
-    /// If two partitions were each quorate alone, only the one whose state is adopted qualifies, because that state lacks the other partition's grants.
+    /// Returns the members of a previous primary view if all of them moved directly into this view, or else an empty set. None of them can
+    /// have been in another primary view in between. If two partitions were each quorate alone, only the one whose state is adopted
+    /// qualifies, because that state lacks the other partition's grants.
     /// </summary>
     private SortedSet<NodeId> FindContinuingMembers(NodeId newest)
     {
@@ -145,7 +175,11 @@ public sealed partial class ReplicationNode
         if (_quorumGain != QuorumGainCause.None) return continuing;
         foreach (var (_, (_, candidate)) in _reports)
         {
-            if (candidate.PreviousRing == default || !IsQuorumContinuous(candidate.WitnessGrant) || (_quorum!.ProtocolVersion >= ProtocolFeatures.DivergenceTracking && candidate.PreviousRing != _reports[newest].Report.PreviousRing)) continue;   // not null in a primary view
+            // Not null in a primary view.
+            if (candidate.PreviousRing == default || !IsQuorumContinuous(candidate.WitnessGrant)
+                || (_quorum!.ProtocolVersion >= ProtocolFeatures.DivergenceTracking
+                    && candidate.PreviousRing != _reports[newest].Report.PreviousRing))
+                continue;
             foreach (var (node, (_, report)) in _reports)
             {
                 if (report.PreviousRing == candidate.PreviousRing) continuing.Add(node);
@@ -181,7 +215,8 @@ public sealed partial class ReplicationNode
     private static SortedDictionary<NodeId, (ulong Incarnation, ulong Number)> ReadLastAppliedOperations(ref StateReader reader)
     {
         SortedDictionary<NodeId, (ulong Incarnation, ulong Number)> applied = [];
-        for (var left = reader.ReadCount(sizeof(ushort) + sizeof(ulong) + sizeof(ulong)); left > 0; left--) applied[reader.ReadNodeId()] = (reader.ReadUInt64(), reader.ReadUInt64());
+        for (var left = reader.ReadCount(sizeof(ushort) + sizeof(ulong) + sizeof(ulong)); left > 0; left--)
+            applied[reader.ReadNodeId()] = (reader.ReadUInt64(), reader.ReadUInt64());
         return applied;
     }
 

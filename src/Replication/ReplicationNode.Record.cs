@@ -3,12 +3,14 @@ using Membership.Quorum;
 namespace Membership.Replication;
 
 /// <content>
-/// Persists the state that must survive a full cluster restart. Only the acknowledgement of an operation waits for the disk, because the requester may power off every node as soon as it is acknowledged.
-/// After a restart the node uses its record, unless another member has a newer state, or a live state at the same log position.
+/// Persists the state that must survive a full cluster restart. Only the acknowledgement of an operation waits for the disk, because the
+/// requester may power off every node as soon as it is acknowledged. After a restart the node uses its record, unless another member has a
+/// newer state, or a live state at the same log position.
 /// </content>
 public sealed partial class ReplicationNode
 {
-    private readonly Queue<(ulong Number, LogPosition Position)> _operationsAwaitingDisk = new();   // applied operations that may not be on disk yet
+    // Applied operations that may not be on disk yet.
+    private readonly Queue<(ulong Number, LogPosition Position)> _operationsAwaitingDisk = new();
     private byte[][] _persistedTables = [];
     private uint _persistedProtocolVersion;
     private PersistedTableState? _recordBeingWritten;
@@ -22,7 +24,8 @@ public sealed partial class ReplicationNode
     /// <summary>Reports that a record from <see cref="IReplicationEffects.Persist"/> is durable.</summary>
     public void OnPersisted(PersistedTableState record, IReplicationEffects effects)
     {
-        if (record.Position == _recordBeingWritten?.Position && record.ProtocolVersion == _recordBeingWritten.ProtocolVersion) _recordBeingWritten = null;
+        if (record.Position == _recordBeingWritten?.Position && record.ProtocolVersion == _recordBeingWritten.ProtocolVersion)
+            _recordBeingWritten = null;
         PersistAndAcknowledge(effects);
     }
 
@@ -32,15 +35,19 @@ public sealed partial class ReplicationNode
         if (_hasNewEra) effects.EraBegan(_highestEra);
         _hasNewEra = false;
         if (_hasChanged) PersistIfChanged(effects);
-        while (_recordBeingWritten is null && _operationsAwaitingDisk.TryDequeue(out var done)) effects.OperationDone(done.Number, done.Position);
+        while (_recordBeingWritten is null && _operationsAwaitingDisk.TryDequeue(out var done))
+            effects.OperationDone(done.Number, done.Position);
     }
 
     private void PersistIfChanged(IReplicationEffects effects)
     {
         _hasChanged = false;
         byte[][] state = [.. _inlineTables.Select(table => Serialize(table.WriteDurable))];
-        if (_protocolVersion == _persistedProtocolVersion && state.Length == _persistedTables.Length && state.Zip(_persistedTables).All(pair => pair.First.AsSpan().SequenceEqual(pair.Second))) return;
-        (_persistedTables, _persistedProtocolVersion, _recordBeingWritten) = (state, _protocolVersion, new PersistedTableState(Position, state) { ProtocolVersion = _protocolVersion });
+        if (_protocolVersion == _persistedProtocolVersion && state.Length == _persistedTables.Length
+            && state.Zip(_persistedTables).All(pair => pair.First.AsSpan().SequenceEqual(pair.Second)))
+            return;
+        (_persistedTables, _persistedProtocolVersion, _recordBeingWritten) =
+            (state, _protocolVersion, new PersistedTableState(Position, state) { ProtocolVersion = _protocolVersion });
         effects.Persist(_recordBeingWritten);
     }
 
@@ -54,7 +61,8 @@ public sealed partial class ReplicationNode
         }
 
         SetProtocolVersion(record.ProtocolVersion);
-        (Position, _highestEra, _persistedTables, _persistedProtocolVersion, _isRestoredFromDisk) = (record.Position, record.Position.Era, [.. record.Tables], record.ProtocolVersion, true);
+        (Position, _highestEra, _persistedTables, _persistedProtocolVersion, _isRestoredFromDisk) =
+            (record.Position, record.Position.Era, [.. record.Tables], record.ProtocolVersion, true);
     }
 
     private byte[] Serialize(Action<StateWriter> write)

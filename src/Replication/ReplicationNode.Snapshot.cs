@@ -5,8 +5,10 @@ using Membership.Totem;
 namespace Membership.Replication;
 
 /// <content>
-/// Snapshot transfer for a table that is too large for the state reports. The reports show which members have the newest state. Those members continue immediately, and the one with the lowest id sends a snapshot of the state from before the view, in chunks through the ring.
-/// A member that lacks the state buffers all table changes until the last chunk arrives and then applies them in order. Meanwhile it takes part in leases and quorum like any other member.
+/// Snapshot transfer for a table that is too large for the state reports. The reports show which members have the newest state. Those
+/// members continue immediately, and the one with the lowest id sends a snapshot of the state from before the view, in chunks through the
+/// ring. A member that lacks the state buffers all table changes until the last chunk arrives and then applies them in order. Meanwhile it
+/// takes part in leases and quorum like any other member.
 /// </content>
 public sealed partial class ReplicationNode
 {
@@ -14,7 +16,8 @@ public sealed partial class ReplicationNode
     private const int ChunksInFlightMax = 8;
 
     private readonly Queue<(NodeId Sender, ulong Incarnation, byte[] Message, uint ProtocolVersion)> _postponedMessages = new();
-    private SortedDictionary<NodeId, (ulong Incarnation, ulong Number)>? _appliedInSnapshot;   // the last applied operation per node, as of the incoming snapshot
+    // The last applied operation per node, as of the incoming snapshot.
+    private SortedDictionary<NodeId, (ulong Incarnation, ulong Number)>? _appliedInSnapshot;
     private uint _versionAtViewStart;   // the protocol version at the start of the view, used to encode chunks
     private bool _isSendingSnapshot;
     private int _chunksInFlight;
@@ -23,7 +26,9 @@ public sealed partial class ReplicationNode
     public bool IsReceivingSnapshot { get; private set; }
 
     /// <summary>True if an absent node can be quorate alone under the current or previous voting configuration.</summary>
-    private bool MayAbsentNodeBeQuorate => _quorum!.ProtocolVersion >= ProtocolFeatures.AbsentNodeTracking && !_quorum.NodesQuorateAlone.All(_reports.ContainsKey);   // not null in a primary view
+    // Not null in a primary view.
+    private bool MayAbsentNodeBeQuorate =>
+        _quorum!.ProtocolVersion >= ProtocolFeatures.AbsentNodeTracking && !_quorum.NodesQuorateAlone.All(_reports.ContainsKey);
 
     private bool IsInPrimaryView => IsPrimary || IsReceivingSnapshot;
 
@@ -41,8 +46,11 @@ public sealed partial class ReplicationNode
 
     private void RollBackUnannouncedGrants()
     {
-        var announced = _reports.Values.Select(static pair => pair.Report.AnnouncedPosition).Where(announced => !announced.IsAfter(Position)).Aggregate(static (one, other) => one.IsAfter(other) ? one : other);
-        _snapshotTable!.RollBackAfter(announced, _reports.ToDictionary(static pair => pair.Key, static pair => pair.Value.Incarnation));   // not null: called only with a large table
+        var announced = _reports.Values.Select(static pair => pair.Report.AnnouncedPosition)
+            .Where(announced => !announced.IsAfter(Position))
+            .Aggregate(static (one, other) => one.IsAfter(other) ? one : other);
+        // Not null: called only with a large table.
+        _snapshotTable!.RollBackAfter(announced, _reports.ToDictionary(static pair => pair.Key, static pair => pair.Value.Incarnation));
     }
 
     private void SendSnapshotChunks(IReplicationEffects effects)
@@ -77,14 +85,16 @@ public sealed partial class ReplicationNode
         var (isFirst, isLast) = (reader.ReadBoolean(), reader.ReadBoolean());
         if (isFirst) _appliedInSnapshot = ReadLastAppliedOperations(ref reader);
         _snapshotTable.ReadChunk(ref reader, isFirst, isLast);
-        Invariant.Holds(reader.IsComplete, "REPLICATION-1", $"protocol version {reader.ProtocolVersion}");   // the writer runs the same table, so the chunk must parse
+        // The writer runs the same table, so the chunk must parse.
+        Invariant.Holds(reader.IsComplete, "REPLICATION-1", $"protocol version {reader.ProtocolVersion}");
         if (isLast) ApplyPostponedMessages(now, effects);
         return true;
     }
 
     private void PostponeMessage(in Delivery delivery, ReadOnlySpan<byte> message)
     {
-        if (!_isInTransitionalView) _postponedMessages.Enqueue((delivery.Sender, delivery.SenderIncarnation, message.ToArray(), _protocolVersion));
+        if (!_isInTransitionalView)
+            _postponedMessages.Enqueue((delivery.Sender, delivery.SenderIncarnation, message.ToArray(), _protocolVersion));
     }
 
     private void ApplyPostponedMessages(Instant now, IReplicationEffects effects)

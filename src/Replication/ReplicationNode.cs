@@ -4,11 +4,15 @@ using Membership.Totem;
 
 namespace Membership.Replication;
 
-/// <summary>Replicates tables across the members of the primary view, tracks this node's lease, and determines when all leases outside the view have expired.</summary>
+/// <summary>
+/// Replicates tables across the members of the primary view, tracks this node's lease, and determines when all leases outside the view have
+/// expired.
+/// </summary>
 /// <remarks>
-/// Single-threaded; performs no I/O. Each view starts with a state exchange in which all members adopt the newest state (ReplicationNode.Exchange.cs). Operations are then applied in total order.
-/// A node outside a primary view applies nothing, and unused tables cause no messages. See ReplicationNode.Lease.cs for leases, ReplicationNode.Record.cs for persistence
-/// and ReplicationNode.Snapshot.cs for large tables.
+/// Single-threaded; performs no I/O. Each view starts with a state exchange in which all members adopt the newest state
+/// (ReplicationNode.Exchange.cs). Operations are then applied in total order. A node outside a primary view applies nothing, and unused
+/// tables cause no messages. See ReplicationNode.Lease.cs for leases, ReplicationNode.Record.cs for persistence and
+/// ReplicationNode.Snapshot.cs for large tables.
 /// </remarks>
 public sealed partial class ReplicationNode
 {
@@ -23,7 +27,8 @@ public sealed partial class ReplicationNode
     private ulong _lastOperationNumber;
     private View? _view;
     private QuorumState? _quorum;
-    private bool _isQuorumSynchronized;   // quorum has synchronised this view, so quorum gained later is not inherited from the previous view
+    // Quorum has synchronised this view, so quorum gained later is not inherited from the previous view.
+    private bool _isQuorumSynchronized;
     private bool _isInTransitionalView;
     private LogPosition _announcedPosition;   // the last position reached in a primary view before its transitional view or loss of quorum
 
@@ -32,11 +37,16 @@ public sealed partial class ReplicationNode
 
     /// <param name="options">The replication settings.</param>
     /// <param name="incarnation">The short id of this incarnation.</param>
-    /// <param name="tables">The tables, which must be the same and in the same order on all nodes. A large table must be the only table.</param>
+    /// <param name="tables">
+    /// The tables, which must be the same and in the same order on all nodes. A large table must be the only table.
+    /// </param>
     /// <param name="record">The record that an earlier incarnation persisted, or null on the first start.</param>
-    public ReplicationNode(ReplicationOptions options, ulong incarnation, IReadOnlyList<IReplicatedTable> tables, PersistedTableState? record)
+    public ReplicationNode(
+        ReplicationOptions options, ulong incarnation, IReadOnlyList<IReplicatedTable> tables, PersistedTableState? record)
     {
-        (_options, _incarnation, _tables, _inlineTables, _snapshotTable) = (options, incarnation, tables, [.. tables.OfType<IInlineReplicatedTable>()], tables.OfType<ISnapshotReplicatedTable>().SingleOrDefault());
+        (_options, _incarnation, _tables, _inlineTables, _snapshotTable) =
+            (options, incarnation, tables, [.. tables.OfType<IInlineReplicatedTable>()],
+                tables.OfType<ISnapshotReplicatedTable>().SingleOrDefault());
         if (record is not null) RestoreRecord(record);
     }
 
@@ -49,23 +59,34 @@ public sealed partial class ReplicationNode
     /// <summary>The current log position of the tables.</summary>
     public LogPosition Position { get; private set; }
 
-    /// <summary>The local time at which this node's lease expires. A holder that stops by this time has stopped before any other node may take over.</summary>
+    /// <summary>
+    /// The local time at which this node's lease expires. A holder that stops by this time has stopped before any other node may take over.
+    /// </summary>
     public Instant LeaseExpiresAt { get; private set; }
 
     /// <summary>The number of malformed messages that were dropped.</summary>
     public long MalformedMessageCount { get; private set; }
 
-    /// <summary>The members whose state report is still missing. The tables are blocked until all have reported. A member that never reports runs a release without these tables.</summary>
+    /// <summary>
+    /// The members whose state report is still missing. The tables are blocked until all have reported. A member that never reports runs a
+    /// release without these tables.
+    /// </summary>
     public IReadOnlyList<NodeId> MembersYetToReport => _isExchanging && _hasReported ? [.. MissingReporters] : [];
 
-    /// <summary>The number up to which all local operations are finished: they were applied to the current state or to a state that has since been discarded.</summary>
+    /// <summary>
+    /// The number up to which all local operations are finished: they were applied to the current state or to a state that has since been
+    /// discarded.
+    /// </summary>
     public ulong LastCompletedOperation => _pendingOperations.TryPeek(out var next) ? next.Number - 1 : _lastOperationNumber;
 
     /// <summary>The number that <see cref="Submit"/> will assign to the next accepted operation.</summary>
     public ulong NextOperationNumber => _lastOperationNumber + 1;
 
     /// <summary>The time at which <see cref="OnTick"/> must next be called.</summary>
-    public Instant NextDeadline => _hasSentExpiryConfirmation || !IsInPrimaryView || (_hasSentPartitionConfirmation && !AreSoloQuorateNodesAccountedFor) ? Instant.Never : _confirmExpiryAt;
+    public Instant NextDeadline =>
+        _hasSentExpiryConfirmation || !IsInPrimaryView || (_hasSentPartitionConfirmation && !AreSoloQuorateNodesAccountedFor)
+            ? Instant.Never
+            : _confirmExpiryAt;
 
     /// <summary>Returns true if a resource or lock replication message is a state exchange report.</summary>
     public static bool IsStateReport(ReadOnlySpan<byte> message) =>
@@ -74,9 +95,20 @@ public sealed partial class ReplicationNode
     /// <summary>Records the startup time. A previous incarnation may have renewed a lease until this instant.</summary>
     public void Start(Instant now) => _startedAt = now;
 
-    /// <summary>Submits an operation that all members apply at the same log position, and resends it until it is applied. Returns its number, or 0 if too many operations are in flight.</summary>
-    /// <remarks>If <paramref name="reportsDone"/> is false, <see cref="IReplicationEffects.OperationDone"/> is not called, so acknowledgements do not accumulate behind a hung disk.</remarks>
-    public ulong Submit(int table, ReadOnlySpan<byte> operation, IReplicationEffects effects, LatencyHint latencyHint = LatencyHint.AnyMemberWaits, bool reportsDone = true)
+    /// <summary>
+    /// Submits an operation that all members apply at the same log position, and resends it until it is applied. Returns its number, or 0
+    /// if too many operations are in flight.
+    /// </summary>
+    /// <remarks>
+    /// If <paramref name="reportsDone"/> is false, <see cref="IReplicationEffects.OperationDone"/> is not called, so acknowledgements do
+    /// not accumulate behind a hung disk.
+    /// </remarks>
+    public ulong Submit(
+        int table,
+        ReadOnlySpan<byte> operation,
+        IReplicationEffects effects,
+        LatencyHint latencyHint = LatencyHint.AnyMemberWaits,
+        bool reportsDone = true)
     {
         if (_pendingOperations.Count >= _options.PendingOperationsMax) return 0;
         var pending = new PendingOperation(++_lastOperationNumber, (byte)table, operation.ToArray(), _protocolVersion, reportsDone);
@@ -86,7 +118,10 @@ public sealed partial class ReplicationNode
         return pending.Number;
     }
 
-    /// <summary>Cancels a pending operation so that it is not resent in a later view. If it has already been sent in the current view, it may still be applied there.</summary>
+    /// <summary>
+    /// Cancels a pending operation so that it is not resent in a later view. If it has already been sent in the current view, it may still
+    /// be applied there.
+    /// </summary>
     public void CancelPendingOperation(ulong number)
     {
         for (var left = _pendingOperations.Count; left > 0; left--)
@@ -120,7 +155,9 @@ public sealed partial class ReplicationNode
         RenewLease(effects);
     }
 
-    /// <summary>Handles a quorum state change. A state for a view that has not been delivered yet is evaluated when that view arrives.</summary>
+    /// <summary>
+    /// Handles a quorum state change. A state for a view that has not been delivered yet is evaluated when that view arrives.
+    /// </summary>
     public void OnQuorumState(Instant now, QuorumState quorum, IReplicationEffects effects)
     {
         var becameQuorate = _quorum is { IsQuorate: false } && quorum.IsQuorate;
@@ -154,9 +191,12 @@ public sealed partial class ReplicationNode
     {
         var reader = new StateReader(payload);
         var (kind, ring, round) = ReadHeader(ref reader);
-        if (_view is null || reader.HasFailed || ring != _view.Id.Ring || round != _exchangeRound) return;   // stale view or round; the sender resends it if it is still needed
-        if (reader.ProtocolVersion > _options.SupportedProtocolVersion) return;   // this node takes no part in replication until it is upgraded
-        if (kind == MessageKind.Report) CountIfMalformed(OnStateReport(now, delivery.Sender, delivery.SenderIncarnation, ref reader, effects));
+        // Stale view or round; the sender resends it if it is still needed.
+        if (_view is null || reader.HasFailed || ring != _view.Id.Ring || round != _exchangeRound) return;
+        // This node takes no part in replication until it is upgraded.
+        if (reader.ProtocolVersion > _options.SupportedProtocolVersion) return;
+        if (kind == MessageKind.Report)
+            CountIfMalformed(OnStateReport(now, delivery.Sender, delivery.SenderIncarnation, ref reader, effects));
         else if (kind == MessageKind.SnapshotChunk) CountIfMalformed(OnSnapshotChunk(now, delivery.Sender, ref reader, effects));
         else if (IsReceivingSnapshot) PostponeMessage(delivery, payload);
         else ApplyMessage(kind, delivery.Sender, delivery.SenderIncarnation, ref reader);
@@ -166,7 +206,8 @@ public sealed partial class ReplicationNode
     public void OnTick(Instant now, IReplicationEffects effects)
     {
         if (now < NextDeadline) return;
-        if (_waitsAfterConfirmedDown && AreSoloQuorateNodesAccountedFor) (_waitsAfterConfirmedDown, _confirmExpiryAt) = (false, now + LeaseExpiryWait);
+        if (_waitsAfterConfirmedDown && AreSoloQuorateNodesAccountedFor)
+            (_waitsAfterConfirmedDown, _confirmExpiryAt) = (false, now + LeaseExpiryWait);
         else SendExpiryConfirmation(effects);
     }
 
@@ -181,13 +222,19 @@ public sealed partial class ReplicationNode
         /// <summary>The sender has waited long enough for all leases outside the view that it can account for to have expired.</summary>
         LeasesExpired,
 
-        /// <summary>The sender has completed the lease expiry wait, but an absent node that can be quorate alone may still be running as its own partition.</summary>
+        /// <summary>
+        /// The sender has completed the lease expiry wait, but an absent node that can be quorate alone may still be running as its own
+        /// partition.
+        /// </summary>
         IndefinitePartition,
 
         /// <summary>A snapshot chunk of a large table, for the members that lack the state.</summary>
         SnapshotChunk,
 
-        /// <summary>The offset added to the other kinds when the protocol version is above 0. The version number then follows the header. Releases that predate version numbers ignore these kinds.</summary>
+        /// <summary>
+        /// The offset added to the other kinds when the protocol version is above 0. The version number then follows the header. Releases
+        /// that predate version numbers ignore these kinds.
+        /// </summary>
         VersionedOffset,
     }
 
@@ -207,7 +254,9 @@ public sealed partial class ReplicationNode
     private StateWriter BeginMessage(MessageKind kind, uint protocolVersion)
     {
         var writer = new StateWriter { ProtocolVersion = protocolVersion };
-        writer.WriteByte((byte)(_options.FirstMessageKind + (byte)(protocolVersion >= ProtocolFeatures.VersionedTables ? kind + (byte)MessageKind.VersionedOffset : kind)));
+        writer.WriteByte(
+            (byte)(_options.FirstMessageKind
+                + (byte)(protocolVersion >= ProtocolFeatures.VersionedTables ? kind + (byte)MessageKind.VersionedOffset : kind)));
         writer.WriteRingId(_view!.Id.Ring);   // not null: called only within a view
         writer.WriteUInt32(_exchangeRound);
         if (protocolVersion >= ProtocolFeatures.VersionedTables) writer.WriteUInt32(protocolVersion);
@@ -236,7 +285,11 @@ public sealed partial class ReplicationNode
         for (var left = _pendingOperations.Count; left > 0; left--)
         {
             var pending = _pendingOperations.Dequeue();
-            pending = pending with { Payload = _tables[pending.Table].Rewrite(pending.Payload, pending.ProtocolVersion), ProtocolVersion = _protocolVersion };
+            pending = pending with
+            {
+                Payload = _tables[pending.Table].Rewrite(pending.Payload, pending.ProtocolVersion),
+                ProtocolVersion = _protocolVersion,
+            };
             _pendingOperations.Enqueue(pending);
             SendOperation(pending, LatencyHint.AnyMemberWaits, effects);
         }
@@ -257,18 +310,24 @@ public sealed partial class ReplicationNode
         var payload = reader.ReadBlob();
         if (!reader.IsComplete || table >= _tables.Count) return false;
         if (reader.ProtocolVersion != _protocolVersion) return true;   // the sender re-encodes and resends it
-        if (!IsPrimary || (_lastAppliedPerNode.TryGetValue(sender, out var last) && last.Incarnation == incarnation && number <= last.Number)) return true;
+        if (!IsPrimary
+            || (_lastAppliedPerNode.TryGetValue(sender, out var last) && last.Incarnation == incarnation && number <= last.Number))
+            return true;
         _lastAppliedPerNode[sender] = (incarnation, number);
         AdvanceLogPosition();
         _tables[table].Apply(Position, sender, payload);
         _hasChanged = _inlineTables.Count > 0;
 
-        // An operation delivered in a transitional view may be missing from the next primary view's state, so it stays pending until that state exchange.
+        // An operation delivered in a transitional view may be missing from the next primary view's state, so it stays pending until that
+        // state exchange.
         if (!_isInTransitionalView) CompleteAppliedOperations();
         return true;
     }
 
-    /// <summary>Advances the log position. A fencing token has 22 bits for the step (32 in protocol version 0), so all members start a new era before the step overflows.</summary>
+    /// <summary>
+    /// Advances the log position. A fencing token has 22 bits for the step (32 in protocol version 0), so all members start a new era
+    /// before the step overflows.
+    /// </summary>
     private void AdvanceLogPosition()
     {
         var isLast = Position.Step >= (_protocolVersion >= ProtocolFeatures.BoundedEras ? _options.StepsPerEraMax : uint.MaxValue);

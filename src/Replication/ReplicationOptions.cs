@@ -9,13 +9,21 @@ public sealed record ReplicationOptions
     /// <summary>This node's id.</summary>
     public required NodeId Self { get; init; }
 
-    /// <summary>The first message kind for resource replication. These messages share a service with quorum messages, and a node ignores kinds that it does not know.</summary>
+    /// <summary>
+    /// The first message kind for resource replication. These messages share a service with quorum messages, and a node ignores kinds that
+    /// it does not know.
+    /// </summary>
     public const byte FirstResourceMessageKind = 16;
 
-    /// <summary>The first message kind for lock replication. Locks are replicated separately, so a member whose release lacks locks blocks only locks and not resources.</summary>
+    /// <summary>
+    /// The first message kind for lock replication. Locks are replicated separately, so a member whose release lacks locks blocks only
+    /// locks and not resources.
+    /// </summary>
     public const byte FirstLockMessageKind = 32;
 
-    /// <summary>True if clients on other hosts use these tables' grants. Such a grant can outlive the node that issued it by one lease.</summary>
+    /// <summary>
+    /// True if clients on other hosts use these tables' grants. Such a grant can outlive the node that issued it by one lease.
+    /// </summary>
     public bool ServesRemoteClients { get; init; }
 
     /// <summary>The first message kind (first byte) used for these tables.</summary>
@@ -33,10 +41,16 @@ public sealed record ReplicationOptions
     /// <summary>The maximum number of steps per era in protocol versions above 0. It must be the same on all nodes.</summary>
     public ulong StepsPerEraMax { get; init; } = (1 << 22) - 1;
 
-    /// <summary>Returns how long a node waits before confirming that other nodes' leases have expired: the lease duration plus a margin for clock drift.</summary>
+    /// <summary>
+    /// Returns how long a node waits before confirming that other nodes' leases have expired: the lease duration plus a margin for clock
+    /// drift.
+    /// </summary>
     public static TimeSpan GetLeaseExpiryWait(TimeSpan lease) => lease + (lease / QuorumOptions.ClockDriftDivisor);
 
-    /// <summary>Returns the lease duration for a ring that declares a silent node dead after <paramref name="linkDown"/>. The token stops for about that long after a failure, and a healthy node's lease must outlast the pause.</summary>
+    /// <summary>
+    /// Returns the lease duration for a ring that declares a silent node dead after <paramref name="linkDown"/>. The token stops for about
+    /// that long after a failure, and a healthy node's lease must outlast the pause.
+    /// </summary>
     public static TimeSpan LeaseDurationFor(TimeSpan linkDown)
     {
         var minimum = linkDown + TimeSpan.FromMilliseconds(100);

@@ -7,19 +7,46 @@ namespace Membership.Replication;
 /// <param name="HighestEra">The highest era that the member may have used.</param>
 /// <param name="Position">The log position of the member's state.</param>
 /// <param name="IsFromRecord">True if the state was restored from disk and so lacks the volatile part.</param>
-/// <param name="PreviousRing">The primary view that directly preceded this view on the member, or the default value if there is none.</param>
+/// <param name="PreviousRing">
+/// The primary view that directly preceded this view on the member, or the default value if there is none.
+/// </param>
 /// <param name="PreviousMemberCount">The number of members of the previous primary view.</param>
 /// <param name="EarlierLeasesExpired">True if all earlier leases had expired in the previous primary view.</param>
-/// <param name="MustConfirmExpiry">True if the member had to confirm lease expiry in the previous primary view. Without such a view, true if it could have been quorate alone under its previous voting configuration.</param>
+/// <param name="MustConfirmExpiry">
+/// True if the member had to confirm lease expiry in the previous primary view. Without such a view, true if it could have been quorate
+/// alone under its previous voting configuration.
+/// </param>
 /// <param name="WitnessGrant">The witness grant number of the member's last primary view, or 0 if none is known.</param>
 /// <param name="State">The serialized tables and the last applied operation of each node.</param>
 /// <param name="Local">The node-local data of each table.</param>
-/// <param name="AnnouncedPosition">The log position up to which the member applied operations, and announced their results, as part of its last primary view. Not sent in protocol version 0.</param>
-/// <param name="IsProvisional">True if the state started empty and an absent node may still hold leases. Nothing has been granted from such a state, so any established state takes precedence. Sent from protocol version 1 on.</param>
+/// <param name="AnnouncedPosition">
+/// The log position up to which the member applied operations, and announced their results, as part of its last primary view. Not sent in
+/// protocol version 0.
+/// </param>
+/// <param name="IsProvisional">
+/// True if the state started empty and an absent node may still hold leases. Nothing has been granted from such a state, so any established
+/// state takes precedence. Sent from protocol version 1 on.
+/// </param>
 /// <param name="ProtocolVersion">The protocol version in which the report is encoded. It is sent in the message header.</param>
-internal sealed record ReplicationReport(ulong HighestEra, LogPosition Position, bool IsFromRecord, RingId PreviousRing, int PreviousMemberCount, bool EarlierLeasesExpired, bool MustConfirmExpiry, uint WitnessGrant, byte[] State, IReadOnlyList<byte[]> Local, LogPosition AnnouncedPosition, bool IsProvisional, uint ProtocolVersion)
+internal sealed record ReplicationReport(
+    ulong HighestEra,
+    LogPosition Position,
+    bool IsFromRecord,
+    RingId PreviousRing,
+    int PreviousMemberCount,
+    bool EarlierLeasesExpired,
+    bool MustConfirmExpiry,
+    uint WitnessGrant,
+    byte[] State,
+    IReadOnlyList<byte[]> Local,
+    LogPosition AnnouncedPosition,
+    bool IsProvisional,
+    uint ProtocolVersion)
 {
-    /// <summary>Returns true if this report's state is newer. An established state beats a provisional one; then the later log position wins; then a live state beats one restored from disk.</summary>
+    /// <summary>
+    /// Returns true if this report's state is newer. An established state beats a provisional one; then the later log position wins; then a
+    /// live state beats one restored from disk.
+    /// </summary>
     public bool HasNewerStateThan(ReplicationReport other)
     {
         if (IsProvisional != other.IsProvisional) return other.IsProvisional;
@@ -52,11 +79,18 @@ internal sealed record ReplicationReport(ulong HighestEra, LogPosition Position,
         var highest = reader.ReadUInt64();
         var position = new LogPosition(reader.ReadUInt64(), reader.ReadUInt64());
         var isFromRecord = reader.ReadBoolean();
-        var (from, count, earlierLeasesExpired, mustConfirmExpiry) = (reader.ReadRingId(), reader.ReadUInt16(), reader.ReadBoolean(), reader.ReadBoolean());
+        var (from, count, earlierLeasesExpired, mustConfirmExpiry) =
+            (reader.ReadRingId(), reader.ReadUInt16(), reader.ReadBoolean(), reader.ReadBoolean());
         var grant = reader.ReadUInt32();
         var state = reader.ReadBlob().ToArray();
         var local = reader.ReadBlobs();
-        var (announced, isProvisional) = reader.ProtocolVersion >= ProtocolFeatures.VersionedTables ? (new LogPosition(reader.ReadUInt64(), reader.ReadUInt64()), reader.ReadBoolean()) : default;
-        return reader.IsComplete && local.Length == tables ? new ReplicationReport(highest, position, isFromRecord, from, count, earlierLeasesExpired, mustConfirmExpiry, grant, state, local, announced, isProvisional || position == default, reader.ProtocolVersion) : null;
+        var (announced, isProvisional) = reader.ProtocolVersion >= ProtocolFeatures.VersionedTables
+            ? (new LogPosition(reader.ReadUInt64(), reader.ReadUInt64()), reader.ReadBoolean())
+            : default;
+        return reader.IsComplete && local.Length == tables
+            ? new ReplicationReport(
+                highest, position, isFromRecord, from, count, earlierLeasesExpired, mustConfirmExpiry, grant, state, local, announced,
+                isProvisional || position == default, reader.ProtocolVersion)
+            : null;
     }
 }

@@ -1,9 +1,12 @@
 namespace Membership.Requests;
 
-/// <summary>Wakes all waiting tasks after new data has been published. With no waiters, raising the signal costs only a memory barrier.</summary>
+/// <summary>
+/// Wakes all waiting tasks after new data has been published. With no waiters, raising the signal costs only a memory barrier.
+/// </summary>
 /// <remarks>
-/// To avoid a lost wakeup, a waiter first arms the signal, then checks its condition, then waits. Anything published after the check finds the signal armed.
-/// Continuations run on the thread pool. They run on the raising thread only if that thread calls <see cref="RaiseInline"/>.
+/// To avoid a lost wakeup, a waiter first arms the signal, then checks its condition, then waits. Anything published after the check finds
+/// the signal armed. Continuations run on the thread pool. They run on the raising thread only if that thread calls
+/// <see cref="RaiseInline"/>.
 /// </remarks>
 public sealed class BatchSignal
 {
@@ -20,7 +23,8 @@ public sealed class BatchSignal
     {
         var armed = Volatile.Read(ref _waiterCompletion);
         if (armed is not null) return armed.Task;
-        var created = new TaskCompletionSource(CanRunInline is null ? TaskCreationOptions.RunContinuationsAsynchronously : TaskCreationOptions.None);
+        var created =
+            new TaskCompletionSource(CanRunInline is null ? TaskCreationOptions.RunContinuationsAsynchronously : TaskCreationOptions.None);
         return (Interlocked.CompareExchange(ref _waiterCompletion, created, null) ?? created).Task;
     }
 
@@ -32,7 +36,10 @@ public sealed class BatchSignal
         else ThreadPool.UnsafeQueueUserWorkItem(static armed => armed.TrySetResult(), armed, preferLocal: false);
     }
 
-    /// <summary>Wakes the waiters, and runs their continuations on the calling thread if <see cref="CanRunInline"/> was set when they armed the signal.</summary>
+    /// <summary>
+    /// Wakes the waiters, and runs their continuations on the calling thread if <see cref="CanRunInline"/> was set when they armed the
+    /// signal.
+    /// </summary>
     public void RaiseInline() => TakeWaiterCompletion()?.TrySetResult();
 
     private TaskCompletionSource? TakeWaiterCompletion()

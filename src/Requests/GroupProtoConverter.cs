@@ -8,9 +8,12 @@ namespace Membership.Requests;
 public static class GroupProtoConverter
 {
     /// <summary>Converts a group member to its protobuf message.</summary>
-    public static Proto.GroupMember ToProtoMember(GroupMember member) => new() { Node = member.Node.Value, Pid = member.Pid, Session = member.Session };
+    public static Proto.GroupMember ToProtoMember(GroupMember member) =>
+        new() { Node = member.Node.Value, Pid = member.Pid, Session = member.Session };
 
-    /// <summary>Converts a membership change to its protobuf message. Omits the handle and the group name, which are added per reader.</summary>
+    /// <summary>
+    /// Converts a membership change to its protobuf message. Omits the handle and the group name, which are added per reader.
+    /// </summary>
     public static Proto.GroupMembership ToProtoMembership(GroupChange change) => new()
     {
         View = new Proto.View { Id = change.View.ToString(), Number = change.View.Ring.Sequence },

@@ -9,7 +9,9 @@ public abstract class LockClientSession
 {
     private readonly TaskCompletionSource _detached = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
-    /// <summary>The reason that the session ended: it lost its locks, or the client stopped reading. Null while the session is active.</summary>
+    /// <summary>
+    /// The reason that the session ended: it lost its locks, or the client stopped reading. Null while the session is active.
+    /// </summary>
     public string? EndReason { get; private set; }
 
     /// <summary>True if the client can migrate its session to another node.</summary>
@@ -21,7 +23,9 @@ public abstract class LockClientSession
     /// <summary>Completes when the client has been unregistered from this daemon.</summary>
     public Task Detached => _detached.Task;
 
-    /// <summary>Signals that responses are queued. After <see cref="Send(in LockEvent)"/>, the caller raises it once per turn of the ring thread.</summary>
+    /// <summary>
+    /// Signals that responses are queued. After <see cref="Send(in LockEvent)"/>, the caller raises it once per turn of the ring thread.
+    /// </summary>
     public BatchSignal ResponsesReady { get; } = new();
 
     /// <summary>Converts a lock event into a response for the client, or ends the session if its locks are lost.</summary>
@@ -29,11 +33,37 @@ public abstract class LockClientSession
     {
         switch (lockEvent.Kind)
         {
-            case LockEventKind.Granted: Enqueue(new HoldResponse { Granted = new LockGranted { Request = lockEvent.Request, Mode = LockProtoConverter.ToProto(lockEvent.Mode), Token = lockEvent.Token, Value = ByteString.CopyFrom(lockEvent.Value), InDoubt = lockEvent.IsInDoubt, Takings = lockEvent.LocalAcquisitionsAllowed } }); break;
-            case LockEventKind.Wanted: Enqueue(new HoldResponse { Wanted = new LockWanted { Request = lockEvent.Request, Mode = LockProtoConverter.ToProto(lockEvent.Mode) } }); break;
-            case LockEventKind.Busy: Enqueue(CreateRefusal(lockEvent.Request, LockRefusal.Busy, "another client holds the lock, or may still hold it")); break;
-            case LockEventKind.Deadlock: Enqueue(CreateRefusal(lockEvent.Request, LockRefusal.Deadlock, $"waiting would deadlock: {lockEvent.DeadlockDescription ?? "another holder is already waiting for this one"}")); break;
-            case LockEventKind.Lost: Close("the locks of this client are lost: it did not renew its lease, it migrated to another node, or this node was partitioned from the cluster"); break;
+            case LockEventKind.Granted:
+                Enqueue(new HoldResponse
+                {
+                    Granted = new LockGranted
+                    {
+                        Request = lockEvent.Request,
+                        Mode = LockProtoConverter.ToProto(lockEvent.Mode),
+                        Token = lockEvent.Token,
+                        Value = ByteString.CopyFrom(lockEvent.Value),
+                        InDoubt = lockEvent.IsInDoubt,
+                        Takings = lockEvent.LocalAcquisitionsAllowed,
+                    },
+                });
+                break;
+            case LockEventKind.Wanted:
+                Enqueue(new HoldResponse
+                {
+                    Wanted = new LockWanted { Request = lockEvent.Request, Mode = LockProtoConverter.ToProto(lockEvent.Mode) },
+                });
+                break;
+            case LockEventKind.Busy:
+                Enqueue(CreateRefusal(lockEvent.Request, LockRefusal.Busy, "another client holds the lock, or may still hold it"));
+                break;
+            case LockEventKind.Deadlock:
+                Enqueue(CreateRefusal(
+                    lockEvent.Request, LockRefusal.Deadlock,
+                    $"waiting would deadlock: {lockEvent.DeadlockDescription ?? "another holder is already waiting for this one"}"));
+                break;
+            case LockEventKind.Lost:
+                Close("the locks of this client are lost: it did not renew its lease, it migrated to another node, or this node was partitioned from the cluster");
+                break;
             case LockEventKind.Resumed: Enqueue(new HoldResponse { Resumed = new LockResumed() }); break;
             default: throw new System.Diagnostics.UnreachableException($"unknown lock event {lockEvent.Kind}");
         }
@@ -65,5 +95,6 @@ public abstract class LockClientSession
     /// <summary>Queues a response for the client, preserving order.</summary>
     protected abstract void Enqueue(HoldResponse response);
 
-    private static HoldResponse CreateRefusal(ulong request, LockRefusal reason, string message) => new() { Refused = new LockRefused { Request = request, Reason = reason, Message = message } };
+    private static HoldResponse CreateRefusal(ulong request, LockRefusal reason, string message) =>
+        new() { Refused = new LockRefused { Request = request, Reason = reason, Message = message } };
 }

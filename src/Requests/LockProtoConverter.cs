@@ -7,7 +7,9 @@ namespace Membership.Requests;
 /// <summary>Converts lock modes and lock states to and from their protobuf form.</summary>
 public static class LockProtoConverter
 {
-    /// <summary>The upper bits of a request number that mark it as a leader election candidacy. See LockAcquire.request in locks.proto.</summary>
+    /// <summary>
+    /// The upper bits of a request number that mark it as a leader election candidacy. See LockAcquire.request in locks.proto.
+    /// </summary>
     private const ulong ElectionRequestPrefix = 0xE1EC70;
     private const int ElectionRequestPrefixShift = 40;
 
@@ -29,7 +31,16 @@ public static class LockProtoConverter
         var status = new Proto.LockStatus { Name = state.Name, Value = ByteString.CopyFrom(state.Value), InDoubt = state.IsInDoubt };
         foreach (var entry in state.Entries)
         {
-            var protoEntry = new Proto.LockPlace { Node = entry.Session.Node.Value, Session = entry.Session.Number, Mode = ToProto(entry.Held ?? entry.Wanted), Token = entry.Token, Lost = entry.IsLost, Slots = (uint)entry.Slots, Keeps = entry.IsCached };
+            var protoEntry = new Proto.LockPlace
+            {
+                Node = entry.Session.Node.Value,
+                Session = entry.Session.Number,
+                Mode = ToProto(entry.Held ?? entry.Wanted),
+                Token = entry.Token,
+                Lost = entry.IsLost,
+                Slots = (uint)entry.Slots,
+                Keeps = entry.IsCached,
+            };
             protoEntry.Election = entry.Request >> ElectionRequestPrefixShift == ElectionRequestPrefix;
             if (entry.Held is not null) protoEntry.Wants = ToProto(entry.Wanted);
             (entry.Held is null ? status.Waiting : status.Holders).Add(protoEntry);

@@ -16,22 +16,32 @@ public static class LockRequestHandler
     private const int LocksPerPageMax = 1000;
 
     /// <summary>Handles one validated request. The client receives the result immediately or later as an event.</summary>
-    public static void HandleRequest(MembershipNode node, Instant now, INodeEffects effects, uint session, LockClientSession client, Proto.HoldRequest request)
+    public static void HandleRequest(
+        MembershipNode node, Instant now, INodeEffects effects, uint session, LockClientSession client, Proto.HoldRequest request)
     {
         switch (request.MessageCase)
         {
             case Proto.HoldRequest.MessageOneofCase.Ask:
                 client.CanMigrate = request.Ask.Moves;
                 var left = (node.ExtendLocks(now, session, effects) ?? now) - now;
-                client.Send(new Proto.HoldResponse { Time = new Proto.LockTime { Sent = request.Ask.Sent, RunMs = (uint)Math.Max(left.TotalMilliseconds, 0) } });
+                client.Send(new Proto.HoldResponse
+                {
+                    Time = new Proto.LockTime { Sent = request.Ask.Sent, RunMs = (uint)Math.Max(left.TotalMilliseconds, 0) },
+                });
                 break;
             case Proto.HoldRequest.MessageOneofCase.Acquire: Acquire(node, now, effects, session, client, [request.Acquire]); break;
-            case Proto.HoldRequest.MessageOneofCase.AcquireAll: Acquire(node, now, effects, session, client, request.AcquireAll.Locks); break;
+            case Proto.HoldRequest.MessageOneofCase.AcquireAll:
+                Acquire(node, now, effects, session, client, request.AcquireAll.Locks);
+                break;
             case Proto.HoldRequest.MessageOneofCase.Convert:
                 var convert = request.Convert;
-                RefuseIfRejected(client, convert.Request, node.ConvertLock(now, session, LockRequests.ToOperation(session, convert), effects));
+                RefuseIfRejected(
+                    client, convert.Request, node.ConvertLock(now, session, LockRequests.ToOperation(session, convert), effects));
                 break;
-            case Proto.HoldRequest.MessageOneofCase.Write when !node.WriteLock(now, session, request.Write.Request, request.Write.Value.ToByteArray(), effects): RefuseIfRejected(client, request.Write.Request, LockSubmitResult.TooManyInFlight); break;
+            case Proto.HoldRequest.MessageOneofCase.Write
+                when !node.WriteLock(now, session, request.Write.Request, request.Write.Value.ToByteArray(), effects):
+                RefuseIfRejected(client, request.Write.Request, LockSubmitResult.TooManyInFlight);
+                break;
             case Proto.HoldRequest.MessageOneofCase.Use: node.UseLock(now, session, request.Use.Request, effects); break;
             case Proto.HoldRequest.MessageOneofCase.Release: node.ReleaseLock(now, session, request.Release.Request, effects); break;
             default: break;   // an unknown request type from a newer client
@@ -43,9 +53,19 @@ public static class LockRequestHandler
     {
         var locks = node.Locks;
         var awaited = node.NodesBlockingLocks;
-        var isQuorate = locks.HasCurrentTableInPrimaryView || (node.Quorum.IsQuorate && awaited.Count == 0 && !node.IsReceivingLockSnapshot);   // the lock table is not synchronized while nobody uses locks
-        var answer = new Proto.ListLocksResponse { Quorate = isQuorate, Clear = locks.HasCurrentTableInPrimaryView ? locks.EarlierLeasesExpired : isQuorate, Awaits = { awaited.Select(static node => (uint)node.Value) }, Behind = node.IsReceivingLockSnapshot };
-        var found = request.Name.Length == 0 ? locks.LocksAfter(request.After).Take(LocksPerPageMax + 1).ToList() : locks.Find(request.Name) is { } only ? [only] : [];
+        // The lock table is not synchronized while nobody uses locks.
+        var isQuorate = locks.HasCurrentTableInPrimaryView
+            || (node.Quorum.IsQuorate && awaited.Count == 0 && !node.IsReceivingLockSnapshot);
+        var answer = new Proto.ListLocksResponse
+        {
+            Quorate = isQuorate,
+            Clear = locks.HasCurrentTableInPrimaryView ? locks.EarlierLeasesExpired : isQuorate,
+            Awaits = { awaited.Select(static node => (uint)node.Value) },
+            Behind = node.IsReceivingLockSnapshot,
+        };
+        var found = request.Name.Length == 0 ? locks.LocksAfter(request.After).Take(LocksPerPageMax + 1).ToList()
+            : locks.Find(request.Name) is { } only ? [only]
+            : [];
         answer.More = found.Count > LocksPerPageMax;
         answer.Locks.AddRange(found.Take(LocksPerPageMax).Select(LockProtoConverter.ToProto));
         return answer;
@@ -56,7 +76,9 @@ public static class LockRequestHandler
     {
         if (requests.Any(static one => one.NoWait) && !node.Quorum.IsQuorate)
         {
-            foreach (var one in requests) client.RejectRequest(one.Request, Proto.LockRefusal.NotQuorate, $"this node cannot grant locks without quorum: {node.Quorum.Reason}");
+            foreach (var one in requests)
+                client.RejectRequest(
+                    one.Request, Proto.LockRefusal.NotQuorate, $"this node cannot grant locks without quorum: {node.Quorum.Reason}");
             return;
         }
 
@@ -71,16 +93,39 @@ public static class LockRequestHandler
         switch (answer)
         {
             case LockSubmitResult.TooManyInFlight: client.RejectRequest(request, Proto.LockRefusal.Limit, TooManyInFlightMessage); break;
-            case LockSubmitResult.TableFull: client.RejectRequest(request, Proto.LockRefusal.Limit, $"the cluster has reached its limit of {LockNode.LockEntriesMax} locks; release some locks"); break;
-            case LockSubmitResult.QueueFull: client.RejectRequest(request, Proto.LockRefusal.Limit, $"one of the requested locks has reached its limit of {LockNode.EntriesPerLockMax} holders and waiters"); break;
-            case LockSubmitResult.TooManyWaiters: client.RejectRequest(request, Proto.LockRefusal.Limit, $"more than {LockNode.WaitersMax} lock requests are waiting; a client that holds a lock cannot request another until fewer are waiting"); break;
+            case LockSubmitResult.TableFull:
+                client.RejectRequest(
+                    request, Proto.LockRefusal.Limit,
+                    $"the cluster has reached its limit of {LockNode.LockEntriesMax} locks; release some locks");
+                break;
+            case LockSubmitResult.QueueFull:
+                client.RejectRequest(
+                    request, Proto.LockRefusal.Limit,
+                    $"one of the requested locks has reached its limit of {LockNode.EntriesPerLockMax} holders and waiters");
+                break;
+            case LockSubmitResult.TooManyWaiters:
+                client.RejectRequest(
+                    request, Proto.LockRefusal.Limit,
+                    $"more than {LockNode.WaitersMax} lock requests are waiting; a client that holds a lock cannot request another until fewer are waiting");
+                break;
             case LockSubmitResult.TooLarge:
                 client.RejectRequest(request, Proto.LockRefusal.Limit,
                     "the names do not fit into one ring message; request fewer at once, or raise ring.message_max");
                 break;
-            case LockSubmitResult.NotHeld: client.RejectRequest(request, Proto.LockRefusal.Invalid, $"this client does not hold lock {request}; only a granted lock can be converted to another mode"); break;
-            case LockSubmitResult.Converting: client.RejectRequest(request, Proto.LockRefusal.Invalid, $"lock {request} already has a pending conversion, which stays queued"); break;
-            case LockSubmitResult.NumberInUse: client.RejectRequest(request, Proto.LockRefusal.Invalid, "this client already uses one of these request numbers for another lock; none of the locks was requested"); break;
+            case LockSubmitResult.NotHeld:
+                client.RejectRequest(
+                    request, Proto.LockRefusal.Invalid,
+                    $"this client does not hold lock {request}; only a granted lock can be converted to another mode");
+                break;
+            case LockSubmitResult.Converting:
+                client.RejectRequest(
+                    request, Proto.LockRefusal.Invalid, $"lock {request} already has a pending conversion, which stays queued");
+                break;
+            case LockSubmitResult.NumberInUse:
+                client.RejectRequest(
+                    request, Proto.LockRefusal.Invalid,
+                    "this client already uses one of these request numbers for another lock; none of the locks was requested");
+                break;
             default: break;   // accepted: the result follows when the operation is delivered
         }
     }

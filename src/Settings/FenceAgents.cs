@@ -1,17 +1,84 @@
 namespace Membership.Settings;
 
-/// <summary>Classifies the fence agents that Debian ships. Only an agent that cuts a node's power can confirm that the node is off.</summary>
+/// <summary>
+/// Classifies the fence agents that Debian ships. Only an agent that cuts a node's power can confirm that the node is off.
+/// </summary>
 public static class FenceAgents
 {
     /// <summary>The agents that cut the power, or that stop a virtual machine from outside.</summary>
     private static readonly HashSet<string> PowerAgents = new(StringComparer.Ordinal)
     {
-        "fence_aliyun", "fence_alom", "fence_amt", "fence_amt_ws", "fence_apc", "fence_apc_snmp", "fence_aws", "fence_azure_arm", "fence_bladecenter", "fence_cdu", "fence_cisco_ucs", "fence_cyberpower_ssh",
-        "fence_drac", "fence_drac5", "fence_eaton_snmp", "fence_eaton_ssh", "fence_ecloud", "fence_emerson", "fence_eps", "fence_gce", "fence_hds_cb", "fence_hpblade", "fence_ibm_powervs", "fence_ibm_vpc",
-        "fence_ibmblade", "fence_ibmz", "fence_idrac", "fence_ilo", "fence_ilo2", "fence_ilo3", "fence_ilo3_ssh", "fence_ilo4", "fence_ilo4_ssh", "fence_ilo5", "fence_ilo5_ssh", "fence_ilo_moonshot",
-        "fence_ilo_mp", "fence_ilo_ssh", "fence_imm", "fence_intelmodular", "fence_ipdu", "fence_ipmilan", "fence_ipmilanplus", "fence_ironic", "fence_kubevirt", "fence_ldom", "fence_lindypdu", "fence_lpar",
-        "fence_netio", "fence_nutanix_ahv", "fence_openstack", "fence_powerman", "fence_pve", "fence_raritan", "fence_raritan_px3", "fence_redfish", "fence_rhevm", "fence_rsa", "fence_rsb",
-        "fence_tripplite_snmp", "fence_vbox", "fence_virsh", "fence_virt", "fence_vmware", "fence_vmware_rest", "fence_vmware_soap", "fence_vmware_vcloud", "fence_wti", "fence_xenapi", "fence_xvm", "fence_zvmip",
+        "fence_aliyun",
+        "fence_alom",
+        "fence_amt",
+        "fence_amt_ws",
+        "fence_apc",
+        "fence_apc_snmp",
+        "fence_aws",
+        "fence_azure_arm",
+        "fence_bladecenter",
+        "fence_cdu",
+        "fence_cisco_ucs",
+        "fence_cyberpower_ssh",
+        "fence_drac",
+        "fence_drac5",
+        "fence_eaton_snmp",
+        "fence_eaton_ssh",
+        "fence_ecloud",
+        "fence_emerson",
+        "fence_eps",
+        "fence_gce",
+        "fence_hds_cb",
+        "fence_hpblade",
+        "fence_ibm_powervs",
+        "fence_ibm_vpc",
+        "fence_ibmblade",
+        "fence_ibmz",
+        "fence_idrac",
+        "fence_ilo",
+        "fence_ilo2",
+        "fence_ilo3",
+        "fence_ilo3_ssh",
+        "fence_ilo4",
+        "fence_ilo4_ssh",
+        "fence_ilo5",
+        "fence_ilo5_ssh",
+        "fence_ilo_moonshot",
+        "fence_ilo_mp",
+        "fence_ilo_ssh",
+        "fence_imm",
+        "fence_intelmodular",
+        "fence_ipdu",
+        "fence_ipmilan",
+        "fence_ipmilanplus",
+        "fence_ironic",
+        "fence_kubevirt",
+        "fence_ldom",
+        "fence_lindypdu",
+        "fence_lpar",
+        "fence_netio",
+        "fence_nutanix_ahv",
+        "fence_openstack",
+        "fence_powerman",
+        "fence_pve",
+        "fence_raritan",
+        "fence_raritan_px3",
+        "fence_redfish",
+        "fence_rhevm",
+        "fence_rsa",
+        "fence_rsb",
+        "fence_tripplite_snmp",
+        "fence_vbox",
+        "fence_virsh",
+        "fence_virt",
+        "fence_vmware",
+        "fence_vmware_rest",
+        "fence_vmware_soap",
+        "fence_vmware_vcloud",
+        "fence_wti",
+        "fence_xenapi",
+        "fence_xvm",
+        "fence_zvmip",
     };
 
     private static readonly Dictionary<string, string> UnsupportedAgents = new (string Agents, string Does)[]
@@ -27,13 +94,17 @@ public static class FenceAgents
         ("fence_ack_manual", "it waits for manual confirmation, which mbr node confirm-down provides"),
         ("fence_skalar", "it also reports off when it cannot reach the host, where the virtual machine may still be running"),
         ("fence_dummy", "it only simulates fencing"),
-    }.SelectMany(static each => each.Agents.Split(' ').Select(agent => (agent, each.Does))).ToDictionary(static each => each.agent, static each => each.Does, StringComparer.Ordinal);
+    }
+        .SelectMany(static each => each.Agents.Split(' ').Select(agent => (agent, each.Does)))
+        .ToDictionary(static each => each.agent, static each => each.Does, StringComparer.Ordinal);
 
     /// <summary>Returns true if the agent is known to cut a node's power.</summary>
     /// <param name="agent">The agent's name or path.</param>
     public static bool CutsPower(string agent) => PowerAgents.Contains(Path.GetFileName(agent));
 
-    /// <summary>Describes why a known agent cannot cut the power or cannot confirm it. Returns null for a power fencing agent or an unknown agent.</summary>
+    /// <summary>
+    /// Describes why a known agent cannot cut the power or cannot confirm it. Returns null for a power fencing agent or an unknown agent.
+    /// </summary>
     public static string? DescribeLimitation(string agent) => UnsupportedAgents.GetValueOrDefault(Path.GetFileName(agent));
 
     /// <summary>The names of all known power fencing agents, used to suggest a correction for a mistyped name.</summary>
@@ -67,7 +138,10 @@ public static class FenceAgents
         _ => PasswordParameter,
     };
 
-    /// <summary>Describes the case in which a parameter makes an agent report "off" for a node that may still be running. Returns null for a harmless parameter.</summary>
+    /// <summary>
+    /// Describes the case in which a parameter makes an agent report "off" for a node that may still be running. Returns null for a
+    /// harmless parameter.
+    /// </summary>
     public static string? DescribeFalseOffRisk(string parameter) => NormalizeParameterName(parameter) switch
     {
         "missing_as_off" => "when the plug is mistyped or missing",

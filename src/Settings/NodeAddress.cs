@@ -7,7 +7,9 @@ namespace Membership.Settings;
 /// <summary>Parses IP address literals and checks whether they are usable as a node address or a virtual IP.</summary>
 public static class NodeAddress
 {
-    /// <summary>Parses an IP address literal. Rejects the non-standard forms that the C library accepts, such as <c>10.1</c> or <c>0x7f000001</c>.</summary>
+    /// <summary>
+    /// Parses an IP address literal. Rejects the non-standard forms that the C library accepts, such as <c>10.1</c> or <c>0x7f000001</c>.
+    /// </summary>
     public static bool TryParse(ReadOnlySpan<char> text, out IPAddress address)
     {
         address = IPAddress.None;
@@ -16,7 +18,9 @@ public static class NodeAddress
         return parsed.AddressFamily != AddressFamily.InterNetwork || text.SequenceEqual(parsed.ToString());
     }
 
-    /// <summary>Parses an endpoint such as <c>10.0.0.1:5405</c> or <c>[fd00::1]:5405</c>. The port is required, and host names are not accepted.</summary>
+    /// <summary>
+    /// Parses an endpoint such as <c>10.0.0.1:5405</c> or <c>[fd00::1]:5405</c>. The port is required, and host names are not accepted.
+    /// </summary>
     public static bool TryParseEndPoint(string text, out IPEndPoint endPoint)
     {
         endPoint = new IPEndPoint(IPAddress.None, 0);
@@ -37,7 +41,9 @@ public static class NodeAddress
     {
         if (address.Equals(IPAddress.Any) || address.Equals(IPAddress.IPv6Any)) return "the wildcard address";
         if (address.Equals(IPAddress.Broadcast)) return "the broadcast address";
-        if (address.IsIPv6Multicast || (address.AddressFamily == AddressFamily.InterNetwork && address.GetAddressBytes()[0] is >= 224 and < 240)) return "a multicast address";
+        if (address.IsIPv6Multicast
+            || (address.AddressFamily == AddressFamily.InterNetwork && address.GetAddressBytes()[0] is >= 224 and < 240))
+            return "a multicast address";
         if (address.IsIPv6LinkLocal) return "a link-local address, which is ambiguous across interfaces";
         return address.IsIPv4MappedToIPv6 ? "an IPv4-mapped IPv6 address" : null;
     }

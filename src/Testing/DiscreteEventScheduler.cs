@@ -12,7 +12,9 @@ internal interface ITimedNode
 }
 
 /// <summary>A single-threaded discrete-event clock for a cluster. It jumps to the next due event or node deadline.</summary>
-/// <remarks>Events due at the same instant run in scheduling order, before that instant's node deadlines. Neither allocates memory.</remarks>
+/// <remarks>
+/// Events due at the same instant run in scheduling order, before that instant's node deadlines. Neither allocates memory.
+/// </remarks>
 /// <typeparam name="TNode">The type of the nodes to tick.</typeparam>
 /// <typeparam name="TEvent">The type of the scheduled events, usually packet arrivals.</typeparam>
 /// <param name="start">The initial time.</param>
@@ -31,7 +33,8 @@ internal abstract class DiscreteEventScheduler<TNode, TEvent>(Instant start = de
     /// <summary>The scheduled events that have not run yet, in no particular order.</summary>
     protected IEnumerable<TEvent> PendingEvents => _events.UnorderedItems.Select(static pending => pending.Element);
 
-    public void Schedule(TimeSpan delay, TEvent scheduledEvent) => _events.Enqueue(scheduledEvent, ((Now + delay).Nanoseconds, _nextEventNumber++));
+    public void Schedule(TimeSpan delay, TEvent scheduledEvent) =>
+        _events.Enqueue(scheduledEvent, ((Now + delay).Nanoseconds, _nextEventNumber++));
 
     /// <summary>Advances virtual time by the given duration.</summary>
     public void RunFor(TimeSpan time)

@@ -10,7 +10,9 @@ internal sealed class InMemoryCallInvoker : CallInvoker
     private readonly Func<CancellationToken> _nodeStopped;
     private readonly Dictionary<string, Delegate> _handlers = [];
 
-    /// <param name="nodeStopped">Returns a token that is canceled when the serving node goes down. While it is down, calls fail as if there were no daemon.</param>
+    /// <param name="nodeStopped">
+    /// Returns a token that is canceled when the serving node goes down. While it is down, calls fail as if there were no daemon.
+    /// </param>
     /// <param name="bind">Registers the services.</param>
     public InMemoryCallInvoker(Func<CancellationToken> nodeStopped, Action<ServiceBinderBase> bind)
     {
@@ -18,15 +20,18 @@ internal sealed class InMemoryCallInvoker : CallInvoker
         bind(new Binder(_handlers));
     }
 
-    public override TResponse BlockingUnaryCall<TRequest, TResponse>(Method<TRequest, TResponse> method, string? host, CallOptions options, TRequest request) =>
+    public override TResponse BlockingUnaryCall<TRequest, TResponse>(
+        Method<TRequest, TResponse> method, string? host, CallOptions options, TRequest request) =>
         throw new NotSupportedException("The SDK makes no blocking calls.");
 
-    public override AsyncUnaryCall<TResponse> AsyncUnaryCall<TRequest, TResponse>(Method<TRequest, TResponse> method, string? host, CallOptions options, TRequest request)
+    public override AsyncUnaryCall<TResponse> AsyncUnaryCall<TRequest, TResponse>(
+        Method<TRequest, TResponse> method, string? host, CallOptions options, TRequest request)
     {
         var call = new InMemoryCall<TRequest, TResponse>(options, _nodeStopped());
         var handler = FindHandler<UnaryServerMethod<TRequest, TResponse>>(method);
         var response = new TaskCompletionSource<TResponse>(TaskCreationOptions.RunContinuationsAsynchronously);
-        call.Run(async context => response.TrySetResult(await handler(request, context).ConfigureAwait(false)), failure => response.TrySetException(failure));
+        call.Run(async context => response.TrySetResult(await handler(request, context).ConfigureAwait(false)), failure =>
+            response.TrySetException(failure));
         return new AsyncUnaryCall<TResponse>(response.Task, call.Headers, () => Status.DefaultSuccess, static () => [], call.Dispose);
     }
 
@@ -39,32 +44,49 @@ internal sealed class InMemoryCallInvoker : CallInvoker
         return new AsyncServerStreamingCall<TResponse>(call, call.Headers, () => Status.DefaultSuccess, static () => [], call.Dispose);
     }
 
-    public override AsyncClientStreamingCall<TRequest, TResponse> AsyncClientStreamingCall<TRequest, TResponse>(Method<TRequest, TResponse> method, string? host, CallOptions options) =>
+    public override AsyncClientStreamingCall<TRequest, TResponse> AsyncClientStreamingCall<TRequest, TResponse>(
+        Method<TRequest, TResponse> method, string? host, CallOptions options) =>
         throw new NotSupportedException("No SDK service has a client-streaming call.");
 
-    public override AsyncDuplexStreamingCall<TRequest, TResponse> AsyncDuplexStreamingCall<TRequest, TResponse>(Method<TRequest, TResponse> method, string? host, CallOptions options)
+    public override AsyncDuplexStreamingCall<TRequest, TResponse> AsyncDuplexStreamingCall<TRequest, TResponse>(
+        Method<TRequest, TResponse> method, string? host, CallOptions options)
     {
         var call = new InMemoryCall<TRequest, TResponse>(options, _nodeStopped());
         var handler = FindHandler<DuplexHandler<TRequest>>(method);
         // The SDK reads group session responses as bytes, whereas a generated client reads objects.
-        call.Run(context => handler(call.Requests, response => call.WriteAsync(response as TResponse ?? (TResponse)(object)response.ToByteArray()), context), call.EndWithError);
-        return new AsyncDuplexStreamingCall<TRequest, TResponse>(call.Requests, call, call.Headers, () => Status.DefaultSuccess, static () => [], call.Dispose);
+        call.Run(
+            context => handler(
+                call.Requests, response => call.WriteAsync(response as TResponse ?? (TResponse)(object)response.ToByteArray()), context),
+            call.EndWithError);
+        return new AsyncDuplexStreamingCall<TRequest, TResponse>(
+            call.Requests, call, call.Headers, () => Status.DefaultSuccess, static () => [], call.Dispose);
     }
 
     private T FindHandler<T>(IMethod method)
         where T : Delegate =>
-        _handlers.TryGetValue(method.FullName, out var handler) ? (T)handler : throw new RpcException(new Status(StatusCode.Unimplemented, $"{method.FullName} is not served in memory."));
+        _handlers.TryGetValue(method.FullName, out var handler)
+            ? (T)handler
+            : throw new RpcException(new Status(StatusCode.Unimplemented, $"{method.FullName} is not served in memory."));
 
-    private delegate Task DuplexHandler<TRequest>(IAsyncStreamReader<TRequest> requests, Func<IMessage, Task> reply, ServerCallContext context);
+    private delegate Task DuplexHandler<TRequest>(
+        IAsyncStreamReader<TRequest> requests, Func<IMessage, Task> reply, ServerCallContext context);
 
     private sealed class Binder(Dictionary<string, Delegate> handlers) : ServiceBinderBase
     {
-        public override void AddMethod<TRequest, TResponse>(Method<TRequest, TResponse> method, UnaryServerMethod<TRequest, TResponse>? handler) => Add(method, handler);
+        public override void AddMethod<TRequest, TResponse>(
+            Method<TRequest, TResponse> method, UnaryServerMethod<TRequest, TResponse>? handler) => Add(method, handler);
 
-        public override void AddMethod<TRequest, TResponse>(Method<TRequest, TResponse> method, ServerStreamingServerMethod<TRequest, TResponse>? handler) => Add(method, handler);
+        public override void AddMethod<TRequest, TResponse>(
+            Method<TRequest, TResponse> method, ServerStreamingServerMethod<TRequest, TResponse>? handler) => Add(method, handler);
 
-        public override void AddMethod<TRequest, TResponse>(Method<TRequest, TResponse> method, DuplexStreamingServerMethod<TRequest, TResponse>? handler) =>
-            Add(method, handler is null ? null : new DuplexHandler<TRequest>((requests, reply, context) => handler(requests, new ResponseWriter<TResponse>(reply), context)));
+        public override void AddMethod<TRequest, TResponse>(
+            Method<TRequest, TResponse> method, DuplexStreamingServerMethod<TRequest, TResponse>? handler) =>
+            Add(
+                method,
+                handler is null
+                    ? null
+                    : new DuplexHandler<TRequest>(
+                        (requests, reply, context) => handler(requests, new ResponseWriter<TResponse>(reply), context)));
 
         private void Add(IMethod method, Delegate? handler)
         {
@@ -157,7 +179,9 @@ internal sealed class InMemoryCall<TRequest, TResponse> : IAsyncStreamReader<TRe
     private Status ToStatus(Exception failure)
     {
         if (_nodeStopped.IsCancellationRequested) return NodeDownStatus;
-        return failure is OperationCanceledException ? new Status(StatusCode.Cancelled, "The call was cancelled.") : new Status(StatusCode.Unknown, failure.ToString());
+        return failure is OperationCanceledException
+            ? new Status(StatusCode.Cancelled, "The call was cancelled.")
+            : new Status(StatusCode.Unknown, failure.ToString());
     }
 
     /// <summary>The request stream, which the client writes and the node reads.</summary>
@@ -219,6 +243,7 @@ internal sealed class InMemoryCall<TRequest, TResponse> : IAsyncStreamReader<TRe
 
         protected override Task WriteResponseHeadersAsyncCore(Metadata responseHeaders) => Task.CompletedTask;
 
-        protected override ContextPropagationToken CreatePropagationTokenCore(ContextPropagationOptions? options) => throw new NotSupportedException();
+        protected override ContextPropagationToken CreatePropagationTokenCore(ContextPropagationOptions? options) =>
+            throw new NotSupportedException();
     }
 }

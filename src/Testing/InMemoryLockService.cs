@@ -7,10 +7,12 @@ namespace Membership.Testing;
 /// <summary>The in-memory lock service of one test node, equivalent to the daemon's.</summary>
 internal sealed class InMemoryLockService(TestNode node) : LockService.LockServiceBase
 {
-    public override async Task Hold(IAsyncStreamReader<HoldRequest> requestStream, IServerStreamWriter<HoldResponse> responseStream, ServerCallContext context)
+    public override async Task Hold(
+        IAsyncStreamReader<HoldRequest> requestStream, IServerStreamWriter<HoldResponse> responseStream, ServerCallContext context)
     {
         var session = new TestLockSession(node);
-        context.CancellationToken.Register(session.ClientNotifiedOfLockLoss.SetResult);   // The client disposes the call once it has received the final status, which is after this method returns.
+        // The client disposes the call once it has received the final status, which is after this method returns.
+        context.CancellationToken.Register(session.ClientNotifiedOfLockLoss.SetResult);
         lock (node.World.Gate) node.OpenLockSession(session);
         try
         {
@@ -30,7 +32,8 @@ internal sealed class InMemoryLockService(TestNode node) : LockService.LockServi
         lock (node.World.Gate) return Task.FromResult(LockRequestHandler.ListLocks(node.ProtocolStack, request));
     }
 
-    private async Task ReadRequestsAsync(TestLockSession session, IAsyncStreamReader<HoldRequest> requests, CancellationToken cancellationToken)
+    private async Task ReadRequestsAsync(
+        TestLockSession session, IAsyncStreamReader<HoldRequest> requests, CancellationToken cancellationToken)
     {
         while (await requests.MoveNext(cancellationToken).ConfigureAwait(false))
         {
@@ -42,8 +45,10 @@ internal sealed class InMemoryLockService(TestNode node) : LockService.LockServi
         }
     }
 
-    private static async Task WriteResponsesAsync(TestLockSession session, IServerStreamWriter<HoldResponse> responses, CancellationToken cancellationToken)
+    private static async Task WriteResponsesAsync(
+        TestLockSession session, IServerStreamWriter<HoldResponse> responses, CancellationToken cancellationToken)
     {
-        await foreach (var response in session.Responses.ReadAllAsync(cancellationToken).ConfigureAwait(false)) await responses.WriteAsync(response, cancellationToken).ConfigureAwait(false);
+        await foreach (var response in session.Responses.ReadAllAsync(cancellationToken).ConfigureAwait(false))
+            await responses.WriteAsync(response, cancellationToken).ConfigureAwait(false);
     }
 }

@@ -7,10 +7,12 @@ namespace Membership.Testing;
 /// <summary>The in-memory group service of one test node, equivalent to the daemon's.</summary>
 internal sealed class InMemoryGroupService(TestNode node) : GroupService.GroupServiceBase
 {
-    public override async Task Session(IAsyncStreamReader<GroupRequest> requestStream, IServerStreamWriter<GroupResponse> responseStream, ServerCallContext context)
+    public override async Task Session(
+        IAsyncStreamReader<GroupRequest> requestStream, IServerStreamWriter<GroupResponse> responseStream, ServerCallContext context)
     {
         // An in-memory write completes synchronously, so it need not be awaited.
-        var session = new TestNodeGroupSession(node, groupEvent => _ = responseStream.WriteAsync(new GroupResponse { Events = { groupEvent } }));
+        var session =
+            new TestNodeGroupSession(node, groupEvent => _ = responseStream.WriteAsync(new GroupResponse { Events = { groupEvent } }));
         try
         {
             while (await requestStream.MoveNext(context.CancellationToken).ConfigureAwait(false))
@@ -34,7 +36,8 @@ internal sealed class InMemoryGroupService(TestNode node) : GroupService.GroupSe
         {
             var groups = node.ProtocolStack.Groups;
             var names = groups.GroupNames.Where(name => string.CompareOrdinal(name, request.After) > 0);
-            return Task.FromResult(new ListGroupsResponse { Groups = { names.Select(name => ToProtoGroup(name, groups.MembersOf(name))) } });
+            return Task.FromResult(
+                new ListGroupsResponse { Groups = { names.Select(name => ToProtoGroup(name, groups.MembersOf(name))) } });
         }
     }
 
@@ -48,12 +51,15 @@ internal sealed class InMemoryQuorumService(TestNode node) : QuorumService.Quoru
     public override Task<GetQuorumResponse> GetQuorum(GetQuorumRequest request, ServerCallContext context) =>
         Task.FromResult(new GetQuorumResponse { Quorum = node.GetCurrentQuorum() });
 
-    public override async Task WatchQuorum(WatchQuorumRequest request, IServerStreamWriter<WatchQuorumResponse> responseStream, ServerCallContext context)
+    public override async Task WatchQuorum(
+        WatchQuorumRequest request, IServerStreamWriter<WatchQuorumResponse> responseStream, ServerCallContext context)
     {
         string incarnation = node.IncarnationText;
         await responseStream.WriteAsync(new WatchQuorumResponse { Boot = incarnation }).ConfigureAwait(false);
         await node.QuorumStates.FollowAsync(
-            request.AfterRevision, request.Boot, incarnation, quorum => responseStream.WriteAsync(new WatchQuorumResponse { Quorum = quorum.Clone() }), context.CancellationToken).ConfigureAwait(false);
+            request.AfterRevision, request.Boot, incarnation,
+            quorum => responseStream.WriteAsync(new WatchQuorumResponse { Quorum = quorum.Clone() }), context.CancellationToken)
+            .ConfigureAwait(false);
     }
 }
 
@@ -84,11 +90,14 @@ internal sealed class InMemoryMembershipService(TestNode node) : MembershipServi
         }
     }
 
-    public override async Task WatchViews(WatchViewsRequest request, IServerStreamWriter<WatchViewsResponse> responseStream, ServerCallContext context)
+    public override async Task WatchViews(
+        WatchViewsRequest request, IServerStreamWriter<WatchViewsResponse> responseStream, ServerCallContext context)
     {
         string incarnation = node.IncarnationText;
         await responseStream.WriteAsync(new WatchViewsResponse { Boot = incarnation }).ConfigureAwait(false);
         await node.Views.FollowAsync(
-            request.AfterRevision, request.Boot, incarnation, view => responseStream.WriteAsync(new WatchViewsResponse { View = view.Clone() }), context.CancellationToken).ConfigureAwait(false);
+            request.AfterRevision, request.Boot, incarnation,
+            view => responseStream.WriteAsync(new WatchViewsResponse { View = view.Clone() }), context.CancellationToken)
+            .ConfigureAwait(false);
     }
 }

@@ -38,7 +38,17 @@ internal static class ProtoConverter
         Reason = FormatQuorumReason(state),
         Mode = "majority",
         View = view,
-        Members = { state.Members.Select(member => new Proto.QuorumMember { Node = member.Node.Value, Name = FormatNodeName(member.Node), Votes = member.Votes, Present = member.IsPresent }) },
+        Members =
+        {
+            state.Members.Select(member =>
+                new Proto.QuorumMember
+                {
+                    Node = member.Node.Value,
+                    Name = FormatNodeName(member.Node),
+                    Votes = member.Votes,
+                    Present = member.IsPresent,
+                }),
+        },
         Epoch = state.Epoch,
         Synchronizing = state.IsSynchronizing,
         Revision = revision,
@@ -59,5 +69,10 @@ internal static class ProtoConverter
     public static string FormatQuorumReason(QuorumState state) => state.Explanation.Format(FormatNodeName);
 
     private static Proto.ViewMember ToProtoViewMember(ViewMember member) =>
-        new() { Node = member.Node.Value, Name = FormatNodeName(member.Node), Boot = member.Incarnation.ToString("x16", CultureInfo.InvariantCulture) };
+        new()
+        {
+            Node = member.Node.Value,
+            Name = FormatNodeName(member.Node),
+            Boot = member.Incarnation.ToString("x16", CultureInfo.InvariantCulture),
+        };
 }

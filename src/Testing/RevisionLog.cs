@@ -1,6 +1,8 @@
 namespace Membership.Testing;
 
-/// <summary>An append-only list of records, numbered from 1, that readers can follow. Written under the world's lock and readable from any thread.</summary>
+/// <summary>
+/// An append-only list of records, numbered from 1, that readers can follow. Written under the world's lock and readable from any thread.
+/// </summary>
 internal sealed class RevisionLog<T>
 {
     private readonly Lock _gate = new();
@@ -27,13 +29,16 @@ internal sealed class RevisionLog<T>
         changed.TrySetResult();
     }
 
-    /// <summary>Streams the records after a revision until canceled. Starts with the latest record if the revision is 0 or from another incarnation.</summary>
+    /// <summary>
+    /// Streams the records after a revision until canceled. Starts with the latest record if the revision is 0 or from another incarnation.
+    /// </summary>
     /// <param name="afterRevision">The revision after which the client asked to resume.</param>
     /// <param name="requestedIncarnation">The incarnation id that the client sent with the revision. Empty means the current one.</param>
     /// <param name="incarnation">The node's current incarnation id.</param>
     /// <param name="onRecord">Receives each record. The next one follows when its task completes.</param>
     /// <param name="cancellationToken">Ends the stream.</param>
-    public async Task FollowAsync(ulong afterRevision, string requestedIncarnation, string incarnation, Func<T, Task> onRecord, CancellationToken cancellationToken)
+    public async Task FollowAsync(
+        ulong afterRevision, string requestedIncarnation, string incarnation, Func<T, Task> onRecord, CancellationToken cancellationToken)
     {
         bool isSameIncarnation = requestedIncarnation.Length == 0 || requestedIncarnation == incarnation;
         int next = afterRevision > 0 && isSameIncarnation ? (int)afterRevision : -1;

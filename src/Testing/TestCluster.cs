@@ -3,9 +3,13 @@ using Membership.Links;
 
 namespace Membership.Testing;
 
-/// <summary>An in-process cluster for unit tests, with real nodes and clients, an in-memory network and virtual time. Needs no daemon, socket or root privileges.</summary>
+/// <summary>
+/// An in-process cluster for unit tests, with real nodes and clients, an in-memory network and virtual time. Needs no daemon, socket or
+/// root privileges.
+/// </summary>
 /// <remarks>
-/// Virtual time never passes by itself. It advances when the test advances it, and as far as needed to order a client's join or message. Nodes are numbered from 1 and have one vote each; exactly half of them is not a quorum. This class is thread-safe.
+/// Virtual time never passes by itself. It advances when the test advances it, and as far as needed to order a client's join or message.
+/// Nodes are numbered from 1 and have one vote each; exactly half of them is not a quorum. This class is thread-safe.
 /// </remarks>
 /// <example>
 /// <code>
@@ -47,7 +51,9 @@ public sealed class TestCluster : IAsyncDisposable
 
     /// <summary>Creates a cluster and waits until all its nodes are in one view.</summary>
     /// <param name="nodes">The number of nodes, 1 to 64.</param>
-    /// <param name="seed">The seed for the nodes' random numbers and incarnation ids. The same seed and calls produce the same sequence of events.</param>
+    /// <param name="seed">
+    /// The seed for the nodes' random numbers and incarnation ids. The same seed and calls produce the same sequence of events.
+    /// </param>
     /// <param name="cancellationToken">Checked once, before the cluster is created.</param>
     public static async Task<TestCluster> StartAsync(int nodes = 3, int seed = 1, CancellationToken cancellationToken = default)
     {
@@ -61,7 +67,10 @@ public sealed class TestCluster : IAsyncDisposable
         return cluster;
     }
 
-    /// <summary>Gets the shared client of a node, through which the code under test uses that node. The same instance is returned for the cluster's lifetime.</summary>
+    /// <summary>
+    /// Gets the shared client of a node, through which the code under test uses that node. The same instance is returned for the cluster's
+    /// lifetime.
+    /// </summary>
     public MembershipClient Client(int node)
     {
         lock (_world.Gate)
@@ -101,7 +110,10 @@ public sealed class TestCluster : IAsyncDisposable
         lock (_world.Gate) return GetNode(node) is { IsUp: true } running && running.ProtocolStack.Quorum.IsQuorate;
     }
 
-    /// <summary>Partitions the network so that nodes can communicate only within their own list. Unlisted nodes are isolated. Replaces all earlier network faults.</summary>
+    /// <summary>
+    /// Partitions the network so that nodes can communicate only within their own list. Unlisted nodes are isolated. Replaces all earlier
+    /// network faults.
+    /// </summary>
     public void Partition(params IReadOnlyList<int>[] sides)
     {
         lock (_world.Gate)
@@ -129,7 +141,9 @@ public sealed class TestCluster : IAsyncDisposable
         lock (_world.Gate) _world.UnblockAllRoutes();
     }
 
-    /// <summary>Crashes a node. Its clients lose their connections, and the other nodes detect the crash. Virtual time does not advance.</summary>
+    /// <summary>
+    /// Crashes a node. Its clients lose their connections, and the other nodes detect the crash. Virtual time does not advance.
+    /// </summary>
     public void Crash(int node)
     {
         lock (_world.Gate) GetRunningNode(node).Crash();
@@ -158,11 +172,16 @@ public sealed class TestCluster : IAsyncDisposable
     /// <exception cref="TimeoutException">The condition is still false after the given virtual time.</exception>
     public Task AdvanceUntilAsync(Func<bool> condition, TimeSpan within) => AdvanceTimeAsync(() =>
     {
-        if (!_world.RunUntil(condition, within)) throw new TimeoutException($"The condition does not hold after {within} of virtual time. {DescribeNodeStates()}");
+        if (!_world.RunUntil(condition, within))
+            throw new TimeoutException($"The condition does not hold after {within} of virtual time. {DescribeNodeStates()}");
     });
 
-    /// <summary>Advances virtual time until every running node is in a view with exactly the nodes that it can reach, and quorum is decided.</summary>
-    /// <exception cref="TimeoutException">The cluster did not settle within <see cref="SettleLimit"/>, for example because the network faults allow no such views.</exception>
+    /// <summary>
+    /// Advances virtual time until every running node is in a view with exactly the nodes that it can reach, and quorum is decided.
+    /// </summary>
+    /// <exception cref="TimeoutException">
+    /// The cluster did not settle within <see cref="SettleLimit"/>, for example because the network faults allow no such views.
+    /// </exception>
     public Task SettleAsync() => AdvanceUntilAsync(IsSettled, SettleLimit);
 
     /// <summary>Disposes all clients, then stops all nodes.</summary>
@@ -205,7 +224,8 @@ public sealed class TestCluster : IAsyncDisposable
         await Task.WhenAll(lossNotifications).ConfigureAwait(false);
     }
 
-    private bool IsSettled() => _world.Nodes.Where(node => node.IsUp).All(node => node.IsSettledWith([.. Nodes.Where(other => CanReach(node, other))]));
+    private bool IsSettled() =>
+        _world.Nodes.Where(node => node.IsUp).All(node => node.IsSettledWith([.. Nodes.Where(other => CanReach(node, other))]));
 
     private bool CanReach(TestNode node, int other)
     {
@@ -215,9 +235,16 @@ public sealed class TestCluster : IAsyncDisposable
     }
 
     private TestNode GetNode(int node) =>
-        node >= 1 && node <= _world.Nodes.Count ? _world.Nodes[node - 1] : throw new ArgumentOutOfRangeException(nameof(node), node, $"nodes are numbered 1 to {_world.Nodes.Count}");
+        node >= 1 && node <= _world.Nodes.Count
+            ? _world.Nodes[node - 1]
+            : throw new ArgumentOutOfRangeException(nameof(node), node, $"nodes are numbered 1 to {_world.Nodes.Count}");
 
-    private TestNode GetRunningNode(int node) => GetNode(node) is { IsUp: true } running ? running : throw new InvalidOperationException($"node {node} is not running");
+    private TestNode GetRunningNode(int node) =>
+        GetNode(node) is { IsUp: true } running ? running : throw new InvalidOperationException($"node {node} is not running");
 
-    private string DescribeNodeStates() => string.Join("; ", _world.Nodes.Select(node => $"node {node.Id}: {(node.IsUp ? $"{node.ProtocolStack.RingState}, view of {string.Join(',', node.Members)}" : "not running")}"));
+    private string DescribeNodeStates() =>
+        string.Join(
+            "; ",
+            _world.Nodes.Select(node =>
+                $"node {node.Id}: {(node.IsUp ? $"{node.ProtocolStack.RingState}, view of {string.Join(',', node.Members)}" : "not running")}"));
 }

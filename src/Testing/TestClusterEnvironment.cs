@@ -2,7 +2,9 @@ using Membership.Links;
 
 namespace Membership.Testing;
 
-/// <summary>The simulated environment of a test cluster: virtual time, and a network that delivers packets after a fixed delay or drops them.</summary>
+/// <summary>
+/// The simulated environment of a test cluster: virtual time, and a network that delivers packets after a fixed delay or drops them.
+/// </summary>
 /// <remarks>All access happens under <see cref="Gate"/>, the world's lock.</remarks>
 internal sealed class TestClusterEnvironment : DiscreteEventScheduler<TestNode, Action>
 {

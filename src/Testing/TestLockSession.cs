@@ -7,14 +7,17 @@ namespace Membership.Testing;
 
 /// <summary>One client's lock session on a test node. Accessed under the world's lock.</summary>
 /// <remarks>
-/// The client is assumed to be healthy, so the node renews its lease whenever virtual time advances. On the client's real clock the lease never expires; locks are lost only when they are lost in virtual time.
+/// The client is assumed to be healthy, so the node renews its lease whenever virtual time advances. On the client's real clock the lease
+/// never expires; locks are lost only when they are lost in virtual time.
 /// </remarks>
 internal sealed class TestLockSession(TestNode node)
 {
     /// <summary>The maximum virtual time to wait for a free lock to be granted.</summary>
     private static readonly TimeSpan GrantTimeout = TimeSpan.FromSeconds(30);
 
-    /// <summary>The virtual time to advance after a request other than an acquire, enough for it to reach all nodes of a healthy ring.</summary>
+    /// <summary>
+    /// The virtual time to advance after a request other than an acquire, enough for it to reach all nodes of a healthy ring.
+    /// </summary>
     private static readonly TimeSpan PropagationDelay = TimeSpan.FromMilliseconds(20);
 
     private readonly TestLockResponseQueue _responses = new();
@@ -62,7 +65,8 @@ internal sealed class TestLockSession(TestNode node)
     /// <summary>Returns whether a request has a response or is waiting for a live holder, so that time need not advance further.</summary>
     private bool IsDecided(LockAcquire requested) =>
         _completedRequests.Contains(requested.Request) || !node.IsUp || !node.ProtocolStack.Quorum.IsQuorate
-        || (node.ProtocolStack.Locks.Find(requested.Name) is { } state && state.Entries.Any(IsOwnLockEntry) && state.Entries.Any(line => line is { Held: not null, IsLost: false } && !IsOwnLockEntry(line)));
+        || (node.ProtocolStack.Locks.Find(requested.Name) is { } state && state.Entries.Any(IsOwnLockEntry)
+            && state.Entries.Any(line => line is { Held: not null, IsLost: false } && !IsOwnLockEntry(line)));
 
     private bool IsOwnLockEntry(LockEntryState line) => line.Session.Node == node.Id && line.Session.Number == Number;
 }

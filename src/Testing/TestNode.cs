@@ -10,7 +10,8 @@ using Proto = Membership.V1;
 namespace Membership.Testing;
 
 /// <summary>One test node: the real protocol stack, its simulated disk and its client sessions. Accessed under the world's lock.</summary>
-internal sealed class TestNode(TestClusterEnvironment world, NodeTable table, int position, int seed) : INodeEffects, INodeObserver, ITimedNode, IDisposable
+internal sealed class TestNode(TestClusterEnvironment world, NodeTable table, int position, int seed)
+    : INodeEffects, INodeObserver, ITimedNode, IDisposable
 {
     /// <summary>The number of ring sequence numbers reserved in advance, as in the daemon.</summary>
     private const ulong RingSequenceBlockSize = 1024;
@@ -48,9 +49,12 @@ internal sealed class TestNode(TestClusterEnvironment world, NodeTable table, in
 
     public IReadOnlyList<int> Members => _core?.View is { } view ? [.. view.Members.Select(member => (int)member.Node.Value)] : [];
 
-    /// <summary>Returns whether this node is in a view with exactly the given nodes, with quorum decided and the group lists exchanged.</summary>
+    /// <summary>
+    /// Returns whether this node is in a view with exactly the given nodes, with quorum decided and the group lists exchanged.
+    /// </summary>
     public bool IsSettledWith(IReadOnlyCollection<int> nodes) =>
-        Members.SequenceEqual(nodes) && !ProtocolStack.Quorum.IsSynchronizing && ProtocolStack.Quorum.View?.Id == ProtocolStack.View?.Id && !ProtocolStack.Groups.IsExchangingJoinLists;
+        Members.SequenceEqual(nodes) && !ProtocolStack.Quorum.IsSynchronizing && ProtocolStack.Quorum.View?.Id == ProtocolStack.View?.Id
+        && !ProtocolStack.Groups.IsExchangingJoinLists;
 
     public void Start()
     {
@@ -72,7 +76,9 @@ internal sealed class TestNode(TestClusterEnvironment world, NodeTable table, in
         _reservedRingSequence += 2 * RingSequenceBlockSize;
         var boot = new IncarnationId((ulong)seed, ((ulong)Id.Value << 32) | _incarnation);
         _core = new MembershipNode(
-            new NodeStartOptions(links, totem, quorum, _persistedQuorumRecord, new CpgOptions { Self = Id }, boot, from, _reservedRingSequence, seed + position + (int)_incarnation) { PersistedTables = _persistedTables }, new AesGcmSuite());
+            new NodeStartOptions(
+                links, totem, quorum, _persistedQuorumRecord, new CpgOptions { Self = Id }, boot, from, _reservedRingSequence,
+                seed + position + (int)_incarnation) { PersistedTables = _persistedTables }, new AesGcmSuite());
         _incarnation = boot.ShortId;
         GroupEventPosition = 0;
         _core.Start(world.Now, this);
@@ -95,7 +101,8 @@ internal sealed class TestNode(TestClusterEnvironment world, NodeTable table, in
         Shutdown("stopped");
         foreach (var other in world.Nodes)
         {
-            if (other.IsUp && !world.IsRouteBlocked(position, other.Position)) other.ProtocolStack.OnHint(world.Now, Id, CrashHint.TripwireClosed, other);
+            if (other.IsUp && !world.IsRouteBlocked(position, other.Position))
+                other.ProtocolStack.OnHint(world.Now, Id, CrashHint.TripwireClosed, other);
         }
     }
 
@@ -166,7 +173,9 @@ internal sealed class TestNode(TestClusterEnvironment world, NodeTable table, in
         _lifetime.Cancel();
     }
 
-    /// <summary>Simulates a disk write that takes no time. The completion is delivered only to the incarnation that started the write.</summary>
+    /// <summary>
+    /// Simulates a disk write that takes no time. The completion is delivered only to the incarnation that started the write.
+    /// </summary>
     private void ScheduleDiskWriteCompletion(Action<MembershipNode> onWritten)
     {
         var core = ProtocolStack;

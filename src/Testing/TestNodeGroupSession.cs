@@ -13,7 +13,9 @@ internal sealed class TestNodeGroupSession(TestNode node, Action<Proto.GroupEven
     /// <summary>The maximum virtual time to wait for a join, leave or message to be ordered.</summary>
     private static readonly TimeSpan OrderingTimeout = TimeSpan.FromSeconds(30);
 
-    /// <summary>The virtual time to advance after each request, enough for this node's deliveries to reach all nodes of a healthy ring.</summary>
+    /// <summary>
+    /// The virtual time to advance after each request, enough for this node's deliveries to reach all nodes of a healthy ring.
+    /// </summary>
     private static readonly TimeSpan PropagationDelay = TimeSpan.FromMilliseconds(5);
 
     private const ulong MessageBytesMax = 16 << 20;
@@ -58,7 +60,8 @@ internal sealed class TestNodeGroupSession(TestNode node, Action<Proto.GroupEven
     {
         foreach (var membership in _memberships)
         {
-            if (!membership.IsJoined || membership.Group != message.Group || (membership.ExcludesOwnMessages && IsSelf(message.Sender))) continue;
+            if (!membership.IsJoined || membership.Group != message.Group || (membership.ExcludesOwnMessages && IsSelf(message.Sender)))
+                continue;
             Write(new Proto.GroupEvent
             {
                 Message = new Proto.GroupMessage
@@ -82,15 +85,20 @@ internal sealed class TestNodeGroupSession(TestNode node, Action<Proto.GroupEven
     {
         node.OpenGroupSession(this);
         var self = new Proto.GroupMember { Node = node.Id.Value, Pid = Number, Session = Number };
-        write(new Proto.GroupEvent { Opened = new Proto.SessionOpened { Self = self, Boot = node.IncarnationText, MessageBytesMax = MessageBytesMax } });
+        write(new Proto.GroupEvent
+        {
+            Opened = new Proto.SessionOpened { Self = self, Boot = node.IncarnationText, MessageBytesMax = MessageBytesMax },
+        });
     }
 
     private void Join(Proto.JoinGroup join)
     {
         // Validate in the same order as the daemon.
         if (GroupName.Validate(join.Group) is { } why) Reject(join.Handle, GroupRejection.InvalidNameCode, why);
-        else if (_memberships.Find(own => own.Handle == join.Handle) is { } other) Reject(join.Handle, GroupRejection.HandleInUseCode, GroupRejection.FormatHandleInUseMessage(join.Handle, other.Group));
-        else if (_memberships.Count >= GroupRejection.SessionGroupsMax) Reject(join.Handle, GroupRejection.GroupLimitCode, GroupRejection.GroupsLimitMessage);
+        else if (_memberships.Find(own => own.Handle == join.Handle) is { } other)
+            Reject(join.Handle, GroupRejection.HandleInUseCode, GroupRejection.FormatHandleInUseMessage(join.Handle, other.Group));
+        else if (_memberships.Count >= GroupRejection.SessionGroupsMax)
+            Reject(join.Handle, GroupRejection.GroupLimitCode, GroupRejection.GroupsLimitMessage);
         else JoinNew(join);
     }
 
@@ -112,8 +120,11 @@ internal sealed class TestNodeGroupSession(TestNode node, Action<Proto.GroupEven
     private void Leave(Proto.LeaveGroup leave)
     {
         var membership = _memberships.Find(own => own.Handle == leave.Handle);
-        var status = membership is null ? GroupRequestStatus.NotJoined : node.ProtocolStack.LeaveGroup(node.World.Now, membership.Slot, node);
-        if (status == GroupRequestStatus.Accepted) node.World.RunUntil(() => !_memberships.Exists(own => own == membership) || !node.IsUp, OrderingTimeout);
+        var status = membership is null
+            ? GroupRequestStatus.NotJoined
+            : node.ProtocolStack.LeaveGroup(node.World.Now, membership.Slot, node);
+        if (status == GroupRequestStatus.Accepted)
+            node.World.RunUntil(() => !_memberships.Exists(own => own == membership) || !node.IsUp, OrderingTimeout);
         else Reject(leave.Handle, status);
     }
 
@@ -154,7 +165,8 @@ internal sealed class TestNodeGroupSession(TestNode node, Action<Proto.GroupEven
         if (receipts.Receipts.Count > 0) write(new Proto.GroupEvent { Receipts = receipts });
     }
 
-    private void Reject(uint handle, GroupRequestStatus status) => Reject(handle, GroupRejection.GetErrorCode(status), GroupRejection.GetMessage(status));
+    private void Reject(uint handle, GroupRequestStatus status) =>
+        Reject(handle, GroupRejection.GetErrorCode(status), GroupRejection.GetMessage(status));
 
     private void Reject(uint handle, string reason, string message) =>
         write(new Proto.GroupEvent { Refused = new Proto.GroupRefused { Handle = handle, Reason = reason, Message = message } });

@@ -9,7 +9,10 @@ public static class Printable
 {
     private static readonly SearchValues<char> CharactersNeedingQuotes = SearchValues.Create(" ,;:'");
 
-    /// <summary>Truncates text to <paramref name="max"/> characters and escapes control characters, line breaks and bidirectional formatting characters.</summary>
+    /// <summary>
+    /// Truncates text to <paramref name="max"/> characters and escapes control characters, line breaks and bidirectional formatting
+    /// characters.
+    /// </summary>
     public static string Escape(string text, int max = 80)
     {
         var safe = new StringBuilder(Math.Min(text.Length, max) + 3);
@@ -18,14 +21,18 @@ public static class Printable
             if (safe.Length >= max) return safe.Append("...").ToString();
             var category = Rune.GetUnicodeCategory(rune);
             var needsEscape = category is UnicodeCategory.Control or UnicodeCategory.Format or UnicodeCategory.LineSeparator
-                or UnicodeCategory.ParagraphSeparator or UnicodeCategory.Surrogate or UnicodeCategory.PrivateUse or UnicodeCategory.OtherNotAssigned;
+                or UnicodeCategory.ParagraphSeparator or UnicodeCategory.Surrogate or UnicodeCategory.PrivateUse
+                or UnicodeCategory.OtherNotAssigned;
             if (needsEscape) safe.Append(CultureInfo.InvariantCulture, $"\\u{{{rune.Value:x}}}");
             else safe.Append(rune.ToString());
         }
         return safe.ToString();
     }
 
-    /// <summary>Escapes text like <see cref="Escape"/>, and quotes it if it is empty or contains spaces or separators, so that a message shows where the value ends.</summary>
+    /// <summary>
+    /// Escapes text like <see cref="Escape"/>, and quotes it if it is empty or contains spaces or separators, so that a message shows where
+    /// the value ends.
+    /// </summary>
     public static string Quote(string text)
     {
         var safe = Escape(text);

@@ -6,7 +6,9 @@ public static class SpellingSuggester
     /// <summary>The maximum input length. No suggestion is made for longer input.</summary>
     private const int InputLengthMax = 64;
 
-    /// <summary>Returns the known word with the smallest edit distance (insert, delete, replace, swap neighbours), or null if none is close.</summary>
+    /// <summary>
+    /// Returns the known word with the smallest edit distance (insert, delete, replace, swap neighbours), or null if none is close.
+    /// </summary>
     public static string? FindClosest(string word, IEnumerable<string> known)
     {
         if (word.Length is 0 or > InputLengthMax) return null;

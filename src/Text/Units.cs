@@ -40,7 +40,8 @@ public static class Units
         if (digits <= 0) return false;
         var factor = Array.Find(units, u => u.Unit.Equals(text[digits..], StringComparison.Ordinal)).Factor;
         if (factor == 0) return false;
-        if (!decimal.TryParse(text.AsSpan(0, digits), NumberStyles.AllowDecimalPoint, CultureInfo.InvariantCulture, out var number)) return false;
+        if (!decimal.TryParse(text.AsSpan(0, digits), NumberStyles.AllowDecimalPoint, CultureInfo.InvariantCulture, out var number))
+            return false;
         if (number > long.MaxValue / factor || number * factor % 1 != 0) return false;
         value = (long)(number * factor);
         return true;

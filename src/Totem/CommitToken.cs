@@ -7,15 +7,24 @@ namespace Membership.Totem;
 /// <param name="Aru">The sequence number up to which the member has received all old-ring frames.</param>
 /// <param name="HighestSeq">The highest old-ring sequence number that the member has received.</param>
 /// <param name="DeliveredSeq">The sequence number up to which the member delivered old-ring frames in the regular view.</param>
-/// <param name="Obligations">The nodes whose old-ring messages the member must deliver because it completed an earlier recovery with them (I28).</param>
+/// <param name="Obligations">
+/// The nodes whose old-ring messages the member must deliver because it completed an earlier recovery with them (I28).
+/// </param>
 /// <param name="HeldOut">The nodes that the member currently excludes from memberships.</param>
-internal readonly record struct OldRingState(RingId OldRing, Seq Aru, Seq HighestSeq, Seq DeliveredSeq, NodeSet Obligations, NodeSet HeldOut)
+internal readonly record struct OldRingState(
+    RingId OldRing, Seq Aru, Seq HighestSeq, Seq DeliveredSeq, NodeSet Obligations, NodeSet HeldOut)
 {
-    /// <summary>The nodes of <see cref="Obligations"/> that are missing from this node's table, or null if there are none. They are forwarded because other members from the same old ring need them.</summary>
+    /// <summary>
+    /// The nodes of <see cref="Obligations"/> that are missing from this node's table, or null if there are none. They are forwarded
+    /// because other members from the same old ring need them.
+    /// </summary>
     public NodeId[]? UnknownObligations { get; init; }
 }
 
-/// <summary>The commit token, which circulates twice around a forming ring: first to collect each member's state, then to distribute it (TOCS'95, "Membership Protocol").</summary>
+/// <summary>
+/// The commit token, which circulates twice around a forming ring: first to collect each member's state, then to distribute it (TOCS'95,
+/// "Membership Protocol").
+/// </summary>
 internal sealed class CommitToken(NodeTable nodes)
 {
     /// <summary>The maximum size of a commit token in bytes.</summary>
@@ -102,7 +111,8 @@ internal sealed class CommitToken(NodeTable nodes)
         {
             foreach (var unknownNode in _oldRingStates[position].UnknownObligations ?? [])
             {
-                if (!unknownNodes.Contains(unknownNode) && nodes.Count + unknownNodes.Count < NodeTable.NodesMax) unknownNodes.Add(unknownNode);
+                if (!unknownNodes.Contains(unknownNode) && nodes.Count + unknownNodes.Count < NodeTable.NodesMax)
+                    unknownNodes.Add(unknownNode);
             }
         }
 
@@ -121,7 +131,10 @@ internal sealed class CommitToken(NodeTable nodes)
         return bits;
     }
 
-    /// <summary>Reads a commit token that follows its kind byte. Fails if a member is not configured locally, because this node cannot join such a ring.</summary>
+    /// <summary>
+    /// Reads a commit token that follows its kind byte. Fails if a member is not configured locally, because this node cannot join such a
+    /// ring.
+    /// </summary>
     public bool TryRead(ReadOnlySpan<byte> bytes)
     {
         var reader = new PacketReader(bytes);
@@ -135,10 +148,15 @@ internal sealed class CommitToken(NodeTable nodes)
         {
             if (index >= map.Count || !map.TryGetPosition(index, out var position)) return false;
             AddMember(position, reader.ReadUInt64(), reader.ReadUInt32(), map.Translate(reader.ReadUInt64()));
-            var (old, aru, high, delivered, obligations) = (reader.ReadRingId(), new Seq(reader.ReadUInt64()), new Seq(reader.ReadUInt64()), new Seq(reader.ReadUInt64()), reader.ReadUInt64());
+            var (old, aru, high, delivered, obligations) = (reader.ReadRingId(), new Seq(reader.ReadUInt64()), new Seq(reader.ReadUInt64()),
+                new Seq(reader.ReadUInt64()), reader.ReadUInt64());
             var unknownNodes = map.UnknownNodes(obligations);
-            _oldRingStates[position] = new OldRingState(old, aru, high, delivered, map.Translate(obligations), map.Translate(reader.ReadUInt64())) { UnknownObligations = unknownNodes.Length == 0 ? null : unknownNodes };
-            if (_oldRingStates[position].Aru > _oldRingStates[position].HighestSeq || _oldRingStates[position].DeliveredSeq > _oldRingStates[position].HighestSeq) return false;
+            _oldRingStates[position] = new OldRingState(
+                old, aru, high, delivered, map.Translate(obligations),
+                map.Translate(reader.ReadUInt64())) { UnknownObligations = unknownNodes.Length == 0 ? null : unknownNodes };
+            if (_oldRingStates[position].Aru > _oldRingStates[position].HighestSeq
+                || _oldRingStates[position].DeliveredSeq > _oldRingStates[position].HighestSeq)
+                return false;
         }
 
         return reader.IsComplete && Members.Count >= 2 && HopCount >= 1 && HopCount <= 2 * Members.Count;

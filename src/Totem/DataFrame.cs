@@ -4,9 +4,14 @@ using Membership.Links;
 
 namespace Membership.Totem;
 
-/// <summary>A read-only view of one sequenced frame. After the header comes either a list of pieces (whole messages or fragments) or one encapsulated old-ring frame.</summary>
-/// <remarks>Layout, little-endian: kind 1, flags 1, sender 2, ring 18, seq 8, counter of the first piece's message 8, then pieces
-/// {flags 1, service 1, length 2, [fragment number 2, if part of a larger message], [total length 4, on its first fragment], bytes}.</remarks>
+/// <summary>
+/// A read-only view of one sequenced frame. After the header comes either a list of pieces (whole messages or fragments) or one
+/// encapsulated old-ring frame.
+/// </summary>
+/// <remarks>
+/// Layout, little-endian: kind 1, flags 1, sender 2, ring 18, seq 8, counter of the first piece's message 8, then pieces {flags 1, service
+/// 1, length 2, [fragment number 2, if part of a larger message], [total length 4, on its first fragment], bytes}.
+/// </remarks>
 internal readonly ref struct DataFrame
 {
     /// <summary>The size of the frame header in bytes, which is also the overhead of encapsulation during recovery.</summary>
@@ -15,7 +20,9 @@ internal readonly ref struct DataFrame
     /// <summary>The maximum size of a piece's header in bytes.</summary>
     public const int PieceHeaderBytesMax = 10;
 
-    /// <summary>Marks a frame that contains the end of a safe message. Such a frame is delivered only once all members have received it.</summary>
+    /// <summary>
+    /// Marks a frame that contains the end of a safe message. Such a frame is delivered only once all members have received it.
+    /// </summary>
     public const byte SafeFlag = 1;
 
     /// <summary>Marks a frame that encapsulates a frame of an old ring.</summary>
@@ -53,7 +60,8 @@ internal readonly ref struct DataFrame
     public static bool TryRead(ReadOnlySpan<byte> bytes, out DataFrame frame)
     {
         frame = default;
-        if (bytes.Length <= HeaderBytes || bytes[0] != (byte)PacketKind.Data || (bytes[1] & ~(SafeFlag | EncapsulatedFlag)) != 0) return false;
+        if (bytes.Length <= HeaderBytes || bytes[0] != (byte)PacketKind.Data || (bytes[1] & ~(SafeFlag | EncapsulatedFlag)) != 0)
+            return false;
         var read = new DataFrame(bytes);
         if (read.Seq == Seq.None || read.Sender.Value == 0) return false;
         if (read.IsEncapsulated)
@@ -98,7 +106,10 @@ internal readonly ref struct MessagePiece(byte flags, byte service, ushort fragm
     public const byte LastFlag = 2;
     public const byte SafeFlag = 4;
 
-    /// <summary>Marks the rest of the frame as padding. Frames in one burst have equal size so that UDP segmentation offload can send them from one buffer.</summary>
+    /// <summary>
+    /// Marks the rest of the frame as padding. Frames in one burst have equal size so that UDP segmentation offload can send them from one
+    /// buffer.
+    /// </summary>
     public const byte PaddingFlag = 8;
 
     public bool IsFirst => (flags & FirstFlag) != 0;

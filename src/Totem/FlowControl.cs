@@ -1,6 +1,8 @@
 namespace Membership.Totem;
 
-/// <summary>Computes how many bytes a node may multicast during a token visit. This is the flow control of TOCS'95, counted in bytes (deviation D4).</summary>
+/// <summary>
+/// Computes how many bytes a node may multicast during a token visit. This is the flow control of TOCS'95, counted in bytes (deviation D4).
+/// </summary>
 internal sealed class FlowControl(int windowBytes, int visitBytes)
 {
     private uint _bytesSentLastVisit;
@@ -9,7 +11,10 @@ internal sealed class FlowControl(int windowBytes, int visitBytes)
     /// <summary>The minimum fair share in bytes, so that a node with a small backlog still makes progress.</summary>
     public const int FairShareBytesMin = 4096;
 
-    /// <summary>Returns the bytes that this visit may send: the minimum of the per-visit limit, the unused window, and a share proportional to this node's backlog.</summary>
+    /// <summary>
+    /// Returns the bytes that this visit may send: the minimum of the per-visit limit, the unused window, and a share proportional to this
+    /// node's backlog.
+    /// </summary>
     public int GetSendAllowance(uint flowBytes, uint tokenBacklog, int backlog)
     {
         var others = flowBytes - Math.Min(flowBytes, _bytesSentLastVisit);

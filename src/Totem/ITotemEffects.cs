@@ -11,7 +11,10 @@ public interface ITotemEffects
     /// <summary>Sends a packet, such as a token, to the single node at a table position.</summary>
     void SendTo(int target, ReadOnlySpan<byte> packet);
 
-    /// <summary>Transmits all queued packets now. Called at the end of each input, and before the frames that an accelerated visit sends after the token.</summary>
+    /// <summary>
+    /// Transmits all queued packets now. Called at the end of each input, and before the frames that an accelerated visit sends after the
+    /// token.
+    /// </summary>
     void Flush();
 
     /// <summary>Delivers a message in total order. The payload is valid only during the call.</summary>
@@ -20,13 +23,22 @@ public interface ITotemEffects
     /// <summary>Delivers a view, totally ordered with the messages.</summary>
     void InstallView(View view);
 
-    /// <summary>Reports that every member was in this ring at some time after <paramref name="since"/>, when this node forwarded the token that has now returned. The time of the return would be unsafe, because the token may have waited in a socket buffer while this node stalled.</summary>
+    /// <summary>
+    /// Reports that every member was in this ring at some time after <paramref name="since"/>, when this node forwarded the token that has
+    /// now returned. The time of the return would be unsafe, because the token may have waited in a socket buffer while this node stalled.
+    /// </summary>
     void RingConfirmed(RingId ring, Instant since);
 
-    /// <summary>Reports that an accepted local message was never ordered and will not be delivered anywhere. This happens only when the node leaves. A message that was ordered but not yet delivered locally is not reported, because other nodes may still deliver it.</summary>
+    /// <summary>
+    /// Reports that an accepted local message was never ordered and will not be delivered anywhere. This happens only when the node leaves.
+    /// A message that was ordered but not yet delivered locally is not reported, because other nodes may still deliver it.
+    /// </summary>
     void Failed(ulong counter);
 
-    /// <summary>Persists a reservation of ring sequence numbers up to <paramref name="upTo"/>. The host then calls <c>OnReserved</c>. At most one request is outstanding.</summary>
+    /// <summary>
+    /// Persists a reservation of ring sequence numbers up to <paramref name="upTo"/>. The host then calls <c>OnReserved</c>. At most one
+    /// request is outstanding.
+    /// </summary>
     void Reserve(ulong upTo);
 
     /// <summary>Reports the current ring neighbours, which are monitored with frequent heartbeats and tripwire connections.</summary>

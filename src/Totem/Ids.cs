@@ -22,20 +22,30 @@ public readonly record struct Seq(ulong Value) : IComparable<Seq>
 
     public static bool operator >=(Seq left, Seq right) => left.Value >= right.Value;
 
-    /// <summary>Returns the number of frames from <paramref name="start"/> to <paramref name="end"/>, or zero if the end is not after the start.</summary>
+    /// <summary>
+    /// Returns the number of frames from <paramref name="start"/> to <paramref name="end"/>, or zero if the end is not after the start.
+    /// </summary>
     public static ulong Distance(Seq start, Seq end) => end.Value > start.Value ? end.Value - start.Value : 0;
 
     public override string ToString() => Value.ToString(CultureInfo.InvariantCulture);
 }
 
-/// <summary>The globally unique id of a ring: its representative (the member with the lowest id), its ring sequence number and the representative's incarnation.</summary>
-/// <remarks>Ring sequence numbers increase on every node, even across restarts. The incarnation keeps ids unique even if a node loses its disk.</remarks>
+/// <summary>
+/// The globally unique id of a ring: its representative (the member with the lowest id), its ring sequence number and the representative's
+/// incarnation.
+/// </summary>
+/// <remarks>
+/// Ring sequence numbers increase on every node, even across restarts. The incarnation keeps ids unique even if a node loses its disk.
+/// </remarks>
 public readonly record struct RingId(NodeId Representative, ulong Sequence, ulong Incarnation)
 {
     /// <summary>The value that denotes no ring.</summary>
     public static readonly RingId None;
 
-    /// <summary>Formats the id as representative.sequence.incarnation, with the sequence in hex and 8 hex digits of the incarnation. Scripts depend on this format.</summary>
+    /// <summary>
+    /// Formats the id as representative.sequence.incarnation, with the sequence in hex and 8 hex digits of the incarnation. Scripts depend
+    /// on this format.
+    /// </summary>
     public override string ToString() =>
         string.Create(CultureInfo.InvariantCulture, $"{Representative.Value}.{Sequence:x}.{(uint)(Incarnation >> 32):x8}");
 }
@@ -56,11 +66,15 @@ public readonly record struct ViewId(RingId Ring, RingId OldRing)
 /// <summary>A member of a view, identified by its node id and the incarnation of its daemon.</summary>
 public readonly record struct ViewMember(NodeId Node, ulong Incarnation);
 
-/// <summary>A membership view (a configuration in the Totem paper), delivered to the application in total order with the messages.</summary>
+/// <summary>
+/// A membership view (a configuration in the Totem paper), delivered to the application in total order with the messages.
+/// </summary>
 /// <param name="Id">The globally unique view id.</param>
 /// <param name="Members">The members, in ascending node order.</param>
 /// <param name="Previous">The preceding view on this node, or null for the first view.</param>
-/// <param name="Joined">In a regular view, the members that did not continue from this node's previous view. A restarted node counts as a new member.</param>
+/// <param name="Joined">
+/// In a regular view, the members that did not continue from this node's previous view. A restarted node counts as a new member.
+/// </param>
 /// <param name="Left">In a transitional view, the members of the preceding regular view that do not continue.</param>
 public sealed record View(
     ViewId Id,
@@ -69,7 +83,10 @@ public sealed record View(
     IReadOnlyList<ViewMember> Joined,
     IReadOnlyList<ViewMember> Left)
 {
-    /// <summary>In a transitional view, the members of <see cref="Left"/> whose leave announcement reached this node. The list can differ between nodes.</summary>
+    /// <summary>
+    /// In a transitional view, the members of <see cref="Left"/> whose leave announcement reached this node. The list can differ between
+    /// nodes.
+    /// </summary>
     public IReadOnlyList<ViewMember> LeftCleanly { get; init; } = [];
 
     /// <summary>True for a transitional view.</summary>
@@ -89,7 +106,9 @@ public enum DeliveryLevel
     Safe,
 }
 
-/// <summary>The sender's latency hint for a message. It affects only how soon the token moves on, never the order or the delivery guarantee.</summary>
+/// <summary>
+/// The sender's latency hint for a message. It affects only how soon the token moves on, never the order or the delivery guarantee.
+/// </summary>
 public enum LatencyHint
 {
     /// <summary>Any member may be waiting for the message.</summary>
@@ -98,7 +117,9 @@ public enum LatencyHint
     /// <summary>Only the sender is waiting for the message. Other members may deliver it a few milliseconds later.</summary>
     SenderWaits,
 
-    /// <summary>No member is waiting for the message. It may be delayed a few milliseconds to share a frame with the sender's next message.</summary>
+    /// <summary>
+    /// No member is waiting for the message. It may be delayed a few milliseconds to share a frame with the sender's next message.
+    /// </summary>
     NoMemberWaits,
 }
 
@@ -130,7 +151,9 @@ public enum SubmitStatus
     NotRunning,
 }
 
-/// <summary>The result of submitting a message. The counter identifies the message within this incarnation, and is 0 if it was rejected.</summary>
+/// <summary>
+/// The result of submitting a message. The counter identifies the message within this incarnation, and is 0 if it was rejected.
+/// </summary>
 public readonly record struct SubmitResult(SubmitStatus Status, ulong Counter);
 
 /// <summary>The four states of the protocol (TOCS'95, "The Membership Protocol").</summary>
@@ -167,7 +190,10 @@ public enum GatherReason
     OwnStall,
     NewInformation,
 
-    /// <summary>An urgent message is stuck behind this node's other messages. Forming a new ring invalidates the outdated information on which the other members rely.</summary>
+    /// <summary>
+    /// An urgent message is stuck behind this node's other messages. Forming a new ring invalidates the outdated information on which the
+    /// other members rely.
+    /// </summary>
     Unheard,
 
     /// <summary>A configuration change altered this node's node list or ended its link session with a member.</summary>

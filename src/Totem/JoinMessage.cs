@@ -8,8 +8,13 @@ namespace Membership.Totem;
 /// <param name="ReachableNodes">The nodes with which the node has two-way contact, including itself.</param>
 internal readonly record struct ConnectivityRow(ulong Incarnation, uint Version, NodeSet ReachableNodes);
 
-/// <summary>The Join message of the Gather state: the sender's proposed membership and all connectivity rows that it knows (deviations D7, D8). One instance is reused for sending and one for receiving.</summary>
-/// <remarks>Node sets are bitmasks over an id list that is included in the message, so sender and receiver may have different node tables.</remarks>
+/// <summary>
+/// The Join message of the Gather state: the sender's proposed membership and all connectivity rows that it knows (deviations D7, D8). One
+/// instance is reused for sending and one for receiving.
+/// </summary>
+/// <remarks>
+/// Node sets are bitmasks over an id list that is included in the message, so sender and receiver may have different node tables.
+/// </remarks>
 internal sealed class JoinMessage(NodeTable nodes)
 {
     /// <summary>The maximum size of a Join message in bytes.</summary>

@@ -19,10 +19,15 @@ internal sealed class ConnectivityMatrix
 }
 
 /// <summary>Partitions nodes into fully connected memberships by repeatedly removing the best maximal clique.</summary>
-/// <remarks>The best clique has the most votes, then the most nodes, then the lexicographically lowest ids. Every node computes the same result from the same matrix.</remarks>
+/// <remarks>
+/// The best clique has the most votes, then the most nodes, then the lexicographically lowest ids. Every node computes the same result from
+/// the same matrix.
+/// </remarks>
 internal sealed class MembershipCliqueFinder
 {
-    /// <summary>The number of search steps after which the search falls back to a greedy result. Realistic 64-node matrices need far fewer.</summary>
+    /// <summary>
+    /// The number of search steps after which the search falls back to a greedy result. Realistic 64-node matrices need far fewer.
+    /// </summary>
     private const int SearchStepsMax = 20_000;
 
     private readonly ulong[] _votes;
@@ -56,7 +61,9 @@ internal sealed class MembershipCliqueFinder
         return sum;
     }
 
-    /// <summary>Returns true if <paramref name="candidate"/> has more votes than <paramref name="current"/>, or equal votes and more nodes.</summary>
+    /// <summary>
+    /// Returns true if <paramref name="candidate"/> has more votes than <paramref name="current"/>, or equal votes and more nodes.
+    /// </summary>
     public bool IsStronger(NodeSet candidate, NodeSet current)
     {
         var (candidateVotes, currentVotes) = (SumVotes(candidate), SumVotes(current));

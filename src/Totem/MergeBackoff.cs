@@ -9,5 +9,6 @@ internal static class MergeBackoff
     private static readonly TimeSpan MaxDelay = TimeSpan.FromSeconds(30);
 
     /// <summary>Returns the delay that follows <paramref name="current"/>, which is zero before the first unsuccessful merge.</summary>
-    public static TimeSpan GetNextDelay(TimeSpan current) => TimeSpan.FromTicks(Math.Clamp(2 * current.Ticks, MinDelay.Ticks, MaxDelay.Ticks));
+    public static TimeSpan GetNextDelay(TimeSpan current) =>
+        TimeSpan.FromTicks(Math.Clamp(2 * current.Ticks, MinDelay.Ticks, MaxDelay.Ticks));
 }

@@ -6,7 +6,9 @@ namespace Membership.Totem;
 /// <remarks>The buffer grows with the bytes received, not with the announced length, and a message is limited to <c>bytesMax</c>.</remarks>
 internal sealed class MessageReassembly(int bytesMax)
 {
-    /// <summary>The largest buffer that is retained for the next message. Regrowing the buffer for each message would copy the message twice.</summary>
+    /// <summary>
+    /// The largest buffer that is retained for the next message. Regrowing the buffer for each message would copy the message twice.
+    /// </summary>
     private const int RetainedBufferBytesMax = 128 * 1024;
 
     private byte[] _buffer = [];
@@ -18,7 +20,10 @@ internal sealed class MessageReassembly(int bytesMax)
     /// <summary>The message that <see cref="AddFragment"/> completed; valid until the next call.</summary>
     public ReadOnlySpan<byte> CompletedMessage => _buffer.AsSpan(0, _length);
 
-    /// <summary>Adds a fragment and returns true if it completes its message. An out-of-sequence fragment is dropped together with the partial message.</summary>
+    /// <summary>
+    /// Adds a fragment and returns true if it completes its message. An out-of-sequence fragment is dropped together with the partial
+    /// message.
+    /// </summary>
     public bool AddFragment(ulong counter, in MessagePiece piece)
     {
         if (piece.IsFirst)
@@ -67,7 +72,8 @@ internal sealed class MessageReassembly(int bytesMax)
     private void EnsureCapacity(int length)
     {
         if (length <= _buffer.Length) return;
-        var larger = ArrayPool<byte>.Shared.Rent((int)Math.Min(Math.Max(length, _buffer.Length * 2L), Math.Max(_totalMessageBytes, (uint)length)));
+        var larger = ArrayPool<byte>.Shared.Rent(
+            (int)Math.Min(Math.Max(length, _buffer.Length * 2L), Math.Max(_totalMessageBytes, (uint)length)));
         _buffer.AsSpan(0, _length).CopyTo(larger);
         if (_buffer.Length > 0) ArrayPool<byte>.Shared.Return(_buffer);
         _buffer = larger;

@@ -2,7 +2,9 @@ using Membership.Links;
 
 namespace Membership.Totem;
 
-/// <summary>A pooled buffer for one frame. It stores its size class, because reading the array's length on return would cause a CPU cache miss.</summary>
+/// <summary>
+/// A pooled buffer for one frame. It stores its size class, because reading the array's length on return would cause a CPU cache miss.
+/// </summary>
 internal readonly record struct FrameBuffer(byte[] Bytes, int SizeClass);
 
 /// <summary>A pool of frame buffers in several size classes. It grows on demand and never shrinks.</summary>
@@ -28,7 +30,9 @@ internal sealed class FramePool
 }
 
 /// <summary>Stores one ring's frames by sequence number until they are delivered locally and known to be at every member.</summary>
-/// <remarks>The window covers the <c>capacity</c> sequence numbers above <see cref="ReleasedSeq"/>. Frames outside that range are rejected.</remarks>
+/// <remarks>
+/// The window covers the <c>capacity</c> sequence numbers above <see cref="ReleasedSeq"/>. Frames outside that range are rejected.
+/// </remarks>
 internal sealed class MessageWindow(int capacity, FramePool pool)
 {
     private readonly Slot[] _slots = new Slot[capacity];
@@ -95,7 +99,9 @@ internal sealed class MessageWindow(int capacity, FramePool pool)
         DeliveredSeq = seq;
     }
 
-    /// <summary>Records that every member has the frames up to <paramref name="stable"/>, and frees those that have been delivered.</summary>
+    /// <summary>
+    /// Records that every member has the frames up to <paramref name="stable"/>, and frees those that have been delivered.
+    /// </summary>
     public void ReleaseStableFrames(Seq stable)
     {
         if (stable > StableSeq) StableSeq = stable;
@@ -107,7 +113,10 @@ internal sealed class MessageWindow(int capacity, FramePool pool)
         }
     }
 
-    /// <summary>Finds the first run of missing frames after <paramref name="after"/> and up to <paramref name="last"/>. Returns false if none is missing.</summary>
+    /// <summary>
+    /// Finds the first run of missing frames after <paramref name="after"/> and up to <paramref name="last"/>. Returns false if none is
+    /// missing.
+    /// </summary>
     public bool TryFindMissing(Seq after, Seq last, out SeqRange missing)
     {
         missing = default;

@@ -14,10 +14,15 @@ internal sealed class RingPeerState
     /// <summary>True if this incarnation announced that it is leaving.</summary>
     public bool HasLeft { get; set; }
 
-    /// <summary>True if the peer is excluded from the forming ring because it sent no Join before the consensus timeout. A Join from the peer clears this.</summary>
+    /// <summary>
+    /// True if the peer is excluded from the forming ring because it sent no Join before the consensus timeout. A Join from the peer clears
+    /// this.
+    /// </summary>
     public bool MissedJoinTimeout { get; set; }
 
-    /// <summary>True if the peer is excluded from the forming ring regardless of its Joins, because it never agreed or fails to receive.</summary>
+    /// <summary>
+    /// True if the peer is excluded from the forming ring regardless of its Joins, because it never agreed or fails to receive.
+    /// </summary>
     public bool IsFailed { get; set; }
 
     /// <summary>True if the peer has sent a Join and is not known to have installed a ring since.</summary>
@@ -41,7 +46,10 @@ internal sealed class RingPeerState
     /// <summary>The time until which the peer is excluded from new memberships.</summary>
     public Instant ExcludedUntil { get; set; }
 
-    /// <summary>The time until which the peer's Joins are ignored after a merge that changed nothing. A change of the peer's connectivity ends this period early.</summary>
+    /// <summary>
+    /// The time until which the peer's Joins are ignored after a merge that changed nothing. A change of the peer's connectivity ends this
+    /// period early.
+    /// </summary>
     public Instant IgnoreJoinsUntil { get; set; }
 
     /// <summary>The time at which the peer became a member, or <see cref="Instant.Never"/> if it is not a member.</summary>
@@ -64,7 +72,10 @@ internal sealed class RingPeerState
     }
 }
 
-/// <summary>Flap damping for a node whose memberships keep ending early. The first two failures are free; after that the node is excluded for 1 s, doubling up to 60 s.</summary>
+/// <summary>
+/// Flap damping for a node whose memberships keep ending early. The first two failures are free; after that the node is excluded for 1 s,
+/// doubling up to 60 s.
+/// </summary>
 internal sealed class FlapDamper
 {
     /// <summary>A membership that ends sooner than this counts as a flap.</summary>
@@ -91,7 +102,10 @@ internal sealed class FlapDamper
         return _flapCount <= ToleratedFlaps ? TimeSpan.Zero : IncreaseHoldDown();
     }
 
-    /// <summary>Records that the node fails to receive although its links are up, and returns how long to exclude it. Even the first such failure excludes the node, and each repeat excludes it for longer.</summary>
+    /// <summary>
+    /// Records that the node fails to receive although its links are up, and returns how long to exclude it. Even the first such failure
+    /// excludes the node, and each repeat excludes it for longer.
+    /// </summary>
     public TimeSpan RecordReceiveFailure(Instant now)
     {
         if (now - _lastFlapAt > FlapHistoryWindow + _holdDownDuration) Reset();
@@ -108,7 +122,9 @@ internal sealed class FlapDamper
 
     private TimeSpan IncreaseHoldDown()
     {
-        _holdDownDuration = _holdDownDuration == TimeSpan.Zero ? HoldDownMin : _holdDownDuration * 2 < HoldDownMax ? _holdDownDuration * 2 : HoldDownMax;
+        _holdDownDuration = _holdDownDuration == TimeSpan.Zero ? HoldDownMin
+            : _holdDownDuration * 2 < HoldDownMax ? _holdDownDuration * 2
+            : HoldDownMax;
         return _holdDownDuration;
     }
 }

@@ -3,7 +3,10 @@ using System.Buffers.Binary;
 namespace Membership.Totem;
 
 /// <summary>Queues local messages until the token arrives, and packs them into frames.</summary>
-/// <remarks>The queue holds at most <c>bytesMax</c> bytes, except that an empty queue accepts any single message. Payloads are copied into reusable chunks.</remarks>
+/// <remarks>
+/// The queue holds at most <c>bytesMax</c> bytes, except that an empty queue accepts any single message. Payloads are copied into reusable
+/// chunks.
+/// </remarks>
 internal sealed class SendQueue(int bytesMax)
 {
     private const int WholeMessageHeaderBytes = 4;
@@ -44,7 +47,10 @@ internal sealed class SendQueue(int bytesMax)
         return true;
     }
 
-    /// <summary>Packs queued messages into a frame body and returns its length. If more data is queued, pads the body so that the frames of a burst have equal size. Also outputs the first piece's counter and whether the frame completes a safe message.</summary>
+    /// <summary>
+    /// Packs queued messages into a frame body and returns its length. If more data is queued, pads the body so that the frames of a burst
+    /// have equal size. Also outputs the first piece's counter and whether the frame completes a safe message.
+    /// </summary>
     public int PackIntoFrame(Span<byte> body, out ulong firstCounter, out bool isSafe)
     {
         firstCounter = FirstMessageCounter;
@@ -69,7 +75,10 @@ internal sealed class SendQueue(int bytesMax)
         return body.Length;
     }
 
-    /// <summary>Restarts the first message from its beginning, because the ring that ordered its earlier fragments ended before the last one was sent.</summary>
+    /// <summary>
+    /// Restarts the first message from its beginning, because the ring that ordered its earlier fragments ended before the last one was
+    /// sent.
+    /// </summary>
     public void RestartFirstMessage()
     {
         if (_count == 0) return;

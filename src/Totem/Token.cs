@@ -39,19 +39,28 @@ internal sealed class Token
     /// <summary>The total number of bytes in all members' send queues.</summary>
     public uint BacklogBytes { get; set; }
 
-    /// <summary>The node that flagged that it still has old-ring frames to retransmit (retrans_flg in the paper), or 0 if there is none.</summary>
+    /// <summary>
+    /// The node that flagged that it still has old-ring frames to retransmit (retrans_flg in the paper), or 0 if there is none.
+    /// </summary>
     public NodeId RecoveringNode { get; set; }
 
-    /// <summary>The last node to multicast a new message on this ring, or 0 if there is none. That node holds the token while the ring is idle.</summary>
+    /// <summary>
+    /// The last node to multicast a new message on this ring, or 0 if there is none. That node holds the token while the ring is idle.
+    /// </summary>
     public NodeId LastSender { get; set; }
 
     /// <summary>The number of consecutive idle rotations, counted by <see cref="LastSender"/>.</summary>
     public byte IdleRotations { get; set; }
 
-    /// <summary>The nodes that any member excluded during the last full rotation, as positions in the table of the token's sender.</summary>
+    /// <summary>
+    /// The nodes that any member excluded during the last full rotation, as positions in the table of the token's sender.
+    /// </summary>
     public NodeSet ExcludedNodes { get; set; }
 
-    /// <summary>The excluded nodes collected since the token last visited the representative. They become <see cref="ExcludedNodes"/> at its next visit.</summary>
+    /// <summary>
+    /// The excluded nodes collected since the token last visited the representative. They become <see cref="ExcludedNodes"/> at its next
+    /// visit.
+    /// </summary>
     public NodeSet NodesExcludedThisRotation { get; set; }
 
     public int RetransmitRequestCount { get; private set; }
@@ -109,7 +118,9 @@ internal sealed class Token
         for (var i = 0; i < count; i++)
         {
             var range = new SeqRange(new Seq(reader.ReadUInt64()), reader.ReadUInt16());
-            if (range.Count == 0 || range.First == Seq.None || range.First.Value > Seq.Value || (ulong)range.Count > Seq.Value - range.First.Value + 1) return false;
+            if (range.Count == 0 || range.First == Seq.None || range.First.Value > Seq.Value
+                || (ulong)range.Count > Seq.Value - range.First.Value + 1)
+                return false;
             _retransmitRequests[RetransmitRequestCount++] = range;
         }
 

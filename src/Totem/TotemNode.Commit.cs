@@ -2,13 +2,17 @@ using Membership.Links;
 
 namespace Membership.Totem;
 
-// The Commit state. The commit token collects each member's old-ring state in its first rotation and distributes it in its second (TOCS'95, "Membership Protocol").
+// The Commit state. The commit token collects each member's old-ring state in its first rotation and distributes it in its second (TOCS'95,
+// "Membership Protocol").
 public sealed partial class TotemNode
 {
     private CommitToken _commitToken;
     private CommitToken _receivedCommit;
 
-    /// <summary>Translates the node sets in tokens from the predecessor's node table. The table arrives with the commit token and cannot change without a new ring.</summary>
+    /// <summary>
+    /// Translates the node sets in tokens from the predecessor's node table. The table arrives with the commit token and cannot change
+    /// without a new ring.
+    /// </summary>
     private NodeTableTranslator _predecessorTable;
     private bool _hasOriginatedToken;
 
@@ -27,7 +31,8 @@ public sealed partial class TotemNode
         EnterCommit(now, effects);
     }
 
-    private OldRingState LocalOldRingState(Instant now) => new(_ring, _window.Aru, _window.HighestSeq, _window.DeliveredSeq, _deliveryObligations, GetLocallyExcludedNodes(now));
+    private OldRingState LocalOldRingState(Instant now) =>
+        new(_ring, _window.Aru, _window.HighestSeq, _window.DeliveredSeq, _deliveryObligations, GetLocallyExcludedNodes(now));
 
     private void EnterCommit(Instant now, ITotemEffects effects)
     {
@@ -96,7 +101,10 @@ public sealed partial class TotemNode
         EnterCommit(now, effects);
     }
 
-    /// <summary>Returns true if the commit token has exactly the members and incarnations that this node proposes, and the clique rule yields that membership from the token's connectivity matrix.</summary>
+    /// <summary>
+    /// Returns true if the commit token has exactly the members and incarnations that this node proposes, and the clique rule yields that
+    /// membership from the token's connectivity matrix.
+    /// </summary>
     private bool IsCommitTokenAcceptable(CommitToken token)
     {
         if (token.Members != _proposedMembers) return false;
@@ -106,7 +114,8 @@ public sealed partial class TotemNode
             if (left != _self && token.GetIncarnation(left) != _peers[left].Incarnation) return false;
             foreach (var right in token.Members)
             {
-                if (left < right && token.GetConnectivityRow(left).Contains(right) && token.GetConnectivityRow(right).Contains(left)) _connectivityMatrix.Connect(left, right);
+                if (left < right && token.GetConnectivityRow(left).Contains(right) && token.GetConnectivityRow(right).Contains(left))
+                    _connectivityMatrix.Connect(left, right);
             }
         }
 
@@ -128,14 +137,18 @@ public sealed partial class TotemNode
     /// <summary>Handles the commit token's second rotation, in which it carries every member's state, and enters Recovery.</summary>
     private void OnCommitWhileCommitting(Instant now, ITotemEffects effects)
     {
-        if (_receivedCommit.Ring != _commitToken.Ring || _receivedCommit.Members != _commitToken.Members || !_receivedCommit.HasAllMemberStates) return;
+        if (_receivedCommit.Ring != _commitToken.Ring || _receivedCommit.Members != _commitToken.Members
+            || !_receivedCommit.HasAllMemberStates)
+            return;
         CopyCommitToken(_receivedCommit);
         _commitToken.HopCount++;
         EnterRecovery(now, effects);
         ForwardCommitToken(now, effects);
     }
 
-    /// <summary>On the representative, creates the ring's first regular token, exactly once, after the commit token has completed two rotations.</summary>
+    /// <summary>
+    /// On the representative, creates the ring's first regular token, exactly once, after the commit token has completed two rotations.
+    /// </summary>
     private void OnCommitWhileRecovering(Instant now, ITotemEffects effects)
     {
         var isDone = _receivedCommit.Ring == _commitToken.Ring && _receivedCommit.HopCount == 2 * _commitToken.Members.Count;

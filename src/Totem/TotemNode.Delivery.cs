@@ -42,8 +42,10 @@ public sealed partial class TotemNode
             return;
         }
 
-        // Other members may install the new ring first and start ordering messages on it. Their frames are stored until this node installs it too.
-        if (State == TotemState.Recovery && ring == _commitToken.Ring && _commitToken.Members.Contains(peer) && _commitToken.Members.Contains(sender))
+        // Other members may install the new ring first and start ordering messages on it. Their frames are stored until this node installs
+        // it too.
+        if (State == TotemState.Recovery && ring == _commitToken.Ring && _commitToken.Members.Contains(peer)
+            && _commitToken.Members.Contains(sender))
         {
             if (RejectIfSequencedWithoutToken(peer, frame.Seq, effects)) return;
             if (!StoreFrame(_newRingWindow, frame)) return;
@@ -55,7 +57,10 @@ public sealed partial class TotemNode
         Counters.FramesFromOtherRings++;
     }
 
-    /// <summary>Detects and logs a frame whose sequence number no correct member can have assigned: this node holds the token and the number exceeds the token's, or the first token does not exist yet.</summary>
+    /// <summary>
+    /// Detects and logs a frame whose sequence number no correct member can have assigned: this node holds the token and the number exceeds
+    /// the token's, or the first token does not exist yet.
+    /// </summary>
     private bool RejectIfSequencedWithoutToken(int peer, Seq seq, ITotemEffects effects)
     {
         var isBeforeFirst = State == TotemState.Recovery && _commitToken.Members.FirstPosition == _self && !_hasOriginatedToken;
@@ -76,13 +81,18 @@ public sealed partial class TotemNode
         return true;
     }
 
-    /// <summary>Cancels token retransmission if a frame was sequenced after this node forwarded the token, which proves that the successor received it.</summary>
+    /// <summary>
+    /// Cancels token retransmission if a frame was sequenced after this node forwarded the token, which proves that the successor received
+    /// it.
+    /// </summary>
     private void OnTokenProgress(Seq seq)
     {
         if (seq > _previousSeq && !_isHoldingToken) _timers.Cancel(TotemTimer.TokenRetransmit);
     }
 
-    /// <summary>Delivers frames in the regular view in sequence order. Stops at the first gap and at the first safe frame that is not yet stable.</summary>
+    /// <summary>
+    /// Delivers frames in the regular view in sequence order. Stops at the first gap and at the first safe frame that is not yet stable.
+    /// </summary>
     private void DeliverReadyFrames(ITotemEffects effects)
     {
         while (_window.DeliveredSeq < _window.Aru)

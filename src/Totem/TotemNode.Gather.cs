@@ -2,7 +2,8 @@ using Membership.Links;
 
 namespace Membership.Totem;
 
-// The Gather state. Nodes exchange connectivity rows until all proposed members compute the same clique from the same matrix (deviations D7, D8).
+// The Gather state. Nodes exchange connectivity rows until all proposed members compute the same clique from the same matrix (deviations
+// D7, D8).
 public sealed partial class TotemNode
 {
     private JoinMessage _localJoin;
@@ -32,7 +33,10 @@ public sealed partial class TotemNode
         ProposeMembership(now, true, effects);
     }
 
-    /// <summary>Enters Gather because of a Join, and applies that Join before making a proposal. Otherwise the first proposal would lack the Join's sender.</summary>
+    /// <summary>
+    /// Enters Gather because of a Join, and applies that Join before making a proposal. Otherwise the first proposal would lack the Join's
+    /// sender.
+    /// </summary>
     private void EnterGatherWithJoin(Instant now, GatherReason reason, int peer, ITotemEffects effects)
     {
         BeginGather(now, reason, peer, effects);
@@ -57,10 +61,14 @@ public sealed partial class TotemNode
         _localJoin.ClearConnectivityRows();
         _proposedMembers = NodeSet.Empty;
         _timers.Arm(TotemTimer.Consensus, now + _options.ConsensusTimeout);
-        if (reason is GatherReason.TokenLost or GatherReason.MemberLost or GatherReason.CommitLost or GatherReason.RecoveryLost) effects.Suspect();
+        if (reason is GatherReason.TokenLost or GatherReason.MemberLost or GatherReason.CommitLost or GatherReason.RecoveryLost)
+            effects.Suspect();
     }
 
-    /// <summary>Resends this node's proposal in a new epoch after rejecting a commit token that was based on its outdated Join. The collected rows are kept, because discarding them would reproduce the outdated proposal and livelock.</summary>
+    /// <summary>
+    /// Resends this node's proposal in a new epoch after rejecting a commit token that was based on its outdated Join. The collected rows
+    /// are kept, because discarding them would reproduce the outdated proposal and livelock.
+    /// </summary>
     private void ResendProposal(Instant now, ITotemEffects effects)
     {
         Counters.GatherCount++;
@@ -77,7 +85,8 @@ public sealed partial class TotemNode
 
     private void OnJoin(Instant now, int peer, ReadOnlySpan<byte> packet, ITotemEffects effects)
     {
-        if (!_receivedJoin.TryRead(packet) || _receivedJoin.HighestRingSequence > RingSequenceLimit || !_receivedJoin.ProposedMembers.Contains(peer))
+        if (!_receivedJoin.TryRead(packet) || _receivedJoin.HighestRingSequence > RingSequenceLimit
+            || !_receivedJoin.ProposedMembers.Contains(peer))
         {
             ReportMalformed(peer, "join", effects);
             return;
@@ -92,7 +101,9 @@ public sealed partial class TotemNode
         }
     }
 
-    /// <summary>The highest ring sequence number accepted from a peer. A higher one can only come from a faulty node and could overflow the counter.</summary>
+    /// <summary>
+    /// The highest ring sequence number accepted from a peer. A higher one can only come from a faulty node and could overflow the counter.
+    /// </summary>
     private const ulong RingSequenceLimit = ulong.MaxValue / 4;
 
     private void OnJoinWhileOperational(Instant now, int peer, ITotemEffects effects)
@@ -122,7 +133,12 @@ public sealed partial class TotemNode
         if (_joins[peer].IsKnown && _receivedJoin.GatherEpoch < _joins[peer].Epoch) return;
         _peers[peer].IsGathering = true;
         _peers[peer].MissedJoinTimeout = false;
-        _joins[peer] = new JoinState { IsKnown = true, Epoch = _receivedJoin.GatherEpoch, Proposal = _receivedJoin.ProposesUnknownNodes ? NodeSet.Empty : _receivedJoin.ProposedMembers };
+        _joins[peer] = new JoinState
+        {
+            IsKnown = true,
+            Epoch = _receivedJoin.GatherEpoch,
+            Proposal = _receivedJoin.ProposesUnknownNodes ? NodeSet.Empty : _receivedJoin.ProposedMembers,
+        };
         _peers[peer].NodesMissingFromTable = _nodes.All - _receivedJoin.SharedNodes;
         _peersMissingNodes = _peers[peer].NodesMissingFromTable.IsEmpty ? _peersMissingNodes.Without(peer) : _peersMissingNodes.With(peer);
         var hasChanged = false;
@@ -138,25 +154,36 @@ public sealed partial class TotemNode
         ProposeMembership(now, hasChanged, effects);
     }
 
-    /// <summary>Returns true if a received row supersedes the stored one. Within an incarnation the higher version wins. If two incarnations of an unreachable node conflict, the stored one wins
-    /// unless the row comes from that node itself. Otherwise two peers that know different incarnations would overwrite each other forever.</summary>
+    /// <summary>
+    /// Returns true if a received row supersedes the stored one. Within an incarnation the higher version wins. If two incarnations of an
+    /// unreachable node conflict, the stored one wins unless the row comes from that node itself. Otherwise two peers that know different
+    /// incarnations would overwrite each other forever.
+    /// </summary>
     private bool IsNewerConnectivityRow(int origin, ConnectivityRow row, bool isFirstHand)
     {
         if (_peers[origin].Incarnation != 0 && _peers[origin].IsReachable && row.Incarnation != _peers[origin].Incarnation) return false;
         if (!_localJoin.NodesWithConnectivityRow.Contains(origin)) return true;
         var known = _localJoin.GetConnectivityRow(origin);
-        return known.Incarnation == row.Incarnation ? row.Version > known.Version || (row.Version == known.Version && !known.ReachableNodes.Contains(row.ReachableNodes)) : isFirstHand;
+        return known.Incarnation == row.Incarnation
+            ? row.Version > known.Version || (row.Version == known.Version && !known.ReachableNodes.Contains(row.ReachableNodes))
+            : isFirstHand;
     }
 
-    /// <summary>Merges a row with the stored copy of the same version. Each forwarding node omits the nodes missing from its table, so only the union of the copies is complete.</summary>
+    /// <summary>
+    /// Merges a row with the stored copy of the same version. Each forwarding node omits the nodes missing from its table, so only the
+    /// union of the copies is complete.
+    /// </summary>
     private ConnectivityRow MergeConnectivityRow(int origin, ConnectivityRow row)
     {
         var known = _localJoin.GetConnectivityRow(origin);
-        var isSame = _localJoin.NodesWithConnectivityRow.Contains(origin) && known.Incarnation == row.Incarnation && known.Version == row.Version;
+        var isSame = _localJoin.NodesWithConnectivityRow.Contains(origin) && known.Incarnation == row.Incarnation
+            && known.Version == row.Version;
         return isSame ? row with { ReachableNodes = row.ReachableNodes | known.ReachableNodes } : row;
     }
 
-    /// <summary>Recomputes the proposed membership, sends a Join if the proposal or this node's row changed, and checks for consensus.</summary>
+    /// <summary>
+    /// Recomputes the proposed membership, sends a Join if the proposal or this node's row changed, and checks for consensus.
+    /// </summary>
     private void ProposeMembership(Instant now, bool hasChanged, ITotemEffects effects)
     {
         if (State != TotemState.Gather) return;
@@ -182,7 +209,10 @@ public sealed partial class TotemNode
         CheckConsensus(now, effects);
     }
 
-    /// <summary>Sends a Join as soon as the minimum spacing allows. Joins trigger further Joins, so without the spacing a disagreement would cause a packet storm.</summary>
+    /// <summary>
+    /// Sends a Join as soon as the minimum spacing allows. Joins trigger further Joins, so without the spacing a disagreement would cause a
+    /// packet storm.
+    /// </summary>
     private void SendJoinSoon(Instant now, ITotemEffects effects)
     {
         var earliest = _joinSentAt + MinJoinInterval;
@@ -199,14 +229,21 @@ public sealed partial class TotemNode
         for (var i = 0; i < _peers.Length; i++)
         {
             var peer = _peers[i];
-            if (i != _self && peer.IsReachable && !peer.HasLeft && !peer.MissedJoinTimeout && !peer.IsFailed && !IsNodeExcluded(now, i)) row = row.With(i);
+            if (i != _self && peer.IsReachable && !peer.HasLeft && !peer.MissedJoinTimeout && !peer.IsFailed && !IsNodeExcluded(now, i))
+                row = row.With(i);
         }
 
         return row;
     }
 
-    /// <summary>Returns the nodes that the clique rule considers: this node, every node with a row in a Join, and the members of the old ring that have not moved to a later ring.</summary>
-    /// <remarks>Nodes of other rings that have sent no Join are omitted. They may never join, so their cliques must not decide which nodes are excluded here.</remarks>
+    /// <summary>
+    /// Returns the nodes that the clique rule considers: this node, every node with a row in a Join, and the members of the old ring that
+    /// have not moved to a later ring.
+    /// </summary>
+    /// <remarks>
+    /// Nodes of other rings that have sent no Join are omitted. They may never join, so their cliques must not decide which nodes are
+    /// excluded here.
+    /// </remarks>
     private NodeSet GetMembershipCandidates()
     {
         var candidates = NodeSet.FromPosition(_self) | _localJoin.NodesWithConnectivityRow;
@@ -231,12 +268,17 @@ public sealed partial class TotemNode
         }
     }
 
-    /// <summary>Returns true if one node has contact with another, according to its Join or else its heartbeats. Without either, it is assumed to have contact with the members of its ring.</summary>
+    /// <summary>
+    /// Returns true if one node has contact with another, according to its Join or else its heartbeats. Without either, it is assumed to
+    /// have contact with the members of its ring.
+    /// </summary>
     private bool HasContact(int from, int to)
     {
         if (_localJoin.NodesWithConnectivityRow.Contains(from)) return _localJoin.GetConnectivityRow(from).ReachableNodes.Contains(to);
         if (to == _self) return true;
-        return _peers[from].IsReachable && _peers[from].ReachableNodes is { } hears ? hears.Contains(to) : GetRingMembersOf(from).Contains(to);
+        return _peers[from].IsReachable && _peers[from].ReachableNodes is { } hears
+            ? hears.Contains(to)
+            : GetRingMembersOf(from).Contains(to);
     }
 
     private void SendJoin(Instant now, ITotemEffects effects)
@@ -283,7 +325,8 @@ public sealed partial class TotemNode
         var sequence = _ringSequenceMax + RingSequenceStep;
         if (sequence > _reservedRingSequence)
         {
-            // The reservation is exhausted, because a node with a much higher ring sequence number joined. OnReserved retries once the new one is durable.
+            // The reservation is exhausted, because a node with a much higher ring sequence number joined. OnReserved retries once the new
+            // one is durable.
             EnsureRingSequenceReserved(effects);
             return;
         }
@@ -297,11 +340,13 @@ public sealed partial class TotemNode
     /// <summary>The increment between ring sequence numbers. The paper uses 4 to leave ids for transitional configurations.</summary>
     private const ulong RingSequenceStep = 4;
 
-    private bool AgreesWithProposal(int member) => _joins[member].IsKnown && _joins[member].Proposal == _proposedMembers && _peers[member].IsReachable;
+    private bool AgreesWithProposal(int member) =>
+        _joins[member].IsKnown && _joins[member].Proposal == _proposedMembers && _peers[member].IsReachable;
 
     private bool MayFormRingNow(Instant now)
     {
-        // Delay the exclusion of a node with two-way contact until the proposal has been stable for a while: its Join or new rows may be in flight.
+        // Delay the exclusion of a node with two-way contact until the proposal has been stable for a while: its Join or new rows may be in
+        // flight.
         if (!(PeersWithMutualContact() - _proposedMembers).IsEmpty && now < _proposedSince + ExclusionDelay) return false;
         if (_ring != RingId.None || _proposedMembers == _nodes.All || now - _startedAt >= StartupGracePeriod) return true;
         foreach (var member in _proposedMembers)
@@ -333,7 +378,10 @@ public sealed partial class TotemNode
         ProposeMembership(now, false, effects);
     }
 
-    /// <summary>Handles the consensus timeout. A node that sent no Join is excluded at the first timeout, and a node that keeps disagreeing at the third.</summary>
+    /// <summary>
+    /// Handles the consensus timeout. A node that sent no Join is excluded at the first timeout, and a node that keeps disagreeing at the
+    /// third.
+    /// </summary>
     private void OnConsensusTimer(Instant now, ITotemEffects effects)
     {
         if (State != TotemState.Gather) return;
@@ -350,7 +398,8 @@ public sealed partial class TotemNode
         }
 
         // If all members agree but no commit token has arrived by the second timeout, the representative has failed.
-        if (allAgree && _proposedMembers.FirstPosition != _self && _consensusTimeoutCount >= 2) _peers[_proposedMembers.FirstPosition].IsFailed = true;
+        if (allAgree && _proposedMembers.FirstPosition != _self && _consensusTimeoutCount >= 2)
+            _peers[_proposedMembers.FirstPosition].IsFailed = true;
         _timers.Arm(TotemTimer.Consensus, now + _options.ConsensusTimeout);
         effects.LogEvent(new TotemLogEvent.Gathering(GatherReason.ConsensusTimeout, null, _ring, now - _lastTokenAt));
         ProposeMembership(now, true, effects);

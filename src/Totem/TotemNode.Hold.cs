@@ -2,7 +2,8 @@ using Membership.Links;
 
 namespace Membership.Totem;
 
-// Token holding (deviation D5). The last sender holds the token while the ring is idle, and briefly after sending ("lingering"). Other nodes request it with HoldCancel.
+// Token holding (deviation D5). The last sender holds the token while the ring is idle, and briefly after sending ("lingering"). Other
+// nodes request it with HoldCancel.
 public sealed partial class TotemNode
 {
     private static readonly TimeSpan TokenLingerIdleTimeout = TimeSpan.FromMicroseconds(500);
@@ -17,12 +18,17 @@ public sealed partial class TotemNode
     private ulong _lastAwaitedCounter;    // counters of the last local message that any node (here) or another node (below) waits for
     private ulong _lastRemotelyAwaitedCounter;
 
-    /// <summary>Returns true if this node should briefly keep the token. It sent the ring's last message and one quiet rotation followed, so it will probably send the next one, which can then be ordered without delay.</summary>
+    /// <summary>
+    /// Returns true if this node should briefly keep the token. It sent the ring's last message and one quiet rotation followed, so it will
+    /// probably send the next one, which can then be ordered without delay.
+    /// </summary>
     private bool MayKeepTokenBriefly() =>
         State == TotemState.Operational && _sendQueue.IsEmpty && _token.LastSender == _options.Self && _token.IdleRotations == 1
         && _token.Seq != Seq.None && _lastOwnSeq == _token.Seq && (!HasUndeliveredSafeMessage() || IsUndeliveredAwaitedOnlyLocally());
 
-    /// <summary>Returns true if all undelivered messages are stable, were sent by this node, and are not awaited by any other node.</summary>
+    /// <summary>
+    /// Returns true if all undelivered messages are stable, were sent by this node, and are not awaited by any other node.
+    /// </summary>
     private bool IsUndeliveredAwaitedOnlyLocally()
     {
         if (_window.StableSeq < _token.Seq || _lastRemotelyAwaitedCounter > _deliveredCounter) return false;
@@ -34,8 +40,12 @@ public sealed partial class TotemNode
         return true;
     }
 
-    /// <summary>Returns true if sending can be deferred because no node waits for the queued messages and the token is lingering here. They are sent with the next message or before the token leaves.</summary>
-    private bool MayDeferSend() => _isHoldingToken && _timers.IsArmed(TotemTimer.Linger) && _sendQueue.FirstMessageCounter > _lastAwaitedCounter;
+    /// <summary>
+    /// Returns true if sending can be deferred because no node waits for the queued messages and the token is lingering here. They are sent
+    /// with the next message or before the token leaves.
+    /// </summary>
+    private bool MayDeferSend() =>
+        _isHoldingToken && _timers.IsArmed(TotemTimer.Linger) && _sendQueue.FirstMessageCounter > _lastAwaitedCounter;
 
     private void HoldToken(Instant now, Instant until)
     {
@@ -55,7 +65,9 @@ public sealed partial class TotemNode
         _timers.Arm(TotemTimer.TokenLoss, until + _options.TokenTimeout);
     }
 
-    /// <summary>Orders the queued messages immediately with the held token. A sole sender then briefly keeps the token for its next message.</summary>
+    /// <summary>
+    /// Orders the queued messages immediately with the held token. A sole sender then briefly keeps the token for its next message.
+    /// </summary>
     private void SendWithHeldToken(Instant now, bool mayLinger, ITotemEffects effects)
     {
         if (IsSingletonRing)
@@ -70,7 +82,9 @@ public sealed partial class TotemNode
         if (tail != Seq.None) SendPostTokenFrames(tail, effects);
         _token.LastSender = _options.Self;
         _token.IdleRotations = 0;
-        if (!mayLinger || !_sendQueue.IsEmpty || _lingerBytes > _options.BytesPerTokenVisitMax / 2 || _blocksSafeDelivery || HasUndeliveredSafeMessage()) PassHeldToken(now, effects);
+        if (!mayLinger || !_sendQueue.IsEmpty || _lingerBytes > _options.BytesPerTokenVisitMax / 2 || _blocksSafeDelivery
+            || HasUndeliveredSafeMessage())
+            PassHeldToken(now, effects);
         else KeepTokenBriefly(now);
         effects.Flush();
         DeliverReadyFrames(effects);
@@ -141,19 +155,26 @@ public sealed partial class TotemNode
         _timers.Cancel(TotemTimer.Linger);
     }
 
-    /// <summary>Requests the token for a queued message, because another node may be holding it. The request is sent immediately if the ring was idle or the token is overdue, and otherwise after a short delay.</summary>
+    /// <summary>
+    /// Requests the token for a queued message, because another node may be holding it. The request is sent immediately if the ring was
+    /// idle or the token is overdue, and otherwise after a short delay.
+    /// </summary>
     private void ScheduleTokenRequest(Instant now, ITotemEffects effects)
     {
         if (now - _lastTokenAt > TokenRequestDelay || _token.IdleRotations >= IdleRotationsToHold - 1) RequestToken(now, effects);
         else _timers.Arm(TotemTimer.HoldCancel, now + TokenRequestDelay);
     }
 
-    private TimeSpan TokenRequestDelay => _rotationTimeEstimate * 2 > TokenRequestDelayMin ? _rotationTimeEstimate * 2 : TokenRequestDelayMin;
+    private TimeSpan TokenRequestDelay =>
+        _rotationTimeEstimate * 2 > TokenRequestDelayMin ? _rotationTimeEstimate * 2 : TokenRequestDelayMin;
 
     private static readonly TimeSpan TokenRequestDelayMin = TimeSpan.FromMicroseconds(300);
     private static readonly TimeSpan TokenRequestRetry = TimeSpan.FromMilliseconds(10);
 
-    /// <summary>Sends HoldCancel to the presumed token holder. Retries go to all members, because the token may have been lost on its way to the holder.</summary>
+    /// <summary>
+    /// Sends HoldCancel to the presumed token holder. Retries go to all members, because the token may have been lost on its way to the
+    /// holder.
+    /// </summary>
     private void RequestToken(Instant now, ITotemEffects effects)
     {
         if (State != TotemState.Operational || _isHoldingToken || _sendQueue.IsEmpty || IsSingletonRing) return;
@@ -170,10 +191,13 @@ public sealed partial class TotemNode
         _timers.Arm(TotemTimer.HoldCancel, now + TokenRequestRetry);
     }
 
-    /// <summary>Retransmits the last forwarded token now, in case it was lost, instead of waiting for the long timeout of an idle ring.</summary>
+    /// <summary>
+    /// Retransmits the last forwarded token now, in case it was lost, instead of waiting for the long timeout of an idle ring.
+    /// </summary>
     private void ExpediteTokenRetransmit(Instant now)
     {
-        if (_timers.IsArmed(TotemTimer.TokenRetransmit) && _timers.GetDeadline(TotemTimer.TokenRetransmit) > now + InitialTokenRetransmitDelay)
+        if (_timers.IsArmed(TotemTimer.TokenRetransmit)
+            && _timers.GetDeadline(TotemTimer.TokenRetransmit) > now + InitialTokenRetransmitDelay)
             _timers.Arm(TotemTimer.TokenRetransmit, now);
     }
 

@@ -47,14 +47,19 @@ public sealed partial class TotemNode
     /// <summary>True once the Leave message has been sent. The node ignores all further packets.</summary>
     private bool HasSentLeave => _leavesSent > 0;
 
-    /// <summary>Returns true if every accepted local message has been delivered here and is known to be at every member. Other nodes' messages do not matter.</summary>
-    private bool AreOwnMessagesStable() => _sendQueue.IsEmpty && _deliveredCounter == _lastMessageCounter && _window.StableSeq >= _lastOwnSeq;
+    /// <summary>
+    /// Returns true if every accepted local message has been delivered here and is known to be at every member. Other nodes' messages do
+    /// not matter.
+    /// </summary>
+    private bool AreOwnMessagesStable() =>
+        _sendQueue.IsEmpty && _deliveredCounter == _lastMessageCounter && _window.StableSeq >= _lastOwnSeq;
 
     private void Stop(ITotemEffects effects)
     {
         IsRunning = false;
 
-        // A message that has a sequence number may still be delivered by other nodes. Only messages that never got one have certainly failed.
+        // A message that has a sequence number may still be delivered by other nodes. Only messages that never got one have certainly
+        // failed.
         if (!_sendQueue.IsEmpty)
         {
             for (var counter = _sendQueue.FirstMessageCounter; counter <= _lastMessageCounter; counter++) effects.Failed(counter);

@@ -8,7 +8,8 @@ public sealed partial class TotemNode
     private static readonly TimeSpan AnnounceInterval = TimeSpan.FromMilliseconds(500);
 
     /// <summary>Handles a change of a peer's state or incarnation, reported by the link layer.</summary>
-    public void OnPeerStateChanged(Instant now, NodeId node, IncarnationId incarnation, PeerState state, PeerChangeReason reason, ITotemEffects effects)
+    public void OnPeerStateChanged(
+        Instant now, NodeId node, IncarnationId incarnation, PeerState state, PeerChangeReason reason, ITotemEffects effects)
     {
         if (!_nodes.TryGetPosition(node, out var position) || position == _self) return;
         var peer = _peers[position];
@@ -16,7 +17,8 @@ public sealed partial class TotemNode
         if (isReachable && peer.Incarnation != incarnation.ShortId) peer.ResetForIncarnation(incarnation.ShortId);
         if (peer.Incarnation != incarnation.ShortId || peer.IsReachable == isReachable) return;
         peer.IsReachable = isReachable;
-        if (reason == PeerChangeReason.Reconfigured) peer.MemberSince = Instant.Never; // the membership ends because of a reconfiguration, which is not a flap
+        // The membership ends because of a reconfiguration, which is not a flap.
+        if (reason == PeerChangeReason.Reconfigured) peer.MemberSince = Instant.Never;
         _mergeBackoff = TimeSpan.Zero;
         if (!isReachable) peer.ReachableNodes = null;
         if (!IsRunning || HasSentLeave) return;
@@ -89,7 +91,9 @@ public sealed partial class TotemNode
         if (peer.ExcludedUntil < _timers.GetDeadline(TotemTimer.HoldDown)) _timers.Arm(TotemTimer.HoldDown, peer.ExcludedUntil);
     }
 
-    /// <summary>Shares the excluded nodes of all members through the token, so that no member attempts a merge that another would block.</summary>
+    /// <summary>
+    /// Shares the excluded nodes of all members through the token, so that no member attempts a merge that another would block.
+    /// </summary>
     private void ShareExclusionsViaToken(Instant now)
     {
         if (_members.FirstPosition == _self)
@@ -106,20 +110,29 @@ public sealed partial class TotemNode
 
     private NodeSet _excludedNodes;
 
-    /// <summary>Returns true if a node must not be admitted. Current members are never excluded this way. All members adopt each other's exclusions, because disagreeing would split the ring.</summary>
+    /// <summary>
+    /// Returns true if a node must not be admitted. Current members are never excluded this way. All members adopt each other's exclusions,
+    /// because disagreeing would split the ring.
+    /// </summary>
     private bool IsNodeExcluded(Instant now, int position) =>
-        !_members.Contains(position) && (_peers[position].ExcludedUntil > now || _excludedNodes.Contains(position) || IsUnknownToMember(position));
+        !_members.Contains(position)
+        && (_peers[position].ExcludedUntil > now || _excludedNodes.Contains(position) || IsUnknownToMember(position));
 
     /// <summary>The peers whose node table, according to their last Join, lacks a node that is in this node's table.</summary>
     private NodeSet _peersMissingNodes;
 
-    /// <summary>Returns true if a live member's table lacks this node. The two cannot share a ring, and the clique rule might drop the member, so the new node waits until all members know it (deviation D20).</summary>
+    /// <summary>
+    /// Returns true if a live member's table lacks this node. The two cannot share a ring, and the clique rule might drop the member, so
+    /// the new node waits until all members know it (deviation D20).
+    /// </summary>
     private bool IsUnknownToMember(int position)
     {
         foreach (var member in _members & _peersMissingNodes)
         {
             var peer = _peers[member];
-            if (peer is { IsReachable: true, HasLeft: false, MissedJoinTimeout: false, IsFailed: false } && peer.NodesMissingFromTable.Contains(position)) return true;
+            if (peer is { IsReachable: true, HasLeft: false, MissedJoinTimeout: false, IsFailed: false }
+                && peer.NodesMissingFromTable.Contains(position))
+                return true;
         }
 
         return false;
@@ -157,8 +170,10 @@ public sealed partial class TotemNode
     }
 
     /// <summary>Updates flap damping when a new ring is installed, by checking which memberships ended and how long they lasted.</summary>
-    /// <remarks>Only the majority of the old ring counts flaps, because a node that lost all its peers is itself the one that flaps. Only unreachable nodes
-    /// count, because a membership that ended in a merge does not indicate faulty links.</remarks>
+    /// <remarks>
+    /// Only the majority of the old ring counts flaps, because a node that lost all its peers is itself the one that flaps. Only
+    /// unreachable nodes count, because a membership that ended in a merge does not indicate faulty links.
+    /// </remarks>
     private void UpdateFlapDamping(Instant now, ITotemEffects effects)
     {
         var isMajority = 2 * (_members & _commitToken.Members).Count > _members.Count;
@@ -172,7 +187,8 @@ public sealed partial class TotemNode
             var lasted = now - peer.MemberSince;
             peer.MemberSince = Instant.Never;
             if (lasted >= FlapDamper.StableMembershipDuration) peer.FlapDamping.Reset();
-            else if (lasted < FlapDamper.FlapThreshold && isMajority && !peer.IsReachable && !peer.HasLeft) ExcludeNodeTemporarily(now, i, peer.FlapDamping.RecordFlap(now), effects);
+            else if (lasted < FlapDamper.FlapThreshold && isMajority && !peer.IsReachable && !peer.HasLeft)
+                ExcludeNodeTemporarily(now, i, peer.FlapDamping.RecordFlap(now), effects);
         }
     }
 
@@ -228,7 +244,10 @@ public sealed partial class TotemNode
         _timers.Arm(TotemTimer.Announce, now + AnnounceInterval);
     }
 
-    /// <summary>Arms or cancels the merge timer. A merge starts after it has been beneficial for a settling period, which is skipped if the merged ring would contain all configured nodes.</summary>
+    /// <summary>
+    /// Arms or cancels the merge timer. A merge starts after it has been beneficial for a settling period, which is skipped if the merged
+    /// ring would contain all configured nodes.
+    /// </summary>
     private void ReconsiderMerge(Instant now)
     {
         if (State != TotemState.Operational || _isLeaving) return;
@@ -273,7 +292,10 @@ public sealed partial class TotemNode
     private TimeSpan _mergeBackoff;
     private bool _isMerging;
 
-    /// <summary>Returns true if gathering now is predicted to produce a membership that is stronger, for each of its members, than that member's current ring. No node loses from such a merge.</summary>
+    /// <summary>
+    /// Returns true if gathering now is predicted to produce a membership that is stronger, for each of its members, than that member's
+    /// current ring. No node loses from such a merge.
+    /// </summary>
     /// <param name="now">The current time.</param>
     /// <param name="predicted">The predicted membership.</param>
     private bool IsMergeWanted(Instant now, out NodeSet predicted)

@@ -2,7 +2,8 @@ using Membership.Links;
 
 namespace Membership.Totem;
 
-// The Recovery state. Old-ring frames are retransmitted on the new ring, then the transitional and regular views are installed (TOCS'95, "Recovery Protocol").
+// The Recovery state. Old-ring frames are retransmitted on the new ring, then the transitional and regular views are installed (TOCS'95,
+// "Recovery Protocol").
 public sealed partial class TotemNode
 {
     private const int QuietVisitsToComplete = 2;
@@ -28,7 +29,10 @@ public sealed partial class TotemNode
         PlanRecovery(effects);
     }
 
-    /// <summary>Returns the transitional members: the members of the new ring whose old ring id equals this node's. Having been in this node's old ring is not sufficient.</summary>
+    /// <summary>
+    /// Returns the transitional members: the members of the new ring whose old ring id equals this node's. Having been in this node's old
+    /// ring is not sufficient.
+    /// </summary>
     private NodeSet FindTransitionalMembers()
     {
         var set = NodeSet.FromPosition(_self);
@@ -41,7 +45,10 @@ public sealed partial class TotemNode
         return set;
     }
 
-    /// <summary>Determines which old-ring frames this node retransmits and where the old regular view ends. It uses the commit token's states, so all transitional members agree.</summary>
+    /// <summary>
+    /// Determines which old-ring frames this node retransmits and where the old regular view ends. It uses the commit token's states, so
+    /// all transitional members agree.
+    /// </summary>
     private void PlanRecovery(ITotemEffects effects)
     {
         _recoveryQueue.Clear();
@@ -53,11 +60,14 @@ public sealed partial class TotemNode
             if (state.Aru < low) low = state.Aru;
             if (state.HighestSeq > high) high = state.HighestSeq;
             if (state.DeliveredSeq > _oldRegularViewEndSeq) _oldRegularViewEndSeq = state.DeliveredSeq;
-            if (state.Aru > _commitToken.GetOldRingState(best).Aru || (state.Aru == _commitToken.GetOldRingState(best).Aru && member < best)) best = member;
+            if (state.Aru > _commitToken.GetOldRingState(best).Aru
+                || (state.Aru == _commitToken.GetOldRingState(best).Aru && member < best))
+                best = member;
         }
 
-        // The member with the highest aru alone retransmits the frames up to that aru. Above it, the commit token does not show who has which frame,
-        // so every member queues the frames that it has and dequeues a frame when another member retransmits it first (deviation D10).
+        // The member with the highest aru alone retransmits the frames up to that aru. Above it, the commit token does not show who has
+        // which frame, so every member queues the frames that it has and dequeues a frame when another member retransmits it first
+        // (deviation D10).
         var bestAru = _commitToken.GetOldRingState(best).Aru;
         var first = best == _self ? low.Next : bestAru.Next;
         if (first <= _window.ReleasedSeq) first = _window.ReleasedSeq.Next;
@@ -92,12 +102,14 @@ public sealed partial class TotemNode
         }
         else if (_token.RecoveringNode == _options.Self) _token.RecoveringNode = default;
 
-        // A visit is quiet if no member has old-ring frames left to retransmit. At the second quiet visit in a row, the token's sequence number covers all
-        // retransmissions. Once this node has received them, it is obliged to deliver the transitional members' messages even if this recovery fails (I28, D13).
+        // A visit is quiet if no member has old-ring frames left to retransmit. At the second quiet visit in a row, the token's sequence
+        // number covers all retransmissions. Once this node has received them, it is obliged to deliver the transitional members' messages
+        // even if this recovery fails (I28, D13).
         // From the third quiet visit on, it installs the ring as soon as the retransmissions are stable.
         _quietVisits = _token.RecoveringNode == default ? _quietVisits + 1 : 0;
         if (_quietVisits == QuietVisitsToComplete) _installSeq = _token.Seq;
-        if (_quietVisits >= QuietVisitsToComplete && _newRingWindow.Aru >= _installSeq) _deliveryObligations |= _transitionalMembers | TransitionalObligations();
+        if (_quietVisits >= QuietVisitsToComplete && _newRingWindow.Aru >= _installSeq)
+            _deliveryObligations |= _transitionalMembers | TransitionalObligations();
         if (_quietVisits >= QuietVisitsToInstall && stable >= _installSeq && _newRingWindow.Aru >= _installSeq) InstallRing(now, effects);
     }
 
@@ -123,10 +135,14 @@ public sealed partial class TotemNode
         return sent;
     }
 
-    /// <summary>Marks received encapsulating frames as delivered, because their contents are extracted on arrival. This frees window space, so a recovery can be larger than one window.</summary>
+    /// <summary>
+    /// Marks received encapsulating frames as delivered, because their contents are extracted on arrival. This frees window space, so a
+    /// recovery can be larger than one window.
+    /// </summary>
     private void SkipEncapsulatedFrames()
     {
-        while (_newRingWindow.DeliveredSeq < _newRingWindow.Aru && DataFrame.FromValidated(_newRingWindow[_newRingWindow.DeliveredSeq.Next]).IsEncapsulated)
+        while (_newRingWindow.DeliveredSeq < _newRingWindow.Aru
+            && DataFrame.FromValidated(_newRingWindow[_newRingWindow.DeliveredSeq.Next]).IsEncapsulated)
             _newRingWindow.MarkDelivered(_newRingWindow.DeliveredSeq.Next);
     }
 
@@ -156,17 +172,22 @@ public sealed partial class TotemNode
         if (!_sendQueue.IsEmpty) SendWithHeldToken(now, mayLinger: true, effects);
     }
 
-    /// <summary>Installs the new ring. Delivers, in this order: the remaining messages of the old regular view, the transitional view, the transitional messages, and the new regular view.</summary>
+    /// <summary>
+    /// Installs the new ring. Delivers, in this order: the remaining messages of the old regular view, the transitional view, the
+    /// transitional messages, and the new regular view.
+    /// </summary>
     private void InstallRing(Instant now, ITotemEffects effects)
     {
-        Invariant.Holds(_commitToken.Ring.Sequence > _ring.Sequence, "TOTEM-10", $"ring {_commitToken.Ring.Sequence} after {_ring.Sequence}");
+        Invariant.Holds(
+            _commitToken.Ring.Sequence > _ring.Sequence, "TOTEM-10", $"ring {_commitToken.Ring.Sequence} after {_ring.Sequence}");
         var old = _view;
         if (old is not null)
         {
             DeliverInOldRegularView(effects);
             var transitional = CreateTransitionalView(old);
             effects.InstallView(transitional);
-            DeliverInTransitionalView(_transitionalMembers | _deliveryObligations | TransitionalObligations(), effects);   // add the local obligations again: an older release forwards only the nodes in its own table
+            // Add the local obligations again: an older release forwards only the nodes in its own table.
+            DeliverInTransitionalView(_transitionalMembers | _deliveryObligations | TransitionalObligations(), effects);
             old = transitional;
         }
 
@@ -179,7 +200,10 @@ public sealed partial class TotemNode
         ReconsiderMerge(now);
     }
 
-    /// <summary>Delivers old-ring frames in the old regular view, up to the first gap or the first safe frame that no transitional member has delivered. All transitional members stop at the same frame.</summary>
+    /// <summary>
+    /// Delivers old-ring frames in the old regular view, up to the first gap or the first safe frame that no transitional member has
+    /// delivered. All transitional members stop at the same frame.
+    /// </summary>
     private void DeliverInOldRegularView(ITotemEffects effects)
     {
         while (_window.DeliveredSeq < _window.Aru)
@@ -192,7 +216,10 @@ public sealed partial class TotemNode
         }
     }
 
-    /// <summary>Delivers the remaining old-ring frames in the transitional view. After a gap, only frames from the given senders are delivered, because only their messages are known to be complete here.</summary>
+    /// <summary>
+    /// Delivers the remaining old-ring frames in the transitional view. After a gap, only frames from the given senders are delivered,
+    /// because only their messages are known to be complete here.
+    /// </summary>
     private void DeliverInTransitionalView(NodeSet senders, ITotemEffects effects)
     {
         for (var seq = _window.DeliveredSeq.Next; seq <= _window.HighestSeq; seq = seq.Next)
@@ -237,7 +264,8 @@ public sealed partial class TotemNode
     {
         var members = ToViewMembers(_transitionalMembers, _memberIncarnations);
         ViewMember[] left = [.. old.Members.Except(members)];
-        return new View(new ViewId(_commitToken.Ring, _ring), members, old.Id, [], left) { LeftCleanly = [.. left.Where(HasAnnouncedLeave)] };
+        return new View(
+            new ViewId(_commitToken.Ring, _ring), members, old.Id, [], left) { LeftCleanly = [.. left.Where(HasAnnouncedLeave)] };
     }
 
     private bool HasAnnouncedLeave(ViewMember member)

@@ -6,7 +6,8 @@ namespace Membership.Totem;
 public sealed partial class TotemNode
 {
     private static readonly TimeSpan TokenRetransmitDelayMin = TimeSpan.FromMilliseconds(5);
-    // The first quiet visit counts as 1, so at 3 two full idle rotations have passed and every member has seen the last frames become stable.
+    // The first quiet visit counts as 1, so at 3 two full idle rotations have passed and every member has seen the last frames become
+    // stable.
     private const int IdleRotationsToHold = 3;
 
     private readonly Token _token = new();
@@ -41,7 +42,8 @@ public sealed partial class TotemNode
             return;
         }
 
-        var isCurrentRing = (State == TotemState.Operational && _incoming.Ring == _ring) || (State == TotemState.Recovery && _incoming.Ring == _commitToken.Ring);
+        var isCurrentRing = (State == TotemState.Operational && _incoming.Ring == _ring)
+            || (State == TotemState.Recovery && _incoming.Ring == _commitToken.Ring);
         if (!isCurrentRing || _incoming.TokenSeq <= _tokenSeq)
         {
             Counters.TokensDropped++;
@@ -84,7 +86,10 @@ public sealed partial class TotemNode
         ProcessTokenVisit(now, effects);
     }
 
-    /// <summary>Returns the last time this node handled a token of any ring other than the given one, including rings that it never installed. Returns zero if there was none since startup.</summary>
+    /// <summary>
+    /// Returns the last time this node handled a token of any ring other than the given one, including rings that it never installed.
+    /// Returns zero if there was none since startup.
+    /// </summary>
     public Instant GetLastTokenTimeBeforeRing(RingId ring) => _lastToken.Ring == ring ? _previousRingTokenAt : _lastToken.At;
 
     private void RecordTokenArrival(Instant now, RingId ring)
@@ -93,9 +98,13 @@ public sealed partial class TotemNode
         _lastToken = (ring, now);
     }
 
-    private bool IsMemberOrNone(NodeId node) => node == default || (_nodes.TryGetPosition(node, out var position) && TokenMembers.Contains(position));
+    private bool IsMemberOrNone(NodeId node) =>
+        node == default || (_nodes.TryGetPosition(node, out var position) && TokenMembers.Contains(position));
 
-    /// <summary>Processes one token visit: serves and adds retransmission requests, continues recovery, sends new frames, updates the aru, forwards or holds the token, and delivers.</summary>
+    /// <summary>
+    /// Processes one token visit: serves and adds retransmission requests, continues recovery, sends new frames, updates the aru, forwards
+    /// or holds the token, and delivers.
+    /// </summary>
     private void ProcessTokenVisit(Instant now, ITotemEffects effects)
     {
         // Safe delivery rule of TOCS'95: a frame is stable once the token's aru has covered it on two successive visits.
@@ -156,7 +165,10 @@ public sealed partial class TotemNode
         if (State == TotemState.Operational) DeliverReadyFrames(effects);
     }
 
-    /// <summary>True if leases on this node depend on token rotation. An idle token then rotates twice as often, so that a lease outlasts the pause that a member failure causes.</summary>
+    /// <summary>
+    /// True if leases on this node depend on token rotation. An idle token then rotates twice as often, so that a lease outlasts the pause
+    /// that a member failure causes.
+    /// </summary>
     public bool HasLeases { get; set; }
 
     private TimeSpan IdleTokenHoldTime => _options.LinkDownTimeout / (HasLeases ? 6 : 3);
@@ -169,7 +181,9 @@ public sealed partial class TotemNode
     private bool MaySendNewFrames() =>
         !_sendQueue.IsEmpty && Seq.Distance(_token.Aru, _token.Seq) < (ulong)_options.FramesInFlightMax / 2;
 
-    /// <summary>Retransmits the requested frames that this node has, and returns the bytes sent. Requests that it cannot serve stay on the token.</summary>
+    /// <summary>
+    /// Retransmits the requested frames that this node has, and returns the bytes sent. Requests that it cannot serve stay on the token.
+    /// </summary>
     private int ServeRetransmitRequests(ITotemEffects effects)
     {
         if (_token.RetransmitRequestCount == 0) return 0;
@@ -208,7 +222,9 @@ public sealed partial class TotemNode
         first = Seq.None;
     }
 
-    /// <summary>Adds retransmission requests for the frames that this node lacks, up to the request limit, unless the token already requests them.</summary>
+    /// <summary>
+    /// Adds retransmission requests for the frames that this node lacks, up to the request limit, unless the token already requests them.
+    /// </summary>
     private void RequestMissingFrames()
     {
         var window = TokenWindow;
@@ -226,13 +242,17 @@ public sealed partial class TotemNode
         for (var i = 0; i < _token.RetransmitRequestCount; i++)
         {
             var requested = _token.GetRetransmitRequest(i);
-            if (requested.First <= range.First && requested.First.Value + (ulong)requested.Count >= range.First.Value + (ulong)range.Count) return true;
+            if (requested.First <= range.First && requested.First.Value + (ulong)requested.Count >= range.First.Value + (ulong)range.Count)
+                return true;
         }
 
         return false;
     }
 
-    /// <summary>Sequences, stores and multicasts new frames, and returns their total size. Frames that may be sent after the token are left for <see cref="SendPostTokenFrames"/>.</summary>
+    /// <summary>
+    /// Sequences, stores and multicasts new frames, and returns their total size. Frames that may be sent after the token are left for
+    /// <see cref="SendPostTokenFrames"/>.
+    /// </summary>
     private int SendNewFrames(int allowance, ref Seq tail, ITotemEffects effects)
     {
         var sent = 0;
@@ -265,7 +285,8 @@ public sealed partial class TotemNode
         // Leave space for the additional header that encapsulates the frame during recovery.
         var limit = Math.Min(_frameBytes, FrameBytesMax) - DataFrame.HeaderBytes;
         var buffer = _framePool.Rent(limit);
-        var body = _sendQueue.PackIntoFrame(buffer.Bytes.AsSpan(DataFrame.HeaderBytes, limit - DataFrame.HeaderBytes), out var firstCounter, out var isSafe);
+        var body = _sendQueue.PackIntoFrame(
+            buffer.Bytes.AsSpan(DataFrame.HeaderBytes, limit - DataFrame.HeaderBytes), out var firstCounter, out var isSafe);
         _token.Seq = _token.Seq.Next;
         DataFrame.WriteHeader(buffer.Bytes, isSafe ? DataFrame.SafeFlag : (byte)0, _options.Self, _ring, _token.Seq, firstCounter);
         _window.AddOwnedBuffer(_token.Seq, buffer, DataFrame.HeaderBytes + body);
@@ -274,7 +295,10 @@ public sealed partial class TotemNode
         return DataFrame.HeaderBytes + body;
     }
 
-    /// <summary>Applies the aru rule of TOCS'95: a node that lacks frames lowers the token's aru to its own, and only that node raises it again. A local frame counts as received only after it has been sent.</summary>
+    /// <summary>
+    /// Applies the aru rule of TOCS'95: a node that lacks frames lowers the token's aru to its own, and only that node raises it again. A
+    /// local frame counts as received only after it has been sent.
+    /// </summary>
     private void UpdateAru(Seq tail)
     {
         var aru = TokenWindow.Aru;
@@ -299,7 +323,8 @@ public sealed partial class TotemNode
         _passedAt = now;
 
         // Another node is about to hold this token, so the retransmission timeout must include the hold time.
-        var isHeldNext = State == TotemState.Operational && _token.IdleRotations >= IdleRotationsToHold - 1 && _token.LastSender != _options.Self;
+        var isHeldNext = State == TotemState.Operational && _token.IdleRotations >= IdleRotationsToHold - 1
+            && _token.LastSender != _options.Self;
         SendStoredToken(now + (isHeldNext ? (IdleTokenHoldTime * 1.1) + _tokenRetransmitDelay : _tokenRetransmitDelay), effects);
     }
 
@@ -328,7 +353,9 @@ public sealed partial class TotemNode
         if (State == TotemState.Gather) return;
         Counters.TokensResent++;
         SendStoredToken(now + _tokenRetransmitDelay, effects);
-        _tokenRetransmitDelay = _tokenRetransmitDelay * 1.5 < TokenRetransmitDelayMax ? _tokenRetransmitDelay * 1.5 : TokenRetransmitDelayMax;
+        _tokenRetransmitDelay = _tokenRetransmitDelay * 1.5 < TokenRetransmitDelayMax
+            ? _tokenRetransmitDelay * 1.5
+            : TokenRetransmitDelayMax;
     }
 
     private void OnTokenLoss(Instant now, ITotemEffects effects)
@@ -344,8 +371,10 @@ public sealed partial class TotemNode
         EnterGather(now, reason, null, effects);
     }
 
-    /// <summary>Updates the rotation time estimate from rotations in which no node held the token. The estimate falls immediately but rises slowly, so that a rotation delayed
-    /// by a lost token does not lengthen the next retransmission timeout.</summary>
+    /// <summary>
+    /// Updates the rotation time estimate from rotations in which no node held the token. The estimate falls immediately but rises slowly,
+    /// so that a rotation delayed by a lost token does not lengthen the next retransmission timeout.
+    /// </summary>
     private void MeasureRotationTime(Instant now)
     {
         var rotation = now - _lastTokenAt;
@@ -359,7 +388,10 @@ public sealed partial class TotemNode
         Counters.LastRotationNanoseconds = rotation.Ticks * 100;
     }
 
-    /// <summary>Enters Gather and returns true if another member has kept the aru from advancing for too long. The other members make this decision, not the failing one (deviation D9).</summary>
+    /// <summary>
+    /// Enters Gather and returns true if another member has kept the aru from advancing for too long. The other members make this decision,
+    /// not the failing one (deviation D9).
+    /// </summary>
     private bool GatherIfMemberFailsToReceive(Instant now, ITotemEffects effects)
     {
         if (_token.AruNode == default || _token.Aru != _stuckAru || _stuckSince == default)
@@ -374,12 +406,17 @@ public sealed partial class TotemNode
         return true;
     }
 
-    /// <summary>On entering Gather for any reason, excludes a member that has blocked the aru. Every member that saw the blockage must exclude the same node, or the clique rule could drop a healthy member that detected it instead.</summary>
+    /// <summary>
+    /// On entering Gather for any reason, excludes a member that has blocked the aru. Every member that saw the blockage must exclude the
+    /// same node, or the clique rule could drop a healthy member that detected it instead.
+    /// </summary>
     private void ExcludeMemberFailingToReceive(Instant now, ITotemEffects effects)
     {
         var (since, node) = (_stuckSince, _token.AruNode);
         _stuckSince = default;
-        if (State is not (TotemState.Operational or TotemState.Recovery) || since == default || _lastTokenAt - since < FailToReceiveTimeout - _options.TokenTimeout) return;
+        if (State is not (TotemState.Operational or TotemState.Recovery) || since == default
+            || _lastTokenAt - since < FailToReceiveTimeout - _options.TokenTimeout)
+            return;
         if (node == default || node == _options.Self || !_nodes.TryGetPosition(node, out var peer)) return;
         effects.LogEvent(new TotemLogEvent.FailedToReceive(node, _token.Aru));
         _peers[peer].IsFailed = true;

@@ -2,10 +2,13 @@ using Membership.Links;
 
 namespace Membership.Totem;
 
-/// <summary>One node's instance of the Totem single-ring protocol, which totally orders messages and installs membership views. It performs no I/O.</summary>
+/// <summary>
+/// One node's instance of the Totem single-ring protocol, which totally orders messages and installs membership views. It performs no I/O.
+/// </summary>
 /// <remarks>
-/// Single-threaded and deterministic. Implements TOCS'95 with the deviations in docs/protocol/deviations.md. The inputs are authenticated packets, peer
-/// state from the link layer, ticks, submitted messages and completed reservations. The outputs are calls on <see cref="ITotemEffects"/>.
+/// Single-threaded and deterministic. Implements TOCS'95 with the deviations in docs/protocol/deviations.md. The inputs are authenticated
+/// packets, peer state from the link layer, ticks, submitted messages and completed reservations. The outputs are calls on
+/// <see cref="ITotemEffects"/>.
 /// </remarks>
 public sealed partial class TotemNode
 {
@@ -21,7 +24,8 @@ public sealed partial class TotemNode
     private MembershipCliqueFinder _cliqueFinder;
     private readonly byte[] _packet = new byte[Math.Max(CommitToken.BytesMax, JoinMessage.BytesMax)];
 
-    // The last installed ring. Its members and their incarnations are fixed, but its window keeps receiving frames while the next ring forms.
+    // The last installed ring. Its members and their incarnations are fixed, but its window keeps receiving frames while the next ring
+    // forms.
     private RingId _ring;
     private View? _view;
     private NodeSet _members;
@@ -140,22 +144,36 @@ public sealed partial class TotemNode
         CheckInvariants();
     }
 
-    /// <summary>Queues a message to be ordered at the next token visit. Call <see cref="FlushSubmittedMessages"/> after each batch of submits.</summary>
-    public SubmitResult Submit(ReadOnlySpan<byte> payload, DeliveryLevel level, byte service, LatencyHint latencyHint = LatencyHint.AnyMemberWaits) => Submit([], payload, level, service, latencyHint);
+    /// <summary>
+    /// Queues a message to be ordered at the next token visit. Call <see cref="FlushSubmittedMessages"/> after each batch of submits.
+    /// </summary>
+    public SubmitResult Submit(
+        ReadOnlySpan<byte> payload, DeliveryLevel level, byte service, LatencyHint latencyHint = LatencyHint.AnyMemberWaits) =>
+        Submit([], payload, level, service, latencyHint);
 
     /// <summary>Queues a message with an upper-layer header of at most <see cref="TotemOptions.HeaderBytesMax"/> bytes.</summary>
-    public SubmitResult Submit(ReadOnlySpan<byte> header, ReadOnlySpan<byte> payload, DeliveryLevel level, byte service, LatencyHint latencyHint = LatencyHint.AnyMemberWaits) =>
+    public SubmitResult Submit(
+        ReadOnlySpan<byte> header,
+        ReadOnlySpan<byte> payload,
+        DeliveryLevel level,
+        byte service,
+        LatencyHint latencyHint = LatencyHint.AnyMemberWaits) =>
         Submit(header, payload, level, service, latencyHint, _options.MessageBytesMax);
 
-    /// <summary>Queues a message that the cluster needs in order to form. Its size limit is <see cref="TotemOptions.StateExchangeBytesMax"/>.</summary>
-    public SubmitResult SubmitStateExchangeMessage(ReadOnlySpan<byte> payload, DeliveryLevel level, byte service, LatencyHint latencyHint) =>
+    /// <summary>
+    /// Queues a message that the cluster needs in order to form. Its size limit is <see cref="TotemOptions.StateExchangeBytesMax"/>.
+    /// </summary>
+    public SubmitResult SubmitStateExchangeMessage(
+        ReadOnlySpan<byte> payload, DeliveryLevel level, byte service, LatencyHint latencyHint) =>
         Submit([], payload, level, service, latencyHint, TotemOptions.StateExchangeBytesMax);
 
-    private SubmitResult Submit(ReadOnlySpan<byte> header, ReadOnlySpan<byte> payload, DeliveryLevel level, byte service, LatencyHint latencyHint, int bytesMax)
+    private SubmitResult Submit(
+        ReadOnlySpan<byte> header, ReadOnlySpan<byte> payload, DeliveryLevel level, byte service, LatencyHint latencyHint, int bytesMax)
     {
         if (!IsRunning || _isLeaving) return new SubmitResult(SubmitStatus.NotRunning, 0);
         if (payload.Length > bytesMax) return new SubmitResult(SubmitStatus.TooLarge, 0);
-        if (!_sendQueue.TryAdd(_lastMessageCounter + 1, level, service, header, payload)) return new SubmitResult(SubmitStatus.QueueFull, 0);
+        if (!_sendQueue.TryAdd(_lastMessageCounter + 1, level, service, header, payload))
+            return new SubmitResult(SubmitStatus.QueueFull, 0);
         _lastMessageCounter++;
         if (latencyHint != LatencyHint.NoMemberWaits) _lastAwaitedCounter = _lastMessageCounter;
         if (latencyHint == LatencyHint.AnyMemberWaits) _lastRemotelyAwaitedCounter = _lastMessageCounter;
@@ -184,7 +202,8 @@ public sealed partial class TotemNode
     public ulong HighestRingSequence => _ringSequenceMax;
 
     /// <summary>Ensures that all later rings have a higher sequence number than the given one, even after a restart.</summary>
-    public void RaiseRingSequence(ulong sequence, ITotemEffects effects) => ObserveRingSequence(Math.Min(sequence, RingSequenceLimit), effects);
+    public void RaiseRingSequence(ulong sequence, ITotemEffects effects) =>
+        ObserveRingSequence(Math.Min(sequence, RingSequenceLimit), effects);
 
     /// <summary>Handles a stall of this node. After a long stall its view may be outdated, so it enters Gather (deviation D15).</summary>
     public void OnStall(Instant now, TimeSpan stall, bool isLong, ITotemEffects effects)
@@ -195,10 +214,14 @@ public sealed partial class TotemNode
         if (isLong && !_isLeaving) EnterGather(now, GatherReason.OwnStall, null, effects);
     }
 
-    /// <summary>Forces a new ring. Used when the other members must stop relying on information from this ring and a message would not reach them in time.</summary>
+    /// <summary>
+    /// Forces a new ring. Used when the other members must stop relying on information from this ring and a message would not reach them in
+    /// time.
+    /// </summary>
     public void ForceNewRing(Instant now, ITotemEffects effects)
     {
-        if (IsRunning && !HasSentLeave && !_isLeaving && State == TotemState.Operational) EnterGather(now, GatherReason.Unheard, null, effects);
+        if (IsRunning && !HasSentLeave && !_isLeaving && State == TotemState.Operational)
+            EnterGather(now, GatherReason.Unheard, null, effects);
     }
 
     /// <summary>Sets the size of the largest packet that fits in one datagram.</summary>
@@ -210,7 +233,9 @@ public sealed partial class TotemNode
     /// <summary>The maximum frame size in bytes. Larger frames would not fit in the pool's buffers.</summary>
     private const int FrameBytesMax = 60_000;
 
-    /// <summary>The number of ring sequence numbers reserved on disk at a time. The next block is requested when half a block remains.</summary>
+    /// <summary>
+    /// The number of ring sequence numbers reserved on disk at a time. The next block is requested when half a block remains.
+    /// </summary>
     public const ulong RingSequenceBlockSize = 1024;
 
     private void EnsureRingSequenceReserved(ITotemEffects effects)
@@ -238,7 +263,8 @@ public sealed partial class TotemNode
         if (State == to) return;
         var from = State;
         State = to;
-        effects.LogEvent(new TotemLogEvent.StateChanged(from, to, to == TotemState.Commit || to == TotemState.Recovery ? _commitToken.Ring : _ring));
+        effects.LogEvent(
+            new TotemLogEvent.StateChanged(from, to, to == TotemState.Commit || to == TotemState.Recovery ? _commitToken.Ring : _ring));
     }
 
     private int Successor(NodeSet members)
@@ -256,7 +282,9 @@ public sealed partial class TotemNode
 
     private void CheckInvariants()
     {
-        Invariant.Holds(_window.Aru <= _window.HighestSeq && _window.ReleasedSeq <= _window.DeliveredSeq, "TOTEM-4", $"aru {_window.Aru}, high {_window.HighestSeq}, released {_window.ReleasedSeq}, delivered {_window.DeliveredSeq}");
+        Invariant.Holds(
+            _window.Aru <= _window.HighestSeq && _window.ReleasedSeq <= _window.DeliveredSeq, "TOTEM-4",
+            $"aru {_window.Aru}, high {_window.HighestSeq}, released {_window.ReleasedSeq}, delivered {_window.DeliveredSeq}");
         if (State != TotemState.Operational) return;
         Invariant.Holds(_members.Contains(_self) && _view is not null, "TOTEM-5", $"node {_self} of {_members.Count} members");
         Invariant.Holds(_window.DeliveredSeq <= _window.Aru, "TOTEM-6", $"delivered {_window.DeliveredSeq}, aru {_window.Aru}");

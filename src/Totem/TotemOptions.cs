@@ -11,16 +11,25 @@ public sealed record TotemOptions
     /// <summary>This node's id.</summary>
     public required NodeId Self { get; init; }
 
-    /// <summary>The votes of each node by table position, used only as weights to choose between cliques. Missing entries default to 1.</summary>
+    /// <summary>
+    /// The votes of each node by table position, used only as weights to choose between cliques. Missing entries default to 1.
+    /// </summary>
     public IReadOnlyList<ulong> Votes { get; init; } = [];
 
-    /// <summary>The token loss timeout, after which the node abandons the ring and enters Gather. The default is 1 s (profile lan).</summary>
+    /// <summary>
+    /// The token loss timeout, after which the node abandons the ring and enters Gather. The default is 1 s (profile lan).
+    /// </summary>
     public TimeSpan TokenTimeout { get; init; } = TimeSpan.FromMilliseconds(1000);
 
-    /// <summary>The consensus timeout, after which nodes that have not agreed are excluded. The default is 1.2 times the token timeout.</summary>
+    /// <summary>
+    /// The consensus timeout, after which nodes that have not agreed are excluded. The default is 1.2 times the token timeout.
+    /// </summary>
     public TimeSpan ConsensusTimeout { get; init; } = TimeSpan.FromMilliseconds(1200);
 
-    /// <summary>The time after which a silent link is marked down. An idle token is passed on after a third of this time, or a sixth while leases are in use.</summary>
+    /// <summary>
+    /// The time after which a silent link is marked down. An idle token is passed on after a third of this time, or a sixth while leases
+    /// are in use.
+    /// </summary>
     public TimeSpan LinkDownTimeout { get; init; } = TimeSpan.FromMilliseconds(600);
 
     /// <summary>The interval at which Join messages are retransmitted in the Gather state.</summary>
@@ -35,7 +44,9 @@ public sealed record TotemOptions
     /// <summary>The maximum message size in bytes.</summary>
     public int MessageBytesMax { get; init; } = 16 * 1024 * 1024;
 
-    /// <summary>The capacity of the send queue in bytes. Further messages are rejected, but an empty queue accepts any single message.</summary>
+    /// <summary>
+    /// The capacity of the send queue in bytes. Further messages are rejected, but an empty queue accepts any single message.
+    /// </summary>
     public int SendQueueBytesMax { get; init; } = 32 * 1024 * 1024;
 
     /// <summary>The flow control window: the number of bytes that all members together may multicast in one token rotation.</summary>
@@ -44,7 +55,10 @@ public sealed record TotemOptions
     /// <summary>The maximum number of bytes that one member may multicast in one token visit.</summary>
     public int BytesPerTokenVisitMax { get; init; } = 192 * 1024;
 
-    /// <summary>The number of bytes per visit that may be multicast after the token has been forwarded (Accelerated Ring). Zero selects classic Totem.</summary>
+    /// <summary>
+    /// The number of bytes per visit that may be multicast after the token has been forwarded (Accelerated Ring). Zero selects classic
+    /// Totem.
+    /// </summary>
     public int PostTokenBytes { get; init; }
 
     /// <summary>The maximum number of frames that are in flight and not yet stable. Must be a power of two.</summary>

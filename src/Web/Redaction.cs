@@ -4,7 +4,9 @@ namespace Membership.Web;
 
 /// <summary>Removes details that unauthenticated readers may see only if <c>api.page_shows</c> is set to <c>reasons</c>.</summary>
 /// <remarks>
-/// Problem and event texts can quote program output, fence device addresses and the configuration file. Only the kinds in the allow lists keep their text, so a new kind, or one that only a newer node knows, is redacted by default. Add a kind only if none of its texts quotes such data.
+/// Problem and event texts can quote program output, fence device addresses and the configuration file. Only the kinds in the allow lists
+/// keep their text, so a new kind, or one that only a newer node knows, is redacted by default. Add a kind only if none of its texts quotes
+/// such data.
 /// </remarks>
 public static class Redaction
 {
@@ -17,9 +19,12 @@ public static class Redaction
         "restart-needed", "upgrade", "versions", "fault-injection", "report-unreadable",
     ];
 
-    private static readonly HashSet<string> PublicEventKinds = ["start", "stop", "view", "quorum", "no-quorum", "link", "resource", "machine"];
+    private static readonly HashSet<string> PublicEventKinds =
+        ["start", "stop", "view", "quorum", "no-quorum", "link", "resource", "machine"];
 
-    /// <summary>Returns the problem unchanged if its kind is public. Otherwise returns a copy that states only its kind and subject.</summary>
+    /// <summary>
+    /// Returns the problem unchanged if its kind is public. Otherwise returns a copy that states only its kind and subject.
+    /// </summary>
     public static Problem Redact(Problem problem)
     {
         var kind = problem.Id.Split(':')[0];
@@ -36,7 +41,9 @@ public static class Redaction
         };
     }
 
-    /// <summary>Returns a copy of a history event without its reason. The text is replaced by a generic one unless the event's kind is public.</summary>
+    /// <summary>
+    /// Returns a copy of a history event without its reason. The text is replaced by a generic one unless the event's kind is public.
+    /// </summary>
     public static HistoryEvent Redact(HistoryEvent historyEvent) => new(historyEvent)
     {
         Reason = "",

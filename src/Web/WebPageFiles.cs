@@ -6,7 +6,8 @@ namespace Membership.Web;
 public static class WebPageFiles
 {
     /// <summary>The Content-Security-Policy header of the page, which limits what the browser may load and connect to.</summary>
-    public const string ContentSecurityPolicy = "default-src 'none'; script-src 'self'; style-src 'self'; connect-src 'self'; base-uri 'none'; form-action 'none'; frame-ancestors 'none'; require-trusted-types-for 'script'";
+    public const string ContentSecurityPolicy =
+        "default-src 'none'; script-src 'self'; style-src 'self'; connect-src 'self'; base-uri 'none'; form-action 'none'; frame-ancestors 'none'; require-trusted-types-for 'script'";
 
     /// <summary>The maximum number of history events that the page shows.</summary>
     public const uint HistoryEventsMax = 60;
@@ -22,7 +23,8 @@ public static class WebPageFiles
 
     private static string ReadEmbeddedFile(string file)
     {
-        using var stream = Assembly.GetExecutingAssembly().GetManifestResourceStream($"Membership.Web.{file}")!;   // not null: the file is an embedded resource
+        // Not null: the file is an embedded resource.
+        using var stream = Assembly.GetExecutingAssembly().GetManifestResourceStream($"Membership.Web.{file}")!;
         using var reader = new StreamReader(stream);
         return reader.ReadToEnd();
     }

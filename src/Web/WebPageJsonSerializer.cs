@@ -5,11 +5,17 @@ using Membership.V1;
 
 namespace Membership.Web;
 
-/// <summary>Serializes cluster state to JSON for the web page. Durations are serialized separately, so that the snapshot of an idle cluster does not change.</summary>
-/// <param name="showsReasons">True to include messages that may quote program output and fence devices. Otherwise <see cref="Redaction"/> applies.</param>
+/// <summary>
+/// Serializes cluster state to JSON for the web page. Durations are serialized separately, so that the snapshot of an idle cluster does not
+/// change.
+/// </summary>
+/// <param name="showsReasons">
+/// True to include messages that may quote program output and fence devices. Otherwise <see cref="Redaction"/> applies.
+/// </param>
 public sealed class WebPageJsonSerializer(bool showsReasons)
 {
-    private static readonly JsonSerializerOptions SerializerOptions = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };   // relaxed escaping is safe: the page parses the JSON and inserts values only as text
+    // Relaxed escaping is safe: the page parses the JSON and inserts values only as text.
+    private static readonly JsonSerializerOptions SerializerOptions = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
 
     /// <summary>Serializes a snapshot of the cluster, without durations.</summary>
     public string SerializeSnapshot(GetStatusResponse status, ResourceTable resources, V1.Quorum? quorum)
@@ -56,7 +62,8 @@ public sealed class WebPageJsonSerializer(bool showsReasons)
     public static string SerializeDurations(GetStatusResponse status, TimeSpan age, DateTimeOffset now) => new JsonObject
     {
         ["now"] = now.ToUnixTimeMilliseconds(),
-        ["since_ms"] = new JsonObject(status.Nodes.Select(node => KeyValuePair.Create(node.Name, (JsonNode?)(node.SinceMs + (long)age.TotalMilliseconds)))),
+        ["since_ms"] = new JsonObject(
+            status.Nodes.Select(node => KeyValuePair.Create(node.Name, (JsonNode?)(node.SinceMs + (long)age.TotalMilliseconds)))),
     }.ToJsonString(SerializerOptions);
 
     /// <summary>Serializes the result of a what-if simulation.</summary>
@@ -91,8 +98,13 @@ public sealed class WebPageJsonSerializer(bool showsReasons)
 
     private static JsonArray ToJsonArray<T>(IEnumerable<T> items, Func<T, JsonNode?> convert) => new([.. items.Select(convert)]);
 
-    /// <summary>Returns whether the page highlights an event as a failure: a lost or fenced node, lost quorum, or a resource that is down.</summary>
-    /// <remarks>An event's id ends with a code: "lost" or "left" for departed members, and the new state for a resource. Every release writes these codes.</remarks>
+    /// <summary>
+    /// Returns whether the page highlights an event as a failure: a lost or fenced node, lost quorum, or a resource that is down.
+    /// </summary>
+    /// <remarks>
+    /// An event's id ends with a code: "lost" or "left" for departed members, and the new state for a resource. Every release writes these
+    /// codes.
+    /// </remarks>
     private static bool IsFailure(HistoryEvent historyEvent) => (historyEvent.Kind, historyEvent.Id.Split(' ')[^1])
         is ("no-quorum" or "machine", _) or ("view", "lost") or ("resource", "Failed" or "Blocked");
 
@@ -122,7 +134,10 @@ public sealed class WebPageJsonSerializer(bool showsReasons)
         ["absence"] = node.Absence,
         ["standby"] = resourceNode?.Standby ?? false,
         ["confirmed_down"] = resourceNode?.ConfirmedDown ?? false,
-        ["links"] = new JsonObject(node.Links.Select(static link => KeyValuePair.Create(link.Name, (JsonNode?)(link.State switch { LinkState.Up => "up", LinkState.OneWay => "one-way", _ => "down" })))),
+        ["links"] = new JsonObject(
+            node.Links.Select(static link =>
+                KeyValuePair.Create(
+                    link.Name, (JsonNode?)(link.State switch { LinkState.Up => "up", LinkState.OneWay => "one-way", _ => "down" })))),
     };
 
     private JsonObject ToJson(ResourceStatus resource) => new()

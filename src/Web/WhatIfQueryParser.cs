@@ -3,11 +3,14 @@ using Membership.V1;
 
 namespace Membership.Web;
 
-/// <summary>Parses a what-if scenario from the page's query string, such as <c>power=1</c>, <c>cable=2/A</c> or <c>move=web/3</c>.</summary>
+/// <summary>
+/// Parses a what-if scenario from the page's query string, such as <c>power=1</c>, <c>cable=2/A</c> or <c>move=web/3</c>.
+/// </summary>
 public static class WhatIfQueryParser
 {
     /// <summary>Converts query parameters to a simulation request. Invalid parameters are ignored.</summary>
-    public static SimulateRequest Parse(IEnumerable<(string What, string Value)> query) => new() { Suppositions = { query.Select(static each => Parse(each.What, each.Value)).OfType<Supposition>() } };
+    public static SimulateRequest Parse(IEnumerable<(string What, string Value)> query) =>
+        new() { Suppositions = { query.Select(static each => Parse(each.What, each.Value)).OfType<Supposition>() } };
 
     private static Supposition? Parse(string key, string value)
     {
@@ -19,8 +22,10 @@ public static class WhatIfQueryParser
             ("back", 1) => new Supposition { Back = node },
             ("standby", 1) => new Supposition { Standby = new SetNodeStandbyRequest { Node = node, Standby = true } },
             ("online", 1) => new Supposition { Standby = new SetNodeStandbyRequest { Node = node } },
-            ("cable", 2) when uint.TryParse(parts[0], NumberStyles.None, CultureInfo.InvariantCulture, out var linkNode) => new Supposition { Cable = new SupposedCable { Node = linkNode, Link = parts[1] } },
-            ("move", 2) => new Supposition { Act = new ActOnResourceRequest { Name = parts[0], Action = ResourceAction.Move, Node = node } },
+            ("cable", 2) when uint.TryParse(parts[0], NumberStyles.None, CultureInfo.InvariantCulture, out var linkNode) =>
+                new Supposition { Cable = new SupposedCable { Node = linkNode, Link = parts[1] } },
+            ("move", 2) =>
+                new Supposition { Act = new ActOnResourceRequest { Name = parts[0], Action = ResourceAction.Move, Node = node } },
             ("stop", 1) => new Supposition { Act = new ActOnResourceRequest { Name = value, Action = ResourceAction.Stop } },
             ("start", 1) => new Supposition { Act = new ActOnResourceRequest { Name = value, Action = ResourceAction.Start } },
             _ => null,

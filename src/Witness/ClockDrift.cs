@@ -10,6 +10,8 @@ public static class ClockDrift
     /// <summary>Returns how long to wait on this clock to be sure that <paramref name="span"/> has elapsed on every other clock.</summary>
     public static TimeSpan AddMargin(TimeSpan span) => span * MaxRateRatio;
 
-    /// <summary>Returns the longest duration on this clock that is sure to end before <paramref name="span"/> has elapsed on another clock.</summary>
+    /// <summary>
+    /// Returns the longest duration on this clock that is sure to end before <paramref name="span"/> has elapsed on another clock.
+    /// </summary>
     public static TimeSpan RemoveMargin(TimeSpan span) => span / MaxRateRatio;
 }

@@ -4,11 +4,24 @@ using Membership.Totem;
 
 namespace Membership.Witness;
 
-/// <summary>The first message of a session: the node's identity and the cluster's witness settings. All nodes send the same settings, except during a configuration change.</summary>
+/// <summary>
+/// The first message of a session: the node's identity and the cluster's witness settings. All nodes send the same settings, except during
+/// a configuration change.
+/// </summary>
 public sealed record WitnessSessionHello(
-    NodeId Node, ulong Incarnation, string Digest, WitnessAlgorithm Algorithm, ulong Votes, WitnessTieBreaker TieBreaker, TimeSpan Lease, TimeSpan Settle)
+    NodeId Node,
+    ulong Incarnation,
+    string Digest,
+    WitnessAlgorithm Algorithm,
+    ulong Votes,
+    WitnessTieBreaker TieBreaker,
+    TimeSpan Lease,
+    TimeSpan Settle)
 {
-    /// <summary>The typical time to detect a silent node. Older daemons do not send it; the default is its share of the settling time in every timing profile.</summary>
+    /// <summary>
+    /// The typical time to detect a silent node. Older daemons do not send it; the default is its share of the settling time in every
+    /// timing profile.
+    /// </summary>
     public TimeSpan LinkDownTimeout { get; init; } = Settle * 3 / 11;
 
     /// <summary>True if the node's reports include its voting configuration number. Those of older daemons do not.</summary>
@@ -29,7 +42,8 @@ public enum VoteDecision
 }
 
 /// <summary>The witness's response to one session's latest report.</summary>
-public sealed record WitnessSessionResponse(ulong Session, ulong Number, RingId Ring, VoteDecision Verdict, ulong Epoch, TimeSpan Lease, TimeSpan Hold, string Reason)
+public sealed record WitnessSessionResponse(
+    ulong Session, ulong Number, RingId Ring, VoteDecision Verdict, ulong Epoch, TimeSpan Lease, TimeSpan Hold, string Reason)
 {
     /// <summary>For a grant, the lowest era that the partition's replicated tables may use.</summary>
     public ulong Era { get; init; }
@@ -54,14 +68,19 @@ public sealed record PersistedWitnessGrant(ulong Epoch, RingId Ring, IReadOnlyLi
     /// <summary>The highest voting configuration number that any node has reported; 0 if none.</summary>
     public ulong VotingNumber { get; init; }
 
-    /// <summary>The settling time, within which the members of a view detect a failed member; zero in records of an older witness.</summary>
+    /// <summary>
+    /// The settling time, within which the members of a view detect a failed member; zero in records of an older witness.
+    /// </summary>
     public TimeSpan SettleTime { get; init; }
 
     /// <summary>For each known node, the number of the latest grant to a ring without that node.</summary>
     public IReadOnlyDictionary<NodeId, ulong> LastGrantWithoutNode { get; init; } = new Dictionary<NodeId, ulong>();
 }
 
-/// <summary>The witness's state for one cluster: sessions, reports and leases. Decides with <see cref="WitnessVoteRule"/>. Single-threaded; performs no I/O.</summary>
+/// <summary>
+/// The witness's state for one cluster: sessions, reports and leases. Decides with <see cref="WitnessVoteRule"/>. Single-threaded; performs
+/// no I/O.
+/// </summary>
 public sealed class WitnessClusterState
 {
     /// <summary>The maximum number of sessions for one cluster.</summary>
@@ -70,13 +89,19 @@ public sealed class WitnessClusterState
     /// <summary>The highest grant number accepted from a node. A higher one is implausible and is ignored.</summary>
     private const ulong GrantNumberMax = 1UL << 62;
 
-    /// <summary>The number of eras to skip with each grant. A partition starts an era each time it regains quorum within a view, and may not have reported those yet.</summary>
+    /// <summary>
+    /// The number of eras to skip with each grant. A partition starts an era each time it regains quorum within a view, and may not have
+    /// reported those yet.
+    /// </summary>
     private const ulong ErasSkippedPerGrant = 16;
 
     /// <summary>The highest era accepted from a node. No real cluster reaches it.</summary>
     private const ulong EraMax = 1UL << 31;
 
-    /// <summary>The highest configuration number accepted from a node: 2^31 grants, shifted past the per-grant change counter. No real cluster reaches it.</summary>
+    /// <summary>
+    /// The highest configuration number accepted from a node: 2^31 grants, shifted past the per-grant change counter. No real cluster
+    /// reaches it.
+    /// </summary>
     private const ulong VotingNumberMax = 1UL << (31 + VotingConfiguration.GrantNumberShift);
 
     private readonly SortedDictionary<NodeId, Session> _sessions = [];
@@ -91,7 +116,8 @@ public sealed class WitnessClusterState
     private ulong _votingNumber;   // the highest configuration number reported by a node
     private bool _isInQuietPeriod = true;
     private (TimeSpan Hold, TimeSpan Settle) _quietPeriod;
-    private (TimeSpan Settle, Instant Until) _endedSessionsSettle;   // the longest settling time of ended sessions, and how long it still applies
+    // The longest settling time of ended sessions, and how long it still applies.
+    private (TimeSpan Settle, Instant Until) _endedSessionsSettle;
     private Instant _recheckAt = Instant.Never;
 
     /// <param name="started">The time at which this witness process started.</param>
@@ -101,7 +127,8 @@ public sealed class WitnessClusterState
         _startedAt = started;
         _record = record;
         if (record is null) return;
-        (_highestGrantNumber, _era, _votingNumber, _quietPeriod) = (record.Epoch, record.Era, record.VotingNumber, (record.Hold, record.SettleTime));
+        (_highestGrantNumber, _era, _votingNumber, _quietPeriod) =
+            (record.Epoch, record.Era, record.VotingNumber, (record.Hold, record.SettleTime));
         foreach (var (node, grant) in record.LastGrantWithoutNode) _lastGrantWithoutNode.Add(node, grant);
         if (record.Members.Count == 0) return;
         _currentGrant = new WitnessVoteGrant(record.Ring, record.Members, record.Epoch, record.Era);
@@ -126,16 +153,20 @@ public sealed class WitnessClusterState
         }
     }
 
-    /// <summary>Starts a session for a node, replacing any earlier session of that node. Returns null, or the reason for rejecting it.</summary>
+    /// <summary>
+    /// Starts a session for a node, replacing any earlier session of that node. Returns null, or the reason for rejecting it.
+    /// </summary>
     public string? OpenSession(Instant now, ulong session, WitnessSessionHello hello)
     {
         foreach (var (node, other) in _sessions)
         {
-            if (node == hello.Node || other.Hello.Digest == hello.Digest || (hello.ReportsVotingNumber && other.Hello.ReportsVotingNumber)) continue;
+            if (node == hello.Node || other.Hello.Digest == hello.Digest || (hello.ReportsVotingNumber && other.Hello.ReportsVotingNumber))
+                continue;
             return $"its configuration ({hello.Digest}) differs from that of node {node} ({other.Hello.Digest}); make the files identical and restart the node that had the wrong one";
         }
 
-        if (_sessions.Count >= SessionsMax && !_sessions.ContainsKey(hello.Node)) return $"this cluster has reached the limit of {SessionsMax} sessions";
+        if (_sessions.Count >= SessionsMax && !_sessions.ContainsKey(hello.Node))
+            return $"this cluster has reached the limit of {SessionsMax} sessions";
         EnforceQuietPeriod(hello);
         if (_sessions.TryGetValue(hello.Node, out var older)) EndSession(older);
         _sessions[hello.Node] = new Session(session, hello, now);
@@ -149,7 +180,8 @@ public sealed class WitnessClusterState
         if (number <= from.LastReportNumber) return $"report {number} arrived out of order, after report {from.LastReportNumber}";
         foreach (var other in _sessions.Values)
         {
-            if (other.Report is { } known && known.Ring == report.Ring && !known.Members.Select(m => m.Identity).SequenceEqual(report.Members.Select(m => m.Identity)))
+            if (other.Report is { } known && known.Ring == report.Ring
+                && !known.Members.Select(m => m.Identity).SequenceEqual(report.Members.Select(m => m.Identity)))
                 return $"the members of its view {report.Ring} differ from those reported by node {other.Hello.Node}";
         }
 
@@ -160,7 +192,8 @@ public sealed class WitnessClusterState
         from.Report = report with { Since = from.Report is { } before && before.Ring == report.Ring ? before.Since : now };
         if (report.Era > _era && report.Era <= EraMax) _era = report.Era;
         RecordVotingNumber(report);
-        if (grantEpoch > _highestGrantNumber && grantEpoch <= GrantNumberMax) _highestGrantNumber = grantEpoch; // a witness that lost its disk continues above its earlier grant numbers
+        // A witness that lost its disk continues above its earlier grant numbers.
+        if (grantEpoch > _highestGrantNumber && grantEpoch <= GrantNumberMax) _highestGrantNumber = grantEpoch;
         return null;
     }
 
@@ -182,7 +215,10 @@ public sealed class WitnessClusterState
     /// <summary>Returns true if the session is still the current one of its node.</summary>
     public bool IsSessionCurrent(ulong session) => FindSession(session) is not null;
 
-    /// <summary>Decides which ring gets the votes and returns the responses. <paramref name="record"/> must be persisted before they are sent; it is null if nothing changed.</summary>
+    /// <summary>
+    /// Decides which ring gets the votes and returns the responses. <paramref name="record"/> must be persisted before they are sent; it is
+    /// null if nothing changed.
+    /// </summary>
     public IReadOnlyList<WitnessSessionResponse> Evaluate(Instant now, out PersistedWitnessGrant? record)
     {
         record = null;
@@ -190,8 +226,10 @@ public sealed class WitnessClusterState
         _outstandingGrants.RemoveAll(response => response.Until <= now);
         _recheckAt = Instant.Never;
         if (_sessions.Count == 0) return [];
-        var newest = _sessions.Values.MaxBy(session => (session.Report?.VotingNumber ?? 0, session.Id))!.Hello; // at least one session exists; their settings differ only during a configuration change
-        WitnessNodeReport[] reports = [.. _sessions.Values.Where(session => session.Report is not null).Select(session => session.Report!)]; // null reports were just filtered out
+        // At least one session exists; their settings differ only during a configuration change.
+        var newest = _sessions.Values.MaxBy(session => (session.Report?.VotingNumber ?? 0, session.Id))!.Hello;
+        // Null reports were just filtered out.
+        WitnessNodeReport[] reports = [.. _sessions.Values.Where(session => session.Report is not null).Select(session => session.Report!)];
         _upToDateRings.RemoveWhere(ring => !reports.Any(report => report.Ring == ring));
         var decision = WitnessVoteRule.Decide(
             new WitnessDecisionInput
@@ -219,26 +257,40 @@ public sealed class WitnessClusterState
         return BuildResponses(decision, settle);
     }
 
-    /// <summary>Returns how long after receiving a report the witness must withhold its votes from other partitions. This is the lease plus the time for the other members to detect that the grant holder has failed, plus the drift margin.</summary>
+    /// <summary>
+    /// Returns how long after receiving a report the witness must withhold its votes from other partitions. This is the lease plus the time
+    /// for the other members to detect that the grant holder has failed, plus the drift margin.
+    /// </summary>
     public static TimeSpan GetVoteWithholdTime(WitnessSessionHello hello) => ClockDrift.AddMargin(hello.Lease + hello.Settle);
 
-    /// <summary>Grants the votes to a ring. With the first grant, the witness does not assure nodes that no earlier grant excluded them, because it may have lost its disk and its earlier grants with it.</summary>
+    /// <summary>
+    /// Grants the votes to a ring. With the first grant, the witness does not assure nodes that no earlier grant excluded them, because it
+    /// may have lost its disk and its earlier grants with it.
+    /// </summary>
     private void GrantVotesTo(RingId ring, IReadOnlyList<WeightedMember> members)
     {
         var before = _currentGrant;
         if (before is not null) TrackMembers(before.Members, before.Epoch);
-        _highestGrantNumber = Math.Max(_highestGrantNumber, _votingNumber >> VotingConfiguration.GrantNumberShift) + 1; // configuration numbers embed the grant numbers of an earlier witness; continue above them
+        // Configuration numbers embed the grant numbers of an earlier witness; continue above them.
+        _highestGrantNumber = Math.Max(_highestGrantNumber, _votingNumber >> VotingConfiguration.GrantNumberShift) + 1;
         _era = Math.Max(_era, Math.Min(ring.Sequence, EraMax)) + ErasSkippedPerGrant;
         _currentGrant = new WitnessVoteGrant(ring, [.. members.Select(member => member.Identity)], _highestGrantNumber, _era);
-        foreach (var node in _lastGrantWithoutNode.Keys.Where(node => _currentGrant.Members.All(member => member.Node != node)).ToArray()) _lastGrantWithoutNode[node] = _highestGrantNumber;
+        foreach (var node in _lastGrantWithoutNode.Keys.Where(node => _currentGrant.Members.All(member => member.Node != node)).ToArray())
+            _lastGrantWithoutNode[node] = _highestGrantNumber;
         if (before is not null) TrackMembers(_currentGrant.Members, _highestGrantNumber);
     }
 
-    /// <summary>Starts tracking the members of a grant. For a node not tracked before, any earlier grant may have excluded it, so the previous grant number is assumed. Above the maximum cluster size, non-members are evicted.</summary>
+    /// <summary>
+    /// Starts tracking the members of a grant. For a node not tracked before, any earlier grant may have excluded it, so the previous grant
+    /// number is assumed. Above the maximum cluster size, non-members are evicted.
+    /// </summary>
     private void TrackMembers(IReadOnlyList<ViewMember> members, ulong epoch)
     {
         foreach (var member in members) _lastGrantWithoutNode.TryAdd(member.Node, epoch - 1);
-        foreach (var node in _lastGrantWithoutNode.Keys.Where(node => members.All(member => member.Node != node)).Take(_lastGrantWithoutNode.Count - NodeTable.NodesMax).ToArray()) _lastGrantWithoutNode.Remove(node);
+        foreach (var node in _lastGrantWithoutNode.Keys.Where(node => members.All(member => member.Node != node))
+            .Take(_lastGrantWithoutNode.Count - NodeTable.NodesMax)
+            .ToArray())
+            _lastGrantWithoutNode.Remove(node);
     }
 
     /// <summary>Returns the record to persist if the responses depend on state that is not yet on disk; otherwise null.</summary>
@@ -252,7 +304,14 @@ public sealed class WitnessClusterState
             (hold, settle) = (Longer(known.Hold, hold), Longer(known.SettleTime, settle)); // nodes may still rely on earlier responses
         }
 
-        return new PersistedWitnessGrant(_currentGrant?.Epoch ?? _highestGrantNumber, _currentGrant?.Ring ?? RingId.None, _currentGrant?.Members ?? [], hold) { Era = _currentGrant?.Era ?? _era, VotingNumber = _votingNumber, SettleTime = settle, LastGrantWithoutNode = new SortedDictionary<NodeId, ulong>(_lastGrantWithoutNode) };
+        return new PersistedWitnessGrant(
+            _currentGrant?.Epoch ?? _highestGrantNumber, _currentGrant?.Ring ?? RingId.None, _currentGrant?.Members ?? [], hold)
+            {
+                Era = _currentGrant?.Era ?? _era,
+                VotingNumber = _votingNumber,
+                SettleTime = settle,
+                LastGrantWithoutNode = new SortedDictionary<NodeId, ulong>(_lastGrantWithoutNode),
+            };
     }
 
     private List<WitnessSessionResponse> BuildResponses(WitnessDecision decision, TimeSpan settle)
@@ -270,7 +329,9 @@ public sealed class WitnessClusterState
             session.Verdict = verdict;
             session.IsAnswered = true;
             var reason = verdict is VoteDecision.Refused ? DescribeRefusal(decision, session, report) : decision.Reason;
-            responses.Add(new WitnessSessionResponse(session.Id, session.LastReportNumber, report.Ring, verdict, verdict is VoteDecision.Granted ? _currentGrant!.Epoch : _highestGrantNumber, session.Hello.Lease, hold, reason)
+            responses.Add(new WitnessSessionResponse(
+                session.Id, session.LastReportNumber, report.Ring, verdict,
+                verdict is VoteDecision.Granted ? _currentGrant!.Epoch : _highestGrantNumber, session.Hello.Lease, hold, reason)
             {
                 Era = verdict is VoteDecision.Granted ? _currentGrant!.Era : 0,
                 VotingNumber = _votingNumber,
@@ -283,14 +344,18 @@ public sealed class WitnessClusterState
 
     private string DescribeRefusal(WitnessDecision decision, Session session, WitnessNodeReport report)
     {
-        if (_votingNumber == 0 || _upToDateRings.Contains(report.Ring)) return decision.Ring is null ? decision.Reason : $"the votes were granted to {decision.Reason}";
+        if (_votingNumber == 0 || _upToDateRings.Contains(report.Ring))
+            return decision.Ring is null ? decision.Reason : $"the votes were granted to {decision.Reason}";
         var names = WitnessVoteRule.FormatNodes(report.Members.Select(member => member.Node));
         return session.Hello.ReportsVotingNumber
             ? $"this partition ({names}) has an outdated configuration; it gets the votes after it has been in contact with a node that has the newer configuration (number {_votingNumber}), or after `mbr quorum set-expected`"
             : $"this partition ({names}) runs an older version that does not report its configuration number; it gets the votes after it has been in contact with a node that has the latest configuration (number {_votingNumber}), or after an upgrade";
     }
 
-    /// <summary>Records a grant that a node may rely on until the given time. If the node now requests a shorter lease, the later expiry still applies.</summary>
+    /// <summary>
+    /// Records a grant that a node may rely on until the given time. If the node now requests a shorter lease, the later expiry still
+    /// applies.
+    /// </summary>
     private void RecordOutstandingGrant(NodeId node, WitnessNodeReport report, Instant until)
     {
         foreach (var before in _outstandingGrants)
@@ -302,7 +367,10 @@ public sealed class WitnessClusterState
         _outstandingGrants.Add(new OutstandingGrant(node, report.Ring, [.. report.Members.Select(member => member.Identity)], until));
     }
 
-    /// <summary>Records the configuration number in a report. The whole ring then counts as knowing it, even if the reporting node goes silent, because the other members learned it from that node.</summary>
+    /// <summary>
+    /// Records the configuration number in a report. The whole ring then counts as knowing it, even if the reporting node goes silent,
+    /// because the other members learned it from that node.
+    /// </summary>
     private void RecordVotingNumber(WitnessNodeReport report)
     {
         if (report.VotingNumber > _votingNumber && report.VotingNumber <= VotingNumberMax)
@@ -314,7 +382,10 @@ public sealed class WitnessClusterState
         if (report.VotingNumber >= _votingNumber) _upToDateRings.Add(report.Ring);
     }
 
-    /// <summary>Shortens a node's outstanding grants after it has moved to another ring or released them. The node itself has stopped relying on them, and the other members stop within the settling time.</summary>
+    /// <summary>
+    /// Shortens a node's outstanding grants after it has moved to another ring or released them. The node itself has stopped relying on
+    /// them, and the other members stop within the settling time.
+    /// </summary>
     private void ShortenGrantsAfterLeave(Instant now, NodeId node, WitnessNodeReport? report)
     {
         if (!_sessions.TryGetValue(node, out var session)) return;
@@ -327,15 +398,21 @@ public sealed class WitnessClusterState
         }
     }
 
-    /// <summary>Enforces the quiet period after a witness start. Nodes may still rely on the recorded grant, or on any grant if there is no record. The period follows the longest times that any node has requested.</summary>
+    /// <summary>
+    /// Enforces the quiet period after a witness start. Nodes may still rely on the recorded grant, or on any grant if there is no record.
+    /// The period follows the longest times that any node has requested.
+    /// </summary>
     private void EnforceQuietPeriod(WitnessSessionHello hello)
     {
         if (!_isInQuietPeriod) return;
         var settle = Longer(_quietPeriod.Settle, hello.Settle);
-        _quietPeriod = (Longer(_quietPeriod.Hold, GetVoteWithholdTime(hello with { Settle = settle })), settle); // the settings may have changed, or an older witness recorded too small a margin
+        // The settings may have changed, or an older witness recorded too small a margin.
+        _quietPeriod = (Longer(_quietPeriod.Hold, GetVoteWithholdTime(hello with { Settle = settle })), settle);
         _outstandingGrants.RemoveAll(response => response.Node == default);
-        if (_currentGrant is { } holder) _outstandingGrants.Add(new OutstandingGrant(default, holder.Ring, holder.Members, _startedAt + _quietPeriod.Hold));
-        _outstandingGrants.Add(new OutstandingGrant(default, RingId.None, [], _startedAt + (_currentGrant is null ? _quietPeriod.Hold : ClockDrift.AddMargin(settle))));
+        if (_currentGrant is { } holder)
+            _outstandingGrants.Add(new OutstandingGrant(default, holder.Ring, holder.Members, _startedAt + _quietPeriod.Hold));
+        _outstandingGrants.Add(new OutstandingGrant(
+            default, RingId.None, [], _startedAt + (_currentGrant is null ? _quietPeriod.Hold : ClockDrift.AddMargin(settle))));
     }
 
     private void EndSilentSessions(Instant now)
@@ -344,15 +421,22 @@ public sealed class WitnessClusterState
         foreach (var session in silent) EndSession(session);
     }
 
-    /// <summary>Removes a session but remembers its settling time. Its node and that node's ring may use that time for as long as they rely on its grant.</summary>
+    /// <summary>
+    /// Removes a session but remembers its settling time. Its node and that node's ring may use that time for as long as they rely on its
+    /// grant.
+    /// </summary>
     private void EndSession(Session session)
     {
         _sessions.Remove(session.Hello.Node);
         var until = session.LastReceivedAt + GetVoteWithholdTime(session.Hello);
-        _endedSessionsSettle = (Longer(_endedSessionsSettle.Settle, session.Hello.Settle), until > _endedSessionsSettle.Until ? until : _endedSessionsSettle.Until);
+        _endedSessionsSettle = (Longer(_endedSessionsSettle.Settle, session.Hello.Settle),
+            until > _endedSessionsSettle.Until ? until : _endedSessionsSettle.Until);
     }
 
-    /// <summary>Returns the longest settling time of any current or recently ended session. Within that time, the members of a view detect a failed member.</summary>
+    /// <summary>
+    /// Returns the longest settling time of any current or recently ended session. Within that time, the members of a view detect a failed
+    /// member.
+    /// </summary>
     private TimeSpan LongestSettleTime(Instant now)
     {
         if (_endedSessionsSettle.Until <= now) _endedSessionsSettle = default;

@@ -60,7 +60,10 @@ public sealed record WitnessNodeReport(
     /// <summary>The highest era of the replicated tables that the node knows; 0 if none.</summary>
     public ulong Era { get; init; }
 
-    /// <summary>The highest voting configuration number that the node has persisted. 0 if nothing has ever been changed, or if the daemon is too old to report it.</summary>
+    /// <summary>
+    /// The highest voting configuration number that the node has persisted. 0 if nothing has ever been changed, or if the daemon is too old
+    /// to report it.
+    /// </summary>
     public ulong VotingNumber { get; init; }
 }
 
@@ -90,7 +93,10 @@ public sealed record WitnessDecisionInput
     /// <summary>The settling time, within which the members of a view detect a failed member.</summary>
     public required TimeSpan SettleTime { get; init; }
 
-    /// <summary>How long to wait for the remaining members of a dead ring to report. A live node reports within this time after the others. A host that lost power neither reports nor closes its connection.</summary>
+    /// <summary>
+    /// How long to wait for the remaining members of a dead ring to report. A live node reports within this time after the others. A host
+    /// that lost power neither reports nor closes its connection.
+    /// </summary>
     public required TimeSpan ReportTimeout { get; init; }
 
     /// <summary>The latest report of each node that has a session and has reported, in ascending node order.</summary>
@@ -102,13 +108,18 @@ public sealed record WitnessDecisionInput
     /// <summary>The grants that nodes may still rely on.</summary>
     public IReadOnlyList<OutstandingGrant> OutstandingGrants { get; init; } = [];
 
-    /// <summary>The rings in which a member has the highest voting configuration number known to the witness. Only these are eligible. Null if the configuration has never changed.</summary>
+    /// <summary>
+    /// The rings in which a member has the highest voting configuration number known to the witness. Only these are eligible. Null if the
+    /// configuration has never changed.
+    /// </summary>
     public IReadOnlySet<RingId>? UpToDateRings { get; init; }
 }
 
 /// <summary>The result of <see cref="WitnessVoteRule"/>: which ring gets the votes.</summary>
 /// <param name="Ring">The ring that is granted the votes now; null if none is.</param>
-/// <param name="WaitingRing">The ring that would get the votes but must wait until <paramref name="RecheckAt"/>. Its members keep any current grant until then.</param>
+/// <param name="WaitingRing">
+/// The ring that would get the votes but must wait until <paramref name="RecheckAt"/>. Its members keep any current grant until then.
+/// </param>
 /// <param name="IsAwaitingReports">True if reports are still missing, so no ring is refused yet.</param>
 /// <param name="RecheckAt">The time at which the decision may change without new input.</param>
 /// <param name="Reason">A sentence that explains the decision.</param>

@@ -7,10 +7,10 @@ namespace Membership.Witness;
 
 /// <summary>Decides which partition gets the witness's votes. This is a pure function of the reports of all nodes of a cluster.</summary>
 /// <remarks>
-/// First, find the live rings. A ring is dead if a member has moved to a later ring or restarted.
-/// Second, choose the best live ring by the configured algorithm. A ring with an outdated voting configuration is not eligible, because under the newer one another partition may be quorate without the witness.
-/// Third, wait until every grant to a ring that shares no member incarnation with the chosen one has expired. Two disjoint partitions therefore never hold the votes at the same time.
-/// All members of a ring get the same decision.
+/// First, find the live rings. A ring is dead if a member has moved to a later ring or restarted. Second, choose the best live ring by the
+/// configured algorithm. A ring with an outdated voting configuration is not eligible, because under the newer one another partition may be
+/// quorate without the witness. Third, wait until every grant to a ring that shares no member incarnation with the chosen one has expired.
+/// Two disjoint partitions therefore never hold the votes at the same time. All members of a ring get the same decision.
 /// </remarks>
 public static class WitnessVoteRule
 {
@@ -26,10 +26,13 @@ public static class WitnessVoteRule
             return new WitnessDecision(null, null, false, Instant.Never, why);
         }
 
-        return WaitForEarlierGrants(snapshot, best, now) ?? new WitnessDecision(best.Ring, null, false, Instant.Never, $"{best.Name}: {ExplainChoice(snapshot, live, best)}");
+        return WaitForEarlierGrants(snapshot, best, now)
+            ?? new WitnessDecision(best.Ring, null, false, Instant.Never, $"{best.Name}: {ExplainChoice(snapshot, live, best)}");
     }
 
-    /// <summary>Returns true if the ring is dead, because one of its members has reported a later ring or a different incarnation.</summary>
+    /// <summary>
+    /// Returns true if the ring is dead, because one of its members has reported a later ring or a different incarnation.
+    /// </summary>
     public static bool IsRingDead(IReadOnlyList<WitnessNodeReport> reports, RingId ring, IReadOnlyList<ViewMember> members)
     {
         foreach (var report in reports)
@@ -50,18 +53,23 @@ public static class WitnessVoteRule
         foreach (var ring in snapshot.Reports.GroupBy(report => report.Ring))
         {
             WitnessNodeReport[] reports = [.. ring];
-            if (!IsRingDead(snapshot.Reports, ring.Key, [.. reports[0].Members.Select(member => member.Identity)])) partitions.Add(new Partition(snapshot, reports));
+            if (!IsRingDead(snapshot.Reports, ring.Key, [.. reports[0].Members.Select(member => member.Identity)]))
+                partitions.Add(new Partition(snapshot, reports));
         }
 
         return partitions;
     }
 
-    /// <summary>Returns a decision to wait if missing reports could change the choice; otherwise null. Reports are expected from nodes whose ring is dead and from nodes whose heuristics are still running.</summary>
+    /// <summary>
+    /// Returns a decision to wait if missing reports could change the choice; otherwise null. Reports are expected from nodes whose ring is
+    /// dead and from nodes whose heuristics are still running.
+    /// </summary>
     /// <remarks>This wait only makes the choice fair. Safety comes from <see cref="WaitForEarlierGrants"/>.</remarks>
     private static WitnessDecision? WaitForMissingReports(WitnessDecisionInput snapshot, List<Partition> live, Partition? best, Instant now)
     {
         if (live.Count == 0) return null;
-        if (live.Any(partition => partition.Ring == snapshot.LatestGrant?.Ring) && best?.Ring == snapshot.LatestGrant?.Ring) return null; // the current holder stays the best ring, so waiting gains nothing
+        // The current holder stays the best ring, so waiting gains nothing.
+        if (live.Any(partition => partition.Ring == snapshot.LatestGrant?.Ring) && best?.Ring == snapshot.LatestGrant?.Ring) return null;
         if (best is { HasMajority: true } && snapshot.Algorithm is WitnessAlgorithm.FiftyFiftySplit) return null;
         var since = live.Max(partition => partition.FirstReportedAt);
         var current = snapshot.Reports.Where(report => IsInLiveRing(live, report)).ToArray();
@@ -70,30 +78,51 @@ public static class WitnessVoteRule
 
         WitnessDecision? Await(IReadOnlyList<WitnessNodeReport> reports, Func<WitnessNodeReport, bool> isMissing, Instant deadline)
         {
-            if (now >= deadline || !reports.Any(isMissing) || (best is not null && IsWinnerCertain(snapshot, live, best, reports))) return null;
+            if (now >= deadline || !reports.Any(isMissing) || (best is not null && IsWinnerCertain(snapshot, live, best, reports)))
+                return null;
             var awaited = FormatNodes(reports.Where(isMissing).Select(report => report.Node));
-            return new WitnessDecision(null, best?.Ring, true, deadline, $"waiting up to {FormatSeconds(deadline - now)} for {awaited} to report after a membership change");
+            return new WitnessDecision(
+                null, best?.Ring, true, deadline,
+                $"waiting up to {FormatSeconds(deadline - now)} for {awaited} to report after a membership change");
         }
     }
 
     /// <summary>Returns true if the node's latest report is for a live ring.</summary>
-    private static bool IsInLiveRing(List<Partition> live, WitnessNodeReport report) => live.Exists(partition => partition.Ring == report.Ring);
+    private static bool IsInLiveRing(List<Partition> live, WitnessNodeReport report) =>
+        live.Exists(partition => partition.Ring == report.Ring);
 
-    /// <summary>Returns true if the best partition would win even if all other nodes formed one partition and sent the most favourable reports possible.</summary>
-    private static bool IsWinnerCertain(WitnessDecisionInput snapshot, List<Partition> live, Partition best, IReadOnlyList<WitnessNodeReport> reports)
+    /// <summary>
+    /// Returns true if the best partition would win even if all other nodes formed one partition and sent the most favourable reports
+    /// possible.
+    /// </summary>
+    private static bool IsWinnerCertain(
+        WitnessDecisionInput snapshot, List<Partition> live, Partition best, IReadOnlyList<WitnessNodeReport> reports)
     {
-        if (reports.Any(report => best.Contains(report.Node) && report.Ring != best.Ring)) return false; // this node is joining the best partition; deciding now would refuse its old ring
+        // This node is joining the best partition; deciding now would refuse its old ring.
+        if (reports.Any(report => best.Contains(report.Node) && report.Ring != best.Ring)) return false;
         WitnessNodeReport[] others = [.. reports.Where(report => !best.Contains(report.Node))];
         if (others.Length == 0) return true;
         if (reports.Any(report => report.Ring == best.Ring && report.Heuristics is HeuristicsResult.Running)) return false;
-        WeightedMember[] members = [.. others.SelectMany(report => report.Members).Where(member => !best.Contains(member.Node)).DistinctBy(member => member.Node).OrderBy(member => member.Node)];
+        WeightedMember[] members =
+        [
+            .. others.SelectMany(report => report.Members)
+                .Where(member => !best.Contains(member.Node))
+                .DistinctBy(member => member.Node)
+                .OrderBy(member => member.Node),
+        ];
         var ring = new RingId(members[0].Node, ulong.MaxValue, 0);
-        var rival = new Partition(snapshot, [.. others.Select(report => BestCaseReport(report, best, IsInLiveRing(live, report)) with { Ring = ring, Members = members })]);
-        var areAllKnown = best.Votes + rival.Votes >= reports.Max(report => report.TotalVotes); // any unknown node could have joined the rival
+        var rival = new Partition(
+            snapshot,
+            [.. others.Select(report => BestCaseReport(report, best, IsInLiveRing(live, report)) with { Ring = ring, Members = members })]);
+        // Any unknown node could have joined the rival.
+        var areAllKnown = best.Votes + rival.Votes >= reports.Max(report => report.TotalVotes);
         return areAllKnown && Compare(snapshot, best, rival, out _) > 0;
     }
 
-    /// <summary>Returns the most favourable report that a node could still send. A node that shared a view with a member of the best partition has the same history. For any other node that has not reported, the best possible history is assumed.</summary>
+    /// <summary>
+    /// Returns the most favourable report that a node could still send. A node that shared a view with a member of the best partition has
+    /// the same history. For any other node that has not reported, the best possible history is assumed.
+    /// </summary>
     private static WitnessNodeReport BestCaseReport(WitnessNodeReport report, Partition best, bool isInLiveRing)
     {
         var bestCase = report.Heuristics is HeuristicsResult.None ? report : report with { Heuristics = HeuristicsResult.Passed };
@@ -115,8 +144,11 @@ public static class WitnessVoteRule
         }
 
         if (until == now) return null;
-        var blockingGrants = holders.Count == 0 ? "grants from before the witness restarted" : $"the grant that {FormatNodes(holders)} may still hold";
-        return new WitnessDecision(null, best.Ring, false, until, $"{best.Name}: waiting {FormatSeconds(until - now)} for {blockingGrants} to expire");
+        var blockingGrants = holders.Count == 0
+            ? "grants from before the witness restarted"
+            : $"the grant that {FormatNodes(holders)} may still hold";
+        return new WitnessDecision(
+            null, best.Ring, false, until, $"{best.Name}: waiting {FormatSeconds(until - now)} for {blockingGrants} to expire");
     }
 
     private static Partition? FindBestPartition(WitnessDecisionInput snapshot, List<Partition> live)
@@ -132,9 +164,13 @@ public static class WitnessVoteRule
     }
 
     private static bool IsEligible(WitnessDecisionInput snapshot, Partition partition) =>
-        snapshot.UpToDateRings?.Contains(partition.Ring) != false && (snapshot.Algorithm is not WitnessAlgorithm.FiftyFiftySplit || partition.HasHalfOfVotes);
+        snapshot.UpToDateRings?.Contains(partition.Ring) != false
+        && (snapshot.Algorithm is not WitnessAlgorithm.FiftyFiftySplit || partition.HasHalfOfVotes);
 
-    /// <summary>Ranks two partitions. The result is positive if <paramref name="one"/> is preferred, and <paramref name="why"/> names the deciding criterion.</summary>
+    /// <summary>
+    /// Ranks two partitions. The result is positive if <paramref name="one"/> is preferred, and <paramref name="why"/> names the deciding
+    /// criterion.
+    /// </summary>
     private static int Compare(WitnessDecisionInput snapshot, Partition one, Partition other, out string why)
     {
         var isSplit = snapshot.Algorithm is WitnessAlgorithm.FiftyFiftySplit;
@@ -203,7 +239,8 @@ public static class WitnessVoteRule
 
         public Partition(WitnessDecisionInput snapshot, WitnessNodeReport[] reports)
         {
-            var newest = reports.MaxBy(report => report.VotingNumber)!; // at least one report exists; during a vote change the members report different weights
+            // At least one report exists; during a vote change the members report different weights.
+            var newest = reports.MaxBy(report => report.VotingNumber)!;
             Ring = newest.Ring;
             Members = newest.Members;
             _identities = [.. Members.Select(member => member.Identity)];
@@ -211,7 +248,8 @@ public static class WitnessVoteRule
             var total = reports.Where(report => report.VotingNumber == newest.VotingNumber).Max(report => report.TotalVotes);
             HasHalfOfVotes = Votes > 0 && Votes >= total - Votes;
             HasMajority = Votes > total - Votes;
-            HeuristicsScore = reports.Sum(report => report.Heuristics switch { HeuristicsResult.Passed => 1, HeuristicsResult.Failed => -1, _ => 0 });
+            HeuristicsScore = reports.Sum(
+                report => report.Heuristics switch { HeuristicsResult.Passed => 1, HeuristicsResult.Failed => -1, _ => 0 });
             ContinuesLastGrant = snapshot.LatestGrant is { } holder && holder.Members.Any(Contains);
             PrimaryEpoch = reports.Max(report => report.PrimaryEpoch);
             WasQuorate = reports.Any(report => report.WasQuorate);

@@ -9,10 +9,15 @@ using Membership.Totem;
 
 namespace Membership.Ideal;
 
-/// <summary>A scheduled event: the arrival of a datagram in a pooled buffer or, if there is no buffer, the completion of a disk write.</summary>
+/// <summary>
+/// A scheduled event: the arrival of a datagram in a pooled buffer or, if there is no buffer, the completion of a disk write.
+/// </summary>
 internal readonly record struct ScheduledIoEvent(NodeId From, NodeId To, LinkId Link, byte[]? Buffer, int Length, Action? Written = null);
 
-/// <summary>A few complete nodes on virtual time. The network loses packets only between nodes that a test disconnects, and disk writes take no time. For seeded fault injection, use tests/support/Virtual.</summary>
+/// <summary>
+/// A few complete nodes on virtual time. The network loses packets only between nodes that a test disconnects, and disk writes take no
+/// time. For seeded fault injection, use tests/support/Virtual.
+/// </summary>
 /// <remarks>The cluster allocates nothing after warm-up, so that tests can measure the allocations of the nodes.</remarks>
 internal abstract class IdealCluster<THost> : DiscreteEventScheduler<THost, ScheduledIoEvent>, IIdealNetwork where THost : IdealHost
 {
@@ -28,7 +33,8 @@ internal abstract class IdealCluster<THost> : DiscreteEventScheduler<THost, Sche
     protected IdealCluster(int nodes)
     {
         Table = new NodeTable(Enumerable.Range(1, nodes).Select(static id => new NodeId((ushort)id)));
-        for (var i = 0; i < InitialBufferCount; i++) _buffers.Push(SharedBufferPool.TryPop(out var kept) ? kept : new byte[DatagramBytesMax]);
+        for (var i = 0; i < InitialBufferCount; i++)
+            _buffers.Push(SharedBufferPool.TryPop(out var kept) ? kept : new byte[DatagramBytesMax]);
     }
 
     /// <summary>The table of all nodes. Node ids start at 1.</summary>
@@ -45,7 +51,9 @@ internal abstract class IdealCluster<THost> : DiscreteEventScheduler<THost, Sche
     public void StartAndFormRing()
     {
         foreach (var node in Nodes) node.Start();
-        if (!RunUntil(() => Nodes.TrueForAll(node => node.Core.RingState == TotemState.Operational && node.Core.View?.Members.Count == Nodes.Count), TimeSpan.FromSeconds(2)))
+        if (!RunUntil(
+            () => Nodes.TrueForAll(node => node.Core.RingState == TotemState.Operational && node.Core.View?.Members.Count == Nodes.Count),
+            TimeSpan.FromSeconds(2)))
             throw new InvalidOperationException("the nodes did not form a common view");
     }
 
@@ -64,7 +72,8 @@ internal abstract class IdealCluster<THost> : DiscreteEventScheduler<THost, Sche
     protected void DisposeNodes()
     {
         foreach (var node in Nodes) node.Core.Dispose();
-        foreach (var buffer in PendingEvents.Select(static arrival => arrival.Buffer).OfType<byte[]>().Concat(_buffers)) SharedBufferPool.Push(buffer);
+        foreach (var buffer in PendingEvents.Select(static arrival => arrival.Buffer).OfType<byte[]>().Concat(_buffers))
+            SharedBufferPool.Push(buffer);
     }
 
     protected override void RunEvent(ScheduledIoEvent scheduledEvent)
@@ -83,11 +92,15 @@ internal interface IIdealNetwork
 
     void SendDatagram(NodeId from, NodeId to, LinkId link, ReadOnlySpan<byte> datagram);
 
-    /// <summary>Simulates a disk write. The callback reports it as durable after the node has finished processing its current input.</summary>
+    /// <summary>
+    /// Simulates a disk write. The callback reports it as durable after the node has finished processing its current input.
+    /// </summary>
     void Write(NodeId node, Action written);
 }
 
-/// <summary>Executes the effects of one node of an <see cref="IdealCluster{THost}"/>. A test derives from this class to observe the node's events.</summary>
+/// <summary>
+/// Executes the effects of one node of an <see cref="IdealCluster{THost}"/>. A test derives from this class to observe the node's events.
+/// </summary>
 internal abstract class IdealHost(IIdealNetwork network, NodeId id, NodeTable table) : INodeEffects, INodeObserver, ITimedNode
 {
     public NodeId Id => id;
@@ -135,7 +148,8 @@ internal abstract class IdealHost(IIdealNetwork network, NodeId id, NodeTable ta
     {
         foreach (var to in targets)
         {
-            for (var at = 0; at < datagrams.Length; at += segmentBytes) network.SendDatagram(id, Table[to], link, datagrams.Slice(at, Math.Min(segmentBytes, datagrams.Length - at)));
+            for (var at = 0; at < datagrams.Length; at += segmentBytes)
+                network.SendDatagram(id, Table[to], link, datagrams.Slice(at, Math.Min(segmentBytes, datagrams.Length - at)));
         }
     }
 
@@ -161,6 +175,7 @@ internal abstract class IdealHost(IIdealNetwork network, NodeId id, NodeTable ta
     protected void BuildProtocolStack(LinkOptions links, TotemOptions totem, NodeTable voters, ICipherSuite ciphers, int seed)
     {
         var quorum = new QuorumOptions { Self = id, Voters = [.. voters.ToNodeIds(voters.All).Select(static node => new Voter(node, 1))] };
-        Core = new MembershipNode(new NodeStartOptions(links, totem, quorum, null, new CpgOptions { Self = id }, Incarnation, 0, 2048, seed), ciphers);
+        Core = new MembershipNode(
+            new NodeStartOptions(links, totem, quorum, null, new CpgOptions { Self = id }, Incarnation, 0, 2048, seed), ciphers);
     }
 }

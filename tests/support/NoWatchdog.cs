@@ -2,7 +2,10 @@ using System.Runtime.CompilerServices;
 
 namespace Membership.Tests;
 
-/// <summary>Prevents tests and their child processes from opening a real watchdog device. The keeper refuses to open one while this environment variable is set.</summary>
+/// <summary>
+/// Prevents tests and their child processes from opening a real watchdog device. The keeper refuses to open one while this environment
+/// variable is set.
+/// </summary>
 internal static class NoWatchdog
 {
     [ModuleInitializer]

@@ -2,8 +2,14 @@ using System.Globalization;
 
 namespace Membership.Tests;
 
-/// <summary>Provides the first seed of a randomized test. ./test.sh sets one seed per commit, so that the result of a commit is reproducible. A manual run uses a random seed.</summary>
+/// <summary>
+/// Provides the first seed of a randomized test. ./test.sh sets one seed per commit, so that the result of a commit is reproducible. A
+/// manual run uses a random seed.
+/// </summary>
 internal static class TestSeedSource
 {
-    public static int Next() => Environment.GetEnvironmentVariable("MEMBERSHIP_TEST_SEED") is { } seed ? int.Parse(seed, CultureInfo.InvariantCulture) : Random.Shared.Next(1 << 30);
+    public static int Next() =>
+        Environment.GetEnvironmentVariable("MEMBERSHIP_TEST_SEED") is { } seed
+            ? int.Parse(seed, CultureInfo.InvariantCulture)
+            : Random.Shared.Next(1 << 30);
 }

@@ -2,7 +2,9 @@ using Membership.Namespaces;
 
 namespace Membership.Bench.Failover.Systems;
 
-/// <summary>A high-availability system that fails a virtual IP over between machines. Subclasses define how to install, start and query it.</summary>
+/// <summary>
+/// A high-availability system that fails a virtual IP over between machines. Subclasses define how to install, start and query it.
+/// </summary>
 /// <param name="Name">The name that selects this system on the command line.</param>
 /// <param name="Title">A short description of the system and its settings.</param>
 /// <param name="MachineCount">The number of machines that share the virtual IP.</param>
@@ -11,12 +13,16 @@ internal abstract record FailoverSystem(string Name, string Title, int MachineCo
     /// <summary>The systems that are measured by default, in the order of the result table.</summary>
     public static IReadOnlyList<FailoverSystem> All { get; } =
     [
-        new MembershipSystem("lan"), new MembershipSystem("fast"), new KeepalivedSystem(IsFast: false), new KeepalivedSystem(IsFast: true), new UcarpSystem(),
+        new MembershipSystem("lan"), new MembershipSystem("fast"), new KeepalivedSystem(IsFast: false), new KeepalivedSystem(IsFast: true),
+        new UcarpSystem(),
         new HeartbeatSystem(), new PacemakerSystem(),
     ];
 
-    /// <summary>The systems that are measured only on request: a virtual IP colocated with three processes, as ordinary and as exclusive resources.</summary>
-    public static IReadOnlyList<FailoverSystem> ResourceGroupSystems { get; } = [new MembershipSystem("lan", ResourceGroupKind.Ordinary), new MembershipSystem("lan", ResourceGroupKind.Exclusive)];
+    /// <summary>
+    /// The systems that are measured only on request: a virtual IP colocated with three processes, as ordinary and as exclusive resources.
+    /// </summary>
+    public static IReadOnlyList<FailoverSystem> ResourceGroupSystems { get; } =
+        [new MembershipSystem("lan", ResourceGroupKind.Ordinary), new MembershipSystem("lan", ResourceGroupKind.Exclusive)];
 
     /// <summary>The files that the system requires, each with the Debian package that provides it.</summary>
     public abstract IReadOnlyList<(string File, string Package)> RequiredFiles { get; }
@@ -39,7 +45,10 @@ internal abstract record FailoverSystem(string Name, string Title, int MachineCo
     /// <summary>Completes the configuration. Called once, after all machines of a new test bed are powered on.</summary>
     public virtual Task PrepareAsync(FailoverTestBed bed, CancellationToken cancellationToken) => Task.CompletedTask;
 
-    /// <summary>Returns whether all machines have joined the cluster and no further change of owner is expected. Called when <paramref name="owner"/> is the only responder.</summary>
+    /// <summary>
+    /// Returns whether all machines have joined the cluster and no further change of owner is expected. Called when
+    /// <paramref name="owner"/> is the only responder.
+    /// </summary>
     public abstract bool IsSettled(FailoverTestBed bed, EmulatedMachine owner);
 
     /// <summary>Moves the virtual IP to another machine as an operator would. Returns when the command exits.</summary>
@@ -57,6 +66,8 @@ internal abstract record FailoverSystem(string Name, string Title, int MachineCo
     protected void Stop(EmulatedMachine machine)
     {
         var daemon = GetDaemonProcesses(machine);
-        LinuxSystemCalls.Signal(daemon.Count > 0 ? daemon.Min() : throw new CommandFailedException($"no daemon is running on {machine.Name}"), LinuxSystemCalls.SignalTerminate);
+        LinuxSystemCalls.Signal(
+            daemon.Count > 0 ? daemon.Min() : throw new CommandFailedException($"no daemon is running on {machine.Name}"),
+            LinuxSystemCalls.SignalTerminate);
     }
 }

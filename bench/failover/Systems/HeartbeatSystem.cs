@@ -3,7 +3,8 @@ using Membership.Namespaces;
 namespace Membership.Bench.Failover.Systems;
 
 /// <summary>Linux-HA heartbeat with its built-in resource manager (haresources), on two machines.</summary>
-internal sealed record HeartbeatSystem() : FailoverSystem("heartbeat", "heartbeat, keepalive 1 s, deadtime 5 s, two machines", MachineCount: 2)
+internal sealed record HeartbeatSystem()
+    : FailoverSystem("heartbeat", "heartbeat, keepalive 1 s, deadtime 5 s, two machines", MachineCount: 2)
 {
     public override IReadOnlyList<(string File, string Package)> RequiredFiles =>
         [("/usr/libexec/heartbeat/heartbeat", "heartbeat"), ("/usr/lib/ocf/resource.d/heartbeat/IPaddr2", "resource-agents")];
@@ -33,8 +34,12 @@ internal sealed record HeartbeatSystem() : FailoverSystem("heartbeat", "heartbea
         """;
 
     public override bool IsSettled(FailoverTestBed bed, EmulatedMachine owner) => bed.Machines.All(machine =>
-        machine.RunShellCommand($"for node in {string.Join(' ', bed.Machines.Select(node => node.Name))}; do cl_status nodestatus $node; done; cl_status rscstatus").Split('\n', StringSplitOptions.RemoveEmptyEntries)
+        machine
+            .RunShellCommand(
+                $"for node in {string.Join(' ', bed.Machines.Select(node => node.Name))}; do cl_status nodestatus $node; done; cl_status rscstatus")
+            .Split('\n', StringSplitOptions.RemoveEmptyEntries)
             is ["active", "active", not "transition"]);
 
-    public override void MoveVirtualIp(FailoverTestBed bed, EmulatedMachine owner) => owner.RunShellCommand("/usr/share/heartbeat/hb_standby all");
+    public override void MoveVirtualIp(FailoverTestBed bed, EmulatedMachine owner) =>
+        owner.RunShellCommand("/usr/share/heartbeat/hb_standby all");
 }

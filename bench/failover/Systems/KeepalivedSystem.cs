@@ -1,13 +1,21 @@
 namespace Membership.Bench.Failover.Systems;
 
-/// <summary>keepalived, with the first machine preferred and automatic failback. With several virtual IPs, the advertisements list only the first, as the keepalived manual advises.</summary>
+/// <summary>
+/// keepalived, with the first machine preferred and automatic failback. With several virtual IPs, the advertisements list only the first,
+/// as the keepalived manual advises.
+/// </summary>
 /// <param name="IsFast">Whether to use VRRPv3 with an advertisement every 0.1 s, instead of VRRPv2 with one every second.</param>
 internal sealed record KeepalivedSystem(bool IsFast)
-    : FailoverSystem(IsFast ? "keepalived-fast" : "keepalived", IsFast ? "keepalived, VRRPv3, adverts every 0.1 s, two machines" : "keepalived, VRRPv2, adverts every second (default), two machines", MachineCount: 2)
+    : FailoverSystem(
+        IsFast ? "keepalived-fast" : "keepalived",
+        IsFast
+            ? "keepalived, VRRPv3, adverts every 0.1 s, two machines"
+            : "keepalived, VRRPv2, adverts every second (default), two machines", MachineCount: 2)
 {
     public override IReadOnlyList<(string File, string Package)> RequiredFiles => [("/usr/sbin/keepalived", "keepalived")];
 
-    public override FailoverSystem ForSetup(ClusterSetupKind setup) => setup == ClusterSetupKind.ManyAddresses ? this with { VirtualIpCount = FailureScenario.ManyVirtualIpsCount } : this;
+    public override FailoverSystem ForSetup(ClusterSetupKind setup) =>
+        setup == ClusterSetupKind.ManyAddresses ? this with { VirtualIpCount = FailureScenario.ManyVirtualIpsCount } : this;
 
     public override void WriteConfiguration(FailoverTestBed bed, EmulatedMachine machine) => machine.WriteFile("/keepalived.conf", $$"""
         global_defs {
@@ -33,7 +41,8 @@ internal sealed record KeepalivedSystem(bool IsFast)
     public override string GetBootScript(FailoverTestBed bed, EmulatedMachine machine) =>
         $"keepalived --vrrp --dont-fork --log-console --use-file '{machine.DiskDirectory}/keepalived.conf' >> /var/log/keepalived.log 2>&1 &";
 
-    public override bool IsSettled(FailoverTestBed bed, EmulatedMachine owner) => owner.HostNumber == 1 && bed.Machines.All(machine => GetDaemonProcesses(machine).Count > 0);
+    public override bool IsSettled(FailoverTestBed bed, EmulatedMachine owner) =>
+        owner.HostNumber == 1 && bed.Machines.All(machine => GetDaemonProcesses(machine).Count > 0);
 
     public override void MoveVirtualIp(FailoverTestBed bed, EmulatedMachine owner) => Stop(owner);
 }

@@ -20,7 +20,9 @@ internal enum ResourceGroupKind
 
 /// <summary>Membership itself, with one of its timing profiles.</summary>
 internal sealed record MembershipSystem(string Timing, ResourceGroupKind Group = ResourceGroupKind.None)
-    : FailoverSystem($"membership-{Timing}{FormatNameSuffix(Group)}", $"Membership, profile {Timing}, majority of three machines{FormatTitleSuffix(Group)}", MachineCount: 3)
+    : FailoverSystem(
+        $"membership-{Timing}{FormatNameSuffix(Group)}",
+        $"Membership, profile {Timing}, majority of three machines{FormatTitleSuffix(Group)}", MachineCount: 3)
 {
     private const string VirtualIpResourceName = "web-ip";
 
@@ -33,7 +35,8 @@ internal sealed record MembershipSystem(string Timing, ResourceGroupKind Group =
     public override FailoverSystem? ForSetup(ClusterSetupKind setup) => setup switch
     {
         ClusterSetupKind.TwoNodeServeBoth when Group == ResourceGroupKind.None => this with { MachineCount = 2, IsTwoNode = true },
-        ClusterSetupKind.ManyAddresses when Group == ResourceGroupKind.None => this with { VirtualIpCount = FailureScenario.ManyVirtualIpsCount },
+        ClusterSetupKind.ManyAddresses when Group == ResourceGroupKind.None =>
+            this with { VirtualIpCount = FailureScenario.ManyVirtualIpsCount },
         ClusterSetupKind.FenceDevices when Group == ResourceGroupKind.None => this with { HasFenceDevices = true },
         _ => base.ForSetup(setup),
     };
@@ -48,12 +51,16 @@ internal sealed record MembershipSystem(string Timing, ResourceGroupKind Group =
 
     public override IReadOnlyList<(string File, string Package)> RequiredFiles => [];
 
-    /// <summary>The minimum uptime before a failure. The cluster holds down a node that repeatedly drops out within 5 s of joining (flapping), and the rounds must not trigger that.</summary>
+    /// <summary>
+    /// The minimum uptime before a failure. The cluster holds down a node that repeatedly drops out within 5 s of joining (flapping), and
+    /// the rounds must not trigger that.
+    /// </summary>
     public override TimeSpan MinimumUptime => TimeSpan.FromSeconds(5.5);
 
     public override void WriteConfiguration(FailoverTestBed bed, EmulatedMachine machine)
     {
-        var nodes = bed.Machines.Select(node => $"  - {{ name: {node.Name}, id: {node.HostNumber}, links: [\"{VirtualNetwork.Address(node.HostNumber)}:5405\"]{(HasFenceDevices ? FormatFenceConfiguration(node) : "")} }}");
+        var nodes = bed.Machines.Select(node =>
+            $"  - {{ name: {node.Name}, id: {node.HostNumber}, links: [\"{VirtualNetwork.Address(node.HostNumber)}:5405\"]{(HasFenceDevices ? FormatFenceConfiguration(node) : "")} }}");
         machine.WriteFile("/membership.yaml", $$"""
             cluster: bench
             key_file: cluster.key
@@ -72,14 +79,18 @@ internal sealed record MembershipSystem(string Timing, ResourceGroupKind Group =
     public override string GetBootScript(FailoverTestBed bed, EmulatedMachine machine) =>
         $"'{EffectiveBuild.DaemonPath}' --config '{machine.DiskDirectory}/membership.yaml' --node {machine.Name} --state-dir '{machine.DiskDirectory}/state' --socket '{machine.DiskDirectory}/api.sock' >> /var/log/membershipd.log 2>&1 &";
 
-    /// <summary>Returns only membershipd. The keeper is a separate program that must survive the failure, because it releases the resources.</summary>
+    /// <summary>
+    /// Returns only membershipd. The keeper is a separate program that must survive the failure, because it releases the resources.
+    /// </summary>
     public override IReadOnlyList<int> GetDaemonProcesses(EmulatedMachine machine) => machine.ListProcesses("membershipd");
 
     public override bool IsSettled(FailoverTestBed bed, EmulatedMachine owner) => CountViewMembers(owner) == MachineCount;
 
-    public override void MoveVirtualIp(FailoverTestBed bed, EmulatedMachine owner) => RunMbr(owner, $"resource move {FirstResourceName} {bed.Machines[owner.HostNumber % MachineCount].Name}");
+    public override void MoveVirtualIp(FailoverTestBed bed, EmulatedMachine owner) =>
+        RunMbr(owner, $"resource move {FirstResourceName} {bed.Machines[owner.HostNumber % MachineCount].Name}");
 
-    private static string FormatNameSuffix(ResourceGroupKind group) => group == ResourceGroupKind.None ? "" : $"-{group.ToString().ToLowerInvariant()}-group";
+    private static string FormatNameSuffix(ResourceGroupKind group) =>
+        group == ResourceGroupKind.None ? "" : $"-{group.ToString().ToLowerInvariant()}-group";
 
     private static string FormatTitleSuffix(ResourceGroupKind group) => group switch
     {
@@ -96,11 +107,16 @@ internal sealed record MembershipSystem(string Timing, ResourceGroupKind Group =
         var address = $"- {{ name: {VirtualIpResourceName}, type: ip, address: {bed.VirtualIps[0]}/24";
         if (IsTwoNode) return address + ", split: serve-both }";
         // Keep all virtual IPs on one machine. Without a preference they would be spread across the cluster.
-        if (VirtualIpCount > 1) return string.Join("\n  ", bed.VirtualIps.Select((each, index) => $"- {{ name: {VirtualIpResourceName}-{index}, type: ip, address: {each}/24, prefer: [{string.Join(", ", bed.Machines.Select(machine => machine.Name))}] }}"));
+        if (VirtualIpCount > 1)
+            return string.Join(
+                "\n  ",
+                bed.VirtualIps.Select((each, index) =>
+                    $"- {{ name: {VirtualIpResourceName}-{index}, type: ip, address: {each}/24, prefer: [{string.Join(", ", bed.Machines.Select(machine => machine.Name))}] }}"));
         if (Group == ResourceGroupKind.None) return address + (HasFenceDevices ? ", exclusive: true }" : " }");
         var isExclusive = Group == ResourceGroupKind.Exclusive ? ", exclusive: true" : "";
         string[] programs = ["one", "two", "three"];
-        var lines = programs.Select((name, index) => $"- {{ name: {name}, type: process, command: [/usr/bin/sleep, infinity]{(index == 0 ? "" : $", with: {programs[index - 1]}")}{isExclusive} }}");
+        var lines = programs.Select((name, index) =>
+            $"- {{ name: {name}, type: process, command: [/usr/bin/sleep, infinity]{(index == 0 ? "" : $", with: {programs[index - 1]}")}{isExclusive} }}");
         return string.Join("\n  ", [.. lines, $"{address}, with: {programs[^1]}{isExclusive} }}"]);
     }
 
@@ -112,5 +128,6 @@ internal sealed record MembershipSystem(string Timing, ResourceGroupKind Group =
     }
 
     /// <summary>Runs <c>mbr</c> on a machine and returns its output, which is empty if the daemon does not respond.</summary>
-    private string RunMbr(EmulatedMachine machine, string command) => machine.RunShellCommand($"'{EffectiveBuild.CliPath}' {command} --socket '{machine.DiskDirectory}/api.sock'");
+    private string RunMbr(EmulatedMachine machine, string command) =>
+        machine.RunShellCommand($"'{EffectiveBuild.CliPath}' {command} --socket '{machine.DiskDirectory}/api.sock'");
 }

@@ -3,7 +3,8 @@ using Membership.Namespaces;
 namespace Membership.Bench.Failover.Systems;
 
 /// <summary>Pacemaker on corosync, with fencing disabled because the test bed has no fence device for it.</summary>
-internal sealed record PacemakerSystem() : FailoverSystem("pacemaker", "pacemaker with corosync, token 1 s, no fencing, majority of three machines", MachineCount: 3)
+internal sealed record PacemakerSystem()
+    : FailoverSystem("pacemaker", "pacemaker with corosync, token 1 s, no fencing, majority of three machines", MachineCount: 3)
 {
     private const string VirtualIpResourceName = "web-ip";
 
@@ -17,7 +18,8 @@ internal sealed record PacemakerSystem() : FailoverSystem("pacemaker", "pacemake
 
     public override void WriteConfiguration(FailoverTestBed bed, EmulatedMachine machine)
     {
-        var nodes = bed.Machines.Select(node => $"    node {{\n        name: {node.Name}\n        nodeid: {node.HostNumber}\n        ring0_addr: {VirtualNetwork.Address(node.HostNumber)}\n    }}");
+        var nodes = bed.Machines.Select(node =>
+            $"    node {{\n        name: {node.Name}\n        nodeid: {node.HostNumber}\n        ring0_addr: {VirtualNetwork.Address(node.HostNumber)}\n    }}");
         machine.WriteFile("/corosync.conf", $$"""
             totem {
                 version: 2
@@ -54,7 +56,9 @@ internal sealed record PacemakerSystem() : FailoverSystem("pacemaker", "pacemake
 
     public override async Task PrepareAsync(FailoverTestBed bed, CancellationToken cancellationToken)
     {
-        await FailoverTestBed.WaitUntilAsync("all nodes to be online in Pacemaker", FirstElectionTimeout, () => AreAllNodesOnline(bed, bed.Machines[0]), cancellationToken, FailoverTestBed.SlowPollInterval);
+        await FailoverTestBed.WaitUntilAsync(
+            "all nodes to be online in Pacemaker", FirstElectionTimeout, () => AreAllNodesOnline(bed, bed.Machines[0]), cancellationToken,
+            FailoverTestBed.SlowPollInterval);
         bed.Machines[0].RunShellCommand($"""
             crm_attribute --name stonith-enabled --update false
             crm_attribute --type rsc_defaults --name resource-stickiness --update 100
@@ -72,10 +76,13 @@ internal sealed record PacemakerSystem() : FailoverSystem("pacemaker", "pacemake
     public override bool IsSettled(FailoverTestBed bed, EmulatedMachine owner) => AreAllNodesOnline(bed, owner);
 
     public override void MoveVirtualIp(FailoverTestBed bed, EmulatedMachine owner) =>
-        owner.RunShellCommand($"crm_resource --resource {VirtualIpResourceName} --move --node {bed.Machines[owner.HostNumber % MachineCount].Name}");
+        owner.RunShellCommand(
+            $"crm_resource --resource {VirtualIpResourceName} --move --node {bed.Machines[owner.HostNumber % MachineCount].Name}");
 
-    public override void ClearMoveConstraint(FailoverTestBed bed, EmulatedMachine previousOwner) => previousOwner.RunShellCommand($"crm_resource --resource {VirtualIpResourceName} --clear");
+    public override void ClearMoveConstraint(FailoverTestBed bed, EmulatedMachine previousOwner) =>
+        previousOwner.RunShellCommand($"crm_resource --resource {VirtualIpResourceName} --clear");
 
     private static bool AreAllNodesOnline(FailoverTestBed bed, EmulatedMachine queriedMachine) =>
-        queriedMachine.RunShellCommand("crm_mon --one-shot").Contains($"Online: [ {string.Join(' ', bed.Machines.Select(node => node.Name))} ]", StringComparison.Ordinal);
+        queriedMachine.RunShellCommand("crm_mon --one-shot")
+            .Contains($"Online: [ {string.Join(' ', bed.Machines.Select(node => node.Name))} ]", StringComparison.Ordinal);
 }

@@ -8,7 +8,9 @@ internal sealed class NamespaceInterface
 {
     public NamespaceInterface(string networkNamespace, string name)
     {
-        var lines = ExternalCommand.Run("ip", "netns", "exec", networkNamespace, "cat", $"/sys/class/net/{name}/ifindex", $"/sys/class/net/{name}/address").Split('\n');
+        var lines = ExternalCommand
+            .Run("ip", "netns", "exec", networkNamespace, "cat", $"/sys/class/net/{name}/ifindex", $"/sys/class/net/{name}/address")
+            .Split('\n');
         Index = int.Parse(lines[0], CultureInfo.InvariantCulture);
         MacAddress = Convert.FromHexString(lines[1].Replace(":", "", StringComparison.Ordinal));
     }

@@ -10,7 +10,8 @@ internal static partial class SchedulingPriority
     public static void RaiseForCurrentThread()
     {
         const int Process = 0, ThisThread = 0, Nice = -15;
-        if (setpriority(Process, ThisThread, Nice) != 0) throw new Win32Exception(Marshal.GetLastPInvokeError(), "cannot raise the priority of a thread");
+        if (setpriority(Process, ThisThread, Nice) != 0)
+            throw new Win32Exception(Marshal.GetLastPInvokeError(), "cannot raise the priority of a thread");
     }
 
     [LibraryImport("libc", SetLastError = true)]

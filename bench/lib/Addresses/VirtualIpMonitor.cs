@@ -7,10 +7,13 @@ using Membership.Namespaces;
 
 namespace Membership.Bench.Addresses;
 
-/// <summary>Continuously probes virtual IPs in rotation. A client host pings them, and a second host sends ARP probes to find out which machines hold them.</summary>
+/// <summary>
+/// Continuously probes virtual IPs in rotation. A client host pings them, and a second host sends ARP probes to find out which machines
+/// hold them.
+/// </summary>
 /// <remarks>
-/// The client pings through its kernel, so it learns of a new owner as a real client does: from that owner's gratuitous ARP. Replies to the ARP probes would
-/// refresh the client's ARP cache and distort the result, so a separate host sends them.
+/// The client pings through its kernel, so it learns of a new owner as a real client does: from that owner's gratuitous ARP. Replies to the
+/// ARP probes would refresh the client's ARP cache and distort the result, so a separate host sends them.
 /// </remarks>
 internal sealed class VirtualIpMonitor : IDisposable
 {
@@ -127,8 +130,8 @@ internal sealed class VirtualIpMonitor : IDisposable
     });
 
     /// <summary>
-    /// Broadcasts ARP probes without a sender IP, as duplicate address detection does. Every machine that holds the address replies, and none updates its ARP cache.
-    /// The probe number is encoded in the sender hardware address, so the reply carries it back.
+    /// Broadcasts ARP probes without a sender IP, as duplicate address detection does. Every machine that holds the address replies, and
+    /// none updates its ARP cache. The probe number is encoded in the sender hardware address, so the reply carries it back.
     /// </summary>
     private void SendArpProbes()
     {
@@ -187,7 +190,8 @@ internal sealed class VirtualIpMonitor : IDisposable
             }
             catch (SocketException)
             {
-                // No machine holds the address right now, or the host is overloaded. The probe stays unanswered, which is what the benchmark measures.
+                // No machine holds the address right now, or the host is overloaded. The probe stays unanswered, which is what the
+                // benchmark measures.
             }
 
             if (interval * next - Stopwatch.GetElapsedTime(started) is { Ticks: > 0 } rest) Thread.Sleep(rest);

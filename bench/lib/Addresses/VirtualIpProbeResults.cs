@@ -10,13 +10,19 @@ internal readonly record struct PingRecord(int Address, long SentAt, long Answer
 /// <param name="Address">The zero-based index of the virtual IP.</param>
 internal readonly record struct ArpProbe(int Address, long SentAt, ulong FirstResponder, ulong SecondResponder);
 
-/// <summary>The results of the pings and ARP probes in a period that ends at <paramref name="until"/>. With several virtual IPs, times refer to the worst one.</summary>
+/// <summary>
+/// The results of the pings and ARP probes in a period that ends at <paramref name="until"/>. With several virtual IPs, times refer to the
+/// worst one.
+/// </summary>
 internal sealed class VirtualIpProbeResults(IReadOnlyList<PingRecord> pings, IReadOnlyList<ArpProbe> probes, int addresses, long until)
 {
     /// <summary>How long a reply may be in flight before it counts as lost.</summary>
     private static readonly long ReplyGraceTicks = StopwatchTicks.FromTimeSpan(TimeSpan.FromMilliseconds(50));
 
-    /// <summary>Returns the MAC address of the only machine that replied to ARP probes, if it answered nearly all probes for all virtual IPs. Otherwise returns null.</summary>
+    /// <summary>
+    /// Returns the MAC address of the only machine that replied to ARP probes, if it answered nearly all probes for all virtual IPs.
+    /// Otherwise returns null.
+    /// </summary>
     public ulong? FindSoleOwner()
     {
         const double MinimumReplyRatio = 0.9;
@@ -26,10 +32,15 @@ internal sealed class VirtualIpProbeResults(IReadOnlyList<PingRecord> pings, IRe
         return owners.Length >= MinimumReplyRatio * sent.Length && owners.Distinct().Count() == 1 ? owners[0] : null;
     }
 
-    /// <summary>Returns the time until every virtual IP has answered a ping from a machine other than <paramref name="previousOwnerMac"/>, or null if one has not answered yet.</summary>
+    /// <summary>
+    /// Returns the time until every virtual IP has answered a ping from a machine other than <paramref name="previousOwnerMac"/>, or null
+    /// if one has not answered yet.
+    /// </summary>
     public TimeSpan? GetFailoverTime(long since, ulong previousOwnerMac)
     {
-        var first = pings.Where(ping => ping.AnsweredAt >= since && ping.ResponderMac != previousOwnerMac).GroupBy(ping => ping.Address, (_, answered) => answered.Min(ping => ping.AnsweredAt)).ToArray();
+        var first = pings.Where(ping => ping.AnsweredAt >= since && ping.ResponderMac != previousOwnerMac)
+            .GroupBy(ping => ping.Address, (_, answered) => answered.Min(ping => ping.AnsweredAt))
+            .ToArray();
         return first.Length < addresses ? null : Stopwatch.GetElapsedTime(since, first.Max());
     }
 
@@ -40,7 +51,11 @@ internal sealed class VirtualIpProbeResults(IReadOnlyList<PingRecord> pings, IRe
     {
         var longest = TimeSpan.Zero;
         var previous = since;
-        foreach (var at in pings.Where(ping => ping.Address == address).Select(ping => ping.AnsweredAt).Where(at => at >= since).Order().Append(until))
+        foreach (var at in pings.Where(ping => ping.Address == address)
+            .Select(ping => ping.AnsweredAt)
+            .Where(at => at >= since)
+            .Order()
+            .Append(until))
         {
             var downtime = Stopwatch.GetElapsedTime(previous, at);
             if (downtime > longest) longest = downtime;
@@ -56,8 +71,12 @@ internal sealed class VirtualIpProbeResults(IReadOnlyList<PingRecord> pings, IRe
     /// <summary>Returns whether two machines were still replying for the same virtual IP at the end of the period.</summary>
     public bool EndsInSplitBrain() => probes.Any(probe => probe.SecondResponder != 0 && probe.SentAt > until - 2 * ReplyGraceTicks);
 
-    /// <summary>Returns the split-brain time: the sum of the intervals from each ARP probe that two machines answered to the next probe for the same virtual IP.</summary>
-    public TimeSpan GetSplitBrainTime() => probes.GroupBy(probe => probe.Address, (_, sent) => GetSplitBrainTime([.. sent])).DefaultIfEmpty(TimeSpan.Zero).Max();
+    /// <summary>
+    /// Returns the split-brain time: the sum of the intervals from each ARP probe that two machines answered to the next probe for the same
+    /// virtual IP.
+    /// </summary>
+    public TimeSpan GetSplitBrainTime() =>
+        probes.GroupBy(probe => probe.Address, (_, sent) => GetSplitBrainTime([.. sent])).DefaultIfEmpty(TimeSpan.Zero).Max();
 
     private TimeSpan GetSplitBrainTime(ArpProbe[] sent)
     {

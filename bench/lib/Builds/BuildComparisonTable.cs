@@ -6,7 +6,10 @@ namespace Membership.Bench.Builds;
 /// <param name="rounds">The requested number of rounds.</param>
 internal sealed class BuildComparisonTable(int rounds)
 {
-    /// <summary>The default number of rounds. When a build is compared with itself, 11 rounds falsely report one row in 500 as slower, and 5 rounds one in 25.</summary>
+    /// <summary>
+    /// The default number of rounds. When a build is compared with itself, 11 rounds falsely report one row in 500 as slower, and 5 rounds
+    /// one in 25.
+    /// </summary>
     public const int DefaultRounds = 11;
 
     private readonly List<BenchmarkMetric> _rows = [];
@@ -19,7 +22,9 @@ internal sealed class BuildComparisonTable(int rounds)
         _values[(row, round, series)] = value;
     }
 
-    /// <summary>Writes the table and returns the exit code, which is 1 if any row is slower or was measured in fewer than half of the rounds.</summary>
+    /// <summary>
+    /// Writes the table and returns the exit code, which is 1 if any row is slower or was measured in fewer than half of the rounds.
+    /// </summary>
     public int Write(TextWriter output)
     {
         output.WriteLine("| | before, A | before, B | now | now : before | spread | |");
@@ -29,7 +34,10 @@ internal sealed class BuildComparisonTable(int rounds)
         {
             var complete = GetCompleteRounds(row);
             var result = 2 * complete.Count >= rounds ? RegressionCheck.Evaluate(row, complete) : null;
-            output.WriteLine(result is null ? $"| {row.Name} | | | | | | measured in {complete.Count} of {rounds} rounds |" : FormatRow(row, complete, result));
+            output.WriteLine(
+                result is null
+                    ? $"| {row.Name} | | | | | | measured in {complete.Count} of {rounds} rounds |"
+                    : FormatRow(row, complete, result));
             allPassed &= result is { IsSlower: false };
         }
 
@@ -41,16 +49,22 @@ internal sealed class BuildComparisonTable(int rounds)
     {
         List<RoundValues> complete = [];
         for (var round = 0; round < rounds; round++)
-            if (_values.TryGetValue((row, round, ComparisonSeries.BeforeA), out var a) && _values.TryGetValue((row, round, ComparisonSeries.BeforeB), out var b) && _values.TryGetValue((row, round, ComparisonSeries.Now), out var now))
+            if (_values.TryGetValue((row, round, ComparisonSeries.BeforeA), out var a)
+                && _values.TryGetValue((row, round, ComparisonSeries.BeforeB), out var b)
+                && _values.TryGetValue((row, round, ComparisonSeries.Now), out var now))
                 complete.Add(new RoundValues(a, b, now));
         return complete;
     }
 
     private static string FormatRow(BenchmarkMetric row, List<RoundValues> complete, RegressionCheck result)
     {
-        var medians = new Func<RoundValues, double>[] { round => round.BeforeA, round => round.BeforeB, round => round.Now }.Select(selector => FormatValue(RegressionCheck.Median(complete.Select(selector))));
-        return string.Create(CultureInfo.InvariantCulture, $"| {row.Name} | {string.Join(" | ", medians)} | {result.Ratio:0.00} | {result.Spread:0.00} | {(result.IsSlower ? "slower" : "not slower")} |");
+        var medians = new Func<RoundValues, double>[] { round => round.BeforeA, round => round.BeforeB, round => round.Now }
+            .Select(selector => FormatValue(RegressionCheck.Median(complete.Select(selector))));
+        return string.Create(
+            CultureInfo.InvariantCulture,
+            $"| {row.Name} | {string.Join(" | ", medians)} | {result.Ratio:0.00} | {result.Spread:0.00} | {(result.IsSlower ? "slower" : "not slower")} |");
     }
 
-    private static string FormatValue(double value) => value.ToString(value >= 100 ? "0" : value >= 10 ? "0.0" : "0.000", CultureInfo.InvariantCulture);
+    private static string FormatValue(double value) =>
+        value.ToString(value >= 100 ? "0" : value >= 10 ? "0.0" : "0.000", CultureInfo.InvariantCulture);
 }

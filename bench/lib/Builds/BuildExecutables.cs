@@ -20,7 +20,9 @@ internal sealed record BuildExecutables(string DaemonPath, string CliPath)
         var built = Path.GetFullPath(Path.Combine(clone, ".build", "current"));
         if (!Directory.Exists(clone)) throw new IncompleteBuildException($"directory not found: {clone}");
         var missing = Programs.Where(program => !File.Exists(GetExecutablePath(built, program))).ToList();
-        if (missing.Count > 0) throw new IncompleteBuildException($"{built} lacks {string.Join(", ", missing)}. Run ./mbr once in {clone} to build it; that directory must be a clone of this repository");
+        if (missing.Count > 0)
+            throw new IncompleteBuildException(
+                $"{built} lacks {string.Join(", ", missing)}. Run ./mbr once in {clone} to build it; that directory must be a clone of this repository");
         // Resolve the symbolic link, so that a later build in that clone does not affect the running benchmark.
         built = Directory.ResolveLinkTarget(built, returnFinalTarget: true)?.FullName ?? built;
         return new BuildExecutables(GetExecutablePath(built, Programs[0]), GetExecutablePath(built, Programs[1]));

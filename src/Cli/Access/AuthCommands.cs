@@ -51,25 +51,31 @@ internal static class AuthCommands
 
     /// <summary>Builds <c>mbr auth whoami</c>.</summary>
     public static Command CreateWhoAmICommand(CliHost host) =>
-        new Command("whoami", "Show your identity, your role and the rule that granted the role.").WithDaemon(host, async (context, _, cancellationToken) =>
-        {
-            var response = await QueryIdentityAsync(context, "", cancellationToken);
-            context.WriteResult(
-                json =>
-                {
-                    json.WriteString("identity", response.Identity);
-                    json.WriteString("role", FormatRole(response.Role));
-                    json.WriteString("because", response.Because);
-                },
-                $"{response.Identity} has the role {FormatRole(response.Role)}: {response.Because}");
-            return ExitCode.Ok;
-        });
+        new Command("whoami", "Show your identity, your role and the rule that granted the role.")
+            .WithDaemon(host, async (context, _, cancellationToken) =>
+            {
+                var response = await QueryIdentityAsync(context, "", cancellationToken);
+                context.WriteResult(
+                    json =>
+                    {
+                        json.WriteString("identity", response.Identity);
+                        json.WriteString("role", FormatRole(response.Role));
+                        json.WriteString("because", response.Because);
+                    },
+                    $"{response.Identity} has the role {FormatRole(response.Role)}: {response.Because}");
+                return ExitCode.Ok;
+            });
 
     /// <summary>Builds <c>mbr auth can-i</c>.</summary>
     public static Command CreateCanICommand(CliHost host)
     {
-        var methodOrCommand = new Argument<string[]>("METHOD|VERB") { Description = "A gRPC method such as AdminService/SetVotes, or an mbr command such as: node stop.", Arity = ArgumentArity.OneOrMore };
-        var command = new Command("can-i", "Check whether you may call a method or run a command. Exits 0 if allowed, 5 if denied.") { methodOrCommand };
+        var methodOrCommand = new Argument<string[]>("METHOD|VERB")
+        {
+            Description = "A gRPC method such as AdminService/SetVotes, or an mbr command such as: node stop.",
+            Arity = ArgumentArity.OneOrMore,
+        };
+        var command = new Command(
+            "can-i", "Check whether you may call a method or run a command. Exits 0 if allowed, 5 if denied.") { methodOrCommand };
         return command.WithDaemon(host, async (context, parse, cancellationToken) =>
         {
             var method = ResolveMethod(string.Join(' ', parse.GetRequiredValue(methodOrCommand)));
@@ -95,14 +101,21 @@ internal static class AuthCommands
         var method = MethodsByCommand.GetValueOrDefault(text, text);
         var slash = method.IndexOf('/', StringComparison.Ordinal);
         if (slash < 0)
-            throw new CliException(ErrorCatalogue.InvalidCommandLine, ("problem", $"\"{text}\" is neither a gRPC method such as AdminService/SetVotes nor a command that calls one"), ("help", "mbr auth can-i --help"));
+            throw new CliException(
+                ErrorCatalogue.InvalidCommandLine,
+                ("problem", $"\"{text}\" is neither a gRPC method such as AdminService/SetVotes nor a command that calls one"),
+                ("help", "mbr auth can-i --help"));
         return method[..slash].Contains('.', StringComparison.Ordinal) ? method : $"membership.v1.{method}";
     }
 
     private static async Task<WhoAmIResponse> QueryIdentityAsync(CommandContext context, string method, CancellationToken cancellationToken)
     {
         await using var daemon = await context.ConnectAsync(cancellationToken);
-        return await context.WithinTimeoutAsync("reading your identity", token => daemon.CallAsync("Asking who one is", call => daemon.RawAdminService.WhoAmIAsync(new WhoAmIRequest { Can = method }, call), token), cancellationToken);
+        return await context.WithinTimeoutAsync(
+            "reading your identity",
+            token => daemon.CallAsync(
+                "Asking who one is", call => daemon.RawAdminService.WhoAmIAsync(new WhoAmIRequest { Can = method }, call), token),
+            cancellationToken);
     }
 
     private static string FormatRole(Role role) => role == Role.Unspecified ? "none" : role.ToString().ToLowerInvariant();

@@ -8,7 +8,10 @@ using Membership.Settings;
 
 namespace Membership.Cli.Access;
 
-/// <summary><c>mbr ca</c>: manages a private certificate authority (CA) in a directory and issues node and client certificates. Never overwrites a file.</summary>
+/// <summary>
+/// <c>mbr ca</c>: manages a private certificate authority (CA) in a directory and issues node and client certificates. Never overwrites a
+/// file.
+/// </summary>
 internal static class CaCommands
 {
     private const string AuthorityFile = "ca.pem";
@@ -21,10 +24,23 @@ internal static class CaCommands
     public static Command CreateInitCommand(CliHost host)
     {
         var folder = CreateDirectoryOption();
-        var name = new Option<string>("--name") { Description = "Name of the certificate authority.", HelpName = "NAME", DefaultValueFactory = static _ => "membership" };
+        var name = new Option<string>("--name")
+        {
+            Description = "Name of the certificate authority.",
+            HelpName = "NAME",
+            DefaultValueFactory = static _ => "membership",
+        };
         var days = CreateDaysOption(3650);
         var json = CreateJsonOption();
-        var command = new Command("init", "Create a certificate authority (CA): the public certificate DIR/ca.pem and the private key DIR/ca.key (mode 0600).") { folder, name, days, json };
+        var command = new Command(
+            "init",
+            "Create a certificate authority (CA): the public certificate DIR/ca.pem and the private key DIR/ca.key (mode 0600).")
+            {
+                folder,
+                name,
+                days,
+                json,
+            };
         command.SetAction(parse =>
         {
             var directory = parse.GetRequiredValue(folder);
@@ -32,7 +48,9 @@ internal static class CaCommands
             if (!Directory.Exists(directory)) TranslateFileErrors(directory, () => Directory.CreateDirectory(directory, FolderMode));
             var (certificate, key) = (Path.Combine(directory, AuthorityFile), Path.Combine(directory, AuthorityKeyFile));
             WriteKeyAndCertificate(key, issued, certificate);
-            PrintResult(host, parse.GetValue(json), certificate, key, issued, $"Do not store {key} on the nodes: anyone who has it can impersonate any node or client.");
+            PrintResult(
+                host, parse.GetValue(json), certificate, key, issued,
+                $"Do not store {key} on the nodes: anyone who has it can impersonate any node or client.");
             return ExitCode.Ok;
         });
         return command;
@@ -41,14 +59,27 @@ internal static class CaCommands
     /// <summary>Builds <c>mbr ca issue</c>.</summary>
     public static Command CreateIssueCommand(CliHost host)
     {
-        var commonName = new Argument<string>("NAME") { Description = "Common name of the certificate: the node name, or the client name used in api.roles (cert:NAME)." };
+        var commonName = new Argument<string>("NAME")
+        {
+            Description = "Common name of the certificate: the node name, or the client name used in api.roles (cert:NAME).",
+        };
         var folder = CreateDirectoryOption();
-        var node = new Option<bool>("--node") { Description = "Issue a node certificate, valid for serving and for calling other daemons (default: a client certificate)." };
-        var names = new Option<string[]>("--san") { Description = "Subject alternative name: the IP address or DNS name of a node, or the URI or DNS name of a client. May be repeated.", HelpName = "NAME", AllowMultipleArgumentsPerToken = true };
+        var node = new Option<bool>("--node")
+        {
+            Description = "Issue a node certificate, valid for serving and for calling other daemons (default: a client certificate).",
+        };
+        var names = new Option<string[]>("--san")
+        {
+            Description =
+                "Subject alternative name: the IP address or DNS name of a node, or the URI or DNS name of a client. May be repeated.",
+            HelpName = "NAME",
+            AllowMultipleArgumentsPerToken = true,
+        };
         var output = new Option<string?>("--out") { Description = "Output path, without the .pem and .key extensions.", HelpName = "PATH" };
         var days = CreateDaysOption(365);
         var json = CreateJsonOption();
-        var command = new Command("issue", "Issue a node or client certificate. Writes NAME.pem and NAME.key (mode 0600) to the CA directory, or to --out.")
+        var command = new Command(
+            "issue", "Issue a node or client certificate. Writes NAME.pem and NAME.key (mode 0600) to the CA directory, or to --out.")
         {
             commonName, folder, node, names, output, days, json,
         };
@@ -60,10 +91,15 @@ internal static class CaCommands
             using var authority = ReadAuthority(parse.GetRequiredValue(folder));
             EnsureAuthorityIsValid(host, authority, parse.GetRequiredValue(folder), ReadLifetime(parse, days));
             var use = parse.GetValue(node) ? CertificateUse.Node : CertificateUse.Client;
-            var issued = CertificateAuthority.Issue(authority, use, name, subjectAlternativeNames, host.Time.GetUtcNow(), ReadLifetime(parse, days));
+            var issued = CertificateAuthority.Issue(
+                authority, use, name, subjectAlternativeNames, host.Time.GetUtcNow(), ReadLifetime(parse, days));
             var outputPath = parse.GetValue(output) ?? Path.Combine(parse.GetRequiredValue(folder), name);
             WriteKeyAndCertificate($"{outputPath}.key", issued, $"{outputPath}.pem");
-            PrintResult(host, parse.GetValue(json), $"{outputPath}.pem", $"{outputPath}.key", issued, use == CertificateUse.Node ? "Copy both files to the node, to the paths configured in api.tls." : $"Grant a role with cert:{GetFirstCertificateName(issued)} in api.roles.");
+            PrintResult(
+                host, parse.GetValue(json), $"{outputPath}.pem", $"{outputPath}.key", issued,
+                use == CertificateUse.Node
+                    ? "Copy both files to the node, to the paths configured in api.tls."
+                    : $"Grant a role with cert:{GetFirstCertificateName(issued)} in api.roles.");
             return ExitCode.Ok;
         });
         return command;
@@ -79,7 +115,10 @@ internal static class CaCommands
         {
             var directory = parse.GetRequiredValue(folder);
             var files = TranslateFileErrors(directory, () => Directory.GetFiles(directory, "*.pem")).Order(StringComparer.Ordinal);
-            List<(string File, X509Certificate2 Certificate)> found = [.. files.Select(static file => (file, TranslateFileErrors(file, () => X509CertificateLoader.LoadCertificateFromFile(file))))];
+            List<(string File, X509Certificate2 Certificate)> found =
+            [
+                .. files.Select(static file => (file, TranslateFileErrors(file, () => X509CertificateLoader.LoadCertificateFromFile(file))))
+            ];
             if (parse.GetValue(json)) WriteJson(host, found);
             else WriteTable(host, found);
             found.ForEach(static each => each.Certificate.Dispose());
@@ -88,25 +127,40 @@ internal static class CaCommands
         return command;
     }
 
-    private static Option<string> CreateDirectoryOption() => new("--dir") { Description = "The directory of the certificate authority.", HelpName = "DIR", Required = true };
+    private static Option<string> CreateDirectoryOption() =>
+        new("--dir") { Description = "The directory of the certificate authority.", HelpName = "DIR", Required = true };
 
-    private static Option<int> CreateDaysOption(int defaultDays) => new("--days") { Description = $"Validity period in days (default {defaultDays}).", HelpName = "N", DefaultValueFactory = _ => defaultDays };
+    private static Option<int> CreateDaysOption(int defaultDays) =>
+        new("--days")
+        {
+            Description = $"Validity period in days (default {defaultDays}).",
+            HelpName = "N",
+            DefaultValueFactory = _ => defaultDays,
+        };
 
     private static Option<bool> CreateJsonOption() => new("--json") { Description = "Write JSON instead of text." };
 
-    private static TimeSpan ReadLifetime(ParseResult parse, Option<int> days) => TimeSpan.FromDays(OptionValues.RequireInRange(parse, days, 1, ValidityDaysMax));
+    private static TimeSpan ReadLifetime(ParseResult parse, Option<int> days) =>
+        TimeSpan.FromDays(OptionValues.RequireInRange(parse, days, 1, ValidityDaysMax));
 
     private static void ValidateNames(string name, bool isNode, string[] subjectAlternativeNames)
     {
-        if (name.Length is 0 or > 64 || !char.IsAsciiLetterOrDigit(name[0]) || !name.All(static c => char.IsAsciiLetterOrDigit(c) || c is '.' or '-' or '_'))
+        if (name.Length is 0 or > 64 || !char.IsAsciiLetterOrDigit(name[0])
+            || !name.All(static c => char.IsAsciiLetterOrDigit(c) || c is '.' or '-' or '_'))
             throw new CliException(ErrorCatalogue.BadName, ("option", "NAME"), ("value", name));
         foreach (var each in subjectAlternativeNames)
         {
-            if (!CertificateAuthority.IsAlternative(each) || (IPAddress.TryParse(each, out _) && !NodeAddress.TryParse(each, out _)))   // .NET would read 010.0.0.1 as octal, giving 8.0.0.1.
-                throw new CliException(ErrorCatalogue.InvalidCommandLine, ("problem", $"--san {each} is not an IP address, DNS name or URI"), ("help", "mbr ca issue --help"));
+            // .NET would read 010.0.0.1 as octal, giving 8.0.0.1.
+            if (!CertificateAuthority.IsAlternative(each) || (IPAddress.TryParse(each, out _) && !NodeAddress.TryParse(each, out _)))
+                throw new CliException(
+                    ErrorCatalogue.InvalidCommandLine, ("problem", $"--san {each} is not an IP address, DNS name or URI"),
+                    ("help", "mbr ca issue --help"));
         }
         if (isNode && subjectAlternativeNames.Length == 0)
-            throw new CliException(ErrorCatalogue.InvalidCommandLine, ("problem", "a node certificate needs --san with the address or name that clients connect to; otherwise they reject it"), ("help", "mbr ca issue --help"));
+            throw new CliException(
+                ErrorCatalogue.InvalidCommandLine,
+                ("problem", "a node certificate needs --san with the address or name that clients connect to; otherwise they reject it"),
+                ("help", "mbr ca issue --help"));
     }
 
     private static X509Certificate2 ReadAuthority(string folder)
@@ -118,9 +172,12 @@ internal static class CaCommands
     // A slightly slow clock is tolerated, because an issued certificate never starts before the CA certificate does.
     private static void EnsureAuthorityIsValid(CliHost host, X509Certificate2 authority, string folder, TimeSpan lifetime)
     {
-        var (begin, end, now) = (authority.NotBefore.ToUniversalTime(), authority.NotAfter.ToUniversalTime(), host.Time.GetUtcNow().UtcDateTime);
+        var (begin, end, now) =
+            (authority.NotBefore.ToUniversalTime(), authority.NotAfter.ToUniversalTime(), host.Time.GetUtcNow().UtcDateTime);
         if (now + lifetime <= begin || now >= end)
-            throw new CliException(ErrorCatalogue.CaCertificateNotValid, ("dir", folder), ("begin", FormatDate(begin)), ("end", FormatDate(end)), ("now", FormatDate(now)));
+            throw new CliException(
+                ErrorCatalogue.CaCertificateNotValid, ("dir", folder), ("begin", FormatDate(begin)), ("end", FormatDate(end)),
+                ("now", FormatDate(now)));
     }
 
     private static T TranslateFileErrors<T>(string file, Func<T> action)
@@ -149,23 +206,27 @@ internal static class CaCommands
         return CertificateNames.Of(certificate)[0];   // An issued certificate always has a common name.
     }
 
-    private static void PrintResult(CliHost host, bool json, string certificate, string key, IssuedCertificate issued, string nextStep) => host.Out.WriteLine(json
-        ? JsonText.FormatObject(writer =>
-        {
-            writer.WriteString("certificate", Path.GetFullPath(certificate));
-            writer.WriteString("key", Path.GetFullPath(key));
-            writer.WriteString("not_after", issued.NotAfter);
-            writer.WriteString("serial", issued.SerialNumber);
-        })
-        : Escape.ForTerminal($"wrote {certificate} and {key} (mode 0600), valid until {FormatDate(issued.NotAfter)}. {nextStep}"));
+    private static void PrintResult(CliHost host, bool json, string certificate, string key, IssuedCertificate issued, string nextStep) =>
+        host.Out.WriteLine(json
+            ? JsonText.FormatObject(writer =>
+            {
+                writer.WriteString("certificate", Path.GetFullPath(certificate));
+                writer.WriteString("key", Path.GetFullPath(key));
+                writer.WriteString("not_after", issued.NotAfter);
+                writer.WriteString("serial", issued.SerialNumber);
+            })
+            : Escape.ForTerminal($"wrote {certificate} and {key} (mode 0600), valid until {FormatDate(issued.NotAfter)}. {nextStep}"));
 
     private static void WriteTable(CliHost host, List<(string File, X509Certificate2 Certificate)> found)
     {
         var table = new Table("FILE", "NAMES", "FOR", "UNTIL", "DAYS");
         foreach (var (file, certificate) in found)
         {
-            table.AddRow(new StyledSpan(Path.GetFileName(file)), new StyledSpan(string.Join(", ", CertificateNames.Of(certificate))), new StyledSpan(GetPurpose(certificate)),
-                new StyledSpan(FormatDate(certificate.NotAfter.ToUniversalTime())), new StyledSpan(GetDaysUntilExpiry(host, certificate).ToString(CultureInfo.InvariantCulture)));
+            table.AddRow(
+                new StyledSpan(Path.GetFileName(file)), new StyledSpan(string.Join(", ", CertificateNames.Of(certificate))),
+                new StyledSpan(GetPurpose(certificate)),
+                new StyledSpan(FormatDate(certificate.NotAfter.ToUniversalTime())),
+                new StyledSpan(GetDaysUntilExpiry(host, certificate).ToString(CultureInfo.InvariantCulture)));
         }
         table.ToScreen(host.Terminal).WriteTo(host.Out);
     }
@@ -183,12 +244,16 @@ internal static class CaCommands
 
     private static string GetPurpose(X509Certificate2 certificate)
     {
-        if (certificate.Extensions.OfType<X509BasicConstraintsExtension>().Any(static each => each.CertificateAuthority)) return "authority";
-        var purposes = certificate.Extensions.OfType<X509EnhancedKeyUsageExtension>().SelectMany(static each => each.EnhancedKeyUsages.Cast<Oid>()).Select(static each => each.Value);
+        if (certificate.Extensions.OfType<X509BasicConstraintsExtension>().Any(static each => each.CertificateAuthority))
+            return "authority";
+        var purposes = certificate.Extensions.OfType<X509EnhancedKeyUsageExtension>()
+            .SelectMany(static each => each.EnhancedKeyUsages.Cast<Oid>())
+            .Select(static each => each.Value);
         return purposes.Contains(TlsIdentity.ServerAuthentication) ? "node" : "client";
     }
 
-    private static int GetDaysUntilExpiry(CliHost host, X509Certificate2 certificate) => (int)Math.Floor((certificate.NotAfter.ToUniversalTime() - host.Time.GetUtcNow().UtcDateTime).TotalDays);
+    private static int GetDaysUntilExpiry(CliHost host, X509Certificate2 certificate) =>
+        (int)Math.Floor((certificate.NotAfter.ToUniversalTime() - host.Time.GetUtcNow().UtcDateTime).TotalDays);
 
     private static string FormatDate(DateTime utc) => utc.ToString("yyyy-MM-dd HH:mm 'UTC'", CultureInfo.InvariantCulture);
 }

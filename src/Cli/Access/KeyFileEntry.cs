@@ -26,7 +26,8 @@ internal sealed record KeyFileEntry(int Id, byte[] Secret)
         try
         {
             if (new FileInfo(file).Length > FileBytesMax)
-                throw new CliException(ErrorCatalogue.BadKeyFile, ("file", file), ("line", 1), ("problem", $"the file is larger than {FileBytesMax} bytes"));
+                throw new CliException(
+                    ErrorCatalogue.BadKeyFile, ("file", file), ("line", 1), ("problem", $"the file is larger than {FileBytesMax} bytes"));
             lines = File.ReadAllLines(file);
         }
         catch (Exception error) when (error is IOException or UnauthorizedAccessException)
@@ -57,7 +58,8 @@ internal sealed record KeyFileEntry(int Id, byte[] Secret)
         var problem = fields switch
         {
             not [_, _, _] => $"expected three fields, found {Plural.Format(fields.Length, "field")}",
-            [var id, _, _] when !int.TryParse(id, NumberStyles.None, CultureInfo.InvariantCulture, out var number) || number is < 1 or > IdMax =>
+            [var id, _, _]
+                when !int.TryParse(id, NumberStyles.None, CultureInfo.InvariantCulture, out var number) || number is < 1 or > IdMax =>
                 $"the key id is not a number from 1 to {IdMax}",
             [_, not ("active" or "accepted"), _] => "the state is neither active nor accepted",
             [_, _, var base64] when !Convert.TryFromBase64String(base64, secret, out var written) || written != SecretBytes =>

@@ -2,14 +2,20 @@ using System.CommandLine;
 
 namespace Membership.Cli.Access;
 
-/// <summary><c>mbr key generate</c>: writes a new key file with mode 0600. Older keys can stay accepted, which allows key rotation without downtime.</summary>
+/// <summary>
+/// <c>mbr key generate</c>: writes a new key file with mode 0600. Older keys can stay accepted, which allows key rotation without downtime.
+/// </summary>
 internal static class KeyGenerateCommand
 {
     /// <summary>Builds <c>mbr key generate</c>.</summary>
     public static Command Create(CliHost host)
     {
         var output = new Option<string>("--out") { Description = "The file to write.", HelpName = "FILE", Required = true };
-        var id = new Option<int?>("--id") { Description = "ID of the new key (default: the highest accepted ID plus one).", HelpName = "1..255" };
+        var id = new Option<int?>("--id")
+        {
+            Description = "ID of the new key (default: the highest accepted ID plus one).",
+            HelpName = "1..255",
+        };
         var accepted = new Option<string[]>("--accepted")
         {
             Description = "Keep accepting the keys in this key file, for key rotation. May be repeated.",
@@ -17,13 +23,18 @@ internal static class KeyGenerateCommand
             AllowMultipleArgumentsPerToken = true,
         };
         var json = new Option<bool>("--json") { Description = "Write JSON instead of text." };
-        var command = new Command("generate", "Write a key file with a new active key. Never overwrites a file.") { output, id, accepted, json };
+        var command =
+            new Command("generate", "Write a key file with a new active key. Never overwrites a file.") { output, id, accepted, json };
         command.SetAction(parse =>
         {
             var file = parse.GetRequiredValue(output);
             var oldKeys = ReadAndMergeKeys(parse.GetValue(accepted) ?? []);
             if (oldKeys.Count >= KeyFileEntry.KeysPerClusterMax)
-                throw new CliException(ErrorCatalogue.InvalidCommandLine, ("problem", $"the {oldKeys.Count} keys from {accepted.Name} plus the new key exceed the limit of {KeyFileEntry.KeysPerClusterMax} keys per cluster"), ("help", "mbr key generate --help"));
+                throw new CliException(
+                    ErrorCatalogue.InvalidCommandLine,
+                    ("problem",
+                        $"the {oldKeys.Count} keys from {accepted.Name} plus the new key exceed the limit of {KeyFileEntry.KeysPerClusterMax} keys per cluster"),
+                    ("help", "mbr key generate --help"));
             var key = KeyFileEntry.Generate(ChooseId(id.Name, parse.GetValue(id), oldKeys));
             NewFile.Write(file, Render(key, oldKeys), NewFile.SecretMode);
             host.Out.WriteLine(parse.GetValue(json)
@@ -46,7 +57,8 @@ internal static class KeyGenerateCommand
 
     private static int ChooseId(string option, int? requestedId, List<KeyFileEntry> oldKeys)
     {
-        var id = OptionValues.RequireInRange(option, requestedId ?? (oldKeys.Count == 0 ? 1 : oldKeys.Max(static key => key.Id) + 1), 1, KeyFileEntry.IdMax);
+        var id = OptionValues.RequireInRange(
+            option, requestedId ?? (oldKeys.Count == 0 ? 1 : oldKeys.Max(static key => key.Id) + 1), 1, KeyFileEntry.IdMax);
         return oldKeys.Exists(key => key.Id == id)
             ? throw new CliException(ErrorCatalogue.KeyIdTaken, ("id", id))
             : id;

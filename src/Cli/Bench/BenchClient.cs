@@ -1,7 +1,13 @@
 namespace Membership.Cli.Bench;
 
-/// <summary>Sends timestamped messages through one daemon and measures their delivery. Limits the number of messages that it has sent but not yet read back.</summary>
-/// <remarks>If the sender waited only for receipts, it could outrun its own reader, and the daemon would disconnect that reader as too slow. Waiting for self-delivery keeps both in step.</remarks>
+/// <summary>
+/// Sends timestamped messages through one daemon and measures their delivery. Limits the number of messages that it has sent but not yet
+/// read back.
+/// </summary>
+/// <remarks>
+/// If the sender waited only for receipts, it could outrun its own reader, and the daemon would disconnect that reader as too slow. Waiting
+/// for self-delivery keeps both in step.
+/// </remarks>
 /// <param name="options">The benchmark settings.</param>
 /// <param name="statistics">Records statistics for the received messages.</param>
 internal abstract class BenchClient(BenchOptions options, BenchStatistics statistics) : IAsyncDisposable
@@ -9,7 +15,9 @@ internal abstract class BenchClient(BenchOptions options, BenchStatistics statis
     private readonly byte[] _payload = new byte[options.Size];
     private readonly TaskCompletionSource _ready = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
-    /// <summary>Completes when the benchmark can start: after the first view arrives, or when the group has the requested number of members.</summary>
+    /// <summary>
+    /// Completes when the benchmark can start: after the first view arrives, or when the group has the requested number of members.
+    /// </summary>
     public Task Ready => _ready.Task;
 
     /// <summary>Statistics for the messages that this client has received.</summary>

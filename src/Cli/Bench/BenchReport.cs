@@ -116,12 +116,13 @@ internal sealed record BenchReport(BenchOptions Options, int DaemonCount, int Se
             json.WriteNull(name);
     }
 
-    private static void Write(Utf8JsonWriter json, string name, LatencyHistogram histogram) => json.WriteObject(name, histogram.Count > 0 ? histogram : null, _ =>
-    {
-        json.WriteNumber("count", histogram.Count);
-        json.WriteNumber("p50", histogram.Percentile(0.5) / 1e3);
-        json.WriteNumber("p99", histogram.Percentile(0.99) / 1e3);
-        json.WriteNumber("p99_9", histogram.Percentile(0.999) / 1e3);
-        json.WriteNumber("max", histogram.MaxNs / 1e3);
-    });
+    private static void Write(Utf8JsonWriter json, string name, LatencyHistogram histogram) =>
+        json.WriteObject(name, histogram.Count > 0 ? histogram : null, _ =>
+        {
+            json.WriteNumber("count", histogram.Count);
+            json.WriteNumber("p50", histogram.Percentile(0.5) / 1e3);
+            json.WriteNumber("p99", histogram.Percentile(0.99) / 1e3);
+            json.WriteNumber("p99_9", histogram.Percentile(0.999) / 1e3);
+            json.WriteNumber("max", histogram.MaxNs / 1e3);
+        });
 }

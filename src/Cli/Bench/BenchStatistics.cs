@@ -2,7 +2,10 @@ using System.Runtime.InteropServices;
 
 namespace Membership.Cli.Bench;
 
-/// <summary>Statistics of one benchmark reader. Counts messages, records latency and verifies that each sender's messages arrive exactly once and in order.</summary>
+/// <summary>
+/// Statistics of one benchmark reader. Counts messages, records latency and verifies that each sender's messages arrive exactly once and in
+/// order.
+/// </summary>
 /// <param name="socket">The socket of the reader's daemon, used in error messages.</param>
 /// <param name="runId">The random run id of this process.</param>
 /// <param name="index">The index of the sender in this process that uses the same daemon.</param>
@@ -51,7 +54,9 @@ internal sealed class BenchStatistics(string socket, uint runId, ushort index, M
         _nextExpected.Clear();
     }
 
-    /// <summary>Records a delivered message. Returns its sequence number plus 1 if it came from this reader's own sender, otherwise 0.</summary>
+    /// <summary>
+    /// Records a delivered message. Returns its sequence number plus 1 if it came from this reader's own sender, otherwise 0.
+    /// </summary>
     public uint RecordDelivery(in BenchHeader header, int size, long nowNs)
     {
         CheckOrder(header);
@@ -70,10 +75,12 @@ internal sealed class BenchStatistics(string socket, uint runId, ushort index, M
         return isSelf ? header.SequenceNumber + 1 : 0;
     }
 
-    // A sender in another process may have started before this reader, so its first number is arbitrary. After that, no number may be skipped.
+    // A sender in another process may have started before this reader, so its first number is arbitrary. After that, no number may be
+    // skipped.
     private void CheckOrder(in BenchHeader header)
     {
-        ref var next = ref CollectionsMarshal.GetValueRefOrAddDefault(_nextExpected, ((ulong)header.RunId << 16) | header.Sender, out var isKnown);
+        ref var next =
+            ref CollectionsMarshal.GetValueRefOrAddDefault(_nextExpected, ((ulong)header.RunId << 16) | header.Sender, out var isKnown);
         var expected = next;
         next = header.SequenceNumber + 1;
         if (isKnown ? header.SequenceNumber == expected : header.RunId != runId || header.SequenceNumber == 0 || _hasGap)

@@ -7,7 +7,9 @@ internal static class DaemonMemory
 {
     private static readonly TimeSpan SampleInterval = TimeSpan.FromMilliseconds(200);
 
-    /// <summary>Samples resident memory until cancelled. Returns the peak increase over the first sample in bytes, or null if it cannot be read.</summary>
+    /// <summary>
+    /// Samples resident memory until cancelled. Returns the peak increase over the first sample in bytes, or null if it cannot be read.
+    /// </summary>
     public static async Task<long?> MeasureGrowthAsync(int? processId, CancellationToken cancellationToken)
     {
         if (ReadResidentBytes(processId) is not { } first) return null;
@@ -27,5 +29,7 @@ internal static class DaemonMemory
 
     // proc(5): the second number of /proc/PID/statm is the resident set, in pages.
     private static long? ReadResidentBytes(int? processId) =>
-        DaemonUsageSample.ReadProcFile(processId, "statm") is { } sizes ? long.Parse(sizes.Split(' ')[1], CultureInfo.InvariantCulture) * Environment.SystemPageSize : null;
+        DaemonUsageSample.ReadProcFile(processId, "statm") is { } sizes
+            ? long.Parse(sizes.Split(' ')[1], CultureInfo.InvariantCulture) * Environment.SystemPageSize
+            : null;
 }

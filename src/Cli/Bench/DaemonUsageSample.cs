@@ -8,7 +8,8 @@ namespace Membership.Cli.Bench;
 /// <param name="Packets">The number of datagrams sent, or frames if the daemon does not count datagrams. Null if it counts neither.</param>
 internal sealed record DaemonUsageSample(double? CpuMicroseconds, long? Packets)
 {
-    // proc(5): fields 14 (utime) and 15 (stime) of /proc/PID/stat. The indexes start after the command name, which can contain any character.
+    // proc(5): fields 14 (utime) and 15 (stime) of /proc/PID/stat. The indexes start after the command name, which can contain any
+    // character.
     private const int UserTimeFieldIndex = 11;
     private const int SystemTimeFieldIndex = 12;
 
@@ -20,12 +21,20 @@ internal sealed record DaemonUsageSample(double? CpuMicroseconds, long? Packets)
 
     /// <summary>Reads a daemon's current CPU time from /proc and its packet count from its status.</summary>
     public static DaemonUsageSample Read(int? processId, GetStatusResponse status) =>
-        new(ReadProcFile(processId, "stat") is { } stat ? ParseCpuMicroseconds(stat) : null, SumCounters(status, "datagrams_sent") ?? SumCounters(status, "frames_sent"));
+        new(
+            ReadProcFile(processId, "stat") is { } stat ? ParseCpuMicroseconds(stat) : null,
+            SumCounters(status, "datagrams_sent") ?? SumCounters(status, "frames_sent"));
 
     /// <summary>Returns the usage since the <paramref name="earlier"/> sample.</summary>
-    public DaemonUsageSample Since(DaemonUsageSample earlier) => new(CpuMicroseconds - earlier.CpuMicroseconds, Packets - earlier.Packets) { DeliveredMessageCount = DeliveredMessageCount - earlier.DeliveredMessageCount };
+    public DaemonUsageSample Since(DaemonUsageSample earlier) =>
+        new(CpuMicroseconds - earlier.CpuMicroseconds, Packets - earlier.Packets)
+        {
+            DeliveredMessageCount = DeliveredMessageCount - earlier.DeliveredMessageCount,
+        };
 
-    /// <summary>Parses user plus system time, in microseconds, from the contents of /proc/PID/stat. Returns null if the text is malformed.</summary>
+    /// <summary>
+    /// Parses user plus system time, in microseconds, from the contents of /proc/PID/stat. Returns null if the text is malformed.
+    /// </summary>
     public static double? ParseCpuMicroseconds(string stat)
     {
         var name = stat.LastIndexOf(')');

@@ -6,7 +6,8 @@ namespace Membership.Cli.Bench;
 /// <param name="options">The benchmark settings.</param>
 /// <param name="group">The joined group. This client must be its only reader.</param>
 /// <param name="statistics">Records statistics for the received messages.</param>
-internal sealed class GroupBenchClient(BenchOptions options, ProcessGroup group, BenchStatistics statistics) : BenchClient(options, statistics)
+internal sealed class GroupBenchClient(BenchOptions options, ProcessGroup group, BenchStatistics statistics)
+    : BenchClient(options, statistics)
 {
     private readonly BenchOptions _options = options;
     private readonly Queue<Task<GroupReceipt>> _receipts = new();   // Pending receipts, which complete in send order.
@@ -20,7 +21,8 @@ internal sealed class GroupBenchClient(BenchOptions options, ProcessGroup group,
     /// <summary>Waits until every sent message has been delivered locally or has failed.</summary>
     public override async Task WaitForOutstandingMessagesAsync(CancellationToken cancellationToken)
     {
-        foreach (var receipt in _receipts) await ((Task)receipt).WaitAsync(cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        foreach (var receipt in _receipts)
+            await ((Task)receipt).WaitAsync(cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         CountFailures();
         await Window.WaitUntilNoneOutstandingAsync(cancellationToken);
     }
@@ -34,15 +36,21 @@ internal sealed class GroupBenchClient(BenchOptions options, ProcessGroup group,
     protected override async ValueTask SubmitMessageAsync(ReadOnlyMemory<byte> payload, CancellationToken cancellationToken)
     {
         var receipt = await group.PostAsync(payload, _options.Level, cancellationToken);
-        // A failed message is never delivered back. If it filled the window, no later delivery would unblock the sender, so its failure must.
-        if (Window.IsFull) _ = receipt.ContinueWith(_ => Window.MarkCompletedUpTo(SentCount), CancellationToken.None, TaskContinuationOptions.OnlyOnFaulted, TaskScheduler.Default);
+        // A failed message is never delivered back. If it filled the window, no later delivery would unblock the sender, so its failure
+        // must.
+        if (Window.IsFull)
+            _ = receipt.ContinueWith(
+                _ => Window.MarkCompletedUpTo(SentCount), CancellationToken.None, TaskContinuationOptions.OnlyOnFaulted,
+                TaskScheduler.Default);
         _receipts.Enqueue(receipt);
         CountFailures();
     }
 
     protected override async Task ReadAsync(CancellationToken cancellationToken)
     {
-        var updates = _options.CopiesMessages ? group.ReadAllAsync(cancellationToken) : group.ReadInPlaceAsync(message => HandleMessage(message.Payload), cancellationToken);
+        var updates = _options.CopiesMessages
+            ? group.ReadAllAsync(cancellationToken)
+            : group.ReadInPlaceAsync(message => HandleMessage(message.Payload), cancellationToken);
         await foreach (var update in updates)
         {
             if (update is GroupUpdate.Message message) HandleMessage(message.Payload.Span);
@@ -52,7 +60,9 @@ internal sealed class GroupBenchClient(BenchOptions options, ProcessGroup group,
 
     private void HandleMessage(ReadOnlySpan<byte> payload)
     {
-        if (!BenchHeader.TryRead(payload, out var stamp) || Statistics.RecordDelivery(stamp, payload.Length, _options.Clock.GetTimestamp()) is not (> 0 and var next)) return;
+        if (!BenchHeader.TryRead(payload, out var stamp)
+            || Statistics.RecordDelivery(stamp, payload.Length, _options.Clock.GetTimestamp()) is not (> 0 and var next))
+            return;
         if (++_selfDeliveriesInBatch < _settleBatchSize && next != SentCount) return;
         _selfDeliveriesInBatch = 0;
         Window.MarkCompletedUpTo(next);
@@ -71,7 +81,8 @@ internal sealed class GroupBenchClient(BenchOptions options, ProcessGroup group,
         while (_receipts.TryPeek(out var receipt) && receipt.IsCompleted)
         {
             _receipts.Dequeue();
-            if (receipt.Exception?.InnerException is GroupSendException { Receipt: { } failedReceipt }) RecordFailure(failedReceipt.Failure, SentCount);
+            if (receipt.Exception?.InnerException is GroupSendException { Receipt: { } failedReceipt })
+                RecordFailure(failedReceipt.Failure, SentCount);
         }
     }
 }

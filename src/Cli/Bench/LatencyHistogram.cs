@@ -3,7 +3,10 @@ using System.Numerics;
 namespace Membership.Cli.Bench;
 
 /// <summary>A latency histogram with logarithmic buckets. Every percentile is accurate to 1.6 %, at constant cost.</summary>
-/// <remarks>As in HdrHistogram, each power of two has <see cref="BucketsPerPowerOfTwo"/> equal buckets, and smaller values are exact. All values are in nanoseconds.</remarks>
+/// <remarks>
+/// As in HdrHistogram, each power of two has <see cref="BucketsPerPowerOfTwo"/> equal buckets, and smaller values are exact. All values are
+/// in nanoseconds.
+/// </remarks>
 internal sealed class LatencyHistogram
 {
     /// <summary>The number of buckets per power of two.</summary>
@@ -38,7 +41,9 @@ internal sealed class LatencyHistogram
         MaxNs = Math.Max(MaxNs, other.MaxNs);
     }
 
-    /// <summary>Returns the duration at the quantile <paramref name="quantile"/> (0 to 1) in nanoseconds, or 0 if the histogram is empty.</summary>
+    /// <summary>
+    /// Returns the duration at the quantile <paramref name="quantile"/> (0 to 1) in nanoseconds, or 0 if the histogram is empty.
+    /// </summary>
     public long Percentile(double quantile)
     {
         var rank = Math.Max(1, (long)Math.Ceiling(quantile * Count));

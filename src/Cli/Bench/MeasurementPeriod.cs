@@ -21,10 +21,12 @@ internal sealed class MeasurementPeriod(TimeProvider clock)
     public double Seconds => (_untilNs - _fromNs) / 1e9;
 
     /// <summary>Waits until <paramref name="margin"/> before the measurement period starts.</summary>
-    public Task WaitUntilBeforeStartAsync(TimeSpan margin, CancellationToken cancellationToken) => WaitUntilAsync(_fromNs - (long)margin.TotalNanoseconds, cancellationToken);
+    public Task WaitUntilBeforeStartAsync(TimeSpan margin, CancellationToken cancellationToken) =>
+        WaitUntilAsync(_fromNs - (long)margin.TotalNanoseconds, cancellationToken);
 
     /// <summary>Waits until <paramref name="margin"/> after the measurement period ends.</summary>
-    public Task WaitUntilAfterEndAsync(TimeSpan margin, CancellationToken cancellationToken) => WaitUntilAsync(_untilNs + (long)margin.TotalNanoseconds, cancellationToken);
+    public Task WaitUntilAfterEndAsync(TimeSpan margin, CancellationToken cancellationToken) =>
+        WaitUntilAsync(_untilNs + (long)margin.TotalNanoseconds, cancellationToken);
 
     // Timers use a coarser clock and can fire early, so check the time in a loop.
     private async Task WaitUntilAsync(long ns, CancellationToken cancellationToken)

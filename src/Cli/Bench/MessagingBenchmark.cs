@@ -4,7 +4,10 @@ using Membership.Client;
 
 namespace Membership.Cli.Bench;
 
-/// <summary>Sends messages through one or more daemons on this host and measures their delivery, on the raw ring or in a process group (like corosync's cpgbench).</summary>
+/// <summary>
+/// Sends messages through one or more daemons on this host and measures their delivery, on the raw ring or in a process group (like
+/// corosync's cpgbench).
+/// </summary>
 /// <param name="context">The context of the running command.</param>
 /// <param name="options">The benchmark settings.</param>
 /// <param name="group">The group to join, or null to use the raw ring.</param>
@@ -18,7 +21,10 @@ internal sealed class MessagingBenchmark(CommandContext context, BenchOptions op
 
     private static readonly TimeSpan DrainPollInterval = TimeSpan.FromMilliseconds(5);
 
-    /// <summary>The gap between the measurement period and the queries for daemon resource usage. A query keeps both processes busy for about 100 ms, which would distort the p99 latency of this benchmark and of concurrent ones.</summary>
+    /// <summary>
+    /// The gap between the measurement period and the queries for daemon resource usage. A query keeps both processes busy for about 100
+    /// ms, which would distort the p99 latency of this benchmark and of concurrent ones.
+    /// </summary>
     private static readonly TimeSpan UsageQueryMargin = TimeSpan.FromMilliseconds(500);
 
     private readonly MeasurementPeriod _measurementPeriod = new(options.Clock);
@@ -52,7 +58,8 @@ internal sealed class MessagingBenchmark(CommandContext context, BenchOptions op
         finally
         {
             await listening.CancelAsync();
-            await Task.WhenAll(listeners).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing); // Failures were already thrown by earlier awaits.
+            // Failures were already thrown by earlier awaits.
+            await Task.WhenAll(listeners).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             foreach (var client in _clients)
                 await client.DisposeAsync();
             foreach (var daemon in _daemons)
@@ -70,12 +77,14 @@ internal sealed class MessagingBenchmark(CommandContext context, BenchOptions op
             var statistics = new BenchStatistics(options.Sockets[index], run, index, _measurementPeriod);
             _clients.Add(group is null
                 ? new RingBenchClient(options, daemon, statistics)
-                : new GroupBenchClient(options, await GroupCommands.JoinAsync(context, daemon, group, new GroupOptions(), cancellationToken), statistics));
+                : new GroupBenchClient(
+                    options, await GroupCommands.JoinAsync(context, daemon, group, new GroupOptions(), cancellationToken), statistics));
         }
     }
 
     // Disables the SDK's limits, because the benchmark limits outstanding messages itself.
-    private static void DisableClientLimits(MembershipClientOptions options) => (options.GroupOutstandingMax, options.GroupOutstandingBytesMax) = (int.MaxValue, long.MaxValue);
+    private static void DisableClientLimits(MembershipClientOptions options) =>
+        (options.GroupOutstandingMax, options.GroupOutstandingBytesMax) = (int.MaxValue, long.MaxValue);
 
     private async Task MeasureIdleLatencyAsync(CancellationToken cancellationToken)
     {
@@ -84,23 +93,32 @@ internal sealed class MessagingBenchmark(CommandContext context, BenchOptions op
             foreach (var client in _clients)
             {
                 await Task.Delay(IdleTime, options.Clock, cancellationToken);
-                await context.WithinTimeoutAsync("waiting for the delivery of a message", client.SendIdleRingMessageAsync, cancellationToken);
+                await context.WithinTimeoutAsync(
+                    "waiting for the delivery of a message", client.SendIdleRingMessageAsync, cancellationToken);
             }
         }
     }
 
-    private async Task<(IReadOnlyList<DaemonUsageSample> Costs, long? Growth)> MeasureLoadAsync(Task[] listeners, StalledGroupMembers? stalled, CancellationToken cancellationToken)
+    private async Task<(IReadOnlyList<DaemonUsageSample> Costs, long? Growth)> MeasureLoadAsync(
+        Task[] listeners, StalledGroupMembers? stalled, CancellationToken cancellationToken)
     {
         using var sending = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
         Task[] senders = [];
         try
         {
-            var growth = group is null ? Task.FromResult<long?>(null) : DaemonMemory.MeasureGrowthAsync(context.Host.Connector.GetListenerProcessId(context.Socket), sending.Token);
-            // Join before the load starts. Under load 100 joins take seconds, and concurrent benchmarks would finish before this one measures.
+            var growth = group is null
+                ? Task.FromResult<long?>(null)
+                : DaemonMemory.MeasureGrowthAsync(context.Host.Connector.GetListenerProcessId(context.Socket), sending.Token);
+            // Join before the load starts. Under load 100 joins take seconds, and concurrent benchmarks would finish before this one
+            // measures.
             if (stalled is not null)
                 await stalled.JoinAsync(options.StalledMemberCount, cancellationToken);
             if (!options.ReceiveOnly)
-                senders = [.. _clients.Select(client => Task.Run(() => client.GenerateLoadAsync(sending.Token, cancellationToken), CancellationToken.None))];
+                senders =
+                [
+                    .. _clients.Select(
+                        client => Task.Run(() => client.GenerateLoadAsync(sending.Token, cancellationToken), CancellationToken.None)),
+                ];
             Task[] workers = [.. listeners, .. senders];
             var margin = options.WarmUp / 2 < UsageQueryMargin ? options.WarmUp / 2 : UsageQueryMargin;
             _measurementPeriod.Schedule(options.WarmUp, options.Duration);
@@ -114,7 +132,8 @@ internal sealed class MessagingBenchmark(CommandContext context, BenchOptions op
         finally
         {
             await sending.CancelAsync();
-            await Task.WhenAll(senders).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing); // Failures were already thrown by WaitUnlessFaultedAsync.
+            // Failures were already thrown by WaitUnlessFaultedAsync.
+            await Task.WhenAll(senders).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
     }
 
@@ -129,7 +148,10 @@ internal sealed class MessagingBenchmark(CommandContext context, BenchOptions op
     {
         var costs = new List<DaemonUsageSample>();
         foreach (var (daemon, socket, client) in _daemons.Zip(options.Sockets, _clients))
-            costs.Add(DaemonUsageSample.Read(context.Host.Connector.GetListenerProcessId(socket), await context.ReadStatusAsync(daemon, cancellationToken)) with { DeliveredMessageCount = client.Statistics.TotalDelivered });
+            costs.Add(DaemonUsageSample.Read(
+                context.Host.Connector.GetListenerProcessId(socket),
+                await context.ReadStatusAsync(
+                    daemon, cancellationToken)) with { DeliveredMessageCount = client.Statistics.TotalDelivered });
         return costs;
     }
 
@@ -138,11 +160,13 @@ internal sealed class MessagingBenchmark(CommandContext context, BenchOptions op
         foreach (var client in _clients)
             await context.WithinTimeoutAsync(
                 group is null ? "waiting for the last receipts" : "waiting for delivery of the last sent messages",
-                async token => await await Task.WhenAny([client.WaitForOutstandingMessagesAsync(token).IgnoreFailureIfAbandoned(), .. listeners]), cancellationToken);
+                async token => await await Task.WhenAny(
+                    [client.WaitForOutstandingMessagesAsync(token).IgnoreFailureIfAbandoned(), .. listeners]), cancellationToken);
         if (group is not null)
             return;
 
-        // Every message that this process sent successfully must arrive at every daemon. Disconnected readers are exempt, because they missed some.
+        // Every message that this process sent successfully must arrive at every daemon. Disconnected readers are exempt, because they
+        // missed some.
         var expected = _clients.Sum(static client => client.SentCount - client.FailedMessageCount);
         await context.WithinTimeoutAsync("waiting for the last messages at every daemon", async token =>
         {
@@ -172,19 +196,24 @@ internal sealed class MessagingBenchmark(CommandContext context, BenchOptions op
         {
             Group = group,
             DeliveredPerSecond = perDaemon / _measurementPeriod.Seconds,
-            MegabytesPerSecond = _clients.Average(static client => (double)client.Statistics.MeasuredPayloadBytes) / 1e6 / _measurementPeriod.Seconds,
+            MegabytesPerSecond = _clients.Average(static client => (double)client.Statistics.MeasuredPayloadBytes) / 1e6
+                / _measurementPeriod.Seconds,
             SentCount = _clients.Sum(static client => (long)client.SentCount),
             SenderNodeLatency = self,
             OtherNodesLatency = other,
             IdleRingLatency = idle,
             CpuMicrosecondsPerMessage = costs.Average(static cost => cost.CpuMicroseconds) / messagesPerDaemon,
-            PacketsPerMessage = costs.All(static cost => cost.Packets is not null) ? costs.Sum(static cost => cost.Packets) / messagesPerDaemon : null,
+            PacketsPerMessage = costs.All(static cost => cost.Packets is not null)
+                ? costs.Sum(static cost => cost.Packets) / messagesPerDaemon
+                : null,
             ViewChangeCount = _clients.Max(static client => client.ViewChangeCount),
             SlowReaderDisconnects = _clients.Sum(static client => client.SlowReaderDisconnects),
             FailedMessageCount = _clients.Sum(static client => client.FailedMessageCount),
-            FirstFailureReason = _clients.Select(static client => client.FirstFailureReason).FirstOrDefault(static reason => reason is not null),
+            FirstFailureReason = _clients.Select(static client => client.FirstFailureReason)
+                .FirstOrDefault(static reason => reason is not null),
             OrderErrorCount = _clients.Sum(static client => client.Statistics.OrderErrorCount),
-            FirstOrderError = _clients.Select(static client => client.Statistics.FirstOrderError).FirstOrDefault(static error => error is not null),
+            FirstOrderError = _clients.Select(static client => client.Statistics.FirstOrderError)
+                .FirstOrDefault(static error => error is not null),
         };
     }
 }

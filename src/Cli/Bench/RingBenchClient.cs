@@ -4,7 +4,8 @@ using Membership.V1;
 namespace Membership.Cli.Bench;
 
 /// <summary>A benchmark client that sends and receives on the raw ring through one daemon.</summary>
-internal sealed class RingBenchClient(BenchOptions options, MembershipClient daemon, BenchStatistics statistics) : BenchClient(options, statistics)
+internal sealed class RingBenchClient(BenchOptions options, MembershipClient daemon, BenchStatistics statistics)
+    : BenchClient(options, statistics)
 {
     private readonly BenchOptions _options = options;
     private MulticastStream? _stream;   // Null until OpenAsync is called.
@@ -15,7 +16,13 @@ internal sealed class RingBenchClient(BenchOptions options, MembershipClient dae
     public override async Task OpenAsync(CancellationToken cancellationToken)
     {
         // Disable the SDK's limits, because the benchmark limits outstanding messages itself.
-        var unbounded = new MulticastOptions { Level = _options.Level, MaxOutstanding = int.MaxValue, MaxOutstandingBytes = long.MaxValue, FlushTimeout = CommandContext.TimeoutMargin };
+        var unbounded = new MulticastOptions
+        {
+            Level = _options.Level,
+            MaxOutstanding = int.MaxValue,
+            MaxOutstandingBytes = long.MaxValue,
+            FlushTimeout = CommandContext.TimeoutMargin,
+        };
         _stream = await daemon.OpenMulticastAsync(unbounded, cancellationToken);
         _receipts = ReadReceiptsAsync(_stream);
     }

@@ -1,7 +1,10 @@
 namespace Membership.Cli.Bench;
 
 /// <summary>Wakes a rate-limited sender every millisecond from a dedicated thread. The sender resumes on that thread.</summary>
-/// <remarks>.NET timers use a clock with 4 ms resolution on most kernels, and thread pool threads spin after each wake-up. Both would show up as latency.</remarks>
+/// <remarks>
+/// .NET timers use a clock with 4 ms resolution on most kernels, and thread pool threads spin after each wake-up. Both would show up as
+/// latency.
+/// </remarks>
 internal sealed class SendRateTicker : IDisposable
 {
     private const int TickMs = 1;

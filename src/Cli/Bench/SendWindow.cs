@@ -1,10 +1,13 @@
 namespace Membership.Cli.Bench;
 
-/// <summary>Flow control for a benchmark sender. Limits the messages that were sent but not yet read back, and enforces the send rate.</summary>
+/// <summary>
+/// Flow control for a benchmark sender. Limits the messages that were sent but not yet read back, and enforces the send rate.
+/// </summary>
 /// <remarks>
-/// With a fixed rate, a message carries its scheduled send time. A stalled daemon therefore cannot hide the stall by slowing the sender down (coordinated omission).
-/// Messages that are due within the same millisecond are sent together, because timing each one separately would occupy a CPU that the daemons need.
-/// With only one outstanding message, the actual send time is used, because no other message can queue behind it.
+/// With a fixed rate, a message carries its scheduled send time. A stalled daemon therefore cannot hide the stall by slowing the sender
+/// down (coordinated omission). Messages that are due within the same millisecond are sent together, because timing each one separately
+/// would occupy a CPU that the daemons need. With only one outstanding message, the actual send time is used, because no other message can
+/// queue behind it.
 /// </remarks>
 internal sealed class SendWindow(BenchOptions options) : IDisposable
 {
@@ -58,12 +61,16 @@ internal sealed class SendWindow(BenchOptions options) : IDisposable
     }
 
     /// <summary>Returns the send timestamp for the message that comes <paramref name="offset"/> positions after the next one.</summary>
-    public long GetSendTimestampNs(uint offset) => options.Rate > 0 && options.Outstanding > 1 ? GetDueTimeNs(offset) : options.Clock.GetTimestamp();
+    public long GetSendTimestampNs(uint offset) =>
+        options.Rate > 0 && options.Outstanding > 1 ? GetDueTimeNs(offset) : options.Clock.GetTimestamp();
 
     /// <summary>Reserves window capacity for messages that are about to be sent.</summary>
     public void Reserve(int count) => Volatile.Write(ref _sent, _sent + (uint)count);
 
-    /// <summary>Marks all messages numbered below <paramref name="upTo"/> as no longer outstanding: delivered, failed, or missed by a disconnected reader.</summary>
+    /// <summary>
+    /// Marks all messages numbered below <paramref name="upTo"/> as no longer outstanding: delivered, failed, or missed by a disconnected
+    /// reader.
+    /// </summary>
     public void MarkCompletedUpTo(uint upTo)
     {
         TaskCompletionSource? waiting;

@@ -6,7 +6,10 @@ using Membership.Client;
 
 namespace Membership.Cli.Checks;
 
-/// <summary><c>mbr check</c>: health checks for monitoring systems. Exits 0 for OK, 7 for a warning and 2 for critical. Other codes from 3 upwards mean that the check could not run.</summary>
+/// <summary>
+/// <c>mbr check</c>: health checks for monitoring systems. Exits 0 for OK, 7 for a warning and 2 for critical. Other codes from 3 upwards
+/// mean that the check could not run.
+/// </summary>
 internal static class CheckCommands
 {
     /// <summary>The Nagios plugin exit code for UNKNOWN.</summary>
@@ -14,7 +17,13 @@ internal static class CheckCommands
 
     private const long ThresholdMax = 1_000_000;
 
-    private delegate Task<CheckResult> CheckEvaluator(CommandContext context, ParseResult parse, MembershipClient daemon, long? warning, long? critical, CancellationToken cancellationToken);
+    private delegate Task<CheckResult> CheckEvaluator(
+        CommandContext context,
+        ParseResult parse,
+        MembershipClient daemon,
+        long? warning,
+        long? critical,
+        CancellationToken cancellationToken);
 
     /// <summary>Builds <c>check quorum</c>.</summary>
     public static Command CreateQuorumCommand(CliHost host)
@@ -31,10 +40,14 @@ internal static class CheckCommands
                 if (!parse.GetValue(exclusive))
                 {
                     var problems = ProblemList.FromStatus(await context.ReadStatusAsync(daemon, cancellationToken));
-                    return ClusterChecks.CheckQuorum((await QuorumCommands.ReadAsync(context, daemon, cancellationToken)).Quorum, problems, warning ?? 1, critical ?? 0);
+                    return ClusterChecks.CheckQuorum(
+                        (await QuorumCommands.ReadAsync(context, daemon, cancellationToken)).Quorum, problems, warning ?? 1, critical ?? 0);
                 }
 
-                if (warning is not null || critical is not null) throw new CliException(ErrorCatalogue.ConflictingOptions, ("option", exclusive.Name), ("other", warning is not null ? "--warn" : "--crit"));
+                if (warning is not null || critical is not null)
+                    throw new CliException(
+                        ErrorCatalogue.ConflictingOptions, ("option", exclusive.Name),
+                        ("other", warning is not null ? "--warn" : "--crit"));
                 return ClusterChecks.CheckQuorumAndLeaseExpiry(await QuorumCommands.ReadAsync(context, daemon, cancellationToken));
             });
         command.Options.Add(exclusive);
@@ -43,7 +56,8 @@ internal static class CheckCommands
 
     /// <summary>Builds <c>check problems</c>.</summary>
     public static Command CreateProblemsCommand(CliHost host) => Create(
-        host, "problems", "Critical if a service is down. Warning if redundancy is reduced. Checks the problems that mbr status shows, except hidden ones.",
+        host, "problems",
+        "Critical if a service is down. Warning if redundancy is reduced. Checks the problems that mbr status shows, except hidden ones.",
         "Warn at this many problems or more (default 1).", "Critical at this many problems or more (default: if any problem is critical).",
         static async (context, _, daemon, warning, critical, cancellationToken) =>
             ProblemChecks.Evaluate(await context.ReadStatusAsync(daemon, cancellationToken), warning ?? 1, critical));
@@ -51,28 +65,47 @@ internal static class CheckCommands
     /// <summary>Builds <c>check links</c>.</summary>
     public static Command CreateLinksCommand(CliHost host) => Create(
         host, "links", "Critical if all links to a peer are down. Warning if any link of this node is not up.",
-        "Warn if this many links or more are not up (default 1).", "Critical if this many links or more are not up (default: if no link to some peer is up).",
+        "Warn if this many links or more are not up (default 1).",
+        "Critical if this many links or more are not up (default: if no link to some peer is up).",
         static async (context, _, daemon, warning, critical, cancellationToken) =>
             ClusterChecks.CheckLinks(await context.ReadStatusAsync(daemon, cancellationToken), warning ?? 1, critical));
 
     /// <summary>Builds <c>check resources</c>.</summary>
     public static Command CreateResourcesCommand(CliHost host) => Create(
-        host, "resources", "Critical if a resource should be running but is not. Warning if a resource has failed or is in transition, or if a node cannot take over resources.",
-        "Warn at this many issues or more (default 1). Counts resources that failed or are in transition, and nodes with no keeper or a different resources section.", "Critical if this many resources or more should be running but are not (default 1).",
+        host, "resources",
+        "Critical if a resource should be running but is not. Warning if a resource has failed or is in transition, or if a node cannot take over resources.",
+        "Warn at this many issues or more (default 1). Counts resources that failed or are in transition, and nodes with no keeper or a different resources section.",
+        "Critical if this many resources or more should be running but are not (default 1).",
         static async (context, _, daemon, warning, critical, cancellationToken) =>
-            ResourceChecks.Evaluate(await ResourceTableReader.ReadAsync(context, daemon, cancellationToken), ProblemList.FromStatus(await context.ReadStatusAsync(daemon, cancellationToken)), warning ?? 1, critical ?? 1));
+            ResourceChecks.Evaluate(
+                await ResourceTableReader.ReadAsync(context, daemon, cancellationToken),
+                ProblemList.FromStatus(await context.ReadStatusAsync(daemon, cancellationToken)), warning ?? 1, critical ?? 1));
 
-    private static Command Create(CliHost host, string name, string description, string warnDescription, string critDescription, CheckEvaluator evaluate)
+    private static Command Create(
+        CliHost host, string name, string description, string warnDescription, string critDescription, CheckEvaluator evaluate)
     {
-        var format = new Option<string>("--format") { Description = "Output format.", HelpName = "FORMAT", DefaultValueFactory = static _ => "nagios" };
+        var format = new Option<string>("--format")
+        {
+            Description = "Output format.",
+            HelpName = "FORMAT",
+            DefaultValueFactory = static _ => "nagios",
+        };
         format.AcceptOnlyFromAmong("nagios", "json", "prometheus");
         var warn = new Option<long?>("--warn") { Description = warnDescription, HelpName = "N" };
         var crit = new Option<long?>("--crit") { Description = critDescription, HelpName = "N" };
-        var command = new Command(name, $"{description} Exits 0 ok, 7 warning, 2 critical; with --format nagios 0 ok, 1 warning, 2 critical, 3 unknown.") { format, warn, crit };
+        var command = new Command(
+            name,
+            $"{description} Exits 0 ok, 7 warning, 2 critical; with --format nagios 0 ok, 1 warning, 2 critical, 3 unknown.")
+            {
+                format,
+                warn,
+                crit,
+            };
         return command.WithDaemon(host, async (context, parse, cancellationToken) =>
         {
             var outputFormat = context.Json ? "json" : parse.GetRequiredValue(format);
-            var usesNagiosExitCodes = outputFormat == "nagios" && parse.GetResult(format) is { Implicit: false };   // Nagios expects codes 0 to 3; scripts get mbr's codes.
+            // Nagios expects codes 0 to 3; scripts get mbr's codes.
+            var usesNagiosExitCodes = outputFormat == "nagios" && parse.GetResult(format) is { Implicit: false };
             var (warning, critical) = (ReadThreshold(parse, warn), ReadThreshold(parse, crit));
             try
             {
@@ -88,7 +121,8 @@ internal static class CheckCommands
             }
             catch (CliException error) when (outputFormat == "nagios")
             {
-                await host.Out.WriteLineAsync(CheckResult.FormatNagiosUnknown(name, $"{error.Entry.Code} {error.Message}")); // Nagios reads only standard output.
+                // Nagios reads only standard output.
+                await host.Out.WriteLineAsync(CheckResult.FormatNagiosUnknown(name, $"{error.Entry.Code} {error.Message}"));
                 if (usesNagiosExitCodes) return NagiosUnknownExitCode;
                 throw;
             }

@@ -30,7 +30,11 @@ internal sealed record CheckMetric(string Name, string Help, double Value, param
 /// <param name="PerformanceData">The main values, used as Nagios performance data and in the JSON output.</param>
 /// <param name="Metrics">All metric samples, used in the Prometheus output.</param>
 internal sealed record CheckResult(
-    string Check, CheckState State, string Message, IReadOnlyList<(string Name, double Value)> PerformanceData, IReadOnlyList<CheckMetric> Metrics)
+    string Check,
+    CheckState State,
+    string Message,
+    IReadOnlyList<(string Name, double Value)> PerformanceData,
+    IReadOnlyList<CheckMetric> Metrics)
 {
     /// <summary>The exit code of mbr for this result: 0 for OK, 7 for a warning, 2 for critical.</summary>
     public int ExitCode => State switch
@@ -56,7 +60,8 @@ internal sealed record CheckResult(
     }
 
     /// <summary>Formats the Nagios UNKNOWN line for a check that could not run.</summary>
-    public static string FormatNagiosUnknown(string check, string problem) => $"{check.ToUpperInvariant()} UNKNOWN - {EscapeForNagios(problem)}";
+    public static string FormatNagiosUnknown(string check, string problem) =>
+        $"{check.ToUpperInvariant()} UNKNOWN - {EscapeForNagios(problem)}";
 
     /// <summary>Formats the result as one JSON object.</summary>
     public string ToJson() => JsonText.FormatObject(json =>
@@ -78,7 +83,9 @@ internal sealed record CheckResult(
         var state = new CheckMetric("check_state", "State of a check: 0 ok, 1 warning, 2 critical.", (double)State, ("check", Check));
         foreach (var family in Metrics.Prepend(state).GroupBy(static value => value.Name))
         {
-            text.Append(CultureInfo.InvariantCulture, $"# HELP membership_{family.Key} {family.First().Help}\n# TYPE membership_{family.Key} gauge\n");
+            text.Append(
+                CultureInfo.InvariantCulture,
+                $"# HELP membership_{family.Key} {family.First().Help}\n# TYPE membership_{family.Key} gauge\n");
             foreach (var value in family)
                 text.Append(CultureInfo.InvariantCulture, $"membership_{value.Name}{FormatLabels(value)} {FormatNumber(value.Value)}\n");
         }
@@ -89,7 +96,9 @@ internal sealed record CheckResult(
         : $"{{{string.Join(",", value.Labels.Select(static label => $"{label.Name}=\"{EscapeLabelValue(label.Value)}\""))}}}";
 
     private static string EscapeLabelValue(string text) => Escape.ForTerminal(text)
-        .Replace("\\", "\\\\", StringComparison.Ordinal).Replace("\"", "\\\"", StringComparison.Ordinal).Replace("\n", "\\n", StringComparison.Ordinal);
+        .Replace("\\", "\\\\", StringComparison.Ordinal)
+        .Replace("\"", "\\\"", StringComparison.Ordinal)
+        .Replace("\n", "\\n", StringComparison.Ordinal);
 
     private static string FormatNumber(double value) => value.ToString("0.######", CultureInfo.InvariantCulture);
 

@@ -5,7 +5,9 @@ using Membership.V1;
 
 namespace Membership.Cli.Checks;
 
-/// <summary>Converts a running daemon's status into findings for <c>mbr doctor</c>: one per problem and one per passed check. Has no side effects.</summary>
+/// <summary>
+/// Converts a running daemon's status into findings for <c>mbr doctor</c>: one per problem and one per passed check. Has no side effects.
+/// </summary>
 internal static class ClusterFindings
 {
     /// <summary>Returns the problems that the daemon reports, most severe first, followed by the checks that passed.</summary>
@@ -19,20 +21,27 @@ internal static class ClusterFindings
     public static DoctorFinding CheckConfigurationDrift(ReloadResponse response)
     {
         if (response.Mistakes.Count > 0)
-            return DoctorFinding.Critical("drift", $"the daemon's configuration file now has {Plural.Format(response.Mistakes.Count, "error")}; line {response.Mistakes[0].Line}: {response.Mistakes[0].Message}", "run mbr config check and fix the file; the daemon cannot restart with it");
+            return DoctorFinding.Critical(
+                "drift",
+                $"the daemon's configuration file now has {Plural.Format(response.Mistakes.Count, "error")}; line {response.Mistakes[0].Line}: {response.Mistakes[0].Message}",
+                "run mbr config check and fix the file; the daemon cannot restart with it");
         if (response.Differences.Count == 0)
             return DoctorFinding.Ok("drift", "the active configuration matches the configuration file");
         var names = string.Join(", ", response.Differences.Select(static each => each.What));
         var steps = RestartAdvice.ListInstructions(response.Differences);
         if (response.Differences.Any(static each => !each.NeedsRestart))
             steps = steps.Prepend("copy the same file to all nodes, then run this once on any node: mbr config reload");
-        return DoctorFinding.Warning("drift", $"the configuration file differs from the active configuration: {names}", string.Join("; ", steps));
+        return DoctorFinding.Warning(
+            "drift", $"the configuration file differs from the active configuration: {names}", string.Join("; ", steps));
     }
 
     private static DoctorFinding FromProblem(Problem problem)
     {
-        var state = problem.HiddenMs > 0 || problem.Level == ProblemLevel.Note ? CheckState.Ok : problem.Level == ProblemLevel.Warning ? CheckState.Warning : CheckState.Critical;
-        var fix = string.Join("; ", new[] { problem.Next.TrimEnd('.'), ProblemFormatter.FormatCommand(problem) }.Where(static part => part.Length > 0));
+        var state = problem.HiddenMs > 0 || problem.Level == ProblemLevel.Note ? CheckState.Ok
+            : problem.Level == ProblemLevel.Warning ? CheckState.Warning
+            : CheckState.Critical;
+        var fix = string.Join(
+            "; ", new[] { problem.Next.TrimEnd('.'), ProblemFormatter.FormatCommand(problem) }.Where(static part => part.Length > 0));
         return new DoctorFinding(GetCheckName(problem), state, problem.HiddenMs > 0 ? $"hidden: {problem.Text}" : problem.Text, fix);
     }
 
@@ -52,14 +61,34 @@ internal static class ClusterFindings
     // Lists each check with its measured values. Only the daemon decides whether a value is bad; the caller then shows the problem instead.
     private static IEnumerable<DoctorFinding> GetPassedChecks(GetStatusResponse status)
     {
-        var links = status.Nodes.SelectMany(static node => node.Links).Where(static link => link is { State: LinkState.Up, DatagramBytes: > 0 }).ToList();
+        var links = status.Nodes.SelectMany(static node => node.Links)
+            .Where(static link => link is { State: LinkState.Up, DatagramBytes: > 0 })
+            .ToList();
         var versions = status.Nodes.Select(static node => node.Version).Where(static version => version.Length > 0).ToList();
-        yield return DoctorFinding.Ok("nodes", status.Nodes.Count == 1 ? "the only node is a member" : $"{status.Nodes.Count(static node => node.State == NodeState.Member)} of {status.Nodes.Count} nodes are members");
+        yield return DoctorFinding.Ok(
+            "nodes",
+            status.Nodes.Count == 1
+                ? "the only node is a member"
+                : $"{status.Nodes.Count(static node => node.State == NodeState.Member)} of {status.Nodes.Count} nodes are members");
         yield return DoctorFinding.Ok("links", ClusterChecks.CheckLinks(status, 1, null).Message);
-        yield return DoctorFinding.Ok("mtu", links.Count == 0 ? "no link to another node is up" : $"every link carries UDP packets of {links.Min(static link => link.DatagramBytes)} bytes");
-        yield return DoctorFinding.Ok("versions", $"{versions.Count} of {status.Nodes.Count} nodes are known to run {string.Join(", ", versions.Distinct())}");
-        yield return DoctorFinding.Ok("keys", $"{status.Dropped.GetValueOrDefault("unknown_key") + status.Dropped.GetValueOrDefault("bad_tag")} packets dropped for a wrong key since the daemon started");
-        yield return DoctorFinding.Ok("digests", $"{status.Dropped.GetValueOrDefault("configuration_differs")} handshakes rejected for a configuration mismatch since the daemon started");
-        yield return DoctorFinding.Ok("quorum", status.QuorumReason.Length > 0 ? status.QuorumReason : $"{status.Votes} of {status.VotesExpected} votes, need {status.VotesNeeded}");   // The reason includes the vote count.
+        yield return DoctorFinding.Ok(
+            "mtu",
+            links.Count == 0
+                ? "no link to another node is up"
+                : $"every link carries UDP packets of {links.Min(static link => link.DatagramBytes)} bytes");
+        yield return DoctorFinding.Ok(
+            "versions", $"{versions.Count} of {status.Nodes.Count} nodes are known to run {string.Join(", ", versions.Distinct())}");
+        yield return DoctorFinding.Ok(
+            "keys",
+            $"{status.Dropped.GetValueOrDefault("unknown_key") + status.Dropped.GetValueOrDefault("bad_tag")} packets dropped for a wrong key since the daemon started");
+        yield return DoctorFinding.Ok(
+            "digests",
+            $"{status.Dropped.GetValueOrDefault("configuration_differs")} handshakes rejected for a configuration mismatch since the daemon started");
+        // The reason includes the vote count.
+        yield return DoctorFinding.Ok(
+            "quorum",
+            status.QuorumReason.Length > 0
+                ? status.QuorumReason
+                : $"{status.Votes} of {status.VotesExpected} votes, need {status.VotesNeeded}");
     }
 }

@@ -21,7 +21,9 @@ internal sealed class Doctor(CommandContext context, DoctorOptions options)
     public async Task<IReadOnlyList<DoctorFinding>> RunChecksAsync(bool isSocketSpecified, CancellationToken cancellationToken)
     {
         var configuration = await CheckConfigurationAsync(cancellationToken);
-        var daemonContext = isSocketSpecified || configuration is not { Socket.Length: > 0 } ? context : context with { Socket = configuration.Socket };
+        var daemonContext = isSocketSpecified || configuration is not { Socket.Length: > 0 }
+            ? context
+            : context with { Socket = configuration.Socket };
         await using var daemon = await TryConnectAsync(daemonContext, cancellationToken);
         var status = daemon is null ? null : await TryReadStatusAsync(daemonContext, daemon, cancellationToken);
         var isDaemonRunning = status is not null || _unresponsiveDaemon is not null;
@@ -29,12 +31,20 @@ internal sealed class Doctor(CommandContext context, DoctorOptions options)
         if (configuration?.Nodes.FirstOrDefault(node => node.Name == nodeName) is { } node)
             _findings.AddRange(HostChecks.CheckPorts(node, isDaemonRunning));
         else if (nodeName is null && configuration is { Nodes.Count: > 0 })
-            _findings.Add(DoctorFinding.Critical("node", $"this host ({Environment.MachineName}) matches none of the nodes {string.Join(", ", configuration.Nodes.Select(static each => each.Name))} by name or address", "correct the node names, or start the daemon with --node NAME"));
+            _findings.Add(
+                DoctorFinding.Critical(
+                    "node",
+                    $"this host ({Environment.MachineName}) matches none of the nodes {string.Join(", ", configuration.Nodes.Select(static each => each.Name))} by name or address",
+                    "correct the node names, or start the daemon with --node NAME"));
         else
-            _findings.Add(DoctorFinding.Skipped("port", $"the links of {nodeName ?? "this node"} are unknown: the node is not configured or the configuration is invalid (use --config FILE, --node NAME)"));
+            _findings.Add(
+                DoctorFinding.Skipped(
+                    "port",
+                    $"the links of {nodeName ?? "this node"} are unknown: the node is not configured or the configuration is invalid (use --config FILE, --node NAME)"));
         _findings.Add(HostChecks.CheckStateDirectory(options.StateDirectory, isDaemonRunning));
         _findings.Add(HostChecks.CheckClockSource());
-        _findings.Add(await HostChecks.MeasureSchedulingStallsAsync(TimeProvider.System, configuration?.LinkDownMs ?? 0, cancellationToken));
+        _findings.Add(
+            await HostChecks.MeasureSchedulingStallsAsync(TimeProvider.System, configuration?.LinkDownMs ?? 0, cancellationToken));
         if (daemon is not null && status is not null)
             await CheckClusterAsync(daemonContext, daemon, status, cancellationToken);
         return _findings;
@@ -45,18 +55,26 @@ internal sealed class Doctor(CommandContext context, DoctorOptions options)
         var file = options.ConfigurationFile;
         if (!File.Exists(file))
         {
-            _findings.Add(DoctorFinding.Critical("configuration", $"{file} does not exist or is not accessible", "copy it from another node, create it with mbr config init, or specify its path with --config FILE"));
+            _findings.Add(
+                DoctorFinding.Critical(
+                    "configuration", $"{file} does not exist or is not accessible",
+                    "copy it from another node, create it with mbr config init, or specify its path with --config FILE"));
             return null;
         }
         try
         {
             var configuration = await ConfigurationCheckOutput.ReadAsync(context.Host, file, options.Node, cancellationToken);
             foreach (var configurationError in configuration.Errors)
-                _findings.Add(DoctorFinding.Critical(configurationError.File == file ? "configuration" : "key", $"{configurationError.Location} {configurationError.Text}", "fix the error, then run mbr config check"));
+                _findings.Add(
+                    DoctorFinding.Critical(
+                        configurationError.File == file ? "configuration" : "key",
+                        $"{configurationError.Location} {configurationError.Text}", "fix the error, then run mbr config check"));
             _findings.AddRange(configuration.Warnings.Select(warning => FromConfigurationWarning(warning, file)));
             if (configuration.Errors.Count > 0)
                 return null;
-            _findings.Add(DoctorFinding.Ok("configuration", $"{file}: {Plural.Format(configuration.Nodes.Count, "node")}, digest {configuration.Digest}"));
+            _findings.Add(
+                DoctorFinding.Ok(
+                    "configuration", $"{file}: {Plural.Format(configuration.Nodes.Count, "node")}, digest {configuration.Digest}"));
             if (File.Exists(configuration.KeyFile))
                 _findings.Add(DoctorFinding.Ok("key", $"{configuration.KeyFile} is not accessible to other users and has an active key"));
             return configuration;
@@ -69,7 +87,9 @@ internal sealed class Doctor(CommandContext context, DoctorOptions options)
     }
 
     /// <summary>Converts a warning from the configuration check into a finding.</summary>
-    /// <remarks>An exclusive resource without fencing is a valid choice, so that warning is only a note here, as in <c>mbr status</c>.</remarks>
+    /// <remarks>
+    /// An exclusive resource without fencing is a valid choice, so that warning is only a note here, as in <c>mbr status</c>.
+    /// </remarks>
     public static DoctorFinding FromConfigurationWarning(ConfigurationDiagnostic warning, string file) => new(
         warning.File == file ? "configuration" : "key",
         warning.Path.Split('.') is [var section, .., "exclusive"] && section.StartsWith("resources", StringComparison.Ordinal)
@@ -97,14 +117,17 @@ internal sealed class Doctor(CommandContext context, DoctorOptions options)
         _findings.Add(_unresponsiveDaemon?.Finding ?? DoctorFinding.Critical("daemon", $"{error.Entry.Code} {error.Message}", error.Fix));
     }
 
-    private async Task<GetStatusResponse?> TryReadStatusAsync(CommandContext daemonContext, MembershipClient daemon, CancellationToken cancellationToken)
+    private async Task<GetStatusResponse?> TryReadStatusAsync(
+        CommandContext daemonContext, MembershipClient daemon, CancellationToken cancellationToken)
     {
         try
         {
             var status = await daemonContext.ReadStatusAsync(daemon, cancellationToken);
             _findings.Add(status.RingState is "operational"
                 ? DoctorFinding.Ok("daemon", $"{status.NodeName} runs {status.Version} and responds at {daemonContext.Socket}")
-                : DoctorFinding.Warning("daemon", $"{status.NodeName} responds, but its ring is in state {status.RingState}", "wait a few seconds, then check mbr status and the daemon's log"));
+                : DoctorFinding.Warning(
+                    "daemon", $"{status.NodeName} responds, but its ring is in state {status.RingState}",
+                    "wait a few seconds, then check mbr status and the daemon's log"));
             return status;
         }
         catch (CliException error)
@@ -114,11 +137,14 @@ internal sealed class Doctor(CommandContext context, DoctorOptions options)
         }
     }
 
-    private async Task CheckClusterAsync(CommandContext daemonContext, MembershipClient daemon, GetStatusResponse status, CancellationToken cancellationToken)
+    private async Task CheckClusterAsync(
+        CommandContext daemonContext, MembershipClient daemon, GetStatusResponse status, CancellationToken cancellationToken)
     {
         _findings.AddRange(ClusterFindings.FromStatus(status));
         await AddFindingAsync("drift", async () => ClusterFindings.CheckConfigurationDrift(await daemonContext.WithinTimeoutAsync(
-            "comparing the configuration", token => daemon.CallAsync("Comparing", call => daemon.RawAdminService.ReloadAsync(new ReloadRequest(), call), token), cancellationToken)));
+            "comparing the configuration",
+            token => daemon.CallAsync("Comparing", call => daemon.RawAdminService.ReloadAsync(new ReloadRequest(), call), token),
+            cancellationToken)));
     }
 
     private async Task AddFindingAsync(string check, Func<Task<DoctorFinding>> runCheck)

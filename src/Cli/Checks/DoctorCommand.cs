@@ -13,10 +13,26 @@ internal static class DoctorCommand
     /// <summary>Builds <c>mbr doctor</c>.</summary>
     public static Command Create(CliHost host)
     {
-        var file = new Option<string>("--config") { Description = "The configuration file.", HelpName = "FILE", DefaultValueFactory = static _ => ConfigCommands.DefaultFile };
-        var node = new Option<string?>("--node") { Description = "The name of this node in the configuration (default: the daemon's node name, or the host name).", HelpName = "NAME" };
-        var state = new Option<string>("--state-dir") { Description = "The daemon's state directory.", HelpName = "DIR", DefaultValueFactory = static _ => "/var/lib/membership" };
-        var command = new Command("doctor", "Check the configuration, key, ports, state directory, clock, links, versions and quorum, and suggest fixes. Also works without a running daemon. Exits 7 on warnings, 2 if something is broken.")
+        var file = new Option<string>("--config")
+        {
+            Description = "The configuration file.",
+            HelpName = "FILE",
+            DefaultValueFactory = static _ => ConfigCommands.DefaultFile,
+        };
+        var node = new Option<string?>("--node")
+        {
+            Description = "The name of this node in the configuration (default: the daemon's node name, or the host name).",
+            HelpName = "NAME",
+        };
+        var state = new Option<string>("--state-dir")
+        {
+            Description = "The daemon's state directory.",
+            HelpName = "DIR",
+            DefaultValueFactory = static _ => "/var/lib/membership",
+        };
+        var command = new Command(
+            "doctor",
+            "Check the configuration, key, ports, state directory, clock, links, versions and quorum, and suggest fixes. Also works without a running daemon. Exits 7 on warnings, 2 if something is broken.")
         {
             file, node, state,
         };
@@ -50,12 +66,15 @@ internal static class DoctorCommand
                 CheckState.Critical => (symbols.Cross, "broken", TextStyle.Bad),
                 _ => ("?", "skipped", TextStyle.Dim),
             };
-            screen.AddLine(TextColumn, new StyledSpan($" {symbol} {label,-9}", tone), new StyledSpan($"{finding.Check,-13} {finding.Text}"));
+            screen.AddLine(
+                TextColumn, new StyledSpan($" {symbol} {label,-9}", tone), new StyledSpan($"{finding.Check,-13} {finding.Text}"));
             if (finding.Fix.Length > 0)
                 screen.AddLine(new StyledSpan($"{"",TextColumn}{symbols.Corner} {finding.Fix}"));
         }
-        var (broken, warnings) = (findings.Count(static each => each.State == CheckState.Critical), findings.Count(static each => each.State == CheckState.Warning));
-        screen.AddLine(new StyledSpan($" {broken} broken, {warnings} warnings, {findings.Count(static each => each.State is null)} skipped", TextStyle.Dim));
+        var (broken, warnings) = (findings.Count(static each => each.State == CheckState.Critical),
+            findings.Count(static each => each.State == CheckState.Warning));
+        screen.AddLine(new StyledSpan(
+            $" {broken} broken, {warnings} warnings, {findings.Count(static each => each.State is null)} skipped", TextStyle.Dim));
         return screen;
     }
 

@@ -5,7 +5,9 @@ using Membership.Cli.Configuration;
 
 namespace Membership.Cli.Checks;
 
-/// <summary>Host checks of <c>mbr doctor</c> that need no daemon: addresses and ports, the state directory, the clock source and timer latency.</summary>
+/// <summary>
+/// Host checks of <c>mbr doctor</c> that need no daemon: addresses and ports, the state directory, the clock source and timer latency.
+/// </summary>
 internal static class HostChecks
 {
     /// <summary>The number of timer delays sampled to detect scheduling stalls.</summary>
@@ -17,7 +19,9 @@ internal static class HostChecks
     private static readonly TimeSpan StallSampleInterval = TimeSpan.FromMilliseconds(10);
     private static readonly string[] SlowClockSources = ["hpet", "acpi_pm", "jiffies", "refined-jiffies", "pit"];
 
-    /// <summary>Checks for each link of the node that this host has its address, and that its port is free or bound by the running daemon.</summary>
+    /// <summary>
+    /// Checks for each link of the node that this host has its address, and that its port is free or bound by the running daemon.
+    /// </summary>
     public static IEnumerable<DoctorFinding> CheckPorts(ConfiguredNode node, bool isDaemonRunning)
     {
         for (var index = 0; index < node.Links.Count; index++)
@@ -36,15 +40,20 @@ internal static class HostChecks
         {
             if (!Directory.Exists(path))
                 return isDaemonRunning
-                    ? DoctorFinding.Skipped("state", $"{path} does not exist, so the running daemon uses a different directory (use --state-dir)")
+                    ? DoctorFinding.Skipped(
+                        "state", $"{path} does not exist, so the running daemon uses a different directory (use --state-dir)")
                     : DoctorFinding.Ok("state", $"{path} does not exist yet; the daemon creates it at its first start");
             var mode = File.GetUnixFileMode(path);
-            const UnixFileMode GroupAndOtherPermissions = UnixFileMode.GroupRead | UnixFileMode.GroupWrite | UnixFileMode.GroupExecute | UnixFileMode.OtherRead | UnixFileMode.OtherWrite | UnixFileMode.OtherExecute;
+            const UnixFileMode GroupAndOtherPermissions = UnixFileMode.GroupRead | UnixFileMode.GroupWrite | UnixFileMode.GroupExecute
+                | UnixFileMode.OtherRead | UnixFileMode.OtherWrite | UnixFileMode.OtherExecute;
             if ((mode & GroupAndOtherPermissions) != 0)
-                return DoctorFinding.Warning("state", $"{path} has mode {Convert.ToString((int)mode, 8)}, so other users can access it", $"chmod 0700 {path}");
+                return DoctorFinding.Warning(
+                    "state", $"{path} has mode {Convert.ToString((int)mode, 8)}, so other users can access it", $"chmod 0700 {path}");
             var free = new DriveInfo(path).AvailableFreeSpace;
             return free < FreeBytesMin
-                ? DoctorFinding.Critical("state", $"{path} has only {free / 1024} KiB free; the daemon exits if it cannot write", "free up space on that file system")
+                ? DoctorFinding.Critical(
+                    "state", $"{path} has only {free / 1024} KiB free; the daemon exits if it cannot write",
+                    "free up space on that file system")
                 : DoctorFinding.Ok("state", $"{path} is not accessible to other users and has enough free space");
         }
         catch (Exception error) when (error is IOException or UnauthorizedAccessException)
@@ -60,7 +69,9 @@ internal static class HostChecks
         {
             var source = File.ReadAllText(file).Trim();
             return SlowClockSources.Contains(source)
-                ? DoctorFinding.Warning("clock", $"the clock source is {source}, which is slow", "find out why the kernel does not use tsc (dmesg | grep -i clocksource), and check the hypervisor settings")
+                ? DoctorFinding.Warning(
+                    "clock", $"the clock source is {source}, which is slow",
+                    "find out why the kernel does not use tsc (dmesg | grep -i clocksource), and check the hypervisor settings")
                 : DoctorFinding.Ok("clock", $"the clock source is {source}");
         }
         catch (Exception error) when (error is IOException or UnauthorizedAccessException)
@@ -70,7 +81,8 @@ internal static class HostChecks
     }
 
     /// <summary>Measures for half a second how late timers fire on this host, to detect scheduling stalls.</summary>
-    public static async Task<DoctorFinding> MeasureSchedulingStallsAsync(TimeProvider time, double linkDownMs, CancellationToken cancellationToken)
+    public static async Task<DoctorFinding> MeasureSchedulingStallsAsync(
+        TimeProvider time, double linkDownMs, CancellationToken cancellationToken)
     {
         var worstDelay = TimeSpan.Zero;
         for (var sample = 0; sample < StallSampleCount; sample++)
@@ -87,9 +99,13 @@ internal static class HostChecks
     public static DoctorFinding EvaluateSchedulingStalls(TimeSpan worstDelay, double linkDownMs)
     {
         var limit = linkDownMs > 0 ? linkDownMs : 600; // The default of the lan timing profile.
-        var text = string.Create(CultureInfo.InvariantCulture, $"the worst delay of {StallSampleCount} timers was {worstDelay.TotalMilliseconds:0.0} ms; a node is considered lost after {limit:0} ms of silence");
+        var text = string.Create(
+            CultureInfo.InvariantCulture,
+            $"the worst delay of {StallSampleCount} timers was {worstDelay.TotalMilliseconds:0.0} ms; a node is considered lost after {limit:0} ms of silence");
         return worstDelay.TotalMilliseconds >= limit / 4
-            ? DoctorFinding.Warning("stalls", text, "check for high load, swapping or a paused virtual machine (uptime; vmstat 1), or configure longer timeouts")
+            ? DoctorFinding.Warning(
+                "stalls", text,
+                "check for high load, swapping or a paused virtual machine (uptime; vmstat 1), or configure longer timeouts")
             : DoctorFinding.Ok("stalls", text);
     }
 
@@ -102,18 +118,23 @@ internal static class HostChecks
             using var tcpSocket = new Socket(address.AddressFamily, SocketType.Stream, ProtocolType.Tcp);
             tcpSocket.Bind(address);
             return isDaemonRunning
-                ? DoctorFinding.Warning("port", $"{name} is free, but the running daemon should be bound to it", "the file and the running daemon have different addresses; mbr config diff shows whether a reload or a restart is needed")
+                ? DoctorFinding.Warning(
+                    "port", $"{name} is free, but the running daemon should be bound to it",
+                    "the file and the running daemon have different addresses; mbr config diff shows whether a reload or a restart is needed")
                 : DoctorFinding.Ok("port", $"{name} is free");
         }
         catch (SocketException inUse) when (inUse.SocketErrorCode == SocketError.AddressAlreadyInUse)
         {
             return isDaemonRunning
                 ? DoctorFinding.Ok("port", $"{name} is bound")
-                : DoctorFinding.Critical("port", $"{name} is in use by another program", $"find it with ss -lntup | grep :{address.Port}, or choose another port on all nodes");
+                : DoctorFinding.Critical(
+                    "port", $"{name} is in use by another program",
+                    $"find it with ss -lntup | grep :{address.Port}, or choose another port on all nodes");
         }
         catch (SocketException missing) when (missing.SocketErrorCode == SocketError.AddressNotAvailable)
         {
-            return DoctorFinding.Critical("port", $"{name}: this host does not have that address", "check the output of ip address and the value of --node");
+            return DoctorFinding.Critical(
+                "port", $"{name}: this host does not have that address", "check the output of ip address and the value of --node");
         }
         catch (SocketException other)
         {

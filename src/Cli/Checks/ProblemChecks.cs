@@ -3,13 +3,19 @@ using Membership.V1;
 
 namespace Membership.Cli.Checks;
 
-/// <summary>Reduces the daemon's problem list to one health check result. Hidden problems do not affect the state. Has no side effects.</summary>
+/// <summary>
+/// Reduces the daemon's problem list to one health check result. Hidden problems do not affect the state. Has no side effects.
+/// </summary>
 internal static class ProblemChecks
 {
     /// <summary>The maximum number of problems quoted in the message. The rest are only counted.</summary>
     public const int ListedProblemsMax = 3;
 
-    /// <summary>Checks the problem list. The result is critical at <paramref name="critical"/> problems or more or, without that threshold, if any problem is critical. It is a warning at <paramref name="warning"/> problems or more. Notes appear in the metrics but do not affect the state.</summary>
+    /// <summary>
+    /// Checks the problem list. The result is critical at <paramref name="critical"/> problems or more or, without that threshold, if any
+    /// problem is critical. It is a warning at <paramref name="warning"/> problems or more. Notes appear in the metrics but do not affect
+    /// the state.
+    /// </summary>
     public static CheckResult Evaluate(GetStatusResponse status, long warning, long? critical)
     {
         var problems = ProblemList.FromStatus(status);
@@ -17,13 +23,19 @@ internal static class ProblemChecks
         var criticalCount = counted.Count(static problem => problem.Level != ProblemLevel.Warning);
         var isCritical = critical is { } limit ? counted.Count >= limit && counted.Count > 0 : criticalCount > 0;
         var state = isCritical ? CheckState.Critical : counted.Count >= warning && counted.Count > 0 ? CheckState.Warning : CheckState.Ok;
-        var message = counted.Count == 0 ? "no problems" : string.Join(" ", counted.Take(ListedProblemsMax).Select(static problem => problem.Text)) + (counted.Count > ListedProblemsMax ? $" And {counted.Count - ListedProblemsMax} more." : "");
+        var message = counted.Count == 0
+            ? "no problems"
+            : string.Join(" ", counted.Take(ListedProblemsMax).Select(static problem => problem.Text))
+                + (counted.Count > ListedProblemsMax ? $" And {counted.Count - ListedProblemsMax} more." : "");
         var hiddenCount = problems.Hidden.Count();
         return new CheckResult("problems", state, hiddenCount > 0 ? $"{message} ({hiddenCount} hidden)" : message,
             [("problems", counted.Count), ("critical", criticalCount), ("hidden", hiddenCount)],
             [
                 new CheckMetric("problems", "Number of cluster problems, excluding notes and hidden problems.", counted.Count),
-                .. problems.All.Select(static problem => new CheckMetric("problem", "1 for each current problem, 0 while it is hidden.", problem.HiddenMs > 0 ? 0 : 1, ("id", problem.Id), ("level", Run.EnumNames.Format(problem.Level)))),
+                .. problems.All.Select(static problem =>
+                    new CheckMetric(
+                        "problem", "1 for each current problem, 0 while it is hidden.", problem.HiddenMs > 0 ? 0 : 1, ("id", problem.Id),
+                        ("level", Run.EnumNames.Format(problem.Level)))),
             ]);
     }
 }

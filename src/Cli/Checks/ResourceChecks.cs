@@ -8,18 +8,29 @@ namespace Membership.Cli.Checks;
 internal static class ResourceChecks
 {
     /// <summary>
-    /// Checks the resources. The result is critical if too many resources are down, or if quorum is lost, because a partition without quorum runs nothing.
-    /// It is a warning if too many issues could affect the next failover.
+    /// Checks the resources. The result is critical if too many resources are down, or if quorum is lost, because a partition without
+    /// quorum runs nothing. It is a warning if too many issues could affect the next failover.
     /// </summary>
     /// <param name="table">The current resource table.</param>
-    /// <param name="problems">The daemon's problems. A resource with a critical problem, such as a transition that takes too long, also counts as down.</param>
-    /// <param name="warning">The warning threshold. It counts resources that failed or are in transition, and nodes with no keeper or a different resources section.</param>
+    /// <param name="problems">
+    /// The daemon's problems. A resource with a critical problem, such as a transition that takes too long, also counts as down.
+    /// </param>
+    /// <param name="warning">
+    /// The warning threshold. It counts resources that failed or are in transition, and nodes with no keeper or a different resources
+    /// section.
+    /// </param>
     /// <param name="critical">The critical threshold. It counts resources that should be running but are not.</param>
     public static CheckResult Evaluate(ResourceTable table, ProblemList problems, long warning, long critical)
     {
         var text = new ResourceFormatter(table);
-        var down = table.Resources.Where(resource => ResourceFormatter.IsDown(resource) || FindCriticalProblem(problems, resource) is not null).ToList();
-        var inTransition = table.Resources.Where(static resource => resource.Wanted != 0 && resource.State is ResourceState.Starting or ResourceState.Stopping or ResourceState.Unknown).Except(down).ToList();
+        var down = table.Resources
+            .Where(resource => ResourceFormatter.IsDown(resource) || FindCriticalProblem(problems, resource) is not null)
+            .ToList();
+        var inTransition = table.Resources
+            .Where(static resource =>
+                resource.Wanted != 0 && resource.State is ResourceState.Starting or ResourceState.Stopping or ResourceState.Unknown)
+            .Except(down)
+            .ToList();
         var failed = table.Resources.Where(static resource => resource.Failures.Count > 0).ToList();
         var differing = table.Nodes.Where(static node => node.SectionDiffers).ToList();
         var withoutKeeper = table.Nodes.Where(static node => node.KeeperMissing).ToList();
@@ -29,28 +40,53 @@ internal static class ResourceChecks
         var state = (hasResources && !table.Quorate) || (down.Count >= critical && down.Count > 0) ? CheckState.Critical
             : warningCount >= warning && warningCount > 0 ? CheckState.Warning
             : CheckState.Ok;
-        var message = (table.Resources.Count == 0 ? "no resources are configured" : $"{running} of {table.Resources.Count} resources running") +
+        var message = (table.Resources.Count == 0
+            ? "no resources are configured"
+            : $"{running} of {table.Resources.Count} resources running") +
             (hasResources && !table.Quorate ? " (last known state; this partition has no quorum)" : "") +
-            (down.Count > 0 ? $"; {DescribeDownResource(text, problems, down[0])}{(down.Count > 1 ? $"; {down.Count - 1} more are not running" : "")}" : "") +
+            (down.Count > 0
+                ? $"; {DescribeDownResource(text, problems, down[0])}{(down.Count > 1 ? $"; {down.Count - 1} more are not running" : "")}"
+                : "") +
             FormatNames("in transition", inTransition.Select(static resource => resource.Name)) +
             FormatNames("failed earlier", failed.Except(down).Select(static resource => resource.Name)) +
             FormatNames("different resources section", differing.Select(static node => node.Name)) +
             FormatNames("no keeper", withoutKeeper.Select(static node => node.Name));
         return new CheckResult("resources", state, message,
-            [("resources", table.Resources.Count), ("running", running), ("down", down.Count), ("moving", inTransition.Count), ("failed", failed.Count), ("section_differs", differing.Count), ("keeper_missing", withoutKeeper.Count)],
             [
-                .. table.Resources.Select(static resource => new CheckMetric("resource_running", "1 if the resource is running.", resource.State is ResourceState.Running ? 1 : 0, ("resource", resource.Name))),
-                .. table.Resources.Select(static resource => new CheckMetric("resource_failures", "Uncleared failures of the resource, summed over all nodes.", resource.Failures.Sum(static failure => failure.Count), ("resource", resource.Name))),
-                .. table.Nodes.Select(static node => new CheckMetric("node_section_differs", "1 if the resources section in the node's file differs from the active configuration.", node.SectionDiffers ? 1 : 0, ("node", node.Name))),
-                .. table.Nodes.Select(static node => new CheckMetric("node_keeper_missing", "1 if the node's keeper does not respond, so the node cannot start resources.", node.KeeperMissing ? 1 : 0, ("node", node.Name))),
+                ("resources", table.Resources.Count), ("running", running), ("down", down.Count), ("moving", inTransition.Count),
+                ("failed", failed.Count), ("section_differs", differing.Count), ("keeper_missing", withoutKeeper.Count),
+            ],
+            [
+                .. table.Resources.Select(static resource =>
+                    new CheckMetric(
+                        "resource_running", "1 if the resource is running.", resource.State is ResourceState.Running ? 1 : 0,
+                        ("resource", resource.Name))),
+                .. table.Resources.Select(static resource =>
+                    new CheckMetric(
+                        "resource_failures", "Uncleared failures of the resource, summed over all nodes.",
+                        resource.Failures.Sum(static failure => failure.Count), ("resource", resource.Name))),
+                .. table.Nodes.Select(static node =>
+                    new CheckMetric(
+                        "node_section_differs", "1 if the resources section in the node's file differs from the active configuration.",
+                        node.SectionDiffers ? 1 : 0, ("node", node.Name))),
+                .. table.Nodes.Select(static node =>
+                    new CheckMetric(
+                        "node_keeper_missing", "1 if the node's keeper does not respond, so the node cannot start resources.",
+                        node.KeeperMissing ? 1 : 0, ("node", node.Name))),
             ]);
     }
 
-    private static Problem? FindCriticalProblem(ProblemList problems, ResourceStatus resource) => problems.ForResource(resource.Name).Visible.FirstOrDefault(static problem => problem.Level == ProblemLevel.Critical);
+    private static Problem? FindCriticalProblem(ProblemList problems, ResourceStatus resource) =>
+        problems.ForResource(resource.Name).Visible.FirstOrDefault(static problem => problem.Level == ProblemLevel.Critical);
 
-    /// <summary>Describes why a resource is down. If it is running but does not serve its clients, only the problem text shows that.</summary>
+    /// <summary>
+    /// Describes why a resource is down. If it is running but does not serve its clients, only the problem text shows that.
+    /// </summary>
     private static string DescribeDownResource(ResourceFormatter text, ProblemList problems, ResourceStatus resource) =>
-        resource.State == ResourceState.Running && FindCriticalProblem(problems, resource) is { } problem ? problem.Text.TrimEnd('.') : text.Describe(resource);
+        resource.State == ResourceState.Running && FindCriticalProblem(problems, resource) is { } problem
+            ? problem.Text.TrimEnd('.')
+            : text.Describe(resource);
 
-    private static string FormatNames(string label, IEnumerable<string> names) => names.ToList() is { Count: > 0 } list ? $"; {label}: {NameList.Format(list)}" : "";
+    private static string FormatNames(string label, IEnumerable<string> names) =>
+        names.ToList() is { Count: > 0 } list ? $"; {label}: {NameList.Format(list)}" : "";
 }

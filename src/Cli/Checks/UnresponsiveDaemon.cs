@@ -26,6 +26,10 @@ internal sealed record UnresponsiveDaemon(int ProcessId, bool IsStopped)
 
     /// <summary>The finding that <c>mbr doctor</c> reports for this process.</summary>
     public DoctorFinding Finding => IsStopped
-        ? DoctorFinding.Critical("daemon", $"membershipd (process {ProcessId}) holds the socket and the ports but is suspended", $"resume it (kill -CONT {ProcessId}) or restart it (systemctl restart membershipd)")
-        : DoctorFinding.Critical("daemon", $"membershipd (process {ProcessId}) holds the socket and the ports but does not respond", "check the host's load and the daemon's log (journalctl -u membershipd); if the problem persists, restart it (systemctl restart membershipd)");
+        ? DoctorFinding.Critical(
+            "daemon", $"membershipd (process {ProcessId}) holds the socket and the ports but is suspended",
+            $"resume it (kill -CONT {ProcessId}) or restart it (systemctl restart membershipd)")
+        : DoctorFinding.Critical(
+            "daemon", $"membershipd (process {ProcessId}) holds the socket and the ports but does not respond",
+            "check the host's load and the daemon's log (journalctl -u membershipd); if the problem persists, restart it (systemctl restart membershipd)");
 }

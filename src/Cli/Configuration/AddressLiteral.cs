@@ -7,7 +7,11 @@ namespace Membership.Cli.Configuration;
 /// <summary>Parses IP address literals entered by a user.</summary>
 internal static class AddressLiteral
 {
-    /// <summary>Parses an IP address with an optional port. Rejects misleading IPv4 forms: the system parser reads <c>10.1</c> as 10.0.0.1 and <c>010.0.0.1</c> as 8.0.0.1.</summary>
+    /// <summary>
+    /// Parses an IP address with an optional port. Rejects misleading IPv4 forms: the system parser reads <c>10.1</c> as 10.0.0.1 and
+    /// <c>010.0.0.1</c> as 8.0.0.1.
+    /// </summary>
     public static bool TryParse(string text, [NotNullWhen(true)] out IPEndPoint? address) =>
-        IPEndPoint.TryParse(text, out address) && (address.AddressFamily == AddressFamily.InterNetworkV6 || text.Split(':')[0] == address.Address.ToString());
+        IPEndPoint.TryParse(text, out address)
+        && (address.AddressFamily == AddressFamily.InterNetworkV6 || text.Split(':')[0] == address.Address.ToString());
 }

@@ -5,7 +5,9 @@ using Membership.Linux;
 
 namespace Membership.Cli.Configuration;
 
-/// <summary>A text file that is replaced atomically, preserving its owner, mode, byte order mark and any symbolic link that points to it.</summary>
+/// <summary>
+/// A text file that is replaced atomically, preserving its owner, mode, byte order mark and any symbolic link that points to it.
+/// </summary>
 internal sealed class AtomicallyEditedFile
 {
     /// <summary>The size of the largest configuration file that the daemon accepts, in bytes.</summary>
@@ -49,10 +51,14 @@ internal sealed class AtomicallyEditedFile
     /// <summary>Encodes the text as it would be written to this file, with a byte order mark if the original has one.</summary>
     public byte[] Encode(string text) => [.. _hasByteOrderMark ? Encoding.UTF8.Preamble : [], .. Utf8.GetBytes(text)];
 
-    /// <summary>Atomically replaces the file with the given text, flushed to disk. Throws if the file has changed since it was read.</summary>
+    /// <summary>
+    /// Atomically replaces the file with the given text, flushed to disk. Throws if the file has changed since it was read.
+    /// </summary>
     public void Replace(string text)
     {
-        var temporaryPath = Path.Combine(Path.GetDirectoryName(_resolvedPath)!, $".{Path.GetFileName(_resolvedPath)}.{RandomNumberGenerator.GetHexString(8, lowercase: true)}");
+        var temporaryPath = Path.Combine(
+            Path.GetDirectoryName(_resolvedPath)!,
+            $".{Path.GetFileName(_resolvedPath)}.{RandomNumberGenerator.GetHexString(8, lowercase: true)}");
         try
         {
             try
@@ -86,7 +92,8 @@ internal sealed class AtomicallyEditedFile
         stream.Write(bytes);
         var (owner, temporaryOwner) = (GetOwner(_resolvedPath), GetOwner(file));
         if (owner != temporaryOwner && FileCalls.ChangeOwner(file, owner.User, owner.Group) != 0)
-            throw new UnauthorizedAccessException($"it is owned by user {owner.User} and group {owner.Group}, and only root can preserve that ownership");
+            throw new UnauthorizedAccessException(
+                $"it is owned by user {owner.User} and group {owner.Group}, and only root can preserve that ownership");
         File.SetUnixFileMode(stream.SafeFileHandle, File.GetUnixFileMode(_resolvedPath));
         stream.Flush(flushToDisk: true);
     }
@@ -96,14 +103,17 @@ internal sealed class AtomicallyEditedFile
         using var stream = File.OpenRead(resolvedPath);
         var bytes = new byte[BytesMax + 1];
         var length = stream.ReadAtLeast(bytes, bytes.Length, throwOnEndOfStream: false);
-        return length <= BytesMax ? bytes[..length] : throw new IOException($"it is larger than {BytesMax} bytes, the limit for a configuration file");
+        return length <= BytesMax
+            ? bytes[..length]
+            : throw new IOException($"it is larger than {BytesMax} bytes, the limit for a configuration file");
     }
 
     private static (uint User, uint Group) GetOwner(string file)
     {
         const int AtCurrentDirectory = -100;
         const uint UserAndGroup = 0x18;
-        Span<byte> buffer = stackalloc byte[256];   // struct statx has the same layout on every architecture. uid and gid follow mask, blksize, attributes and nlink.
+        // Struct statx has the same layout on every architecture. uid and gid follow mask, blksize, attributes and nlink.
+        Span<byte> buffer = stackalloc byte[256];
         return FileCalls.Statx(AtCurrentDirectory, file, 0, UserAndGroup, buffer) == 0
             ? (BitConverter.ToUInt32(buffer[20..]), BitConverter.ToUInt32(buffer[24..]))
             : throw new IOException(Marshal.GetPInvokeErrorMessage(Marshal.GetLastPInvokeError()));

@@ -2,7 +2,9 @@ using System.CommandLine;
 
 namespace Membership.Cli.Configuration;
 
-/// <summary>Implements <c>mbr config check</c> and <c>mbr config show</c>, which use the daemon's own validation without starting a node.</summary>
+/// <summary>
+/// Implements <c>mbr config check</c> and <c>mbr config show</c>, which use the daemon's own validation without starting a node.
+/// </summary>
 internal static class ConfigCommands
 {
     /// <summary>The path of the configuration file used when the command line names none.</summary>
@@ -14,7 +16,9 @@ internal static class ConfigCommands
         var file = CreateFileArgument();
         var json = CreateJsonOption();
         var node = CreateNodeOption();
-        var command = new Command("check", "Validate a configuration file. Reports each error with its line, the allowed values and a fix. Exits 78 if there are errors.") { file, node, json };
+        var command = new Command(
+            "check",
+            "Validate a configuration file. Reports each error with its line, the allowed values and a fix. Exits 78 if there are errors.") { file, node, json };
         command.SetAction((parse, cancellationToken) =>
             RunAsync(host, parse.GetRequiredValue(file), parse.GetValue(node), parse.GetValue(json) ? ["--json"] : [], cancellationToken));
         return command;
@@ -26,14 +30,17 @@ internal static class ConfigCommands
         var file = CreateFileArgument();
         var json = CreateJsonOption();
         var node = CreateNodeOption();
-        var effective = new Option<bool>("--effective") { Description = "Show every effective value, including defaults and derived values." };
-        var command = new Command("show", "Show a configuration file as written, or its effective values with --effective.") { file, effective, node, json };
+        var effective =
+            new Option<bool>("--effective") { Description = "Show every effective value, including defaults and derived values." };
+        var command = new Command(
+            "show", "Show a configuration file as written, or its effective values with --effective.") { file, effective, node, json };
         command.SetAction(async (parse, cancellationToken) =>
         {
             var path = parse.GetRequiredValue(file);
             var isJson = parse.GetValue(json);
             if (parse.GetValue(effective) || isJson)
-                return await RunAsync(host, path, parse.GetValue(node), isJson ? ["--effective", "--json"] : ["--effective"], cancellationToken);
+                return await RunAsync(
+                    host, path, parse.GetValue(node), isJson ? ["--effective", "--json"] : ["--effective"], cancellationToken);
             await host.Out.WriteAsync(await ReadAsync(path, cancellationToken));
             return ExitCode.Ok;
         });
@@ -48,17 +55,22 @@ internal static class ConfigCommands
 
     private static Option<bool> CreateJsonOption() => new("--json") { Description = "Write JSON instead of text." };
 
-    private static Option<string?> CreateNodeOption() => new("--node") { Description = "The node to evaluate the configuration for.", HelpName = "NAME" };
+    private static Option<string?> CreateNodeOption() =>
+        new("--node") { Description = "The node to evaluate the configuration for.", HelpName = "NAME" };
 
-    private static Task<int> RunAsync(CliHost host, string file, string? node, string[] extraArguments, CancellationToken cancellationToken) =>
-        DaemonExecutable.RunAsync(host, [$"--check-config={file}", .. node is null ? Array.Empty<string>() : [$"--node={node}"], .. extraArguments], cancellationToken);
+    private static Task<int> RunAsync(
+        CliHost host, string file, string? node, string[] extraArguments, CancellationToken cancellationToken) =>
+        DaemonExecutable.RunAsync(
+            host, [$"--check-config={file}", .. node is null ? Array.Empty<string>() : [$"--node={node}"], .. extraArguments],
+            cancellationToken);
 
     private static async Task<string> ReadAsync(string file, CancellationToken cancellationToken)
     {
         try
         {
             var lines = await System.IO.File.ReadAllLinesAsync(file, cancellationToken);
-            return string.Concat(lines.Select(static line => Escape.ForTerminal(line.Replace("\t", "  ", StringComparison.Ordinal)) + "\n"));
+            return string.Concat(
+                lines.Select(static line => Escape.ForTerminal(line.Replace("\t", "  ", StringComparison.Ordinal)) + "\n"));
         }
         catch (Exception error) when (error is IOException or UnauthorizedAccessException)
         {

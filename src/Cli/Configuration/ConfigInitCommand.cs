@@ -15,7 +15,9 @@ namespace Membership.Cli.Configuration;
 /// <param name="Links">The address and port of each link.</param>
 internal sealed record NodeEntry(string Name, IReadOnlyList<string> Links);
 
-/// <summary>Implements <c>mbr config init</c>, which generates a commented configuration file and a cluster key to copy to every node.</summary>
+/// <summary>
+/// Implements <c>mbr config init</c>, which generates a commented configuration file and a cluster key to copy to every node.
+/// </summary>
 internal static partial class ConfigInitCommand
 {
     /// <summary>The port used for a link address that does not specify one.</summary>
@@ -44,7 +46,8 @@ internal static partial class ConfigInitCommand
             DefaultValueFactory = static _ => ".",
         };
         var json = new Option<bool>("--json") { Description = "Write JSON instead of text." };
-        var command = new Command("init", "Generate a commented configuration file and a key for a new cluster.") { nodes, cluster, output, json };
+        var command =
+            new Command("init", "Generate a commented configuration file and a key for a new cluster.") { nodes, cluster, output, json };
         command.SetAction(parse =>
         {
             var name = parse.GetRequiredValue(cluster);
@@ -53,7 +56,9 @@ internal static partial class ConfigInitCommand
             var parsed = ParseNodeList(parse.GetRequiredValue(nodes));
             var folder = parse.GetRequiredValue(output);
             var (configuration, key) = WriteFiles(folder, name, RenderConfiguration(name, parsed));
-            foreach (var text in LinkSubnetChecker.FindLinksSpanningNetworks([.. parsed.Select(static node => (node.Name, (IReadOnlyList<IPEndPoint>)[.. node.Links.Select(IPEndPoint.Parse)]))], host.InspectLocalHost().Addresses))
+            foreach (var text in LinkSubnetChecker.FindLinksSpanningNetworks(
+                [.. parsed.Select(static node => (node.Name, (IReadOnlyList<IPEndPoint>)[.. node.Links.Select(IPEndPoint.Parse)]))],
+                host.InspectLocalHost().Addresses))
                 host.Error.WriteLine($"warning: {Escape.ForTerminal(text)}.");
             host.Out.WriteLine(parse.GetValue(json)
                 ? JsonText.FormatObject(writer =>
@@ -72,8 +77,11 @@ internal static partial class ConfigInitCommand
     /// <summary>Returns whether the text is a valid cluster or node name.</summary>
     public static bool IsValidName(string text) => NamePattern().IsMatch(text);
 
-    /// <summary>Writes the configuration, a new cluster key and any secret files to a directory. Writes nothing if one of the files already exists.</summary>
-    public static (string Configuration, string Key) WriteFiles(string folder, string cluster, string text, IReadOnlyList<ImportedSecret>? secrets = null)
+    /// <summary>
+    /// Writes the configuration, a new cluster key and any secret files to a directory. Writes nothing if one of the files already exists.
+    /// </summary>
+    public static (string Configuration, string Key) WriteFiles(
+        string folder, string cluster, string text, IReadOnlyList<ImportedSecret>? secrets = null)
     {
         var passwords = (secrets ?? []).Select(secret => (File: Path.Combine(folder, secret.File), secret.Text)).ToList();
         var (configuration, key) = (Path.Combine(folder, "membership.yaml"), Path.Combine(folder, $"{cluster}.key"));
@@ -81,7 +89,9 @@ internal static partial class ConfigInitCommand
             if (File.Exists(file))
                 throw new CliException(ErrorCatalogue.FileExists, ("file", file));
         if (!Directory.Exists(folder))   // Do not create the directory: a typo would leave the key in an unexpected location.
-            throw new CliException(ErrorCatalogue.CannotWriteFile, ("file", configuration), ("detail", $"the directory {folder} does not exist; create it with mkdir -p {folder}"));
+            throw new CliException(
+                ErrorCatalogue.CannotWriteFile, ("file", configuration),
+                ("detail", $"the directory {folder} does not exist; create it with mkdir -p {folder}"));
         NewFile.Write(key, KeyGenerateCommand.Render(KeyFileEntry.Generate(1), []), NewFile.SecretMode);
         foreach (var (file, password) in passwords)
             NewFile.Write(file, password + "\n", NewFile.SecretMode);
@@ -100,18 +110,25 @@ internal static partial class ConfigInitCommand
                 throw CreateInvalidNodeListError(part, "the = between name and address is missing");
             var name = part[..equals];
             if (!NamePattern().IsMatch(name))
-                throw CreateInvalidNodeListError(part, "the name must start with a letter or digit and have at most 63 characters (letters, digits, . _ -)");
+                throw CreateInvalidNodeListError(
+                    part, "the name must start with a letter or digit and have at most 63 characters (letters, digits, . _ -)");
             if (nodes.Exists(node => node.Name == name))
                 throw CreateInvalidNodeListError(part, $"the name {name} is used twice");
             var links = part[(equals + 1)..].Split('+').Select(address => ParseAddress(part, address)).ToList();
             if (links.Count > LinksMax)
                 throw CreateInvalidNodeListError(part, $"the node has {Plural.Format(links.Count, "link")}, but the maximum is {LinksMax}");
-            if (links.Find(link => links.Count(other => other == link) > 1 || nodes.Exists(node => node.Links.Contains(link))) is { } duplicate)
+            if (links.Find(link => links.Count(other => other == link) > 1 || nodes.Exists(node => node.Links.Contains(link)))
+                is { } duplicate)
                 throw CreateInvalidNodeListError(part, $"the address {duplicate} is used twice");
             if (nodes.Count > 0 && nodes[0].Links.Count != links.Count)
-                throw CreateInvalidNodeListError(part, $"the node has {Plural.Format(links.Count, "link")}, but {nodes[0].Name} has {nodes[0].Links.Count}");
-            if (nodes.Count > 0 && links.Zip(nodes[0].Links).FirstOrDefault(static pair => DescribeAddressKind(pair.First) != DescribeAddressKind(pair.Second)) is { First: { } other, Second: { } first })
-                throw CreateInvalidNodeListError(part, $"{other} is {DescribeAddressKind(other)}, but {first} of {nodes[0].Name} is {DescribeAddressKind(first)}; all addresses of a link must be able to reach each other");
+                throw CreateInvalidNodeListError(
+                    part, $"the node has {Plural.Format(links.Count, "link")}, but {nodes[0].Name} has {nodes[0].Links.Count}");
+            if (nodes.Count > 0
+                && links.Zip(nodes[0].Links).FirstOrDefault(static pair =>
+                    DescribeAddressKind(pair.First) != DescribeAddressKind(pair.Second)) is { First: { } other, Second: { } first })
+                throw CreateInvalidNodeListError(
+                    part,
+                    $"{other} is {DescribeAddressKind(other)}, but {first} of {nodes[0].Name} is {DescribeAddressKind(first)}; all addresses of a link must be able to reach each other");
             if (nodes.Count == NodesMax)
                 throw CreateInvalidNodeListError(part, $"a cluster can have at most {NodesMax} nodes");
             nodes.Add(new NodeEntry(name, links));
@@ -122,7 +139,8 @@ internal static partial class ConfigInitCommand
     private static string ParseAddress(string part, string text)
     {
         if (!AddressLiteral.TryParse(text, out var address))
-            throw CreateInvalidNodeListError(part, $"\"{text}\" is not an address and port like 10.0.0.1:5405 or [fd00::1]:5405; host names are not resolved");
+            throw CreateInvalidNodeListError(
+                part, $"\"{text}\" is not an address and port like 10.0.0.1:5405 or [fd00::1]:5405; host names are not resolved");
         if (NodeAddress.CheckNodeAddress(address.Address) is { } why)
             throw CreateInvalidNodeListError(part, $"{address.Address} is {why}");
         return new IPEndPoint(address.Address, address.Port == 0 ? DefaultPort : address.Port).ToString();

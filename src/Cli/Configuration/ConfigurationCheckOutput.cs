@@ -19,9 +19,11 @@ internal sealed record ConfigurationCheckOutput(
     IReadOnlyList<ConfigurationDiagnostic> Errors, IReadOnlyList<ConfigurationDiagnostic> Warnings)
 {
     /// <summary>Runs the daemon's configuration check. If the file has errors, the effective values in the result are empty.</summary>
-    public static async Task<ConfigurationCheckOutput> ReadAsync(CliHost host, string file, string? node, CancellationToken cancellationToken)
+    public static async Task<ConfigurationCheckOutput> ReadAsync(
+        CliHost host, string file, string? node, CancellationToken cancellationToken)
     {
-        string[] arguments = [$"--check-config={file}", "--effective", "--json", .. node is null ? Array.Empty<string>() : [$"--node={node}"]];
+        string[] arguments =
+            [$"--check-config={file}", "--effective", "--json", .. node is null ? Array.Empty<string>() : [$"--node={node}"]];
         var output = await DaemonExecutable.ReadAsync(host, arguments, cancellationToken);
         try
         {
@@ -40,14 +42,18 @@ internal sealed record ConfigurationCheckOutput(
         var hasValues = output.TryGetProperty("effective", out var effective);
         string Text(string name) => hasValues && effective.TryGetProperty(name, out var value) ? value.GetString() ?? "" : "";
         return new ConfigurationCheckOutput(
-            output.TryGetProperty("self", out var self) ? self.GetString() : null, Text("key_file"), Text("api.socket"), Text("config_digest"),
+            output.TryGetProperty("self", out var self) ? self.GetString() : null, Text("key_file"), Text("api.socket"),
+            Text("config_digest"),
             hasValues && effective.TryGetProperty("timing.link_down_ms", out var linkDown) ? linkDown.GetDouble() : 0,
             hasValues ? [.. effective.GetProperty("nodes").EnumerateArray().Select(static node => new ConfiguredNode(
-                node.GetProperty("name").GetString() ?? "", [.. node.GetProperty("links").EnumerateArray().Select(static link => link.GetString() ?? "")]))] : [],
+                node.GetProperty("name").GetString() ?? "",
+                [.. node.GetProperty("links").EnumerateArray().Select(static link => link.GetString() ?? "")]))]
+                : [],
             ParseDiagnostics(output, "mistakes"), ParseDiagnostics(output, "warnings"));
     }
 
     private static List<ConfigurationDiagnostic> ParseDiagnostics(JsonElement output, string name) =>
         [.. output.GetProperty(name).EnumerateArray().Select(static each => new ConfigurationDiagnostic(
-            each.GetProperty("file").GetString() ?? "", each.GetProperty("line").GetInt32(), each.GetProperty("path").GetString() ?? "", each.GetProperty("text").GetString() ?? ""))];
+            each.GetProperty("file").GetString() ?? "", each.GetProperty("line").GetInt32(), each.GetProperty("path").GetString() ?? "",
+            each.GetProperty("text").GetString() ?? ""))];
 }

@@ -8,12 +8,15 @@ namespace Membership.Cli.Configuration;
 /// <param name="socket">The daemon's endpoint, used in error messages.</param>
 internal sealed class ConfigurationDiffFormatter(string socket)
 {
-    /// <summary>Renders one block per group of nodes with identical files, then other file problems and the cluster's configuration state.</summary>
+    /// <summary>
+    /// Renders one block per group of nodes with identical files, then other file problems and the cluster's configuration state.
+    /// </summary>
     public Screen Render(GetConfigurationResponse cluster, IReadOnlyList<Problem> problems, Terminal terminal)
     {
         var screen = new Screen(terminal);
         foreach (var group in cluster.Files.GroupBy(static file => new NodeFile(file) { Node = 0, Name = "" }))
-            AddNodeFileBlock(screen, string.Join(' ', group.Select(static file => file.Name.Length > 0 ? file.Name : $"node {file.Node}")), group.Key);
+            AddNodeFileBlock(
+                screen, string.Join(' ', group.Select(static file => file.Name.Length > 0 ? file.Name : $"node {file.Node}")), group.Key);
         AddProblems(screen, problems);
         if (problems.Count == 0 || !cluster.Settled)
             screen.AddLine(new StyledSpan($"{cluster.State.TrimEnd('.')}.", cluster.Settled ? TextStyle.Good : TextStyle.Warning));
@@ -26,7 +29,8 @@ internal sealed class ConfigurationDiffFormatter(string socket)
         foreach (var problem in problems)
         {
             var commandText = ProblemFormatter.FormatCommand(problem);
-            screen.AddLine(new StyledSpan($"{problem.Text} {problem.Next}{(commandText.Length > 0 ? $" ({commandText})" : "")}", TextStyle.Warning));
+            screen.AddLine(
+                new StyledSpan($"{problem.Text} {problem.Next}{(commandText.Length > 0 ? $" ({commandText})" : "")}", TextStyle.Warning));
         }
     }
 

@@ -3,18 +3,25 @@ namespace Membership.Cli.Configuration;
 /// <summary>Validates an edited configuration with the daemon's own check before the file is written.</summary>
 internal static class ConfigurationEditValidator
 {
-    /// <summary>Throws if the edited text has errors. If the original file was already invalid, reports the original's errors instead.</summary>
-    public static async Task ValidateAsync(CliHost host, string file, AtomicallyEditedFile before, string after, CancellationToken cancellationToken)
+    /// <summary>
+    /// Throws if the edited text has errors. If the original file was already invalid, reports the original's errors instead.
+    /// </summary>
+    public static async Task ValidateAsync(
+        CliHost host, string file, AtomicallyEditedFile before, string after, CancellationToken cancellationToken)
     {
         if (await FindErrorsAsync(host, before.Encode(after), cancellationToken) is not { Count: > 0 } errors)
             return;
         if (await FindErrorsAsync(host, before.Encode(before.Text), cancellationToken) is { Count: > 0 } existingErrors)
-            throw new CliException(ErrorCatalogue.CannotEditConfiguration, ("file", file), ("problem", $"it already has errors: {FormatErrors(existingErrors)}"));
+            throw new CliException(
+                ErrorCatalogue.CannotEditConfiguration, ("file", file),
+                ("problem", $"it already has errors: {FormatErrors(existingErrors)}"));
         throw new CliException(ErrorCatalogue.ConfigurationEditRejected, ("file", file), ("problem", FormatErrors(errors)));
     }
 
-    // Checks a copy in a temporary directory. Errors in referenced files, such as the key file, are ignored, because editing the node list neither causes nor fixes them.
-    private static async Task<List<ConfigurationDiagnostic>> FindErrorsAsync(CliHost host, byte[] bytes, CancellationToken cancellationToken)
+    // Checks a copy in a temporary directory. Errors in referenced files, such as the key file, are ignored, because editing the node list
+    // neither causes nor fixes them.
+    private static async Task<List<ConfigurationDiagnostic>> FindErrorsAsync(
+        CliHost host, byte[] bytes, CancellationToken cancellationToken)
     {
         var folder = Directory.CreateTempSubdirectory("mbr-");
         try
@@ -30,5 +37,6 @@ internal static class ConfigurationEditValidator
         }
     }
 
-    private static string FormatErrors(List<ConfigurationDiagnostic> errors) => string.Join(" ", errors.Select(static error => $"{error.Path} {error.Text}")).TrimEnd('.');
+    private static string FormatErrors(List<ConfigurationDiagnostic> errors) =>
+        string.Join(" ", errors.Select(static error => $"{error.Path} {error.Text}")).TrimEnd('.');
 }

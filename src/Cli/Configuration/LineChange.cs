@@ -8,7 +8,9 @@ namespace Membership.Cli.Configuration;
 /// <param name="Text">The line's text, without the line terminator.</param>
 internal sealed record LineChange(int Number, bool IsAdded, string Text)
 {
-    /// <summary>Returns the lines between the common prefix and the common suffix of two texts: first the removed lines, then the added lines.</summary>
+    /// <summary>
+    /// Returns the lines between the common prefix and the common suffix of two texts: first the removed lines, then the added lines.
+    /// </summary>
     public static IReadOnlyList<LineChange> Diff(string before, string after)
     {
         var (old, @new) = (SplitLines(before), SplitLines(after));
@@ -21,7 +23,8 @@ internal sealed record LineChange(int Number, bool IsAdded, string Text)
             suffixLength++;
         return [.. Between(old, isNew: false), .. Between(@new, isNew: true)];
 
-        IEnumerable<LineChange> Between(string[] lines, bool isNew) => lines[prefixLength..^suffixLength].Select((line, index) => new LineChange(prefixLength + index + 1, isNew, line));
+        IEnumerable<LineChange> Between(string[] lines, bool isNew) =>
+            lines[prefixLength..^suffixLength].Select((line, index) => new LineChange(prefixLength + index + 1, isNew, line));
     }
 
     public override string ToString() => string.Create(CultureInfo.InvariantCulture, $"{Number,4} {(IsAdded ? '+' : '-')} {Text}");

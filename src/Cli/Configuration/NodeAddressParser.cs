@@ -3,7 +3,9 @@ using Membership.Text;
 
 namespace Membership.Cli.Configuration;
 
-/// <summary>Parses the addresses of a new node from the command line. An omitted port is taken from the existing nodes. Does no I/O.</summary>
+/// <summary>
+/// Parses the addresses of a new node from the command line. An omitted port is taken from the existing nodes. Does no I/O.
+/// </summary>
 internal static class NodeAddressParser
 {
     /// <summary>Returns one endpoint for each link of the cluster.</summary>
@@ -14,21 +16,26 @@ internal static class NodeAddressParser
     {
         var links = existingNodes.Count > 0 ? existingNodes[0].Links.Count : arguments.Count;
         if (arguments.Count != links)
-            throw CreateInvalidNodeError(name, $"{Plural.Format(arguments.Count, "address")} given, but the cluster has {Plural.Format(links, "link")}");
+            throw CreateInvalidNodeError(
+                name, $"{Plural.Format(arguments.Count, "address")} given, but the cluster has {Plural.Format(links, "link")}");
         return [.. arguments.Select((text, link) => Read(name, text, link, existingNodes))];
     }
 
     private static IPEndPoint Read(string name, string text, int link, IReadOnlyList<NodeListEntry> existingNodes)
     {
         if (!AddressLiteral.TryParse(text, out var address))
-            throw CreateInvalidNodeError(name, $"\"{text}\" is not an address like 10.0.0.4, 10.0.0.4:5405 or fd00::4; host names are not resolved");
+            throw CreateInvalidNodeError(
+                name, $"\"{text}\" is not an address like 10.0.0.4, 10.0.0.4:5405 or fd00::4; host names are not resolved");
         if (address.Port != 0)
             return address;
         List<int> ports = [.. existingNodes.Where(node => node.Links.Count > link).Select(node => node.Links[link].Port).Distinct()];
         return ports.Count <= 1
             ? new IPEndPoint(address.Address, ports.Count == 0 ? ConfigInitCommand.DefaultPort : ports[0])
-            : throw CreateInvalidNodeError(name, $"the other nodes use different ports on link {(char)('A' + link)} ({string.Join(", ", ports)}); specify a port, for example {new IPEndPoint(address.Address, ports[0])}");
+            : throw CreateInvalidNodeError(
+                name,
+                $"the other nodes use different ports on link {(char)('A' + link)} ({string.Join(", ", ports)}); specify a port, for example {new IPEndPoint(address.Address, ports[0])}");
     }
 
-    private static CliException CreateInvalidNodeError(string name, string problem) => new(ErrorCatalogue.BadNode, ("node", name), ("problem", problem));
+    private static CliException CreateInvalidNodeError(string name, string problem) =>
+        new(ErrorCatalogue.BadNode, ("node", name), ("problem", problem));
 }

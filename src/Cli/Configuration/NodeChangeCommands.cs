@@ -5,7 +5,10 @@ using Membership.Cli.Status;
 
 namespace Membership.Cli.Configuration;
 
-/// <summary>Implements <c>mbr node add</c> and <c>mbr node remove</c>, which edit the node list in the configuration file and print the remaining steps. They do not contact a running daemon.</summary>
+/// <summary>
+/// Implements <c>mbr node add</c> and <c>mbr node remove</c>, which edit the node list in the configuration file and print the remaining
+/// steps. They do not contact a running daemon.
+/// </summary>
 internal static class NodeChangeCommands
 {
     private const uint IdMax = ushort.MaxValue;
@@ -14,11 +17,17 @@ internal static class NodeChangeCommands
     public static Command CreateAddCommand(CliHost host)
     {
         var name = new Argument<string>("NAME") { Description = "The node name, usually its host name." };
-        var addresses = new Argument<string[]>("ADDRESS") { Description = "One address per cluster link, starting with link A. Add a port if it differs from that of the other nodes.", Arity = ArgumentArity.OneOrMore };
+        var addresses = new Argument<string[]>("ADDRESS")
+        {
+            Description = "One address per cluster link, starting with link A. Add a port if it differs from that of the other nodes.",
+            Arity = ArgumentArity.OneOrMore,
+        };
         var id = new Option<uint?>("--id") { Description = "The node id (default: the highest id ever assigned, plus 1).", HelpName = "N" };
         var votes = new Option<ulong?>("--votes") { Description = "The number of votes of the node (default: 1).", HelpName = "N" };
         var options = new ChangeOptions();
-        var command = new Command("add", "Add a node to the configuration file and list the files to copy to each node. The change is validated before it is written. Apply it with mbr config reload.") { name, addresses, id, votes };
+        var command = new Command(
+            "add",
+            "Add a node to the configuration file and list the files to copy to each node. The change is validated before it is written. Apply it with mbr config reload.") { name, addresses, id, votes };
         options.AddTo(command);
         command.SetAction((parse, cancellationToken) =>
         {
@@ -32,9 +41,14 @@ internal static class NodeChangeCommands
                 requestedName,
                 parse.GetValue(id) is { } number ? OptionValues.RequireInRange(id.Name, number, 1U, IdMax) : text.ChooseId(requestedName),
                 NodeAddressParser.Read(requestedName, parse.GetRequiredValue(addresses), text.ListedNodes),
-                parse.GetValue(votes) is { } count ? OptionValues.RequireInRange(votes.Name, count, 0UL, QuorumCommands.VotesPerNodeMax) : null);
+                parse.GetValue(votes) is { } count
+                    ? OptionValues.RequireInRange(votes.Name, count, 0UL, QuorumCommands.VotesPerNodeMax)
+                    : null);
             var after = text.WithNode(node);
-            return ValidateAndSaveAsync(host, parse, options, before, after, new NodeListChange("added", node, NodeChangeInstructions.AfterAdding(file, new NodeListEditor(file, after), node)), cancellationToken);
+            return ValidateAndSaveAsync(
+                host, parse, options, before, after,
+                new NodeListChange("added", node, NodeChangeInstructions.AfterAdding(file, new NodeListEditor(file, after), node)),
+                cancellationToken);
         });
         return command;
     }
@@ -44,7 +58,9 @@ internal static class NodeChangeCommands
     {
         var name = new Argument<string>("NAME") { Description = "The name or id of the node." };
         var options = new ChangeOptions();
-        var command = new Command("remove", "Remove a node from the configuration file and list the steps to take before stopping its daemon. The change is validated before it is written. Apply it with mbr config reload.") { name };
+        var command = new Command(
+            "remove",
+            "Remove a node from the configuration file and list the steps to take before stopping its daemon. The change is validated before it is written. Apply it with mbr config reload.") { name };
         options.AddTo(command);
         command.SetAction((parse, cancellationToken) =>
         {
@@ -53,12 +69,22 @@ internal static class NodeChangeCommands
             var text = new NodeListEditor(file, before.Text);
             var node = FindNode(text.ListedNodes, parse.GetRequiredValue(name));
             var after = text.WithoutNode(node);
-            return ValidateAndSaveAsync(host, parse, options, before, after, new NodeListChange("removed", node, NodeChangeInstructions.AfterRemoving(file, new NodeListEditor(file, after), node)), cancellationToken);
+            return ValidateAndSaveAsync(
+                host, parse, options, before, after,
+                new NodeListChange("removed", node, NodeChangeInstructions.AfterRemoving(file, new NodeListEditor(file, after), node)),
+                cancellationToken);
         });
         return command;
     }
 
-    private static async Task<int> ValidateAndSaveAsync(CliHost host, ParseResult parse, ChangeOptions options, AtomicallyEditedFile before, string after, NodeListChange change, CancellationToken cancellationToken)
+    private static async Task<int> ValidateAndSaveAsync(
+        CliHost host,
+        ParseResult parse,
+        ChangeOptions options,
+        AtomicallyEditedFile before,
+        string after,
+        NodeListChange change,
+        CancellationToken cancellationToken)
     {
         var file = parse.GetRequiredValue(options.File);
         await ConfigurationEditValidator.ValidateAsync(host, file, before, after, cancellationToken);
@@ -103,16 +129,23 @@ internal static class NodeChangeCommands
     private static NodeListEntry FindNode(IReadOnlyList<NodeListEntry> nodes, string requestedName) =>
         nodes.FirstOrDefault(node => node.Name == requestedName)
         ?? nodes.FirstOrDefault(node => node.Id.ToString(CultureInfo.InvariantCulture) == requestedName)
-        ?? throw new CliException(ErrorCatalogue.NoSuchNode, ("node", requestedName), ("names", string.Join(", ", nodes.Select(static node => node.Name))));
+        ?? throw new CliException(
+            ErrorCatalogue.NoSuchNode, ("node", requestedName), ("names", string.Join(", ", nodes.Select(static node => node.Name))));
 
     private sealed record NodeListChange(string Verb, NodeListEntry Node, IReadOnlyList<string> NextSteps);
 
     /// <summary>The options shared by <c>node add</c> and <c>node remove</c>.</summary>
     private sealed class ChangeOptions
     {
-        public Option<string> File { get; } = new("--config") { Description = "The configuration file.", HelpName = "FILE", DefaultValueFactory = static _ => ConfigCommands.DefaultFile };
+        public Option<string> File { get; } = new("--config")
+        {
+            Description = "The configuration file.",
+            HelpName = "FILE",
+            DefaultValueFactory = static _ => ConfigCommands.DefaultFile,
+        };
 
-        public Option<bool> DryRun { get; } = new("--dry-run") { Description = "Validate the change and show the changed lines without writing the file." };
+        public Option<bool> DryRun { get; } =
+            new("--dry-run") { Description = "Validate the change and show the changed lines without writing the file." };
 
         public Option<bool> Json { get; } = new("--json") { Description = "Write JSON instead of text." };
 

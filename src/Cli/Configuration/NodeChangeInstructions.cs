@@ -28,10 +28,15 @@ internal static class NodeChangeInstructions
         return [.. steps, $"start membershipd on {node.Name}{ExplainStartBeforeReload(text, node)}", ReloadInstruction];
     }
 
-    /// <summary>Explains why the new node must start before the reload, which makes its vote count. Returns an empty string unless the cluster has at least three nodes, one vote each and no quorum section.</summary>
+    /// <summary>
+    /// Explains why the new node must start before the reload, which makes its vote count. Returns an empty string unless the cluster has
+    /// at least three nodes, one vote each and no quorum section.
+    /// </summary>
     private static string ExplainStartBeforeReload(NodeListEditor text, NodeListEntry node)
     {
-        if (text.RootMapping.Find("quorum") is not null || text.ListedNodes.Any(static each => each.Votes is not (null or 1)) || text.ListedNodes.Count < 3) return "";
+        if (text.RootMapping.Find("quorum") is not null || text.ListedNodes.Any(static each => each.Votes is not (null or 1))
+            || text.ListedNodes.Count < 3)
+            return "";
         var tolerableFailures = text.ListedNodes.Count - 1 - ((text.ListedNodes.Count / 2) + 1);
         return $" before the next step: if it is not running by then, {(tolerableFailures == 0 ? "the cluster loses quorum when any other node fails" : $"only {tolerableFailures} of the other nodes can fail without loss of quorum")}";
     }
@@ -41,7 +46,10 @@ internal static class NodeChangeInstructions
     /// <param name="text">The configuration after the edit.</param>
     /// <param name="node">The removed node. It also gets the new file, which prevents its daemon from starting again.</param>
     public static IReadOnlyList<string> AfterRemoving(string file, NodeListEditor text, NodeListEntry node) =>
-        [$"copy {file} to {JoinNodeNames(text, node)}", ReloadInstruction, $"then stop {node.Name}, which no longer has a vote: systemctl disable --now membershipd"];
+        [
+            $"copy {file} to {JoinNodeNames(text, node)}", ReloadInstruction,
+            $"then stop {node.Name}, which no longer has a vote: systemctl disable --now membershipd",
+        ];
 
     private static string JoinNodeNames(NodeListEditor text, NodeListEntry extraNode) =>
         string.Join(' ', text.ListedNodes.Where(node => node.Name != extraNode.Name).Append(extraNode).Select(static node => node.Name));

@@ -6,7 +6,10 @@ using YamlDotNet.Core;
 namespace Membership.Cli.Configuration;
 
 /// <summary>Edits the node list in the text of a configuration file, preserving all other content and formatting. Does no I/O.</summary>
-/// <remarks>A new node copies the quoting, key order and spacing of the last node. A node removed from a block-style list leaves a comment that reserves its id. If the node is added again, it gets its id and its position back.</remarks>
+/// <remarks>
+/// A new node copies the quoting, key order and spacing of the last node. A node removed from a block-style list leaves a comment that
+/// reserves its id. If the node is added again, it gets its id and its position back.
+/// </remarks>
 internal sealed partial class NodeListEditor
 {
     private const string NodesKey = "nodes";
@@ -39,7 +42,8 @@ internal sealed partial class NodeListEditor
         }
         _list = _root.Find(NodesKey) as SequenceSpan ?? throw CreateCannotEditError("it has no list of nodes");
         foreach (var item in _list.Items)
-            _nodes.Add(NodeListEntry.FromYaml(item) ?? throw CreateCannotEditError($"line {LineNumberAt(item.Start)} is not a node with name, id and links"));
+            _nodes.Add(NodeListEntry.FromYaml(item)
+                ?? throw CreateCannotEditError($"line {LineNumberAt(item.Start)} is not a node with name, id and links"));
         _textWithoutComments = WithoutComments();
     }
 
@@ -49,12 +53,17 @@ internal sealed partial class NodeListEditor
     /// <summary>The top-level mapping of the configuration, for reading settings other than the node list.</summary>
     public MappingSpan RootMapping => _root;
 
-    /// <summary>Chooses the id for a new node: its former id if it was removed earlier and the id is free, otherwise the highest id ever assigned plus 1.</summary>
+    /// <summary>
+    /// Chooses the id for a new node: its former id if it was removed earlier and the id is free, otherwise the highest id ever assigned
+    /// plus 1.
+    /// </summary>
     public uint ChooseId(string name)
     {
         var former = FindRemovedNodes().ToList();
         var formerEntry = former.Find(node => node.Name == name);
-        return formerEntry is not null && _nodes.TrueForAll(node => node.Id != formerEntry.Id) ? formerEntry.Id : _nodes.Select(static node => node.Id).Concat(former.Select(static node => node.Id)).Append(0U).Max() + 1;
+        return formerEntry is not null && _nodes.TrueForAll(node => node.Id != formerEntry.Id)
+            ? formerEntry.Id
+            : _nodes.Select(static node => node.Id).Concat(former.Select(static node => node.Id)).Append(0U).Max() + 1;
     }
 
     /// <summary>Returns the configuration text with the node added.</summary>
@@ -104,7 +113,8 @@ internal sealed partial class NodeListEditor
         var lineEnd = LineEnd(rest);
         if (!string.IsNullOrWhiteSpace(_textWithoutComments[rest..lineEnd]))
             lineEnd = rest;   // The closing bracket is on this line.
-        return string.Concat($"{_text[..last.End]},{_text[rest..lineEnd]}{_newLine}{indentation}{copy}", comma is null ? "" : ",", _text.AsSpan(lineEnd));
+        return string.Concat(
+            $"{_text[..last.End]},{_text[rest..lineEnd]}{_newLine}{indentation}{copy}", comma is null ? "" : ",", _text.AsSpan(lineEnd));
     }
 
     private string ReplaceWithIdComment(int index, NodeListEntry node)
@@ -112,7 +122,9 @@ internal sealed partial class NodeListEditor
         var item = _list.Items[index];
         var start = LineStart(_textWithoutComments.LastIndexOf('-', item.Start - 1));
         var indentation = _text[start..(start + _text.AsSpan(start).IndexOfAnyExcept(' '))];
-        return string.Concat(_text.AsSpan(0, start), $"{indentation}# id {node.Id} was {node.Name}: do not reuse it for another node", _text.AsSpan(LineEnd(item.End)));
+        return string.Concat(
+            _text.AsSpan(0, start), $"{indentation}# id {node.Id} was {node.Name}: do not reuse it for another node",
+            _text.AsSpan(LineEnd(item.End)));
     }
 
     private string RemoveFromFlowList(int index)
@@ -121,11 +133,16 @@ internal sealed partial class NodeListEditor
         var isLast = index == _list.Items.Count - 1;
         var comma = FindCommaAfter(item);
         var (start, end) = (LineStart(item.Start), LineEnd((comma ?? item.End - 1) + 1));
-        var hasOwnLines = string.IsNullOrWhiteSpace(_textWithoutComments[start..item.Start]) && string.IsNullOrWhiteSpace(_textWithoutComments[((comma ?? item.End - 1) + 1)..end]);
+        var hasOwnLines = string.IsNullOrWhiteSpace(_textWithoutComments[start..item.Start])
+            && string.IsNullOrWhiteSpace(_textWithoutComments[((comma ?? item.End - 1) + 1)..end]);
         if (!hasOwnLines)
-            return isLast ? _text.Remove(_list.Items[index - 1].End, item.End - _list.Items[index - 1].End) : _text.Remove(item.Start, _list.Items[index + 1].Start - item.Start);
+            return isLast
+                ? _text.Remove(_list.Items[index - 1].End, item.End - _list.Items[index - 1].End)
+                : _text.Remove(item.Start, _list.Items[index + 1].Start - item.Start);
         var rest = _text.Remove(start, NextLineStart(end) - start);
-        return isLast && comma is null && FindCommaAfter(_list.Items[index - 1]) is { } danglingComma ? rest.Remove(danglingComma, 1) : rest;
+        return isLast && comma is null && FindCommaAfter(_list.Items[index - 1]) is { } danglingComma
+            ? rest.Remove(danglingComma, 1)
+            : rest;
     }
 
     // Copies the template node's text, starting at offset "from", substituting the new node's values and dropping comments.
@@ -162,7 +179,9 @@ internal sealed partial class NodeListEditor
         if (template.IsFlow)
             copy.Insert(copy.Length - (template.End - template.Entries[^1].Value.End), $", {key}: {votes}");
         else
-            copy.Append(_newLine).Append(' ', template.Start - LineStart(template.Start)).Append(CultureInfo.InvariantCulture, $"{key}: {votes}");
+            copy.Append(_newLine)
+                .Append(' ', template.Start - LineStart(template.Start))
+                .Append(CultureInfo.InvariantCulture, $"{key}: {votes}");
     }
 
     // Names, numbers and addresses contain no characters that need escaping.
@@ -188,8 +207,11 @@ internal sealed partial class NodeListEditor
         }
         var found = after._nodes.FindLast(node => node.Name == name);
         var isAsExpected = expected is null ? found is null
-            : found is not null && found.Id == expected.Id && found.Links.SequenceEqual(expected.Links) && (found.Votes ?? 1) == (expected.Votes ?? 1);
-        return isAsExpected && after.CanonicalFormsWithout(name).SequenceEqual(CanonicalFormsWithout(name)) ? changed : throw CreateCannotEditError(LayoutError);
+            : found is not null && found.Id == expected.Id && found.Links.SequenceEqual(expected.Links)
+                && (found.Votes ?? 1) == (expected.Votes ?? 1);
+        return isAsExpected && after.CanonicalFormsWithout(name).SequenceEqual(CanonicalFormsWithout(name))
+            ? changed
+            : throw CreateCannotEditError(LayoutError);
     }
 
     private IEnumerable<string> CanonicalFormsWithout(string name) =>
@@ -254,7 +276,8 @@ internal sealed partial class NodeListEditor
 
     private int LineNumberAt(int at) => _text.AsSpan(0, at).Count('\n') + 1;
 
-    private CliException CreateCannotEditError(string problem) => new(ErrorCatalogue.CannotEditConfiguration, ("file", _file), ("problem", problem));
+    private CliException CreateCannotEditError(string problem) =>
+        new(ErrorCatalogue.CannotEditConfiguration, ("file", _file), ("problem", problem));
 
     private sealed record RemovedNodeComment(string Name, uint Id, int Start, int End);
 

@@ -23,7 +23,9 @@ internal sealed record NodeListEntry(string Name, uint Id, IReadOnlyList<IPEndPo
                 return null;
             addresses.Add(address);
         }
-        ulong? votes = ulong.TryParse(map.GetScalarText("votes"), NumberStyles.None, CultureInfo.InvariantCulture, out var number) ? number : null;
+        ulong? votes = ulong.TryParse(map.GetScalarText("votes"), NumberStyles.None, CultureInfo.InvariantCulture, out var number)
+            ? number
+            : null;
         return new NodeListEntry(name, id, addresses, votes);
     }
 }

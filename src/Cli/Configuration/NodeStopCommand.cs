@@ -12,10 +12,30 @@ internal static class NodeStopCommand
     /// <summary>Builds the command.</summary>
     public static Command Create(CliHost host)
     {
-        var node = new Argument<string?>("NAME") { Description = "The node to stop, as a safety check: the command fails if the daemon belongs to another node (default: the daemon's node).", Arity = ArgumentArity.ZeroOrOne };
-        var at = new Option<string?>("--at") { Description = "The endpoint of the daemon to stop, if it differs from --socket: a socket path or https://HOST:PORT.", HelpName = "PATH" };
-        var wait = new Option<string>("--wait") { Description = "How long to wait for the daemon to exit.", HelpName = "DURATION", DefaultValueFactory = static _ => "30s" };
-        var command = new Command("stop", "Make the local daemon, or the one given with --at, leave the cluster and exit. Waits until the node has left the view.") { node, at, wait };
+        var node = new Argument<string?>("NAME")
+        {
+            Description = "The node to stop, as a safety check: the command fails if the daemon belongs to another node (default: the daemon's node).",
+            Arity = ArgumentArity.ZeroOrOne,
+        };
+        var at = new Option<string?>("--at")
+        {
+            Description = "The endpoint of the daemon to stop, if it differs from --socket: a socket path or https://HOST:PORT.",
+            HelpName = "PATH",
+        };
+        var wait = new Option<string>("--wait")
+        {
+            Description = "How long to wait for the daemon to exit.",
+            HelpName = "DURATION",
+            DefaultValueFactory = static _ => "30s",
+        };
+        var command = new Command(
+            "stop",
+            "Make the local daemon, or the one given with --at, leave the cluster and exit. Waits until the node has left the view.")
+            {
+                node,
+                at,
+                wait,
+            };
         return command.WithDaemon(host, async (context, parse, cancellationToken) =>
         {
             var limit = OptionValues.ParseDuration(parse, wait, TimeSpan.FromMilliseconds(1), WaitMax);
@@ -23,9 +43,12 @@ internal static class NodeStopCommand
             await using var daemon = await context.ConnectAsync(endpoint, cancellationToken);
             var status = await context.ReadStatusAsync(daemon, cancellationToken);
             if (parse.GetValue(node) is { } name && name != status.NodeName)
-                throw new CliException(ErrorCatalogue.ConnectedToWrongNode, ("node", name), ("socket", endpoint), ("self", status.NodeName));
+                throw new CliException(
+                    ErrorCatalogue.ConnectedToWrongNode, ("node", name), ("socket", endpoint), ("self", status.NodeName));
             await context.WithinTimeoutAsync(
-                "asking the daemon to leave", token => daemon.CallAsync("Leaving", call => daemon.RawAdminService.LeaveAsync(new LeaveRequest(), call), token), cancellationToken);
+                "asking the daemon to leave",
+                token => daemon.CallAsync("Leaving", call => daemon.RawAdminService.LeaveAsync(new LeaveRequest(), call), token),
+                cancellationToken);
             var observerEndpoint = endpoint == context.Socket ? null : context.Socket;
             await WaitForExitAsync(context, status, endpoint, observerEndpoint, limit, cancellationToken);
             context.WriteResult(
@@ -40,9 +63,15 @@ internal static class NodeStopCommand
         });
     }
 
-    // The daemon has exited when its endpoint is unreachable or a different incarnation responds. With --at, first wait until the daemon at --socket reports a view without the node.
+    // The daemon has exited when its endpoint is unreachable or a different incarnation responds. With --at, first wait until the daemon at
+    // --socket reports a view without the node.
     private static async Task WaitForExitAsync(
-        CommandContext context, GetStatusResponse leavingNode, string endpoint, string? observerEndpoint, TimeSpan limit, CancellationToken cancellationToken)
+        CommandContext context,
+        GetStatusResponse leavingNode,
+        string endpoint,
+        string? observerEndpoint,
+        TimeSpan limit,
+        CancellationToken cancellationToken)
     {
         using var deadline = new CancellationTokenSource(limit, context.Host.Time);
         using var linked = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, deadline.Token);
@@ -55,20 +84,24 @@ internal static class NodeStopCommand
         }
         catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
         {
-            throw new CliException(ErrorCatalogue.LeaveTimedOut, ("node", leavingNode.NodeName), ("limit", DurationAndSizeText.FormatDuration(limit)));
+            throw new CliException(
+                ErrorCatalogue.LeaveTimedOut, ("node", leavingNode.NodeName), ("limit", DurationAndSizeText.FormatDuration(limit)));
         }
     }
 
-    private static async Task WaitUntilOutOfViewAsync(CommandContext context, uint node, string observerEndpoint, CancellationToken cancellationToken)
+    private static async Task WaitUntilOutOfViewAsync(
+        CommandContext context, uint node, string observerEndpoint, CancellationToken cancellationToken)
     {
         await using var daemon = await context.ConnectAsync(observerEndpoint, cancellationToken);
-        await using var views = new WatchStream<View>(context, "waiting for the current view", token => daemon.WatchViewsAsync(0, token), cancellationToken);
+        await using var views =
+            new WatchStream<View>(context, "waiting for the current view", token => daemon.WatchViewsAsync(0, token), cancellationToken);
         View view;
         do view = await views.NextAsync();
         while (view.Transitional || view.Members.Any(member => member.Node == node));
     }
 
-    private static async Task<bool> IsStillRunningAsync(CommandContext context, string incarnation, string endpoint, CancellationToken cancellationToken)
+    private static async Task<bool> IsStillRunningAsync(
+        CommandContext context, string incarnation, string endpoint, CancellationToken cancellationToken)
     {
         try
         {
@@ -81,7 +114,9 @@ internal static class NodeStopCommand
         }
         catch (CliException leaving) when (leaving.Entry == ErrorCatalogue.TimedOut || leaving.Entry == ErrorCatalogue.CertificateRefused)
         {
-            return true; // The daemon is still shutting down. It accepted this certificate earlier, so an apparent rejection is only a connection closed early.
+            // The daemon is still shutting down. It accepted this certificate earlier, so an apparent rejection is only a connection closed
+            // early.
+            return true;
         }
     }
 }

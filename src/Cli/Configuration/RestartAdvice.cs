@@ -16,7 +16,8 @@ internal static class RestartAdvice
     public static IEnumerable<string> ListInstructions(IReadOnlyCollection<ConfigurationDifference> differences)
     {
         var waiting = differences.Where(static difference => difference.NeedsRestart).ToList();
-        var (clusterWide, others) = (waiting.Where(static difference => NeedsClusterRestart(difference)), waiting.Where(static difference => !NeedsClusterRestart(difference)));
+        var (clusterWide, others) = (waiting.Where(static difference => NeedsClusterRestart(difference)),
+            waiting.Where(static difference => !NeedsClusterRestart(difference)));
         if (clusterWide.Any())
             yield return $"to apply {JoinSettingNames(clusterWide)}, restart membershipd on all nodes at the same time with the same file: nodes with different values cannot communicate";
         var nodeSpecific = others.Where(static difference => difference.RestartOf.Length > 0).ToList();
@@ -26,9 +27,11 @@ internal static class RestartAdvice
             yield return $"to apply {JoinSettingNames(others.Where(static difference => difference.RestartOf.Length == 0))}, restart membershipd on each node, one at a time";
     }
 
-    private static string JoinSettingNames(IEnumerable<ConfigurationDifference> differences) => string.Join(", ", differences.Select(static difference => difference.What));
+    private static string JoinSettingNames(IEnumerable<ConfigurationDifference> differences) =>
+        string.Join(", ", differences.Select(static difference => difference.What));
 
     // A changed node address needs a full cluster restart only with an older daemon, which does not report which node must restart.
     private static bool NeedsClusterRestart(ConfigurationDifference difference) =>
-        RestartScope.RequiresFullClusterRestart(difference.What) || (difference.RestartOf.Length == 0 && difference.What.StartsWith("nodes.", StringComparison.Ordinal));
+        RestartScope.RequiresFullClusterRestart(difference.What)
+        || (difference.RestartOf.Length == 0 && difference.What.StartsWith("nodes.", StringComparison.Ordinal));
 }

@@ -3,7 +3,10 @@ using YamlDotNet.Core.Events;
 
 namespace Membership.Cli.Configuration;
 
-/// <summary>A YAML value and its character range in the source text, from <paramref name="Start"/> (inclusive) to <paramref name="End"/> (exclusive).</summary>
+/// <summary>
+/// A YAML value and its character range in the source text, from <paramref name="Start"/> (inclusive) to <paramref name="End"/>
+/// (exclusive).
+/// </summary>
 internal abstract record YamlSpan(int Start, int End)
 {
     /// <summary>The maximum nesting depth of mappings and lists. No configuration setting nests this deeply.</summary>
@@ -20,7 +23,8 @@ internal abstract record YamlSpan(int Start, int End)
             parser.Consume<DocumentStart>();
             return Read(parser, 0);
         }
-        catch (Exception parseError) when (parseError is InvalidOperationException or ArgumentException)   // YamlDotNet throws these for some unclosed brackets and some tags.
+        // YamlDotNet throws these for some unclosed brackets and some tags.
+        catch (Exception parseError) when (parseError is InvalidOperationException or ArgumentException)
         {
             throw new YamlException("brackets or quotes are not closed", parseError);
         }
@@ -41,12 +45,15 @@ internal abstract record YamlSpan(int Start, int End)
                 List<YamlSpan> items = [];
                 while (!parser.Accept<SequenceEnd>(out _))
                     items.Add(Read(parser, depth + 1));
-                return new SequenceSpan(items, list.Style == SequenceStyle.Flow, start, ConsumeEnd(parser, list.Style == SequenceStyle.Flow, items, start));
+                return new SequenceSpan(
+                    items, list.Style == SequenceStyle.Flow, start, ConsumeEnd(parser, list.Style == SequenceStyle.Flow, items, start));
             case MappingStart map:
                 List<YamlSpan> parts = [];
                 while (!parser.Accept<MappingEnd>(out _))
                     parts.Add(Read(parser, depth + 1));
-                return new MappingSpan([.. parts.Chunk(2).Select(static pair => new MappingSpanEntry(pair[0], pair[1]))], map.Style == MappingStyle.Flow, start,
+                return new MappingSpan(
+                    [.. parts.Chunk(2).Select(static pair => new MappingSpanEntry(pair[0], pair[1]))], map.Style == MappingStyle.Flow,
+                    start,
                     ConsumeEnd(parser, map.Style == MappingStyle.Flow, parts, start));
             default:
                 var scalar = (Scalar)first;
@@ -54,7 +61,8 @@ internal abstract record YamlSpan(int Start, int End)
         }
     }
 
-    // A block collection has no closing token. The parser reports its end at the next element, after blank lines and comments, so use the end of its last item instead.
+    // A block collection has no closing token. The parser reports its end at the next element, after blank lines and comments, so use the
+    // end of its last item instead.
     private static int ConsumeEnd(Parser parser, bool isFlow, List<YamlSpan> parts, int start)
     {
         var bracket = (int)parser.Consume<ParsingEvent>().Start.Index;   // The parser reports the closing bracket with End equal to Start.
@@ -68,16 +76,21 @@ internal sealed record ScalarSpan(string Text, ScalarStyle Style, int Start, int
     public override string CanonicalForm => $"\"{Text.Replace("\"", "\"\"", StringComparison.Ordinal)}\"";
 }
 
-/// <summary>A YAML sequence, in flow style (brackets) if <paramref name="IsFlow"/> is true, otherwise in block style (one dash per item).</summary>
+/// <summary>
+/// A YAML sequence, in flow style (brackets) if <paramref name="IsFlow"/> is true, otherwise in block style (one dash per item).
+/// </summary>
 internal sealed record SequenceSpan(IReadOnlyList<YamlSpan> Items, bool IsFlow, int Start, int End) : YamlSpan(Start, End)
 {
     public override string CanonicalForm => $"[{string.Join(',', Items.Select(static item => item.CanonicalForm))}]";
 }
 
-/// <summary>A YAML mapping, in flow style (braces) if <paramref name="IsFlow"/> is true, otherwise in block style (one line per key).</summary>
+/// <summary>
+/// A YAML mapping, in flow style (braces) if <paramref name="IsFlow"/> is true, otherwise in block style (one line per key).
+/// </summary>
 internal sealed record MappingSpan(IReadOnlyList<MappingSpanEntry> Entries, bool IsFlow, int Start, int End) : YamlSpan(Start, End)
 {
-    public override string CanonicalForm => $"{{{string.Join(',', Entries.Select(static entry => $"{entry.Key.CanonicalForm}:{entry.Value.CanonicalForm}"))}}}";
+    public override string CanonicalForm =>
+        $"{{{string.Join(',', Entries.Select(static entry => $"{entry.Key.CanonicalForm}:{entry.Value.CanonicalForm}"))}}}";
 
     /// <summary>Returns the value of a key, or null if the key is absent.</summary>
     public YamlSpan? Find(string key) => Entries.FirstOrDefault(entry => entry.Key is ScalarSpan scalar && scalar.Text == key)?.Value;

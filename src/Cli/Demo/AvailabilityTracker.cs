@@ -9,7 +9,10 @@ internal readonly record struct RequestResult(long SentAt, long CompletedAt, Dem
 /// <summary>Statistics for requests to the demo service since the last reset.</summary>
 /// <param name="Succeeded">The number of requests that got a response.</param>
 /// <param name="Failed">The number of failed requests. Failures before the service's very first response are not counted.</param>
-/// <param name="SplitBrainResponses">The number of responses from an old instance to requests sent after its successor had already responded. Any such response proves split brain.</param>
+/// <param name="SplitBrainResponses">
+/// The number of responses from an old instance to requests sent after its successor had already responded. Any such response proves split
+/// brain.
+/// </param>
 /// <param name="LongestDowntime">The longest time without a response (downtime).</param>
 internal sealed record RequestStatistics(int Succeeded, int Failed, int SplitBrainResponses, TimeSpan LongestDowntime)
 {
@@ -17,7 +20,9 @@ internal sealed record RequestStatistics(int Succeeded, int Failed, int SplitBra
     public static RequestStatistics None { get; } = new(0, 0, 0, TimeSpan.Zero);
 }
 
-/// <summary>Tracks which service instance responded when, to measure downtime and detect two instances running at once (split brain).</summary>
+/// <summary>
+/// Tracks which service instance responded when, to measure downtime and detect two instances running at once (split brain).
+/// </summary>
 internal sealed class AvailabilityTracker(TimeProvider time)
 {
     private readonly Dictionary<DemoServiceInstance, long> _replacedAt = []; // When each old instance was replaced. A demo has only a few.

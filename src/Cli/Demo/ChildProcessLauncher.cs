@@ -5,9 +5,9 @@ namespace Membership.Cli.Demo;
 
 /// <summary>Starts child processes from a dedicated thread that lives as long as this object.</summary>
 /// <remarks>
-/// Each child asks the kernel for SIGKILL when its parent dies (<c>setpriv --pdeathsig</c>), so even a killed demo leaves no daemons behind.
-/// The signal is tied to the parent <em>thread</em>, so children must not be started from a thread pool thread, which can exit at any time.
-/// <c>setsid</c> keeps the terminal's Ctrl-C from reaching the children, so the demo can shut them down in order.
+/// Each child asks the kernel for SIGKILL when its parent dies (<c>setpriv --pdeathsig</c>), so even a killed demo leaves no daemons
+/// behind. The signal is tied to the parent <em>thread</em>, so children must not be started from a thread pool thread, which can exit at
+/// any time. <c>setsid</c> keeps the terminal's Ctrl-C from reaching the children, so the demo can shut them down in order.
 /// </remarks>
 internal sealed class ChildProcessLauncher : IDisposable
 {

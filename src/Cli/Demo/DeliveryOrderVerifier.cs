@@ -2,10 +2,10 @@ namespace Membership.Cli.Demo;
 
 /// <summary>Compares the deliveries of several nodes message by message to verify that they all see the same total order.</summary>
 /// <remarks>
-/// Nodes in different partitions have different histories, so messages are compared within the view in which they were delivered.
-/// Two nodes that share a view must deliver the same messages in it. Two nodes that move from one view to the same next view must have delivered the same set in the first.
-/// If a node's stream starts in the middle of a view, its position is determined by its first message that another node also delivered.
-/// This class is not thread-safe.
+/// Nodes in different partitions have different histories, so messages are compared within the view in which they were delivered. Two nodes
+/// that share a view must deliver the same messages in it. Two nodes that move from one view to the same next view must have delivered the
+/// same set in the first. If a node's stream starts in the middle of a view, its position is determined by its first message that another
+/// node also delivered. This class is not thread-safe.
 /// </remarks>
 internal sealed class DeliveryOrderVerifier
 {
@@ -50,7 +50,8 @@ internal sealed class DeliveryOrderVerifier
         var previousLog = reader.Log;
         if (previousLog is not null && reader.NextOrdinal is { } count && !previousLog.RecordViewChange(view, count))
         {
-            ReportDifference($"n{node} moved from view {previousLog.View} to {view} after {count} messages, but another node had delivered a different set");
+            ReportDifference(
+                $"n{node} moved from view {previousLog.View} to {view} after {count} messages, but another node had delivered a different set");
         }
 
         if (!_viewLogs.TryGetValue(view, out var log)) _viewLogs[view] = log = new ViewDeliveryLog(view);
@@ -72,7 +73,9 @@ internal sealed class DeliveryOrderVerifier
         }
 
         if (reader.NextOrdinal is { } next && !log.IsRetained(next)) reader.NextOrdinal = null;
-        var wasAppended = reader.NextOrdinal is { } ordinal ? CompareOrAppend(reader, log, ordinal, message) : LocateCursorInLog(reader, log, message);
+        var wasAppended = reader.NextOrdinal is { } ordinal
+            ? CompareOrAppend(reader, log, ordinal, message)
+            : LocateCursorInLog(reader, log, message);
         if (wasAppended) ProcessBufferedDeliveries(log);
     }
 
@@ -88,7 +91,8 @@ internal sealed class DeliveryOrderVerifier
     private static PartitionOrderStatus Describe(ViewDeliveryLog log, List<NodeStreamCursor> readers)
     {
         var located = readers.Where(reader => reader.NextOrdinal is not null).ToList();
-        var common = located.Count == 0 ? 0 : located.Min(reader => reader.NextOrdinal!.Value); // Not null: only readers with a known position are included.
+        // Not null: only readers with a known position are included.
+        var common = located.Count == 0 ? 0 : located.Min(reader => reader.NextOrdinal!.Value);
         var hash = log.IsRetained(common) ? log.HashAt(common) : 0;
         return new PartitionOrderStatus(log.View, [.. readers.Select(reader => reader.Node)], located.Count, common, hash);
     }
@@ -104,7 +108,8 @@ internal sealed class DeliveryOrderVerifier
 
         if (!log.TryConfirmDelivery(ordinal, message))
         {
-            ReportDifference($"message {ordinal} of view {log.View}: n{reader.Node} delivered {message}, but another node delivered {log.MessageAt(ordinal)}");
+            ReportDifference(
+                $"message {ordinal} of view {log.View}: n{reader.Node} delivered {message}, but another node delivered {log.MessageAt(ordinal)}");
         }
 
         return false;
@@ -163,7 +168,9 @@ internal sealed class DeliveryOrderVerifier
         }
     }
 
-    /// <summary>The number of view logs above which unused ones are removed. Old logs are kept so that a lagging node can still be checked.</summary>
+    /// <summary>
+    /// The number of view logs above which unused ones are removed. Old logs are kept so that a lagging node can still be checked.
+    /// </summary>
     private const int ViewLogsMax = 64;
 
     private void ReportDifference(string description)
@@ -181,7 +188,9 @@ internal sealed class DeliveryOrderVerifier
         /// <summary>The ordinal of the node's next message in the view, or null until its position is known.</summary>
         public long? NextOrdinal { get; set; }
 
-        /// <summary>Whether the node's stream included the installation of the view, so that its first message is the view's first message.</summary>
+        /// <summary>
+        /// Whether the node's stream included the installation of the view, so that its first message is the view's first message.
+        /// </summary>
         public bool StartsAtViewStart { get; set; }
 
         public Queue<DeliveredMessageKey> Buffered { get; } = [];

@@ -21,7 +21,9 @@ internal sealed record DemoAddresses(int Port)
     /// <summary>The address of the demo service. Like a virtual IP, it does not belong to any node.</summary>
     public IPEndPoint ServiceEndpoint => new(new IPAddress([127, 0, 0, 99]), Port);
 
-    /// <summary>Finds a port that is free on all node and service addresses. Returns null if <see cref="AttemptsMax"/> random ports were all in use.</summary>
+    /// <summary>
+    /// Finds a port that is free on all node and service addresses. Returns null if <see cref="AttemptsMax"/> random ports were all in use.
+    /// </summary>
     public static DemoAddresses? FindWithFreePort(int nodes, Random random)
     {
         for (var attempt = 0; attempt < AttemptsMax; attempt++)
@@ -39,7 +41,9 @@ internal sealed record DemoAddresses(int Port)
         {
             for (var link = 0; link < LinksPerNode; link++)
             {
-                if (!CanBind(GetEndpoint(node, link), SocketType.Dgram, ProtocolType.Udp) || !CanBind(GetEndpoint(node, link), SocketType.Stream, ProtocolType.Tcp)) return false;
+                if (!CanBind(GetEndpoint(node, link), SocketType.Dgram, ProtocolType.Udp)
+                    || !CanBind(GetEndpoint(node, link), SocketType.Stream, ProtocolType.Tcp))
+                    return false;
             }
         }
 

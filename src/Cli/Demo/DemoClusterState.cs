@@ -42,7 +42,9 @@ internal sealed class DemoNodeState(int id)
     internal long LastSampleAt { get; set; }
 }
 
-/// <summary>The demo's model of the cluster. Owned by one event loop, which updates it from events. The screen, the scripts and the log read it.</summary>
+/// <summary>
+/// The demo's model of the cluster. Owned by one event loop, which updates it from events. The screen, the scripts and the log read it.
+/// </summary>
 internal sealed class DemoClusterState
 {
     /// <summary>The maximum number of recent log entries kept for the screen.</summary>
@@ -53,7 +55,10 @@ internal sealed class DemoClusterState
     private readonly long _startedAt;
     private readonly List<DemoLogEntry> _logEntries = [];
 
-    /// <summary>Creates the state for nodes 1 to <paramref name="nodes"/>, all stopped. <paramref name="service"/> is the demo service's address, or null if there is no service.</summary>
+    /// <summary>
+    /// Creates the state for nodes 1 to <paramref name="nodes"/>, all stopped. <paramref name="service"/> is the demo service's address, or
+    /// null if there is no service.
+    /// </summary>
     public DemoClusterState(int nodes, TimeProvider time, IPEndPoint? service = null)
     {
         ServiceAddress = service;
@@ -75,9 +80,13 @@ internal sealed class DemoClusterState
     /// <summary>Tracks the responses of the demo service.</summary>
     public AvailabilityTracker Availability { get; }
 
-    /// <summary>The service's status from the newest resource table of any node, or null if no node has reported one. A frozen or partitioned node may have an older table.</summary>
+    /// <summary>
+    /// The service's status from the newest resource table of any node, or null if no node has reported one. A frozen or partitioned node
+    /// may have an older table.
+    /// </summary>
     public ResourceStatus? ServiceStatus => Nodes.Select(node => node.Resources).OfType<ResourceTable>()
-        .MaxBy(table => (table.Era, table.Place, table.Quorate))?.Resources.FirstOrDefault(resource => resource.Name == DemoService.ResourceName);
+        .MaxBy(table => (table.Era, table.Place, table.Quorate))?.Resources.FirstOrDefault(
+            resource => resource.Name == DemoService.ResourceName);
 
     /// <summary>The currently injected faults.</summary>
     public FaultPlan Faults { get; private set; } = FaultPlan.None;
@@ -107,7 +116,9 @@ internal sealed class DemoClusterState
     {
         var wanted = nodes.Order().ToList();
         var first = this[wanted[0]].View;
-        return first is not null && wanted.All(node => this[node].View?.Id == first.Id && !this[node].IsInTransitionalView && this[node].ViewMembers.SequenceEqual(wanted));
+        return first is not null
+            && wanted.All(node =>
+                this[node].View?.Id == first.Id && !this[node].IsInTransitionalView && this[node].ViewMembers.SequenceEqual(wanted));
     }
 
     /// <summary>Applies one event. Returns the line to log for it, or null if there is none.</summary>
@@ -234,7 +245,8 @@ internal sealed class DemoClusterState
     {
         node.DeliveredCount++;
         var payload = message.Sha256.Length >= sizeof(ulong) ? BinaryPrimitives.ReadUInt64BigEndian(message.Sha256.Span) : 0;
-        OrderVerifier.RecordDelivery(node.Id, new DeliveredMessageKey(message.Seq, message.Index, message.Sender, message.Counter, payload));
+        OrderVerifier.RecordDelivery(
+            node.Id, new DeliveredMessageKey(message.Seq, message.Index, message.Sender, message.Counter, payload));
     }
 
     private void UpdateRates()

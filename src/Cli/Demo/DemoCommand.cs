@@ -17,26 +17,41 @@ internal static class DemoCommand
     /// <summary>Builds the command.</summary>
     public static Command Create(CliHost host)
     {
-        var nodes = new Option<int>("--nodes") { Description = $"Number of nodes, 1 to {NodesMax}.", HelpName = "N", DefaultValueFactory = static _ => NodesDefault };
-        var script = new Option<string?>("--script") { Description = "Run a scripted demo: tour (membership, quorum and message order under faults) or failover (failover of a service). Each step is checked; exits 0 only if all steps pass.", HelpName = "NAME" };
+        var nodes = new Option<int>("--nodes")
+        {
+            Description = $"Number of nodes, 1 to {NodesMax}.",
+            HelpName = "N",
+            DefaultValueFactory = static _ => NodesDefault,
+        };
+        var script = new Option<string?>("--script")
+        {
+            Description = "Run a scripted demo: tour (membership, quorum and message order under faults) or failover (failover of a service). Each step is checked; exits 0 only if all steps pass.",
+            HelpName = "NAME",
+        };
         var keep = new Option<bool>("--keep") { Description = "Keep the temporary directory with the configuration, state and logs." };
         var page = new Option<bool>("--page") { Description = "Also serve the cluster's web page and print its URL." };
         var json = new Option<bool>("--json") { Description = "Print one JSON object per line instead of the live screen." };
         script.AcceptOnlyFromAmong(TourScriptName, FailoverScriptName);
-        var command = new Command("demo", "Run a demo cluster of real daemons on this host, without root. Press keys to kill or freeze nodes, partition the network and watch the failover.") { nodes, script, keep, page, json };
+        var command = new Command(
+            "demo",
+            "Run a demo cluster of real daemons on this host, without root. Press keys to kill or freeze nodes, partition the network and watch the failover.") { nodes, script, keep, page, json };
         command.SetAction((parse, cancellationToken) =>
         {
             var count = parse.GetValue(nodes);
-            if (count is < 1 or > NodesMax) throw new CliException(ErrorCatalogue.OutOfRange, ("option", "--nodes"), ("value", count), ("minimum", 1), ("maximum", NodesMax));
+            if (count is < 1 or > NodesMax)
+                throw new CliException(
+                    ErrorCatalogue.OutOfRange, ("option", "--nodes"), ("value", count), ("minimum", 1), ("maximum", NodesMax));
             var name = parse.GetValue(script);
             var needed = name switch { TourScriptName => NodesDefault, FailoverScriptName => FailoverDemoScript.NodeCount, _ => count };
-            if (needed != count && parse.GetResult(nodes) is { Implicit: false }) throw new CliException(ErrorCatalogue.ConflictingOptions, ("option", $"--script {name}"), ("other", $"--nodes {count}"));
+            if (needed != count && parse.GetResult(nodes) is { Implicit: false })
+                throw new CliException(ErrorCatalogue.ConflictingOptions, ("option", $"--script {name}"), ("other", $"--nodes {count}"));
             return RunAsync(host, needed, name, parse.GetValue(keep), parse.GetValue(page), parse.GetValue(json), cancellationToken);
         });
         return command;
     }
 
-    private static async Task<int> RunAsync(CliHost host, int nodes, string? script, bool keep, bool hasPage, bool json, CancellationToken cancellationToken)
+    private static async Task<int> RunAsync(
+        CliHost host, int nodes, string? script, bool keep, bool hasPage, bool json, CancellationToken cancellationToken)
     {
         var program = DaemonExecutable.Find(host);
         using var shutdown = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
@@ -46,14 +61,21 @@ internal static class DemoCommand
             shutdown.Cancel();
         });
         var seed = Random.Shared.Next();
-        var addresses = DemoAddresses.FindWithFreePort(nodes, new Random(seed)) ?? throw new CliException(ErrorCatalogue.NoFreeDemoPort, ("nodes", nodes));
+        var addresses = DemoAddresses.FindWithFreePort(nodes, new Random(seed))
+            ?? throw new CliException(ErrorCatalogue.NoFreeDemoPort, ("nodes", nodes));
         var service = script == TourScriptName ? null : addresses.ServiceEndpoint;
-        var resources = service is null ? "" : DemoService.BuildConfiguration(Path.Combine(host.ProgramDirectory, "mbr"), service, host.GetEnvironmentVariable("DOTNET_ROOT"));
+        var resources = service is null
+            ? ""
+            : DemoService.BuildConfiguration(
+                Path.Combine(host.ProgramDirectory, "mbr"), service, host.GetEnvironmentVariable("DOTNET_ROOT"));
         var folder = await DemoFolder.CreateAsync(nodes, addresses, keep, resources);
         var isLive = host.Terminal.SupportsRedraw && !json && script is null;
-        await using var daemon = MembershipClient.Create(folder.GetSocketPath(nodes));   // Use the last node, because users usually kill the first nodes first.
+        // Use the last node, because users usually kill the first nodes first.
+        await using var daemon = MembershipClient.Create(folder.GetSocketPath(nodes));
         using var page = hasPage ? LocalWebPageServer.StartListening(daemon, 0) : null;
-        using IDemoOutput output = isLive ? new DemoScreen(host.Out, host.Terminal, page?.UrlWithToken ?? folder.Path) : json ? new JsonOutput(host.Out) : new PlainOutput(host.Out);
+        using IDemoOutput output = isLive ? new DemoScreen(host.Out, host.Terminal, page?.UrlWithToken ?? folder.Path)
+            : json ? new JsonOutput(host.Out)
+            : new PlainOutput(host.Out);
         await using var session = new DemoSession(nodes, program, folder, output, host.Time, seed, service);
         using var linkedSource = CancellationTokenSource.CreateLinkedTokenSource(shutdown.Token, session.OutputFailed);
         await session.LogAsync($"starting {nodes} daemons ({program}) in {folder.Path}, random seed {seed}");
@@ -63,8 +85,11 @@ internal static class DemoCommand
         try
         {
             if (script is not null) return await RunScriptAsync(host, script, session, linkedSource.Token);
-            await new InteractiveDemo(session).RunAsync(isLive && !host.InputIsRedirected ? ConsoleKeyReader.StartReading() : null, linkedSource.Token);
-            return await session.ReadStateAsync(state => state.OrderVerifier.DifferenceCount == 0, CancellationToken.None) ? ExitCode.Ok : ExitCode.Failed;
+            await new InteractiveDemo(session)
+                .RunAsync(isLive && !host.InputIsRedirected ? ConsoleKeyReader.StartReading() : null, linkedSource.Token);
+            return await session.ReadStateAsync(state => state.OrderVerifier.DifferenceCount == 0, CancellationToken.None)
+                ? ExitCode.Ok
+                : ExitCode.Failed;
         }
         catch (OperationCanceledException) when (session.OutputError is { } error)
         {
@@ -84,7 +109,8 @@ internal static class DemoCommand
     private static async Task<int> RunScriptAsync(CliHost host, string script, DemoSession session, CancellationToken cancellationToken)
     {
         var passed = script == TourScriptName
-            ? await new GuidedTourScript(session, host.Time, host.Terminal.SupportsRedraw ? ReadingPause : TimeSpan.Zero).RunAsync(cancellationToken)
+            ? await new GuidedTourScript(session, host.Time, host.Terminal.SupportsRedraw ? ReadingPause : TimeSpan.Zero)
+                .RunAsync(cancellationToken)
             : await new FailoverDemoScript(session, host.Time).RunAsync(cancellationToken);
         return passed ? ExitCode.Ok : ExitCode.Failed;
     }

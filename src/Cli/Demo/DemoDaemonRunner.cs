@@ -4,13 +4,17 @@ using Membership.V1;
 
 namespace Membership.Cli.Demo;
 
-/// <summary>One run of a demo node's daemon: the process, and the loops that monitor it and send messages through it while it runs.</summary>
+/// <summary>
+/// One run of a demo node's daemon: the process, and the loops that monitor it and send messages through it while it runs.
+/// </summary>
 internal sealed class DemoDaemonRunner : IAsyncDisposable
 {
     private static readonly TimeSpan ConnectRetryInterval = TimeSpan.FromMilliseconds(50);
     private static readonly TimeSpan StatusPollInterval = TimeSpan.FromMilliseconds(500);
 
-    /// <summary>The timeout for calls to the daemon. A healthy daemon responds within milliseconds, and a frozen one does not respond at all.</summary>
+    /// <summary>
+    /// The timeout for calls to the daemon. A healthy daemon responds within milliseconds, and a frozen one does not respond at all.
+    /// </summary>
     private static readonly TimeSpan CallTimeout = TimeSpan.FromSeconds(1);
 
     private readonly int _node;
@@ -35,7 +39,10 @@ internal sealed class DemoDaemonRunner : IAsyncDisposable
         var folder = environment.Folder;
         var process = await environment.Launcher.StartAsync(
             environment.DaemonPath,
-            ["--config", folder.ConfigurationPath, "--node", $"n{node}", "--state-dir", folder.GetStateDirectory(node), "--socket", folder.GetSocketPath(node), "--log-format", "text", "--allow-fault-injection"],
+            [
+                "--config", folder.ConfigurationPath, "--node", $"n{node}", "--state-dir", folder.GetStateDirectory(node), "--socket",
+                folder.GetSocketPath(node), "--log-format", "text", "--allow-fault-injection",
+            ],
             folder.GetLogPath(node));
         await environment.Events.WriteAsync(new DemoEvent.DaemonStarted(node, process.Id));
         return new DemoDaemonRunner(node, environment, process);
@@ -61,7 +68,10 @@ internal sealed class DemoDaemonRunner : IAsyncDisposable
         _process.Kill();
     }
 
-    /// <summary>Asks the daemon to leave the cluster, as <c>mbr node stop</c> does, or sends SIGTERM if it does not respond. Sends SIGKILL after the timeout. Returns the exit code.</summary>
+    /// <summary>
+    /// Asks the daemon to leave the cluster, as <c>mbr node stop</c> does, or sends SIGTERM if it does not respond. Sends SIGKILL after the
+    /// timeout. Returns the exit code.
+    /// </summary>
     public async Task<int> StopAsync(TimeSpan timeout)
     {
         _isExitExpected = true;
@@ -78,7 +88,10 @@ internal sealed class DemoDaemonRunner : IAsyncDisposable
         }
     }
 
-    /// <summary>Sends a leave request. This is preferred to SIGTERM: without a service manager the daemon must assume that SIGTERM may be a restart, and its resources would keep running for a while.</summary>
+    /// <summary>
+    /// Sends a leave request. This is preferred to SIGTERM: without a service manager the daemon must assume that SIGTERM may be a restart,
+    /// and its resources would keep running for a while.
+    /// </summary>
     private async Task<bool> TryLeaveClusterAsync()
     {
         if (_daemon is not { } daemon) return false;
@@ -129,26 +142,42 @@ internal sealed class DemoDaemonRunner : IAsyncDisposable
                 await _environment.Events.WriteAsync(new DemoEvent.StreamEnded(_node, null), CancellationToken.None);
             }
 
-            await Task.Delay(ConnectRetryInterval, _environment.Time, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing); // Cancellation ends the loop.
+            // Cancellation ends the loop.
+            await Task.Delay(ConnectRetryInterval, _environment.Time, cancellationToken)
+                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
     }
 
     private async Task ServeConnectionAsync(CancellationToken cancellationToken)
     {
-        while (!File.Exists(_environment.Folder.GetSocketPath(_node))) await Task.Delay(ConnectRetryInterval, _environment.Time, cancellationToken);
-        var options = new MembershipClientOptions { Endpoint = _environment.Folder.GetSocketPath(_node), Tls = null, CallTimeout = CallTimeout, ReconnectFor = TimeSpan.Zero, TimeProvider = _environment.Time };
+        while (!File.Exists(_environment.Folder.GetSocketPath(_node)))
+            await Task.Delay(ConnectRetryInterval, _environment.Time, cancellationToken);
+        var options = new MembershipClientOptions
+        {
+            Endpoint = _environment.Folder.GetSocketPath(_node),
+            Tls = null,
+            CallTimeout = CallTimeout,
+            ReconnectFor = TimeSpan.Zero,
+            TimeProvider = _environment.Time,
+        };
         await using var daemon = MembershipClient.Create(options);
-        while (!await TryReadStatusAsync(daemon, cancellationToken)) await Task.Delay(ConnectRetryInterval, _environment.Time, cancellationToken);
+        while (!await TryReadStatusAsync(daemon, cancellationToken))
+            await Task.Delay(ConnectRetryInterval, _environment.Time, cancellationToken);
         await daemon.Faults.SetAsync(_environment.Faults.GetRulesForNode(_node, _environment.Nodes), cancellationToken);
         using var connectionLost = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
         _daemon = daemon;
         try
         {
-            List<Task> loops = [SubscribeAsync(daemon, connectionLost.Token), PollStatusAsync(daemon, connectionLost.Token), SendMessagesAsync(daemon, connectionLost.Token)];
+            List<Task> loops =
+            [
+                SubscribeAsync(daemon, connectionLost.Token), PollStatusAsync(daemon, connectionLost.Token),
+                SendMessagesAsync(daemon, connectionLost.Token),
+            ];
             if (_environment.Service is not null) loops.Add(WatchResourcesAsync(daemon, connectionLost.Token));
             var first = await Task.WhenAny(loops);
             await connectionLost.CancelAsync();
-            await Task.WhenAll(loops).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing); // The loop that ended first reports the cause below.
+            // The loop that ended first reports the cause below.
+            await Task.WhenAll(loops).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             await first;
         }
         finally
@@ -210,7 +239,8 @@ internal sealed class DemoDaemonRunner : IAsyncDisposable
         var generator = new MessageGenerator(_environment.Time, new Random(_environment.Seed + _node));
         while (!receiving.IsCompleted)
         {
-            foreach (var payload in await generator.NextBatchAsync(_environment.MessageRate / _environment.Nodes, cancellationToken)) await stream.SendAsync(payload, cancellationToken);
+            foreach (var payload in await generator.NextBatchAsync(_environment.MessageRate / _environment.Nodes, cancellationToken))
+                await stream.SendAsync(payload, cancellationToken);
         }
 
         await receiving;
@@ -219,6 +249,7 @@ internal sealed class DemoDaemonRunner : IAsyncDisposable
     private async Task ReadReceiptsAsync(MulticastStream stream, CancellationToken cancellationToken)
     {
         await foreach (var receipt in stream.ReadReceiptsAsync(cancellationToken))
-            await _environment.Events.WriteAsync(new DemoEvent.ReceiptsReceived(_node, receipt.IsDelivered ? 1 : 0, receipt.IsDelivered ? 0 : 1), cancellationToken);
+            await _environment.Events.WriteAsync(
+                new DemoEvent.ReceiptsReceived(_node, receipt.IsDelivered ? 1 : 0, receipt.IsDelivered ? 0 : 1), cancellationToken);
     }
 }

@@ -13,7 +13,14 @@ namespace Membership.Cli.Demo;
 /// <param name="Service">The address of the demo service, or null if there is no service.</param>
 /// <param name="Seed">The random seed for payloads, their sizes and the choice of the port.</param>
 internal sealed record DemoEnvironment(
-    int Nodes, string DaemonPath, DemoFolder Folder, ChildProcessLauncher Launcher, ChannelWriter<DemoEvent> Events, TimeProvider Time, IPEndPoint? Service, int Seed)
+    int Nodes,
+    string DaemonPath,
+    DemoFolder Folder,
+    ChildProcessLauncher Launcher,
+    ChannelWriter<DemoEvent> Events,
+    TimeProvider Time,
+    IPEndPoint? Service,
+    int Seed)
 {
     private FaultPlan _faults = FaultPlan.None;
     private double _messageRate;

@@ -21,7 +21,9 @@ internal abstract record DemoEvent
     /// <summary>A batch of events arrived on a node's stream.</summary>
     public sealed record RingEventsReceived(int Node, IReadOnlyList<RingEvent> Events) : DemoEvent;
 
-    /// <summary>A node's stream closed. <c>Reason</c> is null if the daemon exited, which <see cref="DaemonExited"/> reports separately.</summary>
+    /// <summary>
+    /// A node's stream closed. <c>Reason</c> is null if the daemon exited, which <see cref="DaemonExited"/> reports separately.
+    /// </summary>
     public sealed record StreamEnded(int Node, string? Reason) : DemoEvent;
 
     /// <summary>A status request to a node completed. The response is null if the request timed out.</summary>
@@ -51,7 +53,9 @@ internal abstract record DemoEvent
     /// <summary>A script step finished. Carries the request statistics for the step. <c>Failure</c> is null if the step passed.</summary>
     public sealed record StepEnded(string Title, string? Failure, RequestStatistics Statistics) : DemoEvent;
 
-    /// <summary>Registers a waiter for a condition. The event loop handles this event itself and does not apply it to the cluster state.</summary>
+    /// <summary>
+    /// Registers a waiter for a condition. The event loop handles this event itself and does not apply it to the cluster state.
+    /// </summary>
     public sealed record WaiterAdded(ConditionWaiter Waiter) : DemoEvent;
 
     /// <summary>A periodic timer tick that makes the event loop check the waiters and refresh the screen.</summary>

@@ -4,7 +4,10 @@ using System.Text;
 
 namespace Membership.Cli.Demo;
 
-/// <summary>The temporary directory for all demo files: configuration, key, state, sockets and logs. Deleted at the end unless <c>--keep</c> is given.</summary>
+/// <summary>
+/// The temporary directory for all demo files: configuration, key, state, sockets and logs. Deleted at the end unless <c>--keep</c> is
+/// given.
+/// </summary>
 internal sealed class DemoFolder : IDisposable
 {
     private const string Prefix = "membership-demo.";
@@ -35,7 +38,8 @@ internal sealed class DemoFolder : IDisposable
         var root = System.IO.Path.GetTempPath();
         if (root.Length > RootBytesMax) root = "/tmp/";
         await RemoveStaleDirectoriesAsync(root);
-        var path = System.IO.Path.Combine(root, $"{Prefix}{Environment.ProcessId}.{Convert.ToHexStringLower(RandomNumberGenerator.GetBytes(4))}");
+        var path = System.IO.Path.Combine(
+            root, $"{Prefix}{Environment.ProcessId}.{Convert.ToHexStringLower(RandomNumberGenerator.GetBytes(4))}");
         Directory.CreateDirectory(path, UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute);
         var folder = new DemoFolder(path, keep);
         try
@@ -64,7 +68,9 @@ internal sealed class DemoFolder : IDisposable
     {
         var state = System.IO.Path.GetFileName(System.IO.Path.GetDirectoryName(directory)) ?? "";
         var name = System.IO.Path.GetFileNameWithoutExtension(state);
-        return name is ['n', .. var digits] && int.TryParse(digits, NumberStyles.None, CultureInfo.InvariantCulture, out var node) ? node : null;
+        return name is ['n', .. var digits] && int.TryParse(digits, NumberStyles.None, CultureInfo.InvariantCulture, out var node)
+            ? node
+            : null;
     }
 
     /// <summary>Returns the log file of a node's daemon. The daemon appends to it across restarts.</summary>
@@ -79,11 +85,13 @@ internal sealed class DemoFolder : IDisposable
     private void Write(int nodes, DemoAddresses addresses, string resources)
     {
         if (_keep) File.WriteAllText(System.IO.Path.Combine(Path, KeepMarkerFile), "made by mbr demo --keep\n");
-        WritePrivate(System.IO.Path.Combine(Path, "demo.key"), $"1 active {Convert.ToBase64String(RandomNumberGenerator.GetBytes(KeyBytes))}\n");
+        WritePrivate(
+            System.IO.Path.Combine(Path, "demo.key"), $"1 active {Convert.ToBase64String(RandomNumberGenerator.GetBytes(KeyBytes))}\n");
         var yaml = new StringBuilder("cluster: demo\nkey_file: demo.key\ntiming: lan\nquorum: { mode: majority }\nnodes:\n");
         for (var node = 1; node <= nodes; node++)
         {
-            var links = string.Join(", ", Enumerable.Range(0, DemoAddresses.LinksPerNode).Select(link => $"\"{addresses.GetEndpoint(node, link)}\""));
+            var links = string.Join(
+                ", ", Enumerable.Range(0, DemoAddresses.LinksPerNode).Select(link => $"\"{addresses.GetEndpoint(node, link)}\""));
             yaml.Append(CultureInfo.InvariantCulture, $"  - {{ name: n{node}, id: {node}, links: [{links}] }}\n");
         }
 
@@ -101,14 +109,16 @@ internal sealed class DemoFolder : IDisposable
         stream.Write(Encoding.UTF8.GetBytes(text));
     }
 
-    // A killed demo cannot clean up. The process id in the directory name shows whether its demo still runs. Other users' directories are skipped.
+    // A killed demo cannot clean up. The process id in the directory name shows whether its demo still runs. Other users' directories are
+    // skipped.
     private static async Task RemoveStaleDirectoriesAsync(string root)
     {
         foreach (var path in Directory.EnumerateDirectories(root, Prefix + "*"))
         {
             var process = System.IO.Path.GetFileName(path)[Prefix.Length..].Split('.')[0];
             if (Directory.Exists($"/proc/{process}") || File.Exists(System.IO.Path.Combine(path, KeepMarkerFile))) continue;
-            await KeeperProcesses.KillAllAsync(path + "/", TimeProvider.System); // The kernel killed the demo's daemons, but not their keepers.
+            // The kernel killed the demo's daemons, but not their keepers.
+            await KeeperProcesses.KillAllAsync(path + "/", TimeProvider.System);
             try
             {
                 Directory.Delete(path, recursive: true);

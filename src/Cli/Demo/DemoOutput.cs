@@ -16,7 +16,10 @@ internal interface IDemoOutput : IDisposable
     void Refresh(DemoClusterState state);
 }
 
-/// <summary>Plain text output for files, pipes and scripted demos. Prints one line per event and, periodically, the result of the message order check.</summary>
+/// <summary>
+/// Plain text output for files, pipes and scripted demos. Prints one line per event and, periodically, the result of the message order
+/// check.
+/// </summary>
 internal sealed class PlainOutput(TextWriter writer) : IDemoOutput
 {
     private static readonly TimeSpan OrderReportInterval = TimeSpan.FromSeconds(5);
@@ -28,14 +31,16 @@ internal sealed class PlainOutput(TextWriter writer) : IDemoOutput
     {
         if (state.Elapsed - _lastOrderReportAt < OrderReportInterval) return;
         _lastOrderReportAt = state.Elapsed;
-        foreach (var component in state.OrderVerifier.GetPartitions()) Write(state.Elapsed, DemoText.FormatOrder(component, state.OrderVerifier));
+        foreach (var component in state.OrderVerifier.GetPartitions())
+            Write(state.Elapsed, DemoText.FormatOrder(component, state.OrderVerifier));
     }
 
     public void Dispose()
     {
     }
 
-    private void Write(TimeSpan at, string text) => writer.WriteLine(string.Create(CultureInfo.InvariantCulture, $"{at.TotalSeconds,8:0.000}  {text}"));
+    private void Write(TimeSpan at, string text) =>
+        writer.WriteLine(string.Create(CultureInfo.InvariantCulture, $"{at.TotalSeconds,8:0.000}  {text}"));
 }
 
 /// <summary>Machine-readable demo output with one JSON object per line.</summary>

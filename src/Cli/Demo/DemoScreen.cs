@@ -3,7 +3,9 @@ using Membership.V1;
 
 namespace Membership.Cli.Demo;
 
-/// <summary>The demo's live terminal screen. Shows nodes, links, partitions, the message order check and recent events, and is redrawn on changes.</summary>
+/// <summary>
+/// The demo's live terminal screen. Shows nodes, links, partitions, the message order check and recent events, and is redrawn on changes.
+/// </summary>
 internal sealed class DemoScreen : IDemoOutput
 {
     private const string EnterAlternateScreen = "\x1b[?1049h\x1b[?25l";
@@ -28,7 +30,8 @@ internal sealed class DemoScreen : IDemoOutput
         _writer.Write(EnterAlternateScreen);
     }
 
-    public void WriteEvent(TimeSpan at, string text, DemoEvent demoEvent) => _lastLine = text; // The cluster state stores the log, and Refresh draws its newest entries.
+    // The cluster state stores the log, and Refresh draws its newest entries.
+    public void WriteEvent(TimeSpan at, string text, DemoEvent demoEvent) => _lastLine = text;
 
     public void Refresh(DemoClusterState state)
     {
@@ -47,27 +50,40 @@ internal sealed class DemoScreen : IDemoOutput
     {
         var keys = new Screen(terminal);
         keys.AddLine();
-        keys.AddLine(new StyledSpan($" 1-{cluster.Nodes.Count} kill/start   f+digit or z freeze 5 s   p partition   a one-way link   l 20% loss   m move service   h heal   q quit"));
+        keys.AddLine(new StyledSpan(
+            $" 1-{cluster.Nodes.Count} kill/start   f+digit or z freeze 5 s   p partition   a one-way link   l 20% loss   m move service   h heal   q quit"));
 
         var screen = new Screen(terminal);
         screen.AddLine(new StyledSpan($" membership demo  {cluster.Nodes.Count} nodes on this host  {folder}"));
-        screen.AddLine(new StyledSpan(" faults: "), cluster.Faults.IsNone ? new StyledSpan("none") : new StyledSpan(cluster.Faults.Describe(cluster.Nodes.Count), TextStyle.Warning));
+        screen.AddLine(
+            new StyledSpan(" faults: "),
+            cluster.Faults.IsNone
+                ? new StyledSpan("none")
+                : new StyledSpan(cluster.Faults.Describe(cluster.Nodes.Count), TextStyle.Warning));
         screen.AddLine();
         BuildNodeTable(cluster).WriteTo(screen);
         screen.AddLine();
         foreach (var component in cluster.OrderVerifier.GetPartitions())
-            screen.AddLine(new StyledSpan($" {DemoText.FormatOrder(component, cluster.OrderVerifier)}", cluster.OrderVerifier.DifferenceCount > 0 ? TextStyle.Bad : TextStyle.Good));
-        screen.AddLine(new StyledSpan($" total: {DemoText.FormatCount(cluster.OrderVerifier.ConfirmedMessageCount)} messages compared between nodes, {DemoText.FormatCount(cluster.ReceiptCount)} sends confirmed, {DemoText.FormatCount(cluster.FailedMessageCount)} sends failed"));
+            screen.AddLine(new StyledSpan(
+                $" {DemoText.FormatOrder(component, cluster.OrderVerifier)}",
+                cluster.OrderVerifier.DifferenceCount > 0 ? TextStyle.Bad : TextStyle.Good));
+        screen.AddLine(new StyledSpan(
+            $" total: {DemoText.FormatCount(cluster.OrderVerifier.ConfirmedMessageCount)} messages compared between nodes, {DemoText.FormatCount(cluster.ReceiptCount)} sends confirmed, {DemoText.FormatCount(cluster.FailedMessageCount)} sends failed"));
         if (cluster.ServiceStatus is { } service)
         {
             screen.AddLine(new StyledSpan($" http://{cluster.ServiceAddress} is served by resource {DemoText.FormatService(service)}"));
-            screen.AddLine(new StyledSpan($" since the last key press: {DemoText.FormatRequestStatistics(cluster.Availability.Statistics)}", cluster.Availability.Statistics.SplitBrainResponses > 0 ? TextStyle.Bad : TextStyle.Good));
+            screen.AddLine(new StyledSpan(
+                $" since the last key press: {DemoText.FormatRequestStatistics(cluster.Availability.Statistics)}",
+                cluster.Availability.Statistics.SplitBrainResponses > 0 ? TextStyle.Bad : TextStyle.Good));
         }
 
         screen.AddLine();
         screen.AddMostRecentLines(
             cluster.LogEntries.TakeLast(LogEntriesShown).Select(static entry => (IReadOnlyList<StyledSpan>)
-                [new StyledSpan(entry.At.TotalSeconds.ToString("0.00", CultureInfo.InvariantCulture).PadLeft(9), TextStyle.Dim), new StyledSpan($"  {entry.Text}")]),
+                [
+                    new StyledSpan(entry.At.TotalSeconds.ToString("0.00", CultureInfo.InvariantCulture).PadLeft(9), TextStyle.Dim),
+                    new StyledSpan($"  {entry.Text}"),
+                ]),
             reservedRows: keys.Height);
         screen.Append(keys);
         return screen;
@@ -99,7 +115,9 @@ internal sealed class DemoScreen : IDemoOutput
         if (node.FrozenUntil is not null) return new StyledSpan("frozen", TextStyle.Warning);
         if (node.View is null) return new StyledSpan("starting", TextStyle.Warning);
         if (node.Status is null) return new StyledSpan("no response", TextStyle.Warning);
-        return node.IsInTransitionalView || node.Status.RingState != "operational" ? new StyledSpan(node.Status.RingState, TextStyle.Warning) : new StyledSpan("member", TextStyle.Good);
+        return node.IsInTransitionalView || node.Status.RingState != "operational"
+            ? new StyledSpan(node.Status.RingState, TextStyle.Warning)
+            : new StyledSpan("member", TextStyle.Good);
     }
 
     private static StyledSpan FormatQuorum(DemoNodeState node) => node.Status switch
@@ -115,7 +133,10 @@ internal sealed class DemoScreen : IDemoOutput
         if (node.Status is null) return new StyledSpan("-");
         var links = node.Status.Nodes.SelectMany(peer => peer.Links).Where(link => link.Name == name).ToList();
         var parts = new List<string>();
-        foreach (var (state, label) in ((LinkState, string)[])[(LinkState.Up, "up"), (LinkState.OneWay, "one-way"), (LinkState.Down, "down")])
+        foreach (var (state, label) in ((LinkState, string)[])
+        [
+            (LinkState.Up, "up"), (LinkState.OneWay, "one-way"), (LinkState.Down, "down"),
+        ])
         {
             var count = links.Count(link => link.State == state);
             if (count > 0) parts.Add($"{count.ToString(CultureInfo.InvariantCulture)} {label}");
@@ -123,7 +144,9 @@ internal sealed class DemoScreen : IDemoOutput
 
         var roundTripTimes = links.Where(link => link.RttUs > 0).Select(link => link.RttUs).Order().ToList();
         if (roundTripTimes.Count > 0) parts.Add($"{roundTripTimes[roundTripTimes.Count / 2].ToString(CultureInfo.InvariantCulture)} us");
-        var tone = links.Exists(static link => link.State == LinkState.Down) ? TextStyle.Bad : links.Exists(static link => link.State == LinkState.OneWay) ? TextStyle.Warning : TextStyle.Good;
+        var tone = links.Exists(static link => link.State == LinkState.Down) ? TextStyle.Bad
+            : links.Exists(static link => link.State == LinkState.OneWay) ? TextStyle.Warning
+            : TextStyle.Good;
         return parts.Count == 0 ? new StyledSpan("-") : new StyledSpan(string.Join(' ', parts), tone);
     }
 }

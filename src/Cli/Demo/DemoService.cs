@@ -7,9 +7,12 @@ using System.Text.Json;
 
 namespace Membership.Cli.Demo;
 
-/// <summary><c>mbr demo-service</c> (hidden from help): the demo's resource, an HTTP service that responds with the node it runs on.</summary>
+/// <summary>
+/// <c>mbr demo-service</c> (hidden from help): the demo's resource, an HTTP service that responds with the node it runs on.
+/// </summary>
 /// <remarks>
-/// Two instances can listen on the same address (SO_REUSEPORT), and the kernel distributes connections between them. A split brain therefore shows up in the responses instead of being hidden by a failed bind.
+/// Two instances can listen on the same address (SO_REUSEPORT), and the kernel distributes connections between them. A split brain
+/// therefore shows up in the responses instead of being hidden by a failed bind.
 /// </remarks>
 internal static class DemoService
 {
@@ -26,7 +29,9 @@ internal static class DemoService
     /// <summary>Builds the <c>resources</c> section of the configuration that makes the cluster run this service.</summary>
     /// <param name="program">The path of the <c>mbr</c> executable.</param>
     /// <param name="address">The address on which the service listens.</param>
-    /// <param name="dotnetRoot">The value of DOTNET_ROOT, which the keeper does not pass on. Null if the runtime is in its default location.</param>
+    /// <param name="dotnetRoot">
+    /// The value of DOTNET_ROOT, which the keeper does not pass on. Null if the runtime is in its default location.
+    /// </param>
     public static string BuildConfiguration(string program, IPEndPoint address, string? dotnetRoot)
     {
         var environment = dotnetRoot is null ? "" : $", environment: {{ DOTNET_ROOT: {Quote(dotnetRoot)} }}";
@@ -42,20 +47,29 @@ internal static class DemoService
         command.SetAction(async (parse, cancellationToken) =>
         {
             var addressText = parse.GetValue(address);
-            if (!IPEndPoint.TryParse(addressText ?? "", out var endpoint)) throw new CliException(ErrorCatalogue.InvalidCommandLine, ("problem", $"--address must be IP:PORT, but is {addressText}"), ("help", "mbr demo --help"));
-            await ServeAsync(endpoint, DemoServiceInstance.FromKeeperMarker(host.GetEnvironmentVariable(DemoServiceInstance.KeeperMarkerVariable)), host.Time, cancellationToken);
+            if (!IPEndPoint.TryParse(addressText ?? "", out var endpoint))
+                throw new CliException(
+                    ErrorCatalogue.InvalidCommandLine, ("problem", $"--address must be IP:PORT, but is {addressText}"),
+                    ("help", "mbr demo --help"));
+            await ServeAsync(
+                endpoint, DemoServiceInstance.FromKeeperMarker(host.GetEnvironmentVariable(DemoServiceInstance.KeeperMarkerVariable)),
+                host.Time, cancellationToken);
             return ExitCode.Ok;
         });
         return command;
     }
 
-    private static async Task ServeAsync(IPEndPoint address, DemoServiceInstance instance, TimeProvider time, CancellationToken cancellationToken)
+    private static async Task ServeAsync(
+        IPEndPoint address, DemoServiceInstance instance, TimeProvider time, CancellationToken cancellationToken)
     {
         using var listener = new Socket(address.AddressFamily, SocketType.Stream, ProtocolType.Tcp);
         listener.SetRawSocketOption(SocketLevel, ReusePortOption, BitConverter.GetBytes(1));
         listener.Bind(address);
         listener.Listen(Backlog);
-        var response = Encoding.ASCII.GetBytes(string.Create(CultureInfo.InvariantCulture, $"HTTP/1.1 200 OK\r\nContent-Type: text/plain\r\nContent-Length: {instance.Text.Length + 1}\r\nConnection: close\r\n\r\n{instance.Text}\n"));
+        var response = Encoding.ASCII.GetBytes(
+            string.Create(
+                CultureInfo.InvariantCulture,
+                $"HTTP/1.1 200 OK\r\nContent-Type: text/plain\r\nContent-Length: {instance.Text.Length + 1}\r\nConnection: close\r\n\r\n{instance.Text}\n"));
         var pending = new List<Task>();
         try
         {

@@ -6,7 +6,10 @@ using Membership.Client;
 
 namespace Membership.Cli.Demo;
 
-/// <summary>Sends requests to the demo service at a fixed rate, as many independent users would. Each request uses a new connection and does not wait for the previous one.</summary>
+/// <summary>
+/// Sends requests to the demo service at a fixed rate, as many independent users would. Each request uses a new connection and does not
+/// wait for the previous one.
+/// </summary>
 internal sealed class DemoServiceClient(IPEndPoint address, ChannelWriter<DemoEvent> events, TimeProvider time)
 {
     private const int PendingRequestsMax = 400;
@@ -31,7 +34,8 @@ internal sealed class DemoServiceClient(IPEndPoint address, ChannelWriter<DemoEv
         }
         catch (OperationCanceledException)
         {
-            await Task.WhenAll(pending).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing); // The pending requests are cancelled as well.
+            // The pending requests are cancelled as well.
+            await Task.WhenAll(pending).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
     }
 
@@ -40,7 +44,8 @@ internal sealed class DemoServiceClient(IPEndPoint address, ChannelWriter<DemoEv
         var sentAt = time.GetTimestamp();
         var responder = await SendRequestAsync(cancellationToken);
         cancellationToken.ThrowIfCancellationRequested(); // A cancelled request has an unknown outcome and must not count as failed.
-        await events.WriteAsync(new DemoEvent.RequestCompleted(new RequestResult(sentAt, time.GetTimestamp(), responder)), cancellationToken);
+        await events.WriteAsync(
+            new DemoEvent.RequestCompleted(new RequestResult(sentAt, time.GetTimestamp(), responder)), cancellationToken);
     }
 
     private async Task<DemoServiceInstance?> SendRequestAsync(CancellationToken cancellationToken)
@@ -54,7 +59,9 @@ internal sealed class DemoServiceClient(IPEndPoint address, ChannelWriter<DemoEv
             await connection.SendAsync(Request, linkedSource.Token);
             var response = new byte[ResponseBytesMax];
             var length = 0;
-            while (length < response.Length && await connection.ReceiveAsync(response.AsMemory(length), linkedSource.Token) is > 0 and var read) length += read;
+            while (length < response.Length
+                && await connection.ReceiveAsync(response.AsMemory(length), linkedSource.Token) is > 0 and var read)
+                length += read;
             return DemoServiceInstance.TryParse(Encoding.ASCII.GetString(response, 0, length).TrimEnd().Split('\n')[^1]);
         }
         catch (Exception error) when (error is SocketException or OperationCanceledException)

@@ -31,17 +31,24 @@ internal sealed class DemoSession : IAsyncDisposable
     private readonly Task _ticks;
     private readonly Task _serviceRequests;
 
-    /// <summary>Creates a demo with all nodes stopped and takes ownership of <paramref name="folder"/>. <paramref name="service"/> is the demo service's address, or null if there is no service.</summary>
-    public DemoSession(int nodes, string program, DemoFolder folder, IDemoOutput output, TimeProvider time, int seed, IPEndPoint? service = null)
+    /// <summary>
+    /// Creates a demo with all nodes stopped and takes ownership of <paramref name="folder"/>. <paramref name="service"/> is the demo
+    /// service's address, or null if there is no service.
+    /// </summary>
+    public DemoSession(
+        int nodes, string program, DemoFolder folder, IDemoOutput output, TimeProvider time, int seed, IPEndPoint? service = null)
     {
-        _events = Channel.CreateBounded<DemoEvent>(new BoundedChannelOptions(EventsMax) { SingleReader = true, FullMode = BoundedChannelFullMode.Wait });
+        _events = Channel.CreateBounded<DemoEvent>(
+            new BoundedChannelOptions(EventsMax) { SingleReader = true, FullMode = BoundedChannelFullMode.Wait });
         _environment = new DemoEnvironment(nodes, program, folder, new ChildProcessLauncher(), _events.Writer, time, service, seed);
         _state = new DemoClusterState(nodes, time, service);
         _output = output;
         _runners = new DemoDaemonRunner?[nodes + 1];
         _loop = RunEventLoopAsync();
         _ticks = TickAsync(_shutdown.Token);
-        _serviceRequests = service is null ? Task.CompletedTask : new DemoServiceClient(service, _events.Writer, time).RunAsync(_shutdown.Token);
+        _serviceRequests = service is null
+            ? Task.CompletedTask
+            : new DemoServiceClient(service, _events.Writer, time).RunAsync(_shutdown.Token);
     }
 
     /// <summary>All node ids in ascending order.</summary>
@@ -82,7 +89,9 @@ internal sealed class DemoSession : IAsyncDisposable
         await LogAsync($"n{node}: killed with SIGKILL");
     }
 
-    /// <summary>Simulates a power failure: isolates the node so that its peers get no notice, then kills its daemon, keeper and resources.</summary>
+    /// <summary>
+    /// Simulates a power failure: isolates the node so that its peers get no notice, then kills its daemon, keeper and resources.
+    /// </summary>
     public async Task PowerOffNodeAsync(int node, CancellationToken cancellationToken)
     {
         await SetFaultsAsync(Faults with { Minority = [node] }, cancellationToken);
@@ -92,12 +101,15 @@ internal sealed class DemoSession : IAsyncDisposable
     }
 
     /// <summary>Stops a node's daemon gracefully and returns its exit code.</summary>
-    public async Task<int> StopNodeAsync(int node) => await (_runners[node] ?? throw new InvalidOperationException($"n{node} was never started")).StopAsync(StopTimeout);
+    public async Task<int> StopNodeAsync(int node) =>
+        await (_runners[node] ?? throw new InvalidOperationException($"n{node} was never started")).StopAsync(StopTimeout);
 
     /// <summary>Asks the cluster to move the service to a node. Node 0 lets the cluster choose the best node.</summary>
     public async Task MoveServiceAsync(int node, CancellationToken cancellationToken)
     {
-        if (Nodes.Where(IsNodeRunning).Select(running => _runners[running]?.DaemonClient).FirstOrDefault(daemon => daemon is not null) is not { } client) return;
+        if (Nodes.Where(IsNodeRunning).Select(running => _runners[running]?.DaemonClient).FirstOrDefault(daemon => daemon is not null)
+            is not { } client)
+            return;
         try
         {
             await client.Resources.MoveAsync(DemoService.ResourceName, (uint)node, cancellationToken);
@@ -123,10 +135,16 @@ internal sealed class DemoSession : IAsyncDisposable
     {
         _environment.Faults = plan;
         await _events.Writer.WriteAsync(new DemoEvent.FaultsChanged(plan), cancellationToken);
-        await Task.WhenAll(Nodes.Select(node => InjectFaultAsync(node, daemon => daemon.Faults.SetAsync(plan.GetRulesForNode(node, _environment.Nodes), cancellationToken), cancellationToken)));
+        await Task.WhenAll(
+            Nodes.Select(node =>
+                InjectFaultAsync(
+                    node, daemon => daemon.Faults.SetAsync(plan.GetRulesForNode(node, _environment.Nodes), cancellationToken),
+                    cancellationToken)));
     }
 
-    /// <summary>Pauses a node's ring thread for the given duration. Does not wait for the response, which may arrive only after the node resumes.</summary>
+    /// <summary>
+    /// Pauses a node's ring thread for the given duration. Does not wait for the response, which may arrive only after the node resumes.
+    /// </summary>
     public async Task FreezeNodeAsync(int node, TimeSpan duration, CancellationToken cancellationToken)
     {
         await _events.Writer.WriteAsync(new DemoEvent.NodeFrozen(node, duration), cancellationToken);
@@ -145,7 +163,8 @@ internal sealed class DemoSession : IAsyncDisposable
     /// <param name="title">The title of the step.</param>
     /// <param name="failure">The reason why the step failed, or null if it passed.</param>
     /// <param name="statistics">The statistics for requests to the demo service during the step.</param>
-    public ValueTask EndStepAsync(string title, string? failure, RequestStatistics statistics) => _events.Writer.WriteAsync(new DemoEvent.StepEnded(title, failure, statistics));
+    public ValueTask EndStepAsync(string title, string? failure, RequestStatistics statistics) =>
+        _events.Writer.WriteAsync(new DemoEvent.StepEnded(title, failure, statistics));
 
     /// <summary>Waits until the cluster state satisfies a condition. Returns false on timeout.</summary>
     public async Task<bool> WaitForStateAsync(Func<DemoClusterState, bool> condition, TimeSpan timeout, CancellationToken cancellationToken)
@@ -191,9 +210,11 @@ internal sealed class DemoSession : IAsyncDisposable
             if (runner is not null) await runner.DisposeAsync();
         }
 
-        if (_environment.Service is not null) await Task.WhenAll(Nodes.Select(node => KeeperProcesses.KillAllAsync(Folder.GetKeeperDirectory(node), _environment.Time)));
+        if (_environment.Service is not null)
+            await Task.WhenAll(Nodes.Select(node => KeeperProcesses.KillAllAsync(Folder.GetKeeperDirectory(node), _environment.Time)));
         await LogAsync(await ReadStateAsync(DemoText.FormatSummary, CancellationToken.None));
-        await Task.WhenAll(_freezes).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing); // These calls were cancelled, or their daemon has exited.
+        // These calls were cancelled, or their daemon has exited.
+        await Task.WhenAll(_freezes).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         await _shutdown.CancelAsync();
         await _ticks;
         await _serviceRequests;
@@ -208,7 +229,8 @@ internal sealed class DemoSession : IAsyncDisposable
     private async Task<IReadOnlyDictionary<int, int>> StopAllAsync(TimeSpan timeout)
     {
         var running = Nodes.Where(IsNodeRunning).ToList();
-        var codes = await Task.WhenAll(running.Select(node => _runners[node]!.StopAsync(timeout))); // Not null: every running node has a runner.
+        // Not null: every running node has a runner.
+        var codes = await Task.WhenAll(running.Select(node => _runners[node]!.StopAsync(timeout)));
         return running.Zip(codes).ToDictionary(pair => pair.First, pair => pair.Second);
     }
 
@@ -259,7 +281,8 @@ internal sealed class DemoSession : IAsyncDisposable
     {
         while (!cancellationToken.IsCancellationRequested)
         {
-            await Task.Delay(TickInterval, _environment.Time, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing); // Cancellation ends the loop.
+            // Cancellation ends the loop.
+            await Task.Delay(TickInterval, _environment.Time, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             await _events.Writer.WriteAsync(new DemoEvent.Tick(), CancellationToken.None);
         }
     }

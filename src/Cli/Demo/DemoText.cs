@@ -16,7 +16,9 @@ internal static class DemoText
     public static string FormatService(ResourceStatus service) =>
         $"{service.Name}: {service.State.ToString().ToLowerInvariant()}{(service.Owner == 0 ? "" : $" on n{service.Owner}")}{(service.State is ResourceState.Running || service.Reason.Length == 0 ? "" : $": {service.Reason}")}";
 
-    /// <summary>Formats request statistics, for example "longest downtime 12 ms, 98 requests served, 0 failed, 0 split-brain responses".</summary>
+    /// <summary>
+    /// Formats request statistics, for example "longest downtime 12 ms, 98 requests served, 0 failed, 0 split-brain responses".
+    /// </summary>
     public static string FormatRequestStatistics(RequestStatistics count) =>
         $"longest downtime {count.LongestDowntime.TotalMilliseconds.ToString("0", CultureInfo.InvariantCulture)} ms, {FormatCount(count.Succeeded)} requests served, {FormatCount(count.Failed)} failed, {FormatCount(count.SplitBrainResponses)} split-brain responses";
 
@@ -26,13 +28,18 @@ internal static class DemoText
     /// <summary>Formats the summary that is printed when the demo ends.</summary>
     public static string FormatSummary(DemoClusterState state) =>
         $"{FormatCount(state.OrderVerifier.ConfirmedMessageCount)} messages compared between nodes in {state.Elapsed.TotalSeconds.ToString("0", CultureInfo.InvariantCulture)} s, " +
-        (state.OrderVerifier.DifferenceCount == 0 ? "no differences in delivery order" : $"DIFFERENT delivery order: {state.OrderVerifier.Differences[0]}");
+        (state.OrderVerifier.DifferenceCount == 0
+            ? "no differences in delivery order"
+            : $"DIFFERENT delivery order: {state.OrderVerifier.Differences[0]}");
 
     /// <summary>Formats the line that reports whether the nodes of a partition deliver messages in the same order.</summary>
     public static string FormatOrder(PartitionOrderStatus partition, DeliveryOrderVerifier verifier)
     {
-        if (verifier.DifferenceCount > 0) return $"message order: DIFFERENT ({FormatCount(verifier.DifferenceCount)} differences): {verifier.Differences[0]}";
-        var nodes = partition.Nodes.Count == 1 ? $"{FormatNodes(partition.Nodes)} alone" : $"identical on {partition.Nodes.Count} nodes ({FormatNodes(partition.Nodes)})";
+        if (verifier.DifferenceCount > 0)
+            return $"message order: DIFFERENT ({FormatCount(verifier.DifferenceCount)} differences): {verifier.Differences[0]}";
+        var nodes = partition.Nodes.Count == 1
+            ? $"{FormatNodes(partition.Nodes)} alone"
+            : $"identical on {partition.Nodes.Count} nodes ({FormatNodes(partition.Nodes)})";
         return $"message order: {nodes}, {FormatCount(partition.CommonMessages)} messages in this view, hash {FormatHash(partition.Hash)}";
     }
 }

@@ -2,7 +2,10 @@ using System.Globalization;
 
 namespace Membership.Cli.Demo;
 
-/// <summary>The failover demo. Injects typical failures into three nodes while the service receives 100 requests per second, and checks that the service recovers and never runs on two nodes at once.</summary>
+/// <summary>
+/// The failover demo. Injects typical failures into three nodes while the service receives 100 requests per second, and checks that the
+/// service recovers and never runs on two nodes at once.
+/// </summary>
 internal sealed class FailoverDemoScript(DemoSession session, TimeProvider time)
 {
     /// <summary>The number of nodes that the script needs.</summary>
@@ -14,7 +17,9 @@ internal sealed class FailoverDemoScript(DemoSession session, TimeProvider time)
     /// <summary>How long the active node is frozen. This is longer than the other nodes need for a failover.</summary>
     private static readonly TimeSpan FreezeDuration = TimeSpan.FromSeconds(4);
 
-    /// <summary>How long to keep sending requests after each step (50 requests), so that a second running instance would be detected.</summary>
+    /// <summary>
+    /// How long to keep sending requests after each step (50 requests), so that a second running instance would be detected.
+    /// </summary>
     private static readonly TimeSpan ObservationPeriod = TimeSpan.FromMilliseconds(500);
 
     /// <summary>Runs all steps in order. Returns false at the first step that fails.</summary>
@@ -22,14 +27,21 @@ internal sealed class FailoverDemoScript(DemoSession session, TimeProvider time)
     {
         (string Title, string Expectation, Func<CancellationToken, Task<string?>> Act)[] steps =
         [
-            ("start the cluster", "Three daemons start. The service must respond from exactly one node, the active node.", RunStartupStepAsync),
-            ("kill the active node's daemon", "After SIGKILL, the service must stop on that node automatically and fail over to another node.", RunKillStepAsync),
-            ("restart the killed daemon", "The node must rejoin. The service must stay where it is, with no failed requests.", RunRestartStepAsync),
-            ("freeze the active node's daemon", "The service must fail over. When the frozen node resumes, it must not serve requests.", RunFreezeStepAsync),
-            ("isolate the active node", "A network partition hides the failover from this node. It must stop the service before another node starts it.", RunIsolationStepAsync),
+            ("start the cluster", "Three daemons start. The service must respond from exactly one node, the active node.",
+                RunStartupStepAsync),
+            ("kill the active node's daemon",
+                "After SIGKILL, the service must stop on that node automatically and fail over to another node.", RunKillStepAsync),
+            ("restart the killed daemon", "The node must rejoin. The service must stay where it is, with no failed requests.",
+                RunRestartStepAsync),
+            ("freeze the active node's daemon", "The service must fail over. When the frozen node resumes, it must not serve requests.",
+                RunFreezeStepAsync),
+            ("isolate the active node",
+                "A network partition hides the failover from this node. It must stop the service before another node starts it.",
+                RunIsolationStepAsync),
             ("power off a passive node", "Clients of the service must not be affected: no request may fail.", RunPowerOffStepAsync),
             ("move the service", "An operator moves the service to another node.", RunMoveStepAsync),
-            ("stop the active node's daemon", "A graceful shutdown, as with mbr node stop. The service must move before the node leaves.", RunShutdownStepAsync),
+            ("stop the active node's daemon", "A graceful shutdown, as with mbr node stop. The service must move before the node leaves.",
+                RunShutdownStepAsync),
         ];
         for (var number = 1; number <= steps.Length; number++)
         {
@@ -39,7 +51,8 @@ internal sealed class FailoverDemoScript(DemoSession session, TimeProvider time)
             var failure = await act(cancellationToken);
             await Task.Delay(ObservationPeriod, time, cancellationToken);
             var count = await session.ReadStateAsync(state => state.Availability.Statistics, cancellationToken);
-            if (count.SplitBrainResponses > 0) failure = $"split brain: two nodes served requests at the same time{(failure is null ? "" : $", and {failure}")}";
+            if (count.SplitBrainResponses > 0)
+                failure = $"split brain: two nodes served requests at the same time{(failure is null ? "" : $", and {failure}")}";
             await session.EndStepAsync(title, failure, count);
             if (failure is null) continue;
             await LogNodeStatesAsync(cancellationToken);
@@ -94,7 +107,8 @@ internal sealed class FailoverDemoScript(DemoSession session, TimeProvider time)
         var idle = session.Nodes.Last(node => node != owner);
         await session.PowerOffNodeAsync(idle, cancellationToken);
         int[] others = [.. session.Nodes.Where(node => node != idle)];
-        if (!await session.WaitForStateAsync(state => ShareQuorateView(state, others), StepTimeout, cancellationToken)) return FormatTimeout($"{DemoText.FormatNodes(others)} did not form a view with quorum");
+        if (!await session.WaitForStateAsync(state => ShareQuorateView(state, others), StepTimeout, cancellationToken))
+            return FormatTimeout($"{DemoText.FormatNodes(others)} did not form a view with quorum");
         await session.SetFaultsAsync(FaultPlan.None, cancellationToken);
         await session.StartNodesAsync([idle]);
         return await WaitForFullClusterAsync(cancellationToken) ?? await VerifyNoInterruptionAsync(owner, cancellationToken);
@@ -105,32 +119,44 @@ internal sealed class FailoverDemoScript(DemoSession session, TimeProvider time)
         var owner = await GetActiveNodeAsync(cancellationToken);
         var target = session.Nodes.First(node => node != owner);
         await session.MoveServiceAsync(target, cancellationToken);
-        return await WaitForFailoverAsync(owner, cancellationToken) ?? (await GetActiveNodeAsync(cancellationToken) == target ? null : $"the service did not move to n{target}");
+        return await WaitForFailoverAsync(owner, cancellationToken)
+            ?? (await GetActiveNodeAsync(cancellationToken) == target ? null : $"the service did not move to n{target}");
     }
 
     private async Task<string?> RunShutdownStepAsync(CancellationToken cancellationToken)
     {
         var owner = await GetActiveNodeAsync(cancellationToken);
         var stopping = session.StopNodeAsync(owner);
-        var moved = await session.WaitForStateAsync(state => state[owner].ProcessId is null || (state.ServiceStatus is { Owner: > 0 } service && service.Owner != owner), StepTimeout, cancellationToken);
+        var moved = await session.WaitForStateAsync(
+            state => state[owner].ProcessId is null || (state.ServiceStatus is { Owner: > 0 } service && service.Owner != owner),
+            StepTimeout, cancellationToken);
         var isStillRunning = await session.ReadStateAsync(state => state[owner].ProcessId is not null, cancellationToken);
         var code = await stopping;
         if (!moved || !isStillRunning) return $"n{owner} left the cluster before the service had moved to another node";
         return code == 0 ? await WaitForFailoverAsync(owner, cancellationToken) : $"n{owner} exited with exit code {code}";
     }
 
-    /// <summary>Waits until the service responds from a node other than <paramref name="previousNode"/> and the cluster reports it running there. Returns the failure text on timeout, otherwise null.</summary>
+    /// <summary>
+    /// Waits until the service responds from a node other than <paramref name="previousNode"/> and the cluster reports it running there.
+    /// Returns the failure text on timeout, otherwise null.
+    /// </summary>
     private async Task<string?> WaitForFailoverAsync(int previousNode, CancellationToken cancellationToken)
     {
         var hasFailedOver = await session.WaitForStateAsync(
-            state => state.Availability.CurrentInstance is { } owner && owner.Node != previousNode && state.ServiceStatus is { State: V1.ResourceState.Running } service && service.Owner == owner.Node,
+            state => state.Availability.CurrentInstance is { } owner && owner.Node != previousNode
+                && state.ServiceStatus is { State: V1.ResourceState.Running } service && service.Owner == owner.Node,
             StepTimeout,
             cancellationToken);
-        return hasFailedOver ? null : FormatTimeout(previousNode == 0 ? "the service did not respond" : $"the service did not fail over from n{previousNode} to another node");
+        return hasFailedOver
+            ? null
+            : FormatTimeout(
+                previousNode == 0 ? "the service did not respond" : $"the service did not fail over from n{previousNode} to another node");
     }
 
     private async Task<string?> WaitForFullClusterAsync(CancellationToken cancellationToken) =>
-        await session.WaitForStateAsync(state => ShareQuorateView(state, session.Nodes), StepTimeout, cancellationToken) ? null : FormatTimeout("the three nodes did not form one view with quorum");
+        await session.WaitForStateAsync(state => ShareQuorateView(state, session.Nodes), StepTimeout, cancellationToken)
+            ? null
+            : FormatTimeout("the three nodes did not form one view with quorum");
 
     private static bool ShareQuorateView(DemoClusterState state, IReadOnlyList<int> nodes) =>
         state.ShareExactView(nodes) && nodes.All(node => state[node] is { Status.Quorate: true, Resources: not null });
@@ -138,13 +164,17 @@ internal sealed class FailoverDemoScript(DemoSession session, TimeProvider time)
     private async Task<string?> VerifyNoInterruptionAsync(int owner, CancellationToken cancellationToken)
     {
         await Task.Delay(ObservationPeriod, time, cancellationToken);
-        var (now, lost) = await session.ReadStateAsync(state => (state.Availability.CurrentInstance?.Node, state.Availability.Statistics.Failed), cancellationToken);
+        var (now, lost) = await session.ReadStateAsync(
+            state => (state.Availability.CurrentInstance?.Node, state.Availability.Statistics.Failed), cancellationToken);
         if (now != owner) return $"the service moved unexpectedly from n{owner} to n{now}";
         return lost == 0 ? null : $"{lost} requests failed";
     }
 
     private async Task<int> GetActiveNodeAsync(CancellationToken cancellationToken) =>
-        await session.ReadStateAsync(state => state.Availability.CurrentInstance?.Node ?? throw new InvalidOperationException("the service has no active node, although the first step waits for one"), cancellationToken);
+        await session.ReadStateAsync(
+            state => state.Availability.CurrentInstance?.Node
+                ?? throw new InvalidOperationException("the service has no active node, although the first step waits for one"),
+            cancellationToken);
 
     private async Task LogNodeStatesAsync(CancellationToken cancellationToken)
     {
@@ -156,5 +186,6 @@ internal sealed class FailoverDemoScript(DemoSession session, TimeProvider time)
         foreach (var line in lines) await session.LogAsync(line);
     }
 
-    private static string FormatTimeout(string failure) => $"{failure} within {StepTimeout.TotalSeconds.ToString(CultureInfo.InvariantCulture)} s";
+    private static string FormatTimeout(string failure) =>
+        $"{failure} within {StepTimeout.TotalSeconds.ToString(CultureInfo.InvariantCulture)} s";
 }

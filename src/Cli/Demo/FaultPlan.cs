@@ -2,9 +2,13 @@ using Membership.V1;
 
 namespace Membership.Cli.Demo;
 
-/// <summary>The network faults injected into the whole cluster, and their translation into rules for each node's fault-injecting transport.</summary>
+/// <summary>
+/// The network faults injected into the whole cluster, and their translation into rules for each node's fault-injecting transport.
+/// </summary>
 /// <param name="Minority">The nodes that are partitioned from all others. Empty if there is no partition.</param>
-/// <param name="OneWay">A one-way link failure: the first node receives nothing from the second, but the reverse direction works. Null if there is none.</param>
+/// <param name="OneWay">
+/// A one-way link failure: the first node receives nothing from the second, but the reverse direction works. Null if there is none.
+/// </param>
 /// <param name="Loss">The fraction of incoming packets that every node drops, 0 to 1.</param>
 internal sealed record FaultPlan(IReadOnlyList<int> Minority, (int Receiver, int Sender)? OneWay, double Loss)
 {

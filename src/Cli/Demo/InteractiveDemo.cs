@@ -2,7 +2,9 @@ using System.Threading.Channels;
 
 namespace Membership.Cli.Demo;
 
-/// <summary>Runs the unscripted demo: starts all nodes and the message load, then handles key presses (if there is a keyboard) until the user quits.</summary>
+/// <summary>
+/// Runs the unscripted demo: starts all nodes and the message load, then handles key presses (if there is a keyboard) until the user quits.
+/// </summary>
 internal sealed class InteractiveDemo(DemoSession session)
 {
     /// <summary>How long a node stays frozen.</summary>
@@ -41,8 +43,10 @@ internal sealed class InteractiveDemo(DemoSession session)
     {
         DemoAction.ToggleNode toggle => session.KillOrStartNodeAsync(toggle.Node),
         DemoAction.Freeze freeze => FreezeAsync(freeze.Node, cancellationToken),
-        DemoAction.Partition => session.SetFaultsAsync(session.Faults with { Minority = GetMinorityNodes(session.Nodes.Count) }, cancellationToken),
-        DemoAction.OneWayFailure when session.Nodes.Count >= 2 => session.SetFaultsAsync(session.Faults with { OneWay = (1, 2) }, cancellationToken),
+        DemoAction.Partition =>
+            session.SetFaultsAsync(session.Faults with { Minority = GetMinorityNodes(session.Nodes.Count) }, cancellationToken),
+        DemoAction.OneWayFailure when session.Nodes.Count >= 2 =>
+            session.SetFaultsAsync(session.Faults with { OneWay = (1, 2) }, cancellationToken),
         DemoAction.OneWayFailure => session.LogAsync("a one-way link failure needs at least two nodes").AsTask(),
         DemoAction.PacketLoss => session.SetFaultsAsync(session.Faults with { Loss = PacketLossRatio }, cancellationToken),
         DemoAction.MoveService => MoveServiceAsync(cancellationToken),

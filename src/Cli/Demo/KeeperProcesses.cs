@@ -5,13 +5,19 @@ using Membership.Linux;
 
 namespace Membership.Cli.Demo;
 
-/// <summary>Kills a node's keeper (its resource executor) and the processes it started. By design they outlive the daemon and each other, so the demo must kill them explicitly.</summary>
+/// <summary>
+/// Kills a node's keeper (its resource executor) and the processes it started. By design they outlive the daemon and each other, so the
+/// demo must kill them explicitly.
+/// </summary>
 internal static class KeeperProcesses
 {
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(5);
     private static readonly TimeSpan KillTimeout = TimeSpan.FromSeconds(5);
 
-    /// <summary>Sends SIGKILL to these processes until none is left or the timeout expires. The daemon must have exited first, or it would start a new keeper.</summary>
+    /// <summary>
+    /// Sends SIGKILL to these processes until none is left or the timeout expires. The daemon must have exited first, or it would start a
+    /// new keeper.
+    /// </summary>
     /// <param name="keeperDirectory">The keeper's directory, or a parent directory of several keepers.</param>
     /// <param name="time">The clock for the poll interval and the timeout.</param>
     public static async Task KillAllAsync(string keeperDirectory, TimeProvider time)
@@ -29,7 +35,14 @@ internal static class KeeperProcesses
     {
         var directoryArgument = Encoding.UTF8.GetBytes($"--dir\0{keeperDirectory}");
         var mark = Encoding.UTF8.GetBytes($"@{keeperDirectory}");
-        return [.. ProcessEntry.EnumerateAll().Where(entry => ProcessMarker.HasMarker(entry, mark) || ProcessMarker.ProcFileContains(entry.Key.Id, "cmdline", directoryArgument) is true).Select(static entry => entry.Key.Id)];
+        return
+        [
+            .. ProcessEntry.EnumerateAll()
+                .Where(entry =>
+                    ProcessMarker.HasMarker(entry, mark)
+                    || ProcessMarker.ProcFileContains(entry.Key.Id, "cmdline", directoryArgument) is true)
+                .Select(static entry => entry.Key.Id),
+        ];
     }
 
     private static void Kill(int id)

@@ -9,17 +9,23 @@ namespace Membership.Cli.Demo;
 /// <param name="Sender">The node that sent the message.</param>
 /// <param name="Counter">The sender's own message counter.</param>
 /// <param name="Payload">The first 8 bytes of the payload's SHA-256 digest.</param>
-internal readonly record struct DeliveredMessageKey(ulong Seq, uint Index, uint Sender, ulong Counter, ulong Payload) : IComparable<DeliveredMessageKey>
+internal readonly record struct DeliveredMessageKey(ulong Seq, uint Index, uint Sender, ulong Counter, ulong Payload)
+    : IComparable<DeliveredMessageKey>
 {
     /// <summary>Compares two messages by their position in the total order only.</summary>
     public int CompareTo(DeliveredMessageKey other) => (Seq, Index).CompareTo((other.Seq, other.Index));
 }
 
 /// <summary>The reference order of the messages in one view. Each entry comes from the first node that delivered the message.</summary>
-/// <remarks>Ordinals number the messages of the view from 0. Each hash covers all messages up to its ordinal, so equal hashes at the same ordinal mean identical histories.</remarks>
+/// <remarks>
+/// Ordinals number the messages of the view from 0. Each hash covers all messages up to its ordinal, so equal hashes at the same ordinal
+/// mean identical histories.
+/// </remarks>
 internal sealed class ViewDeliveryLog(string view)
 {
-    /// <summary>The number of entries retained for lagging nodes. A node that lags further must have its position determined again.</summary>
+    /// <summary>
+    /// The number of entries retained for lagging nodes. A node that lags further must have its position determined again.
+    /// </summary>
     public const int EntriesMax = 200_000;
 
     private readonly List<Entry> _entries = [];
@@ -48,7 +54,10 @@ internal sealed class ViewDeliveryLog(string view)
         _firstRetainedOrdinal += EntriesMax;
     }
 
-    /// <summary>Records that another node delivered this message at <paramref name="ordinal"/>. Returns false if the log has a different message there.</summary>
+    /// <summary>
+    /// Records that another node delivered this message at <paramref name="ordinal"/>. Returns false if the log has a different message
+    /// there.
+    /// </summary>
     public bool TryConfirmDelivery(long ordinal, in DeliveredMessageKey message)
     {
         var at = (int)(ordinal - _firstRetainedOrdinal);
@@ -67,7 +76,10 @@ internal sealed class ViewDeliveryLog(string view)
     /// <summary>Returns the hash over the first <paramref name="count"/> messages.</summary>
     public ulong HashAt(long count) => count <= _firstRetainedOrdinal ? 0 : _entries[(int)(count - _firstRetainedOrdinal - 1)].Hash;
 
-    /// <summary>Looks up a message by its position in the total order. The message can be before the retained entries, at an ordinal, after the last entry, or missing between two entries.</summary>
+    /// <summary>
+    /// Looks up a message by its position in the total order. The message can be before the retained entries, at an ordinal, after the last
+    /// entry, or missing between two entries.
+    /// </summary>
     public (RelativePosition Standing, long Ordinal) Find(in DeliveredMessageKey message)
     {
         if (_entries.Count == 0 || message.CompareTo(_entries[^1].Message) > 0) return (RelativePosition.After, NextOrdinal);
@@ -81,10 +93,15 @@ internal sealed class ViewDeliveryLog(string view)
             else high = middle;
         }
 
-        return _entries[low].Message.CompareTo(message) == 0 ? (RelativePosition.Found, _firstRetainedOrdinal + low) : (RelativePosition.Missing, 0);
+        return _entries[low].Message.CompareTo(message) == 0
+            ? (RelativePosition.Found, _firstRetainedOrdinal + low)
+            : (RelativePosition.Missing, 0);
     }
 
-    /// <summary>Records that a node moved to the view <paramref name="next"/> after <paramref name="count"/> messages. Returns false if another node made the same transition with a different set of messages.</summary>
+    /// <summary>
+    /// Records that a node moved to the view <paramref name="next"/> after <paramref name="count"/> messages. Returns false if another node
+    /// made the same transition with a different set of messages.
+    /// </summary>
     public bool RecordViewChange(string next, long count)
     {
         var exit = (count, HashAt(count));

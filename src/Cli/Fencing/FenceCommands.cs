@@ -13,124 +13,168 @@ internal static class FenceCommands
 
     /// <summary>Builds <c>fence list</c>.</summary>
     public static Command CreateListCommand(CliHost host) =>
-        new Command("list", "List each node's power state, fence devices and watchdog, and which nodes can reach its fence devices.").WithDaemon(host, async (context, _, cancellationToken) =>
-        {
-            await using var daemon = await context.ConnectAsync(cancellationToken);
-            var table = await FencingStateReader.ReadAsync(context, daemon, cancellationToken);
-            var text = new FencingFormatter(table);
-            context.WriteResult(
-                json =>
-                {
-                    json.WriteObjects("machines", table.Machines, machine => text.WriteFields(json, machine));
-                    json.WriteBoolean("quorate", table.Quorate);
-                    json.WriteNumber("era", table.Era);
-                    json.WriteNumber("place", table.Place);
-                },
-                () => text.Draw(host.Terminal));
-            return ExitCode.Ok;
-        });
+        new Command("list", "List each node's power state, fence devices and watchdog, and which nodes can reach its fence devices.")
+            .WithDaemon(host, async (context, _, cancellationToken) =>
+            {
+                await using var daemon = await context.ConnectAsync(cancellationToken);
+                var table = await FencingStateReader.ReadAsync(context, daemon, cancellationToken);
+                var text = new FencingFormatter(table);
+                context.WriteResult(
+                    json =>
+                    {
+                        json.WriteObjects("machines", table.Machines, machine => text.WriteFields(json, machine));
+                        json.WriteBoolean("quorate", table.Quorate);
+                        json.WriteNumber("era", table.Era);
+                        json.WriteNumber("place", table.Place);
+                    },
+                    () => text.Draw(host.Terminal));
+                return ExitCode.Ok;
+            });
 
     /// <summary>Builds <c>fence test</c>.</summary>
     public static Command CreateTestCommand(CliHost host)
     {
         var (name, wait) = (CreateNodeArgument(), CreateWaitOption("How long to wait for the fence devices to respond.", "1m"));
-        return new Command("test", "Query a node's power state through its fence devices, from the daemon's node. Does not change the power state.") { name, wait }.WithDaemon(host, async (context, parse, cancellationToken) =>
-        {
-            var timeout = OptionValues.ParseDuration(parse, wait, TimeSpan.FromMilliseconds(1), WaitMax);
-            await using var daemon = await context.ConnectAsync(context.Socket, cancellationToken, options => options.CallTimeout = timeout + CommandContext.TimeoutMargin);
-            var machine = FencingStateReader.FindNode(await FencingStateReader.ReadAsync(context, daemon, cancellationToken), parse.GetRequiredValue(name));
-            var response = await (context with { Timeout = timeout }).WithinTimeoutAsync($"querying the fence devices of {machine.Name}", token => daemon.Fencing.TestAsync(machine.Node, token), cancellationToken);
-            var powerState = response.Answer switch { PowerAnswer.On => "on", PowerAnswer.Off => "off", _ => null };
-            if (powerState is null) throw new CliException(ErrorCatalogue.FenceDevicesUnresponsive, ("node", machine.Name), ("detail", response.Reason.TrimEnd('.')));
-            context.WriteResult(
-                json =>
-                {
-                    json.WriteNumber("id", machine.Node);
-                    json.WriteString("name", machine.Name);
-                    json.WriteString("power", powerState);
-                    json.WriteString("reason", response.Reason);
-                    json.WriteNumber("took_ms", response.TookMs);
-                    json.WriteString("silent", response.Silent.Length > 0 ? response.Silent : null);
-                },
-                $"{machine.Name} is {powerState} according to its fence devices (took {DurationAndSizeText.FormatAge(response.TookMs)}): {response.Reason.TrimEnd('.')}{(response.Silent.Length > 0 ? $". But {response.Silent.TrimEnd('.')}" : "")}");
-            return ExitCode.Ok;
-        });
+        return new Command(
+            "test",
+            "Query a node's power state through its fence devices, from the daemon's node. Does not change the power state.") { name, wait }
+            .WithDaemon(host, async (context, parse, cancellationToken) =>
+            {
+                var timeout = OptionValues.ParseDuration(parse, wait, TimeSpan.FromMilliseconds(1), WaitMax);
+                await using var daemon = await context.ConnectAsync(
+                    context.Socket, cancellationToken, options => options.CallTimeout = timeout + CommandContext.TimeoutMargin);
+                var machine = FencingStateReader.FindNode(
+                    await FencingStateReader.ReadAsync(context, daemon, cancellationToken), parse.GetRequiredValue(name));
+                var response = await (context with { Timeout = timeout })
+                    .WithinTimeoutAsync(
+                        $"querying the fence devices of {machine.Name}", token => daemon.Fencing.TestAsync(machine.Node, token),
+                        cancellationToken);
+                var powerState = response.Answer switch { PowerAnswer.On => "on", PowerAnswer.Off => "off", _ => null };
+                if (powerState is null)
+                    throw new CliException(
+                        ErrorCatalogue.FenceDevicesUnresponsive, ("node", machine.Name), ("detail", response.Reason.TrimEnd('.')));
+                context.WriteResult(
+                    json =>
+                    {
+                        json.WriteNumber("id", machine.Node);
+                        json.WriteString("name", machine.Name);
+                        json.WriteString("power", powerState);
+                        json.WriteString("reason", response.Reason);
+                        json.WriteNumber("took_ms", response.TookMs);
+                        json.WriteString("silent", response.Silent.Length > 0 ? response.Silent : null);
+                    },
+                    $"{machine.Name} is {powerState} according to its fence devices (took {DurationAndSizeText.FormatAge(response.TookMs)}): {response.Reason.TrimEnd('.')}{(response.Silent.Length > 0 ? $". But {response.Silent.TrimEnd('.')}" : "")}");
+                return ExitCode.Ok;
+            });
     }
 
     /// <summary>Builds <c>fence off</c>.</summary>
     public static Command CreatePowerOffCommand(CliHost host)
     {
         var (name, wait) = (CreateNodeArgument(), CreateWaitOption("How long to wait for the node to power off (0: do not wait).", "2m"));
-        var yes = new Option<string?>("--yes") { Description = "Confirm without a prompt by repeating the node name (for scripts).", HelpName = "NODE" };
-        return new Command("off", "Power a node off through its fence devices and wait until it is off. Resources that can run elsewhere are moved first. The node stays off until it is powered on again. You must confirm by typing its name.") { name, yes, wait }.WithDaemon(host, async (context, parse, cancellationToken) =>
+        var yes = new Option<string?>("--yes")
         {
-            var timeout = OptionValues.ParseDuration(parse, wait, TimeSpan.Zero, WaitMax);
-            await using var daemon = await context.ConnectAsync(cancellationToken);
-            var table = await FencingStateReader.ReadAsync(context, daemon, cancellationToken);
-            var machine = FencingStateReader.FindNode(table, parse.GetRequiredValue(name));
-            var consequences = await DescribeConsequencesAsync(context, daemon, machine, cancellationToken);
-            await new PowerOffPrompt(host).ConfirmAsync(machine, parse.GetValue(yes), consequences, cancellationToken);
-            return await SetPowerAsync(context, daemon, machine, powerOn: false, timeout, cancellationToken);
-        });
+            Description = "Confirm without a prompt by repeating the node name (for scripts).",
+            HelpName = "NODE",
+        };
+        return new Command(
+            "off",
+            "Power a node off through its fence devices and wait until it is off. Resources that can run elsewhere are moved first. The node stays off until it is powered on again. You must confirm by typing its name.") { name, yes, wait }
+            .WithDaemon(host, async (context, parse, cancellationToken) =>
+            {
+                var timeout = OptionValues.ParseDuration(parse, wait, TimeSpan.Zero, WaitMax);
+                await using var daemon = await context.ConnectAsync(cancellationToken);
+                var table = await FencingStateReader.ReadAsync(context, daemon, cancellationToken);
+                var machine = FencingStateReader.FindNode(table, parse.GetRequiredValue(name));
+                var consequences = await DescribeConsequencesAsync(context, daemon, machine, cancellationToken);
+                await new PowerOffPrompt(host).ConfirmAsync(machine, parse.GetValue(yes), consequences, cancellationToken);
+                return await SetPowerAsync(context, daemon, machine, powerOn: false, timeout, cancellationToken);
+            });
     }
 
     /// <summary>Builds <c>fence on</c>.</summary>
     public static Command CreatePowerOnCommand(CliHost host)
     {
         var (name, wait) = (CreateNodeArgument(), CreateWaitOption("How long to wait for the node to power on (0: do not wait).", "2m"));
-        return new Command("on", "Power a node on through its fence devices and wait until it is on, or cancel a pending power-off.") { name, wait }.WithDaemon(host, async (context, parse, cancellationToken) =>
-        {
-            var timeout = OptionValues.ParseDuration(parse, wait, TimeSpan.Zero, WaitMax);
-            await using var daemon = await context.ConnectAsync(cancellationToken);
-            var machine = FencingStateReader.FindNode(await FencingStateReader.ReadAsync(context, daemon, cancellationToken), parse.GetRequiredValue(name));
-            return await SetPowerAsync(context, daemon, machine, powerOn: true, timeout, cancellationToken);
-        });
+        return new Command(
+            "on", "Power a node on through its fence devices and wait until it is on, or cancel a pending power-off.") { name, wait }
+            .WithDaemon(host, async (context, parse, cancellationToken) =>
+            {
+                var timeout = OptionValues.ParseDuration(parse, wait, TimeSpan.Zero, WaitMax);
+                await using var daemon = await context.ConnectAsync(cancellationToken);
+                var machine = FencingStateReader.FindNode(
+                    await FencingStateReader.ReadAsync(context, daemon, cancellationToken), parse.GetRequiredValue(name));
+                return await SetPowerAsync(context, daemon, machine, powerOn: true, timeout, cancellationToken);
+            });
     }
 
     /// <summary>Builds <c>fence history</c>.</summary>
     public static Command CreateHistoryCommand(CliHost host) =>
-        new Command("history", "Show past fencing operations with target, executor, reason and outcome, newest first.").WithDaemon(host, async (context, _, cancellationToken) =>
-        {
-            await using var daemon = await context.ConnectAsync(cancellationToken);
-            var events = await FencingStateReader.CallAsync(context, daemon, "reading the fencing history", daemon.Fencing.GetHistoryAsync, cancellationToken);
-            context.WriteResult(
-                json => json.WriteObjects("events", events, operation =>
-                {
-                    json.WriteString("at", DateTimeOffset.FromUnixTimeMilliseconds(operation.UnixMs));
-                    json.WriteString("machine", operation.Machine);
-                    json.WriteString("by", operation.By.Length > 0 ? operation.By : null);
-                    json.WriteString("why", operation.Why);
-                    json.WriteString("outcome", operation.Outcome);
-                    json.WriteNumber("era", operation.Era);
-                    json.WriteNumber("place", operation.Place);
-                }),
-                () => DrawHistory(events, host));
-            return ExitCode.Ok;
-        });
+        new Command("history", "Show past fencing operations with target, executor, reason and outcome, newest first.")
+            .WithDaemon(host, async (context, _, cancellationToken) =>
+            {
+                await using var daemon = await context.ConnectAsync(cancellationToken);
+                var events = await FencingStateReader.CallAsync(
+                    context, daemon, "reading the fencing history", daemon.Fencing.GetHistoryAsync, cancellationToken);
+                context.WriteResult(
+                    json => json.WriteObjects("events", events, operation =>
+                    {
+                        json.WriteString("at", DateTimeOffset.FromUnixTimeMilliseconds(operation.UnixMs));
+                        json.WriteString("machine", operation.Machine);
+                        json.WriteString("by", operation.By.Length > 0 ? operation.By : null);
+                        json.WriteString("why", operation.Why);
+                        json.WriteString("outcome", operation.Outcome);
+                        json.WriteNumber("era", operation.Era);
+                        json.WriteNumber("place", operation.Place);
+                    }),
+                    () => DrawHistory(events, host));
+                return ExitCode.Ok;
+            });
 
     private static Argument<string> CreateNodeArgument() => new("NODE") { Description = "Node name or ID." };
 
-    private static Option<string> CreateWaitOption(string description, string defaultValue) => new("--wait") { Description = description, HelpName = "DURATION", DefaultValueFactory = _ => defaultValue };
+    private static Option<string> CreateWaitOption(string description, string defaultValue) =>
+        new("--wait") { Description = description, HelpName = "DURATION", DefaultValueFactory = _ => defaultValue };
 
-    private static async Task<int> SetPowerAsync(CommandContext context, MembershipClient daemon, Machine machine, bool powerOn, TimeSpan timeout, CancellationToken cancellationToken)
+    private static async Task<int> SetPowerAsync(
+        CommandContext context,
+        MembershipClient daemon,
+        Machine machine,
+        bool powerOn,
+        TimeSpan timeout,
+        CancellationToken cancellationToken)
     {
         var changed = await context.WithinTimeoutAsync(
-            powerOn ? "powering the node on" : "powering the node off", token => powerOn ? daemon.Fencing.SwitchOnAsync(machine.Node, token) : daemon.Fencing.SwitchOffAsync(machine.Node, token), cancellationToken);
+            powerOn ? "powering the node on" : "powering the node off",
+            token => powerOn ? daemon.Fencing.SwitchOnAsync(machine.Node, token) : daemon.Fencing.SwitchOffAsync(machine.Node, token),
+            cancellationToken);
         var after = await new PowerStateWaiter(context, daemon, timeout).WaitAsync(changed, machine.Node, powerOn, cancellationToken);
         context.WriteResult(json => new FencingFormatter(changed).WriteFields(json, after), FencingFormatter.DescribePowerState(after));
         return ExitCode.Ok;
     }
 
     // Describes the effects on resources and quorum, which the operator sees before confirming the power-off.
-    private static async Task<IReadOnlyList<string>> DescribeConsequencesAsync(CommandContext context, MembershipClient daemon, Machine machine, CancellationToken cancellationToken)
+    private static async Task<IReadOnlyList<string>> DescribeConsequencesAsync(
+        CommandContext context, MembershipClient daemon, Machine machine, CancellationToken cancellationToken)
     {
-        var resources = await context.WithinTimeoutAsync("reading the resources", token => ResourceTableReader.ReadOrEmptyAsync(daemon, token), cancellationToken);
+        var resources = await context.WithinTimeoutAsync(
+            "reading the resources", token => ResourceTableReader.ReadOrEmptyAsync(daemon, token), cancellationToken);
         var quorum = await context.WithinTimeoutAsync("reading quorum", daemon.GetQuorumAsync, cancellationToken);
-        var resourcesOnNode = resources.Resources.Where(resource => resource.Owner == machine.Node).Select(static resource => resource.Name).ToList();
+        var resourcesOnNode = resources.Resources.Where(resource => resource.Owner == machine.Node)
+            .Select(static resource => resource.Name)
+            .ToList();
         var votes = quorum.Members.FirstOrDefault(member => member.Node == machine.Node && member.Present)?.Votes ?? 0;
-        List<string> consequences = [resourcesOnNode.Count > 0 ? $"{string.Join(", ", resourcesOnNode)} will be moved off {machine.Name} first. Any resource that no other node can run stops when the node powers off" : $"No resources are running on {machine.Name}"];
+        List<string> consequences =
+        [
+            resourcesOnNode.Count > 0
+                ? $"{string.Join(", ", resourcesOnNode)} will be moved off {machine.Name} first. Any resource that no other node can run stops when the node powers off"
+                : $"No resources are running on {machine.Name}",
+        ];
         if (quorum.Quorate && votes > 0 && quorum.Votes - votes < quorum.VotesNeeded)
-            consequences.Add(string.Create(CultureInfo.InvariantCulture, $"Without {machine.Name}, this partition has {quorum.Votes - votes} of the {quorum.VotesNeeded} votes it needs. It will lose quorum and all resources will stop"));
+            consequences.Add(
+                string.Create(
+                    CultureInfo.InvariantCulture,
+                    $"Without {machine.Name}, this partition has {quorum.Votes - votes} of the {quorum.VotesNeeded} votes it needs. It will lose quorum and all resources will stop"));
         return consequences;
     }
 
@@ -140,9 +184,15 @@ internal static class FenceCommands
         if (events.Count == 0) screen.AddLine(new StyledSpan(" this node has no record of any fencing operation"));
         foreach (var operation in events)
         {
-            var time = TimeZoneInfo.ConvertTime(DateTimeOffset.FromUnixTimeMilliseconds(operation.UnixMs), host.Time.LocalTimeZone).ToString("yyyy-MM-dd HH:mm:ss", CultureInfo.InvariantCulture);
-            var description = operation.By.Length > 0 ? $"{operation.Machine} by {operation.By}: {operation.Why.TrimEnd('.')}" : $"{operation.Machine}, while this node was not a member";
-            screen.AddLine(new StyledSpan($" {time}  ", TextStyle.Dim), new StyledSpan($"{description}. {(operation.Outcome.Length > 0 ? $"Outcome: {operation.Outcome.TrimEnd('.')}." : "In progress.")}"));
+            var time = TimeZoneInfo.ConvertTime(DateTimeOffset.FromUnixTimeMilliseconds(operation.UnixMs), host.Time.LocalTimeZone)
+                .ToString("yyyy-MM-dd HH:mm:ss", CultureInfo.InvariantCulture);
+            var description = operation.By.Length > 0
+                ? $"{operation.Machine} by {operation.By}: {operation.Why.TrimEnd('.')}"
+                : $"{operation.Machine}, while this node was not a member";
+            screen.AddLine(
+                new StyledSpan($" {time}  ", TextStyle.Dim),
+                new StyledSpan(
+                    $"{description}. {(operation.Outcome.Length > 0 ? $"Outcome: {operation.Outcome.TrimEnd('.')}." : "In progress.")}"));
         }
         return screen;
     }

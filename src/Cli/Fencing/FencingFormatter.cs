@@ -13,25 +13,39 @@ internal sealed class FencingFormatter(MachineTable table)
     {
         var list = new Table("NODE", "STATE", "ANSWERS", "WATCHDOG", "DEVICE");
         foreach (var machine in table.Machines)
-            list.AddRow(new StyledSpan(machine.Name), new StyledSpan(EnumNames.Format(machine.State), GetTextStyle(machine)), FormatReachability(machine), new StyledSpan(machine.WatchdogMs > 0 ? DurationAndSizeText.FormatDuration(TimeSpan.FromMilliseconds(machine.WatchdogMs)) : "-"), new StyledSpan(FormatDevices(machine)));
+            list.AddRow(
+                new StyledSpan(machine.Name), new StyledSpan(EnumNames.Format(machine.State), GetTextStyle(machine)),
+                FormatReachability(machine),
+                new StyledSpan(
+                    machine.WatchdogMs > 0 ? DurationAndSizeText.FormatDuration(TimeSpan.FromMilliseconds(machine.WatchdogMs)) : "-"),
+                new StyledSpan(FormatDevices(machine)));
         var screen = list.ToScreen(terminal);
         var bar = TerminalSymbols.ForTerminal(terminal).Bar;
         foreach (var machine in table.Machines)
         {
             if (machine.Text.Length > 0) screen.AddLine(new StyledSpan($" {bar} {DescribePowerState(machine)}."));
-            if (machine.Outcome.Length > 0) screen.AddLine(new StyledSpan($" {bar} {machine.Name} was the target of a fencing operation. Outcome: {machine.Outcome.TrimEnd('.')}."));
+            if (machine.Outcome.Length > 0)
+                screen.AddLine(new StyledSpan(
+                    $" {bar} {machine.Name} was the target of a fencing operation. Outcome: {machine.Outcome.TrimEnd('.')}."));
             foreach (var reach in machine.Reach.Where(static reach => reach is { Asked: true, Answers: false }))
-                screen.AddLine(new StyledSpan($" {bar} {machine.Name}: its fence devices do not respond to {GetNodeName(reach.Node)}: {reach.Reason.TrimEnd('.')}.", TextStyle.Warning));
+                screen.AddLine(new StyledSpan(
+                    $" {bar} {machine.Name}: its fence devices do not respond to {GetNodeName(reach.Node)}: {reach.Reason.TrimEnd('.')}.",
+                    TextStyle.Warning));
         }
-        if (!table.Quorate) screen.AddLine(new StyledSpan($" {bar} this partition has no quorum; showing the last known state.", TextStyle.Warning));
+        if (!table.Quorate)
+            screen.AddLine(new StyledSpan($" {bar} this partition has no quorum; showing the last known state.", TextStyle.Warning));
         return screen;
     }
 
-    /// <summary>Describes a node's power state in a sentence without a final period. During a power-off, the daemon's text replaces the state name.</summary>
+    /// <summary>
+    /// Describes a node's power state in a sentence without a final period. During a power-off, the daemon's text replaces the state name.
+    /// </summary>
     public static string DescribePowerState(Machine machine)
     {
         var (phrase, text) = ($"{machine.Name} is {EnumNames.Format(machine.State).Replace('-', ' ')}", machine.Text.TrimEnd('.'));
-        return text.Length == 0 ? phrase : machine.State is MachineState.GoingOff or MachineState.SwitchingOff ? $"{machine.Name}: {text}" : $"{phrase}: {text}";
+        return text.Length == 0 ? phrase
+            : machine.State is MachineState.GoingOff or MachineState.SwitchingOff ? $"{machine.Name}: {text}"
+            : $"{phrase}: {text}";
     }
 
     /// <summary>Writes all fields of a node's fencing state into the current JSON object.</summary>
@@ -64,7 +78,8 @@ internal sealed class FencingFormatter(MachineTable table)
         json.WriteString("outcome", machine.Outcome);
     }
 
-    private string GetNodeName(uint node) => table.Machines.FirstOrDefault(machine => machine.Node == node)?.Name ?? string.Create(CultureInfo.InvariantCulture, $"#{node}");
+    private string GetNodeName(uint node) =>
+        table.Machines.FirstOrDefault(machine => machine.Node == node)?.Name ?? string.Create(CultureInfo.InvariantCulture, $"#{node}");
 
     private static TextStyle GetTextStyle(Machine machine) => machine.State switch
     {
@@ -78,13 +93,23 @@ internal sealed class FencingFormatter(MachineTable table)
     private StyledSpan FormatReachability(Machine machine)
     {
         if (machine.Reach.Count == 0) return new StyledSpan("-");
-        var reachingNodes = machine.Reach.Where(static reach => reach is { Asked: true, Answers: true }).Select(reach => GetNodeName(reach.Node)).ToList();
-        if (reachingNodes.Count == 0) return machine.Reach.Any(static reach => reach.Asked) ? new StyledSpan("none", TextStyle.Bad) : new StyledSpan("not probed yet", TextStyle.Dim);
-        return new StyledSpan(NameList.Format(reachingNodes) + (machine.AnsweredMsAgo >= 0 ? $", {DurationAndSizeText.FormatAge(machine.AnsweredMsAgo)} ago" : ""));
+        var reachingNodes = machine.Reach.Where(static reach => reach is { Asked: true, Answers: true })
+            .Select(reach => GetNodeName(reach.Node))
+            .ToList();
+        if (reachingNodes.Count == 0)
+            return machine.Reach.Any(static reach => reach.Asked)
+                ? new StyledSpan("none", TextStyle.Bad)
+                : new StyledSpan("not probed yet", TextStyle.Dim);
+        return new StyledSpan(
+            NameList.Format(reachingNodes)
+            + (machine.AnsweredMsAgo >= 0 ? $", {DurationAndSizeText.FormatAge(machine.AnsweredMsAgo)} ago" : ""));
     }
 
     // All devices of one fencing level must be off together. The next level is a fallback.
     private static string FormatDevices(Machine machine) => machine.Devices.Count == 0
         ? "-"
-        : string.Join(", else ", machine.Devices.GroupBy(static device => device.Level).Select(static level => string.Join(" + ", level.Select(static device => $"{device.Agent} {device.Address}".TrimEnd()))));
+        : string.Join(
+            ", else ",
+            machine.Devices.GroupBy(static device => device.Level)
+                .Select(static level => string.Join(" + ", level.Select(static device => $"{device.Agent} {device.Address}".TrimEnd()))));
 }

@@ -14,9 +14,11 @@ internal sealed class PowerOffPrompt(CliHost host)
     /// <param name="typedName">The value of <c>--yes</c>, or null to prompt.</param>
     /// <param name="consequences">Sentences to print before the prompt, without final periods.</param>
     /// <param name="cancellationToken">Cancelled when the operator interrupts the command.</param>
-    public async Task ConfirmAsync(Machine machine, string? typedName, IEnumerable<string> consequences, CancellationToken cancellationToken)
+    public async Task ConfirmAsync(
+        Machine machine, string? typedName, IEnumerable<string> consequences, CancellationToken cancellationToken)
     {
-        if (typedName is null && host.InputIsRedirected) throw CreateNotConfirmedError(machine, "confirmation is required, but standard input is not a terminal");
+        if (typedName is null && host.InputIsRedirected)
+            throw CreateNotConfirmedError(machine, "confirmation is required, but standard input is not a terminal");
         if (typedName is null)
         {
             foreach (var consequence in consequences) await host.Error.WriteLineAsync(Escape.ForTerminal($"{consequence}."));
@@ -24,10 +26,13 @@ internal sealed class PowerOffPrompt(CliHost host)
             typedName = await ReadLineAsync(cancellationToken);
         }
 
-        if (typedName != machine.Name) throw CreateNotConfirmedError(machine, typedName.Length == 0 ? "no name was entered" : $"{typedName} does not match the node name");
+        if (typedName != machine.Name)
+            throw CreateNotConfirmedError(
+                machine, typedName.Length == 0 ? "no name was entered" : $"{typedName} does not match the node name");
     }
 
-    private static CliException CreateNotConfirmedError(Machine machine, string problem) => new(ErrorCatalogue.PowerOffNotConfirmed, ("node", machine.Name), ("problem", problem));
+    private static CliException CreateNotConfirmedError(Machine machine, string problem) =>
+        new(ErrorCatalogue.PowerOffNotConfirmed, ("node", machine.Name), ("problem", problem));
 
     private async Task<string> ReadLineAsync(CancellationToken cancellationToken)
     {
@@ -35,7 +40,8 @@ internal sealed class PowerOffPrompt(CliHost host)
         var length = 0;
         while (length < LineBytesMax && !line.AsSpan(0, length).Contains((byte)'\n'))
         {
-            var read = await host.Input.ReadAsync(line.AsMemory(length), cancellationToken).AsTask().WaitAsync(cancellationToken);   // A terminal read cannot be cancelled.
+            // A terminal read cannot be cancelled.
+            var read = await host.Input.ReadAsync(line.AsMemory(length), cancellationToken).AsTask().WaitAsync(cancellationToken);
             if (read == 0) break;
             length += read;
         }

@@ -24,37 +24,46 @@ internal sealed class PowerStateWaiter(CommandContext context, MembershipClient 
         using var linkedSource = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, timeoutSource.Token);
         try
         {
-            await using var tables = new WatchStream<MachineTable>(context, "waiting for the current fencing state", daemon.Fencing.WatchAsync, linkedSource.Token);
+            await using var tables = new WatchStream<MachineTable>(
+                context, "waiting for the current fencing state", daemon.Fencing.WatchAsync, linkedSource.Token);
             while (!(powerOn ? HasPower(machine) : IsOff(machine)))
             {
                 PrintProgress(machine);
                 var next = await tables.NextAsync();
-                if (next.Era > changed.Era || (next.Era == changed.Era && next.Place >= changed.Place)) machine = Find(next, node);   // Ignore tables older than the request.
+                // Ignore tables older than the request.
+                if (next.Era > changed.Era || (next.Era == changed.Era && next.Place >= changed.Place)) machine = Find(next, node);
             }
             return machine;
         }
         catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
         {
-            throw new CliException(ErrorCatalogue.PowerWaitTimedOut, ("node", machine.Name), ("goal", powerOn ? "on" : "off"), ("limit", DurationAndSizeText.FormatDuration(timeout)), ("detail", DescribeState(machine)));
+            throw new CliException(
+                ErrorCatalogue.PowerWaitTimedOut, ("node", machine.Name), ("goal", powerOn ? "on" : "off"),
+                ("limit", DurationAndSizeText.FormatDuration(timeout)), ("detail", DescribeState(machine)));
         }
     }
 
     private static Machine Find(MachineTable table, uint node) => table.Machines.First(machine => machine.Node == node);
 
-    private static bool HasPower(Machine machine) => machine.State is not (MachineState.ComingBack or MachineState.GoingOff or MachineState.SwitchingOff or MachineState.Missing);
+    private static bool HasPower(Machine machine) =>
+        machine.State is not (MachineState.ComingBack or MachineState.GoingOff or MachineState.SwitchingOff or MachineState.Missing);
 
     private static bool IsOff(Machine machine)
     {
         if (machine.WantedOff) return machine.State == MachineState.Off;
-        throw new CliException(ErrorCatalogue.PowerStateNotReached, ("node", machine.Name), ("goal", "off"), ("detail", DescribeState(machine)));
+        throw new CliException(
+            ErrorCatalogue.PowerStateNotReached, ("node", machine.Name), ("goal", "off"), ("detail", DescribeState(machine)));
     }
 
-    private static string DescribeState(Machine machine) => FencingFormatter.DescribePowerState(machine) + (machine.Outcome.Length > 0 ? $"; last attempt: {machine.Outcome.TrimEnd('.')}" : "");
+    private static string DescribeState(Machine machine) =>
+        FencingFormatter.DescribePowerState(machine)
+        + (machine.Outcome.Length > 0 ? $"; last attempt: {machine.Outcome.TrimEnd('.')}" : "");
 
     private void PrintProgress(Machine machine)
     {
         var progress = DescribeState(machine);
-        if (context.Host.Terminal.SupportsRedraw && !context.Json && progress != _lastProgress) context.Host.Out.WriteLine(Escape.ForTerminal(progress));
+        if (context.Host.Terminal.SupportsRedraw && !context.Json && progress != _lastProgress)
+            context.Host.Out.WriteLine(Escape.ForTerminal(progress));
         _lastProgress = progress;
     }
 }

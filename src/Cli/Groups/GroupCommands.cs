@@ -18,55 +18,64 @@ internal static class GroupCommands
     public static Command CreateListCommand(CliHost host)
     {
         var members = new Option<bool>("--members") { Description = "Also list the members of each group." };
-        return new Command("list", "List all process groups in the cluster with their member counts.") { members }.WithDaemon(host, async (context, parse, cancellationToken) =>
-        {
-            var withMembers = parse.GetValue(members);
-            await using var daemon = await context.ConnectAsync(cancellationToken);
-            var groups = await context.WithinTimeoutAsync("reading the groups", daemon.ListGroupsAsync, cancellationToken);
-            var names = withMembers && !context.Json ? await ReadNodeNamesAsync(context, daemon, cancellationToken) : [];
-            context.WriteResult(json => Write(json, groups, withMembers), () =>
+        return new Command("list", "List all process groups in the cluster with their member counts.") { members }
+            .WithDaemon(host, async (context, parse, cancellationToken) =>
             {
-                var table = withMembers ? new Table("GROUP", "COUNT", "MEMBERS") : new Table("GROUP", "COUNT");
-                foreach (var group in groups)
-                    table.AddRow([new StyledSpan(group.Name), new StyledSpan(group.MemberCount.ToString(CultureInfo.InvariantCulture)),
-                        .. withMembers ? [new StyledSpan(string.Join(' ', group.Members.Select(member => GroupEventWriter.FormatMember(member, names))))] : Array.Empty<StyledSpan>()]);
-                return table.ToScreen(host.Terminal);
+                var withMembers = parse.GetValue(members);
+                await using var daemon = await context.ConnectAsync(cancellationToken);
+                var groups = await context.WithinTimeoutAsync("reading the groups", daemon.ListGroupsAsync, cancellationToken);
+                var names = withMembers && !context.Json ? await ReadNodeNamesAsync(context, daemon, cancellationToken) : [];
+                context.WriteResult(json => Write(json, groups, withMembers), () =>
+                {
+                    var table = withMembers ? new Table("GROUP", "COUNT", "MEMBERS") : new Table("GROUP", "COUNT");
+                    foreach (var group in groups)
+                        table.AddRow([new StyledSpan(group.Name), new StyledSpan(group.MemberCount.ToString(CultureInfo.InvariantCulture)),
+                            .. withMembers
+                                ?
+                                [
+                                    new StyledSpan(
+                                        string.Join(' ', group.Members.Select(member => GroupEventWriter.FormatMember(member, names)))),
+                                ]
+                                : Array.Empty<StyledSpan>()]);
+                    return table.ToScreen(host.Terminal);
+                });
+                return ExitCode.Ok;
             });
-            return ExitCode.Ok;
-        });
     }
 
     /// <summary>Builds <c>group members</c>.</summary>
     public static Command CreateMembersCommand(CliHost host)
     {
         var group = CreateNameArgument();
-        return new Command("members", "List the members of a group. Exits 4 if the group has no members.") { group }.WithDaemon(host, async (context, parse, cancellationToken) =>
-        {
-            var name = ParseGroupName(parse, group);
-            await using var daemon = await context.ConnectAsync(cancellationToken);
-            var response = await context.WithinTimeoutAsync("reading the group", token => daemon.CallAsync(
-                "Reading the group", call => daemon.RawGroupService.GetGroupAsync(new GetGroupRequest { Group = name }, call), token), cancellationToken);
-            var members = response.Group?.Members ?? [];
-            var names = context.Json ? [] : await ReadNodeNamesAsync(context, daemon, cancellationToken);
-            context.WriteResult(
-                json =>
-                {
-                    json.WriteString("group", name);
-                    json.WriteNumber("view", response.View?.Number ?? 0);
-                    WriteMembers(json, members);
-                },
-                () =>
-                {
-                    var table = new Table("NODE", "PID", "SESSION");
-                    foreach (var member in members)
-                        table.AddRow(
-                            new StyledSpan(names.GetValueOrDefault(member.Node, $"#{member.Node}")),
-                            new StyledSpan(member.Pid > 0 ? member.Pid.ToString(CultureInfo.InvariantCulture) : "remote"),
-                            new StyledSpan(member.Session.ToString(CultureInfo.InvariantCulture)));
-                    return table.ToScreen(host.Terminal);
-                });
-            return ExitCode.Ok;
-        });
+        return new Command("members", "List the members of a group. Exits 4 if the group has no members.") { group }
+            .WithDaemon(host, async (context, parse, cancellationToken) =>
+            {
+                var name = ParseGroupName(parse, group);
+                await using var daemon = await context.ConnectAsync(cancellationToken);
+                var response = await context.WithinTimeoutAsync("reading the group", token => daemon.CallAsync(
+                    "Reading the group", call => daemon.RawGroupService.GetGroupAsync(new GetGroupRequest { Group = name }, call), token),
+                    cancellationToken);
+                var members = response.Group?.Members ?? [];
+                var names = context.Json ? [] : await ReadNodeNamesAsync(context, daemon, cancellationToken);
+                context.WriteResult(
+                    json =>
+                    {
+                        json.WriteString("group", name);
+                        json.WriteNumber("view", response.View?.Number ?? 0);
+                        WriteMembers(json, members);
+                    },
+                    () =>
+                    {
+                        var table = new Table("NODE", "PID", "SESSION");
+                        foreach (var member in members)
+                            table.AddRow(
+                                new StyledSpan(names.GetValueOrDefault(member.Node, $"#{member.Node}")),
+                                new StyledSpan(member.Pid > 0 ? member.Pid.ToString(CultureInfo.InvariantCulture) : "remote"),
+                                new StyledSpan(member.Session.ToString(CultureInfo.InvariantCulture)));
+                        return table.ToScreen(host.Terminal);
+                    });
+                return ExitCode.Ok;
+            });
     }
 
     /// <summary>Builds <c>group watch</c>.</summary>
@@ -74,17 +83,40 @@ internal static class GroupCommands
     {
         var group = CreateNameArgument();
         var count = new Option<long>("--count") { Description = "Exit after this many messages (0: no limit).", HelpName = "N" };
-        var after = new Option<ulong>("--after") { Description = "Resume after this position (the \"resume\" value from an earlier run).", HelpName = "POSITION" };
-        var boot = new Option<string>("--boot") { Description = "The daemon incarnation that the position belongs to (the \"boot\" value from an earlier run). The command fails if the daemon has restarted since then.", HelpName = "BOOT" };
+        var after = new Option<ulong>("--after")
+        {
+            Description = "Resume after this position (the \"resume\" value from an earlier run).",
+            HelpName = "POSITION",
+        };
+        var boot = new Option<string>("--boot")
+        {
+            Description = "The daemon incarnation that the position belongs to (the \"boot\" value from an earlier run). The command fails if the daemon has restarted since then.",
+            HelpName = "BOOT",
+        };
         var payload = RingCommands.CreatePayloadOption();
-        var command = new Command("watch", "Print a group's membership changes and messages in order until interrupted, without joining the group.") { group, count, after, boot, payload };
+        var command = new Command(
+            "watch",
+            "Print a group's membership changes and messages in order until interrupted, without joining the group.")
+            {
+                group,
+                count,
+                after,
+                boot,
+                payload,
+            };
         return command.WithDaemon(host, async (context, parse, cancellationToken) =>
         {
             var name = ParseGroupName(parse, group);
             var limit = OptionValues.RequireInRange(parse, count, 0, long.MaxValue);
             await using var daemon = await context.ConnectAsync(cancellationToken);
             var names = context.Json ? [] : await ReadNodeNamesAsync(context, daemon, cancellationToken);
-            var request = new WatchGroupRequest { Group = name, AfterPosition = parse.GetValue(after), Boot = parse.GetValue(boot) ?? "", Payloads = parse.GetValue(payload) };
+            var request = new WatchGroupRequest
+            {
+                Group = name,
+                AfterPosition = parse.GetValue(after),
+                Boot = parse.GetValue(boot) ?? "",
+                Payloads = parse.GetValue(payload),
+            };
             return await new GroupEventWatcher(context, daemon, limit).RunAsync(request, names, cancellationToken);
         });
     }
@@ -93,14 +125,17 @@ internal static class GroupCommands
     public static Command CreateSendCommand(CliHost host)
     {
         var group = CreateNameArgument();
-        var command = new Command("send", "Join a group, send messages to it and wait for a delivery receipt for each. The payload is read from standard input or generated.") { group };
+        var command = new Command(
+            "send",
+            "Join a group, send messages to it and wait for a delivery receipt for each. The payload is read from standard input or generated.") { group };
         var options = SendOptions.AddTo(command);
         return command.WithDaemon(host, async (context, parse, cancellationToken) =>
         {
             var name = ParseGroupName(parse, group);
             var plan = await options.ReadAsync(host, parse, cancellationToken);
             await using var daemon = await context.ConnectAsync(cancellationToken);
-            await using var joined = await JoinAsync(context, daemon, name, new GroupOptions { WithoutOwnMessages = true, WithoutUpdates = true }, cancellationToken);
+            await using var joined = await JoinAsync(
+                context, daemon, name, new GroupOptions { WithoutOwnMessages = true, WithoutUpdates = true }, cancellationToken);
             return await new MessageSender(context, plan).RunAsync(
                 async (payload, token) =>
                 {
@@ -111,7 +146,8 @@ internal static class GroupCommands
     }
 
     /// <summary>Joins a group within the command's timeout.</summary>
-    public static Task<ProcessGroup> JoinAsync(CommandContext context, MembershipClient daemon, string group, GroupOptions options, CancellationToken cancellationToken) =>
+    public static Task<ProcessGroup> JoinAsync(
+        CommandContext context, MembershipClient daemon, string group, GroupOptions options, CancellationToken cancellationToken) =>
         context.WithinTimeoutAsync("joining the group", async token =>
         {
             try
@@ -121,7 +157,9 @@ internal static class GroupCommands
             catch (MembershipException refused) when (refused is { ErrorCode: { } errorCode, InnerException: null })
             {
                 var detail = refused.Detail.TrimEnd('.');
-                throw new CliException(ErrorCatalogue.GroupJoinRefused, refused, ("group", group), ("detail", errorCode.Length > 0 ? $"{detail} ({errorCode})" : detail));
+                throw new CliException(
+                    ErrorCatalogue.GroupJoinRefused, refused, ("group", group),
+                    ("detail", errorCode.Length > 0 ? $"{detail} ({errorCode})" : detail));
             }
         }, cancellationToken);
 
@@ -131,7 +169,8 @@ internal static class GroupCommands
         try
         {
             var receipt = await pending;
-            return new MulticastReceipt(0, receipt.Counter, receipt.Position.RingId, receipt.Position.Seq, receipt.Position.Index, receipt.DeliveredAtNs, null);
+            return new MulticastReceipt(
+                0, receipt.Counter, receipt.Position.RingId, receipt.Position.Seq, receipt.Position.Index, receipt.DeliveredAtNs, null);
         }
         catch (GroupSendException failed) when (failed.Receipt is { } receipt)
         {
@@ -139,7 +178,8 @@ internal static class GroupCommands
         }
     }
 
-    private static Argument<string> CreateNameArgument() => new("GROUP") { Description = $"The group name: 1 to {NameBytesMax} bytes, without control characters." };
+    private static Argument<string> CreateNameArgument() =>
+        new("GROUP") { Description = $"The group name: 1 to {NameBytesMax} bytes, without control characters." };
 
     private static string ParseGroupName(ParseResult parse, Argument<string> argument)
     {
@@ -150,16 +190,18 @@ internal static class GroupCommands
             : name;
     }
 
-    internal static async Task<Dictionary<uint, string>> ReadNodeNamesAsync(CommandContext context, MembershipClient daemon, CancellationToken cancellationToken) =>
+    internal static async Task<Dictionary<uint, string>> ReadNodeNamesAsync(
+        CommandContext context, MembershipClient daemon, CancellationToken cancellationToken) =>
         (await context.ReadStatusAsync(daemon, cancellationToken)).Nodes.ToDictionary(static node => node.Node, static node => node.Name);
 
-    private static void Write(Utf8JsonWriter json, IReadOnlyList<Group> groups, bool withMembers) => json.WriteObjects("groups", groups, group =>
-    {
-        json.WriteString("name", group.Name);
-        json.WriteNumber("member_count", group.MemberCount);
-        if (withMembers)
-            WriteMembers(json, group.Members);
-    });
+    private static void Write(Utf8JsonWriter json, IReadOnlyList<Group> groups, bool withMembers) =>
+        json.WriteObjects("groups", groups, group =>
+        {
+            json.WriteString("name", group.Name);
+            json.WriteNumber("member_count", group.MemberCount);
+            if (withMembers)
+                WriteMembers(json, group.Members);
+        });
 
     private static void WriteMembers(Utf8JsonWriter json, IEnumerable<GroupMember> members) =>
         json.WriteObjects("members", members, member => GroupEventWriter.WriteMemberProperties(json, member));

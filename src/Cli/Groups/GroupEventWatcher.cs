@@ -21,7 +21,9 @@ internal sealed class GroupEventWatcher(CommandContext context, MembershipClient
     {
         await using var stream = new WatchStream<WatchGroupResponse>(
             context, "waiting for the watch to begin",
-            token => daemon.StreamAsync("Watching the group", cancel => daemon.RawGroupService.WatchGroup(request, cancellationToken: cancel), token), cancellationToken);
+            token => daemon.StreamAsync(
+                "Watching the group", cancel => daemon.RawGroupService.WatchGroup(request, cancellationToken: cancel), token),
+            cancellationToken);
         using var lines = new OutputLineBuffer(context.Host.OutputStream);
         var writer = new GroupEventWriter(lines, context.Json, request.Group, names) { IncludesPayload = request.Payloads };
         _position = request.AfterPosition;
@@ -32,7 +34,8 @@ internal sealed class GroupEventWatcher(CommandContext context, MembershipClient
         }
         catch (CliException ended) when (ended.InnerException is MembershipException { ErrorCode: SlowWatcherErrorCode } cut)
         {
-            var error = ReportDisconnect(writer, new Cut { Resume = _position, Reason = cut.Detail }); // The daemon's disconnect notice did not arrive, so build one here.
+            // The daemon's disconnect notice did not arrive, so build one here.
+            var error = ReportDisconnect(writer, new Cut { Resume = _position, Reason = cut.Detail });
             await lines.FlushAsync(CancellationToken.None);
             throw error;
         }
@@ -41,7 +44,8 @@ internal sealed class GroupEventWatcher(CommandContext context, MembershipClient
     // Prints the events of one response. Returns true when the message count is reached.
     private bool Write(GroupEventWriter writer, WatchGroupResponse response, WatchGroupRequest request)
     {
-        if (_incarnation is null && response.Boot.Length == 0 && request.AfterPosition > 0) // An older daemon cannot resume and would silently skip events.
+        // An older daemon cannot resume and would silently skip events.
+        if (_incarnation is null && response.Boot.Length == 0 && request.AfterPosition > 0)
             throw new CliException(ErrorCatalogue.Unsupported, ("detail", "resuming a group watch after a position"));
         if (_incarnation is null || response.Boot.Length > 0)
             _incarnation = response.Boot;
@@ -56,14 +60,17 @@ internal sealed class GroupEventWatcher(CommandContext context, MembershipClient
                     writer.WriteMembership(item.Membership, item.TNs);
                     break;
                 case GroupEvent.EventOneofCase.Message:
-                    writer.WriteMessage(item.Message, digestIndex < response.Sha256.Count ? response.Sha256[digestIndex++].Span : [], item.TNs);
+                    writer.WriteMessage(
+                        item.Message, digestIndex < response.Sha256.Count ? response.Sha256[digestIndex++].Span : [], item.TNs);
                     if (++_messageCount == count)
                         return true;
                     break;
                 case GroupEvent.EventOneofCase.Cut:
                     throw ReportDisconnect(writer, item.Cut);
                 default:
-                    throw new CliException(ErrorCatalogue.InvalidResponse, ("socket", context.Socket), ("detail", $"a group event of unknown type {item.EventCase}"));
+                    throw new CliException(
+                        ErrorCatalogue.InvalidResponse, ("socket", context.Socket),
+                        ("detail", $"a group event of unknown type {item.EventCase}"));
             }
         }
         return false;
@@ -72,6 +79,8 @@ internal sealed class GroupEventWatcher(CommandContext context, MembershipClient
     private CliException ReportDisconnect(GroupEventWriter writer, Cut cut)
     {
         writer.WriteDisconnect(cut, _incarnation ?? "");
-        return new CliException(ErrorCatalogue.GroupReaderDisconnected, ("detail", cut.Reason), ("from", $" with --after {cut.Resume}{(_incarnation is { Length: > 0 } ? $" --boot {_incarnation}" : "")}"));
+        return new CliException(
+            ErrorCatalogue.GroupReaderDisconnected, ("detail", cut.Reason),
+            ("from", $" with --after {cut.Resume}{(_incarnation is { Length: > 0 } ? $" --boot {_incarnation}" : "")}"));
     }
 }

@@ -10,7 +10,8 @@ namespace Membership.Cli.Groups;
 /// <param name="json">Whether to write JSON instead of text.</param>
 /// <param name="group">The name of the watched group.</param>
 /// <param name="names">Node names by id, used in text output.</param>
-internal sealed class GroupEventWriter(OutputLineBuffer lines, bool json, string group, IReadOnlyDictionary<uint, string> names) : EventLineWriter(lines, json)
+internal sealed class GroupEventWriter(OutputLineBuffer lines, bool json, string group, IReadOnlyDictionary<uint, string> names)
+    : EventLineWriter(lines, json)
 {
     private string _ringId = "";
 
@@ -21,7 +22,8 @@ internal sealed class GroupEventWriter(OutputLineBuffer lines, bool json, string
         {
             var joined = membership.Joined.Count > 0 ? $", joined {FormatMembers(membership.Joined)}" : "";
             var left = membership.Left.Count > 0 ? $", left {FormatMembers(membership.Left)}" : "";
-            Lines.AddTextLine($"-- {membership.View?.Number} {EnumNames.Format(membership.Reason)}: members {FormatMembers(membership.Members)}{joined}{left}");
+            Lines.AddTextLine(
+                $"-- {membership.View?.Number} {EnumNames.Format(membership.Reason)}: members {FormatMembers(membership.Members)}{joined}{left}");
             return;
         }
         var line = Lines.BeginJsonEvent("membership");
@@ -46,7 +48,8 @@ internal sealed class GroupEventWriter(OutputLineBuffer lines, bool json, string
         var sender = message.Sender ?? new GroupMember();
         if (!IsJson)
         {
-            Lines.AddTextLine($"{message.Seq}.{message.Index}  {FormatMember(sender, names)} #{message.Counter}  {EnumNames.Format(message.Level)}  {size} B  sha256 {Convert.ToHexStringLower(sha)}{FormatPayload(message.Payload)}");
+            Lines.AddTextLine(
+                $"{message.Seq}.{message.Index}  {FormatMember(sender, names)} #{message.Counter}  {EnumNames.Format(message.Level)}  {size} B  sha256 {Convert.ToHexStringLower(sha)}{FormatPayload(message.Payload)}");
             return;
         }
         var line = Lines.BeginJsonEvent("message");
@@ -82,5 +85,6 @@ internal sealed class GroupEventWriter(OutputLineBuffer lines, bool json, string
         json.WriteNumber("session", member.Session);
     }
 
-    private string FormatMembers(RepeatedField<GroupMember> members) => members.Count == 0 ? "none" : string.Join(' ', members.Select(member => FormatMember(member, names)));
+    private string FormatMembers(RepeatedField<GroupMember> members) =>
+        members.Count == 0 ? "none" : string.Join(' ', members.Select(member => FormatMember(member, names)));
 }

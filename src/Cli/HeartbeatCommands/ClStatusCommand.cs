@@ -84,7 +84,8 @@ internal static class ClStatusCommand
         }
     }
 
-    private static async Task<(GetStatusResponse Status, ResourceTable Resources)> ReadAsync(CommandContext context, CancellationToken cancellationToken) =>
+    private static async Task<(GetStatusResponse Status, ResourceTable Resources)> ReadAsync(
+        CommandContext context, CancellationToken cancellationToken) =>
         await context.WithinTimeoutAsync("reading the status", async token =>
         {
             await using var daemon = await context.ConnectAsync(token);
@@ -96,5 +97,6 @@ internal static class ClStatusCommand
     /// <param name="OptionString">The accepted options, as a getopt option string.</param>
     /// <param name="RequiredArgumentCount">The number of required positional arguments. Extra arguments are ignored.</param>
     /// <param name="Execute">Writes the output and returns the exit code.</param>
-    private sealed record SubCommand(string Name, string OptionString, int RequiredArgumentCount, Func<ClStatusQueries, IReadOnlyList<string>, int> Execute);
+    private sealed record SubCommand(
+        string Name, string OptionString, int RequiredArgumentCount, Func<ClStatusQueries, IReadOnlyList<string>, int> Execute);
 }

@@ -1,6 +1,9 @@
 namespace Membership.Cli.HeartbeatCommands;
 
-/// <summary>The arguments of a <c>cl_status</c> sub-command, parsed as getopt does. Single-letter options may appear anywhere and may be combined after one dash. A value is either attached or the next argument.</summary>
+/// <summary>
+/// The arguments of a <c>cl_status</c> sub-command, parsed as getopt does. Single-letter options may appear anywhere and may be combined
+/// after one dash. A value is either attached or the next argument.
+/// </summary>
 /// <param name="OptionLetters">The option letters that were given.</param>
 /// <param name="Value">The value of the only option that takes one, or null.</param>
 /// <param name="Operands">The positional arguments.</param>

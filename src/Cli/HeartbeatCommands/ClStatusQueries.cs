@@ -2,8 +2,12 @@ using Membership.V1;
 
 namespace Membership.Cli.HeartbeatCommands;
 
-/// <summary>Prints the output of each <c>cl_status</c> sub-command from the daemon's status. Scripts parse the default output; -m selects human-readable output.</summary>
-internal sealed class ClStatusQueries(GetStatusResponse status, ResourceTable resources, ClStatusOptions options, TextWriter output, TextWriter error)
+/// <summary>
+/// Prints the output of each <c>cl_status</c> sub-command from the daemon's status. Scripts parse the default output; -m selects
+/// human-readable output.
+/// </summary>
+internal sealed class ClStatusQueries(
+    GetStatusResponse status, ResourceTable resources, ClStatusOptions options, TextWriter output, TextWriter error)
 {
     private bool IsHumanReadable => options.OptionLetters.Contains('m');
 
@@ -42,7 +46,8 @@ internal sealed class ClStatusQueries(GetStatusResponse status, ResourceTable re
 
     public int PrintNodeType(string name) => WithNode(name, _ => Print("normal", $"The node {name}'s type: normal"));
 
-    public int PrintNodeWeight(string name) => WithNode(name, node => Print($"{node.Votes}", $"The weight of the cluster node {name} is {node.Votes}"));
+    public int PrintNodeWeight(string name) =>
+        WithNode(name, node => Print($"{node.Votes}", $"The weight of the cluster node {name} is {node.Votes}"));
 
     public int PrintNodeSite(string name) => WithNode(name, _ => Print("", $"The site of the cluster node {name} is "));
 
@@ -64,10 +69,14 @@ internal sealed class ClStatusQueries(GetStatusResponse status, ResourceTable re
             Print(FormatState(isUp), $"The node {name}'s heartbeat link {link} is {FormatState(isUp)}");
             return isUp ? ClStatusExitCode.Success : ClStatusExitCode.FalseOrUnreachable;
         }
-        return ReportError("Cannot get heartbeat link status", $"{name} has no link {Escape.ForTerminal(link)}; see cl_status listhblinks {name}", ClStatusExitCode.Unknown);
+        return ReportError(
+            "Cannot get heartbeat link status", $"{name} has no link {Escape.ForTerminal(link)}; see cl_status listhblinks {name}",
+            ClStatusExitCode.Unknown);
     });
 
-    /// <summary>Prints the status of a heartbeat API client. The result is always "offline", because such clients do not exist here.</summary>
+    /// <summary>
+    /// Prints the status of a heartbeat API client. The result is always "offline", because such clients do not exist here.
+    /// </summary>
     public int PrintClientStatus()
     {
         output.WriteLine("offline");
@@ -94,7 +103,9 @@ internal sealed class ClStatusQueries(GetStatusResponse status, ResourceTable re
             _ => null,
         };
         return value is null
-            ? ReportError($"Cannot get parameter {Escape.ForTerminal(name)}'s value", "the parameter is not supported; use mbr config show to see the cluster's settings", ClStatusExitCode.FalseOrUnreachable)
+            ? ReportError(
+                $"Cannot get parameter {Escape.ForTerminal(name)}'s value",
+                "the parameter is not supported; use mbr config show to see the cluster's settings", ClStatusExitCode.FalseOrUnreachable)
             : Print(value, $"Heartbeat parameter {name}'s value: {value}");
     }
 

@@ -2,7 +2,10 @@ using Membership.Client;
 
 namespace Membership.Cli.HeartbeatCommands;
 
-/// <summary>Emulates heartbeat's <c>hb_standby</c> and <c>hb_takeover</c>, which move resource groups away from or to this node. Neither waits for the moves to complete.</summary>
+/// <summary>
+/// Emulates heartbeat's <c>hb_standby</c> and <c>hb_takeover</c>, which move resource groups away from or to this node. Neither waits for
+/// the moves to complete.
+/// </summary>
 internal static class HeartbeatStandbyCommands
 {
     private static readonly string[] GroupCategories = ["all", "foreign", "local", "failback"];
@@ -18,12 +21,14 @@ internal static class HeartbeatStandbyCommands
         foreach (var group in mover.GetGroups(kind).Where(group => group.Root.Wanted == mover.LocalNodeId))
             await mover.MoveToOtherNodeAsync(group, cancellationToken);
         mover.ThrowIfAnyNotMoved();
-        await context.Host.Error.WriteLineAsync($"Going standby [{kind}].");   // On a terminal, heartbeat also writes this to standard error.
+        // On a terminal, heartbeat also writes this to standard error.
+        await context.Host.Error.WriteLineAsync($"Going standby [{kind}].");
         return ExitCode.Ok;
     }
 
     /// <summary>Runs <c>hb_takeover</c>: moves the groups in the requested category to this node.</summary>
-    public static async Task<int> TakeOverAsync(CommandContext context, IReadOnlyList<string> arguments, CancellationToken cancellationToken)
+    public static async Task<int> TakeOverAsync(
+        CommandContext context, IReadOnlyList<string> arguments, CancellationToken cancellationToken)
     {
         if (ParseGroupCategory(context, arguments) is not { } requestedKind)
             return ExitCode.Failed;
@@ -34,7 +39,8 @@ internal static class HeartbeatStandbyCommands
         {
             if (group.Root.Wanted != mover.LocalNodeId)
                 await mover.MoveToLocalNodeAsync(group, cancellationToken);
-            else if (group.IsFirstPreference(mover.LocalNodeId) && group.Root.MovedTo != 0 && ResourceConvergence.HasReachedTarget(group.Root))
+            else if (group.IsFirstPreference(mover.LocalNodeId) && group.Root.MovedTo != 0
+                && ResourceConvergence.HasReachedTarget(group.Root))
                 await mover.ClearManualMoveAsync(group, cancellationToken);
         }
         mover.ThrowIfAnyNotMoved();

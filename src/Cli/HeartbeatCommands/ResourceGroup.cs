@@ -32,7 +32,8 @@ internal sealed record ResourceGroup(ResourceStatus Root, IReadOnlyList<Resource
         if (groups.Count == 0)
             return "none";
         var groupsOnNode = groups.Where(group => group.Root.Owner == node || group.Root.Wanted == node).ToList();
-        if (!table.Quorate || groupsOnNode.SelectMany(static group => group.Members).Any(static resource => !ResourceConvergence.IsSettled(resource)))
+        if (!table.Quorate
+            || groupsOnNode.SelectMany(static group => group.Members).Any(static resource => !ResourceConvergence.IsSettled(resource)))
             return "transition";   // Without quorum the table is stale: this node's resources are stopping or have stopped.
         groupsOnNode.RemoveAll(group => group.Root.Owner != node);
         if (groupsOnNode.Count == 0)

@@ -19,16 +19,22 @@ internal static class BashCompletion
                     case $place/${COMP_WORDS[i]} in
 
             """);
-        text.Append("            ").AppendJoin('|', commandPaths.Where(static entry => entry.CommandPath.Length > 0).Select(static entry => entry.CommandPath)).Append("""
-            ) place=$place/${COMP_WORDS[i]} ;;
-                    esac
-                done
-                case $place:$prev in
+        text.Append("            ")
+            .AppendJoin('|', commandPaths.Where(static entry => entry.CommandPath.Length > 0).Select(static entry => entry.CommandPath))
+            .Append("""
+                ) place=$place/${COMP_WORDS[i]} ;;
+                        esac
+                    done
+                    case $place:$prev in
 
-            """);
+                """);
         foreach (var entry in commandPaths)
             foreach (var option in entry.Options.Where(static option => option.ValueName is not null))
-                text.Append("        ").Append(FormatCasePattern(entry, option)).Append(") ").Append(FormatValueCompletion(option)).Append(" return ;;\n");
+                text.Append("        ")
+                    .Append(FormatCasePattern(entry, option))
+                    .Append(") ")
+                    .Append(FormatValueCompletion(option))
+                    .Append(" return ;;\n");
         text.Append("""
                 esac
                 local commands= options= files=

@@ -27,7 +27,12 @@ internal sealed record OptionDescriptor(
 /// <param name="Arguments">The positional arguments, in order.</param>
 /// <param name="Subcommands">The subcommands, in the order of the help output.</param>
 internal sealed record CommandDescriptor(
-    string Path, string Description, bool HasAction, IReadOnlyList<OptionDescriptor> Options, IReadOnlyList<OptionDescriptor> Arguments, IReadOnlyList<CommandDescriptor> Subcommands)
+    string Path,
+    string Description,
+    bool HasAction,
+    IReadOnlyList<OptionDescriptor> Options,
+    IReadOnlyList<OptionDescriptor> Arguments,
+    IReadOnlyList<CommandDescriptor> Subcommands)
 {
     /// <summary>The command's own name, which is the last word of its path.</summary>
     public string Name => Path[(Path.LastIndexOf(' ') + 1)..];
@@ -36,7 +41,8 @@ internal sealed record CommandDescriptor(
     public static CommandDescriptor From(RootCommand root) => From(root, "");
 
     /// <summary>Enumerates this command and all its descendants.</summary>
-    public IEnumerable<CommandDescriptor> SelfAndDescendants() => Subcommands.SelectMany(static command => command.SelfAndDescendants()).Prepend(this);
+    public IEnumerable<CommandDescriptor> SelfAndDescendants() =>
+        Subcommands.SelectMany(static command => command.SelfAndDescendants()).Prepend(this);
 
     private static CommandDescriptor From(Command command, string path) => new(
         path,
@@ -44,7 +50,10 @@ internal sealed record CommandDescriptor(
         command.Action is not null,
         [.. command.Options.Where(static option => !option.Hidden).Select(From)],
         [.. command.Arguments.Where(static argument => !argument.Hidden).Select(From)],
-        [.. command.Subcommands.Where(static child => !child.Hidden).Select(child => From(child, path.Length == 0 ? child.Name : $"{path} {child.Name}"))]);
+        [
+            .. command.Subcommands.Where(static child => !child.Hidden)
+                .Select(child => From(child, path.Length == 0 ? child.Name : $"{path} {child.Name}")),
+        ]);
 
     private static OptionDescriptor From(Option option)
     {
@@ -59,7 +68,9 @@ internal sealed record CommandDescriptor(
     }
 
     private static OptionDescriptor From(Argument argument) =>
-        new(argument.HelpName ?? argument.Name, [], argument.Description ?? "", argument.HelpName ?? argument.Name, GetChoices(argument), argument.Arity.MinimumNumberOfValues > 0);
+        new(
+            argument.HelpName ?? argument.Name, [], argument.Description ?? "", argument.HelpName ?? argument.Name, GetChoices(argument),
+            argument.Arity.MinimumNumberOfValues > 0);
 
     private static string[] GetChoices(Symbol symbol) =>
         [.. symbol.GetCompletions(CompletionContext.Empty).Select(static item => item.Label).Where(static label => !label.StartsWith('-'))];

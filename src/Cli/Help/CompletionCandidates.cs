@@ -7,20 +7,27 @@ namespace Membership.Cli.Help;
 /// <param name="TakesFile">Whether a positional argument is a file path.</param>
 /// <param name="Options">The options of the command.</param>
 internal sealed record CompletionCandidates(
-    string CommandPath, IReadOnlyList<(string Word, string Description)> Commands, IReadOnlyList<string> Values, bool TakesFile, IReadOnlyList<OptionDescriptor> Options)
+    string CommandPath,
+    IReadOnlyList<(string Word, string Description)> Commands,
+    IReadOnlyList<string> Values,
+    bool TakesFile,
+    IReadOnlyList<OptionDescriptor> Options)
 {
     private static readonly OptionDescriptor Help = new("--help", ["-h"], "Show help.", null, [], false);
 
     /// <summary>Returns the completion candidates for every command in the tree.</summary>
-    public static IReadOnlyList<CompletionCandidates> ForAllCommands(CommandDescriptor root) => [.. root.SelfAndDescendants().Select(static command => new CompletionCandidates(
-        ToCommandPath(command.Path),
-        [.. command.Subcommands.Select(static child => (child.Name, FirstSentence(child.Description)))],
-        [.. command.Arguments.SelectMany(static argument => argument.Choices)],
-        command.Arguments.Any(static argument => argument.TakesFile && argument.Choices.Count == 0),
-        [.. command.Options.Where(static option => option.Name != Help.Name), Help]))];
+    public static IReadOnlyList<CompletionCandidates> ForAllCommands(CommandDescriptor root) =>
+        [.. root.SelfAndDescendants().Select(static command => new CompletionCandidates(
+            ToCommandPath(command.Path),
+            [.. command.Subcommands.Select(static child => (child.Name, FirstSentence(child.Description)))],
+            [.. command.Arguments.SelectMany(static argument => argument.Choices)],
+            command.Arguments.Any(static argument => argument.TakesFile && argument.Choices.Count == 0),
+            [.. command.Options.Where(static option => option.Name != Help.Name), Help]))];
 
     /// <summary>The names and aliases of all options.</summary>
-    public IEnumerable<string> OptionNames => Options.SelectMany(static option => option.Aliases.Prepend(option.Name)).Where(static name => name != "-?" && !name.StartsWith('/'));
+    public IEnumerable<string> OptionNames =>
+        Options.SelectMany(static option => option.Aliases.Prepend(option.Name))
+            .Where(static name => name != "-?" && !name.StartsWith('/'));
 
     /// <summary>Returns the first sentence of a text, without its period.</summary>
     public static string FirstSentence(string text) =>

@@ -19,7 +19,8 @@ internal static class CompletionCommand
     {
         var shell = new Argument<string>("SHELL") { Description = "bash, zsh or fish." };
         shell.AcceptOnlyFromAmong([.. RenderersByShell.Keys.Order(StringComparer.Ordinal)]);
-        var command = new Command("completion", "Print a shell completion script. For bash, load it with: source <(mbr completion bash).") { shell };
+        var command =
+            new Command("completion", "Print a shell completion script. For bash, load it with: source <(mbr completion bash).") { shell };
         command.SetAction(parse =>
         {
             host.Out.Write(RenderersByShell[parse.GetRequiredValue(shell)](CommandDescriptor.From(buildCommandTree(host))));

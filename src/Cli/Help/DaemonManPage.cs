@@ -1,6 +1,9 @@
 namespace Membership.Cli.Help;
 
-/// <summary>Generates the membershipd(8) manual page. mbr does not include the daemon, so the options are duplicated here. A test compares them with <c>membershipd --help</c>.</summary>
+/// <summary>
+/// Generates the membershipd(8) manual page. mbr does not include the daemon, so the options are duplicated here. A test compares them with
+/// <c>membershipd --help</c>.
+/// </summary>
 internal static class DaemonManPage
 {
     /// <summary>Every daemon option with its value placeholder and description.</summary>
@@ -9,9 +12,11 @@ internal static class DaemonManPage
         ("--config", "FILE", "The configuration file, identical on all nodes (default /etc/membership/membership.yaml)."),
         ("--node", "NAME", "The name of this node in the configuration (default: matched by host name, then by address)."),
         ("--state-dir", "DIR", "The directory for state that persists across restarts (default /var/lib/membership)."),
-        ("--keeper-dir", "DIR", "The runtime directory of this node's keeper, the privileged resource executor (default /run/membership-keeper under a service manager, otherwise keeper/ in the state directory)."),
+        ("--keeper-dir", "DIR",
+            "The runtime directory of this node's keeper, the privileged resource executor (default /run/membership-keeper under a service manager, otherwise keeper/ in the state directory)."),
         ("--socket", "PATH", "The Unix socket for clients (default: api.socket in the configuration, otherwise /run/membership/api.sock)."),
-        ("--page", "HOST:PORT", "The HTTP listen address for /metrics, /livez, /readyz and /healthz (default: api.page in the configuration, otherwise disabled)."),
+        ("--page", "HOST:PORT",
+            "The HTTP listen address for /metrics, /livez, /readyz and /healthz (default: api.page in the configuration, otherwise disabled)."),
         ("--log-format", "FORMAT", "text, json or systemd (default: systemd under a service manager, otherwise text)."),
         ("--log-level", "LEVEL", "error, warning, information, debug or trace (default information)."),
         ("--accept-new-identity", "", "Start as a new node if both copies of a state file are unreadable."),
@@ -33,15 +38,17 @@ internal static class DaemonManPage
             .AddSynopsis("membershipd", ["--config FILE", "--node NAME", "[OPTIONS]"])
             .AddSynopsis("membershipd", ["--check-config [FILE]", "[--node NAME]", "[--effective]", "[--json]"]);
         page.AddSection("DESCRIPTION")
-            .AddText("One membershipd runs on every node of a cluster. The daemons agree on membership, quorum and a total order of messages. " +
-                "Clients and mbr(1) connect through its Unix socket. On SIGTERM or SIGINT the daemon leaves the cluster cleanly. After SIGINT, or when systemd stops the unit without restarting it, other nodes take over its resources. Otherwise the resources keep running until the next daemon adopts them. SIGHUP reloads the key file.")
+            .AddText(
+                "One membershipd runs on every node of a cluster. The daemons agree on membership, quorum and a total order of messages. " +
+                    "Clients and mbr(1) connect through its Unix socket. On SIGTERM or SIGINT the daemon leaves the cluster cleanly. After SIGINT, or when systemd stops the unit without restarting it, other nodes take over its resources. Otherwise the resources keep running until the next daemon adopts them. SIGHUP reloads the key file.")
             .AddParagraph("The daemon reports readiness to the service manager (sd_notify) and in its log.");
         page.AddSection("OPTIONS");
         foreach (var (name, value, description) in Options)
             page.AddTerm(name, value, description);
         ManPages.AddTerms(page, "EXIT STATUS",
         [
-            ("0", "Clean shutdown."), ("64", "Invalid command line."), ("65", "The state directory is corrupt or belongs to another node or process."),
+            ("0", "Clean shutdown."), ("64", "Invalid command line."),
+            ("65", "The state directory is corrupt or belongs to another node or process."),
             ("70", "Internal error."), ("74", "I/O error on a file, socket or disk."), ("78", "Invalid configuration or key file."),
         ]);
         ManPages.AddTerms(page, "FILES",

@@ -3,7 +3,10 @@ using System.Text.RegularExpressions;
 
 namespace Membership.Cli.Help;
 
-/// <summary>One table row from the operator documentation embedded in <c>mbr</c>. It lets <c>mbr explain</c> describe log events and problems exactly as the documentation does.</summary>
+/// <summary>
+/// One table row from the operator documentation embedded in <c>mbr</c>. It lets <c>mbr explain</c> describe log events and problems
+/// exactly as the documentation does.
+/// </summary>
 /// <param name="Names">The log event numbers or the problem kind that the row describes.</param>
 /// <param name="Level">The severity of the event or problem.</param>
 /// <param name="Meaning">The description of the event or problem.</param>
@@ -25,7 +28,9 @@ internal sealed partial record DocumentationEntry(IReadOnlyList<string> Names, s
         foreach (var line in markdown.Split('\n').Where(static line => line.StartsWith("| ", StringComparison.Ordinal)))
         {
             string[] cells = [.. CellSeparatorPattern().Split(line.Trim().Trim('|')).Select(ToPlainText)];
-            if (cells.Length == ColumnCount && cells[0].Split(", ") is var names && names.All(static name => NamePattern().IsMatch(name)) && cells[1] != "level") rows.Add(new DocumentationEntry(names, cells[1], cells[2], cells[3]));
+            if (cells.Length == ColumnCount && cells[0].Split(", ") is var names && names.All(static name => NamePattern().IsMatch(name))
+                && cells[1] != "level")
+                rows.Add(new DocumentationEntry(names, cells[1], cells[2], cells[3]));
         }
         return rows;
     }
@@ -39,7 +44,11 @@ internal sealed partial record DocumentationEntry(IReadOnlyList<string> Names, s
     }
 
     // Strips HTML anchors and backticks, and replaces each link with its text and the path of its target.
-    private static string ToPlainText(string cell) => LinkPattern().Replace(MarkupPattern().Replace(cell, ""), "$1 (docs/operating/$2)").Replace("\\|", "|", StringComparison.Ordinal).Trim();
+    private static string ToPlainText(string cell) =>
+        LinkPattern()
+            .Replace(MarkupPattern().Replace(cell, ""), "$1 (docs/operating/$2)")
+            .Replace("\\|", "|", StringComparison.Ordinal)
+            .Trim();
 
     [GeneratedRegex(@"(?<!\\)\|")]
     private static partial Regex CellSeparatorPattern();

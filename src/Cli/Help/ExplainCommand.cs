@@ -9,10 +9,19 @@ internal static class ExplainCommand
     /// <summary>Builds <c>mbr explain</c>.</summary>
     public static Command Create(CliHost host)
     {
-        var code = new Argument<string?>("CODE") { Description = "An error code (MB1203), a log event number (1014) or a problem ID (node-lost:n3).", Arity = ArgumentArity.ZeroOrOne, HelpName = "CODE" };
-        code.CompletionSources.Add(static _ => ErrorCatalogue.All.Select(static entry => entry.Code).Concat(DocumentationEntry.Problems.SelectMany(static row => row.Names)).Select(static key => new System.CommandLine.Completions.CompletionItem(key)));
+        var code = new Argument<string?>("CODE")
+        {
+            Description = "An error code (MB1203), a log event number (1014) or a problem ID (node-lost:n3).",
+            Arity = ArgumentArity.ZeroOrOne,
+            HelpName = "CODE",
+        };
+        code.CompletionSources.Add(static _ =>
+            ErrorCatalogue.All.Select(static entry => entry.Code)
+                .Concat(DocumentationEntry.Problems.SelectMany(static row => row.Names))
+                .Select(static key => new System.CommandLine.Completions.CompletionItem(key)));
         var json = new Option<bool>("--json") { Description = "Write JSON instead of text." };
-        var command = new Command("explain", "Explain an error code, log event or problem, and how to fix it. Without a code, list all errors.") { code, json };
+        var command = new Command(
+            "explain", "Explain an error code, log event or problem, and how to fix it. Without a code, list all errors.") { code, json };
         command.SetAction(parse =>
         {
             if (parse.GetValue(code) is { } query) Explain(host, query, parse.GetValue(json));
@@ -26,16 +35,21 @@ internal static class ExplainCommand
     private static void Explain(CliHost host, string query, bool isJson)
     {
         var key = query.Trim('[', ']');
-        var error = ErrorCatalogue.All.FirstOrDefault(entry => entry.Code.Equals(key, StringComparison.OrdinalIgnoreCase) || entry.Code == $"MB{key}");
+        var error = ErrorCatalogue.All.FirstOrDefault(
+            entry => entry.Code.Equals(key, StringComparison.OrdinalIgnoreCase) || entry.Code == $"MB{key}");
         var logEvent = Find(DocumentationEntry.LogEvents, key);
         if (isJson && logEvent is not null && error is not null)
             host.Out.WriteLine(JsonText.FormatObject(json => WriteErrorAndEvent(json, error, key, logEvent)));
         else if (logEvent is not null)
-            PrintEntry("event", key, logEvent, error is null ? "" : $"\n  (for the unrelated error {error.Code}, run: mbr explain {error.Code})");
+            PrintEntry(
+                "event", key, logEvent, error is null ? "" : $"\n  (for the unrelated error {error.Code}, run: mbr explain {error.Code})");
         else if (Find(DocumentationEntry.Problems, key.Split(':')[0]) is { } problem)
             PrintEntry("problem", key.Split(':')[0], problem, "");
         else if (error is not null)
-            host.Out.WriteLine(isJson ? JsonText.FormatObject(json => WriteError(json, error)) : $"{error.Code} {error.Message}\n  exit code: {error.ExitCode} ({ExitCode.Describe(error.ExitCode)})\n  cause: {error.Cause}\n  fix: {error.Fix}");
+            host.Out.WriteLine(
+                isJson
+                    ? JsonText.FormatObject(json => WriteError(json, error))
+                    : $"{error.Code} {error.Message}\n  exit code: {error.ExitCode} ({ExitCode.Describe(error.ExitCode)})\n  cause: {error.Cause}\n  fix: {error.Fix}");
         else
             throw new CliException(ErrorCatalogue.UnknownErrorCode, ("code", query));
 
@@ -50,22 +64,29 @@ internal static class ExplainCommand
             : $"{kind} {name}: {row.Meaning}\n  level: {row.Level}{(row.Fix.Length > 0 ? $"\n  fix: {row.Fix}" : "")}{suffix}");
     }
 
-    private static DocumentationEntry? Find(IReadOnlyList<DocumentationEntry> rows, string name) => rows.FirstOrDefault(row => row.Names.Contains(name));
+    private static DocumentationEntry? Find(IReadOnlyList<DocumentationEntry> rows, string name) =>
+        rows.FirstOrDefault(row => row.Names.Contains(name));
 
     private static void ListErrors(CliHost host, bool isJson)
     {
         if (isJson)
         {
-            host.Out.WriteLine(JsonText.FormatObject(static json => json.WriteObjects("errors", ErrorCatalogue.All, entry => WriteError(json, entry))));
+            host.Out.WriteLine(
+                JsonText.FormatObject(static json => json.WriteObjects("errors", ErrorCatalogue.All, entry => WriteError(json, entry))));
             return;
         }
         var table = new Table("CODE", "EXIT", "SENTENCE");
         foreach (var entry in ErrorCatalogue.All)
-            table.AddRow(new StyledSpan(entry.Code), new StyledSpan(entry.ExitCode.ToString(System.Globalization.CultureInfo.InvariantCulture)), new StyledSpan(entry.Message));
+            table.AddRow(
+                new StyledSpan(entry.Code), new StyledSpan(entry.ExitCode.ToString(System.Globalization.CultureInfo.InvariantCulture)),
+                new StyledSpan(entry.Message));
         table.ToScreen(host.Terminal with { Width = Terminal.UnlimitedWidth }).WriteTo(host.Out); // Never drop the message column.
     }
 
-    /// <summary>Writes the JSON for a number that is both an error code and a log event. Scripts rely on the error's fields, so the event uses separate ones.</summary>
+    /// <summary>
+    /// Writes the JSON for a number that is both an error code and a log event. Scripts rely on the error's fields, so the event uses
+    /// separate ones.
+    /// </summary>
     private static void WriteErrorAndEvent(Utf8JsonWriter json, ErrorEntry error, string number, DocumentationEntry logEvent)
     {
         WriteError(json, error);

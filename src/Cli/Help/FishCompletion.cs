@@ -18,16 +18,17 @@ internal static class FishCompletion
                     switch "$place/$word"
                         case 
             """);
-        text.AppendJoin(' ', commandPaths.Where(static entry => entry.CommandPath.Length > 0).Select(static entry => entry.CommandPath)).Append("""
+        text.AppendJoin(' ', commandPaths.Where(static entry => entry.CommandPath.Length > 0).Select(static entry => entry.CommandPath))
+            .Append("""
 
-                            set place "$place/$word"
+                                set place "$place/$word"
+                        end
                     end
+                    test "$place" = "$argv[1]"
                 end
-                test "$place" = "$argv[1]"
-            end
-            complete -c mbr -f
+                complete -c mbr -f
 
-            """);
+                """);
         foreach (var entry in commandPaths)
         {
             var rulePrefix = $"complete -c mbr -n '__mbr_at \"{entry.CommandPath}\"'";
@@ -44,8 +45,9 @@ internal static class FishCompletion
         return text.ToString();
     }
 
-    private static string FormatOptionNames(OptionDescriptor option) => string.Concat(option.Aliases.Prepend(option.Name).Select(static name =>
-        name.StartsWith("--", StringComparison.Ordinal) ? $" -l {name[2..]}" : name is ['-', not '?'] ? $" -s {name[1..]}" : ""));
+    private static string FormatOptionNames(OptionDescriptor option) =>
+        string.Concat(option.Aliases.Prepend(option.Name).Select(static name =>
+            name.StartsWith("--", StringComparison.Ordinal) ? $" -l {name[2..]}" : name is ['-', not '?'] ? $" -s {name[1..]}" : ""));
 
     private static string FormatValueCompletion(OptionDescriptor option) => option switch
     {

@@ -10,9 +10,20 @@ internal static class ManCommand
     /// <param name="buildCommandTree">Builds the complete command tree.</param>
     public static Command Create(CliHost host, Func<CliHost, RootCommand> buildCommandTree)
     {
-        var page = new Argument<string?>("PAGE") { Description = "For example mbr, mbr-status or membershipd (default mbr).", Arity = ArgumentArity.ZeroOrOne };
-        var output = new Option<string?>("--out") { Description = "Write all pages to this directory, creating it if needed.", HelpName = "DIR" };
-        var command = new Command("man", "Print a manual page, or write all pages to a directory with --out. To read one: mbr man mbr-quorum | man -l -.") { page, output };
+        var page = new Argument<string?>("PAGE")
+        {
+            Description = "For example mbr, mbr-status or membershipd (default mbr).",
+            Arity = ArgumentArity.ZeroOrOne,
+        };
+        var output =
+            new Option<string?>("--out") { Description = "Write all pages to this directory, creating it if needed.", HelpName = "DIR" };
+        var command = new Command(
+            "man",
+            "Print a manual page, or write all pages to a directory with --out. To read one: mbr man mbr-quorum | man -l -.")
+            {
+                page,
+                output,
+            };
         command.SetAction(parse =>
         {
             var pages = ManPages.RenderAll(CommandDescriptor.From(buildCommandTree(host)));

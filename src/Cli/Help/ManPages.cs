@@ -5,7 +5,10 @@ using Membership.Grpc.Tls;
 
 namespace Membership.Cli.Help;
 
-/// <summary>Generates mbr(1), one manual page per top-level command, and membershipd(8). The mbr pages come from the command tree, so they always match the program.</summary>
+/// <summary>
+/// Generates mbr(1), one manual page per top-level command, and membershipd(8). The mbr pages come from the command tree, so they always
+/// match the program.
+/// </summary>
 internal static class ManPages
 {
     private const string ManualName = "Membership";
@@ -13,8 +16,10 @@ internal static class ManPages
     private static readonly (string Name, string Meaning)[] Environment =
     [
         ("MBR_SOCKET", "The daemon's Unix socket, or https://HOST:PORT of a remote daemon. Overridden by --socket."),
-        (TlsFiles.AuthoritiesVariable, $"PEM file of the CA certificates used to verify a remote daemon. Overridden by {TlsOptions.CaOptionName}."),
-        (TlsFiles.CertificateVariable, $"PEM file of your client certificate for a remote daemon. Overridden by {TlsOptions.CertificateOptionName}."),
+        (TlsFiles.AuthoritiesVariable,
+            $"PEM file of the CA certificates used to verify a remote daemon. Overridden by {TlsOptions.CaOptionName}."),
+        (TlsFiles.CertificateVariable,
+            $"PEM file of your client certificate for a remote daemon. Overridden by {TlsOptions.CertificateOptionName}."),
         (TlsFiles.KeyVariable, $"PEM file of the client certificate's private key. Overridden by {TlsOptions.KeyOptionName}."),
         ("MBR_DAEMON", "Path of the membershipd executable for config check and config show, if it is not in the same directory as mbr."),
         ("MBR_DAEMON_UID", "An additional user ID that the daemon is trusted to run as. Root and your own user are always trusted."),
@@ -48,11 +53,13 @@ internal static class ManPages
         foreach (var command in root.SelfAndDescendants().Where(static command => command is { HasAction: true, Path.Length: > 0 }))
             page.AddTerm($"mbr {command.Path}", FormatArguments(command), command.Description);
         page.AddSection("DAEMON CONNECTION OPTIONS");
-        foreach (var option in root.Options.Where(static option => option.Name is "--json" or "--socket" or "--timeout" or "--tls-ca" or "--tls-cert" or "--tls-key"))
+        foreach (var option in root.Options.Where(
+            static option => option.Name is "--json" or "--socket" or "--timeout" or "--tls-ca" or "--tls-cert" or "--tls-key"))
             AddOption(page, option);
         AddExitCodes(page);
-        page.AddSection("ERRORS").AddText("Errors are printed to standard error as a code and a message, followed by the cause and the fix. Run mbr explain CODE for details. " +
-            "With --json, an error is one object with the same fields.");
+        page.AddSection("ERRORS").AddText(
+            "Errors are printed to standard error as a code and a message, followed by the cause and the fix. Run mbr explain CODE for details. " +
+                "With --json, an error is one object with the same fields.");
         AddTerms(page, "ENVIRONMENT", Environment);
         AddTerms(page, "FILES", Files);
         return FinishPage(page, [.. root.Subcommands.Select(static command => $"mbr-{command.Name}(1)"), "membershipd(8)"]);
@@ -64,7 +71,9 @@ internal static class ManPages
         page.AddSection("SYNOPSIS");
         var subcommands = topLevelCommand.SelfAndDescendants().Where(static command => command.HasAction).ToList();
         foreach (var subcommand in subcommands)
-            page.AddSynopsis($"mbr {subcommand.Path}", subcommand.Options.Select(FormatUsage).Append(FormatArguments(subcommand)).Where(static part => part.Length > 0));
+            page.AddSynopsis(
+                $"mbr {subcommand.Path}",
+                subcommand.Options.Select(FormatUsage).Append(FormatArguments(subcommand)).Where(static part => part.Length > 0));
         page.AddSection("DESCRIPTION").AddText(topLevelCommand.Description);
         foreach (var subcommand in subcommands)
         {
@@ -81,7 +90,9 @@ internal static class ManPages
 
     /// <summary>Starts a manual page with its title and NAME section.</summary>
     public static RoffBuilder StartPage(string name, string description, int section = 1) =>
-        new RoffBuilder(name, section, VersionCommand.CurrentVersion, ManualName).AddSection("NAME").AddText($"{name} - {CompletionCandidates.FirstSentence(description)}");
+        new RoffBuilder(name, section, VersionCommand.CurrentVersion, ManualName)
+            .AddSection("NAME")
+            .AddText($"{name} - {CompletionCandidates.FirstSentence(description)}");
 
     /// <summary>Adds a section that lists terms and their descriptions.</summary>
     public static void AddTerms(RoffBuilder page, string title, IEnumerable<(string Name, string Meaning)> terms)
@@ -92,13 +103,18 @@ internal static class ManPages
     }
 
     /// <summary>Adds the SEE ALSO section and returns the finished page.</summary>
-    public static string FinishPage(RoffBuilder page, IEnumerable<string> pages) => page.AddSection("SEE ALSO").AddText(string.Join(", ", pages)).ToString();
+    public static string FinishPage(RoffBuilder page, IEnumerable<string> pages) =>
+        page.AddSection("SEE ALSO").AddText(string.Join(", ", pages)).ToString();
 
     private static void AddExitCodes(RoffBuilder page) =>
-        AddTerms(page, "EXIT STATUS", ExitCode.All.Select(static code => (code.Code.ToString(CultureInfo.InvariantCulture), ToSentence(code.Meaning))));
+        AddTerms(
+            page, "EXIT STATUS",
+            ExitCode.All.Select(static code => (code.Code.ToString(CultureInfo.InvariantCulture), ToSentence(code.Meaning))));
 
     private static void AddOption(RoffBuilder page, OptionDescriptor option) =>
-        page.AddTerm(string.Join(", ", option.Aliases.Where(static alias => alias != "-?" && !alias.StartsWith('/')).Prepend(option.Name)), option.ValueName ?? "", DescribeWithChoices(option));
+        page.AddTerm(
+            string.Join(", ", option.Aliases.Where(static alias => alias != "-?" && !alias.StartsWith('/')).Prepend(option.Name)),
+            option.ValueName ?? "", DescribeWithChoices(option));
 
     private static string DescribeWithChoices(OptionDescriptor option) =>
         option.Choices.Count is > 0 and < 12 ? $"{option.Description} One of {string.Join(", ", option.Choices)}." : option.Description;

@@ -10,7 +10,9 @@ internal sealed class RoffBuilder
 
     /// <summary>Starts the page with its title line.</summary>
     public RoffBuilder(string title, int section, string version, string manual) =>
-        _text.Append(CultureInfo.InvariantCulture, $".TH {Quote(title.ToUpperInvariant())} {section} \"\" {Quote($"Membership {version}")} {Quote(manual)}\n.nh\n");
+        _text.Append(
+            CultureInfo.InvariantCulture,
+            $".TH {Quote(title.ToUpperInvariant())} {section} \"\" {Quote($"Membership {version}")} {Quote(manual)}\n.nh\n");
 
     /// <summary>Adds a section heading.</summary>
     public RoffBuilder AddSection(string title) => AppendLine($".SH {Quote(title)}");
@@ -26,7 +28,9 @@ internal sealed class RoffBuilder
 
     /// <summary>Adds a term in bold, an optional value in italics, and an indented explanation below them.</summary>
     public RoffBuilder AddTerm(string term, string value, string explanation) =>
-        AppendLine(".TP").AppendLine(value.Length == 0 ? $"\\fB{EscapeInline(term)}\\fR" : $"\\fB{EscapeInline(term)}\\fR \\fI{EscapeInline(value)}\\fR").AppendLine(EscapeLine(explanation));
+        AppendLine(".TP")
+            .AppendLine(value.Length == 0 ? $"\\fB{EscapeInline(term)}\\fR" : $"\\fB{EscapeInline(term)}\\fR \\fI{EscapeInline(value)}\\fR")
+            .AppendLine(EscapeLine(explanation));
 
     /// <summary>Adds one synopsis line: the command in bold, followed by its options and arguments.</summary>
     public RoffBuilder AddSynopsis(string command, IEnumerable<string> rest)

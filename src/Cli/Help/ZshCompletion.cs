@@ -2,7 +2,9 @@ using System.Text;
 
 namespace Membership.Cli.Help;
 
-/// <summary>Generates the zsh completion script. It works like the bash script but also shows a description next to each candidate.</summary>
+/// <summary>
+/// Generates the zsh completion script. It works like the bash script but also shows a description next to each candidate.
+/// </summary>
 internal static class ZshCompletion
 {
     /// <summary>Returns the zsh completion script for the command tree.</summary>
@@ -20,13 +22,15 @@ internal static class ZshCompletion
                     case "$place/${words[i]}" in
 
             """);
-        text.Append("            ").AppendJoin('|', commandPaths.Where(static entry => entry.CommandPath.Length > 0).Select(static entry => entry.CommandPath)).Append("""
-            ) place="$place/${words[i]}" ;;
-                    esac
-                done
-                case "$place:${words[CURRENT-1]}" in
+        text.Append("            ")
+            .AppendJoin('|', commandPaths.Where(static entry => entry.CommandPath.Length > 0).Select(static entry => entry.CommandPath))
+            .Append("""
+                ) place="$place/${words[i]}" ;;
+                        esac
+                    done
+                    case "$place:${words[CURRENT-1]}" in
 
-            """);
+                """);
         foreach (var entry in commandPaths)
             foreach (var option in entry.Options.Where(static option => option.ValueName is not null))
                 text.Append("        ").AppendJoin('|', option.Aliases.Prepend(option.Name).Select(name => $"{entry.CommandPath}:{name}"))
@@ -40,9 +44,15 @@ internal static class ZshCompletion
         foreach (var entry in commandPaths)
         {
             text.Append("        ").Append(entry.CommandPath.Length == 0 ? "''" : entry.CommandPath).Append(")\n            commands=(")
-                .AppendJoin(' ', entry.Commands.Select(static command => QuoteCandidate(command.Word, command.Description)).Concat(entry.Values.Select(static value => QuoteCandidate(value, ""))))
+                .AppendJoin(
+                    ' ',
+                    entry.Commands.Select(static command => QuoteCandidate(command.Word, command.Description))
+                        .Concat(entry.Values.Select(static value => QuoteCandidate(value, ""))))
                 .Append(")\n            options=(")
-                .AppendJoin(' ', entry.Options.Select(static option => QuoteCandidate(option.Name, CompletionCandidates.FirstSentence(option.Description))))
+                .AppendJoin(
+                    ' ',
+                    entry.Options.Select(
+                        static option => QuoteCandidate(option.Name, CompletionCandidates.FirstSentence(option.Description))))
                 .Append(entry.TakesFile ? ")\n            files=1 ;;\n" : ") ;;\n");
         }
         return text.Append("""

@@ -7,7 +7,9 @@ namespace Membership.Cli.History;
 /// <param name="Date">The tokens of the date. Empty if only a time of day was given.</param>
 /// <param name="TimeOfDay">The time of day. Midnight if only a date was given.</param>
 /// <param name="Zone">The time zone given in the text, or the local time zone.</param>
-/// <param name="IsDaylight">Whether a zone abbreviation such as CEST selects daylight saving time or standard time. Null if no abbreviation was given.</param>
+/// <param name="IsDaylight">
+/// Whether a zone abbreviation such as CEST selects daylight saving time or standard time. Null if no abbreviation was given.
+/// </param>
 internal sealed partial record CalendarTime(IReadOnlyList<string> Date, TimeSpan TimeOfDay, TimeZoneInfo Zone, bool? IsDaylight)
 {
     /// <summary>A date without a year is taken to be in an earlier year if it would be more than this many days in the future.</summary>
@@ -22,7 +24,9 @@ internal sealed partial record CalendarTime(IReadOnlyList<string> Date, TimeSpan
     private static readonly string[] DayFirstFormats = ["d/M/yyyy", "d.M.yyyy", "d-M-yyyy"];
     private static readonly string[] MonthFirstFormats = ["M/d/yyyy", "M.d.yyyy", "M-d-yyyy"];
 
-    /// <summary>Splits the text into date, time of day and time zone. Returns null if it has neither a date nor a valid time of day.</summary>
+    /// <summary>
+    /// Splits the text into date, time of day and time zone. Returns null if it has neither a date nor a valid time of day.
+    /// </summary>
     public static CalendarTime? Parse(string text, TimeZoneInfo local)
     {
         var found = TimeOfDayPattern().Match(text);
@@ -30,7 +34,8 @@ internal sealed partial record CalendarTime(IReadOnlyList<string> Date, TimeSpan
         var rest = found.Success ? $"{text[..found.Index]} {text[(found.Index + found.Length)..]}" : text;
         List<string> words = [.. rest.Split([' ', ','], StringSplitOptions.RemoveEmptyEntries)];
         var (zone, isDaylight) = (local, (bool?)null);
-        if (words.FindIndex(word => ParseZone(word, local) is not null) is >= 0 and var index && ParseZone(words[index], local) is { } named)
+        if (words.FindIndex(word => ParseZone(word, local) is not null) is >= 0 and var index
+            && ParseZone(words[index], local) is { } named)
         {
             (zone, isDaylight) = named;
             words.RemoveAt(index);
@@ -42,7 +47,9 @@ internal sealed partial record CalendarTime(IReadOnlyList<string> Date, TimeSpan
     /// <summary>Converts this date and time to an absolute point in time.</summary>
     /// <param name="now">The current time. A time of day without a date means its most recent occurrence.</param>
     /// <param name="start">The start of the time range. If the most recent occurrence is before it, the next occurrence is used.</param>
-    /// <exception cref="FormatException">The date cannot be parsed, or the time does not exist or occurs twice in the time zone.</exception>
+    /// <exception cref="FormatException">
+    /// The date cannot be parsed, or the time does not exist or occurs twice in the time zone.
+    /// </exception>
     public DateTimeOffset Resolve(DateTimeOffset now, DateTimeOffset start)
     {
         var wallClock = TimeZoneInfo.ConvertTime(now, Zone).DateTime;
@@ -58,7 +65,8 @@ internal sealed partial record CalendarTime(IReadOnlyList<string> Date, TimeSpan
         if (at.Year is < 1970 or 9999) return at.Year < 1970 ? DateTimeOffset.UnixEpoch : DateTimeOffset.MaxValue;
         if (Zone.IsInvalidTime(at))
         {
-            if (TimeOfDay == TimeSpan.Zero) return new DateTimeOffset(at, Zone.GetUtcOffset(at.AddDays(-1)));   // Daylight saving time makes this day start at 01:00.
+            // Daylight saving time makes this day start at 01:00.
+            if (TimeOfDay == TimeSpan.Zero) return new DateTimeOffset(at, Zone.GetUtcOffset(at.AddDays(-1)));
             throw new FormatException("this time does not exist, because daylight saving time skips it");
         }
 
@@ -84,16 +92,18 @@ internal sealed partial record CalendarTime(IReadOnlyList<string> Date, TimeSpan
             "today" => today,
             "yesterday" => today.AddDays(-1),
             _ => ParseExact(text, UnambiguousFormats) ?? ParseNumericDate(text) ?? ParseDateWithoutYear(text, today)
-                ?? throw new FormatException($"\"{string.Join(' ', Date)}\" is not a date or a known zone; examples: {TimeArgument.Examples}"),
+                ?? throw new FormatException(
+                    $"\"{string.Join(' ', Date)}\" is not a date or a known zone; examples: {TimeArgument.Examples}"),
         };
         return weekday is null || weekday == day.DayOfWeek ? day : throw new FormatException($"that date is a {day.DayOfWeek}");
     }
 
-    private static DateTime? ParseNumericDate(string text) => (ParseExact(text, DayFirstFormats), ParseExact(text, MonthFirstFormats)) switch
-    {
-        ({ } one, { } other) when one != other => throw new FormatException("day and month are ambiguous; write YYYY-MM-DD"),
-        var (one, other) => one ?? other,
-    };
+    private static DateTime? ParseNumericDate(string text) =>
+        (ParseExact(text, DayFirstFormats), ParseExact(text, MonthFirstFormats)) switch
+        {
+            ({ } one, { } other) when one != other => throw new FormatException("day and month are ambiguous; write YYYY-MM-DD"),
+            var (one, other) => one ?? other,
+        };
 
     private static DateTime? ParseDateWithoutYear(string text, DateTime today) =>
         Enumerable.Range(-1, YearsBackMax + 2)
@@ -108,7 +118,8 @@ internal sealed partial record CalendarTime(IReadOnlyList<string> Date, TimeSpan
 
     private static TimeSpan? ParseTimeOfDay(Match found)
     {
-        var (hour, minute, second) = (ParseRegexGroupAsInt(found, "hour"), ParseRegexGroupAsInt(found, "minute"), ParseRegexGroupAsInt(found, "second"));
+        var (hour, minute, second) =
+            (ParseRegexGroupAsInt(found, "hour"), ParseRegexGroupAsInt(found, "minute"), ParseRegexGroupAsInt(found, "second"));
         if (found.Groups["half"] is { Success: true } half)
         {
             if (hour is < 1 or > 12) return null;
@@ -119,7 +130,10 @@ internal sealed partial record CalendarTime(IReadOnlyList<string> Date, TimeSpan
         return hour < 24 && minute < 60 && second < 60 ? new TimeSpan(0, hour, minute, second, milliseconds) : null;
     }
 
-    /// <summary>Parses a time zone name, offset or abbreviation. Abbreviations are not unique (IST, CST), so only those of the local time zone are accepted.</summary>
+    /// <summary>
+    /// Parses a time zone name, offset or abbreviation. Abbreviations are not unique (IST, CST), so only those of the local time zone are
+    /// accepted.
+    /// </summary>
     private static (TimeZoneInfo Zone, bool? IsDaylight)? ParseZone(string word, TimeZoneInfo local)
     {
         if (word.ToUpperInvariant() is "Z" or "UTC" or "GMT") return (TimeZoneInfo.Utc, null);

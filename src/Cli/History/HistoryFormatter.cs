@@ -16,13 +16,20 @@ internal sealed class HistoryFormatter(CliHost host)
         foreach (var entry in history.Events)
         {
             var at = ToLocalTime(entry.At);
-            if (at.ToString("yyyy-MM-dd", CultureInfo.InvariantCulture) is var date && date != day) screen.AddLine(new StyledSpan($" {day = date}, recorded by {string.Join(", ", history.Nodes)}", TextStyle.Dim));
-            screen.AddLine(15, new StyledSpan($" {at.ToString("HH:mm:ss.fff", CultureInfo.InvariantCulture)}  ", TextStyle.Dim), new StyledSpan(FormatEvent(entry)), new StyledSpan(entry.Event.Reason.Length > 0 ? $": {entry.Event.Reason.TrimEnd('.')}" : "", TextStyle.Dim));
+            if (at.ToString("yyyy-MM-dd", CultureInfo.InvariantCulture) is var date && date != day)
+                screen.AddLine(new StyledSpan($" {day = date}, recorded by {string.Join(", ", history.Nodes)}", TextStyle.Dim));
+            screen.AddLine(
+                15, new StyledSpan($" {at.ToString("HH:mm:ss.fff", CultureInfo.InvariantCulture)}  ", TextStyle.Dim),
+                new StyledSpan(FormatEvent(entry)),
+                new StyledSpan(entry.Event.Reason.Length > 0 ? $": {entry.Event.Reason.TrimEnd('.')}" : "", TextStyle.Dim));
         }
     }
 
     /// <summary>Formats an event's text, followed by the downtime if there was any.</summary>
-    public static string FormatEvent(MergedHistory.MergedEvent entry) => entry.Event.SilentMs > 0 ? $"{entry.Event.Text} (downtime {DurationAndSizeText.FormatDuration(TimeSpan.FromMilliseconds(entry.Event.SilentMs))})" : entry.Event.Text;
+    public static string FormatEvent(MergedHistory.MergedEvent entry) =>
+        entry.Event.SilentMs > 0
+            ? $"{entry.Event.Text} (downtime {DurationAndSizeText.FormatDuration(TimeSpan.FromMilliseconds(entry.Event.SilentMs))})"
+            : entry.Event.Text;
 
     /// <summary>Formats a date and time in the user's time zone.</summary>
     public string FormatTime(DateTimeOffset at) => ToLocalTime(at).ToString("yyyy-MM-dd HH:mm:ss", CultureInfo.InvariantCulture);

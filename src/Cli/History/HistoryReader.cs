@@ -7,7 +7,9 @@ namespace Membership.Cli.History;
 /// <param name="otherDaemons">The Unix sockets or remote addresses of the further daemons.</param>
 internal sealed class HistoryReader(CommandContext context, IReadOnlyList<string> otherDaemons)
 {
-    /// <summary>A warning for each further daemon whose history could not be read. This is not an error, because a node may be down after a failure.</summary>
+    /// <summary>
+    /// A warning for each further daemon whose history could not be read. This is not an error, because a node may be down after a failure.
+    /// </summary>
     public List<string> Warnings { get; } = [];
 
     /// <summary>Reads and merges the histories of all daemons.</summary>
@@ -16,7 +18,8 @@ internal sealed class HistoryReader(CommandContext context, IReadOnlyList<string
     {
         Warnings.Clear();
         List<GetHistoryResponse> responses = [await QueryAsync(context.Socket, request, cancellationToken)];
-        foreach (var (response, problem) in await Task.WhenAll(otherDaemons.Select(other => TryQueryAsync(other, request, cancellationToken))))
+        foreach (var (response, problem) in await Task.WhenAll(
+            otherDaemons.Select(other => TryQueryAsync(other, request, cancellationToken))))
         {
             if (response is not null) responses.Add(response);
             else Warnings.Add(problem);
@@ -25,7 +28,8 @@ internal sealed class HistoryReader(CommandContext context, IReadOnlyList<string
         return MergedHistory.Merge(responses).Latest((int)request.Last);
     }
 
-    private async Task<(GetHistoryResponse? Answer, string Problem)> TryQueryAsync(string socket, GetHistoryRequest request, CancellationToken cancellationToken)
+    private async Task<(GetHistoryResponse? Answer, string Problem)> TryQueryAsync(
+        string socket, GetHistoryRequest request, CancellationToken cancellationToken)
     {
         try
         {

@@ -8,10 +8,14 @@ internal sealed class MergedHistory
     /// <summary>Clock offsets below this value are ignored, because nodes can record the same event this far apart.</summary>
     private const long ClockToleranceMs = 1000;
 
-    /// <summary>Events with the same id are merged only within this interval. A later one is a separate occurrence, for example a resource that returns to an earlier state.</summary>
+    /// <summary>
+    /// Events with the same id are merged only within this interval. A later one is a separate occurrence, for example a resource that
+    /// returns to an earlier state.
+    /// </summary>
     private static readonly TimeSpan DuplicateWindow = TimeSpan.FromSeconds(30);
 
-    private MergedHistory(IReadOnlyList<string> nodes, IReadOnlyList<MergedEvent> events, IReadOnlyList<string> clockWarnings) => (Nodes, Events, ClockWarnings) = (nodes, events, clockWarnings);
+    private MergedHistory(IReadOnlyList<string> nodes, IReadOnlyList<MergedEvent> events, IReadOnlyList<string> clockWarnings) =>
+        (Nodes, Events, ClockWarnings) = (nodes, events, clockWarnings);
 
     /// <summary>The names of the nodes whose histories are included.</summary>
     public IReadOnlyList<string> Nodes { get; }
@@ -19,7 +23,9 @@ internal sealed class MergedHistory
     /// <summary>The events, oldest first. An event reported by several nodes appears once.</summary>
     public IReadOnlyList<MergedEvent> Events { get; }
 
-    /// <summary>A warning for each node whose clock differs from the first node's. The timestamps of that node have been corrected.</summary>
+    /// <summary>
+    /// A warning for each node whose clock differs from the first node's. The timestamps of that node have been corrected.
+    /// </summary>
     public IReadOnlyList<string> ClockWarnings { get; }
 
     /// <summary>An event in the merged history.</summary>
@@ -37,7 +43,9 @@ internal sealed class MergedHistory
         foreach (var response in responses)
         {
             var clockOffsetMs = response == responses[0] ? 0 : EstimateClockOffsetMs(responses[0], response);
-            if (clockOffsetMs != 0) clockWarnings.Add($"the clock of {response.Node} is {DurationAndSizeText.FormatDuration(TimeSpan.FromMilliseconds(Math.Abs(clockOffsetMs)))} {(clockOffsetMs > 0 ? "ahead of" : "behind")} that of {responses[0].Node}; its timestamps were adjusted");
+            if (clockOffsetMs != 0)
+                clockWarnings.Add(
+                    $"the clock of {response.Node} is {DurationAndSizeText.FormatDuration(TimeSpan.FromMilliseconds(Math.Abs(clockOffsetMs)))} {(clockOffsetMs > 0 ? "ahead of" : "behind")} that of {responses[0].Node}; its timestamps were adjusted");
             all.AddRange(response.Events.Select(entry => (entry.UnixMs - clockOffsetMs, response.Node, entry)));
         }
 
@@ -46,7 +54,8 @@ internal sealed class MergedHistory
         foreach (var (at, node, historyEvent) in all.OrderBy(static one => one.At))
         {
             var seen = new MergedEvent(DateTimeOffset.FromUnixTimeMilliseconds(at), historyEvent, [node]);
-            if (historyEvent.Id.Length > 0 && latest.TryGetValue(historyEvent.Id, out var index) && events[index] is var existing && !existing.SeenBy.Contains(node) && seen.At - existing.At < DuplicateWindow)
+            if (historyEvent.Id.Length > 0 && latest.TryGetValue(historyEvent.Id, out var index) && events[index] is var existing
+                && !existing.SeenBy.Contains(node) && seen.At - existing.At < DuplicateWindow)
             {
                 events[index] = existing with { SeenBy = [.. existing.SeenBy, node] };
                 continue;
@@ -65,11 +74,21 @@ internal sealed class MergedHistory
     /// <summary>Returns a copy with only the events that match a predicate.</summary>
     public MergedHistory Where(Func<MergedEvent, bool> predicate) => new(Nodes, [.. Events.Where(predicate)], ClockWarnings);
 
-    /// <summary>Estimates how many milliseconds the other node's clock is ahead of the first node's, as the median over the events that both recorded.</summary>
+    /// <summary>
+    /// Estimates how many milliseconds the other node's clock is ahead of the first node's, as the median over the events that both
+    /// recorded.
+    /// </summary>
     private static long EstimateClockOffsetMs(GetHistoryResponse first, GetHistoryResponse other)
     {
-        var seen = first.Events.Where(static entry => entry.Id.Length > 0).DistinctBy(static entry => entry.Id).ToDictionary(static entry => entry.Id, static entry => entry.UnixMs);
-        var differences = other.Events.Where(entry => seen.ContainsKey(entry.Id)).Select(entry => entry.UnixMs - seen[entry.Id]).Order().ToList();
-        return differences.Count > 0 && differences[differences.Count / 2] is var median && Math.Abs(median) >= ClockToleranceMs ? median : 0;
+        var seen = first.Events.Where(static entry => entry.Id.Length > 0)
+            .DistinctBy(static entry => entry.Id)
+            .ToDictionary(static entry => entry.Id, static entry => entry.UnixMs);
+        var differences = other.Events.Where(entry => seen.ContainsKey(entry.Id))
+            .Select(entry => entry.UnixMs - seen[entry.Id])
+            .Order()
+            .ToList();
+        return differences.Count > 0 && differences[differences.Count / 2] is var median && Math.Abs(median) >= ClockToleranceMs
+            ? median
+            : 0;
     }
 }

@@ -60,7 +60,8 @@ internal static partial class TimeArgument
         var amount = text.EndsWith(" ago", StringComparison.OrdinalIgnoreCase) ? text[..^" ago".Length]
             : text is ['-', .. var rest] ? rest : text;
         if (DurationAndSizeText.TryParseDuration(amount, out var age)) return age;
-        return NumberWithUnitPattern().Match(amount) is { Success: true } counted && Units.TryGetValue(counted.Groups[2].Value, out var unit)
+        return NumberWithUnitPattern().Match(amount) is { Success: true } counted
+            && Units.TryGetValue(counted.Groups[2].Value, out var unit)
             ? unit * int.Parse(counted.Groups[1].Value, CultureInfo.InvariantCulture)
             : null;
     }

@@ -8,7 +8,10 @@ using Membership.Text;
 
 namespace Membership.Cli.Import;
 
-/// <summary>Implements <c>mbr config import</c>, which converts a corosync, keepalived, heartbeat or ucarp configuration and generates a new cluster key.</summary>
+/// <summary>
+/// Implements <c>mbr config import</c>, which converts a corosync, keepalived, heartbeat or ucarp configuration and generates a new cluster
+/// key.
+/// </summary>
 internal static class ConfigImportCommand
 {
     private static readonly TimeSpan DnsTimeout = TimeSpan.FromSeconds(3);
@@ -22,12 +25,30 @@ internal static class ConfigImportCommand
             Arity = ArgumentArity.ZeroOrMore,
             DefaultValueFactory = static _ => ["/etc/corosync/corosync.conf"],
         };
-        var output = new Option<string?>("--out") { Description = "Directory to write membership.yaml and the cluster key to. Existing files are not overwritten.", HelpName = "DIR" };
-        var cluster = new Option<string?>("--cluster") { Description = "The cluster name. Overrides the name in the imported files.", HelpName = "NAME" };
-        var nodes = new Option<string?>("--nodes") { Description = "The nodes and their addresses, if the imported files do not contain them.", HelpName = "n1=10.0.0.1:5405,n2=..." };
-        var addresses = new Option<string[]>("--address") { Description = "The IP address of a host name used in the imported files. Can be repeated.", HelpName = "NAME=ADDRESS" };
+        var output = new Option<string?>("--out")
+        {
+            Description = "Directory to write membership.yaml and the cluster key to. Existing files are not overwritten.",
+            HelpName = "DIR",
+        };
+        var cluster = new Option<string?>("--cluster")
+        {
+            Description = "The cluster name. Overrides the name in the imported files.",
+            HelpName = "NAME",
+        };
+        var nodes = new Option<string?>("--nodes")
+        {
+            Description = "The nodes and their addresses, if the imported files do not contain them.",
+            HelpName = "n1=10.0.0.1:5405,n2=...",
+        };
+        var addresses = new Option<string[]>("--address")
+        {
+            Description = "The IP address of a host name used in the imported files. Can be repeated.",
+            HelpName = "NAME=ADDRESS",
+        };
         var json = new Option<bool>("--json") { Description = "Write JSON instead of text." };
-        var command = new Command("import", "Convert a heartbeat, keepalived, ucarp or corosync configuration to membership.yaml. Prints the result, or with --out writes it to a directory together with a new key. Reports lines that have no equivalent.")
+        var command = new Command(
+            "import",
+            "Convert a heartbeat, keepalived, ucarp or corosync configuration to membership.yaml. Prints the result, or with --out writes it to a directory together with a new key. Reports lines that have no equivalent.")
         {
             sources, output, cluster, nodes, addresses, json,
         };
@@ -48,10 +69,16 @@ internal static class ConfigImportCommand
             };
             var configuration = imported.Translate(choices, notes);
             if (configuration is not null)
-                notes.AddRange(LinkSubnetChecker.FindLinksSpanningNetworks([.. configuration.Nodes.Select(static node => (node.Name, node.Links))], machine.Addresses)
-                    .Select(text => new ImportNote(0, imported.HasExplicitAddresses ? ImportNoteSeverity.Decision : ImportNoteSeverity.Mistake, text)));
+                notes.AddRange(
+                    LinkSubnetChecker.FindLinksSpanningNetworks(
+                        [.. configuration.Nodes.Select(static node => (node.Name, node.Links))], machine.Addresses)
+                        .Select(text =>
+                            new ImportNote(
+                                0, imported.HasExplicitAddresses ? ImportNoteSeverity.Decision : ImportNoteSeverity.Mistake, text)));
             if (configuration is { Secrets: { Count: > 0 } secrets } && parse.GetValue(output) is null)
-                notes.Add(new ImportNote(0, ImportNoteSeverity.Decision, $"fence device passwords are not printed. Import with --out to have them written, or write each to its own file ({string.Join(", ", secrets.Select(static secret => secret.File))}) next to the new configuration, with mode 0600"));
+                notes.Add(new ImportNote(
+                    0, ImportNoteSeverity.Decision,
+                    $"fence device passwords are not printed. Import with --out to have them written, or write each to its own file ({string.Join(", ", secrets.Select(static secret => secret.File))}) next to the new configuration, with mode 0600"));
             notes = ImportNote.Sort(notes);
             await WriteNotesAsync(host, imported.Name, notes);
             if (configuration is null || notes.Exists(static note => note.IsError))
@@ -61,7 +88,8 @@ internal static class ConfigImportCommand
         return command;
     }
 
-    private static async Task<int> WriteAsync(CliHost host, ImportedConfiguration configuration, List<ImportNote> notes, string? folder, bool isJson)
+    private static async Task<int> WriteAsync(
+        CliHost host, ImportedConfiguration configuration, List<ImportNote> notes, string? folder, bool isJson)
     {
         var text = configuration.Render(notes);
         string[] files = [];
@@ -75,12 +103,15 @@ internal static class ConfigImportCommand
         else if (folder is null)
             await host.Out.WriteAsync(text);
         else
-            await host.Out.WriteLineAsync(Escape.ForTerminal($"wrote {string.Join(" and ", files)} ({(files.Length > 2 ? "key and passwords" : "key")} with mode 0600) for {Plural.Format(configuration.Nodes.Count, "node")}.") +
-                Escape.ForTerminal($" next: mbr config check {files[0]}"));
+            await host.Out.WriteLineAsync(
+                Escape.ForTerminal(
+                    $"wrote {string.Join(" and ", files)} ({(files.Length > 2 ? "key and passwords" : "key")} with mode 0600) for {Plural.Format(configuration.Nodes.Count, "node")}.") +
+                    Escape.ForTerminal($" next: mbr config check {files[0]}"));
         return ExitCode.Ok;
     }
 
-    private static void WriteJson(Utf8JsonWriter json, ImportedConfiguration configuration, string text, string[] files, List<ImportNote> notes)
+    private static void WriteJson(
+        Utf8JsonWriter json, ImportedConfiguration configuration, string text, string[] files, List<ImportNote> notes)
     {
         json.WriteString("cluster", configuration.ClusterName);
         json.WriteNumber("nodes", configuration.Nodes.Count);
@@ -96,12 +127,15 @@ internal static class ConfigImportCommand
         });
     }
 
-    // Notes with the same reason (the text from the first ": " on), such as all logging settings, are merged into one line so that they do not bury the others. The generated file lists each note separately.
+    // Notes with the same reason (the text from the first ": " on), such as all logging settings, are merged into one line so that they do
+    // not bury the others. The generated file lists each note separately.
     private static async Task WriteNotesAsync(CliHost host, string file, List<ImportNote> notes)
     {
-        foreach (var group in notes.GroupBy(static note => (note.File, note.Kind, Reason: note.Text[Math.Max(0, note.Text.IndexOf(": ", StringComparison.Ordinal))..])))
+        foreach (var group in notes.GroupBy(
+            static note => (note.File, note.Kind, Reason: note.Text[Math.Max(0, note.Text.IndexOf(": ", StringComparison.Ordinal))..])))
         {
-            var (lines, subjects) = (group.Select(static note => note.Line), group.Select(note => note.Text[..^group.Key.Reason.Length]).Distinct());
+            var (lines, subjects) =
+                (group.Select(static note => note.Line), group.Select(note => note.Text[..^group.Key.Reason.Length]).Distinct());
             await host.Error.WriteLineAsync(Escape.ForTerminal(
                 $"{(group.Key.File.Length > 0 ? group.Key.File : file)}{(lines.Any(static line => line > 0) ? $":{string.Join(',', lines.Distinct())}" : "")}: {SeverityPrefix(group.Key.Kind)}{string.Join(", ", subjects)}{group.Key.Reason}"));
         }
@@ -119,7 +153,8 @@ internal static class ConfigImportCommand
     {
         var errors = notes.FindAll(static note => note.IsError);
         return new CliException(ErrorCatalogue.ImportFailed,
-            ("file", errors[0].File.Length > 0 ? errors[0].File : file), ("count", Plural.Format(errors.Count, "error")), ("place", errors[0].Line > 0 ? $"in line {errors[0].Line}" : "about the whole file"), ("problem", errors[0].Text));
+            ("file", errors[0].File.Length > 0 ? errors[0].File : file), ("count", Plural.Format(errors.Count, "error")),
+            ("place", errors[0].Line > 0 ? $"in line {errors[0].Line}" : "about the whole file"), ("problem", errors[0].Text));
     }
 
     private static Dictionary<string, IReadOnlyList<IPAddress>> ParseAddressOptions(string option, string[] given)
@@ -127,8 +162,11 @@ internal static class ConfigImportCommand
         var addresses = new Dictionary<string, IReadOnlyList<IPAddress>>(StringComparer.Ordinal);
         foreach (var pair in given)
         {
-            if (pair.Split('=', 2) is not [{ Length: > 0 } name, var text] || !AddressLiteral.TryParse(text, out var address) || address.Port != 0)
-                throw new CliException(ErrorCatalogue.InvalidCommandLine, ("problem", $"{option} {pair} is not NAME=ADDRESS"), ("help", "mbr config import --help"));
+            if (pair.Split('=', 2) is not [{ Length: > 0 } name, var text] || !AddressLiteral.TryParse(text, out var address)
+                || address.Port != 0)
+                throw new CliException(
+                    ErrorCatalogue.InvalidCommandLine, ("problem", $"{option} {pair} is not NAME=ADDRESS"),
+                    ("help", "mbr config import --help"));
             addresses[name] = [address.Address, .. addresses.GetValueOrDefault(name, [])];   // A host may have one address per network.
         }
         return addresses;

@@ -22,7 +22,8 @@ internal sealed partial class FenceDeviceBuilder
             : definition.Parameters;
         return new ImportedFenceDevice(definition.Origin, definition.Agent, [.. all.Where(static each => !IsSecret(each.Key, each.Value))])
         {
-            Secrets = [.. all.Where(static each => IsSecret(each.Key, each.Value)).Select(each => (each.Key, GetOrAddSecretFile(each.Value)))],
+            Secrets =
+                [.. all.Where(static each => IsSecret(each.Key, each.Value)).Select(each => (each.Key, GetOrAddSecretFile(each.Value)))],
             PowerOffTimeout = definition.PowerOffTimeout,
             StaysOffAfterFencing = definition.StaysOffAfterFencing,
         };

@@ -5,13 +5,18 @@ namespace Membership.Cli.Import;
 /// <param name="Agent">The name of the fence agent.</param>
 internal sealed record FenceDeviceDefinition(ImportSourceLine Origin, string Agent)
 {
-    /// <summary>The nodes that the device fences, spelled as in the imported file, each with its mapped plug if any. Empty if the file lists no nodes.</summary>
+    /// <summary>
+    /// The nodes that the device fences, spelled as in the imported file, each with its mapped plug if any. Empty if the file lists no
+    /// nodes.
+    /// </summary>
     public IReadOnlyList<(string Node, string? Plug)> Targets { get; init; } = [];
 
     /// <summary>The fence agent's parameters, including secrets.</summary>
     public IReadOnlyList<(string Key, string Value)> Parameters { get; init; } = [];
 
-    /// <summary>The name of the agent parameter that selects the target node, or null if the device always controls the same host.</summary>
+    /// <summary>
+    /// The name of the agent parameter that selects the target node, or null if the device always controls the same host.
+    /// </summary>
     public string? PlugParameter { get; init; }
 
     /// <summary>The plug that is hard-coded in <see cref="Parameters"/>, or null if there is none.</summary>

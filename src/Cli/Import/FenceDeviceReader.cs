@@ -10,7 +10,9 @@ namespace Membership.Cli.Import;
 internal sealed partial class FenceDeviceReader(
     ImportSourceLine origin, string type, SourceSettings settings, Action<ImportNoteSeverity, string> report)
 {
-    /// <summary>The fence agents for a single host's BMC (management controller), where the device address alone identifies the host.</summary>
+    /// <summary>
+    /// The fence agents for a single host's BMC (management controller), where the device address alone identifies the host.
+    /// </summary>
     private static readonly string[] BmcAgents =
     [
         "fence_ipmilan", "fence_ipmilanplus", "fence_idrac", "fence_imm", "fence_ilo", "fence_ilo2", "fence_ilo3", "fence_ilo4",
@@ -18,7 +20,10 @@ internal sealed partial class FenceDeviceReader(
         "fence_amt_ws", "fence_drac", "fence_drac5", "fence_redfish", "fence_rsa", "fence_rsb",
     ];
 
-    /// <summary>Parameters that are not passed to the agent: Pacemaker's own, those that the daemon rejects, and the reserved keys of a device entry in membership.yaml.</summary>
+    /// <summary>
+    /// Parameters that are not passed to the agent: Pacemaker's own, those that the daemon rejects, and the reserved keys of a device entry
+    /// in membership.yaml.
+    /// </summary>
     private static readonly string[] ReservedParameters =
     [
         "priority", "provides", "requires", "action", "option", "method", "help", "version", "delay", "password", "passwd",
@@ -55,7 +60,9 @@ internal sealed partial class FenceDeviceReader(
         };
         var hostArgument = settings.Consume("pcmk_host_argument");
         var password = settings.Consume("password", "passwd", "ilo_password");
-        var parameters = StonithPlugins.HasReplacement(type) ? StonithPlugins.ConsumeAgentParameters(settings, report) : ConsumeParameters();
+        var parameters = StonithPlugins.HasReplacement(type)
+            ? StonithPlugins.ConsumeAgentParameters(settings, report)
+            : ConsumeParameters();
         if (password is not null)
             parameters.Add(("password", password));
         definition = WithPlug(definition, parameters, hostArgument);
@@ -78,7 +85,9 @@ internal sealed partial class FenceDeviceReader(
             if (pair.Split([':', '='], 2) is [{ Length: > 0 } node, { Length: > 0 } plug] && !MalformedPlugPattern().IsMatch(plug))
                 targets.Add((node, plug));
             else
-                report(ImportNoteSeverity.Mistake, $"pcmk_host_map has the invalid entry {pair}; use NODE:PLUG;NODE:PLUG, without spaces in a plug");
+                report(
+                    ImportNoteSeverity.Mistake,
+                    $"pcmk_host_map has the invalid entry {pair}; use NODE:PLUG;NODE:PLUG, without spaces in a plug");
         List<string?> lists = [settings.Consume("pcmk_host_list")];
         if (StonithPlugins.HasReplacement(type) && settings.Consume("hostname", "hostlist") is { } pluginHosts and not "AUTO")
             lists.Add(pluginHosts);
@@ -98,7 +107,8 @@ internal sealed partial class FenceDeviceReader(
 
         var parameters = new List<(string Key, string Value)>();
         var unknown = new List<string>();
-        foreach (var duplicates in settings.ConsumeAll(static each => IsPassedToAgent(each.Name)).GroupBy(static each => FenceAgents.NormalizeParameterName(each.Name)))
+        foreach (var duplicates in settings.ConsumeAll(static each => IsPassedToAgent(each.Name))
+            .GroupBy(static each => FenceAgents.NormalizeParameterName(each.Name)))
         {
             var name = PreferredSpelling(duplicates.First().Name);
             if (duplicates.Any(each => each.Value != duplicates.First().Value))
@@ -116,13 +126,16 @@ internal sealed partial class FenceDeviceReader(
     }
 
     // Pacemaker sets the host argument to the target's plug, unless the device sets it to anything but "dynamic".
-    private FenceDeviceDefinition WithPlug(FenceDeviceDefinition definition, List<(string Key, string Value)> parameters, string? hostArgument)
+    private FenceDeviceDefinition WithPlug(
+        FenceDeviceDefinition definition, List<(string Key, string Value)> parameters, string? hostArgument)
     {
         var isNone = string.Equals(hostArgument, "none", StringComparison.OrdinalIgnoreCase);
         var custom = isNone || hostArgument is "plug" or "port" ? null : hostArgument;
         if (custom is not null && !IsPassedToAgent(custom))
             report(ImportNoteSeverity.Mistake, "pcmk_host_argument does not name a parameter that selects a host; correct it");
-        string[] names = custom is not null ? [custom] : ["plug", "port", definition.Agent is "fence_xvm" or "fence_virt" ? "domain" : "uuid"];
+        string[] names = custom is not null
+            ? [custom]
+            : ["plug", "port", definition.Agent is "fence_xvm" or "fence_virt" ? "domain" : "uuid"];
         parameters.RemoveAll(each => names.Contains(each.Key) && each.Value.Equals("dynamic", StringComparison.OrdinalIgnoreCase));
         definition = definition with { Parameters = parameters };
         var isMapped = definition.Targets.Any(static target => target.Plug is not null);

@@ -15,7 +15,9 @@ internal static class FenceDeviceValidator
     /// <summary>Well-known ports that are treated as equal to an omitted port when devices are compared.</summary>
     private static readonly string[] DefaultPorts = ["22", "23", "80", "161", "443", "623"];
 
-    /// <summary>Reports outlets shared by two nodes, nodes with no or too many fence devices, and levels that may be redundant power supplies.</summary>
+    /// <summary>
+    /// Reports outlets shared by two nodes, nodes with no or too many fence devices, and levels that may be redundant power supplies.
+    /// </summary>
     /// <param name="at">The source line to which notes about a node are attached.</param>
     public static void Validate(IReadOnlyList<ImportedNode> nodes, ImportSourceLine at, List<ImportNote> notes)
     {
@@ -29,9 +31,11 @@ internal static class FenceDeviceValidator
                         $"{device.Origin.Text}: {owners[shared]} and {node.Name} have the "
                         + "same address and plug, so fencing one could power off the other; give each node its own device or plug"));
             if (node.FencingLevels.Count == 0)
-                notes.Add(ImportNote.At(at, ImportNoteSeverity.Decision, $"node {node.Name}: has no fence device. Add a fence: entry for it. "
-                    + "Otherwise, if it fails, its exclusive resources stay blocked until you run mbr node confirm-down NAME"));
-            else if (node.FencingLevels.Count > ConfigurationLimits.FenceDevicesMax || node.FencingLevels.Any(static level => level.Count > ConfigurationLimits.FenceDevicesMax))
+                notes.Add(
+                    ImportNote.At(at, ImportNoteSeverity.Decision, $"node {node.Name}: has no fence device. Add a fence: entry for it. "
+                        + "Otherwise, if it fails, its exclusive resources stay blocked until you run mbr node confirm-down NAME"));
+            else if (node.FencingLevels.Count > ConfigurationLimits.FenceDevicesMax
+                || node.FencingLevels.Any(static level => level.Count > ConfigurationLimits.FenceDevicesMax))
                 notes.Add(ImportNote.At(at, ImportNoteSeverity.Mistake,
                     $"node {node.Name}: has more than {ConfigurationLimits.FenceDevicesMax} fencing levels, or more than {ConfigurationLimits.FenceDevicesMax} devices in one level; "
                     + "restrict each device to the nodes that it can fence"));
@@ -49,7 +53,8 @@ internal static class FenceDeviceValidator
         string? Value(params string[] keys) => device.Parameters.FirstOrDefault(each => keys.Contains(each.Key)).Value;
 
         var port = Value("ipport") is { } written && !DefaultPorts.Contains(written) ? written : "";
-        var deviceKey = $"{Value("ip", "ipaddr") ?? device.Agent}\n{port}\n{string.Join('\n', HostSelectorParameters.Select(key => Value(key)))}";
+        var deviceKey =
+            $"{Value("ip", "ipaddr") ?? device.Agent}\n{port}\n{string.Join('\n', HostSelectorParameters.Select(key => Value(key)))}";
         var plugs = FenceDeviceReader.IgnoresPlug(device.Agent, device.Parameters)
             ? null
             : Value("plug", "port", "uuid") ?? Value("domain", "nodename");

@@ -10,7 +10,9 @@ internal static partial class FenceTimeouts
     /// <summary>Pacemaker's default <c>stonith-timeout</c>.</summary>
     private static readonly TimeSpan DefaultStonithTimeout = TimeSpan.FromSeconds(60);
 
-    /// <summary>The agent's own timeout parameters. They are passed to the agent, so <c>off_within</c> must be long enough to cover them.</summary>
+    /// <summary>
+    /// The agent's own timeout parameters. They are passed to the agent, so <c>off_within</c> must be long enough to cover them.
+    /// </summary>
     private static readonly string[] AgentTimeoutParameters =
         ["power_timeout", "power_wait", "login_timeout", "shell_timeout", "timeout", "ipmitool_timeout", "apitimeout"];
 
@@ -18,20 +20,25 @@ internal static partial class FenceTimeouts
     private static readonly string[] CloudAgents =
         ["fence_aliyun", "fence_aws", "fence_azure_arm", "fence_gce", "fence_ibm_powervs", "fence_ibm_vpc", "fence_openstack"];
 
-    /// <summary>Consumes a device's timeout settings and returns the <c>off_within</c> that covers them, or null if the default is sufficient.</summary>
+    /// <summary>
+    /// Consumes a device's timeout settings and returns the <c>off_within</c> that covers them, or null if the default is sufficient.
+    /// </summary>
     /// <param name="clusterTimeout">The cluster-wide <c>stonith-timeout</c>, or null if it is not set.</param>
     public static TimeSpan? ConsumePowerOffTimeout(
         string agent, SourceSettings settings, TimeSpan? clusterTimeout, Action<ImportNoteSeverity, string> report)
     {
-        var deviceTimeout = ParseLongest(settings.ConsumeAll(static each => each.Name is "pcmk_off_timeout" or "pcmk_reboot_timeout" or "stonith-timeout"),
+        var deviceTimeout = ParseLongest(
+            settings.ConsumeAll(static each => each.Name is "pcmk_off_timeout" or "pcmk_reboot_timeout" or "stonith-timeout"),
             report);
         var actionTimeout = ParseLongest(settings.ConsumeAll(static each => ActionTimeoutPattern().IsMatch(each.Name)), report);
-        var waits = settings.Unused.Where(static each => AgentTimeoutParameters.Contains(each.Name.Replace('-', '_')) && each.Value.Length > 0)
+        var waits = settings.Unused
+            .Where(static each => AgentTimeoutParameters.Contains(each.Name.Replace('-', '_')) && each.Value.Length > 0)
             .Take(AgentTimeoutParameters.Length).Sum(each => ParseLongest([each], report)?.TotalSeconds ?? 0);
         var fencing = deviceTimeout ?? clusterTimeout ?? (CloudAgents.Contains(agent) ? DefaultStonithTimeout : null);
         // A quarter of off_within is reserved for the status call that confirms the result.
         var needed = Math.Ceiling(Math.Max(
-            ConfigurationLimits.PowerOffTimeoutDefault.TotalSeconds + (waits * 4 / 3), Math.Max(fencing?.TotalSeconds ?? 0, actionTimeout?.TotalSeconds ?? 0)));
+            ConfigurationLimits.PowerOffTimeoutDefault.TotalSeconds + (waits * 4 / 3),
+            Math.Max(fencing?.TotalSeconds ?? 0, actionTimeout?.TotalSeconds ?? 0)));
         if (needed <= ConfigurationLimits.PowerOffTimeoutDefault.TotalSeconds)
         {
             report(ImportNoteSeverity.Difference,
@@ -61,21 +68,27 @@ internal static partial class FenceTimeouts
         return (ParseLongest(pacemaker, report) ?? TimeSpan.Zero) + (ParseLongest(agent, report) ?? TimeSpan.Zero);
     }
 
-    /// <summary>Returns a <c>fencing.delay</c> that covers the original cluster's delay, or null if the default covers it or the cluster does not have exactly two nodes.</summary>
+    /// <summary>
+    /// Returns a <c>fencing.delay</c> that covers the original cluster's delay, or null if the default covers it or the cluster does not
+    /// have exactly two nodes.
+    /// </summary>
     public static TimeSpan? ChooseFencingDelay(ImportedConfiguration configuration, TimeSpan delay)
     {
         if (configuration.Nodes.Count != 2)
             return null;
         var powerOffSeconds = configuration.Nodes.Max(static node =>
-            node.FencingLevels.Sum(static level => level.Max(static device => (device.PowerOffTimeout ?? ConfigurationLimits.PowerOffTimeoutDefault).TotalSeconds)));
+            node.FencingLevels.Sum(static level =>
+                level.Max(static device => (device.PowerOffTimeout ?? ConfigurationLimits.PowerOffTimeoutDefault).TotalSeconds)));
         if (delay <= ConfigurationLimits.FencingDelayDefault || delay.TotalSeconds <= powerOffSeconds)
             return null;
-        // The daemon rejects a delay shorter than off_within plus the partition detection time. Without a token setting, the lan profile applies.
+        // The daemon rejects a delay shorter than off_within plus the partition detection time. Without a token setting, the lan profile
+        // applies.
         var token = configuration.TokenTimeoutMs ?? 1000;
         var minimumDelay = powerOffSeconds + ((token + (configuration.ConsensusTimeoutMs ?? token * 1.2)) / 1000);
         return minimumDelay > ConfigurationLimits.FencingDelayMax.TotalSeconds
             ? null
-            : TimeSpan.FromSeconds(Math.Ceiling(Math.Clamp(delay.TotalSeconds, minimumDelay, ConfigurationLimits.FencingDelayMax.TotalSeconds)));
+            : TimeSpan.FromSeconds(
+                Math.Ceiling(Math.Clamp(delay.TotalSeconds, minimumDelay, ConfigurationLimits.FencingDelayMax.TotalSeconds)));
     }
 
     /// <summary>Parses the settings as Pacemaker durations and returns the longest, or null if there is none.</summary>

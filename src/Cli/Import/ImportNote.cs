@@ -6,13 +6,17 @@ namespace Membership.Cli.Import;
 /// <param name="Text">The line's text, without comments and surrounding whitespace.</param>
 internal sealed record ImportSourceLine(string File, int Number, string Text);
 
-/// <summary>The severity of an import note, most urgent first. Notes appear in this order on the terminal and in the generated file.</summary>
+/// <summary>
+/// The severity of an import note, most urgent first. Notes appear in this order on the terminal and in the generated file.
+/// </summary>
 internal enum ImportNoteSeverity
 {
     /// <summary>An error that must be fixed before a configuration can be generated. The JSON output contains this name.</summary>
     Mistake,
 
-    /// <summary>The operator must make a decision or take a manual step. Otherwise something is missing, is not migrated or causes harm.</summary>
+    /// <summary>
+    /// The operator must make a decision or take a manual step. Otherwise something is missing, is not migrated or causes harm.
+    /// </summary>
     Decision,
 
     /// <summary>The imported configuration behaves differently from the original.</summary>
@@ -39,5 +43,9 @@ internal sealed record ImportNote(int Line, ImportNoteSeverity Kind, string Text
 
     /// <summary>Sorts notes by severity (most urgent first), then by file and line.</summary>
     public static List<ImportNote> Sort(IEnumerable<ImportNote> notes) =>
-        [.. notes.OrderBy(static note => note.Kind).ThenBy(static note => note.File, StringComparer.Ordinal).ThenBy(static note => note.Line)];
+        [
+            .. notes.OrderBy(static note => note.Kind)
+                .ThenBy(static note => note.File, StringComparer.Ordinal)
+                .ThenBy(static note => note.Line),
+        ];
 }

@@ -7,7 +7,8 @@ namespace Membership.Cli.Import;
 /// <param name="Cluster">The cluster name, or null to use the name in the files.</param>
 /// <param name="Nodes">The nodes given with <c>--nodes</c>, for files that lack node addresses. Empty if the option was not given.</param>
 /// <param name="Addresses">All known IP addresses of each host name in the files.</param>
-internal sealed record ImportOptions(string? Cluster, IReadOnlyList<NodeEntry> Nodes, IReadOnlyDictionary<string, IReadOnlyList<IPAddress>> Addresses)
+internal sealed record ImportOptions(
+    string? Cluster, IReadOnlyList<NodeEntry> Nodes, IReadOnlyDictionary<string, IReadOnlyList<IPAddress>> Addresses)
 {
     /// <summary>The host on which the import runs, which may be one of the cluster nodes.</summary>
     public LocalHostFacts Machine { get; init; } = LocalHostFacts.Unknown;
@@ -28,9 +29,14 @@ internal interface IImportableConfiguration
     /// <summary>The fence agents whose parameters are validated during translation.</summary>
     IEnumerable<string> Agents => [];
 
-    /// <summary>Whether the files specify every node's address on every link. If so, a link that spans two networks already existed and is not an import error.</summary>
+    /// <summary>
+    /// Whether the files specify every node's address on every link. If so, a link that spans two networks already existed and is not an
+    /// import error.
+    /// </summary>
     bool HasExplicitAddresses => false;
 
-    /// <summary>Translates the configuration deterministically. Returns null only if <paramref name="notes"/> contains at least one error.</summary>
+    /// <summary>
+    /// Translates the configuration deterministically. Returns null only if <paramref name="notes"/> contains at least one error.
+    /// </summary>
     ImportedConfiguration? Translate(ImportOptions options, List<ImportNote> notes);
 }

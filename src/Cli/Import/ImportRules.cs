@@ -12,7 +12,8 @@ internal static class ImportRules
     /// <param name="lengthMax">The length to truncate to, chosen to leave room for a suffix.</param>
     public static string ToResourceName(string text, string fallback, int lengthMax)
     {
-        var name = string.Concat(text.Select(static letter => char.IsAsciiLetterOrDigit(letter) || letter is '.' or '-' or '_' ? letter : '-'));
+        var name = string.Concat(
+            text.Select(static letter => char.IsAsciiLetterOrDigit(letter) || letter is '.' or '-' or '_' ? letter : '-'));
         return name.Length == 0 ? fallback : name[..Math.Min(name.Length, lengthMax)];
     }
 
@@ -25,9 +26,13 @@ internal static class ImportRules
         error = $"{text} is not an IP address; use an address such as 10.0.0.100";
         if (ImportedAddressParser.Parse(text) is not { } address)
             return null;
-        var problem = prefixLength > address.GetAddressBytes().Length * 8 ? $"not valid with prefix length {prefixLength}" : NodeAddress.CheckVirtualIp(address, prefixLength);
+        var problem = prefixLength > address.GetAddressBytes().Length * 8
+            ? $"not valid with prefix length {prefixLength}"
+            : NodeAddress.CheckVirtualIp(address, prefixLength);
         error = $"{text} is {problem}; use an address that clients can reach and that no host already has";
-        return problem is not null ? null : prefixLength == 0 ? address.ToString() : string.Create(CultureInfo.InvariantCulture, $"{address}/{prefixLength}");
+        return problem is not null ? null
+            : prefixLength == 0 ? address.ToString()
+            : string.Create(CultureInfo.InvariantCulture, $"{address}/{prefixLength}");
     }
 
     /// <summary>Parses a prefix length (24) or a netmask (255.255.255.0). Returns null if the text is neither.</summary>
@@ -43,7 +48,8 @@ internal static class ImportRules
 
     /// <summary>Returns whether the text is a valid network interface name.</summary>
     public static bool IsValidInterfaceName(string name) =>
-        name.Length is >= 1 and <= ConfigurationLimits.InterfaceNameLengthMax && name is not ("." or "..") && name.All(static letter => char.IsAscii(letter) && !char.IsControl(letter) && letter is not (' ' or '/' or ':'));
+        name.Length is >= 1 and <= ConfigurationLimits.InterfaceNameLengthMax && name is not ("." or "..")
+        && name.All(static letter => char.IsAscii(letter) && !char.IsControl(letter) && letter is not (' ' or '/' or ':'));
 
     /// <summary>Returns whether the text has the form of an absolute path to a program.</summary>
     public static bool IsAbsoluteProgramPath(string path) => path.Length > 1 && path[0] == '/' && path[^1] != '/';

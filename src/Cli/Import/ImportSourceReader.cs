@@ -15,12 +15,19 @@ internal static class ImportSourceReader
 
     /// <summary>Reads the import sources: one file or directory, one per node, or a ucarp command line.</summary>
     /// <exception cref="CliException">A source cannot be read, or its format is not recognized.</exception>
-    public static async Task<IImportableConfiguration> ReadAsync(string[] sources, LocalHostFacts machine, List<ImportNote> notes, CancellationToken cancellationToken)
+    public static async Task<IImportableConfiguration> ReadAsync(
+        string[] sources, LocalHostFacts machine, List<ImportNote> notes, CancellationToken cancellationToken)
     {
-        var words = sources is [var line] && line.Contains(' ', StringComparison.Ordinal) && !File.Exists(line) ? [.. UcarpFile.SplitShellWords(line)] : sources;
+        var words = sources is [var line] && line.Contains(' ', StringComparison.Ordinal) && !File.Exists(line)
+            ? [.. UcarpFile.SplitShellWords(line)]
+            : sources;
         if (words.Length > 1 && Path.GetFileName(words[0]) == "ucarp")
-            return new VirtualRouterConfiguration("the ucarp command line", VrrpNewKeyReason, UcarpImport.Run("ucarp", [UcarpFile.ParseCommandLine("ucarp", 1, words[1..])], notes, machine));
-        if (sources.Any(static source => File.Exists(Path.Combine(source, HeartbeatNodeFiles.MainFile)) || Path.GetFileName(source) is HeartbeatNodeFiles.MainFile or HeartbeatNodeFiles.ResourcesFile or HeartbeatNodeFiles.KeysFile))
+            return new VirtualRouterConfiguration(
+                "the ucarp command line", VrrpNewKeyReason,
+                UcarpImport.Run("ucarp", [UcarpFile.ParseCommandLine("ucarp", 1, words[1..])], notes, machine));
+        if (sources.Any(static source =>
+            File.Exists(Path.Combine(source, HeartbeatNodeFiles.MainFile))
+            || Path.GetFileName(source) is HeartbeatNodeFiles.MainFile or HeartbeatNodeFiles.ResourcesFile or HeartbeatNodeFiles.KeysFile))
             return new HeartbeatConfiguration([.. await Task.WhenAll(HeartbeatSources(sources, notes)
                 .Select(source => ReadHeartbeatAsync(source, cancellationToken)))]);
 
@@ -31,7 +38,12 @@ internal static class ImportSourceReader
         {
             var machines = new List<NodeVirtualRouters>();
             foreach (var (file, bytes) in files.Zip(texts))
-                machines.Add(KeepalivedImport.Run(file, KeepalivedFile.Read(await new KeepalivedIncludes(path => ReadAsync(path, cancellationToken), notes).ReadAsync(file, bytes), notes), machine, notes));
+                machines.Add(
+                    KeepalivedImport.Run(
+                        file,
+                        KeepalivedFile.Read(
+                            await new KeepalivedIncludes(path => ReadAsync(path, cancellationToken), notes).ReadAsync(file, bytes), notes),
+                        machine, notes));
             return new VirtualRouterConfiguration(string.Join(" and ", files), VrrpNewKeyReason, machines);
         }
         if (UcarpFile.Recognizes(text) && !PacemakerFile.Recognizes(text))
@@ -55,25 +67,31 @@ internal static class ImportSourceReader
         static CliException Usage(string problem) =>
             new(ErrorCatalogue.InvalidCommandLine, ("problem", problem), ("help", "mbr config import --help"));
 
-        var isPacemaker = Enumerable.Range(0, texts.Length).ToLookup(index => PacemakerFile.Recognizes(TextFileDecoder.Decode(texts[index])));
+        var isPacemaker = Enumerable.Range(0, texts.Length)
+            .ToLookup(index => PacemakerFile.Recognizes(TextFileDecoder.Decode(texts[index])));
         var (corosyncIndexes, pacemakerIndexes) = (isPacemaker[false].ToList(), isPacemaker[true].ToList());
         if (corosyncIndexes.Count == 0)
-            throw Usage($"{sources[0]} is a Pacemaker configuration, which does not contain the node addresses; specify the corosync.conf too");
+            throw Usage(
+                $"{sources[0]} is a Pacemaker configuration, which does not contain the node addresses; specify the corosync.conf too");
         if (corosyncIndexes.Count > 1)
-            throw Usage($"{sources[corosyncIndexes[1]]} is an extra file; specify only one corosync.conf, because it is the same on all nodes. "
-                + $"To import Pacemaker's fence devices, {PacemakerFile.ExportHint}");
+            throw Usage(
+                $"{sources[corosyncIndexes[1]]} is an extra file; specify only one corosync.conf, because it is the same on all nodes. "
+                    + $"To import Pacemaker's fence devices, {PacemakerFile.ExportHint}");
         if (pacemakerIndexes.Count > 1)
             throw Usage($"{sources[pacemakerIndexes[1]]} is a second Pacemaker configuration; {PacemakerFile.ExportHint}");
         return new CorosyncConfiguration(sources[corosyncIndexes[0]], CorosyncFile.Read(texts[corosyncIndexes[0]], notes))
         {
-            Pacemaker = pacemakerIndexes is [var index] ? PacemakerFile.Read(files[index], TextFileDecoder.Decode(texts[index]), notes) : null,
+            Pacemaker = pacemakerIndexes is [var index]
+                ? PacemakerFile.Read(files[index], TextFileDecoder.Decode(texts[index]), notes)
+                : null,
         };
     }
 
     private static IEnumerable<string> HeartbeatSources(string[] sources, List<ImportNote> notes)
     {
         var others = sources.Where(static source => File.Exists(source)
-            && Path.GetFileName(source) is not (HeartbeatNodeFiles.MainFile or HeartbeatNodeFiles.ResourcesFile or HeartbeatNodeFiles.KeysFile)).ToList();
+            && Path.GetFileName(source) is not (HeartbeatNodeFiles.MainFile or HeartbeatNodeFiles.ResourcesFile
+                or HeartbeatNodeFiles.KeysFile)).ToList();
         const string NotImportedMessage = "not imported: the heartbeat importer reads only ha.cf, haresources and authkeys";
         notes.AddRange(others.Select(static other => new ImportNote(0, ImportNoteSeverity.Decision, NotImportedMessage) { File = other }));
         return sources.Where(source => !others.Contains(source));
@@ -90,24 +108,37 @@ internal static class ImportSourceReader
             return source;
         var known = new[] { KeepalivedFileName, CorosyncFileName }.Select(name => Path.Combine(source, name)).FirstOrDefault(File.Exists)
             ?? UcarpFilesIn(source).FirstOrDefault();
-        return known ?? throw new CliException(ErrorCatalogue.CannotReadFile, ("file", source), ("detail", $"the directory contains none of {HeartbeatNodeFiles.MainFile}, {KeepalivedFileName}, {CorosyncFileName} and vip-001.conf"));
+        return known
+            ?? throw new CliException(
+                ErrorCatalogue.CannotReadFile, ("file", source),
+                ("detail",
+                    $"the directory contains none of {HeartbeatNodeFiles.MainFile}, {KeepalivedFileName}, {CorosyncFileName} and vip-001.conf"));
     }
 
     // Settings shared by all virtual IPs of a node are in vip-common.conf. They apply unless the vip-*.conf file overrides them.
     private static async Task<IReadOnlyList<UcarpSettings>> ReadUcarpAsync(string file, byte[] bytes, CancellationToken cancellationToken)
     {
-        var common = Path.Combine(Path.GetDirectoryName(Path.GetFullPath(file))!, UcarpCommonFileName); // The full path of a file always has a directory.
+        // The full path of a file always has a directory.
+        var common = Path.Combine(Path.GetDirectoryName(Path.GetFullPath(file))!, UcarpCommonFileName);
         var text = TextFileDecoder.Decode(bytes);
         if (Path.GetFileName(file).StartsWith("vip-", StringComparison.Ordinal) && File.Exists(common))
-            text += "\n" + string.Join('\n', TextFileDecoder.Decode(await ReadAsync(common, cancellationToken)).Split('\n').Where(line => line.Split('=') is not [var key, _, ..] || !$"\n{text}".Contains($"\n{key}=", StringComparison.Ordinal)));
+            text += "\n"
+                + string.Join(
+                    '\n',
+                    TextFileDecoder.Decode(await ReadAsync(common, cancellationToken))
+                        .Split('\n')
+                        .Where(line =>
+                            line.Split('=') is not [var key, _, ..] || !$"\n{text}".Contains($"\n{key}=", StringComparison.Ordinal)));
         return UcarpFile.Read(file, text);
     }
 
     private static async Task<HeartbeatNodeFiles> ReadHeartbeatAsync(string source, CancellationToken cancellationToken)
     {
-        var folder = Directory.Exists(source) ? source : Path.GetDirectoryName(Path.GetFullPath(source))!; // The full path of a file always has a directory.
+        // The full path of a file always has a directory.
+        var folder = Directory.Exists(source) ? source : Path.GetDirectoryName(Path.GetFullPath(source))!;
         string PathOf(string file) => Path.Combine(folder, file);
-        async Task<byte[]?> TryReadAsync(string file) => File.Exists(PathOf(file)) ? await ReadAsync(PathOf(file), cancellationToken) : null;
+        async Task<byte[]?> TryReadAsync(string file) =>
+            File.Exists(PathOf(file)) ? await ReadAsync(PathOf(file), cancellationToken) : null;
 
         var directives = await ReadAsync(PathOf(HeartbeatNodeFiles.MainFile), cancellationToken);
         var (groups, keys) = (await TryReadAsync(HeartbeatNodeFiles.ResourcesFile), await TryReadAsync(HeartbeatNodeFiles.KeysFile));
@@ -128,7 +159,9 @@ internal static class ImportSourceReader
             var length = await stream.ReadAtLeastAsync(bytes, bytes.Length, throwOnEndOfStream: false, cancellationToken);
             return length <= BytesMax
                 ? bytes[..length]
-                : throw new CliException(ErrorCatalogue.CannotReadFile, ("file", file), ("detail", $"it is larger than {BytesMax} bytes, the limit for a configuration file"));
+                : throw new CliException(
+                    ErrorCatalogue.CannotReadFile, ("file", file),
+                    ("detail", $"it is larger than {BytesMax} bytes, the limit for a configuration file"));
         }
         catch (Exception error) when (error is IOException or UnauthorizedAccessException)
         {

@@ -7,5 +7,6 @@ namespace Membership.Cli.Import;
 internal static class ImportedAddressParser
 {
     /// <summary>Parses a complete IP address without brackets or a port. Returns null for any other text.</summary>
-    public static IPAddress? Parse(string text) => !text.Contains('[', StringComparison.Ordinal) && NodeAddress.TryParse(text, out var address) ? address : null;
+    public static IPAddress? Parse(string text) =>
+        !text.Contains('[', StringComparison.Ordinal) && NodeAddress.TryParse(text, out var address) ? address : null;
 }

@@ -64,7 +64,14 @@ internal sealed record ImportedConfiguration
     public IReadOnlyList<ImportedResource> Resources { get; init; } = [];
 
     /// <summary>The fence device passwords, each of which is written to its own file next to the configuration.</summary>
-    public IReadOnlyList<ImportedSecret> Secrets => [.. Nodes.SelectMany(static node => node.FencingLevels).SelectMany(static level => level).SelectMany(static device => device.Secrets).Select(static secret => secret.File).Distinct()];
+    public IReadOnlyList<ImportedSecret> Secrets =>
+    [
+        .. Nodes.SelectMany(static node => node.FencingLevels)
+            .SelectMany(static level => level)
+            .SelectMany(static device => device.Secrets)
+            .Select(static secret => secret.File)
+            .Distinct(),
+    ];
 
     /// <summary>Remarks that apply to all resources. Each becomes a comment line above the <c>resources</c> section.</summary>
     public IReadOnlyList<string> ResourceComments { get; init; } = [];
@@ -97,14 +104,18 @@ internal sealed record ImportedConfiguration
         foreach (var node in Nodes)
         {
             AppendSourceLines(text, "  ", node.SourceLines);
-            text.Append(CultureInfo.InvariantCulture, $"  - {{ name: \"{node.Name}\", id: {node.Id}, links: [{string.Join(", ", node.Links.Select(static link => $"\"{link}\""))}]{FormatVotes(node)}{FormatFence(node)} }}\n");
+            text.Append(
+                CultureInfo.InvariantCulture,
+                $"  - {{ name: \"{node.Name}\", id: {node.Id}, links: [{string.Join(", ", node.Links.Select(static link => $"\"{link}\""))}]{FormatVotes(node)}{FormatFence(node)} }}\n");
         }
         AppendResources(text);
         foreach (var group in ImportNote.Sort(notes).GroupBy(static note => note.Kind))
         {
             text.Append(CultureInfo.InvariantCulture, $"\n# {GetNoteHeading(group.Key)}\n");
             foreach (var note in group)
-                text.Append(CultureInfo.InvariantCulture, $"# {(note.File.Length == 0 ? "line" : EscapeComment(Path.GetFileName(note.File)))}{(note.Line == 0 ? "" : $" {note.Line}")}: {EscapeComment(note.Text)}\n");
+                text.Append(
+                    CultureInfo.InvariantCulture,
+                    $"# {(note.File.Length == 0 ? "line" : EscapeComment(Path.GetFileName(note.File)))}{(note.Line == 0 ? "" : $" {note.Line}")}: {EscapeComment(note.Text)}\n");
         }
         return text.ToString();
     }
@@ -152,7 +163,9 @@ internal sealed record ImportedConfiguration
     private static void AppendSourceLines(StringBuilder text, string indent, IReadOnlyList<ImportSourceLine> origins)
     {
         foreach (var origin in origins)
-            text.Append(CultureInfo.InvariantCulture, $"{indent}# {EscapeComment(Path.GetFileName(origin.File))} {origin.Number}: {EscapeComment(origin.Text)}\n");
+            text.Append(
+                CultureInfo.InvariantCulture,
+                $"{indent}# {EscapeComment(Path.GetFileName(origin.File))} {origin.Number}: {EscapeComment(origin.Text)}\n");
     }
 
     private static string EscapeComment(string text) => Escape.ForTerminal(text);
@@ -164,7 +177,10 @@ internal sealed record ImportedConfiguration
         return ConsensusTimeoutMs is { } consensus ? $"{{ token: {token}ms, consensus: {consensus}ms }}" : $"{{ token: {token}ms }}";
     }
 
-    private static string FormatFence(ImportedNode node) => node.FencingLevels.Count == 0 ? "" : $", fence: [{string.Join(", ", node.FencingLevels.Select(static level => level is [var only] ? only.Yaml : $"[{string.Join(", ", level.Select(static device => device.Yaml))}]"))}]";
+    private static string FormatFence(ImportedNode node) =>
+        node.FencingLevels.Count == 0
+            ? ""
+            : $", fence: [{string.Join(", ", node.FencingLevels.Select(static level => level is [var only] ? only.Yaml : $"[{string.Join(", ", level.Select(static device => device.Yaml))}]"))}]";
 
     private static string FormatVotes(ImportedNode node) => node.Votes == 1 ? "" : $", votes: {node.Votes}";
 }

@@ -12,5 +12,6 @@ internal sealed record ImportedResource(string Name, string Type)
     public IReadOnlyList<ImportSourceLine> SourceLines { get; init; } = [];
 
     /// <summary>Returns a copy of the resource with the given settings appended.</summary>
-    public ImportedResource WithSettings(params (string Key, string Value)[] settings) => this with { Settings = [.. Settings, .. settings] };
+    public ImportedResource WithSettings(params (string Key, string Value)[] settings) =>
+        this with { Settings = [.. Settings, .. settings] };
 }

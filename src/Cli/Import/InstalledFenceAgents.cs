@@ -6,7 +6,9 @@ using Membership.Settings;
 
 namespace Membership.Cli.Import;
 
-/// <summary>Queries the locally installed fence agents for the parameters they accept. The metadata action does not contact any device.</summary>
+/// <summary>
+/// Queries the locally installed fence agents for the parameters they accept. The metadata action does not contact any device.
+/// </summary>
 internal static class InstalledFenceAgents
 {
     private static readonly string[] Folders = ["/usr/local/sbin", "/usr/local/bin", "/usr/sbin", "/usr/bin"];
@@ -14,7 +16,10 @@ internal static class InstalledFenceAgents
     private static readonly XmlReaderSettings SafeXmlSettings =
         new() { Async = true, DtdProcessing = DtdProcessing.Prohibit, XmlResolver = null, MaxCharactersInDocument = 1024 * 1024 };
 
-    /// <summary>Returns the parameter names of each known agent that is installed and prints metadata. Parameters of all other agents are imported without validation.</summary>
+    /// <summary>
+    /// Returns the parameter names of each known agent that is installed and prints metadata. Parameters of all other agents are imported
+    /// without validation.
+    /// </summary>
     public static async Task<IReadOnlyDictionary<string, IReadOnlySet<string>>> QueryParametersAsync(
         IEnumerable<string> agents, LocalHostFacts machine, TimeProvider time, CancellationToken cancellationToken)
     {
@@ -48,7 +53,8 @@ internal static class InstalledFenceAgents
             process.StandardInput.Close();
             process.BeginErrorReadLine();
             using var reader = XmlReader.Create(process.StandardOutput, SafeXmlSettings);
-            var metadata = await XElement.LoadAsync(reader, LoadOptions.None, cancellationToken).WaitAsync(MetadataTimeout, time, cancellationToken);
+            var metadata = await XElement.LoadAsync(reader, LoadOptions.None, cancellationToken)
+                .WaitAsync(MetadataTimeout, time, cancellationToken);
             return [.. metadata.Descendants("parameter").Attributes("name").Select(static name => name.Value)];
         }
         catch (Exception error) when (error is XmlException or TimeoutException)

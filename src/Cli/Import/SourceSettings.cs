@@ -4,7 +4,9 @@ namespace Membership.Cli.Import;
 /// <param name="Origin">The source line, with the value omitted because it may be a secret.</param>
 internal sealed record SourceSetting(ImportSourceLine Origin, string Name, string Value);
 
-/// <summary>A set of imported settings in which reading a setting consumes it, so that <see cref="Unused"/> lists exactly what the import ignored.</summary>
+/// <summary>
+/// A set of imported settings in which reading a setting consumes it, so that <see cref="Unused"/> lists exactly what the import ignored.
+/// </summary>
 internal sealed class SourceSettings(IEnumerable<SourceSetting> settings)
 {
     private readonly List<SourceSetting> _unused = [.. settings];

@@ -5,7 +5,9 @@ namespace Membership.Cli.Import;
 /// <summary>Maps heartbeat's STONITH plug-ins, which Pacemaker can also use, to the fence agents that replace them.</summary>
 internal static class StonithPlugins
 {
-    /// <summary>The replacement agent for each plug-in, and the plug-in's parameter names in the order they appear on an ha.cf line.</summary>
+    /// <summary>
+    /// The replacement agent for each plug-in, and the plug-in's parameter names in the order they appear on an ha.cf line.
+    /// </summary>
     private static readonly Dictionary<string, (string Agent, string Names)> ReplacementAgents = new(StringComparer.Ordinal)
     {
         ["external/ipmi"] = ("fence_ipmilan", "hostname ipaddr userid passwd interface"),
@@ -32,12 +34,17 @@ internal static class StonithPlugins
         ["external/sbd"] = "it relies on the failed node's watchdog, as a node's watchdog: setting does",
     };
 
-    /// <summary>Explains what a plug-in or agent does instead of powering off a node. Returns null if it does power off nodes or is unknown.</summary>
-    public static string? DescribeNonPowerBehavior(string type) => NonPowerPlugins.GetValueOrDefault(type) ?? FenceAgents.DescribeLimitation(type);
+    /// <summary>
+    /// Explains what a plug-in or agent does instead of powering off a node. Returns null if it does power off nodes or is unknown.
+    /// </summary>
+    public static string? DescribeNonPowerBehavior(string type) =>
+        NonPowerPlugins.GetValueOrDefault(type) ?? FenceAgents.DescribeLimitation(type);
 
     /// <summary>Returns the fence agent to use for a plug-in or agent, or null if it is not known to power off nodes.</summary>
     public static string? FindAgent(string type) =>
-        ReplacementAgents.TryGetValue(type, out var replacement) ? replacement.Agent : FenceAgents.CutsPower(type) ? Path.GetFileName(type) : null;
+        ReplacementAgents.TryGetValue(type, out var replacement) ? replacement.Agent
+        : FenceAgents.CutsPower(type) ? Path.GetFileName(type)
+        : null;
 
     /// <summary>Returns whether the type is a STONITH plug-in that has a replacement fence agent.</summary>
     public static bool HasReplacement(string type) => ReplacementAgents.ContainsKey(type);
@@ -51,7 +58,8 @@ internal static class StonithPlugins
     }
 
     /// <summary>Consumes the plug-in parameters that have an equivalent and returns them under the fence agent's parameter names.</summary>
-    public static List<(string Key, string Value)> ConsumeAgentParameters(SourceSettings settings, Action<ImportNoteSeverity, string> report)
+    public static List<(string Key, string Value)> ConsumeAgentParameters(
+        SourceSettings settings, Action<ImportNoteSeverity, string> report)
     {
         string? TakeIfOneOf(string name, params string[] values) =>
             settings.ConsumeAll(each => each.Name == name && values.Contains(each.Value.ToLowerInvariant())) is [var first, ..]
@@ -76,6 +84,7 @@ internal static class StonithPlugins
         ];
         if (parameters[0].Value is null)
             report(ImportNoteSeverity.Mistake, "the address of the device is missing; add it");
-        return [.. parameters.Where(static each => each.Value is not null).Select(static each => (each.Key, each.Value!))]; // Null values were filtered out.
+        // Null values were filtered out.
+        return [.. parameters.Where(static each => each.Value is not null).Select(static each => (each.Key, each.Value!))];
     }
 }

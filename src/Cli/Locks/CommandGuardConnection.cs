@@ -18,10 +18,13 @@ internal sealed record GuardedCommandRequest(string Lock, ulong FencingToken, st
 /// <param name="StartError">The reason why the command could not be started, or null if it was started.</param>
 internal sealed record CommandOutcome(int ExitCode, bool DeadlineExpired = false, string? StartError = null);
 
-/// <summary>The socket connection between <c>mbr lock run</c> and the guard process (<see cref="LockedCommandGuard"/>) that supervises its command.</summary>
+/// <summary>
+/// The socket connection between <c>mbr lock run</c> and the guard process (<see cref="LockedCommandGuard"/>) that supervises its command.
+/// </summary>
 /// <remarks>
-/// <c>mbr</c> sends the descriptors of the shared deadline and of its connections, then the command, and optionally a termination request later. The guard replies with the outcome.
-/// While the guard holds these connections open, the daemon does not release the lock even if <c>mbr</c> dies.
+/// <c>mbr</c> sends the descriptors of the shared deadline and of its connections, then the command, and optionally a termination request
+/// later. The guard replies with the outcome. While the guard holds these connections open, the daemon does not release the lock even if
+/// <c>mbr</c> dies.
 /// </remarks>
 internal sealed unsafe class CommandGuardConnection : IDisposable
 {
@@ -58,11 +61,14 @@ internal sealed unsafe class CommandGuardConnection : IDisposable
     public static CommandGuardConnection Start(string program)
     {
         var ends = stackalloc int[2];
-        if (Libc.SocketPair(UnixFamily, StreamSocket, 0, ends) != 0) throw new IOException($"cannot create a socket pair for the lock guard process: {Libc.Describe(Libc.Errno)}");
+        if (Libc.SocketPair(UnixFamily, StreamSocket, 0, ends) != 0)
+            throw new IOException($"cannot create a socket pair for the lock guard process: {Libc.Describe(Libc.Errno)}");
         FileCalls.SetCloseOnExec(ends[0]);
         try
         {
-            using var process = Process.Start(new ProcessStartInfo(program, [LockedCommandGuard.CommandName, ends[1].ToString(CultureInfo.InvariantCulture)]) { UseShellExecute = false })!;   // Null only with UseShellExecute.
+            // Null only with UseShellExecute.
+            using var process = Process.Start(new ProcessStartInfo(
+                program, [LockedCommandGuard.CommandName, ends[1].ToString(CultureInfo.InvariantCulture)]) { UseShellExecute = false })!;
             return new CommandGuardConnection(ends[0]) { GuardProcessId = process.Id, GuardPidfd = ProcessCalls.OpenPidfd(process.Id) };
         }
         catch
@@ -83,7 +89,9 @@ internal sealed unsafe class CommandGuardConnection : IDisposable
         foreach (var path in Directory.EnumerateFiles("/proc/self/fd"))
         {
             var descriptor = int.Parse(Path.GetFileName(path.AsSpan()), NumberStyles.None, CultureInfo.InvariantCulture);
-            if (descriptor > 2 && descriptor != Descriptor && new FileInfo(path).LinkTarget?.StartsWith("socket:", StringComparison.Ordinal) == true) sockets.Add(descriptor);
+            if (descriptor > 2 && descriptor != Descriptor
+                && new FileInfo(path).LinkTarget?.StartsWith("socket:", StringComparison.Ordinal) == true)
+                sockets.Add(descriptor);
         }
 
         return sockets;
@@ -101,7 +109,9 @@ internal sealed unsafe class CommandGuardConnection : IDisposable
         foreach (var argument in request.CommandLine) _writer.Write(argument);
     }
 
-    /// <summary>Sends SIGCONT to the guard. If the guard was stopped and never resumed, it could not kill the command when needed.</summary>
+    /// <summary>
+    /// Sends SIGCONT to the guard. If the guard was stopped and never resumed, it could not kill the command when needed.
+    /// </summary>
     public void ResumeGuard()
     {
         if (GuardPidfd >= 0) ProcessCalls.SignalViaPidfd(GuardPidfd, SignalContinue);
@@ -142,7 +152,9 @@ internal sealed unsafe class CommandGuardConnection : IDisposable
         {
             if (DescriptorPassing.Receive(Descriptor, stackalloc byte[1], passed) == 0) return null;
             var (name, token, group) = (_reader.ReadString(), _reader.ReadUInt64(), _reader.ReadString());
-            var request = new GuardedCommandRequest(name, token, group.Length > 0 ? group : null, [.. Enumerable.Range(0, _reader.ReadInt32()).Select(_ => _reader.ReadString())]);
+            var request = new GuardedCommandRequest(
+                name, token, group.Length > 0 ? group : null,
+                [.. Enumerable.Range(0, _reader.ReadInt32()).Select(_ => _reader.ReadString())]);
             return (request, new CommandDeadline(new SafeFileHandle(passed[0], ownsHandle: true)));
         }
         catch (IOException)
@@ -151,7 +163,10 @@ internal sealed unsafe class CommandGuardConnection : IDisposable
         }
     }
 
-    /// <summary>Waits in the guard for a termination request (<see cref="RequestTermination"/>). Returns true if one arrived, null on timeout, and false if <c>mbr</c> has closed the connection.</summary>
+    /// <summary>
+    /// Waits in the guard for a termination request (<see cref="RequestTermination"/>). Returns true if one arrived, null on timeout, and
+    /// false if <c>mbr</c> has closed the connection.
+    /// </summary>
     public bool? WaitForTerminationRequest(TimeSpan timeout)
     {
         try

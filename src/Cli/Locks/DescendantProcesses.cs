@@ -2,7 +2,10 @@ using Membership.Linux;
 
 namespace Membership.Cli.Locks;
 
-/// <summary>Tracks and terminates all descendants of this process, including orphans and those in other sessions. The kernel reparents orphans to this process because it is a subreaper.</summary>
+/// <summary>
+/// Tracks and terminates all descendants of this process, including orphans and those in other sessions. The kernel reparents orphans to
+/// this process because it is a subreaper.
+/// </summary>
 internal static unsafe class DescendantProcesses
 {
     private const int WaitExited = 4;
@@ -18,7 +21,9 @@ internal static unsafe class DescendantProcesses
     /// <exception cref="IOException">The kernel is older than Linux 3.4.</exception>
     public static void BecomeSubreaper()
     {
-        if (!ProcessCalls.TryBecomeSubreaper()) throw new IOException($"cannot track child processes, because the kernel refused to make this process a subreaper: {Libc.Describe(Libc.Errno)}");
+        if (!ProcessCalls.TryBecomeSubreaper())
+            throw new IOException(
+                $"cannot track child processes, because the kernel refused to make this process a subreaper: {Libc.Describe(Libc.Errno)}");
     }
 
     /// <summary>Reaps the children that have exited. Returns false if the kernel reports that no children remain.</summary>
@@ -53,7 +58,9 @@ internal static unsafe class DescendantProcesses
         }
     }
 
-    /// <summary>Sends a signal to every descendant. Uses a pidfd and rechecks the process identity, so that a reused process id is never signalled.</summary>
+    /// <summary>
+    /// Sends a signal to every descendant. Uses a pidfd and rechecks the process identity, so that a reused process id is never signalled.
+    /// </summary>
     public static void SignalAll(int signal)
     {
         foreach (var process in EnumerateRunning())
@@ -67,7 +74,9 @@ internal static unsafe class DescendantProcesses
 
     private static IEnumerable<ProcessKey> EnumerateRunning()
     {
-        var children = ProcessEntry.EnumerateAll().Where(static entry => !entry.IsZombie).ToLookup(static entry => entry.Parent, static entry => entry.Key);
+        var children = ProcessEntry.EnumerateAll()
+            .Where(static entry => !entry.IsZombie)
+            .ToLookup(static entry => entry.Parent, static entry => entry.Key);
         var pending = new Stack<int>([Environment.ProcessId]);
         while (pending.TryPop(out var parent))
         {

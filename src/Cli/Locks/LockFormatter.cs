@@ -9,7 +9,9 @@ internal static class LockFormatter
 {
     private const int NameBytesMax = 255;
 
-    /// <summary>Creates the lock name argument and validates its length. In scripts the name often comes from a variable that turns out to be empty.</summary>
+    /// <summary>
+    /// Creates the lock name argument and validates its length. In scripts the name often comes from a variable that turns out to be empty.
+    /// </summary>
     public static Argument<string> CreateNameArgument(string description, ArgumentArity? arity = null)
     {
         var name = new Argument<string>("NAME") { Description = description, Arity = arity ?? ArgumentArity.ExactlyOne };
@@ -27,10 +29,12 @@ internal static class LockFormatter
         : list.Awaits.Count == 0 ? "its partition has no quorum"
         : $"it is waiting for the lock state of {string.Join(", ", list.Awaits.Select(node => GetNodeName(node, names)))}; a version without lock support never sends it";
 
-    public static string FormatNode(LockPlace entry, Dictionary<uint, string> names) => $"{GetNodeName(entry.Node, names)}{(entry.Lost ? " (lost)" : "")}";
+    public static string FormatNode(LockPlace entry, Dictionary<uint, string> names) =>
+        $"{GetNodeName(entry.Node, names)}{(entry.Lost ? " (lost)" : "")}";
 
     /// <summary>Formats a client as <c>node/session</c>, the form used in the output of all lock commands.</summary>
-    public static string FormatClient(LockPlace entry, Dictionary<uint, string> names) => $"{GetNodeName(entry.Node, names)}/{entry.Session}";
+    public static string FormatClient(LockPlace entry, Dictionary<uint, string> names) =>
+        $"{GetNodeName(entry.Node, names)}/{entry.Session}";
 
     /// <summary>Describes a deadlock: a cycle of clients that wait for each other.</summary>
     public static string DescribeDeadlock(IReadOnlyList<Client.WaitForEdge> cycle, Dictionary<uint, string> names) =>

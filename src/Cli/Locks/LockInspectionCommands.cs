@@ -6,35 +6,53 @@ using Membership.V1;
 
 namespace Membership.Cli.Locks;
 
-/// <summary><c>mbr lock list</c>, <c>show</c> and <c>waits</c>: display lock holders, waiters and the wait-for relations between them.</summary>
+/// <summary>
+/// <c>mbr lock list</c>, <c>show</c> and <c>waits</c>: display lock holders, waiters and the wait-for relations between them.
+/// </summary>
 internal static class LockInspectionCommands
 {
     /// <summary>Builds <c>lock list</c>.</summary>
     public static Command CreateListCommand(CliHost host)
     {
         var name = LockFormatter.CreateNameArgument("Show only this lock (default: all locks).", ArgumentArity.ZeroOrOne);
-        return WithLockTable(host, new Command("list", "List locks with their holders and waiters. If a name is given, exits 4 when that lock has neither.") { name }, parse => parse.GetValue(name), DrawList);
+        return WithLockTable(
+            host,
+            new Command(
+                "list", "List locks with their holders and waiters. If a name is given, exits 4 when that lock has neither.") { name },
+            parse => parse.GetValue(name), DrawList);
     }
 
     /// <summary>Builds <c>lock show</c>.</summary>
     public static Command CreateShowCommand(CliHost host)
     {
         var name = LockFormatter.CreateNameArgument("The name of the lock.");
-        return WithLockTable(host, new Command("show", "Show the holders, waiters and value of one lock. Exits 4 if the lock is not in use.") { name }, parse => parse.GetRequiredValue(name), DrawDetails);
+        return WithLockTable(
+            host, new Command("show", "Show the holders, waiters and value of one lock. Exits 4 if the lock is not in use.") { name },
+            parse => parse.GetRequiredValue(name), DrawDetails);
     }
 
     /// <summary>Builds <c>lock waits</c>.</summary>
-    public static Command CreateWaitGraphCommand(CliHost host) => WithLockTable(host, new Command("waits", "Show which clients are waiting for each lock, and which clients hold it."), static _ => null, DrawWaitGraph, static each => each.Waiting.Count > 0 || each.Holders.Any(static holder => IsConverting(holder)));
+    public static Command CreateWaitGraphCommand(CliHost host) =>
+        WithLockTable(
+            host, new Command("waits", "Show which clients are waiting for each lock, and which clients hold it."), static _ => null,
+            DrawWaitGraph, static each => each.Waiting.Count > 0 || each.Holders.Any(static holder => IsConverting(holder)));
 
-    private static Command WithLockTable(CliHost host, Command command, Func<ParseResult, string?> getLockName, Func<IReadOnlyList<LockStatus>, Dictionary<uint, string>, Table> draw, Func<LockStatus, bool>? isShown = null) =>
+    private static Command WithLockTable(
+        CliHost host,
+        Command command,
+        Func<ParseResult, string?> getLockName,
+        Func<IReadOnlyList<LockStatus>, Dictionary<uint, string>, Table> draw,
+        Func<LockStatus, bool>? isShown = null) =>
         command.WithDaemon(host, async (context, parse, cancellationToken) =>
         {
             var lockName = getLockName(parse);
             await using var daemon = await context.ConnectAsync(cancellationToken);
-            var list = await context.WithinTimeoutAsync("reading the locks", token => daemon.Locks.ListAsync(lockName, token), cancellationToken);
+            var list = await context.WithinTimeoutAsync(
+                "reading the locks", token => daemon.Locks.ListAsync(lockName, token), cancellationToken);
             var names = await GroupCommands.ReadNodeNamesAsync(context, daemon, cancellationToken);
             var locks = list.Locks.Where(isShown ?? (static _ => true)).ToList();
-            context.WriteResult(json => Write(json, list, locks, names), () => AddWarnings(draw(locks, names).ToScreen(host.Terminal), list, names, host.Terminal));
+            context.WriteResult(json => Write(json, list, locks, names), () =>
+                AddWarnings(draw(locks, names).ToScreen(host.Terminal), list, names, host.Terminal));
             return lockName is not null && locks.Count == 0 ? ExitCode.NotFound : ExitCode.Ok;
         });
 
@@ -46,8 +64,12 @@ internal static class LockInspectionCommands
             var token = each.Holders.Count > 0 ? each.Holders.Max(static holder => holder.Token) : 0;
             table.AddRow(
                 new StyledSpan(each.Name), new StyledSpan(each.Holders.Count > 0 ? LockFormatter.FormatMode(each.Holders[0]) : "-"),
-                new StyledSpan(each.Holders.Count > 0 ? string.Join(", ", each.Holders.Select(holder => LockFormatter.FormatNode(holder, names))) : "-"),
-                new StyledSpan(token > 0 ? token.ToString(CultureInfo.InvariantCulture) : "-"), new StyledSpan(each.Waiting.Count.ToString(CultureInfo.InvariantCulture)));
+                new StyledSpan(
+                    each.Holders.Count > 0
+                        ? string.Join(", ", each.Holders.Select(holder => LockFormatter.FormatNode(holder, names)))
+                        : "-"),
+                new StyledSpan(token > 0 ? token.ToString(CultureInfo.InvariantCulture) : "-"),
+                new StyledSpan(each.Waiting.Count.ToString(CultureInfo.InvariantCulture)));
         }
 
         return table;
@@ -60,9 +82,13 @@ internal static class LockInspectionCommands
         {
             foreach (var entry in each.Holders)
             {
-                var state = entry.Lost ? "lost" : IsConverting(entry) ? $"held, converting to {LockFormatter.GetModeName(entry.Wants)}" : entry.Keeps ? "held, released on request" : "held";
+                var state = entry.Lost ? "lost"
+                    : IsConverting(entry) ? $"held, converting to {LockFormatter.GetModeName(entry.Wants)}"
+                    : entry.Keeps ? "held, released on request"
+                    : "held";
                 table.AddRow(
-                    new StyledSpan(LockFormatter.FormatClient(entry, names)), new StyledSpan(LockFormatter.FormatMode(entry)), new StyledSpan(state), new StyledSpan(entry.Token > 0 ? entry.Token.ToString(CultureInfo.InvariantCulture) : "-"),
+                    new StyledSpan(LockFormatter.FormatClient(entry, names)), new StyledSpan(LockFormatter.FormatMode(entry)),
+                    new StyledSpan(state), new StyledSpan(entry.Token > 0 ? entry.Token.ToString(CultureInfo.InvariantCulture) : "-"),
                     new StyledSpan(entry == each.Holders[0] ? FormatValue(each) : ""));
             }
 
@@ -84,7 +110,8 @@ internal static class LockInspectionCommands
         {
             foreach (var entry in each.Holders.Where(IsConverting).Concat(each.Waiting))
             {
-                var holders = each.Holders.Where(holder => holder != entry).Select(holder => $"{LockFormatter.FormatClient(holder, names)}{(holder.Lost ? " (lost)" : "")}");
+                var holders = each.Holders.Where(holder => holder != entry)
+                    .Select(holder => $"{LockFormatter.FormatClient(holder, names)}{(holder.Lost ? " (lost)" : "")}");
                 var wanted = entry.Election ? $"{each.Name} (election)" : each.Name;
                 table.AddRow(new StyledSpan(LockFormatter.FormatClient(entry, names)), new StyledSpan(wanted),
                     new StyledSpan(string.Join(", ", holders) is { Length: > 0 } holderText ? holderText : "-"));
@@ -101,15 +128,23 @@ internal static class LockInspectionCommands
     {
         var text = status.Value.ToStringUtf8();
         var isText = !text.Any(static letter => char.IsControl(letter) || letter == '\uFFFD');
-        return (isText ? text : Convert.ToHexStringLower(status.Value.Span)) + (status.InDoubt ? " (in doubt: a client that could have changed it was lost)" : "");
+        return (isText ? text : Convert.ToHexStringLower(status.Value.Span))
+            + (status.InDoubt ? " (in doubt: a client that could have changed it was lost)" : "");
     }
 
     private static Screen AddWarnings(Screen screen, ListLocksResponse list, Dictionary<uint, string> names, Terminal terminal)
     {
         var bar = TerminalSymbols.ForTerminal(terminal).Bar;
-        if (!list.Quorate) screen.AddLine(new StyledSpan($" {bar} this node cannot grant locks: {LockFormatter.DescribeWhyBlocked(list, names)}. The table shows the last known state.", TextStyle.Warning));
-        foreach (var cycle in Client.WaitForGraph.FindCycles(list.Locks)) screen.AddLine(new StyledSpan($" {bar} {LockFormatter.DescribeDeadlock(cycle, names)}", TextStyle.Warning));
-        if (list.Quorate && !list.Clear) screen.AddLine(new StyledSpan($" {bar} a lost node may still hold locks: its locks, and locks that appear free, are blocked until its lease expires.", TextStyle.Warning));
+        if (!list.Quorate)
+            screen.AddLine(new StyledSpan(
+                $" {bar} this node cannot grant locks: {LockFormatter.DescribeWhyBlocked(list, names)}. The table shows the last known state.",
+                TextStyle.Warning));
+        foreach (var cycle in Client.WaitForGraph.FindCycles(list.Locks))
+            screen.AddLine(new StyledSpan($" {bar} {LockFormatter.DescribeDeadlock(cycle, names)}", TextStyle.Warning));
+        if (list.Quorate && !list.Clear)
+            screen.AddLine(new StyledSpan(
+                $" {bar} a lost node may still hold locks: its locks, and locks that appear free, are blocked until its lease expires.",
+                TextStyle.Warning));
         return screen;
     }
 
@@ -140,7 +175,8 @@ internal static class LockInspectionCommands
         json.WriteString("mode", LockFormatter.GetModeName(entry.Mode));
         if (IsConverting(entry)) json.WriteString("wants", LockFormatter.GetModeName(entry.Wants));
         json.WriteNumber("token", entry.Token);
-        json.WriteString("token_text", entry.Token.ToString(CultureInfo.InvariantCulture));   // jq and JavaScript round large numbers, so also write the token as a string.
+        // Jq and JavaScript round large numbers, so also write the token as a string.
+        json.WriteString("token_text", entry.Token.ToString(CultureInfo.InvariantCulture));
         json.WriteNumber("slots", entry.Slots);
         json.WriteBoolean("keeps", entry.Keeps);
         json.WriteBoolean("lost", entry.Lost);

@@ -4,10 +4,13 @@ using Membership.Linux;
 
 namespace Membership.Cli.Locks;
 
-/// <summary>Runs a command while a lock is held. The command and all its descendants are terminated before another client can acquire the lock.</summary>
+/// <summary>
+/// Runs a command while a lock is held. The command and all its descendants are terminated before another client can acquire the lock.
+/// </summary>
 /// <remarks>
-/// This process keeps extending the command's deadline while the lock is held. Three parties independently kill the command when the deadline expires:
-/// <see cref="LockedCommandGuard"/>, the keeper if it is available (<see cref="KeeperCommandRegistration"/>), and this process if the guard has died.
+/// This process keeps extending the command's deadline while the lock is held. Three parties independently kill the command when the
+/// deadline expires: <see cref="LockedCommandGuard"/>, the keeper if it is available (<see cref="KeeperCommandRegistration"/>), and this
+/// process if the guard has died.
 /// </remarks>
 /// <param name="keeperSocket">The path of the keeper's socket.</param>
 internal sealed class LockedCommand(HeldLock held, CommandGuardConnection guard, string keeperSocket) : IDisposable
@@ -26,8 +29,11 @@ internal sealed class LockedCommand(HeldLock held, CommandGuardConnection guard,
     private static readonly TimeSpan RenewalIntervalMin = TimeSpan.FromMilliseconds(10);
     private static readonly TimeSpan RenewalIntervalMax = TimeSpan.FromSeconds(1);
 
-    /// <summary>The time after a termination request at which this process kills the command itself, because the guard has failed to do so.</summary>
-    private static readonly TimeSpan TerminationTimeout = LockedCommandGuard.TerminationGracePeriod + LockedCommandGuard.DescendantGracePeriod + TimeSpan.FromSeconds(1);
+    /// <summary>
+    /// The time after a termination request at which this process kills the command itself, because the guard has failed to do so.
+    /// </summary>
+    private static readonly TimeSpan TerminationTimeout = LockedCommandGuard.TerminationGracePeriod
+        + LockedCommandGuard.DescendantGracePeriod + TimeSpan.FromSeconds(1);
 
     private readonly CommandDeadline _deadline = CommandDeadline.Create();
     private readonly ControlGroup? _group = CreateControlGroup();
@@ -44,13 +50,18 @@ internal sealed class LockedCommand(HeldLock held, CommandGuardConnection guard,
         RenewDeadline();
         guard.SendRequest(new GuardedCommandRequest(held.Name, held.FencingToken, _group?.Path, command), _deadline);
 
-        // The read blocks while the command runs, so use a dedicated thread. With one CPU it would block the only pool thread, which renews the deadline.
+        // The read blocks while the command runs, so use a dedicated thread. With one CPU it would block the only pool thread, which renews
+        // the deadline.
         var ended = Task.Factory.StartNew(guard.ReadOutcome, CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default)
             .IgnoreFailureIfAbandoned();
         await RunDeadlineRenewalLoopAsync(ended, stop);
         var outcome = ended.IsCompleted ? await ended : null;
-        if (outcome is null) await Task.Run(() => DescendantProcesses.TerminateAll(sendSigterm: false, static () => true, except: guard.GuardProcessId), CancellationToken.None);
-        if (outcome?.StartError is { } startError) throw new CliException(ErrorCatalogue.CommandNotStarted, ("command", command[0]), ("detail", startError));
+        if (outcome is null)
+            await Task.Run(
+                () => DescendantProcesses.TerminateAll(sendSigterm: false, static () => true, except: guard.GuardProcessId),
+                CancellationToken.None);
+        if (outcome?.StartError is { } startError)
+            throw new CliException(ErrorCatalogue.CommandNotStarted, ("command", command[0]), ("detail", startError));
         if (held.IsLost || outcome is { DeadlineExpired: true }) throw new CliException(ErrorCatalogue.LockLost, ("lock", held.Name));
         return outcome?.ExitCode ?? KilledExitCode;
     }
@@ -66,7 +77,8 @@ internal sealed class LockedCommand(HeldLock held, CommandGuardConnection guard,
     private async Task RunDeadlineRenewalLoopAsync(Task ended, CancellationToken stop)
     {
         var killAt = long.MaxValue;
-        while (!ended.IsCompleted && held.RemainingLease is var remaining && remaining > TimeSpan.Zero && CommandDeadline.TimeUntil(killAt) > TimeSpan.Zero)
+        while (!ended.IsCompleted && held.RemainingLease is var remaining && remaining > TimeSpan.Zero
+            && CommandDeadline.TimeUntil(killAt) > TimeSpan.Zero)
         {
             RenewDeadline();
             if (stop.IsCancellationRequested && killAt == long.MaxValue)
@@ -76,7 +88,9 @@ internal sealed class LockedCommand(HeldLock held, CommandGuardConnection guard,
             }
 
             var pause = remaining / RenewalDivisor;
-            var next = Task.Delay(pause < RenewalIntervalMin ? RenewalIntervalMin : pause > RenewalIntervalMax ? RenewalIntervalMax : pause, killAt == long.MaxValue ? stop : CancellationToken.None);
+            var next = Task.Delay(
+                pause < RenewalIntervalMin ? RenewalIntervalMin : pause > RenewalIntervalMax ? RenewalIntervalMax : pause,
+                killAt == long.MaxValue ? stop : CancellationToken.None);
             await Task.WhenAny(ended, next);
         }
     }
@@ -93,7 +107,8 @@ internal sealed class LockedCommand(HeldLock held, CommandGuardConnection guard,
         _deadline.Write(now + (long)(held.RemainingLease.TotalSeconds * Stopwatch.Frequency));
         guard.ResumeGuard();
         if (_group is null || _keeper is { IsClosed: false } || CommandDeadline.TimeUntil(_nextKeeperAttemptAt) > TimeSpan.Zero) return;
-        _nextKeeperAttemptAt = CommandDeadline.TimestampAfter(RenewalIntervalMax);   // Limit retries, because a keeper that rejected the registration will reject it again.
+        // Limit retries, because a keeper that rejected the registration will reject it again.
+        _nextKeeperAttemptAt = CommandDeadline.TimestampAfter(RenewalIntervalMax);
         _keeper?.Dispose();
         _keeper = KeeperCommandRegistration.TryRegister(keeperSocket, _group, _deadline, guard.ListOpenSockets());
     }

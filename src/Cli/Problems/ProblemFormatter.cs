@@ -8,7 +8,9 @@ namespace Membership.Cli.Problems;
 /// <param name="now">The current local time, used to show when a hidden problem reappears.</param>
 internal sealed class ProblemFormatter(DateTimeOffset now)
 {
-    /// <summary>The maximum number of problems on the status screen. The rest are only counted, so that the node table stays visible.</summary>
+    /// <summary>
+    /// The maximum number of problems on the status screen. The rest are only counted, so that the node table stays visible.
+    /// </summary>
     public const int ShownMax = 6;
 
     /// <summary>Adds each visible problem and its suggested fix to a screen, followed by one dimmed line for all hidden problems.</summary>
@@ -32,8 +34,12 @@ internal sealed class ProblemFormatter(DateTimeOffset now)
         return until.ToString(until.Date == now.Date ? "HH:mm" : "yyyy-MM-dd HH:mm", CultureInfo.InvariantCulture);
     }
 
-    /// <summary>Formats the suggested command and the node to run it on, such as <c>on n1: systemctl start membershipd</c>. Returns an empty string if there is none.</summary>
-    public static string FormatCommand(Problem problem) => problem.Command.Length == 0 || problem.On.Length == 0 ? problem.Command : $"on {problem.On}: {problem.Command}";
+    /// <summary>
+    /// Formats the suggested command and the node to run it on, such as <c>on n1: systemctl start membershipd</c>. Returns an empty string
+    /// if there is none.
+    /// </summary>
+    public static string FormatCommand(Problem problem) =>
+        problem.Command.Length == 0 || problem.On.Length == 0 ? problem.Command : $"on {problem.On}: {problem.Command}";
 
     /// <summary>Writes the fields of a problem into the current JSON object.</summary>
     public static void WriteFields(Utf8JsonWriter json, Problem problem)
@@ -60,13 +66,18 @@ internal sealed class ProblemFormatter(DateTimeOffset now)
             _ => (symbols.Cross, TextStyle.Bad),
         };
         List<StyledSpan> line = [new($" {symbol} ", tone), new(problem.Text)];
-        if (problem.SinceMs > 0) line.AddRange([new(" "), new($"(for {DurationAndSizeText.FormatAge(problem.SinceMs)})", TextStyle.Dim, noWrap: true)]);
+        if (problem.SinceMs > 0)
+            line.AddRange([new(" "), new($"(for {DurationAndSizeText.FormatAge(problem.SinceMs)})", TextStyle.Dim, noWrap: true)]);
         if (showIds) line.AddRange([new("  "), new(problem.Id, TextStyle.Dim, noWrap: true)]);
         screen.AddLine(line);
 
         var (advice, command) = (problem.Next.TrimEnd('.'), FormatCommand(problem));
-        if (problem.Level == ProblemLevel.Note && command.Length == 0 && !showIds) return;   // Keep the status short; mbr problem list shows the advice.
+        // Keep the status short; mbr problem list shows the advice.
+        if (problem.Level == ProblemLevel.Note && command.Length == 0 && !showIds) return;
         if (advice.Length + command.Length > 0)
-            screen.AddLine(new StyledSpan($"   {symbols.Corner} next: {advice}"), new StyledSpan(advice.Length > 0 && command.Length > 0 ? $" {symbols.Separator} " : ""), new StyledSpan(command, noWrap: true));
+            screen.AddLine(
+                new StyledSpan($"   {symbols.Corner} next: {advice}"),
+                new StyledSpan(advice.Length > 0 && command.Length > 0 ? $" {symbols.Separator} " : ""),
+                new StyledSpan(command, noWrap: true));
     }
 }

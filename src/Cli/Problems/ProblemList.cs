@@ -2,7 +2,9 @@ using Membership.V1;
 
 namespace Membership.Cli.Problems;
 
-/// <summary>The problems that a daemon reports. All screens and checks read them from here instead of diagnosing the cluster themselves.</summary>
+/// <summary>
+/// The problems that a daemon reports. All screens and checks read them from here instead of diagnosing the cluster themselves.
+/// </summary>
 internal sealed class ProblemList
 {
     private ProblemList(IReadOnlyList<Problem> all) => All = all;
@@ -20,10 +22,19 @@ internal sealed class ProblemList
     public static string GetKind(Problem problem) => problem.Id.Split(':')[0];
 
     /// <summary>Extracts the problem list from a status response.</summary>
-    public static ProblemList FromStatus(GetStatusResponse status) => new(IsFromLegacyDaemon(status) ? [.. LegacyStatusProblems.FromStatus(status)] : status.Problems);
+    public static ProblemList FromStatus(GetStatusResponse status) =>
+        new(IsFromLegacyDaemon(status) ? [.. LegacyStatusProblems.FromStatus(status)] : status.Problems);
 
-    /// <summary>Returns the problems of one resource. It also filters by kind, because a node or the cluster may have the same name.</summary>
-    public ProblemList ForResource(string name) => new([.. All.Where(problem => problem.About == name && GetKind(problem) is var kind && (kind.StartsWith("resource-", StringComparison.Ordinal) || kind == "starts-by-itself"))]);
+    /// <summary>
+    /// Returns the problems of one resource. It also filters by kind, because a node or the cluster may have the same name.
+    /// </summary>
+    public ProblemList ForResource(string name) =>
+        new(
+        [
+            .. All.Where(problem =>
+                problem.About == name && GetKind(problem) is var kind
+                && (kind.StartsWith("resource-", StringComparison.Ordinal) || kind == "starts-by-itself")),
+        ]);
 
     /// <summary>Returns the list without the problems of the given kind.</summary>
     public ProblemList WithoutKind(string kind) => new([.. All.Where(problem => GetKind(problem) != kind)]);

@@ -11,41 +11,52 @@ internal static class ExplainPlacementCommand
     public static Command Create(CliHost host)
     {
         var name = new Argument<string>("RESOURCE") { Description = "The resource name in the configuration." };
-        var at = new Option<string?>("--at") { Description = $"Show where the resource ran at a past time and the events that led there: {TimeArgument.Examples}.", HelpName = "TIME" };
-        var also = HistoryCommand.CreateExtraDaemonsOption();
-        return new Command("why", "Explain a resource's placement: why each node was or was not chosen, and what would change that.") { name, at, also }.WithDaemon(host, async (context, parse, cancellationToken) =>
+        var at = new Option<string?>("--at")
         {
-            if (TimeArgument.Parse(host, "--at", parse.GetValue(at)) is > 0 and var pastTime)
-                return await new ResourceHistoryQuery(context, new HistoryReader(context, parse.GetRequiredValue(also))).PrintStateAtAsync(parse.GetRequiredValue(name), pastTime, cancellationToken) ? ExitCode.Ok : ExitCode.NotFound;
-            await using var daemon = await context.ConnectAsync(cancellationToken);
-            var table = await ResourceTableReader.ReadAsync(context, daemon, cancellationToken);
-            var resource = ResourceTableReader.FindResource(table, parse.GetRequiredValue(name)).Name;
-            var explanation = await context.WithinTimeoutAsync("reading the placement decision", token => daemon.Resources.ExplainAsync(resource, token), cancellationToken);
-            var problems = ProblemList.FromStatus(await context.ReadStatusAsync(daemon, cancellationToken)).ForResource(resource);
-            var text = new ResourceFormatter(table);
-            context.WriteResult(
-                json =>
-                {
-                    text.WriteFields(json, explanation.Resource);
-                    json.WriteString("decision", explanation.Decision);
-                    json.WriteObjects("nodes", explanation.Nodes, node =>
+            Description = $"Show where the resource ran at a past time and the events that led there: {TimeArgument.Examples}.",
+            HelpName = "TIME",
+        };
+        var also = HistoryCommand.CreateExtraDaemonsOption();
+        return new Command(
+            "why", "Explain a resource's placement: why each node was or was not chosen, and what would change that.") { name, at, also }
+            .WithDaemon(host, async (context, parse, cancellationToken) =>
+            {
+                if (TimeArgument.Parse(host, "--at", parse.GetValue(at)) is > 0 and var pastTime)
+                    return await new ResourceHistoryQuery(context, new HistoryReader(context, parse.GetRequiredValue(also)))
+                        .PrintStateAtAsync(parse.GetRequiredValue(name), pastTime, cancellationToken)
+                        ? ExitCode.Ok
+                        : ExitCode.NotFound;
+                await using var daemon = await context.ConnectAsync(cancellationToken);
+                var table = await ResourceTableReader.ReadAsync(context, daemon, cancellationToken);
+                var resource = ResourceTableReader.FindResource(table, parse.GetRequiredValue(name)).Name;
+                var explanation = await context.WithinTimeoutAsync(
+                    "reading the placement decision", token => daemon.Resources.ExplainAsync(resource, token), cancellationToken);
+                var problems = ProblemList.FromStatus(await context.ReadStatusAsync(daemon, cancellationToken)).ForResource(resource);
+                var text = new ResourceFormatter(table);
+                context.WriteResult(
+                    json =>
                     {
-                        json.WriteNumber("id", node.Node);
-                        json.WriteString("name", node.Name);
-                        json.WriteBoolean("chosen", node.Chosen);
-                        json.WriteBoolean("possible", node.Possible);
-                        json.WriteString("reason", node.Reason);
+                        text.WriteFields(json, explanation.Resource);
+                        json.WriteString("decision", explanation.Decision);
+                        json.WriteObjects("nodes", explanation.Nodes, node =>
+                        {
+                            json.WriteNumber("id", node.Node);
+                            json.WriteString("name", node.Name);
+                            json.WriteBoolean("chosen", node.Chosen);
+                            json.WriteBoolean("possible", node.Possible);
+                            json.WriteString("reason", node.Reason);
+                        });
+                        json.WriteArray("changes", explanation.Changes, json.WriteStringValue);
+                        json.WriteObjects("problems", problems.All, problem => ProblemFormatter.WriteFields(json, problem));
+                    },
+                    () =>
+                    {
+                        var screen = text.Draw(explanation, host.Terminal);
+                        // The decision already explains that.
+                        new ProblemFormatter(host.Time.GetLocalNow()).AddTo(screen, problems.WithoutKind("resource-down"));
+                        return screen;
                     });
-                    json.WriteArray("changes", explanation.Changes, json.WriteStringValue);
-                    json.WriteObjects("problems", problems.All, problem => ProblemFormatter.WriteFields(json, problem));
-                },
-                () =>
-                {
-                    var screen = text.Draw(explanation, host.Terminal);
-                    new ProblemFormatter(host.Time.GetLocalNow()).AddTo(screen, problems.WithoutKind("resource-down"));   // The decision already explains that.
-                    return screen;
-                });
-            return ExitCode.Ok;
-        });
+                return ExitCode.Ok;
+            });
     }
 }

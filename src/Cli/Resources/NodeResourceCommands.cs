@@ -5,12 +5,15 @@ using Membership.V1;
 
 namespace Membership.Cli.Resources;
 
-/// <summary><c>mbr node standby</c>, <c>online</c> and <c>confirm-down</c>: operator commands on a node that affect resource placement.</summary>
+/// <summary>
+/// <c>mbr node standby</c>, <c>online</c> and <c>confirm-down</c>: operator commands on a node that affect resource placement.
+/// </summary>
 internal static class NodeResourceCommands
 {
     /// <summary>Builds <c>node standby</c>.</summary>
     public static Command CreateStandbyCommand(CliHost host) => CreateChangeCommand(
-        host, "standby", "Move all resources off a node and keep them off until the node is set online again. The node remains a voting member.",
+        host, "standby",
+        "Move all resources off a node and keep them off until the node is set online again. The node remains a voting member.",
         static (resources, node, token) => resources.SetStandbyAsync(node, true, token), "is in standby");
 
     /// <summary>Builds <c>node online</c>.</summary>
@@ -20,10 +23,16 @@ internal static class NodeResourceCommands
 
     /// <summary>Builds <c>node confirm-down</c>.</summary>
     public static Command CreateConfirmDownCommand(CliHost host) => CreateChangeCommand(
-        host, "confirm-down", "Confirm that a missing node is down, so that its exclusive resources can start elsewhere. Use this only if the host has been powered off or rebooted since the time that `mbr why` shows for the resource. A stopped daemon or a paused host is not enough. Any resource still running there will run twice (split brain).",
+        host, "confirm-down",
+        "Confirm that a missing node is down, so that its exclusive resources can start elsewhere. Use this only if the host has been powered off or rebooted since the time that `mbr why` shows for the resource. A stopped daemon or a paused host is not enough. Any resource still running there will run twice (split brain).",
         static (resources, node, token) => resources.ConfirmDownAsync(node, token), "is confirmed down");
 
-    private static Command CreateChangeCommand(CliHost host, string commandName, string description, Func<ResourceClient, uint, CancellationToken, Task<ResourceTable>> change, string resultText)
+    private static Command CreateChangeCommand(
+        CliHost host,
+        string commandName,
+        string description,
+        Func<ResourceClient, uint, CancellationToken, Task<ResourceTable>> change,
+        string resultText)
     {
         var name = new Argument<string>("NODE") { Description = "Node name or ID." };
         var wait = ResourceWaiter.CreateWaitOption();
@@ -33,24 +42,35 @@ internal static class NodeResourceCommands
             await using var daemon = await context.ConnectAsync(cancellationToken);
             var before = await ResourceTableReader.ReadAsync(context, daemon, cancellationToken);
             var node = ResourceTableReader.FindNode(before, parse.GetRequiredValue(name)).Node;
-            var after = await context.WithinTimeoutAsync("changing the node", token => change(daemon.Resources, node, token), cancellationToken);
+            var after = await context.WithinTimeoutAsync(
+                "changing the node", token => change(daemon.Resources, node, token), cancellationToken);
             var moved = await new ResourceWaiter(context, daemon, timeout).WaitAsync(before, after, cancellationToken);
             var text = new ResourceFormatter(after);
-            var changed = after.Nodes.FirstOrDefault(each => each.Node == node)?.Clone() ?? before.Nodes.First(each => each.Node == node).Clone();
-            changed.MissingSinceUnixMs = commandName == "confirm-down" ? before.Nodes.First(each => each.Node == node).MissingSinceUnixMs : 0;
+            var changed = after.Nodes.FirstOrDefault(each => each.Node == node)?.Clone()
+                ?? before.Nodes.First(each => each.Node == node).Clone();
+            changed.MissingSinceUnixMs = commandName == "confirm-down"
+                ? before.Nodes.First(each => each.Node == node).MissingSinceUnixMs
+                : 0;
             context.WriteResult(
                 json =>
                 {
                     ResourceFormatter.WriteFields(json, changed);
                     json.WriteObjects("resources", moved, resource => text.WriteFields(json, resource));
                 },
-                string.Join("; ", moved.Select(resource => $"{resource.Name} is {text.FormatState(resource)}").Prepend($"{changed.Name} {resultText}{DescribeConfirmation(changed)}{(changed.StaysOff ? "; keep it powered off until it can reach the other nodes, because with its last known settings it would have quorum alone" : "")}")));
+                string.Join(
+                    "; ",
+                    moved.Select(resource => $"{resource.Name} is {text.FormatState(resource)}")
+                        .Prepend($"{changed.Name} {resultText}{DescribeConfirmation(changed)}{(changed.StaysOff ? "; keep it powered off until it can reach the other nodes, because with its last known settings it would have quorum alone" : "")}")));
             return ExitCode.Ok;
         });
     }
 
-    /// <summary>Spells out what the operator asserted with <c>confirm-down</c>. Returns an empty string if no resource was waiting for the node.</summary>
+    /// <summary>
+    /// Spells out what the operator asserted with <c>confirm-down</c>. Returns an empty string if no resource was waiting for the node.
+    /// </summary>
     private static string DescribeConfirmation(ResourceNode node) => node.MissingSinceUnixMs == 0
         ? ""
-        : string.Create(CultureInfo.InvariantCulture, $": you confirm that its host has been powered off or rebooted since {DateTimeOffset.FromUnixTimeMilliseconds(node.MissingSinceUnixMs):yyyy-MM-dd HH:mm:ss} UTC");
+        : string.Create(
+            CultureInfo.InvariantCulture,
+            $": you confirm that its host has been powered off or rebooted since {DateTimeOffset.FromUnixTimeMilliseconds(node.MissingSinceUnixMs):yyyy-MM-dd HH:mm:ss} UTC");
 }

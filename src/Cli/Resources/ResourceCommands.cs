@@ -4,56 +4,65 @@ using Membership.V1;
 
 namespace Membership.Cli.Resources;
 
-/// <summary><c>mbr resource</c>: shows and controls resources, the services and virtual IPs that the cluster runs on exactly one node.</summary>
+/// <summary>
+/// <c>mbr resource</c>: shows and controls resources, the services and virtual IPs that the cluster runs on exactly one node.
+/// </summary>
 internal static class ResourceCommands
 {
     /// <summary>Builds <c>resource list</c>.</summary>
     public static Command CreateListCommand(CliHost host) =>
-        new Command("list", "List all resources with their state, owner, operator overrides and failures.").WithDaemon(host, async (context, _, cancellationToken) =>
-        {
-            await using var daemon = await context.ConnectAsync(cancellationToken);
-            var table = await ResourceTableReader.ReadAsync(context, daemon, cancellationToken);
-            var text = new ResourceFormatter(table);
-            context.WriteResult(
-                json =>
-                {
-                    json.WriteObjects("resources", table.Resources, resource => text.WriteFields(json, resource));
-                    json.WriteObjects("nodes", table.Nodes, node => ResourceFormatter.WriteFields(json, node));
-                    json.WriteBoolean("quorate", table.Quorate);
-                    json.WriteBoolean("clear", table.Clear);
-                    json.WriteNumber("clear_for_ms", table.ClearForMs);
-                    json.WriteNumber("era", table.Era);
-                    json.WriteNumber("place", table.Place);
-                },
-                () => text.Draw(host.Terminal));
-            return ExitCode.Ok;
-        });
+        new Command("list", "List all resources with their state, owner, operator overrides and failures.")
+            .WithDaemon(host, async (context, _, cancellationToken) =>
+            {
+                await using var daemon = await context.ConnectAsync(cancellationToken);
+                var table = await ResourceTableReader.ReadAsync(context, daemon, cancellationToken);
+                var text = new ResourceFormatter(table);
+                context.WriteResult(
+                    json =>
+                    {
+                        json.WriteObjects("resources", table.Resources, resource => text.WriteFields(json, resource));
+                        json.WriteObjects("nodes", table.Nodes, node => ResourceFormatter.WriteFields(json, node));
+                        json.WriteBoolean("quorate", table.Quorate);
+                        json.WriteBoolean("clear", table.Clear);
+                        json.WriteNumber("clear_for_ms", table.ClearForMs);
+                        json.WriteNumber("era", table.Era);
+                        json.WriteNumber("place", table.Place);
+                    },
+                    () => text.Draw(host.Terminal));
+                return ExitCode.Ok;
+            });
 
     /// <summary>Builds <c>resource show</c>.</summary>
     public static Command CreateShowCommand(CliHost host)
     {
         var name = CreateNameArgument();
-        return new Command("show", "Show where a resource runs, why, and on which nodes it has failed.") { name }.WithDaemon(host, async (context, parse, cancellationToken) =>
-        {
-            await using var daemon = await context.ConnectAsync(cancellationToken);
-            var table = await ResourceTableReader.ReadAsync(context, daemon, cancellationToken);
-            var resource = ResourceTableReader.FindResource(table, parse.GetRequiredValue(name));
-            var text = new ResourceFormatter(table);
-            context.WriteResult(json => text.WriteFields(json, resource), () => text.Draw(resource, host.Terminal));
-            return ExitCode.Ok;
-        });
+        return new Command("show", "Show where a resource runs, why, and on which nodes it has failed.") { name }
+            .WithDaemon(host, async (context, parse, cancellationToken) =>
+            {
+                await using var daemon = await context.ConnectAsync(cancellationToken);
+                var table = await ResourceTableReader.ReadAsync(context, daemon, cancellationToken);
+                var resource = ResourceTableReader.FindResource(table, parse.GetRequiredValue(name));
+                var text = new ResourceFormatter(table);
+                context.WriteResult(json => text.WriteFields(json, resource), () => text.Draw(resource, host.Terminal));
+                return ExitCode.Ok;
+            });
     }
 
     /// <summary>Builds <c>resource move</c>.</summary>
     public static Command CreateMoveCommand(CliHost host)
     {
-        var node = new Argument<string?>("NODE") { Description = "Name or ID of the resource's new preferred node (default: discard earlier moves and use the best node according to the configuration).", Arity = ArgumentArity.ZeroOrOne };
+        var node = new Argument<string?>("NODE")
+        {
+            Description = "Name or ID of the resource's new preferred node (default: discard earlier moves and use the best node according to the configuration).",
+            Arity = ArgumentArity.ZeroOrOne,
+        };
         return CreateChangeCommand(
             host, "move", "Move a resource to a node, and wait until it runs there.", [node],
             async (resources, table, name, parse, token) =>
             {
                 var target = parse.GetValue(node) is { } nameOrId ? ResourceTableReader.FindNode(table, nameOrId).Node : 0;
-                return (await resources.MoveAsync(name, target, token), target == 0 ? ResourceWaitCondition.Running : ResourceWaitCondition.RunningOn(target));
+                return (await resources.MoveAsync(name, target, token),
+                    target == 0 ? ResourceWaitCondition.Running : ResourceWaitCondition.RunningOn(target));
             });
     }
 
@@ -71,16 +80,22 @@ internal static class ResourceCommands
     public static Command CreateHoldCommand(CliHost host)
     {
         var name = CreateNameArgument();
-        return new Command("hold", "Stop managing a resource until it is released (maintenance mode). The cluster leaves it running or stopped as it is.") { name }.WithDaemon(host, async (context, parse, cancellationToken) =>
-        {
-            await using var daemon = await context.ConnectAsync(cancellationToken);
-            var table = await ResourceTableReader.ReadAsync(context, daemon, cancellationToken);
-            var resourceName = ResourceTableReader.FindResource(table, parse.GetRequiredValue(name)).Name;
-            var change = await context.WithinTimeoutAsync("holding the resource", token => daemon.Resources.HoldAsync(resourceName, token), cancellationToken);
-            var text = new ResourceFormatter(table);
-            context.WriteResult(json => text.WriteFields(json, change.Resource), $"{resourceName} stays {text.FormatState(change.Resource)} until mbr resource release {resourceName}");
-            return ExitCode.Ok;
-        });
+        return new Command(
+            "hold",
+            "Stop managing a resource until it is released (maintenance mode). The cluster leaves it running or stopped as it is.") { name }
+            .WithDaemon(host, async (context, parse, cancellationToken) =>
+            {
+                await using var daemon = await context.ConnectAsync(cancellationToken);
+                var table = await ResourceTableReader.ReadAsync(context, daemon, cancellationToken);
+                var resourceName = ResourceTableReader.FindResource(table, parse.GetRequiredValue(name)).Name;
+                var change = await context.WithinTimeoutAsync(
+                    "holding the resource", token => daemon.Resources.HoldAsync(resourceName, token), cancellationToken);
+                var text = new ResourceFormatter(table);
+                context.WriteResult(
+                    json => text.WriteFields(json, change.Resource),
+                    $"{resourceName} stays {text.FormatState(change.Resource)} until mbr resource release {resourceName}");
+                return ExitCode.Ok;
+            });
     }
 
     /// <summary>Builds <c>resource release</c>.</summary>
@@ -91,9 +106,14 @@ internal static class ResourceCommands
     /// <summary>Builds <c>resource clear</c>.</summary>
     public static Command CreateClearCommand(CliHost host)
     {
-        var node = new Option<string?>("--node") { Description = "Clear only the failures on this node (name or ID; default: all nodes).", HelpName = "NODE" };
+        var node = new Option<string?>("--node")
+        {
+            Description = "Clear only the failures on this node (name or ID; default: all nodes).",
+            HelpName = "NODE",
+        };
         return CreateChangeCommand(
-            host, "clear", "Clear a resource's failures so that the cluster retries it, and wait until it reaches its target state.", [node],
+            host, "clear", "Clear a resource's failures so that the cluster retries it, and wait until it reaches its target state.",
+            [node],
             async (resources, table, name, parse, token) =>
             {
                 var nodeId = parse.GetValue(node) is { } nameOrId ? ResourceTableReader.FindNode(table, nameOrId).Node : 0;
@@ -125,7 +145,8 @@ internal static class ResourceCommands
             await using var daemon = await context.ConnectAsync(cancellationToken);
             var table = await ResourceTableReader.ReadAsync(context, daemon, cancellationToken);
             var resource = ResourceTableReader.FindResource(table, parse.GetRequiredValue(name)).Name;
-            var (changed, goal) = await context.WithinTimeoutAsync("changing the resource", token => change(daemon.Resources, table, resource, parse, token), cancellationToken);
+            var (changed, goal) = await context.WithinTimeoutAsync(
+                "changing the resource", token => change(daemon.Resources, table, resource, parse, token), cancellationToken);
             var finalStatus = await new ResourceWaiter(context, daemon, timeout).WaitAsync(table, changed, goal, cancellationToken);
             var text = new ResourceFormatter(table);
             context.WriteResult(json => text.WriteFields(json, finalStatus), $"{resource} is {text.FormatState(finalStatus)}");

@@ -7,14 +7,18 @@ namespace Membership.Cli.Resources;
 /// <summary>Formats resources as sentences, tables or JSON, showing nodes by name.</summary>
 internal sealed class ResourceFormatter(ResourceTable table)
 {
-    /// <summary>The maximum number of down resources described individually. The rest are only counted, so that one lost node does not fill the screen.</summary>
+    /// <summary>
+    /// The maximum number of down resources described individually. The rest are only counted, so that one lost node does not fill the
+    /// screen.
+    /// </summary>
     public const int DescribedResourcesMax = 6;
 
     /// <summary>Returns the name of a node, or null for ID 0 (no node).</summary>
     public string? GetNodeName(uint node) => node == 0 ? null : table.Nodes.FirstOrDefault(each => each.Node == node)?.Name ?? $"#{node}";
 
     /// <summary>Formats a resource's state and owner, such as <c>running on n1</c> or <c>stopped</c>.</summary>
-    public string FormatState(ResourceStatus resource) => GetNodeName(resource.Owner) is { } owner ? $"{EnumNames.Format(resource.State)} on {owner}" : EnumNames.Format(resource.State);
+    public string FormatState(ResourceStatus resource) =>
+        GetNodeName(resource.Owner) is { } owner ? $"{EnumNames.Format(resource.State)} on {owner}" : EnumNames.Format(resource.State);
 
     /// <summary>Describes a resource's state and its reason, such as <c>web is blocked: n3 is lost and may still run it</c>.</summary>
     public string Describe(ResourceStatus resource) =>
@@ -43,12 +47,20 @@ internal sealed class ResourceFormatter(ResourceTable table)
     {
         var rows = new Table("RESOURCE", "TYPE", "STATE", "OWNER", "OPERATOR", "FAILURES");
         foreach (var resource in table.Resources)
-            rows.AddRow([.. CreateSummaryRow(resource), new StyledSpan(GetOperatorOverrides(resource) is [_, ..] overrides ? string.Join(", ", overrides) : "-"), FormatFailures(resource)]);
+            rows.AddRow(
+            [
+                .. CreateSummaryRow(resource),
+                new StyledSpan(GetOperatorOverrides(resource) is [_, ..] overrides ? string.Join(", ", overrides) : "-"),
+                FormatFailures(resource),
+            ]);
         var screen = rows.ToScreen(terminal);
         if (table.Resources.Count == 0)
-            screen.AddLine(new StyledSpan($" {TerminalSymbols.ForTerminal(terminal).Bar} no resources: the active configuration has no `resources:` section"));
+            screen.AddLine(new StyledSpan(
+                $" {TerminalSymbols.ForTerminal(terminal).Bar} no resources: the active configuration has no `resources:` section"));
         else if (!table.Quorate)
-            screen.AddLine(new StyledSpan($" {TerminalSymbols.ForTerminal(terminal).Bar} this partition has no quorum; showing the last known state.", TextStyle.Warning));
+            screen.AddLine(new StyledSpan(
+                $" {TerminalSymbols.ForTerminal(terminal).Bar} this partition has no quorum; showing the last known state.",
+                TextStyle.Warning));
         AddNotes(screen);
         return screen;
     }
@@ -66,7 +78,9 @@ internal sealed class ResourceFormatter(ResourceTable table)
         foreach (var overrides in GetOperatorOverrides(resource))
             screen.AddLine(new StyledSpan($" {bar} {overrides} by an operator."));
         foreach (var failure in resource.Failures)
-            screen.AddLine(new StyledSpan($" {bar} {FormatFailureCount(failure)} on {GetNodeName(failure.Node)}, last error: {failure.Reason.TrimEnd('.')}.", TextStyle.Warning));
+            screen.AddLine(new StyledSpan(
+                $" {bar} {FormatFailureCount(failure)} on {GetNodeName(failure.Node)}, last error: {failure.Reason.TrimEnd('.')}.",
+                TextStyle.Warning));
         screen.AddLine(new StyledSpan($" {bar} hold {FormatNumber(resource.Hold)} (fencing token)", TextStyle.Dim));
         return screen;
     }
@@ -82,9 +96,13 @@ internal sealed class ResourceFormatter(ResourceTable table)
         var nameWidth = explanation.Nodes.Select(static node => new StyledSpan(node.Name).Width).DefaultIfEmpty().Max();
         foreach (var node in explanation.Nodes) // Not a Table: a narrow terminal would drop the last column, which holds the reason.
         {
-            var (word, tone) = node.Chosen ? ("chosen", TextStyle.Good) : node.Possible ? ("possible", TextStyle.Normal) : ("not possible", TextStyle.Warning);
+            var (word, tone) = node.Chosen ? ("chosen", TextStyle.Good)
+                : node.Possible ? ("possible", TextStyle.Normal)
+                : ("not possible", TextStyle.Warning);
             var name = new StyledSpan(node.Name);
-            screen.AddLine(new StyledSpan(" "), name, new StyledSpan(new string(' ', nameWidth - name.Width + 2)), new StyledSpan(word.PadRight(14), tone), new StyledSpan(node.Reason));
+            screen.AddLine(
+                new StyledSpan(" "), name, new StyledSpan(new string(' ', nameWidth - name.Width + 2)),
+                new StyledSpan(word.PadRight(14), tone), new StyledSpan(node.Reason));
         }
         if (explanation.Changes.Count == 0)
             return screen;
@@ -133,22 +151,30 @@ internal sealed class ResourceFormatter(ResourceTable table)
         json.WriteBoolean("confirmed_down", node.ConfirmedDown);
         json.WriteBoolean("section_differs", node.SectionDiffers);
         json.WriteBoolean("keeper_missing", node.KeeperMissing);
-        if (node.MissingSinceUnixMs > 0) json.WriteString("missing_since", DateTimeOffset.FromUnixTimeMilliseconds(node.MissingSinceUnixMs));
+        if (node.MissingSinceUnixMs > 0)
+            json.WriteString("missing_since", DateTimeOffset.FromUnixTimeMilliseconds(node.MissingSinceUnixMs));
     }
 
-    /// <summary>Writes the names of the nodes with a different resources section or no keeper into the JSON object of <c>mbr status --json</c>.</summary>
+    /// <summary>
+    /// Writes the names of the nodes with a different resources section or no keeper into the JSON object of <c>mbr status --json</c>.
+    /// </summary>
     public void WriteNodeWarnings(Utf8JsonWriter json)
     {
         json.WriteArray("section_differs", table.Nodes.Where(static node => node.SectionDiffers), node => json.WriteStringValue(node.Name));
         json.WriteArray("keeper_missing", table.Nodes.Where(static node => node.KeeperMissing), node => json.WriteStringValue(node.Name));
     }
 
-    /// <summary>Returns whether a resource should be running but is not, and will not recover soon by itself. This includes a resource whose keeper disappeared during a stop.</summary>
-    public static bool IsDown(ResourceStatus resource) => resource.State is ResourceState.Failed or ResourceState.Blocked || resource.NeedsOperator;
+    /// <summary>
+    /// Returns whether a resource should be running but is not, and will not recover soon by itself. This includes a resource whose keeper
+    /// disappeared during a stop.
+    /// </summary>
+    public static bool IsDown(ResourceStatus resource) =>
+        resource.State is ResourceState.Failed or ResourceState.Blocked || resource.NeedsOperator;
 
     private static string FormatNumber(ulong value) => value.ToString(CultureInfo.InvariantCulture);
 
-    private static string FormatFailureCount(ResourceFailures failure) => failure.Count == 1 ? "failed once" : $"failed {FormatNumber(failure.Count)} times";
+    private static string FormatFailureCount(ResourceFailures failure) =>
+        failure.Count == 1 ? "failed once" : $"failed {FormatNumber(failure.Count)} times";
 
     private static TextStyle GetTextStyle(ResourceStatus resource) => resource.State switch
     {
@@ -161,12 +187,19 @@ internal sealed class ResourceFormatter(ResourceTable table)
     private void AddHeadline(Screen screen, ResourceStatus resource)
     {
         var symbols = TerminalSymbols.ForTerminal(screen.Terminal);
-        var symbol = IsDown(resource) ? symbols.Cross : resource.State is ResourceState.Starting or ResourceState.Stopping or ResourceState.Unknown ? symbols.Triangle : symbols.Dot;
-        screen.AddLine(new StyledSpan($" {resource.Name} ({resource.Type})  "), new StyledSpan($"{symbol} {FormatState(resource)}", GetTextStyle(resource)));
+        var symbol = IsDown(resource) ? symbols.Cross
+            : resource.State is ResourceState.Starting or ResourceState.Stopping or ResourceState.Unknown ? symbols.Triangle
+            : symbols.Dot;
+        screen.AddLine(
+            new StyledSpan($" {resource.Name} ({resource.Type})  "),
+            new StyledSpan($"{symbol} {FormatState(resource)}", GetTextStyle(resource)));
     }
 
     private StyledSpan[] CreateSummaryRow(ResourceStatus resource) =>
-        [new(resource.Name), new(resource.Type), new(EnumNames.Format(resource.State), GetTextStyle(resource)), new(GetNodeName(resource.Owner) ?? "-")];
+        [
+            new(resource.Name), new(resource.Type), new(EnumNames.Format(resource.State), GetTextStyle(resource)),
+            new(GetNodeName(resource.Owner) ?? "-"),
+        ];
 
     private List<string> GetOperatorOverrides(ResourceStatus resource)
     {
@@ -182,7 +215,9 @@ internal sealed class ResourceFormatter(ResourceTable table)
 
     private StyledSpan FormatFailures(ResourceStatus resource) => resource.Failures.Count == 0
         ? new StyledSpan("-")
-        : new StyledSpan(string.Join(", ", resource.Failures.Select(failure => $"{GetNodeName(failure.Node)}: {FormatNumber(failure.Count)}")), TextStyle.Warning);
+        : new StyledSpan(
+            string.Join(", ", resource.Failures.Select(failure => $"{GetNodeName(failure.Node)}: {FormatNumber(failure.Count)}")),
+            TextStyle.Warning);
 
     // Describes resources that are down, nodes in standby, and nodes with a different resources section or no keeper.
     private void AddNotes(Screen screen)
@@ -196,12 +231,17 @@ internal sealed class ResourceFormatter(ResourceTable table)
             screen.AddLine(new StyledSpan($" {symbols.Bar} {down.Count - DescribedResourcesMax} more are not running."));
         foreach (var node in standby)
             screen.AddLine(new StyledSpan($" {symbols.Bar} {node.Name} is in standby: it runs no resources."));
-        var noMemberHasActiveSection = table.Nodes.Count(static node => node.SectionDiffers) > 1 && table.Nodes.All(static node => node.SectionDiffers || !node.Present);
+        var noMemberHasActiveSection = table.Nodes.Count(static node => node.SectionDiffers) > 1
+            && table.Nodes.All(static node => node.SectionDiffers || !node.Present);
         AddNodeWarning(screen, static node => node.SectionDiffers, (names, has, _) =>
             $"{names} {has} {(noMemberHasActiveSection ? "different `resources:` sections" : "a `resources:` section that differs from the active one")}. A section takes effect when all members have it. Copy the correct file to each node, then run once: mbr config reload");
-        AddNodeWarning(screen, static node => node.KeeperMissing && !node.SectionDiffers, static (names, has, location) =>   // A node without the section may not need a keeper yet.
+        // A node without the section may not need a keeper yet.
+        AddNodeWarning(screen, static node => node.KeeperMissing && !node.SectionDiffers, static (names, has, location) =>
             $"{names} {has} no responding keeper and cannot start resources. On {location}: systemctl start membership-keeper");
-        var next = down.Take(1).Select(static resource => $"mbr why {resource.Name}").Concat(standby.Take(1).Select(static node => $"mbr node online {node.Name}")).ToList();
+        var next = down.Take(1)
+            .Select(static resource => $"mbr why {resource.Name}")
+            .Concat(standby.Take(1).Select(static node => $"mbr node online {node.Name}"))
+            .ToList();
         if (next.Count > 0)
             screen.AddLine(new StyledSpan($" {symbols.Corner} next: {string.Join($" {symbols.Separator} ", next)}"));
     }
@@ -211,7 +251,9 @@ internal sealed class ResourceFormatter(ResourceTable table)
         List<string> names = [.. table.Nodes.Where(isAffected).Select(static node => node.Name)];
         if (names.Count == 0)
             return;
-        var text = names.Count == 1 ? formatWarning(names[0], "has", "that node") : formatWarning(NameList.Format(names), "have", "those nodes");
+        var text = names.Count == 1
+            ? formatWarning(names[0], "has", "that node")
+            : formatWarning(NameList.Format(names), "have", "those nodes");
         screen.AddLine(new StyledSpan($" {TerminalSymbols.ForTerminal(screen.Terminal).Bar} {text}", TextStyle.Warning));
     }
 }

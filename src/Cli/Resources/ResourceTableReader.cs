@@ -7,7 +7,9 @@ namespace Membership.Cli.Resources;
 /// <summary>Reads the resource table from a daemon and looks up resources and nodes named on the command line.</summary>
 internal static class ResourceTableReader
 {
-    /// <summary>Reads the resource table within the command's timeout. If the daemon is too old, the error names the node to upgrade.</summary>
+    /// <summary>
+    /// Reads the resource table within the command's timeout. If the daemon is too old, the error names the node to upgrade.
+    /// </summary>
     public static async Task<ResourceTable> ReadAsync(CommandContext context, MembershipClient daemon, CancellationToken cancellationToken)
     {
         try
@@ -17,11 +19,15 @@ internal static class ResourceTableReader
         catch (CliException unsupported) when (unsupported.Entry == ErrorCatalogue.Unsupported)
         {
             var status = await context.ReadStatusAsync(daemon, cancellationToken);
-            throw new CliException(ErrorCatalogue.ResourcesUnsupported, unsupported, ("node", status.NodeName), ("version", status.Version));
+            throw new CliException(
+                ErrorCatalogue.ResourcesUnsupported, unsupported, ("node", status.NodeName), ("version", status.Version));
         }
     }
 
-    /// <summary>Reads the resource table, or returns an empty one if the daemon does not support resources. For screens that also show other information.</summary>
+    /// <summary>
+    /// Reads the resource table, or returns an empty one if the daemon does not support resources. For screens that also show other
+    /// information.
+    /// </summary>
     public static async Task<ResourceTable> ReadOrEmptyAsync(MembershipClient daemon, CancellationToken cancellationToken)
     {
         try
@@ -37,13 +43,16 @@ internal static class ResourceTableReader
     /// <summary>Finds a resource by name. Throws MB1016 if there is no such resource.</summary>
     public static ResourceStatus FindResource(ResourceTable table, string name) =>
         table.Resources.FirstOrDefault(resource => resource.Name == name)
-        ?? throw new CliException(ErrorCatalogue.NoSuchResource, ("resource", name), ("names", FormatNames(table.Resources.Select(static resource => resource.Name))));
+        ?? throw new CliException(
+            ErrorCatalogue.NoSuchResource, ("resource", name),
+            ("names", FormatNames(table.Resources.Select(static resource => resource.Name))));
 
     /// <summary>Finds a node by name or ID. Throws MB1013 if there is no such node.</summary>
     public static ResourceNode FindNode(ResourceTable table, string nameOrId) =>
         table.Nodes.FirstOrDefault(node => node.Name == nameOrId)
         ?? table.Nodes.FirstOrDefault(node => node.Node.ToString(CultureInfo.InvariantCulture) == nameOrId)
-        ?? throw new CliException(ErrorCatalogue.NoSuchNode, ("node", nameOrId), ("names", FormatNames(table.Nodes.Select(static node => node.Name))));
+        ?? throw new CliException(
+            ErrorCatalogue.NoSuchNode, ("node", nameOrId), ("names", FormatNames(table.Nodes.Select(static node => node.Name))));
 
     private static string FormatNames(IEnumerable<string> names) => string.Join(", ", names) is { Length: > 0 } all ? all : "none";
 }

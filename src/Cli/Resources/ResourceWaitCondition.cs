@@ -18,5 +18,6 @@ internal sealed record ResourceWaitCondition(Func<ResourceStatus, bool> IsReache
     public static ResourceWaitCondition Stopped { get; } = new(static resource => resource.State is ResourceState.Stopped);
 
     /// <summary>Creates the goal that the resource is running on the given node.</summary>
-    public static ResourceWaitCondition RunningOn(uint node) => new(resource => resource.State is ResourceState.Running && resource.Owner == node, node);
+    public static ResourceWaitCondition RunningOn(uint node) =>
+        new(resource => resource.State is ResourceState.Running && resource.Owner == node, node);
 }

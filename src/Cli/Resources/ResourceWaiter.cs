@@ -23,16 +23,25 @@ internal sealed class ResourceWaiter(CommandContext context, MembershipClient da
     };
 
     /// <summary>Reads the timeout from the <c>--wait</c> option.</summary>
-    public static TimeSpan ReadTimeout(ParseResult parse, Option<string> option) => OptionValues.ParseDuration(parse, option, TimeSpan.Zero, TimeoutMax);
+    public static TimeSpan ReadTimeout(ParseResult parse, Option<string> option) =>
+        OptionValues.ParseDuration(parse, option, TimeSpan.Zero, TimeoutMax);
 
     /// <summary>Waits until one resource has settled after a change.</summary>
     /// <param name="before">The resource table before the change, used for node names.</param>
     /// <param name="change">The daemon's response to the change.</param>
     /// <param name="goal">The target state. If the resource settles in another state, the error gives the reason.</param>
     /// <param name="cancellationToken">Cancels the wait.</param>
-    public async Task<ResourceStatus> WaitAsync(ResourceTable before, ActOnResourceResponse change, ResourceWaitCondition goal, CancellationToken cancellationToken)
+    public async Task<ResourceStatus> WaitAsync(
+        ResourceTable before, ActOnResourceResponse change, ResourceWaitCondition goal, CancellationToken cancellationToken)
     {
-        var after = new ResourceTable { Quorate = true, Era = change.Era, Place = change.Place, Resources = { change.Resource }, Nodes = { before.Nodes } };
+        var after = new ResourceTable
+        {
+            Quorate = true,
+            Era = change.Era,
+            Place = change.Place,
+            Resources = { change.Resource },
+            Nodes = { before.Nodes },
+        };
         return (await WaitAsync(after, [change.Resource.Name], goal, cancellationToken))[0];
     }
 
@@ -41,13 +50,15 @@ internal sealed class ResourceWaiter(CommandContext context, MembershipClient da
     public Task<IReadOnlyList<ResourceStatus>> WaitAsync(ResourceTable before, ResourceTable after, CancellationToken cancellationToken)
     {
         var earlier = before.Resources.ToDictionary(static resource => resource.Name, GetPlacement);
-        var moved = after.Resources.Where(resource => earlier.GetValueOrDefault(resource.Name) != GetPlacement(resource)).Select(static resource => resource.Name);
+        var moved = after.Resources.Where(resource => earlier.GetValueOrDefault(resource.Name) != GetPlacement(resource))
+            .Select(static resource => resource.Name);
         return WaitAsync(after, [.. moved], ResourceWaitCondition.AsPlacedByCluster, cancellationToken);
 
         static (ResourceState, uint, uint) GetPlacement(ResourceStatus resource) => (resource.State, resource.Owner, resource.Wanted);
     }
 
-    private async Task<IReadOnlyList<ResourceStatus>> WaitAsync(ResourceTable table, IReadOnlyList<string> names, ResourceWaitCondition goal, CancellationToken cancellationToken)
+    private async Task<IReadOnlyList<ResourceStatus>> WaitAsync(
+        ResourceTable table, IReadOnlyList<string> names, ResourceWaitCondition goal, CancellationToken cancellationToken)
     {
         if (timeout > TimeSpan.Zero && names.Count > 0)
             table = await WaitUntilSettledAsync(table, names, cancellationToken);
@@ -64,18 +75,21 @@ internal sealed class ResourceWaiter(CommandContext context, MembershipClient da
     // Asks the daemon why the resource cannot run on the requested node, because its current status does not explain that.
     private async Task<string?> FindPlacementBlockerAsync(string resource, uint node, CancellationToken cancellationToken)
     {
-        var obstacle = await context.WithinTimeoutAsync("reading the placement decision", token => daemon.Resources.ExplainAsync(resource, token), cancellationToken);
+        var obstacle = await context.WithinTimeoutAsync(
+            "reading the placement decision", token => daemon.Resources.ExplainAsync(resource, token), cancellationToken);
         return obstacle.Nodes.FirstOrDefault(choice => choice.Node == node && !choice.Possible)?.Reason.TrimEnd('.');
     }
 
-    private async Task<ResourceTable> WaitUntilSettledAsync(ResourceTable changed, IReadOnlyList<string> names, CancellationToken cancellationToken)
+    private async Task<ResourceTable> WaitUntilSettledAsync(
+        ResourceTable changed, IReadOnlyList<string> names, CancellationToken cancellationToken)
     {
         var table = changed;
         using var timeoutSource = new CancellationTokenSource(timeout, context.Host.Time);
         using var linkedSource = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, timeoutSource.Token);
         try
         {
-            await using var tables = new WatchStream<ResourceTable>(context, "waiting for the current resource state", daemon.Resources.WatchAsync, linkedSource.Token);
+            await using var tables = new WatchStream<ResourceTable>(
+                context, "waiting for the current resource state", daemon.Resources.WatchAsync, linkedSource.Token);
             while (!ReportProgress(table, names))
             {
                 var next = await tables.NextAsync();
@@ -86,9 +100,14 @@ internal sealed class ResourceWaiter(CommandContext context, MembershipClient da
         }
         catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
         {
-            var unsettled = names.Select(name => ResourceTableReader.FindResource(table, name)).OrderBy(ResourceConvergence.IsSettled).First();   // Without quorum, all of them may have settled.
+            // Without quorum, all of them may have settled.
+            var unsettled = names.Select(name => ResourceTableReader.FindResource(table, name))
+                .OrderBy(ResourceConvergence.IsSettled)
+                .First();
             var detail = table.Quorate ? new ResourceFormatter(table).Describe(unsettled) : "this partition has no quorum";
-            throw new CliException(ErrorCatalogue.ResourceWaitTimedOut, ("resource", unsettled.Name), ("limit", DurationAndSizeText.FormatDuration(timeout)), ("detail", detail));
+            throw new CliException(
+                ErrorCatalogue.ResourceWaitTimedOut, ("resource", unsettled.Name), ("limit", DurationAndSizeText.FormatDuration(timeout)),
+                ("detail", detail));
         }
     }
 

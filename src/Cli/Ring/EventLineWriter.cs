@@ -6,7 +6,10 @@ using Membership.V1;
 namespace Membership.Cli.Ring;
 
 /// <summary>The base class for printing ring and group events, one per line, as documented JSON or as human-readable text.</summary>
-/// <remarks>The format and order of the JSON fields are fixed, because scripts and tests compare lines byte for byte. New fields go at the end of a line.</remarks>
+/// <remarks>
+/// The format and order of the JSON fields are fixed, because scripts and tests compare lines byte for byte. New fields go at the end of a
+/// line.
+/// </remarks>
 /// <param name="lines">The buffer that receives the lines.</param>
 /// <param name="json">Whether to write JSON instead of text.</param>
 internal abstract class EventLineWriter(OutputLineBuffer lines, bool json)
@@ -25,7 +28,9 @@ internal abstract class EventLineWriter(OutputLineBuffer lines, bool json)
 
     /// <summary>Writes the final line of a stream that the daemon disconnected because the reader was too slow.</summary>
     /// <param name="cut">The disconnect notice, which contains the position to resume from.</param>
-    /// <param name="incarnation">The incarnation id of the daemon that the position belongs to. Empty if the daemon did not report it.</param>
+    /// <param name="incarnation">
+    /// The incarnation id of the daemon that the position belongs to. Empty if the daemon did not report it.
+    /// </param>
     public void WriteDisconnect(Cut cut, string incarnation = "")
     {
         if (!IsJson)
@@ -40,7 +45,10 @@ internal abstract class EventLineWriter(OutputLineBuffer lines, bool json)
         Lines.EndJsonEvent();
     }
 
-    /// <summary>Gets the leading bytes of a payload's digest. Uses the digest reported by the daemon if there is one, otherwise hashes the received payload.</summary>
+    /// <summary>
+    /// Gets the leading bytes of a payload's digest. Uses the digest reported by the daemon if there is one, otherwise hashes the received
+    /// payload.
+    /// </summary>
     protected static void GetDigestPrefix(ReadOnlySpan<byte> reportedDigest, ByteString payload, Span<byte> digest)
     {
         if (reportedDigest.Length >= DigestPrefixBytes)
@@ -64,7 +72,9 @@ internal abstract class EventLineWriter(OutputLineBuffer lines, bool json)
     /// <summary>Formats the payload as the end of a text line. Returns an empty string unless payloads were requested.</summary>
     protected string FormatPayload(ByteString payload) => IncludesPayload ? $"  {payload.ToStringUtf8()}" : "";
 
-    /// <summary>Writes the payload as the last JSON field if payloads were requested. Uses base64, because a payload can contain any bytes.</summary>
+    /// <summary>
+    /// Writes the payload as the last JSON field if payloads were requested. Uses base64, because a payload can contain any bytes.
+    /// </summary>
     protected void WritePayload(Utf8JsonWriter line, ByteString payload)
     {
         if (IncludesPayload)

@@ -5,7 +5,10 @@ using Membership.V1;
 
 namespace Membership.Cli.Ring;
 
-/// <summary>The messages to send: either one given payload, or <paramref name="Count"/> payloads of <paramref name="Size"/> bytes generated from a seed.</summary>
+/// <summary>
+/// The messages to send: either one given payload, or <paramref name="Count"/> payloads of <paramref name="Size"/> bytes generated from a
+/// seed.
+/// </summary>
 /// <param name="FixedPayload">The payload from standard input, or null.</param>
 /// <param name="Count">The number of messages.</param>
 /// <param name="Size">The size of each generated payload, in bytes.</param>
@@ -25,7 +28,9 @@ internal sealed record SendPlan(byte[]? FixedPayload, long Count, int Size, ulon
     }
 }
 
-/// <summary>Sends a message and completes when the next one may be sent. The result is a function that waits for the message's receipt.</summary>
+/// <summary>
+/// Sends a message and completes when the next one may be sent. The result is a function that waits for the message's receipt.
+/// </summary>
 internal delegate ValueTask<Func<Task<MulticastReceipt>>> PostMessage(ReadOnlyMemory<byte> payload, CancellationToken cancellationToken);
 
 /// <summary>Sends messages on the raw ring or to a group and prints a line for each receipt, in send order.</summary>
@@ -64,7 +69,8 @@ internal sealed class MessageSender(CommandContext context, SendPlan plan)
             await sending.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
         if (_failedMessageCount > 0)
-            throw new CliException(ErrorCatalogue.SendFailed, ("failed", _failedMessageCount), ("total", plan.Count), ("detail", _firstFailure));
+            throw new CliException(
+                ErrorCatalogue.SendFailed, ("failed", _failedMessageCount), ("total", plan.Count), ("detail", _firstFailure));
         return ExitCode.Ok;
     }
 
@@ -78,7 +84,8 @@ internal sealed class MessageSender(CommandContext context, SendPlan plan)
                 await WaitUntilDueAsync(sent, started, cancellationToken);
                 var payload = plan.GetPayload(sent);
                 var receipt = await post(payload, cancellationToken);
-                await _outstanding.Writer.WriteAsync(new PendingMessage(payload.Length, ComputeDigestPrefix(payload), receipt), cancellationToken);
+                await _outstanding.Writer.WriteAsync(
+                    new PendingMessage(payload.Length, ComputeDigestPrefix(payload), receipt), cancellationToken);
             }
             _outstanding.Writer.Complete();
         }

@@ -17,30 +17,39 @@ internal static class RingCommands
     public static Command CreateTailCommand(CliHost host)
     {
         var count = new Option<long>("--count") { Description = "Exit after this many messages (0: no limit).", HelpName = "N" };
-        var after = new Option<ulong>("--after") { Description = "Resume after this position (the \"resume\" value from an earlier run).", HelpName = "POSITION" };
+        var after = new Option<ulong>("--after")
+        {
+            Description = "Resume after this position (the \"resume\" value from an earlier run).",
+            HelpName = "POSITION",
+        };
         var views = new Option<bool>("--views-only") { Description = "Print only views, not messages." };
         var payload = CreatePayloadOption();
-        var command = new Command("tail", "Print the views and messages of the raw ring in delivery order until interrupted.") { count, after, views, payload };
+        var command = new Command(
+            "tail", "Print the views and messages of the raw ring in delivery order until interrupted.") { count, after, views, payload };
         return command.WithDaemon(host, async (context, parse, cancellationToken) =>
         {
             var limit = OptionValues.RequireInRange(parse, count, 0, long.MaxValue);
             await using var daemon = await context.ConnectAsync(cancellationToken);
             var request = new SubscribeRequest { AfterPosition = parse.GetValue(after), ViewsOnly = parse.GetValue(views) };
-            return await new RingEventWatcher(context, daemon, limit) { IncludesPayload = parse.GetValue(payload) }.RunAsync(request, cancellationToken);
+            return await new RingEventWatcher(context, daemon, limit) { IncludesPayload = parse.GetValue(payload) }
+                .RunAsync(request, cancellationToken);
         });
     }
 
     /// <summary>Builds <c>ring send</c>.</summary>
     public static Command CreateSendCommand(CliHost host)
     {
-        var command = new Command("send", "Send messages on the raw ring and wait for a delivery receipt for each. The payload is read from standard input or generated.");
+        var command = new Command(
+            "send",
+            "Send messages on the raw ring and wait for a delivery receipt for each. The payload is read from standard input or generated.");
         var options = SendOptions.AddTo(command);
         return command.WithDaemon(host, async (context, parse, cancellationToken) =>
         {
             var plan = await options.ReadAsync(host, parse, cancellationToken);
             await using var daemon = await context.ConnectAsync(cancellationToken);
             var pipeline = new MulticastOptions { Level = plan.Level, FlushTimeout = CommandContext.TimeoutMargin };
-            await using var stream = await context.WithinTimeoutAsync("opening the ring", token => daemon.OpenMulticastAsync(pipeline, token), cancellationToken);
+            await using var stream = await context.WithinTimeoutAsync(
+                "opening the ring", token => daemon.OpenMulticastAsync(pipeline, token), cancellationToken);
             await using var receipts = new WatchStream<MulticastReceipt>(context, null, stream.ReadReceiptsAsync, cancellationToken);
             return await new MessageSender(context, plan).RunAsync(PostAsync, cancellationToken);
 
@@ -53,7 +62,8 @@ internal static class RingCommands
     }
 
     /// <summary>Creates the <c>--payload</c> option.</summary>
-    public static Option<bool> CreatePayloadOption() => new("--payload") { Description = "Also print each message's payload: as text, or as base64 with --json." };
+    public static Option<bool> CreatePayloadOption() =>
+        new("--payload") { Description = "Also print each message's payload: as text, or as base64 with --json." };
 
     /// <summary>Creates the <c>--level agreed|safe</c> option.</summary>
     public static Option<string> CreateLevelOption()

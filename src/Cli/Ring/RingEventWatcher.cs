@@ -17,9 +17,13 @@ internal sealed class RingEventWatcher(CommandContext context, MembershipClient 
     /// <summary>Runs until the message count is reached, the user interrupts the command, or the daemon ends the stream.</summary>
     public async Task<int> RunAsync(SubscribeRequest request, CancellationToken cancellationToken)
     {
-        var initialOperation = request.AfterPosition == 0 ? "waiting for the current view" : null; // Every daemon sends the current view immediately, so the timeout applies.
+        // Every daemon sends the current view immediately, so the timeout applies.
+        var initialOperation = request.AfterPosition == 0 ? "waiting for the current view" : null;
         await using var stream = new WatchStream<SubscribeResponse>(
-            context, initialOperation, token => daemon.StreamAsync("Reading the ring", cancel => daemon.RawMembershipService.Subscribe(request, cancellationToken: cancel), token), cancellationToken);
+            context, initialOperation,
+            token => daemon.StreamAsync(
+                "Reading the ring", cancel => daemon.RawMembershipService.Subscribe(request, cancellationToken: cancel), token),
+            cancellationToken);
         using var lines = new OutputLineBuffer(context.Host.OutputStream);
         var writer = new RingEventWriter(lines, context.Json) { IncludesPayload = IncludesPayload };
         await stream.WriteToAsync(lines, response => Write(writer, response), cancellationToken);
@@ -45,7 +49,8 @@ internal sealed class RingEventWatcher(CommandContext context, MembershipClient 
                     writer.WriteDisconnect(item.Cut);
                     throw new CliException(ErrorCatalogue.SlowReaderDisconnected, ("detail", item.Cut.Reason), ("resume", item.Cut.Resume));
                 default:
-                    throw new CliException(ErrorCatalogue.InvalidResponse, ("socket", context.Socket), ("detail", "an event of unknown type"));
+                    throw new CliException(
+                        ErrorCatalogue.InvalidResponse, ("socket", context.Socket), ("detail", "an event of unknown type"));
             }
         }
         return false;

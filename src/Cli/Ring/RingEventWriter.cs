@@ -52,8 +52,9 @@ internal sealed class RingEventWriter(OutputLineBuffer lines, bool json) : Event
         var size = message.Sha256.Length >= DigestPrefixBytes ? message.Size : (uint)message.Payload.Length;
         if (!IsJson)
         {
-            Lines.AddTextLine($"{message.Seq}.{message.Index}  {NodeName(message.Sender, _names)} #{message.Counter}  {EnumNames.Format(message.Level)}  {size} B  " +
-                $"sha256 {Convert.ToHexStringLower(sha)}{FormatPayload(message.Payload)}");
+            Lines.AddTextLine(
+                $"{message.Seq}.{message.Index}  {NodeName(message.Sender, _names)} #{message.Counter}  {EnumNames.Format(message.Level)}  {size} B  " +
+                    $"sha256 {Convert.ToHexStringLower(sha)}{FormatPayload(message.Payload)}");
             return;
         }
         var line = Lines.BeginJsonEvent("message");

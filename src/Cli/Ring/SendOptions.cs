@@ -5,8 +5,10 @@ namespace Membership.Cli.Ring;
 /// <summary>The options of <c>ring send</c> and <c>group send</c>. They select between generated payloads and standard input.</summary>
 internal sealed class SendOptions
 {
-    private readonly Option<long?> _count = new("--count") { Description = "Number of generated payloads to send (default 1).", HelpName = "N" };
-    private readonly Option<string?> _size = new("--size") { Description = "Size of each generated payload (default 64).", HelpName = "SIZE" };
+    private readonly Option<long?> _count =
+        new("--count") { Description = "Number of generated payloads to send (default 1).", HelpName = "N" };
+    private readonly Option<string?> _size =
+        new("--size") { Description = "Size of each generated payload (default 64).", HelpName = "SIZE" };
     private readonly Option<ulong?> _seed = new("--seed") { Description = "Seed for the generated payloads (default 1).", HelpName = "N" };
     private readonly Option<double> _rate = new("--rate") { Description = "Messages per second (0: as fast as possible).", HelpName = "N" };
     private readonly Option<string> _level = RingCommands.CreateLevelOption();
@@ -46,7 +48,8 @@ internal sealed class SendOptions
         while (await host.Input.ReadAsync(chunk, cancellationToken) is > 0 and var read)
         {
             payload.Write(chunk, 0, read);
-            OptionValues.RequireInRange("the payload on standard input", (int)Math.Min(payload.Length, int.MaxValue), 0, RingCommands.PayloadBytesMax);
+            OptionValues.RequireInRange(
+                "the payload on standard input", (int)Math.Min(payload.Length, int.MaxValue), 0, RingCommands.PayloadBytesMax);
         }
         return payload.ToArray();
     }

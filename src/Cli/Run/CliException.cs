@@ -3,7 +3,10 @@ namespace Membership.Cli.Run;
 /// <summary>Aborts a command with an error from the catalogue, with its placeholders filled in.</summary>
 internal sealed class CliException : Exception
 {
-    /// <summary>Creates the error by filling the placeholders of <paramref name="entry"/>. Values are escaped, so that untrusted text cannot inject terminal control sequences.</summary>
+    /// <summary>
+    /// Creates the error by filling the placeholders of <paramref name="entry"/>. Values are escaped, so that untrusted text cannot inject
+    /// terminal control sequences.
+    /// </summary>
     public CliException(ErrorEntry entry, params ReadOnlySpan<(string Name, object Value)> values)
         : this(entry, null, values)
     {
@@ -30,7 +33,9 @@ internal sealed class CliException : Exception
     private static string FillPlaceholders(string template, ReadOnlySpan<(string Name, object Value)> values)
     {
         foreach (var (name, value) in values)
-            template = template.Replace("{" + name + "}", Escape.ForTerminal(Convert.ToString(value, System.Globalization.CultureInfo.InvariantCulture) ?? ""), StringComparison.Ordinal);
+            template = template.Replace(
+                "{" + name + "}", Escape.ForTerminal(Convert.ToString(value, System.Globalization.CultureInfo.InvariantCulture) ?? ""),
+                StringComparison.Ordinal);
         return template;
     }
 }

@@ -2,7 +2,10 @@ using System.Text;
 
 namespace Membership.Cli.Run;
 
-/// <summary>The process environment of a command: standard streams, environment variables, clock and daemon connector. Tests supply their own instance.</summary>
+/// <summary>
+/// The process environment of a command: standard streams, environment variables, clock and daemon connector. Tests supply their own
+/// instance.
+/// </summary>
 internal sealed class CliHost
 {
     private static readonly UTF8Encoding Utf8 = new(encoderShouldEmitUTF8Identifier: false);
@@ -19,7 +22,9 @@ internal sealed class CliHost
     /// <summary>Standard input.</summary>
     public Stream Input { get; }
 
-    /// <summary>Standard output as a byte stream, for bulk writes. <see cref="Out"/> flushes every write, so the two can be mixed.</summary>
+    /// <summary>
+    /// Standard output as a byte stream, for bulk writes. <see cref="Out"/> flushes every write, so the two can be mixed.
+    /// </summary>
     public Stream OutputStream { get; }
 
     /// <summary>Standard output as text.</summary>

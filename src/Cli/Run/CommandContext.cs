@@ -11,7 +11,10 @@ namespace Membership.Cli.Run;
 /// <param name="Json">Whether to write JSON instead of text.</param>
 internal sealed record CommandContext(CliHost Host, string Socket, TimeSpan Timeout, bool Json)
 {
-    /// <summary>The margin added to the SDK's timeout so that the command's timeout, whose error names the operation, fires first. It is also the time a daemon gets to close a completed stream.</summary>
+    /// <summary>
+    /// The margin added to the SDK's timeout so that the command's timeout, whose error names the operation, fires first. It is also the
+    /// time a daemon gets to close a completed stream.
+    /// </summary>
     public static readonly TimeSpan TimeoutMargin = TimeSpan.FromMilliseconds(200);
 
     /// <summary>The client name reported to the daemon, for example <c>mbr group send</c>.</summary>
@@ -30,7 +33,8 @@ internal sealed record CommandContext(CliHost Host, string Socket, TimeSpan Time
     /// <param name="socket">The daemon's socket path or remote address.</param>
     /// <param name="cancellationToken">Cancels the connection attempt.</param>
     /// <param name="configure">Adjusts the SDK options before connecting.</param>
-    public Task<MembershipClient> ConnectAsync(string socket, CancellationToken cancellationToken, Action<MembershipClientOptions>? configure = null) =>
+    public Task<MembershipClient> ConnectAsync(
+        string socket, CancellationToken cancellationToken, Action<MembershipClientOptions>? configure = null) =>
         WithinTimeoutAsync(socket, "connecting", token =>
         {
             var options = CreateClientOptions(socket);
@@ -38,7 +42,9 @@ internal sealed record CommandContext(CliHost Host, string Socket, TimeSpan Time
             return Host.Connector.ConnectAsync(options, token);
         }, cancellationToken);
 
-    /// <summary>Runs one call and throws <c>MB1206</c> if it exceeds the command's timeout, even if the call ignores its cancellation token.</summary>
+    /// <summary>
+    /// Runs one call and throws <c>MB1206</c> if it exceeds the command's timeout, even if the call ignores its cancellation token.
+    /// </summary>
     public Task<T> WithinTimeoutAsync<T>(string operation, Func<CancellationToken, Task<T>> call, CancellationToken cancellationToken) =>
         WithinTimeoutAsync(Socket, operation, call, cancellationToken);
 
@@ -55,7 +61,8 @@ internal sealed record CommandContext(CliHost Host, string Socket, TimeSpan Time
         WithinTimeoutAsync("reading the status", daemon.GetStatusAsync, cancellationToken);
 
     /// <summary>Prints the command's result as one JSON object or as a line of text.</summary>
-    public void WriteResult(Action<Utf8JsonWriter> json, string text) => Host.Out.WriteLine(Json ? JsonText.FormatObject(json) : Escape.ForTerminal(text));
+    public void WriteResult(Action<Utf8JsonWriter> json, string text) =>
+        Host.Out.WriteLine(Json ? JsonText.FormatObject(json) : Escape.ForTerminal(text));
 
     /// <summary>Prints the command's result as one JSON object or as formatted text.</summary>
     public void WriteResult(Action<Utf8JsonWriter> json, Func<Screen> draw)

@@ -15,8 +15,12 @@ internal static class CommonOptions
     /// <summary>The largest value that <c>--timeout</c> accepts.</summary>
     public static readonly TimeSpan TimeoutMax = TimeSpan.FromHours(24);
 
-    /// <summary>Adds the common options to a command and sets <paramref name="action"/> as its handler. Errors propagate to <see cref="Mbr"/>, which prints them.</summary>
-    public static Command WithDaemon(this Command command, CliHost host, Func<CommandContext, ParseResult, CancellationToken, Task<int>> action)
+    /// <summary>
+    /// Adds the common options to a command and sets <paramref name="action"/> as its handler. Errors propagate to <see cref="Mbr"/>, which
+    /// prints them.
+    /// </summary>
+    public static Command WithDaemon(
+        this Command command, CliHost host, Func<CommandContext, ParseResult, CancellationToken, Task<int>> action)
     {
         var json = new Option<bool>("--json") { Description = "Write one JSON object instead of text. Numeric values are JSON numbers." };
         var socket = new Option<string?>(SocketOptionName)
@@ -40,7 +44,8 @@ internal static class CommonOptions
             var socketOptionValue = parse.GetValue(socket);
             var address = socketOptionValue ?? host.GetEnvironmentVariable("MBR_SOCKET");
             var responseTimeout = OptionValues.ParseDuration(parse, timeout, TimeSpan.FromMilliseconds(1), TimeoutMax);
-            var context = new CommandContext(host, address is { Length: > 0 } ? address : DefaultSocket, responseTimeout, parse.GetValue(json))
+            var context = new CommandContext(
+                host, address is { Length: > 0 } ? address : DefaultSocket, responseTimeout, parse.GetValue(json))
             {
                 ClientName = UsageErrors.GetCommandPath(parse.CommandResult),
                 SocketOption = socketOptionValue,

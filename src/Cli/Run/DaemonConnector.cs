@@ -15,7 +15,9 @@ internal interface IDaemonConnector
 }
 
 /// <summary>Connects to a daemon over its Unix socket, or over mutual TLS if the options specify TLS files.</summary>
-/// <param name="environment">Reads <c>MBR_DAEMON_UID</c>, a user ID that the daemon may run as in addition to root and the current user.</param>
+/// <param name="environment">
+/// Reads <c>MBR_DAEMON_UID</c>, a user ID that the daemon may run as in addition to root and the current user.
+/// </param>
 internal sealed class DaemonConnector(Func<string, string?> environment) : IDaemonConnector
 {
     public async Task<MembershipClient> ConnectAsync(MembershipClientOptions options, CancellationToken cancellationToken)
@@ -27,8 +29,10 @@ internal sealed class DaemonConnector(Func<string, string?> environment) : IDaem
         }
         var trusted = ReadTrustedUsers();
         var socket = options.Endpoint;
-        await SocketProbe.ConnectAsync(socket, $"{Environment.UserName} (uid {UnixPeer.OwnUserId.ToString(CultureInfo.InvariantCulture)})", cancellationToken);
-        return MembershipClient.Create(options with { Endpoint = socket.StartsWith('/') ? socket : $"./{socket}", TrustedServerUsers = trusted });
+        await SocketProbe.ConnectAsync(
+            socket, $"{Environment.UserName} (uid {UnixPeer.OwnUserId.ToString(CultureInfo.InvariantCulture)})", cancellationToken);
+        return MembershipClient.Create(
+            options with { Endpoint = socket.StartsWith('/') ? socket : $"./{socket}", TrustedServerUsers = trusted });
     }
 
     public int? GetListenerProcessId(string socket) => RemoteDaemonProbe.IsRemote(socket) ? null : SocketProbe.GetListenerProcessId(socket);
@@ -40,6 +44,7 @@ internal sealed class DaemonConnector(Func<string, string?> environment) : IDaem
         return uint.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var user)
             ? [user]
             : throw new CliException(ErrorCatalogue.InvalidCommandLine,
-                ("problem", $"MBR_DAEMON_UID is \"{text}\", which is not a numeric user ID"), ("help", "id -u membershipd for the user ID"));
+                ("problem", $"MBR_DAEMON_UID is \"{text}\", which is not a numeric user ID"),
+                ("help", "id -u membershipd for the user ID"));
     }
 }

@@ -31,7 +31,8 @@ internal static class DaemonErrors
     private static CliException TranslateWithoutStatus(MembershipException failure, string socket, string detail) => failure.Reason switch
     {
         MembershipReason.CutOff => new CliException(ErrorCatalogue.GroupReaderDisconnected, failure, ("detail", detail), ("from", "")),
-        MembershipReason.TimedOut => new CliException(ErrorCatalogue.TimedOut, failure, ("socket", socket), ("timeout", "its deadline"), ("doing", detail)),
+        MembershipReason.TimedOut =>
+            new CliException(ErrorCatalogue.TimedOut, failure, ("socket", socket), ("timeout", "its deadline"), ("doing", detail)),
         MembershipReason.Internal => new CliException(ErrorCatalogue.InvalidResponse, failure, ("socket", socket), ("detail", detail)),
         _ => new CliException(ErrorCatalogue.StreamEnded, failure, ("socket", socket)),
     };
@@ -48,7 +49,8 @@ internal static class DaemonErrors
 
     private static T? FindInnerException<T>(Exception? exception) where T : Exception
     {
-        for (; exception is not null; exception = exception is RpcException rpcError ? rpcError.Status.DebugException : exception.InnerException)
+        for (; exception is not null;
+            exception = exception is RpcException rpcError ? rpcError.Status.DebugException : exception.InnerException)
             if (exception is T found)
                 return found;
         return null;

@@ -12,7 +12,10 @@ internal static class DaemonExecutable
     /// <summary>The timeout for one run. It is long because the launcher in a source tree may have to build the daemon first.</summary>
     public static readonly TimeSpan TimeLimit = TimeSpan.FromMinutes(5);
 
-    /// <summary>Returns the path of membershipd. Tries <c>MBR_DAEMON</c>, then next to mbr, then the installed location, then the source tree's launcher.</summary>
+    /// <summary>
+    /// Returns the path of membershipd. Tries <c>MBR_DAEMON</c>, then next to mbr, then the installed location, then the source tree's
+    /// launcher.
+    /// </summary>
     public static string Find(CliHost host)
     {
         if (host.GetEnvironmentVariable("MBR_DAEMON") is { Length: > 0 } configuredPath)
@@ -40,7 +43,8 @@ internal static class DaemonExecutable
         return output.ToArray();
     }
 
-    private static async Task<int> RunAsync(CliHost host, IReadOnlyList<string> arguments, Stream output, TextWriter errors, CancellationToken cancellationToken)
+    private static async Task<int> RunAsync(
+        CliHost host, IReadOnlyList<string> arguments, Stream output, TextWriter errors, CancellationToken cancellationToken)
     {
         var program = Find(host);
         var start = new ProcessStartInfo(program, arguments) { RedirectStandardOutput = true, RedirectStandardError = true };
@@ -60,7 +64,9 @@ internal static class DaemonExecutable
             process.Kill(entireProcessTree: true);
             if (cancellationToken.IsCancellationRequested)
                 throw;
-            throw new CliException(ErrorCatalogue.DaemonExecutableFailed, ("program", program), ("detail", $"it did not exit within {TimeLimit.TotalMinutes} minutes"));
+            throw new CliException(
+                ErrorCatalogue.DaemonExecutableFailed, ("program", program),
+                ("detail", $"it did not exit within {TimeLimit.TotalMinutes} minutes"));
         }
     }
 
@@ -68,7 +74,9 @@ internal static class DaemonExecutable
     {
         try
         {
-            return Process.Start(start) ?? throw new CliException(ErrorCatalogue.DaemonExecutableFailed, ("program", program), ("detail", "no process was started"));
+            return Process.Start(start)
+                ?? throw new CliException(
+                    ErrorCatalogue.DaemonExecutableFailed, ("program", program), ("detail", "no process was started"));
         }
         catch (Win32Exception error)
         {

@@ -3,7 +3,9 @@ using Membership.V1;
 
 namespace Membership.Cli.Run;
 
-/// <summary>Formats API enum values as kebab-case names, such as <c>held-out</c> for <see cref="NodeState.HeldOut"/>. Scripts depend on these names.</summary>
+/// <summary>
+/// Formats API enum values as kebab-case names, such as <c>held-out</c> for <see cref="NodeState.HeldOut"/>. Scripts depend on these names.
+/// </summary>
 internal static class EnumNames
 {
     /// <summary>Formats a state whose possible values are fixed by the API contract.</summary>
@@ -22,8 +24,11 @@ internal static class EnumNames
     /// <summary>Formats a delivery level as agreed or safe. The API contract defines an unspecified level as agreed.</summary>
     public static string Format(DeliveryLevel level) => level == DeliveryLevel.Safe ? "safe" : "agreed";
 
-    /// <summary>Formats the reason for a group membership change. The initial member list of a watch has the reason <c>current</c>.</summary>
-    public static string Format(GroupReason reason) => reason == GroupReason.Unspecified ? "current" : FindName(reason) ?? $"reason-{(int)reason}";
+    /// <summary>
+    /// Formats the reason for a group membership change. The initial member list of a watch has the reason <c>current</c>.
+    /// </summary>
+    public static string Format(GroupReason reason) =>
+        reason == GroupReason.Unspecified ? "current" : FindName(reason) ?? $"reason-{(int)reason}";
 
     /// <summary>Formats a state. An unknown value from a newer daemon becomes <c>state-</c> followed by its number.</summary>
     public static string Format(ResourceState state) => FindName(state) ?? $"state-{(int)state}";
@@ -31,11 +36,15 @@ internal static class EnumNames
     /// <inheritdoc cref="Format(ResourceState)"/>
     public static string Format(MachineState state) => FindName(state) ?? $"state-{(int)state}";
 
-    /// <summary>Formats a problem level as note, warning or critical. An unknown value from a newer daemon becomes <c>level-</c> followed by its number.</summary>
+    /// <summary>
+    /// Formats a problem level as note, warning or critical. An unknown value from a newer daemon becomes <c>level-</c> followed by its
+    /// number.
+    /// </summary>
     public static string Format(ProblemLevel level) => FindName(level) ?? $"level-{(int)level}";
 
     private static string FormatOrThrow<T>(T value, string description, string socket) where T : struct, Enum =>
-        FindName(value) ?? throw new CliException(ErrorCatalogue.InvalidResponse, ("socket", socket), ("detail", $"{description} {value:D} is unknown"));
+        FindName(value)
+        ?? throw new CliException(ErrorCatalogue.InvalidResponse, ("socket", socket), ("detail", $"{description} {value:D} is unknown"));
 
     // The value 0 is Unspecified and has no name.
     private static string? FindName<T>(T value) where T : struct, Enum =>

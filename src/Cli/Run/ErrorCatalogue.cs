@@ -2,8 +2,13 @@ using Membership.Grpc.Tls;
 
 namespace Membership.Cli.Run;
 
-/// <summary>Every error that <c>mbr</c> itself reports. Codes are never reused. Placeholders in braces are filled in where the error is thrown.</summary>
-/// <remarks>Code ranges: MB10xx command line, MB12xx connecting to a daemon, MB13xx daemon responses, MB15xx streams, MB16xx files, MB17xx the membershipd executable, MB18xx benchmarks, MB19xx the demo.</remarks>
+/// <summary>
+/// Every error that <c>mbr</c> itself reports. Codes are never reused. Placeholders in braces are filled in where the error is thrown.
+/// </summary>
+/// <remarks>
+/// Code ranges: MB10xx command line, MB12xx connecting to a daemon, MB13xx daemon responses, MB15xx streams, MB16xx files, MB17xx the
+/// membershipd executable, MB18xx benchmarks, MB19xx the demo.
+/// </remarks>
 internal static partial class ErrorCatalogue
 {
     public static readonly ErrorEntry InvalidCommandLine = new("MB1001", ExitCode.Usage,

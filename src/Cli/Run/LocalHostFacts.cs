@@ -17,7 +17,8 @@ internal sealed record LocalHostFacts(string HostName, IReadOnlyList<LocalAddres
     /// <summary>A placeholder host with no name, addresses or files.</summary>
     public static LocalHostFacts Unknown { get; } = new("", [], static _ => false);
 
-    private static readonly string[] SystemdUnitDirectories = ["/etc/systemd/system", "/run/systemd/system", "/usr/local/lib/systemd/system", "/usr/lib/systemd/system", "/lib/systemd/system"];
+    private static readonly string[] SystemdUnitDirectories =
+        ["/etc/systemd/system", "/run/systemd/system", "/usr/local/lib/systemd/system", "/usr/lib/systemd/system", "/lib/systemd/system"];
 
     /// <summary>Inspects the real local host.</summary>
     public static LocalHostFacts Inspect() => new(
@@ -29,7 +30,9 @@ internal sealed record LocalHostFacts(string HostName, IReadOnlyList<LocalAddres
         {
             try
             {
-                return new FileInfo(file) is { Exists: true, Length: <= TextBytesMax } ? TextFileDecoder.Decode(File.ReadAllBytes(file)) : null;
+                return new FileInfo(file) is { Exists: true, Length: <= TextBytesMax }
+                    ? TextFileDecoder.Decode(File.ReadAllBytes(file))
+                    : null;
             }
             catch (Exception error) when (error is IOException or UnauthorizedAccessException)
             {

@@ -15,7 +15,9 @@ internal static class RemoteDaemonProbe
     public static Uri Parse(string address) =>
         Endpoint.TryParseUri(address, out var uri) && uri is { Port: > 0, PathAndQuery: "/", UserInfo: "" }
             ? uri
-            : throw new CliException(ErrorCatalogue.InvalidCommandLine, ("problem", $"{address} is not an address like https://10.0.0.1:7801"), ("help", "mbr status --help"));
+            : throw new CliException(
+                ErrorCatalogue.InvalidCommandLine, ("problem", $"{address} is not an address like https://10.0.0.1:7801"),
+                ("help", "mbr status --help"));
 
     /// <summary>Returns once the daemon has accepted the client certificate. Otherwise throws an error that names the cause.</summary>
     public static async Task CheckAsync(Uri address, TlsFiles files, CancellationToken cancellationToken)
@@ -31,7 +33,8 @@ internal static class RemoteDaemonProbe
         }
         catch (AuthenticationException untrusted)
         {
-            throw new CliException(ErrorCatalogue.ServerUntrusted, untrusted, ("socket", address), ("detail", GetInnermostMessage(untrusted).TrimEnd('.')));
+            throw new CliException(
+                ErrorCatalogue.ServerUntrusted, untrusted, ("socket", address), ("detail", GetInnermostMessage(untrusted).TrimEnd('.')));
         }
         catch (SocketException failed)
         {
@@ -39,11 +42,14 @@ internal static class RemoteDaemonProbe
         }
         catch (IOException broken)
         {
-            throw new CliException(ErrorCatalogue.ConnectFailed, broken, ("socket", address), ("detail", GetInnermostMessage(broken).TrimEnd('.')));   // The connection closed during the handshake.
+            // The connection closed during the handshake.
+            throw new CliException(
+                ErrorCatalogue.ConnectFailed, broken, ("socket", address), ("detail", GetInnermostMessage(broken).TrimEnd('.')));
         }
     }
 
-    // In TLS 1.3 the client finishes the handshake before the server verifies its certificate, so a rejection appears only on the first read.
+    // In TLS 1.3 the client finishes the handshake before the server verifies its certificate, so a rejection appears only on the first
+    // read.
     private static async Task AwaitFirstResponseAsync(Stream stream, CancellationToken cancellationToken)
     {
         try

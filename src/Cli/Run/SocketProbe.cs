@@ -3,7 +3,9 @@ using Membership.Grpc.Unix;
 
 namespace Membership.Cli.Run;
 
-/// <summary>Makes one test connection to a Unix socket, to find out why connecting fails, which process listens there, or whether it speaks HTTP/2.</summary>
+/// <summary>
+/// Makes one test connection to a Unix socket, to find out why connecting fails, which process listens there, or whether it speaks HTTP/2.
+/// </summary>
 internal static class SocketProbe
 {
     /// <summary>The maximum length of a Unix socket path in bytes (sun_path without its terminating zero).</summary>
@@ -16,7 +18,10 @@ internal static class SocketProbe
     private const int StreamIdOffset = 5;
     private const byte SettingsFrame = 4;
 
-    /// <summary>The first bytes that an HTTP/2 client sends (RFC 9113, 3.4): the connection preface and an empty SETTINGS frame. The server replies with its own SETTINGS.</summary>
+    /// <summary>
+    /// The first bytes that an HTTP/2 client sends (RFC 9113, 3.4): the connection preface and an empty SETTINGS frame. The server replies
+    /// with its own SETTINGS.
+    /// </summary>
     public static readonly byte[] Http2ClientPreface = [.. "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n"u8, 0, 0, 0, SettingsFrame, 0, 0, 0, 0, 0];
 
     /// <summary>Checks that an HTTP/2 server accepts connections at the path. Otherwise throws an error that names the cause.</summary>
@@ -43,7 +48,8 @@ internal static class SocketProbe
         return UnixPeer.Of(socket)?.ProcessId;
     }
 
-    // Both sides must start with SETTINGS (RFC 9113, 3.4). Check that here, because an HTTP client is slow to give up on a non-HTTP/2 server.
+    // Both sides must start with SETTINGS (RFC 9113, 3.4). Check that here, because an HTTP client is slow to give up on a non-HTTP/2
+    // server.
     private static async Task VerifyHttp2Async(Socket socket, string path, CancellationToken cancellationToken)
     {
         var response = new byte[FrameHeaderBytes];
@@ -51,17 +57,22 @@ internal static class SocketProbe
         try
         {
             await socket.SendAsync(Http2ClientPreface, cancellationToken);
-            while (length < response.Length && await socket.ReceiveAsync(response.AsMemory(length), cancellationToken) is > 0 and var received)
+            while (length < response.Length
+                && await socket.ReceiveAsync(response.AsMemory(length), cancellationToken) is > 0 and var received)
                 length += received;
         }
         catch (SocketException error)
         {
             throw new CliException(ErrorCatalogue.NotADaemon, error, ("socket", path), ("detail", error.Message));
         }
-        if (length == response.Length && response[FrameTypeOffset] == SettingsFrame && response.AsSpan(StreamIdOffset).IndexOfAnyExcept((byte)0) < 0)
+        if (length == response.Length && response[FrameTypeOffset] == SettingsFrame
+            && response.AsSpan(StreamIdOffset).IndexOfAnyExcept((byte)0) < 0)
             return;
         throw new CliException(ErrorCatalogue.NotADaemon, ("socket", path),
-            ("detail", length == 0 ? "it closed the connection immediately" : $"it sent \"{System.Text.Encoding.Latin1.GetString(response, 0, length)}\""));
+            ("detail",
+                length == 0
+                    ? "it closed the connection immediately"
+                    : $"it sent \"{System.Text.Encoding.Latin1.GetString(response, 0, length)}\""));
     }
 
     private static void ValidatePath(string path)
@@ -75,7 +86,8 @@ internal static class SocketProbe
             throw CreateNotASocketError(path, "a regular file");
     }
 
-    // .NET reports the Normal attribute for regular files and sockets alike. A socket always has length zero and cannot be opened for reading.
+    // .NET reports the Normal attribute for regular files and sockets alike. A socket always has length zero and cannot be opened for
+    // reading.
     private static bool IsRegularFile(FileInfo file)
     {
         if (file.Length > 0)

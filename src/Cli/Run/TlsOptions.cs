@@ -21,8 +21,16 @@ internal sealed class TlsOptions
         HelpName = "FILE",
     };
 
-    private readonly Option<string?> _certificate = new(CertificateOptionName) { Description = $"PEM file of your client certificate for a remote daemon (or {TlsFiles.CertificateVariable}).", HelpName = "FILE" };
-    private readonly Option<string?> _key = new(KeyOptionName) { Description = $"PEM file of the client certificate's private key (or {TlsFiles.KeyVariable}).", HelpName = "FILE" };
+    private readonly Option<string?> _certificate = new(CertificateOptionName)
+    {
+        Description = $"PEM file of your client certificate for a remote daemon (or {TlsFiles.CertificateVariable}).",
+        HelpName = "FILE",
+    };
+    private readonly Option<string?> _key = new(KeyOptionName)
+    {
+        Description = $"PEM file of the client certificate's private key (or {TlsFiles.KeyVariable}).",
+        HelpName = "FILE",
+    };
 
     /// <summary>Adds the options to a command.</summary>
     public void AddTo(Command command)
@@ -32,13 +40,16 @@ internal sealed class TlsOptions
         command.Options.Add(_key);
     }
 
-    /// <summary>Reads the TLS paths from the options and the environment. Missing paths are allowed here, because only remote connections need them.</summary>
+    /// <summary>
+    /// Reads the TLS paths from the options and the environment. Missing paths are allowed here, because only remote connections need them.
+    /// </summary>
     public OptionalTlsFiles Read(CliHost host, ParseResult parse) => new(
         FirstNonEmpty(parse.GetValue(_authorities), host.GetEnvironmentVariable(TlsFiles.AuthoritiesVariable)),
         FirstNonEmpty(parse.GetValue(_certificate), host.GetEnvironmentVariable(TlsFiles.CertificateVariable)),
         FirstNonEmpty(parse.GetValue(_key), host.GetEnvironmentVariable(TlsFiles.KeyVariable)));
 
-    private static string? FirstNonEmpty(string? option, string? variable) => option is { Length: > 0 } ? option : variable is { Length: > 0 } ? variable : null;
+    private static string? FirstNonEmpty(string? option, string? variable) =>
+        option is { Length: > 0 } ? option : variable is { Length: > 0 } ? variable : null;
 }
 
 /// <summary>The paths of the mutual TLS files given by options or the environment. A path is null if it was not specified.</summary>
@@ -47,8 +58,12 @@ internal sealed record OptionalTlsFiles(string? Authorities, string? Certificate
     /// <summary>Returns all three files for a remote connection, or throws a usage error that lists the missing ones.</summary>
     public TlsFiles Require()
     {
-        if (this is { Authorities: { } authorities, Certificate: { } certificate, Key: { } key }) return new TlsFiles { Authorities = authorities, Certificate = certificate, Key = key };
-        (string Option, string? File)[] files = [(TlsOptions.CaOptionName, Authorities), (TlsOptions.CertificateOptionName, Certificate), (TlsOptions.KeyOptionName, Key)];
-        throw new CliException(ErrorCatalogue.TlsFilesMissing, ("missing", string.Join(", ", files.Where(static file => file.File is null).Select(static file => file.Option))));
+        if (this is { Authorities: { } authorities, Certificate: { } certificate, Key: { } key })
+            return new TlsFiles { Authorities = authorities, Certificate = certificate, Key = key };
+        (string Option, string? File)[] files =
+            [(TlsOptions.CaOptionName, Authorities), (TlsOptions.CertificateOptionName, Certificate), (TlsOptions.KeyOptionName, Key)];
+        throw new CliException(
+            ErrorCatalogue.TlsFilesMissing,
+            ("missing", string.Join(", ", files.Where(static file => file.File is null).Select(static file => file.Option))));
     }
 }

@@ -4,7 +4,10 @@ using Membership.Client;
 
 namespace Membership.Cli.Run;
 
-/// <summary>Reads the items of a daemon's watch stream one at a time. If the first item is expected immediately, the command's timeout applies to it.</summary>
+/// <summary>
+/// Reads the items of a daemon's watch stream one at a time. If the first item is expected immediately, the command's timeout applies to
+/// it.
+/// </summary>
 internal sealed class WatchStream<T> : IAsyncDisposable
 {
     private readonly CommandContext _context;
@@ -19,7 +22,8 @@ internal sealed class WatchStream<T> : IAsyncDisposable
     /// <param name="waitingFor">Describes the wait for the first item in a timeout error. Null disables that timeout.</param>
     /// <param name="open">Starts the watch call.</param>
     /// <param name="cancellationToken">Closes the stream.</param>
-    public WatchStream(CommandContext context, string? waitingFor, Func<CancellationToken, IAsyncEnumerable<T>> open, CancellationToken cancellationToken)
+    public WatchStream(
+        CommandContext context, string? waitingFor, Func<CancellationToken, IAsyncEnumerable<T>> open, CancellationToken cancellationToken)
     {
         _context = context;
         _waitingFor = waitingFor;
@@ -44,7 +48,8 @@ internal sealed class WatchStream<T> : IAsyncDisposable
     /// <param name="writeFields">Writes an item's JSON fields.</param>
     /// <param name="format">Formats an item as text. The time of day is prepended.</param>
     /// <param name="cancellationToken">Cancelled when the operator interrupts the command.</param>
-    public async Task<T?> PrintAsync(long limit, string kind, Action<Utf8JsonWriter, T> writeFields, Func<T, string> format, CancellationToken cancellationToken)
+    public async Task<T?> PrintAsync(
+        long limit, string kind, Action<Utf8JsonWriter, T> writeFields, Func<T, string> format, CancellationToken cancellationToken)
     {
         T? last = default;
         try
@@ -70,7 +75,10 @@ internal sealed class WatchStream<T> : IAsyncDisposable
         return last;
     }
 
-    /// <summary>Passes each item to <paramref name="write"/> until it returns true or the operator interrupts. Flushes the lines whenever the buffer is full or the stream is idle.</summary>
+    /// <summary>
+    /// Passes each item to <paramref name="write"/> until it returns true or the operator interrupts. Flushes the lines whenever the buffer
+    /// is full or the stream is idle.
+    /// </summary>
     public async Task WriteToAsync(OutputLineBuffer lines, Func<T, bool> write, CancellationToken cancellationToken)
     {
         try
@@ -107,7 +115,9 @@ internal sealed class WatchStream<T> : IAsyncDisposable
     {
         try
         {
-            return await _items.MoveNextAsync() ? _items.Current : throw new CliException(ErrorCatalogue.StreamEnded, ("socket", _context.Socket));
+            return await _items.MoveNextAsync()
+                ? _items.Current
+                : throw new CliException(ErrorCatalogue.StreamEnded, ("socket", _context.Socket));
         }
         catch (MembershipException failure)
         {

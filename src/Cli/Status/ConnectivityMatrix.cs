@@ -21,8 +21,13 @@ internal enum PacketReceptionState
 /// <param name="Links">The affected links, or empty if the queried daemon does not know them.</param>
 internal sealed record OneWayConnectivity(NodeStatus Receiver, NodeStatus Sender, IReadOnlyList<string> Links);
 
-/// <summary>The connectivity matrix of the cluster. The local node's row and column come from its own links, and the other cells from the peers' reports.</summary>
-/// <remarks>Each node reports the peers it has two-way contact with. If only one node of a pair reports contact, the pair is treated as one-way.</remarks>
+/// <summary>
+/// The connectivity matrix of the cluster. The local node's row and column come from its own links, and the other cells from the peers'
+/// reports.
+/// </summary>
+/// <remarks>
+/// Each node reports the peers it has two-way contact with. If only one node of a pair reports contact, the pair is treated as one-way.
+/// </remarks>
 internal sealed class ConnectivityMatrix
 {
     private readonly GetStatusResponse _status;
@@ -52,13 +57,17 @@ internal sealed class ConnectivityMatrix
     /// <summary>Returns the local node's links on which nothing is received from <paramref name="peer"/>.</summary>
     public static IEnumerable<LinkStatus> GetSilentLinks(NodeStatus peer) => peer.Links.Where(static link => !link.Hears);
 
-    /// <summary>Returns the lowest measured round-trip time between the local node and a peer in microseconds, or null if there is none.</summary>
+    /// <summary>
+    /// Returns the lowest measured round-trip time between the local node and a peer in microseconds, or null if there is none.
+    /// </summary>
     public long? RoundTripUs(NodeStatus receiver, NodeStatus sender)
     {
         if (receiver.Node != _status.Node && sender.Node != _status.Node)
             return null;
         var peer = receiver.Node == _status.Node ? sender : receiver;
-        var measured = peer.Links.Where(static link => link.State == LinkState.Up && link.RttUs > 0).Select(static link => link.RttUs).ToList();
+        var measured = peer.Links.Where(static link => link.State == LinkState.Up && link.RttUs > 0)
+            .Select(static link => link.RttUs)
+            .ToList();
         return measured.Count > 0 ? measured.Min() : null;
     }
 
@@ -79,11 +88,14 @@ internal sealed class ConnectivityMatrix
         {
             var selfIsReceiver = receiver.Node == _status.Node;
             var links = (selfIsReceiver ? sender : receiver).Links
-                .Where(link => link.State == LinkState.OneWay && (selfIsReceiver ? !link.Hears && link.HeardByPeer : link.Hears && !link.HeardByPeer))
+                .Where(link =>
+                    link.State == LinkState.OneWay && (selfIsReceiver ? !link.Hears && link.HeardByPeer : link.Hears && !link.HeardByPeer))
                 .Select(static link => link.Name).ToList();
             return links.Count > 0 ? new OneWayConnectivity(receiver, sender, links) : null;
         }
-        return GetReception(receiver, sender) == PacketReceptionState.No && GetReception(sender, receiver) == PacketReceptionState.Yes ? new OneWayConnectivity(receiver, sender, []) : null;
+        return GetReception(receiver, sender) == PacketReceptionState.No && GetReception(sender, receiver) == PacketReceptionState.Yes
+            ? new OneWayConnectivity(receiver, sender, [])
+            : null;
     }
 
     private static PacketReceptionState ToReception(bool isReceiving) => isReceiving ? PacketReceptionState.Yes : PacketReceptionState.No;

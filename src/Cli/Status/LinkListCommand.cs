@@ -10,15 +10,16 @@ internal static class LinkListCommand
 {
     /// <summary>Builds <c>mbr link list</c>.</summary>
     public static Command Create(CliHost host) =>
-        new Command("list", "List this node's links with state, round-trip time, packet loss and UDP packet size.").WithDaemon(host, async (context, _, cancellationToken) =>
-        {
-            await using var daemon = await context.ConnectAsync(cancellationToken);
-            var status = await context.ReadStatusAsync(daemon, cancellationToken);
-            context.WriteResult(
-                json => WriteJson(json, status, new StatusJsonWriter(context.Socket)),
-                () => CreateTable(status, new StatusScreen(context.Socket, host.Terminal)).ToScreen(host.Terminal));
-            return ExitCode.Ok;
-        });
+        new Command("list", "List this node's links with state, round-trip time, packet loss and UDP packet size.")
+            .WithDaemon(host, async (context, _, cancellationToken) =>
+            {
+                await using var daemon = await context.ConnectAsync(cancellationToken);
+                var status = await context.ReadStatusAsync(daemon, cancellationToken);
+                context.WriteResult(
+                    json => WriteJson(json, status, new StatusJsonWriter(context.Socket)),
+                    () => CreateTable(status, new StatusScreen(context.Socket, host.Terminal)).ToScreen(host.Terminal));
+                return ExitCode.Ok;
+            });
 
     private static void WriteJson(Utf8JsonWriter json, GetStatusResponse status, StatusJsonWriter links) =>
         json.WriteObjects("links", status.Nodes.SelectMany(static node => node.Links.Select(link => (Peer: node, Link: link))), each =>
@@ -38,7 +39,8 @@ internal static class LinkListCommand
                     new StyledSpan(node.Name),
                     new StyledSpan(link.Name),
                     cells.CreateLinkCell(link),
-                    new StyledSpan(link.Loss.ToString("0.0 %", CultureInfo.InvariantCulture), link.Loss > 0 ? TextStyle.Warning : TextStyle.Normal),
+                    new StyledSpan(
+                        link.Loss.ToString("0.0 %", CultureInfo.InvariantCulture), link.Loss > 0 ? TextStyle.Warning : TextStyle.Normal),
                     FormatYesNo(link.Hears),
                     FormatYesNo(link.HeardByPeer),
                     new StyledSpan(link.LastHeardMs < 0 ? "never" : $"{DurationAndSizeText.FormatAge(link.LastHeardMs)} ago"),
@@ -46,5 +48,6 @@ internal static class LinkListCommand
         return table;
     }
 
-    private static StyledSpan FormatYesNo(bool value) => value ? new StyledSpan("yes", TextStyle.Good) : new StyledSpan("no", TextStyle.Bad);
+    private static StyledSpan FormatYesNo(bool value) =>
+        value ? new StyledSpan("yes", TextStyle.Good) : new StyledSpan("no", TextStyle.Bad);
 }

@@ -9,14 +9,17 @@ internal static class LinkMatrixCommand
 {
     /// <summary>Builds <c>mbr link matrix</c>.</summary>
     public static Command Create(CliHost host) =>
-        new Command("matrix", "Show the connectivity matrix: whether each node (row) receives packets from each other node (column), with round-trip times in ms.").WithDaemon(host, async (context, _, cancellationToken) =>
-        {
-            await using var daemon = await context.ConnectAsync(cancellationToken);
-            var status = await context.ReadStatusAsync(daemon, cancellationToken);
-            var matrix = new ConnectivityMatrix(status);
-            context.WriteResult(json => WriteJson(json, status, matrix), () => Draw(status, matrix, host.Terminal));
-            return ExitCode.Ok;
-        });
+        new Command(
+            "matrix",
+            "Show the connectivity matrix: whether each node (row) receives packets from each other node (column), with round-trip times in ms.")
+            .WithDaemon(host, async (context, _, cancellationToken) =>
+            {
+                await using var daemon = await context.ConnectAsync(cancellationToken);
+                var status = await context.ReadStatusAsync(daemon, cancellationToken);
+                var matrix = new ConnectivityMatrix(status);
+                context.WriteResult(json => WriteJson(json, status, matrix), () => Draw(status, matrix, host.Terminal));
+                return ExitCode.Ok;
+            });
 
     private static void WriteJson(Utf8JsonWriter json, GetStatusResponse status, ConnectivityMatrix matrix)
     {
@@ -48,29 +51,39 @@ internal static class LinkMatrixCommand
         var symbols = TerminalSymbols.ForTerminal(terminal);
         var table = new Table(["hears", .. matrix.Nodes.Select(static node => node.Name)]);
         foreach (var receiver in matrix.Nodes)
-            table.AddRow([new StyledSpan(receiver.Name), .. matrix.Nodes.Select(sender => CreateCell(status, matrix, receiver, sender, symbols))]);
+            table.AddRow(
+                [new StyledSpan(receiver.Name), .. matrix.Nodes.Select(sender => CreateCell(status, matrix, receiver, sender, symbols))]);
 
         var screen = table.ToScreen(terminal);
         foreach (var oneWay in matrix.FindOneWayPairs())
-            screen.AddLine(new StyledSpan($" {symbols.Triangle} one-way: {DescribeOneWayPair(oneWay)}. The usual cause is a firewall or a wrong port.", TextStyle.Warning));
+            screen.AddLine(new StyledSpan(
+                $" {symbols.Triangle} one-way: {DescribeOneWayPair(oneWay)}. The usual cause is a firewall or a wrong port.",
+                TextStyle.Warning));
         return screen;
     }
 
-    private static StyledSpan CreateCell(GetStatusResponse status, ConnectivityMatrix matrix, NodeStatus receiver, NodeStatus sender, TerminalSymbols symbols)
+    private static StyledSpan CreateCell(
+        GetStatusResponse status, ConnectivityMatrix matrix, NodeStatus receiver, NodeStatus sender, TerminalSymbols symbols)
     {
         if (receiver.Node == sender.Node)
             return new StyledSpan("-");
         return matrix.GetReception(receiver, sender) switch
         {
-            PacketReceptionState.Yes => new StyledSpan(matrix.RoundTripUs(receiver, sender) is { } us ? StatusScreen.FormatMilliseconds(us) : "yes", TextStyle.Good),
-            PacketReceptionState.No => new StyledSpan(symbols.Cross + (receiver.Node == status.Node ? FormatSilenceDuration(sender) : ""), TextStyle.Bad),
+            PacketReceptionState.Yes =>
+                new StyledSpan(
+                    matrix.RoundTripUs(receiver, sender) is { } us ? StatusScreen.FormatMilliseconds(us) : "yes", TextStyle.Good),
+            PacketReceptionState.No =>
+                new StyledSpan(symbols.Cross + (receiver.Node == status.Node ? FormatSilenceDuration(sender) : ""), TextStyle.Bad),
             _ => new StyledSpan("?", TextStyle.Dim),
         };
     }
 
     private static string FormatSilenceDuration(NodeStatus peer)
     {
-        var lastReceivedMs = ConnectivityMatrix.GetSilentLinks(peer).Where(static link => link.LastHeardMs >= 0).Select(static link => link.LastHeardMs).ToList();
+        var lastReceivedMs = ConnectivityMatrix.GetSilentLinks(peer)
+            .Where(static link => link.LastHeardMs >= 0)
+            .Select(static link => link.LastHeardMs)
+            .ToList();
         return lastReceivedMs.Count > 0 ? DurationAndSizeText.FormatAge(lastReceivedMs.Min()) : "";
     }
 

@@ -7,13 +7,14 @@ internal static class NodeListCommand
 {
     /// <summary>Builds <c>mbr node list</c>.</summary>
     public static Command Create(CliHost host) =>
-        new Command("list", "List every configured node with its state, votes, version and links.").WithDaemon(host, async (context, _, cancellationToken) =>
-        {
-            await using var daemon = await context.ConnectAsync(cancellationToken);
-            var status = await context.ReadStatusAsync(daemon, cancellationToken);
-            context.WriteResult(
-                json => new StatusJsonWriter(context.Socket).WriteNodes(json, status.Nodes),
-                () => new StatusScreen(context.Socket, host.Terminal).CreateNodeTable(status, status.Nodes).ToScreen(host.Terminal));
-            return ExitCode.Ok;
-        });
+        new Command("list", "List every configured node with its state, votes, version and links.")
+            .WithDaemon(host, async (context, _, cancellationToken) =>
+            {
+                await using var daemon = await context.ConnectAsync(cancellationToken);
+                var status = await context.ReadStatusAsync(daemon, cancellationToken);
+                context.WriteResult(
+                    json => new StatusJsonWriter(context.Socket).WriteNodes(json, status.Nodes),
+                    () => new StatusScreen(context.Socket, host.Terminal).CreateNodeTable(status, status.Nodes).ToScreen(host.Terminal));
+                return ExitCode.Ok;
+            });
 }

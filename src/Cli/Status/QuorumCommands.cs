@@ -16,25 +16,31 @@ internal static class QuorumCommands
 
     /// <summary>Builds <c>quorum status</c>.</summary>
     public static Command CreateStatusCommand(CliHost host) =>
-        new Command("status", "Show whether this partition has quorum, and why. Exits 0 if quorate, 2 if not.").WithDaemon(host, async (context, _, cancellationToken) =>
-        {
-            await using var daemon = await context.ConnectAsync(cancellationToken);
-            var exclusiveTime = await ReadAsync(context, daemon, cancellationToken);
-            context.WriteResult(json => QuorumFormatter.WriteFields(json, exclusiveTime.Quorum), () => QuorumFormatter.Draw(exclusiveTime, host.Terminal));
-            return exclusiveTime.Quorum.Quorate ? ExitCode.Ok : ExitCode.NotQuorate;
-        });
+        new Command("status", "Show whether this partition has quorum, and why. Exits 0 if quorate, 2 if not.")
+            .WithDaemon(host, async (context, _, cancellationToken) =>
+            {
+                await using var daemon = await context.ConnectAsync(cancellationToken);
+                var exclusiveTime = await ReadAsync(context, daemon, cancellationToken);
+                context.WriteResult(json => QuorumFormatter.WriteFields(json, exclusiveTime.Quorum), () =>
+                    QuorumFormatter.Draw(exclusiveTime, host.Terminal));
+                return exclusiveTime.Quorum.Quorate ? ExitCode.Ok : ExitCode.NotQuorate;
+            });
 
     /// <summary>Builds <c>quorum watch</c>.</summary>
     public static Command CreateWatchCommand(CliHost host)
     {
         var count = new Option<long>("--count") { Description = "Stop after this many updates (0: never).", HelpName = "N" };
-        var command = new Command("watch", "Show the current quorum state and every change until interrupted. Exits 0 if the last state was quorate, 2 if not.") { count };
+        var command = new Command(
+            "watch",
+            "Show the current quorum state and every change until interrupted. Exits 0 if the last state was quorate, 2 if not.") { count };
         return command.WithDaemon(host, async (context, parse, cancellationToken) =>
         {
             var limit = OptionValues.RequireInRange(parse, count, 0, long.MaxValue);
             await using var daemon = await context.ConnectAsync(cancellationToken);
-            await using var quorumStates = new WatchStream<Quorum>(context, "waiting for the current quorum state", token => daemon.WatchQuorumAsync(0, token), cancellationToken);
-            var last = await quorumStates.PrintAsync(limit, "quorum", QuorumFormatter.WriteFields, QuorumFormatter.FormatLine, cancellationToken);
+            await using var quorumStates = new WatchStream<Quorum>(
+                context, "waiting for the current quorum state", token => daemon.WatchQuorumAsync(0, token), cancellationToken);
+            var last = await quorumStates.PrintAsync(
+                limit, "quorum", QuorumFormatter.WriteFields, QuorumFormatter.FormatLine, cancellationToken);
             return last is { Quorate: true } ? ExitCode.Ok : ExitCode.NotQuorate;
         });
     }
@@ -42,15 +48,20 @@ internal static class QuorumCommands
     /// <summary>Builds <c>quorum set-expected</c>.</summary>
     public static Command CreateSetExpectedCommand(CliHost host)
     {
-        var votes = new Argument<ulong>("VOTES") { Description = "The new total of expected votes. Must be at least the number of votes present." };
-        var command = new Command("set-expected", "Change the cluster's expected votes, for example after removing nodes permanently. Rejected if a quorate cluster would lose quorum.") { votes };
+        var votes =
+            new Argument<ulong>("VOTES") { Description = "The new total of expected votes. Must be at least the number of votes present." };
+        var command = new Command(
+            "set-expected",
+            "Change the cluster's expected votes, for example after removing nodes permanently. Rejected if a quorate cluster would lose quorum.") { votes };
         return command.WithDaemon(host, async (context, parse, cancellationToken) =>
         {
             var expected = OptionValues.RequireInRange(votes.Name, parse.GetValue(votes), 1UL, ExpectedVotesMax);
             await using var daemon = await context.ConnectAsync(cancellationToken);
             var response = await context.WithinTimeoutAsync(
                 "changing the expected votes", token => daemon.CallAsync(
-                    "Changing the expected votes", call => daemon.RawAdminService.SetExpectedVotesAsync(new SetExpectedVotesRequest { Votes = expected }, call), token), cancellationToken);
+                    "Changing the expected votes",
+                    call => daemon.RawAdminService.SetExpectedVotesAsync(new SetExpectedVotesRequest { Votes = expected }, call), token),
+                cancellationToken);
             context.WriteResult(
                 json =>
                 {
@@ -67,7 +78,9 @@ internal static class QuorumCommands
     {
         var node = new Argument<string>("NODE") { Description = "Node name or ID." };
         var votes = new Argument<ulong>("VOTES") { Description = "The node's new number of votes, from 0 to 1000000." };
-        var command = new Command("set-votes", "Change the votes of one node. All members apply the change at the same position in the total order.") { node, votes };
+        var command = new Command(
+            "set-votes",
+            "Change the votes of one node. All members apply the change at the same position in the total order.") { node, votes };
         return command.WithDaemon(host, async (context, parse, cancellationToken) =>
         {
             var count = OptionValues.RequireInRange(votes.Name, parse.GetValue(votes), 0UL, VotesPerNodeMax);
@@ -75,7 +88,9 @@ internal static class QuorumCommands
             var member = FindMember((await ReadAsync(context, daemon, cancellationToken)).Quorum.Members, parse.GetRequiredValue(node));
             var response = await context.WithinTimeoutAsync(
                 "changing the votes", token => daemon.CallAsync(
-                    "Changing the votes", call => daemon.RawAdminService.SetVotesAsync(new SetVotesRequest { Node = member.Node, Votes = count }, call), token), cancellationToken);
+                    "Changing the votes",
+                    call => daemon.RawAdminService.SetVotesAsync(new SetVotesRequest { Node = member.Node, Votes = count }, call), token),
+                cancellationToken);
             context.WriteResult(
                 json =>
                 {
@@ -92,15 +107,21 @@ internal static class QuorumCommands
     /// <summary>Builds <c>quorum cancel-wait-for-all</c>.</summary>
     public static Command CreateCancelWaitForAllCommand(CliHost host)
     {
-        var command = new Command("cancel-wait-for-all", "Stop waiting for nodes that have not been seen since startup. Use this only if they are certainly down; if they are running, it can cause a split brain.");
+        var command = new Command(
+            "cancel-wait-for-all",
+            "Stop waiting for nodes that have not been seen since startup. Use this only if they are certainly down; if they are running, it can cause a split brain.");
         return command.WithDaemon(host, async (context, _, cancellationToken) =>
         {
             await using var daemon = await context.ConnectAsync(cancellationToken);
             await context.WithinTimeoutAsync(
                 "cancelling wait-for-all",
-                token => daemon.CallAsync("Ending the wait for all", call => daemon.RawAdminService.CancelWaitForAllAsync(new CancelWaitForAllRequest(), call), token),
+                token => daemon.CallAsync(
+                    "Ending the wait for all", call => daemon.RawAdminService.CancelWaitForAllAsync(new CancelWaitForAllRequest(), call),
+                    token),
                 cancellationToken);
-            context.WriteResult(static json => json.WriteBoolean("cancelled", true), "wait-for-all cancelled; the cluster no longer waits for missing nodes");
+            context.WriteResult(
+                static json => json.WriteBoolean("cancelled", true),
+                "wait-for-all cancelled; the cluster no longer waits for missing nodes");
             return ExitCode.Ok;
         });
     }
@@ -112,5 +133,6 @@ internal static class QuorumCommands
     private static QuorumMember FindMember(IReadOnlyList<QuorumMember> members, string nameOrId) =>
         members.FirstOrDefault(member => member.Name == nameOrId)
         ?? members.FirstOrDefault(member => member.Node.ToString(CultureInfo.InvariantCulture) == nameOrId)
-        ?? throw new CliException(ErrorCatalogue.NoSuchNode, ("node", nameOrId), ("names", string.Join(", ", members.Select(static member => member.Name))));
+        ?? throw new CliException(
+            ErrorCatalogue.NoSuchNode, ("node", nameOrId), ("names", string.Join(", ", members.Select(static member => member.Name))));
 }

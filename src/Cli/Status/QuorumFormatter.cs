@@ -12,15 +12,19 @@ internal static class QuorumFormatter
     public static string FormatLine(Quorum quorum) =>
         $"{(quorum.Quorate ? "QUORATE" : "NOT QUORATE")} {quorum.Votes}/{quorum.VotesExpected} votes (need {quorum.VotesNeeded}): {quorum.Reason}";
 
-    /// <summary>Describes the exclusive period, in which this partition has quorum and no node outside it can act (invariant I31).</summary>
+    /// <summary>
+    /// Describes the exclusive period, in which this partition has quorum and no node outside it can act (invariant I31).
+    /// </summary>
     /// <param name="quorum">The quorum state.</param>
     /// <param name="remaining">The time until the period ends, or zero if it has expired.</param>
     /// <param name="beginsIn">The time until the period begins, or zero if it has begun.</param>
     public static string DescribeExclusivity(Quorum quorum, TimeSpan remaining, TimeSpan beginsIn) =>
         !quorum.Quorate ? "not exclusive: there is no quorum"
-        : quorum.QuorateUntilNs == 0 ? "never exclusive: another partition may also be quorate (a single node in two-node mode), or this daemon does not report lease times"
+        : quorum.QuorateUntilNs == 0
+            ? "never exclusive: another partition may also be quorate (a single node in two-node mode), or this daemon does not report lease times"
         : remaining == TimeSpan.Zero ? "not exclusive: this daemon's lease has expired, so the other nodes may have continued without it"
-        : beginsIn > TimeSpan.Zero ? $"not exclusive for another {FormatDuration(beginsIn)}: members of an earlier view may still hold a lease"
+        : beginsIn > TimeSpan.Zero
+            ? $"not exclusive for another {FormatDuration(beginsIn)}: members of an earlier view may still hold a lease"
         : $"exclusive: no node outside this view can act for another {FormatDuration(remaining)}, renewed while the ring is running";
 
     /// <summary>Draws the quorum state, its reason, and each node's votes and presence.</summary>
@@ -31,7 +35,11 @@ internal static class QuorumFormatter
         var screen = new Screen(terminal);
         var view = quorum.View is { } current ? $"   view {current.Number} ({current.Id})" : "   no view yet";
         screen.AddTruncatedLine(
-            [new StyledSpan(quorum.Quorate ? $" {symbols.Dot} QUORATE" : $" {symbols.Cross} NOT QUORATE", quorum.Quorate ? TextStyle.Good : TextStyle.Bad)],
+            [
+                new StyledSpan(
+                    quorum.Quorate ? $" {symbols.Dot} QUORATE" : $" {symbols.Cross} NOT QUORATE",
+                    quorum.Quorate ? TextStyle.Good : TextStyle.Bad),
+            ],
             [new StyledSpan($"   {quorum.Votes}/{quorum.VotesExpected} votes (need {quorum.VotesNeeded})")],
             [new StyledSpan($"   mode {quorum.Mode}")],
             [new StyledSpan(view)],
@@ -45,9 +53,11 @@ internal static class QuorumFormatter
         if (quorum.Flags.Count > 0)
             screen.AddLine(new StyledSpan($" {symbols.Bar} active flags: {string.Join(", ", quorum.Flags)}"));
         if (quorum.Witness is { } witness)
-            screen.AddLine(new StyledSpan($" {symbols.Bar} {DescribeWitness(witness)}", witness.Granted ? TextStyle.Normal : TextStyle.Warning));
+            screen.AddLine(
+                new StyledSpan($" {symbols.Bar} {DescribeWitness(witness)}", witness.Granted ? TextStyle.Normal : TextStyle.Warning));
         if (!quorum.Quorate)
-            screen.AddLine(new StyledSpan($" {symbols.Corner} next: mbr status {symbols.Separator} mbr link matrix {symbols.Separator} {SuggestFix(quorum)}"));
+            screen.AddLine(new StyledSpan(
+                $" {symbols.Corner} next: mbr status {symbols.Separator} mbr link matrix {symbols.Separator} {SuggestFix(quorum)}"));
         screen.AddLine();
 
         var table = new Table("NODE", "ID", "VOTES", "PRESENT");
@@ -110,7 +120,9 @@ internal static class QuorumFormatter
 
     private static string DescribeWitness(WitnessState witness)
     {
-        var state = !witness.Connected ? "not connected" : witness.Granted ? $"granted for {DurationAndSizeText.FormatAge(witness.LeaseMs)}" : "not granted";
+        var state = !witness.Connected ? "not connected"
+            : witness.Granted ? $"granted for {DurationAndSizeText.FormatAge(witness.LeaseMs)}"
+            : "not granted";
         var reason = witness.Reason.Length > 0 ? $": {witness.Reason}" : "";
         return $"witness {witness.Address} ({witness.Algorithm}, {witness.Votes} {(witness.Votes == 1 ? "vote" : "votes")}) {state}{reason}";
     }

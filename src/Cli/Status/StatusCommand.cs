@@ -17,12 +17,16 @@ internal static class StatusCommand
     public static readonly TimeSpan RefreshInterval = TimeSpan.FromSeconds(2);
 
     /// <summary>Builds <c>mbr status</c>.</summary>
-    public static Command Create(CliHost host) => AddTo(new Command("status", "Show the cluster status on one screen (the default command). Exits 2 if there is no quorum."), host);
+    public static Command Create(CliHost host) =>
+        AddTo(new Command("status", "Show the cluster status on one screen (the default command). Exits 2 if there is no quorum."), host);
 
     /// <summary>Adds the options and the action of <c>status</c> to a command. The root command uses them too.</summary>
     public static Command AddTo(Command command, CliHost host)
     {
-        var watch = new Option<bool>("--watch", "-w") { Description = "Redraw whenever the view, quorum, a resource or a problem changes. With --json, write one status per line." };
+        var watch = new Option<bool>("--watch", "-w")
+        {
+            Description = "Redraw whenever the view, quorum, a resource or a problem changes. With --json, write one status per line.",
+        };
         command.Options.Add(watch);
         return command.WithDaemon(host, (context, parse, cancellationToken) =>
             parse.GetValue(watch) ? WatchAsync(context, cancellationToken) : ShowOnceAsync(context, cancellationToken));
@@ -39,7 +43,8 @@ internal static class StatusCommand
         }, cancellationToken);
         context.WriteResult(
             json => new StatusJsonWriter(context.Socket).Write(json, status, resources),
-            () => new StatusScreen(context.Socket, context.Host.Terminal).Draw(status, resources, context.Host.Time.GetElapsedTime(started), context.Host.Time.GetLocalNow()));
+            () => new StatusScreen(context.Socket, context.Host.Terminal)
+                .Draw(status, resources, context.Host.Time.GetElapsedTime(started), context.Host.Time.GetLocalNow()));
         return status.Quorate ? ExitCode.Ok : ExitCode.NotQuorate;
     }
 
@@ -51,7 +56,8 @@ internal static class StatusCommand
         await using var daemon = await context.ConnectAsync(cancellationToken);
         await using var changes = new StatusEventStream(context, daemon, cancellationToken);
         var quit = context.Host.Terminal.SupportsRedraw && !context.Host.InputIsRedirected && !context.Json
-            ? WaitForQuitKeyAsync(ConsoleKeyReader.StartReading(), cancellationToken).IgnoreFailureIfAbandoned()   // Closing the input also ends the watch.
+            // Closing the input also ends the watch.
+            ? WaitForQuitKeyAsync(ConsoleKeyReader.StartReading(), cancellationToken).IgnoreFailureIfAbandoned()
             : Task.Delay(Timeout.InfiniteTimeSpan, context.Host.Time, cancellationToken);
         try
         {
@@ -85,14 +91,21 @@ internal static class StatusCommand
     }
 
     private static async Task<bool> RedrawAsync(
-        CommandContext context, MembershipClient daemon, Queue<string> events, ProblemChangeTracker problems, bool forceRedraw, CancellationToken cancellationToken)
+        CommandContext context,
+        MembershipClient daemon,
+        Queue<string> events,
+        ProblemChangeTracker problems,
+        bool forceRedraw,
+        CancellationToken cancellationToken)
     {
         var started = context.Host.Time.GetTimestamp();
         var status = await context.ReadStatusAsync(daemon, cancellationToken);
         var changes = problems.Update(ProblemList.FromStatus(status));
         if (!forceRedraw && changes.Count == 0) return status.Quorate;
-        foreach (var line in changes) AddRecentEvent(events, $"{context.Host.Time.GetLocalNow().ToString("HH:mm:ss", CultureInfo.InvariantCulture)}  {line}");
-        var resources = await context.WithinTimeoutAsync("reading the resources", token => ResourceTableReader.ReadOrEmptyAsync(daemon, token), cancellationToken);
+        foreach (var line in changes)
+            AddRecentEvent(events, $"{context.Host.Time.GetLocalNow().ToString("HH:mm:ss", CultureInfo.InvariantCulture)}  {line}");
+        var resources = await context.WithinTimeoutAsync(
+            "reading the resources", token => ResourceTableReader.ReadOrEmptyAsync(daemon, token), cancellationToken);
         var terminal = context.Host.Terminal;
         if (terminal.SupportsRedraw && !context.Json)
         {
@@ -101,11 +114,14 @@ internal static class StatusCommand
         }
         context.WriteResult(json => new StatusJsonWriter(context.Socket).Write(json, status, resources), () =>
         {
-            var screen = new StatusScreen(context.Socket, terminal).Draw(status, resources, context.Host.Time.GetElapsedTime(started), context.Host.Time.GetLocalNow());
+            var screen = new StatusScreen(context.Socket, terminal)
+                .Draw(status, resources, context.Host.Time.GetElapsedTime(started), context.Host.Time.GetLocalNow());
             screen.AddLine();
             var keys = new Screen(terminal);
             if (terminal.SupportsRedraw) keys.AddLine(new StyledSpan(" q quit", TextStyle.Dim));
-            screen.AddMostRecentLines(events.Select(static line => (IReadOnlyList<StyledSpan>)[new StyledSpan($" {line}", TextStyle.Dim)]), reservedRows: keys.Height);
+            screen.AddMostRecentLines(
+                events.Select(static line => (IReadOnlyList<StyledSpan>)[new StyledSpan($" {line}", TextStyle.Dim)]),
+                reservedRows: keys.Height);
             screen.Append(keys);
             return screen;
         });

@@ -5,7 +5,10 @@ using Membership.V1;
 
 namespace Membership.Cli.Status;
 
-/// <summary>Merges a daemon's view, quorum and resource watches into one stream of text lines, in arrival order. The quorum and resource watches are optional.</summary>
+/// <summary>
+/// Merges a daemon's view, quorum and resource watches into one stream of text lines, in arrival order. The quorum and resource watches are
+/// optional.
+/// </summary>
 internal sealed class StatusEventStream : IAsyncDisposable
 {
     private readonly CommandContext _context;
@@ -72,7 +75,8 @@ internal sealed class StatusEventStream : IAsyncDisposable
         {
             return await pending;
         }
-        catch (CliException unavailable) when (unavailable.Entry == ErrorCatalogue.Unsupported || unavailable.Entry == ErrorCatalogue.StreamEnded)
+        catch (CliException unavailable)
+            when (unavailable.Entry == ErrorCatalogue.Unsupported || unavailable.Entry == ErrorCatalogue.StreamEnded)
         {
             return null;
         }

@@ -5,7 +5,9 @@ using Membership.V1;
 
 namespace Membership.Cli.Status;
 
-/// <summary>Draws the status screen: a headline, the impact of the next failure, the current problems, and tables of nodes and resources.</summary>
+/// <summary>
+/// Draws the status screen: a headline, the impact of the next failure, the current problems, and tables of nodes and resources.
+/// </summary>
 /// <param name="socket">The address of the queried daemon, for error messages.</param>
 /// <param name="terminal">The display capabilities of the output.</param>
 internal sealed class StatusScreen(string socket, Terminal terminal)
@@ -19,8 +21,10 @@ internal sealed class StatusScreen(string socket, Terminal terminal)
         AddHeadline(screen, status, age);
         if (status.NextFailure.Length > 0) screen.AddLine(new StyledSpan($"   {status.NextFailure}"));
         new ProblemFormatter(now).AddTo(screen, ProblemList.FromStatus(status), ProblemFormatter.ShownMax);
-        if (status.FaultInjection && !status.Problems.Any(static problem => ProblemList.GetKind(problem) == "fault-injection"))   // Older daemons do not report this as a problem.
-            screen.AddLine(new StyledSpan($" {_symbols.Bar} this daemon runs with --allow-fault-injection: not for production.", TextStyle.Warning));
+        // Older daemons do not report this as a problem.
+        if (status.FaultInjection && !status.Problems.Any(static problem => ProblemList.GetKind(problem) == "fault-injection"))
+            screen.AddLine(
+                new StyledSpan($" {_symbols.Bar} this daemon runs with --allow-fault-injection: not for production.", TextStyle.Warning));
         screen.AddLine();
         CreateNodeTable(status, status.Nodes).WriteTo(screen);
         new ResourceFormatter(resources).AddSummary(screen, showNotes: status.NextFailure.Length == 0);
@@ -32,7 +36,8 @@ internal sealed class StatusScreen(string socket, Terminal terminal)
     {
         var links = nodes.SelectMany(static node => node.Links).Select(static link => link.Name)
             .Distinct().Order(StringComparer.Ordinal).ToList();
-        var table = new Table(["NODE", "STATE", "SINCE", "VOTES", "VERSION", .. links.Select(static link => $"LINK {link}"), "RING us", "GROUPS", "NOTE"]);
+        var table = new Table(
+            ["NODE", "STATE", "SINCE", "VOTES", "VERSION", .. links.Select(static link => $"LINK {link}"), "RING us", "GROUPS", "NOTE"]);
         foreach (var node in nodes)
             table.AddRow(CreateNodeRow(status, node, links));
         return table;
@@ -65,7 +70,10 @@ internal sealed class StatusScreen(string socket, Terminal terminal)
         var (symbol, label, tone) = EnumNames.Format(status.State, socket) switch
         {
             "healthy" => (_symbols.Dot, "HEALTHY", TextStyle.Good),
-            "degraded" => (_symbols.Triangle, "DEGRADED", ProblemList.FromStatus(status).Visible.Any(static problem => problem.Level == ProblemLevel.Critical) ? TextStyle.Bad : TextStyle.Warning),
+            "degraded" => (_symbols.Triangle, "DEGRADED",
+                ProblemList.FromStatus(status).Visible.Any(static problem => problem.Level == ProblemLevel.Critical)
+                    ? TextStyle.Bad
+                    : TextStyle.Warning),
             _ => (_symbols.Cross, "NO QUORUM", TextStyle.Bad),
         };
         var quorum = $"{(status.Quorate ? "quorate " : "")}{status.Votes}/{status.VotesExpected} votes (need {status.VotesNeeded})";
@@ -76,7 +84,10 @@ internal sealed class StatusScreen(string socket, Terminal terminal)
             [new StyledSpan($" {status.Cluster}  "), new StyledSpan($"{symbol} {label}", tone)],
             [new StyledSpan($"   {quorum}")],
             [new StyledSpan($"   {view}")],
-            [new StyledSpan($"   as of {DurationAndSizeText.FormatAge((long)age.TotalMilliseconds)} ago, via {status.NodeName}", TextStyle.Dim)]);
+            [
+                new StyledSpan(
+                    $"   as of {DurationAndSizeText.FormatAge((long)age.TotalMilliseconds)} ago, via {status.NodeName}", TextStyle.Dim),
+            ]);
     }
 
     private List<StyledSpan> CreateNodeRow(GetStatusResponse status, NodeStatus node, List<string> links)
@@ -92,7 +103,9 @@ internal sealed class StatusScreen(string socket, Terminal terminal)
         };
         foreach (var name in links)
             row.Add(node.Links.FirstOrDefault(link => link.Name == name) is { } link ? CreateLinkCell(link) : new StyledSpan("-"));
-        row.Add(new StyledSpan(isSelf && status.Counters.GetValueOrDefault("rotation_ns") is > 0 and var rotation ? FormatInteger(rotation / 1000) : "-"));   // A node knows only its own token rotation time.
+        // A node knows only its own token rotation time.
+        row.Add(new StyledSpan(
+            isSelf && status.Counters.GetValueOrDefault("rotation_ns") is > 0 and var rotation ? FormatInteger(rotation / 1000) : "-"));
         row.Add(new StyledSpan(node.State == NodeState.Member ? FormatInteger(node.Groups) : "-"));
         row.Add(new StyledSpan(isSelf ? "this node" : ""));
         return row;

@@ -9,7 +9,8 @@ internal static class VersionCommand
 {
     /// <summary>The version of mbr, without build metadata.</summary>
     public static string CurrentVersion { get; } =
-        typeof(VersionCommand).Assembly.GetCustomAttribute<AssemblyInformationalVersionAttribute>()?.InformationalVersion.Split('+')[0] ?? "0.0.0";
+        typeof(VersionCommand).Assembly.GetCustomAttribute<AssemblyInformationalVersionAttribute>()?.InformationalVersion.Split('+')[0]
+            ?? "0.0.0";
 
     /// <summary>Builds <c>mbr version</c>.</summary>
     public static Command Create(CliHost host)
@@ -18,7 +19,8 @@ internal static class VersionCommand
         var command = new Command("version", "Show the version of mbr.") { json };
         command.SetAction(parse =>
         {
-            host.Out.WriteLine(parse.GetValue(json) ? JsonText.FormatObject(WriteVersionJson) : $"mbr {CurrentVersion} (.NET {Environment.Version})");
+            host.Out.WriteLine(
+                parse.GetValue(json) ? JsonText.FormatObject(WriteVersionJson) : $"mbr {CurrentVersion} (.NET {Environment.Version})");
             return ExitCode.Ok;
         });
         return command;

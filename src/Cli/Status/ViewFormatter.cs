@@ -36,10 +36,11 @@ internal static class ViewFormatter
         WriteMembers(json, "left", view.Left);
     }
 
-    private static void WriteMembers(Utf8JsonWriter json, string name, IEnumerable<ViewMember> members) => json.WriteObjects(name, members, member =>
-    {
-        json.WriteNumber("node", member.Node);
-        json.WriteString("boot", member.Boot);
-        json.WriteString("name", member.Name);
-    });
+    private static void WriteMembers(Utf8JsonWriter json, string name, IEnumerable<ViewMember> members) =>
+        json.WriteObjects(name, members, member =>
+        {
+            json.WriteNumber("node", member.Node);
+            json.WriteString("boot", member.Boot);
+            json.WriteString("name", member.Name);
+        });
 }

@@ -13,16 +13,23 @@ internal static class ViewListCommand
     /// <summary>Builds <c>mbr view list</c>.</summary>
     public static Command Create(CliHost host)
     {
-        var count = new Option<int>("--count") { Description = "The maximum number of views to list.", HelpName = "N", DefaultValueFactory = static _ => 20 };
-        return new Command("list", "List the recent membership views that this daemon retains, oldest first.") { count }.WithDaemon(host, async (context, parse, cancellationToken) =>
+        var count = new Option<int>("--count")
         {
-            var limit = OptionValues.RequireInRange(parse, count, 1, CountOptionMax);
-            await using var daemon = await context.ConnectAsync(cancellationToken);
-            var status = await context.ReadStatusAsync(daemon, cancellationToken);
-            var views = status.View is null ? [] : await ReadRecentViewsAsync(context, daemon, status.View, limit, cancellationToken);
-            context.WriteResult(json => json.WriteObjects("views", views, view => ViewFormatter.WriteFields(json, view)), () => CreateTable(views, status).ToScreen(host.Terminal));
-            return ExitCode.Ok;
-        });
+            Description = "The maximum number of views to list.",
+            HelpName = "N",
+            DefaultValueFactory = static _ => 20,
+        };
+        return new Command("list", "List the recent membership views that this daemon retains, oldest first.") { count }
+            .WithDaemon(host, async (context, parse, cancellationToken) =>
+            {
+                var limit = OptionValues.RequireInRange(parse, count, 1, CountOptionMax);
+                await using var daemon = await context.ConnectAsync(cancellationToken);
+                var status = await context.ReadStatusAsync(daemon, cancellationToken);
+                var views = status.View is null ? [] : await ReadRecentViewsAsync(context, daemon, status.View, limit, cancellationToken);
+                context.WriteResult(json => json.WriteObjects("views", views, view => ViewFormatter.WriteFields(json, view)), () =>
+                    CreateTable(views, status).ToScreen(host.Terminal));
+                return ExitCode.Ok;
+            });
     }
 
     // Watching after revision 0 returns the current view, so the oldest view that can be requested is revision 2. If the requested
@@ -35,7 +42,8 @@ internal static class ViewListCommand
         var after = Math.Max(1, current.Revision - Math.Min((ulong)limit, current.Revision - 1));
         try
         {
-            return await context.WithinTimeoutAsync("reading the views", token => CollectViewsAsync(daemon, after, current.Revision, token), cancellationToken);
+            return await context.WithinTimeoutAsync(
+                "reading the views", token => CollectViewsAsync(daemon, after, current.Revision, token), cancellationToken);
         }
         catch (CliException notRetained) when (notRetained.Entry == ErrorCatalogue.NotFound)
         {
@@ -43,7 +51,8 @@ internal static class ViewListCommand
         }
     }
 
-    private static async Task<List<View>> CollectViewsAsync(MembershipClient daemon, ulong after, ulong last, CancellationToken cancellationToken)
+    private static async Task<List<View>> CollectViewsAsync(
+        MembershipClient daemon, ulong after, ulong last, CancellationToken cancellationToken)
     {
         var views = new List<View>();
         await foreach (var view in daemon.WatchViewsAsync(after, cancellationToken))

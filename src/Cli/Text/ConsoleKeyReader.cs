@@ -5,7 +5,9 @@ namespace Membership.Cli.Text;
 /// <summary>Reads single key presses from the process's terminal.</summary>
 internal static class ConsoleKeyReader
 {
-    /// <summary>Starts reading keys until the process exits. Uses a dedicated background thread, because a console read cannot be cancelled.</summary>
+    /// <summary>
+    /// Starts reading keys until the process exits. Uses a dedicated background thread, because a console read cannot be cancelled.
+    /// </summary>
     public static ChannelReader<char> StartReading()
     {
         var keys = Channel.CreateUnbounded<char>(); // Typing speed limits its growth.

@@ -18,18 +18,24 @@ internal static partial class DurationAndSizeText
         ["w"] = 7 * TimeSpan.TicksPerDay,
     };
 
-    private static readonly Dictionary<string, long> BytesPerUnit = new() { [""] = 1, ["B"] = 1, ["kB"] = 1000, ["MB"] = 1_000_000, ["KiB"] = 1 << 10, ["MiB"] = 1 << 20 };
+    private static readonly Dictionary<string, long> BytesPerUnit =
+        new() { [""] = 1, ["B"] = 1, ["kB"] = 1000, ["MB"] = 1_000_000, ["KiB"] = 1 << 10, ["MiB"] = 1 << 20 };
 
-    /// <summary>Parses a duration such as <c>250us</c>, <c>500ms</c>, <c>3s</c>, <c>1h30m</c>, <c>7d</c> or <c>1w</c>. A number without a unit means seconds.</summary>
+    /// <summary>
+    /// Parses a duration such as <c>250us</c>, <c>500ms</c>, <c>3s</c>, <c>1h30m</c>, <c>7d</c> or <c>1w</c>. A number without a unit means
+    /// seconds.
+    /// </summary>
     public static bool TryParseDuration(string text, out TimeSpan duration)
     {
         duration = TimeSpan.Zero;
         var parts = PartBoundaryPattern().Split(text);
-        if (parts.Length > 1 && !char.IsAsciiLetter(text[^1])) return false;   // Reject "1h30" rather than read it as 1 hour and 30 seconds.
+        // Reject "1h30" rather than read it as 1 hour and 30 seconds.
+        if (parts.Length > 1 && !char.IsAsciiLetter(text[^1])) return false;
         var total = 0L;
         foreach (var part in parts)
         {
-            if (!TryParseWithUnit(part, NumberStyles.AllowDecimalPoint, TicksPerUnit, out var ticks) || ticks > (long.MaxValue / 2) - total) return false;
+            if (!TryParseWithUnit(part, NumberStyles.AllowDecimalPoint, TicksPerUnit, out var ticks) || ticks > (long.MaxValue / 2) - total)
+                return false;
             total += ticks;
         }
 
@@ -47,7 +53,9 @@ internal static partial class DurationAndSizeText
     {
         value = 0;
         var digits = text.AsSpan().TrimEnd("BKMdhikmsuw");
-        if (!units.TryGetValue(text[digits.Length..], out var unit) || !decimal.TryParse(digits, style, CultureInfo.InvariantCulture, out var number) || number > long.MaxValue / 2 / unit) return false;
+        if (!units.TryGetValue(text[digits.Length..], out var unit)
+            || !decimal.TryParse(digits, style, CultureInfo.InvariantCulture, out var number) || number > long.MaxValue / 2 / unit)
+            return false;
         value = (long)decimal.Round(number * unit);
         return true;
     }
@@ -57,7 +65,10 @@ internal static partial class DurationAndSizeText
         ? string.Create(CultureInfo.InvariantCulture, $"{duration.TotalMilliseconds:0.###}ms")
         : string.Create(CultureInfo.InvariantCulture, $"{duration.TotalSeconds:0.###}s");
 
-    /// <summary>Formats an elapsed time in at most two units to fit a table column, such as <c>0.2s</c>, <c>14s</c>, <c>5m10s</c>, <c>3h12m</c> or <c>2d4h</c>.</summary>
+    /// <summary>
+    /// Formats an elapsed time in at most two units to fit a table column, such as <c>0.2s</c>, <c>14s</c>, <c>5m10s</c>, <c>3h12m</c> or
+    /// <c>2d4h</c>.
+    /// </summary>
     public static string FormatAge(long milliseconds)
     {
         var age = TimeSpan.FromMilliseconds(Math.Max(0, milliseconds));

@@ -4,10 +4,15 @@ using System.Text.Json;
 
 namespace Membership.Cli.Text;
 
-/// <summary>Helpers that write JSON without reflection, to keep startup fast. Field names are snake_case, and numeric values are JSON numbers.</summary>
+/// <summary>
+/// Helpers that write JSON without reflection, to keep startup fast. Field names are snake_case, and numeric values are JSON numbers.
+/// </summary>
 internal static class JsonText
 {
-    /// <summary>Writer options that keep text readable: quotes, backslashes and control characters are escaped, but HTML and ordinary non-ASCII characters are not.</summary>
+    /// <summary>
+    /// Writer options that keep text readable: quotes, backslashes and control characters are escaped, but HTML and ordinary non-ASCII
+    /// characters are not.
+    /// </summary>
     public static readonly JsonWriterOptions Options = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
 
     /// <summary>Returns one JSON object as a single line.</summary>

@@ -4,7 +4,9 @@ using System.Text.Json;
 
 namespace Membership.Cli.Text;
 
-/// <summary>Buffers lines of text or JSON and writes them in large batches. Designed for hundreds of thousands of lines per second.</summary>
+/// <summary>
+/// Buffers lines of text or JSON and writes them in large batches. Designed for hundreds of thousands of lines per second.
+/// </summary>
 /// <remarks>The caller must flush whenever its input is idle, so that no line is delayed.</remarks>
 internal sealed class OutputLineBuffer : IDisposable
 {

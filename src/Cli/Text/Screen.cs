@@ -65,10 +65,16 @@ internal sealed class Screen(Terminal terminal)
     /// <summary>Adds a line, wrapping it between words if it is wider than the terminal.</summary>
     public void AddLine(params IReadOnlyList<StyledSpan> spans) => _lines.AddRange(Wrap(spans));
 
-    /// <summary>Adds a line whose continuation lines are indented by <paramref name="indent"/> cells, if the terminal is wide enough for that.</summary>
-    public void AddLine(int indent, params IReadOnlyList<StyledSpan> spans) => _lines.AddRange(Wrap(spans, Terminal.Width >= 2 * indent ? new StyledSpan(new string(' ', indent)) : null));
+    /// <summary>
+    /// Adds a line whose continuation lines are indented by <paramref name="indent"/> cells, if the terminal is wide enough for that.
+    /// </summary>
+    public void AddLine(int indent, params IReadOnlyList<StyledSpan> spans) =>
+        _lines.AddRange(Wrap(spans, Terminal.Width >= 2 * indent ? new StyledSpan(new string(' ', indent)) : null));
 
-    /// <summary>Adds as many of the most recent lines as fit on the terminal, oldest first, leaving <paramref name="reservedRows"/> rows free at the bottom.</summary>
+    /// <summary>
+    /// Adds as many of the most recent lines as fit on the terminal, oldest first, leaving <paramref name="reservedRows"/> rows free at the
+    /// bottom.
+    /// </summary>
     public void AddMostRecentLines(IEnumerable<IReadOnlyList<StyledSpan>> lines, int reservedRows)
     {
         var at = Height;
@@ -160,9 +166,13 @@ internal sealed class Screen(Terminal terminal)
         return lines;
     }
 
-    // Builds the prefix of continuation lines from the symbols before the first word. A vertical bar is repeated; other symbols become spaces.
+    // Builds the prefix of continuation lines from the symbols before the first word. A vertical bar is repeated; other symbols become
+    // spaces.
     private static StyledSpan GetContinuationPrefix(StyledSpan first) =>
-        new(string.Concat(first.Text.TakeWhile(static character => !char.IsLetterOrDigit(character)).Select(static character => character is '│' or '|' ? character : ' ')), first.TextStyle);
+        new(
+            string.Concat(
+                first.Text.TakeWhile(static character => !char.IsLetterOrDigit(character))
+                    .Select(static character => character is '│' or '|' ? character : ' ')), first.TextStyle);
 
     // Splits a span into words and runs of spaces, each with the span's tone.
     private static IEnumerable<StyledSpan> SplitIntoWords(StyledSpan span)
@@ -183,7 +193,8 @@ internal sealed class Screen(Terminal terminal)
 
         public IEnumerable<Segment> Render(RenderOptions options, int maxWidth) => [new Segment(span.Text, GetStyle(span.TextStyle))];
 
-        // Uses the fixed 256-colour palette. A terminal's standard yellow is unreadable on white, but these colours work on white and on black.
+        // Uses the fixed 256-colour palette. A terminal's standard yellow is unreadable on white, but these colours work on white and on
+        // black.
         private static Style GetStyle(TextStyle tone) => tone switch
         {
             TextStyle.Good => new Style(Color.FromInt32(28)),

@@ -65,5 +65,7 @@ internal sealed unsafe class StandardOutput : Stream
     }
 }
 
-/// <summary>Thrown when the reader of standard output has closed the pipe. Like other Unix filters, the command then exits silently.</summary>
+/// <summary>
+/// Thrown when the reader of standard output has closed the pipe. Like other Unix filters, the command then exits silently.
+/// </summary>
 internal sealed class BrokenPipeException() : IOException("the reader of the output closed the pipe");

@@ -1,6 +1,8 @@
 namespace Membership.Cli.Text;
 
-/// <summary>A text table without borders. Each column is as wide as its widest cell. On a narrow terminal, columns are dropped from the right.</summary>
+/// <summary>
+/// A text table without borders. Each column is as wide as its widest cell. On a narrow terminal, columns are dropped from the right.
+/// </summary>
 /// <param name="headings">The column headings.</param>
 internal sealed class Table(params IReadOnlyList<string> headings)
 {

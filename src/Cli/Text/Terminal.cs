@@ -24,9 +24,15 @@ internal sealed record Terminal(int Width, bool SupportsRedraw, bool HasColour, 
 
     /// <summary>Returns a copy with the current size of the terminal window.</summary>
     public Terminal WithCurrentSize() =>
-        this with { Width = Math.Max(TryGetSize(static () => Console.WindowWidth) ?? UnlimitedWidth, WidthMin), Height = TryGetSize(static () => Console.WindowHeight) - 1 ?? int.MaxValue };
+        this with
+        {
+            Width = Math.Max(TryGetSize(static () => Console.WindowWidth) ?? UnlimitedWidth, WidthMin),
+            Height = TryGetSize(static () => Console.WindowHeight) - 1 ?? int.MaxValue,
+        };
 
-    /// <summary>Derives the capabilities from the redirection state, the width and the variables TERM, NO_COLOR, LC_ALL, LC_CTYPE and LANG.</summary>
+    /// <summary>
+    /// Derives the capabilities from the redirection state, the width and the variables TERM, NO_COLOR, LC_ALL, LC_CTYPE and LANG.
+    /// </summary>
     public static Terminal Create(bool redirected, int width, Func<string, string?> environment)
     {
         var dumb = environment("TERM") is null or "" or "dumb";
@@ -39,7 +45,8 @@ internal sealed record Terminal(int Width, bool SupportsRedraw, bool HasColour, 
     {
         foreach (var name in (ReadOnlySpan<string>)["LC_ALL", "LC_CTYPE", "LANG"])
             if (environment(name) is { Length: > 0 } locale)
-                return locale.Contains("UTF-8", StringComparison.OrdinalIgnoreCase) || locale.Contains("utf8", StringComparison.OrdinalIgnoreCase);
+                return locale.Contains("UTF-8", StringComparison.OrdinalIgnoreCase)
+                    || locale.Contains("utf8", StringComparison.OrdinalIgnoreCase);
         return false;
     }
 

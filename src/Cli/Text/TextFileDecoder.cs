@@ -2,7 +2,10 @@ using System.Text;
 
 namespace Membership.Cli.Text;
 
-/// <summary>Decodes text files saved on any operating system. Honours a byte order mark, converts CR and CRLF to LF, and replaces NUL characters, which cannot be passed to a program.</summary>
+/// <summary>
+/// Decodes text files saved on any operating system. Honours a byte order mark, converts CR and CRLF to LF, and replaces NUL characters,
+/// which cannot be passed to a program.
+/// </summary>
 internal static class TextFileDecoder
 {
     /// <summary>Decodes and normalizes the bytes of a text file. Assumes UTF-8 if there is no byte order mark.</summary>

@@ -9,7 +9,10 @@ using Membership.Web;
 
 namespace Membership.Cli.Web;
 
-/// <summary>Serves the cluster web page to local browsers that present the access token. All actions go through the daemon's API, so its roles and audit log apply.</summary>
+/// <summary>
+/// Serves the cluster web page to local browsers that present the access token. All actions go through the daemon's API, so its roles and
+/// audit log apply.
+/// </summary>
 internal sealed class LocalWebPageServer : IDisposable
 {
     private const int AccessTokenBytes = 16;
@@ -58,7 +61,9 @@ internal sealed class LocalWebPageServer : IDisposable
             else if (request.Method == "GET" && WebPageFiles.Find(request.Path) is var (text, type))
                 await response.SendAsync(HttpStatusCode.OK, text, type, cancellationToken);
             else if (!HasValidAccessToken(request))
-                await response.SendAsync(HttpStatusCode.Forbidden, "the access token is missing or wrong; open the full URL that mbr page printed", cancellationToken);
+                await response.SendAsync(
+                    HttpStatusCode.Forbidden, "the access token is missing or wrong; open the full URL that mbr page printed",
+                    cancellationToken);
             else
                 await HandleApiRequestAsync(request, response, cancellationToken);
         }
@@ -78,16 +83,19 @@ internal sealed class LocalWebPageServer : IDisposable
                 await StreamUpdatesAsync(response, cancellationToken);
                 break;
             case ("GET", "/history"):
-                var history = await _daemon.History.GetAsync(new GetHistoryRequest { Last = WebPageFiles.HistoryEventsMax }, cancellationToken);
+                var history = await _daemon.History.GetAsync(
+                    new GetHistoryRequest { Last = WebPageFiles.HistoryEventsMax }, cancellationToken);
                 await response.SendAsync(HttpStatusCode.OK, _serializer.SerializeHistory(history), JsonContentType, cancellationToken);
                 break;
             case ("GET", "/whatif"):
                 var outcome = await _daemon.WhatIf.SimulateAsync(scenario.Suppositions, cancellationToken);
                 var command = await BuildCommandLineAsync(scenario, cancellationToken);
-                await response.SendAsync(HttpStatusCode.OK, _serializer.SerializeSimulation(outcome, command), JsonContentType, cancellationToken);
+                await response.SendAsync(
+                    HttpStatusCode.OK, _serializer.SerializeSimulation(outcome, command), JsonContentType, cancellationToken);
                 break;
             case ("POST", "/do"):
-                await ApplyActionsAsync(response, scenario, request.GetQueryParameter("era"), request.GetQueryParameter("place"), cancellationToken);
+                await ApplyActionsAsync(
+                    response, scenario, request.GetQueryParameter("era"), request.GetQueryParameter("place"), cancellationToken);
                 break;
             default:
                 await response.SendAsync(HttpStatusCode.NotFound, "page not found", cancellationToken);
@@ -113,10 +121,14 @@ internal sealed class LocalWebPageServer : IDisposable
         for (var iteration = 0; ; iteration++)
         {
             var status = await _daemon.GetStatusAsync(cancellationToken);
-            var snapshot = _serializer.SerializeSnapshot(status, await _daemon.Resources.ListAsync(cancellationToken), await _daemon.GetQuorumAsync(cancellationToken));
+            var snapshot = _serializer.SerializeSnapshot(
+                status, await _daemon.Resources.ListAsync(cancellationToken), await _daemon.GetQuorumAsync(cancellationToken));
             var text = new StringBuilder();
             if (snapshot != lastSnapshot) text.Append(CultureInfo.InvariantCulture, $"event: picture\ndata: {lastSnapshot = snapshot}\n\n");
-            if (iteration % 2 == 0 && status.RingState != "stalled") text.Append(CultureInfo.InvariantCulture, $"event: beat\ndata: {WebPageJsonSerializer.SerializeDurations(status, TimeSpan.Zero, TimeProvider.System.GetUtcNow())}\n\n");
+            if (iteration % 2 == 0 && status.RingState != "stalled")
+                text.Append(
+                    CultureInfo.InvariantCulture,
+                    $"event: beat\ndata: {WebPageJsonSerializer.SerializeDurations(status, TimeSpan.Zero, TimeProvider.System.GetUtcNow())}\n\n");
             await response.WriteAsync(text.ToString(), cancellationToken);
             await Task.Delay(PollInterval, TimeProvider.System, cancellationToken);
         }
@@ -129,14 +141,16 @@ internal sealed class LocalWebPageServer : IDisposable
         if ($"{current.Era}" != era || $"{current.Place}" != position)
         {
             await response.SendAsync(
-                HttpStatusCode.Conflict, "The cluster has changed since this what-if result was computed. Run the what-if again.", cancellationToken);
+                HttpStatusCode.Conflict, "The cluster has changed since this what-if result was computed. Run the what-if again.",
+                cancellationToken);
             return;
         }
 
         foreach (var each in scenario.Suppositions)
         {
             if (each.Standby is { } standby) await _daemon.Resources.SetStandbyAsync(standby.Node, standby.Standby, cancellationToken);
-            else if (each.Act is { Action: ResourceAction.Move } move) await _daemon.Resources.MoveAsync(move.Name, move.Node, cancellationToken);
+            else if (each.Act is { Action: ResourceAction.Move } move)
+                await _daemon.Resources.MoveAsync(move.Name, move.Node, cancellationToken);
             else if (each.Act is { Action: ResourceAction.Stop } stop) await _daemon.Resources.StopAsync(stop.Name, cancellationToken);
             else if (each.Act is { Action: ResourceAction.Start } start) await _daemon.Resources.StartAsync(start.Name, cancellationToken);
         }
@@ -144,7 +158,10 @@ internal sealed class LocalWebPageServer : IDisposable
         await response.SendAsync(HttpStatusCode.OK, "done", cancellationToken);
     }
 
-    /// <summary>Builds the <c>mbr</c> command line that applies all the what-if changes. Returns an empty string if any of them is not an operator action.</summary>
+    /// <summary>
+    /// Builds the <c>mbr</c> command line that applies all the what-if changes. Returns an empty string if any of them is not an operator
+    /// action.
+    /// </summary>
     private async Task<string> BuildCommandLineAsync(SimulateRequest scenario, CancellationToken cancellationToken)
     {
         var table = await _daemon.Resources.ListAsync(cancellationToken);

@@ -5,7 +5,10 @@ using Membership.Web;
 namespace Membership.Cli.Web;
 
 /// <summary>An HTTP server on 127.0.0.1 that handles one request per connection and enforces the <see cref="HttpRequestLimits"/>.</summary>
-/// <remarks>Any local user can connect, so input must be bounded. <see cref="HttpListener"/> does not limit the request line, and mbr does not include Kestrel.</remarks>
+/// <remarks>
+/// Any local user can connect, so input must be bounded. <see cref="HttpListener"/> does not limit the request line, and mbr does not
+/// include Kestrel.
+/// </remarks>
 internal sealed class LoopbackHttpServer : IDisposable
 {
     private const int DiscardedBytesMax = 64 * 1024;

@@ -4,7 +4,9 @@ namespace Membership.Client;
 /// <remarks>Threads exist only while there is work. More are started whenever callbacks are queued and too few threads are free.</remarks>
 internal sealed class CallbackThreads
 {
-    /// <summary>The maximum number of spare threads started in advance, so that many blocking callbacks do not wait for sequential thread starts.</summary>
+    /// <summary>
+    /// The maximum number of spare threads started in advance, so that many blocking callbacks do not wait for sequential thread starts.
+    /// </summary>
     private const int SpareThreadsMax = 4;
 
     private readonly Lock _gate = new();
@@ -17,7 +19,10 @@ internal sealed class CallbackThreads
     /// <summary>Runs a callback on a dedicated thread. Exceptions are reported to <see cref="BackgroundWork"/>.</summary>
     public static void Run(Action callback) => new CallbackThreads([callback]).StartThread();
 
-    /// <summary>Blocks until every source passed to <see cref="BeginCancel"/> is canceled. The caller must not hold a lock that a callback could need.</summary>
+    /// <summary>
+    /// Blocks until every source passed to <see cref="BeginCancel"/> is canceled. The caller must not hold a lock that a callback could
+    /// need.
+    /// </summary>
     public static void WaitUntilCancelled(IEnumerable<CancellationTokenSource> sources)
     {
         foreach (var source in sources) SpinWait.SpinUntil(() => source.IsCancellationRequested);
@@ -25,7 +30,8 @@ internal sealed class CallbackThreads
 
     /// <summary>Starts canceling the sources. The returned task completes when all their callbacks have returned.</summary>
     /// <remarks>
-    /// <see cref="CancellationTokenSource.CancelAsync"/> is not used because it runs callbacks, and so cancels linked tokens, on the thread pool.
+    /// <see cref="CancellationTokenSource.CancelAsync"/> is not used because it runs callbacks, and so cancels linked tokens, on the thread
+    /// pool.
     /// </remarks>
     public static Task BeginCancel(IReadOnlyCollection<CancellationTokenSource> sources)
     {
@@ -42,7 +48,10 @@ internal sealed class CallbackThreads
         };
     }
 
-    /// <summary>Starts a worker thread. At the process's thread limit it runs the callbacks on the calling thread, because a lost lease must always be reported.</summary>
+    /// <summary>
+    /// Starts a worker thread. At the process's thread limit it runs the callbacks on the calling thread, because a lost lease must always
+    /// be reported.
+    /// </summary>
     private void StartThread()
     {
         if (!TryStartThread()) RunCallbacks();

@@ -3,7 +3,9 @@ using System.Diagnostics;
 namespace Membership.Client;
 
 /// <summary>A system clock whose timers do not depend on the thread pool, which the application may have starved.</summary>
-/// <remarks>The process has two instances, each with its own thread, so that work in a short callback cannot delay the expiry of a lease.</remarks>
+/// <remarks>
+/// The process has two instances, each with its own thread, so that work in a short callback cannot delay the expiry of a lease.
+/// </remarks>
 internal sealed class TimerThread : TimeProvider
 {
     private const long Never = long.MaxValue;
@@ -17,10 +19,15 @@ internal sealed class TimerThread : TimeProvider
 
     private TimerThread(Action<Action> invoke) => _invoke = invoke;
 
-    /// <summary>Returns a provider for non-blocking SDK callbacks, which run on the timer thread. A custom provider is returned unchanged.</summary>
+    /// <summary>
+    /// Returns a provider for non-blocking SDK callbacks, which run on the timer thread. A custom provider is returned unchanged.
+    /// </summary>
     public static TimeProvider ForShortCallbacks(TimeProvider time) => time == System ? InlineCallbackProvider : time;
 
-    /// <summary>Returns a provider for callbacks that may block, which run on <see cref="CallbackThreads"/>. A custom provider is returned unchanged.</summary>
+    /// <summary>
+    /// Returns a provider for callbacks that may block, which run on <see cref="CallbackThreads"/>. A custom provider is returned
+    /// unchanged.
+    /// </summary>
     public static TimeProvider ForBlockingCallbacks(TimeProvider time) => time == System ? DetachedCallbackProvider : time;
 
     public override ITimer CreateTimer(TimerCallback callback, object? state, TimeSpan dueTime, TimeSpan period)
@@ -56,7 +63,9 @@ internal sealed class TimerThread : TimeProvider
         }
     }
 
-    /// <summary>The set of armed timers. Every distributed lock operation changes a timer, so changes take constant time and rarely wake the thread.</summary>
+    /// <summary>
+    /// The set of armed timers. Every distributed lock operation changes a timer, so changes take constant time and rarely wake the thread.
+    /// </summary>
     private sealed class TimerSchedule
     {
         private readonly object _gate = new();

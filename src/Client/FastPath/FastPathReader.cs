@@ -13,11 +13,20 @@ internal interface IResumableWaiter
 /// <param name="Second">The continuation to resume next. It runs concurrently if the first one blocks the thread.</param>
 internal readonly record struct DispatchResult(MembershipException? End, IResumableWaiter? First, IResumableWaiter? Second = null);
 
-/// <summary>Reads the fast-path socket on a dedicated thread and resumes the application inline after small responses, which saves a thread switch per message.</summary>
-/// <remarks>If application code blocks the thread for longer than <see cref="InlineTimeMax"/>, a new thread takes over reading. Continuations then run on the thread pool for a period that starts at one second and doubles each time.</remarks>
+/// <summary>
+/// Reads the fast-path socket on a dedicated thread and resumes the application inline after small responses, which saves a thread switch
+/// per message.
+/// </summary>
+/// <remarks>
+/// If application code blocks the thread for longer than <see cref="InlineTimeMax"/>, a new thread takes over reading. Continuations then
+/// run on the thread pool for a period that starts at one second and doubles each time.
+/// </remarks>
 internal sealed class FastPathReader : IDisposable
 {
-    /// <summary>The largest response that is resumed inline: one or two small messages or receipts. After a larger one, the application runs in parallel with reading.</summary>
+    /// <summary>
+    /// The largest response that is resumed inline: one or two small messages or receipts. After a larger one, the application runs in
+    /// parallel with reading.
+    /// </summary>
     private const int InlineResponseBytesMax = 512;
 
     private const long NotOccupied = 0;
@@ -34,7 +43,8 @@ internal sealed class FastPathReader : IDisposable
     private readonly TimeProvider _time;
     private readonly ITimer _monitorTimer;
     private long _occupiedSince;       // The timestamp since which application code has occupied the reader thread.
-    private long _lastBlockedAt;      // This field and the next are written by the monitor timer before it starts the thread that reads them.
+    // This field and the next are written by the monitor timer before it starts the thread that reads them.
+    private long _lastBlockedAt;
     private TimeSpan _poolFallbackDuration;
     private int _wakeCount;
     private int _wakeCountAtLastCheck;   // The value of the counter above at the monitor's last check.
@@ -47,7 +57,8 @@ internal sealed class FastPathReader : IDisposable
     public FastPathReader(FastPathSocket socket, Func<ReadOnlySpan<byte>, DispatchResult> dispatch, TimeProvider time)
     {
         (_socket, _dispatch, _time) = (socket, dispatch, time);
-        _monitorTimer = time.CreateTimer(static reader => ((FastPathReader)reader!).CheckForBlockedReader(), this, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
+        _monitorTimer = time.CreateTimer(
+            static reader => ((FastPathReader)reader!).CheckForBlockedReader(), this, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
     }
 
     /// <summary>Reads until a response ends the session and returns the error, or until the socket closes and returns null.</summary>
@@ -76,11 +87,13 @@ internal sealed class FastPathReader : IDisposable
         try
         {
             MembershipException? end = null;
-            Interlocked.Exchange(ref _pendingContinuation, null)?.Resume(inline: false);   // Resume a continuation left behind by the previous, blocked reader thread.
+            // Resume a continuation left behind by the previous, blocked reader thread.
+            Interlocked.Exchange(ref _pendingContinuation, null)?.Resume(inline: false);
             while (end is null && _socket.TryRead(out var response))
             {
                 (end, var first, var second) = _dispatch(response);
-                if (response.Length <= InlineResponseBytesMax && (_poolFallbackDuration == TimeSpan.Zero || _time.GetElapsedTime(_lastBlockedAt) >= _poolFallbackDuration))
+                if (response.Length <= InlineResponseBytesMax
+                    && (_poolFallbackDuration == TimeSpan.Zero || _time.GetElapsedTime(_lastBlockedAt) >= _poolFallbackDuration))
                 {
                     if (!ResumeInline(first, second)) return;
                     continue;
@@ -102,7 +115,8 @@ internal sealed class FastPathReader : IDisposable
         Volatile.Write(ref _pendingContinuation, second);
         long now = Math.Max(1, _time.GetTimestamp());
         _wakeCount++;
-        Interlocked.Exchange(ref _occupiedSince, now);   // Set this before checking the monitor, which rechecks it after stopping, so that a blocked thread is never missed.
+        // Set this before checking the monitor, which rechecks it after stopping, so that a blocked thread is never missed.
+        Interlocked.Exchange(ref _occupiedSince, now);
         if (Volatile.Read(ref _isMonitored) == 0) StartMonitor();
         first?.Resume(inline: true);
         Interlocked.Exchange(ref _pendingContinuation, null)?.Resume(inline: true);
@@ -118,10 +132,13 @@ internal sealed class FastPathReader : IDisposable
     private void CheckForBlockedReader()
     {
         long since = Volatile.Read(ref _occupiedSince);
-        if (since != NotOccupied && _time.GetElapsedTime(since) >= InlineTimeMax && Interlocked.CompareExchange(ref _occupiedSince, NotOccupied, since) == since)
+        if (since != NotOccupied && _time.GetElapsedTime(since) >= InlineTimeMax
+            && Interlocked.CompareExchange(ref _occupiedSince, NotOccupied, since) == since)
         {
             _lastBlockedAt = _time.GetTimestamp();
-            _poolFallbackDuration = _poolFallbackDuration == TimeSpan.Zero ? PoolFallbackMin : Delays.ComputeBackoff(_poolFallbackDuration, PoolFallbackMax, earlierFailures: 1);
+            _poolFallbackDuration = _poolFallbackDuration == TimeSpan.Zero
+                ? PoolFallbackMin
+                : Delays.ComputeBackoff(_poolFallbackDuration, PoolFallbackMax, earlierFailures: 1);
             StartReaderThread();
         }
         bool isQuiet = since == NotOccupied && _wakeCount == _wakeCountAtLastCheck;

@@ -18,14 +18,21 @@ internal sealed record FastPathAddress(string Path, IReadOnlyCollection<uint> Tr
         endpoint is Endpoint.UnixSocket unix ? new FastPathAddress($"{unix.Path}.lane", options.TrustedServerUsers) : null;
 }
 
-/// <summary>A connection to the local fast-path socket. Each request and response has a four-byte length prefix. One task writes, and a dedicated thread reads.</summary>
-/// <remarks>The socket is never awaited, because .NET's socket engine would then wake on each arrival in addition to the reader thread.</remarks>
+/// <summary>
+/// A connection to the local fast-path socket. Each request and response has a four-byte length prefix. One task writes, and a dedicated
+/// thread reads.
+/// </summary>
+/// <remarks>
+/// The socket is never awaited, because .NET's socket engine would then wake on each arrival in addition to the reader thread.
+/// </remarks>
 internal sealed class FastPathSocket : IDisposable
 {
     private const int LengthPrefixBytes = 4;
     private const int BufferBytes = 64 * 1024;
 
-    /// <summary>The usual limit of the read buffer. It holds several responses of a busy session, so that a partial response rarely has to be moved.</summary>
+    /// <summary>
+    /// The usual limit of the read buffer. It holds several responses of a busy session, so that a partial response rarely has to be moved.
+    /// </summary>
     private const int ReadBufferBytesMax = 256 * 1024;
 
     private const int SendBufferBytes = 1 << 20;   // The requested send buffer size. Most systems grant less.
@@ -58,7 +65,8 @@ internal sealed class FastPathSocket : IDisposable
     /// <param name="ticket">The ticket that the daemon issued for this session.</param>
     /// <param name="timeout">The timeout for the daemon's handshake response.</param>
     /// <param name="cancellationToken">Cancels the connection attempt.</param>
-    public static async Task<FastPathSocket?> TryConnectAsync(FastPathAddress address, ByteString ticket, TimeSpan timeout, CancellationToken cancellationToken)
+    public static async Task<FastPathSocket?> TryConnectAsync(
+        FastPathAddress address, ByteString ticket, TimeSpan timeout, CancellationToken cancellationToken)
     {
         Socket socket;
         try
@@ -76,7 +84,10 @@ internal sealed class FastPathSocket : IDisposable
     public ValueTask WriteAsync(IMessage request, bool othersFollow) =>
         TryWrite(request, othersFollow) ? ValueTask.CompletedTask : new ValueTask(Task.Run(SendRemaining));
 
-    /// <summary>Writes a request without blocking. Returns false if the socket is full, in which case <see cref="SendRemaining"/> must be called next.</summary>
+    /// <summary>
+    /// Writes a request without blocking. Returns false if the socket is full, in which case <see cref="SendRemaining"/> must be called
+    /// next.
+    /// </summary>
     public bool TryWrite(IMessage request, bool othersFollow)
     {
         int size = request.CalculateSize();
@@ -111,7 +122,10 @@ internal sealed class FastPathSocket : IDisposable
     /// <summary>Signals the end of the requests by writing an empty one.</summary>
     public ValueTask CompleteAsync() => WriteAsync(new Empty(), othersFollow: false);
 
-    /// <summary>Blocks for the next response, which is valid until the next call. Returns false if the socket is closed; the session's gRPC call then reports why. Not thread-safe.</summary>
+    /// <summary>
+    /// Blocks for the next response, which is valid until the next call. Returns false if the socket is closed; the session's gRPC call
+    /// then reports why. Not thread-safe.
+    /// </summary>
     public bool TryRead(out ReadOnlySpan<byte> response)
     {
         response = default;
@@ -119,7 +133,8 @@ internal sealed class FastPathSocket : IDisposable
         {
             if (!TryFillBuffer(LengthPrefixBytes)) return false;
             uint length = BinaryPrimitives.ReadUInt32LittleEndian(_readBuffer.AsSpan(_readStart));
-            if (length > Array.MaxLength - LengthPrefixBytes) throw new InvalidDataException($"The daemon announced a response of {length} bytes.");
+            if (length > Array.MaxLength - LengthPrefixBytes)
+                throw new InvalidDataException($"The daemon announced a response of {length} bytes.");
             _lastResponseLength = LengthPrefixBytes + (int)length;
             if (!TryFillBuffer(_lastResponseLength)) return false;
             response = _readBuffer.AsSpan(_readStart, _lastResponseLength)[LengthPrefixBytes..];
@@ -179,7 +194,9 @@ internal sealed class FastPathSocket : IDisposable
     // Moves unread bytes to the start of the buffer. The buffer grows with the responses, and shrinks again after very large ones.
     private void CompactBuffer()
     {
-        int wanted = _lastResponseLength > ReadBufferBytesMax ? Math.Max(_readBuffer.Length, ReadBufferBytesMax) : Math.Min(ReadBufferBytesMax, Math.Max(_readBuffer.Length, 4 * _lastResponseLength));
+        int wanted = _lastResponseLength > ReadBufferBytesMax
+            ? Math.Max(_readBuffer.Length, ReadBufferBytesMax)
+            : Math.Min(ReadBufferBytesMax, Math.Max(_readBuffer.Length, 4 * _lastResponseLength));
         var to = wanted == _readBuffer.Length ? _readBuffer : GC.AllocateUninitializedArray<byte>(wanted);
         _readBuffer.AsSpan(_readStart, _readEnd - _readStart).CopyTo(to);
         (_readBuffer, _readStart, _readEnd) = (to, 0, _readEnd - _readStart);

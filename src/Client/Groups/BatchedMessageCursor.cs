@@ -1,6 +1,9 @@
 namespace Membership.Client;
 
-/// <summary>The messages batched after the first one in an event (GroupMessage.following in group.proto). Each is materialized only when it is read, so that few objects survive a garbage collection.</summary>
+/// <summary>
+/// The messages batched after the first one in an event (GroupMessage.following in group.proto). Each is materialized only when it is read,
+/// so that few objects survive a garbage collection.
+/// </summary>
 /// <param name="first">The event's first message, which supplies the shared fields.</param>
 /// <param name="fields">The encoded fields, already validated. Payloads refer to this buffer.</param>
 /// <param name="count">The number of following messages.</param>
@@ -23,7 +26,9 @@ internal struct BatchedMessageCursor(GroupUpdate.Message first, byte[] fields, i
         _offset = fields.Length - rest.Length;
         _readCount++;
         var position = first.Position with { Index = first.Position.Index + _readCount };
-        return new GroupUpdate.Message(first.Sender, fields.AsMemory(_offset - size, size), position, first.Level, first.Counter + _readCount, first.ViewNumber, first.DeliveredAtNs)
+        return new GroupUpdate.Message(
+            first.Sender, fields.AsMemory(_offset - size, size), position, first.Level, first.Counter + _readCount, first.ViewNumber,
+            first.DeliveredAtNs)
         {
             StreamPosition = first.StreamPosition + _readCount,
             Size = (uint)size,

@@ -9,7 +9,10 @@ namespace Membership.Client;
 /// <param name="window">The receive window, which tracks unread bytes.</param>
 internal sealed class GroupResponseDispatcher(GroupStream session, Outbox outbox, ReceiveWindow window)
 {
-    /// <summary>The time budget for in-place handlers per response. Remaining messages are queued for the read loops, so that receipts and other groups are not delayed.</summary>
+    /// <summary>
+    /// The time budget for in-place handlers per response. Remaining messages are queued for the read loops, so that receipts and other
+    /// groups are not delayed.
+    /// </summary>
     private const long HandlerBudgetMilliseconds = 10;
 
     private readonly SessionDecoder _decoder = new();
@@ -35,7 +38,10 @@ internal sealed class GroupResponseDispatcher(GroupStream session, Outbox outbox
         return opening.Opened;
     }
 
-    /// <summary>Resumes the dispatched waiters on the thread pool, except for one sender and one reader, which are returned for the caller to resume.</summary>
+    /// <summary>
+    /// Resumes the dispatched waiters on the thread pool, except for one sender and one reader, which are returned for the caller to
+    /// resume.
+    /// </summary>
     public (IResumableWaiter? Sender, IResumableWaiter? Reader) ResumeWaiters()
     {
         IResumableWaiter? reader = null;
@@ -51,7 +57,10 @@ internal sealed class GroupResponseDispatcher(GroupStream session, Outbox outbox
         return (sender, reader);
     }
 
-    /// <summary>Dispatches a response. Call <see cref="ResumeWaiters"/> afterwards. Returns the error if the response ends the session, otherwise null.</summary>
+    /// <summary>
+    /// Dispatches a response. Call <see cref="ResumeWaiters"/> afterwards. Returns the error if the response ends the session, otherwise
+    /// null.
+    /// </summary>
     public MembershipException? Dispatch(ReadOnlySpan<byte> response)
     {
         _handlerDeadline = Environment.TickCount64 + HandlerBudgetMilliseconds;
@@ -81,15 +90,21 @@ internal sealed class GroupResponseDispatcher(GroupStream session, Outbox outbox
             case GroupEvent.EventOneofCase.Membership:
                 var changed = GroupEvent.Parser.ParseFrom(sessionEvent.Encoded);
                 Position = sessionEvent.Position;
-                _updates.Add((changed.Membership.Handle, new QueuedUpdate(GroupEventConverter.ToMembersChanged(changed, _self), sessionEvent.Encoded.Length, _connection)));
+                _updates.Add(
+                    (changed.Membership.Handle,
+                        new QueuedUpdate(GroupEventConverter.ToMembersChanged(changed, _self), sessionEvent.Encoded.Length, _connection)));
                 return null;
             case GroupEvent.EventOneofCase.Receipts:
-                return DispatchReceipts(sessionEvent.Body) ? null : new MembershipException(MembershipReason.Internal, "Groups: the daemon returned a receipt for a message that was not sent.");
+                return DispatchReceipts(sessionEvent.Body)
+                    ? null
+                    : new MembershipException(
+                        MembershipReason.Internal, "Groups: the daemon returned a receipt for a message that was not sent.");
             case GroupEvent.EventOneofCase.Refused:
                 return OnRefused(GroupRefused.Parser.ParseFrom(sessionEvent.Body));
             case GroupEvent.EventOneofCase.Cut:
                 string reason = Cut.Parser.ParseFrom(sessionEvent.Body).Reason;
-                return new MembershipException(MembershipReason.CutOff, $"Groups: the daemon disconnected this client: {reason}") { Detail = reason };
+                return new MembershipException(
+                    MembershipReason.CutOff, $"Groups: the daemon disconnected this client: {reason}") { Detail = reason };
             default:
                 return null;   // An unknown event type from a newer daemon.
         }
@@ -107,7 +122,10 @@ internal sealed class GroupResponseDispatcher(GroupStream session, Outbox outbox
             handler.Dispatch(ref run, _handlerDeadline);
         }
         if (run.UndispatchedCount == 0) _bytesReadInPlace += sessionEvent.Encoded.Length;
-        else _updates.Add((run.GroupHandle, new QueuedUpdate(run.CopyRemaining(out var following), sessionEvent.Encoded.Length, _connection, following)));
+        else
+            _updates.Add(
+                (run.GroupHandle,
+                    new QueuedUpdate(run.CopyRemaining(out var following), sessionEvent.Encoded.Length, _connection, following)));
     }
 
     private void ReportHandledBytes()
@@ -147,7 +165,8 @@ internal sealed class GroupResponseDispatcher(GroupStream session, Outbox outbox
     private MembershipException? OnRefused(GroupRefused refused)
     {
         var reason = DaemonErrorCodes.ToReason(refused.Reason) ?? MembershipReason.NotPossibleNow;
-        if (reason is MembershipReason.Unavailable) return new MembershipException(reason, $"Groups: {refused.Message}") { ErrorCode = refused.Reason, Detail = refused.Message };
+        if (reason is MembershipReason.Unavailable)
+            return new MembershipException(reason, $"Groups: {refused.Message}") { ErrorCode = refused.Reason, Detail = refused.Message };
         FlushUpdates();   // Dispatch the updates that preceded the rejection.
         session.OnJoinRejected(refused.Handle, reason, refused);
         return null;

@@ -4,7 +4,9 @@ using Membership.V1;
 
 namespace Membership.Client;
 
-/// <summary>The gRPC call for a group session. Responses stay raw bytes, because parsing them into objects would triple the time per message.</summary>
+/// <summary>
+/// The gRPC call for a group session. Responses stay raw bytes, because parsing them into objects would triple the time per message.
+/// </summary>
 internal static class GroupSessionCall
 {
     private static readonly Method<GroupRequest, byte[]> Method = new(
@@ -21,5 +23,6 @@ internal static class GroupSessionCall
             static context => GroupRequest.Parser.ParseFrom(context.PayloadAsReadOnlySequence())),
         Marshallers.Create(static (byte[] response) => response, static response => response));
 
-    public static AsyncDuplexStreamingCall<GroupRequest, byte[]> Begin(CallInvoker calls) => calls.AsyncDuplexStreamingCall(Method, null, default);
+    public static AsyncDuplexStreamingCall<GroupRequest, byte[]> Begin(CallInvoker calls) =>
+        calls.AsyncDuplexStreamingCall(Method, null, default);
 }

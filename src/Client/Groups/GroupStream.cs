@@ -4,10 +4,16 @@ using Membership.V1;
 namespace Membership.Client;
 
 /// <summary>The single stream that carries all of a client's groups. After a lost connection it reconnects and rejoins them.</summary>
-/// <remarks>The stream opens with the first join. <see cref="GroupConnection"/> dispatches responses, and this class reports connection losses.</remarks>
-internal sealed class GroupStream(CallInvoker calls, FastPathAddress? fastPath, MembershipClientOptions options, Func<Random> random) : IAsyncDisposable
+/// <remarks>
+/// The stream opens with the first join. <see cref="GroupConnection"/> dispatches responses, and this class reports connection losses.
+/// </remarks>
+internal sealed class GroupStream(CallInvoker calls, FastPathAddress? fastPath, MembershipClientOptions options, Func<Random> random)
+    : IAsyncDisposable
 {
-    /// <summary>The delay before a small amount of credit is returned. Such credit only shows that the client is reading, and each one wakes four threads that compete with a single message.</summary>
+    /// <summary>
+    /// The delay before a small amount of credit is returned. Such credit only shows that the client is reading, and each one wakes four
+    /// threads that compete with a single message.
+    /// </summary>
     private static readonly TimeSpan CreditFlushDelay = TimeSpan.FromMilliseconds(200);
 
     private readonly Lock _gate = new();
@@ -44,7 +50,8 @@ internal sealed class GroupStream(CallInvoker calls, FastPathAddress? fastPath, 
         catch (TimeoutException slow)
         {
             await joining.DisposeAsync().ConfigureAwait(false);
-            throw new MembershipException(MembershipReason.TimedOut, $"Joining {name}: no response within {timeout.TotalMilliseconds} ms.", slow);
+            throw new MembershipException(
+                MembershipReason.TimedOut, $"Joining {name}: no response within {timeout.TotalMilliseconds} ms.", slow);
         }
         catch
         {
@@ -53,10 +60,15 @@ internal sealed class GroupStream(CallInvoker calls, FastPathAddress? fastPath, 
         }
     }
 
-    /// <summary>Copies a payload for sending. Uses a pooled buffer only if the fast path is available, because only the fast path returns buffers.</summary>
-    public ReadOnlyMemory<byte> CopyPayload(ReadOnlySpan<byte> payload) => fastPath is null ? PayloadBuffers.Copy(payload) : PayloadBuffers.CopyToPooledBuffer(payload);
+    /// <summary>
+    /// Copies a payload for sending. Uses a pooled buffer only if the fast path is available, because only the fast path returns buffers.
+    /// </summary>
+    public ReadOnlyMemory<byte> CopyPayload(ReadOnlySpan<byte> payload) =>
+        fastPath is null ? PayloadBuffers.Copy(payload) : PayloadBuffers.CopyToPooledBuffer(payload);
 
-    /// <summary>Queues a group message. Throws a definite (not indeterminate) <see cref="GroupSendException"/> if it cannot be sent.</summary>
+    /// <summary>
+    /// Queues a group message. Throws a definite (not indeterminate) <see cref="GroupSendException"/> if it cannot be sent.
+    /// </summary>
     /// <remarks>Does not take the session's lock, which the dispatcher holds for a whole batch of messages.</remarks>
     public void Send(ProcessGroup group, PendingSend send)
     {
@@ -65,7 +77,8 @@ internal sealed class GroupStream(CallInvoker calls, FastPathAddress? fastPath, 
         if (send.PayloadBytes > max)
         {
             throw new GroupSendException(
-                MembershipReason.LimitReached, false, $"Sending to {group.Name}: the message has {send.PayloadBytes} bytes, but the daemon accepts at most {max}. It was not sent.");
+                MembershipReason.LimitReached, false,
+                $"Sending to {group.Name}: the message has {send.PayloadBytes} bytes, but the daemon accepts at most {max}. It was not sent.");
         }
         _outbox.Add(send);
         // If the group ended concurrently, it may have failed its pending messages before this one was added.
@@ -85,15 +98,21 @@ internal sealed class GroupStream(CallInvoker calls, FastPathAddress? fastPath, 
     {
         if (cost == 0) return;
         if (_receiveWindow.OnRead(cost, connection)) _connection?.SignalWriter();
-        else if (Volatile.Read(ref _isCreditFlushScheduled) == 0 && Interlocked.Exchange(ref _isCreditFlushScheduled, 1) == 0) ScheduleCreditFlush();
+        else if (Volatile.Read(ref _isCreditFlushScheduled) == 0 && Interlocked.Exchange(ref _isCreditFlushScheduled, 1) == 0)
+            ScheduleCreditFlush();
     }
 
-    /// <summary>Requests leaving a group. Returns true if the request was queued, in which case <see cref="ProcessGroup.LeaveCompleted"/> will complete.</summary>
+    /// <summary>
+    /// Requests leaving a group. Returns true if the request was queued, in which case <see cref="ProcessGroup.LeaveCompleted"/> will
+    /// complete.
+    /// </summary>
     public bool BeginLeave(ProcessGroup group)
     {
         lock (_gate)
         {
-            bool isMember = group.Stage is GroupStage.Joined or GroupStage.Joining or GroupStage.Interrupted && _connection is { IsOpen: true };   // An open connection has sent a join for every group in these stages.
+            // An open connection has sent a join for every group in these stages.
+            bool isMember = group.Stage is GroupStage.Joined or GroupStage.Joining or GroupStage.Interrupted
+                && _connection is { IsOpen: true };
             if (!isMember) return false;
             group.Stage = GroupStage.Leaving;
             _connection!.SendControlRequest(new GroupRequest { Leave = new LeaveGroup { Handle = group.Handle } });
@@ -101,7 +120,9 @@ internal sealed class GroupStream(CallInvoker calls, FastPathAddress? fastPath, 
         }
     }
 
-    /// <summary>Dispatches updates to their groups in stream order, and adds the groups whose readers must be woken to <paramref name="woken"/>.</summary>
+    /// <summary>
+    /// Dispatches updates to their groups in stream order, and adds the groups whose readers must be woken to <paramref name="woken"/>.
+    /// </summary>
     public void DispatchUpdates(List<(uint Handle, QueuedUpdate Arrival)> arrivals, HashSet<ProcessGroup> woken)
     {
         lock (_gate)
@@ -121,7 +142,12 @@ internal sealed class GroupStream(CallInvoker calls, FastPathAddress? fastPath, 
     {
         lock (_gate)
         {
-            if (_groups.TryGetValue(handle, out var group)) group.EndMembership(new MembershipException(reason, $"Group {group.Name}: {refused.Message}") { ErrorCode = refused.Reason, Detail = refused.Message });
+            if (_groups.TryGetValue(handle, out var group))
+                group.EndMembership(new MembershipException(reason, $"Group {group.Name}: {refused.Message}")
+                {
+                    ErrorCode = refused.Reason,
+                    Detail = refused.Message,
+                });
         }
     }
 
@@ -165,7 +191,8 @@ internal sealed class GroupStream(CallInvoker calls, FastPathAddress? fastPath, 
         lock (_gate)
         {
             if (_isClosed) return;
-            _creditFlushTimer ??= options.TimeProvider.CreateTimer(static session => ((GroupStream)session!).FlushCredit(), this, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
+            _creditFlushTimer ??= options.TimeProvider.CreateTimer(
+                static session => ((GroupStream)session!).FlushCredit(), this, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
             _creditFlushTimer.Change(CreditFlushDelay, Timeout.InfiniteTimeSpan);
         }
     }
@@ -179,7 +206,8 @@ internal sealed class GroupStream(CallInvoker calls, FastPathAddress? fastPath, 
 
     private static void ThrowIfEnded(ProcessGroup group)
     {
-        if (group.Failure is { } ended) throw new GroupSendException(ended.Reason, false, $"{ended.Message} The message was not sent.", ended);
+        if (group.Failure is { } ended)
+            throw new GroupSendException(ended.Reason, false, $"{ended.Message} The message was not sent.", ended);
         ObjectDisposedException.ThrowIf(group.Stage is GroupStage.Leaving or GroupStage.Ended, group);
     }
 
@@ -189,7 +217,9 @@ internal sealed class GroupStream(CallInvoker calls, FastPathAddress? fastPath, 
         {
             ObjectDisposedException.ThrowIf(_isClosed, typeof(MembershipClient));
             if (_groups.Values.Any(other => other.Name == name && other.Stage is not GroupStage.Ended))
-                throw new MembershipException(MembershipReason.NotPossibleNow, $"Joining {name}: this client is already a member of the group, or is still leaving it.");
+                throw new MembershipException(
+                    MembershipReason.NotPossibleNow,
+                    $"Joining {name}: this client is already a member of the group, or is still leaving it.");
             do _lastHandle++;
             while (_lastHandle == 0 || _groups.ContainsKey(_lastHandle));   // Handles wrap around after 2^32 joins.
             var joining = new ProcessGroup(this, _lastHandle, name, group, options);
@@ -212,7 +242,9 @@ internal sealed class GroupStream(CallInvoker calls, FastPathAddress? fastPath, 
             var failure = await ServeConnectionAsync(reconnect).ConfigureAwait(false);
             if (_wasOpen) ClientTelemetry.RecordSessionLost(failure.Reason);
             var retry = failure.Reason is MembershipReason.CutOff ? MembershipReason.Unavailable : failure.Reason;
-            var pause = _closing.IsCancellationRequested || _callbackThrew ? null : reconnect.OnFailed(options.TimeProvider.GetElapsedTime(started), retry);
+            var pause = _closing.IsCancellationRequested || _callbackThrew
+                ? null
+                : reconnect.OnFailed(options.TimeProvider.GetElapsedTime(started), retry);
             if (!InterruptGroups(failure, isFinal: pause is null) || pause is not { } wait) return;
             if (NotifyConnectionChanged(new ConnectionState(false, failure, wait)) is { } callbackFailure)
             {
@@ -247,7 +279,9 @@ internal sealed class GroupStream(CallInvoker calls, FastPathAddress? fastPath, 
             if (NotifyConnectionChanged(new ConnectionState(true, null, TimeSpan.Zero)) is { } callbackFailure) return callbackFailure;
             lock (_gate)
             {
-                Volatile.Write(ref _messageBytesMax, opened.MessageBytesMax == 0 ? long.MaxValue : (long)Math.Min(opened.MessageBytesMax, long.MaxValue));
+                Volatile.Write(
+                    ref _messageBytesMax,
+                    opened.MessageBytesMax == 0 ? long.MaxValue : (long)Math.Min(opened.MessageBytesMax, long.MaxValue));
                 _outbox.OnOpened(opened.SendWindow);
                 foreach (var group in _groups.Values.Where(group => group.Stage is GroupStage.Joining or GroupStage.Interrupted))
                     connection.SendControlRequest(new GroupRequest { Join = group.CreateJoinRequest() });
@@ -278,7 +312,10 @@ internal sealed class GroupStream(CallInvoker calls, FastPathAddress? fastPath, 
         }
     }
 
-    /// <summary>Invokes the ConnectionChanged callback. Returns an error if it threw; the caller then ends all groups, because the application can no longer be notified of their state.</summary>
+    /// <summary>
+    /// Invokes the ConnectionChanged callback. Returns an error if it threw; the caller then ends all groups, because the application can
+    /// no longer be notified of their state.
+    /// </summary>
     private MembershipException? NotifyConnectionChanged(ConnectionState state)
     {
         try
@@ -289,7 +326,8 @@ internal sealed class GroupStream(CallInvoker calls, FastPathAddress? fastPath, 
         catch (Exception thrown)
         {
             _callbackThrew = true;
-            return new MembershipException(MembershipReason.Internal, $"Groups: {nameof(MembershipClientOptions.ConnectionChanged)} threw: {thrown.Message}", thrown);
+            return new MembershipException(
+                MembershipReason.Internal, $"Groups: {nameof(MembershipClientOptions.ConnectionChanged)} threw: {thrown.Message}", thrown);
         }
     }
 

@@ -36,7 +36,10 @@ public sealed record GroupWatchOptions
     public bool HeadersOnly { get; init; }
 }
 
-/// <summary>Confirms that a sent message was totally ordered and delivered at the sender's daemon. Whether the other nodes have it depends on the requested delivery level.</summary>
+/// <summary>
+/// Confirms that a sent message was totally ordered and delivered at the sender's daemon. Whether the other nodes have it depends on the
+/// requested delivery level.
+/// </summary>
 /// <param name="Position">The message's position in the total order.</param>
 /// <param name="Counter">The sending daemon's message counter.</param>
 /// <param name="DeliveredAtNs">The sending daemon's monotonic clock at delivery, in nanoseconds.</param>

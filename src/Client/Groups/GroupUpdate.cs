@@ -23,12 +23,18 @@ public abstract record GroupUpdate
     {
     }
 
-    /// <summary>The update's position in the connected daemon's event stream, which all groups share. It increases with each update and restarts when the daemon restarts. Pass it to <see cref="MembershipClient.WatchGroupAsync"/> to read later events. For <see cref="Interrupted"/>, it is the position of the preceding update.</summary>
+    /// <summary>
+    /// The update's position in the connected daemon's event stream, which all groups share. It increases with each update and restarts
+    /// when the daemon restarts. Pass it to <see cref="MembershipClient.WatchGroupAsync"/> to read later events. For
+    /// <see cref="Interrupted"/>, it is the position of the preceding update.
+    /// </summary>
     public ulong StreamPosition { get; init; }
 
     /// <summary>A message sent by a group member.</summary>
     /// <param name="Sender">The sender, which is a member of the group at this position in the total order.</param>
-    /// <param name="Payload">The bytes as sent. They never change and may be retained. A small payload may share an array of up to 2 KiB with others.</param>
+    /// <param name="Payload">
+    /// The bytes as sent. They never change and may be retained. A small payload may share an array of up to 2 KiB with others.
+    /// </param>
     /// <param name="Position">The message's position in the total order.</param>
     /// <param name="Level">The delivery guarantee with which the message was delivered.</param>
     /// <param name="Counter">The sending daemon's message counter.</param>
@@ -40,7 +46,13 @@ public abstract record GroupUpdate
     /// </code>
     /// </example>
     public sealed record Message(
-        Member Sender, ReadOnlyMemory<byte> Payload, OrderPosition Position, DeliveryLevel Level, ulong Counter, ulong ViewNumber, long DeliveredAtNs)
+        Member Sender,
+        ReadOnlyMemory<byte> Payload,
+        OrderPosition Position,
+        DeliveryLevel Level,
+        ulong Counter,
+        ulong ViewNumber,
+        long DeliveredAtNs)
         : GroupUpdate
     {
         /// <summary>The payload decoded as UTF-8. Invalid sequences become U+FFFD.</summary>
@@ -56,7 +68,10 @@ public abstract record GroupUpdate
         public override string ToString() => $"{Sender}: {Text}";
     }
 
-    /// <summary>Members joined or left the group. In a group's first update, and in the first after <see cref="Interrupted"/>, <paramref name="Joined"/> contains this client.</summary>
+    /// <summary>
+    /// Members joined or left the group. In a group's first update, and in the first after <see cref="Interrupted"/>,
+    /// <paramref name="Joined"/> contains this client.
+    /// </summary>
     /// <param name="Members">The members after the change, in <see cref="Member"/> sort order.</param>
     /// <param name="Joined">The members that joined, in <see cref="Member"/> sort order.</param>
     /// <param name="Left">The members that left, in <see cref="Member"/> sort order.</param>
@@ -64,7 +79,9 @@ public abstract record GroupUpdate
     /// <param name="Self">This client's member identity.</param>
     /// <param name="ViewId">The id of the current regular view.</param>
     /// <param name="ViewNumber">The number of the current regular view.</param>
-    /// <param name="Change">The sequence number of this change for the group on the connected node. It may restart after an interruption.</param>
+    /// <param name="Change">
+    /// The sequence number of this change for the group on the connected node. It may restart after an interruption.
+    /// </param>
     /// <example>
     /// <code>
     /// if (update is GroupUpdate.MembersChanged { Reason: GroupReason.NodeDown } changed) TakeOver(changed.Left);
@@ -81,7 +98,9 @@ public abstract record GroupUpdate
         ulong Change)
         : GroupUpdate
     {
-        /// <summary>Whether this client joined with this change. If so, this is the first update or earlier updates may be missing.</summary>
+        /// <summary>
+        /// Whether this client joined with this change. If so, this is the first update or earlier updates may be missing.
+        /// </summary>
         public bool IsOwnJoin => Joined.Contains(Self);
 
         /// <summary>Formats the change, for example <c>members n1/77.3 n2/78.1, joined n2/78.1 (Join)</c>.</summary>
@@ -89,11 +108,19 @@ public abstract record GroupUpdate
             $"members {string.Join(' ', Members)}{(Joined.Count > 0 ? $", joined {string.Join(' ', Joined)}" : "")}{(Left.Count > 0 ? $", left {string.Join(' ', Left)}" : "")} ({Reason})";
     }
 
-    /// <summary>This client lost its group membership. Updates may be missing at this point, and the other members saw this client leave.</summary>
+    /// <summary>
+    /// This client lost its group membership. Updates may be missing at this point, and the other members saw this client leave.
+    /// </summary>
     /// <remarks>
-    /// The client rejoins as soon as the daemon is reachable, and a <see cref="MembersChanged"/> with a new <see cref="MembersChanged.Self"/> follows. State built from earlier updates must be rebuilt, fetched from another member, or caught up. The missed updates lie between <see cref="GroupUpdate.StreamPosition"/> and the position of the new join. They can be read if the daemon has not restarted and kept recording the group, which it does for 30 s after it disconnects a slow client and while another of its clients is a member.
+    /// The client rejoins as soon as the daemon is reachable, and a <see cref="MembersChanged"/> with a new
+    /// <see cref="MembersChanged.Self"/> follows. State built from earlier updates must be rebuilt, fetched from another member, or caught
+    /// up. The missed updates lie between <see cref="GroupUpdate.StreamPosition"/> and the position of the new join. They can be read if
+    /// the daemon has not restarted and kept recording the group, which it does for 30 s after it disconnects a slow client and while
+    /// another of its clients is a member.
     /// </remarks>
-    /// <param name="Cause">The cause of the interruption. <see cref="MembershipReason.CutOff"/> means that this client read too slowly.</param>
+    /// <param name="Cause">
+    /// The cause of the interruption. <see cref="MembershipReason.CutOff"/> means that this client read too slowly.
+    /// </param>
     /// <example>
     /// <code>
     /// case GroupUpdate.Interrupted interrupted: lost = interrupted; break;
@@ -118,7 +145,9 @@ public abstract record GroupUpdate
 }
 
 /// <summary>A message's position in the total order.</summary>
-/// <remarks>Positions in one ring are ordered by <see cref="Seq"/>, then <see cref="Index"/>. Positions in different rings are not comparable.</remarks>
+/// <remarks>
+/// Positions in one ring are ordered by <see cref="Seq"/>, then <see cref="Index"/>. Positions in different rings are not comparable.
+/// </remarks>
 /// <param name="RingId">The id of the ring that ordered the message.</param>
 /// <param name="Seq">The sequence number of the message's frame in that ring.</param>
 /// <param name="Index">The message's index within the frame.</param>

@@ -74,12 +74,17 @@ internal sealed class GroupWatchCursor(string group, GroupWatchOptions options)
         bool isFirst = _isAwaitingFirstResponse;
         _isAwaitingFirstResponse = false;
         if (isFirst && response.Boot.Length == 0 && (_hasReceivedResponse || Position > 0))
-            throw new SubscriptionCutException(0, Position, $"The daemon is too old to resume the watch of group {group}. The watch missed the events after position {Position}.");
+            throw new SubscriptionCutException(
+                0, Position,
+                $"The daemon is too old to resume the watch of group {group}. The watch missed the events after position {Position}.");
         if (isFirst && _hasReceivedResponse && Position == 0)
-            throw new SubscriptionCutException(0, 0, $"The connection was lost before the daemon had assigned a position to resume from. The watch of group {group} missed the events since then.");
+            throw new SubscriptionCutException(
+                0, 0,
+                $"The connection was lost before the daemon had assigned a position to resume from. The watch of group {group} missed the events since then.");
         if (response.Boot.Length == 0) return;
         if (IncarnationId.Length > 0 && IncarnationId != response.Boot)
-            throw new SubscriptionCutException(0, Position, $"The daemon restarted. This watch missed the events after position {Position} of the previous run.");
+            throw new SubscriptionCutException(
+                0, Position, $"The daemon restarted. This watch missed the events after position {Position} of the previous run.");
         IncarnationId = response.Boot;
     }
 

@@ -3,8 +3,13 @@ using System.Threading.Channels;
 
 namespace Membership.Client;
 
-/// <summary>Lets the session's reader thread call an in-place message handler directly while the application's read loop is waiting.</summary>
-/// <remarks>Order is preserved because the reader thread calls the handler only while no update is queued, and the loop withdraws the handler before it reads the queue.</remarks>
+/// <summary>
+/// Lets the session's reader thread call an in-place message handler directly while the application's read loop is waiting.
+/// </summary>
+/// <remarks>
+/// Order is preserved because the reader thread calls the handler only while no update is queued, and the loop withdraws the handler before
+/// it reads the queue.
+/// </remarks>
 /// <param name="updates">The updates queued for the read loop.</param>
 /// <param name="signal">The signal that wakes the read loop.</param>
 internal sealed class InlineMessageHandler(ChannelReader<QueuedUpdate> updates, ReadSignal signal)
@@ -23,11 +28,14 @@ internal sealed class InlineMessageHandler(ChannelReader<QueuedUpdate> updates, 
         await signal.WaitAsync().ConfigureAwait(false);
         _handler = null;
         ExceptionDispatchInfo? thrown;
-        lock (_dispatchGate) (thrown, _handlerException) = (_handlerException, null);   // The lock waits for a handler call that is in progress.
+        // The lock waits for a handler call that is in progress.
+        lock (_dispatchGate) (thrown, _handlerException) = (_handlerException, null);
         thrown?.Throw();
     }
 
-    /// <summary>Passes messages to the handler while it is available, until the given <see cref="Environment.TickCount64"/> deadline.</summary>
+    /// <summary>
+    /// Passes messages to the handler while it is available, until the given <see cref="Environment.TickCount64"/> deadline.
+    /// </summary>
     public void Dispatch(ref MessageBatch run, long deadline)
     {
         lock (_dispatchGate)
@@ -35,7 +43,8 @@ internal sealed class InlineMessageHandler(ChannelReader<QueuedUpdate> updates, 
             if (_handler is null || _handlerException is not null || updates.TryPeek(out _)) return;
             try
             {
-                while (run.UndispatchedCount > 0 && _handler is { } handler && Environment.TickCount64 < deadline) run.DispatchNext(handler);
+                while (run.UndispatchedCount > 0 && _handler is { } handler && Environment.TickCount64 < deadline)
+                    run.DispatchNext(handler);
             }
             catch (Exception thrown)
             {

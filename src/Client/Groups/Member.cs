@@ -1,6 +1,8 @@
 namespace Membership.Client;
 
-/// <summary>Identifies a group member by its node, its process id, and a session number that distinguishes clients in the same process.</summary>
+/// <summary>
+/// Identifies a group member by its node, its process id, and a session number that distinguishes clients in the same process.
+/// </summary>
 /// <remarks>Unique within a group. Members sort by node, then by session, and member lists use this order on every node.</remarks>
 /// <param name="Node">The id of the node whose daemon the client uses, 1 to 65535.</param>
 /// <param name="ProcessId">The client's process id, or 0 if it runs on a different host than its daemon.</param>

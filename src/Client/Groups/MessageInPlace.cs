@@ -2,7 +2,10 @@ using Membership.V1;
 
 namespace Membership.Client;
 
-/// <summary>A zero-copy view of a group message, valid only until the handler passed to <see cref="ProcessGroup.ReadInPlaceAsync"/> returns. Its properties match those of <see cref="GroupUpdate.Message"/>.</summary>
+/// <summary>
+/// A zero-copy view of a group message, valid only until the handler passed to <see cref="ProcessGroup.ReadInPlaceAsync"/> returns. Its
+/// properties match those of <see cref="GroupUpdate.Message"/>.
+/// </summary>
 /// <example>
 /// <code>
 /// void Apply(MessageInPlace message) => total += BinaryPrimitives.ReadInt64LittleEndian(message.Payload);
@@ -49,12 +52,17 @@ public readonly ref struct MessageInPlace
 
     /// <summary>Copies the message so that it can be kept after the handler returns.</summary>
     public GroupUpdate.Message ToMessage() =>
-        new(Sender, PayloadBuffers.Copy(Payload), Position, Level, Counter, ViewNumber, DeliveredAtNs) { StreamPosition = StreamPosition, Size = (uint)Payload.Length };
+        new(
+            Sender, PayloadBuffers.Copy(Payload), Position, Level, Counter, ViewNumber,
+            DeliveredAtNs) { StreamPosition = StreamPosition, Size = (uint)Payload.Length };
 }
 
 /// <summary>A message's metadata: everything except its payload.</summary>
-internal readonly record struct GroupMessageHeader(Member Sender, OrderPosition Position, DeliveryLevel Level, ulong Counter, ulong ViewNumber, long DeliveredAtNs, ulong StreamPosition)
+internal readonly record struct GroupMessageHeader(
+    Member Sender, OrderPosition Position, DeliveryLevel Level, ulong Counter, ulong ViewNumber, long DeliveredAtNs, ulong StreamPosition)
 {
     public static GroupMessageHeader From(GroupUpdate.Message message) =>
-        new(message.Sender, message.Position, message.Level, message.Counter, message.ViewNumber, message.DeliveredAtNs, message.StreamPosition);
+        new(
+            message.Sender, message.Position, message.Level, message.Counter, message.ViewNumber, message.DeliveredAtNs,
+            message.StreamPosition);
 }

@@ -2,8 +2,12 @@ using Membership.V1;
 
 namespace Membership.Client;
 
-/// <summary>A session's outgoing messages in send order: waiting for capacity, ready to be written, or written and awaiting a receipt.</summary>
-/// <remarks>Thread-safe. The outbox does not own the connection; its owner reports a connection loss through <see cref="FailAll"/>.</remarks>
+/// <summary>
+/// A session's outgoing messages in send order: waiting for capacity, ready to be written, or written and awaiting a receipt.
+/// </summary>
+/// <remarks>
+/// Thread-safe. The outbox does not own the connection; its owner reports a connection loss through <see cref="FailAll"/>.
+/// </remarks>
 internal sealed class Outbox(MembershipClientOptions options)
 {
     /// <summary>The maximum number of messages that may wait for capacity. Further sends fail immediately.</summary>
@@ -13,7 +17,8 @@ internal sealed class Outbox(MembershipClientOptions options)
     public const long WaitingBytesMax = 256L << 20;
 
     private readonly Lock _gate = new();
-    private readonly LinkedList<PendingSend> _waitingForCapacity = new();   // A linked list, because thousands of waiters may cancel at once.
+    // A linked list, because thousands of waiters may cancel at once.
+    private readonly LinkedList<PendingSend> _waitingForCapacity = new();
     private readonly Queue<PendingSend> _readyToWrite = new();
     private readonly Queue<PendingSend> _awaitingReceipt = new();
     private readonly List<PendingSend> _confirmed = [];   // Used only by the reader thread.
@@ -30,7 +35,9 @@ internal sealed class Outbox(MembershipClientOptions options)
         }
     }
 
-    /// <summary>Appends a message. Throws a definite (not indeterminate) <see cref="GroupSendException"/> if too many messages are waiting.</summary>
+    /// <summary>
+    /// Appends a message. Throws a definite (not indeterminate) <see cref="GroupSendException"/> if too many messages are waiting.
+    /// </summary>
     public void Add(PendingSend send)
     {
         lock (_gate)
@@ -40,8 +47,12 @@ internal sealed class Outbox(MembershipClientOptions options)
                 AdmitToSendWindow(send);
                 return;
             }
-            bool isFull = _waitingForCapacity.Count >= WaitingMessagesMax || (_waitingForCapacity.Count > 0 && _waitingBytes + send.PayloadBytes > WaitingBytesMax);
-            if (isFull) throw new GroupSendException(MembershipReason.LimitReached, false, $"Sending: {_waitingForCapacity.Count} messages ({_waitingBytes} bytes) are already queued. Await earlier sends before sending more.");
+            bool isFull = _waitingForCapacity.Count >= WaitingMessagesMax
+                || (_waitingForCapacity.Count > 0 && _waitingBytes + send.PayloadBytes > WaitingBytesMax);
+            if (isFull)
+                throw new GroupSendException(
+                    MembershipReason.LimitReached, false,
+                    $"Sending: {_waitingForCapacity.Count} messages ({_waitingBytes} bytes) are already queued. Await earlier sends before sending more.");
             send.MarkWaiting();
             send.WaitingListNode = _waitingForCapacity.AddLast(send);
             _waitingBytes += send.PayloadBytes;
@@ -67,14 +78,20 @@ internal sealed class Outbox(MembershipClientOptions options)
         }
     }
 
-    /// <summary>Confirms delivery of the oldest written message and the given number of following ones. Sends that the caller must still resume are added to <paramref name="toResume"/>. Returns false if fewer messages are outstanding. Calls to this method and <see cref="FailOldest"/> must not overlap.</summary>
+    /// <summary>
+    /// Confirms delivery of the oldest written message and the given number of following ones. Sends that the caller must still resume are
+    /// added to <paramref name="toResume"/>. Returns false if fewer messages are outstanding. Calls to this method and
+    /// <see cref="FailOldest"/> must not overlap.
+    /// </summary>
     public bool ConfirmDelivery(in GroupReceipt first, uint following, List<PendingSend> toResume)
     {
         TakeOldest(1L + following);
         uint offset = 0;
         foreach (var send in _confirmed)
         {
-            send.ConfirmDelivery(first with { Position = first.Position with { Index = first.Position.Index + offset }, Counter = first.Counter + offset }, toResume);
+            send.ConfirmDelivery(
+                first with { Position = first.Position with { Index = first.Position.Index + offset }, Counter = first.Counter + offset },
+                toResume);
             offset++;
         }
         bool areExpected = offset > following;
@@ -82,22 +99,30 @@ internal sealed class Outbox(MembershipClientOptions options)
         return areExpected;
     }
 
-    /// <summary>Fails the oldest written message, which was not delivered on this node. Returns false if no message is outstanding.</summary>
+    /// <summary>
+    /// Fails the oldest written message, which was not delivered on this node. Returns false if no message is outstanding.
+    /// </summary>
     public bool FailOldest(Receipt receipt)
     {
         TakeOldest(1);
         if (_confirmed is not [var send]) return false;
-        send.Fail(new GroupSendException(MembershipReason.NotPossibleNow, receipt.InDoubt, $"Sending: the message was not delivered on this node: {receipt.Failure}") { Receipt = receipt });
+        send.Fail(new GroupSendException(
+            MembershipReason.NotPossibleNow, receipt.InDoubt,
+            $"Sending: the message was not delivered on this node: {receipt.Failure}") { Receipt = receipt });
         return true;
     }
 
-    /// <summary>Sets a new connection's send window: the number of messages that the daemon accepts without a receipt, or 0 for no limit.</summary>
+    /// <summary>
+    /// Sets a new connection's send window: the number of messages that the daemon accepts without a receipt, or 0 for no limit.
+    /// </summary>
     public void OnOpened(ulong windowMessages)
     {
         lock (_gate) _windowMessages = windowMessages == 0 ? ulong.MaxValue : windowMessages;
     }
 
-    /// <summary>Fails all messages after a lost connection. Written messages are indeterminate; the others were definitely not sent.</summary>
+    /// <summary>
+    /// Fails all messages after a lost connection. Written messages are indeterminate; the others were definitely not sent.
+    /// </summary>
     public void FailAll(MembershipException cause)
     {
         PendingSend[] inDoubt, unsent;
@@ -110,8 +135,11 @@ internal sealed class Outbox(MembershipClientOptions options)
             _waitingForCapacity.Clear();
             _waitingBytes = _acceptedBytes = 0;
         }
-        foreach (var send in inDoubt) send.Fail(new GroupSendException(cause.Reason, true, $"{cause.Message} The message was in flight; it is not known whether it was delivered.", cause));
-        foreach (var send in unsent) send.Fail(new GroupSendException(cause.Reason, false, $"{cause.Message} The message was not sent.", cause));
+        foreach (var send in inDoubt)
+            send.Fail(new GroupSendException(
+                cause.Reason, true, $"{cause.Message} The message was in flight; it is not known whether it was delivered.", cause));
+        foreach (var send in unsent)
+            send.Fail(new GroupSendException(cause.Reason, false, $"{cause.Message} The message was not sent.", cause));
     }
 
     /// <summary>Tries to remove an abandoned message. Returns true if it was not sent and never will be.</summary>
@@ -175,5 +203,6 @@ internal sealed class Outbox(MembershipClientOptions options)
 
     private static bool FitsInBatch(SendToGroup request, long bytes, PendingSend next) =>
         request.Payloads.Count == 0
-        || (next.GroupHandle == request.Handle && next.Level == request.Level && bytes + next.PayloadBytes <= MembershipClientOptions.GroupBatchBytes);
+        || (next.GroupHandle == request.Handle && next.Level == request.Level
+            && bytes + next.PayloadBytes <= MembershipClientOptions.GroupBatchBytes);
 }

@@ -2,7 +2,10 @@ using System.Threading.Tasks.Sources;
 
 namespace Membership.Client;
 
-/// <summary>An auto-reset signal that wakes a group's single reader, either inline or on the thread pool. If no one is waiting, it completes the next wait.</summary>
+/// <summary>
+/// An auto-reset signal that wakes a group's single reader, either inline or on the thread pool. If no one is waiting, it completes the
+/// next wait.
+/// </summary>
 internal sealed class ReadSignal : IValueTaskSource
 {
     private readonly Lock _gate = new();
@@ -41,5 +44,6 @@ internal sealed class ReadSignal : IValueTaskSource
 
     ValueTaskSourceStatus IValueTaskSource.GetStatus(short token) => _core.GetStatus(token);
 
-    void IValueTaskSource.OnCompleted(Action<object?> continuation, object? state, short token, ValueTaskSourceOnCompletedFlags flags) => _core.OnCompleted(continuation, state, token, flags);
+    void IValueTaskSource.OnCompleted(Action<object?> continuation, object? state, short token, ValueTaskSourceOnCompletedFlags flags) =>
+        _core.OnCompleted(continuation, state, token, flags);
 }

@@ -1,13 +1,22 @@
 namespace Membership.Client;
 
-/// <summary>The receive window. Tracks the bytes received but not yet read, and the flow control credit owed to the daemon. Independent of any connection.</summary>
-/// <remarks>Thread-safe. Events from a lost connection occupy the window until they are read but earn no credit, so a new connection opens with the remaining capacity.</remarks>
+/// <summary>
+/// The receive window. Tracks the bytes received but not yet read, and the flow control credit owed to the daemon. Independent of any
+/// connection.
+/// </summary>
+/// <remarks>
+/// Thread-safe. Events from a lost connection occupy the window until they are read but earn no credit, so a new connection opens with the
+/// remaining capacity.
+/// </remarks>
 internal sealed class ReceiveWindow(long bytes)
 {
     /// <summary>A new connection is not opened while more than this fraction of the window is unread.</summary>
     private const double MaxUnreadFractionToConnect = 0.75;
 
-    /// <summary>Credit is sent immediately once it reaches the window size divided by this number. Smaller amounts wait for <see cref="RequestCreditFlush"/>.</summary>
+    /// <summary>
+    /// Credit is sent immediately once it reaches the window size divided by this number. Smaller amounts wait for
+    /// <see cref="RequestCreditFlush"/>.
+    /// </summary>
     private const int CreditThresholdDivisor = 16;
 
     private readonly Lock _gate = new();
@@ -65,7 +74,9 @@ internal sealed class ReceiveWindow(long bytes)
         ClientTelemetry.RecordQueuedBytes(cost);
     }
 
-    /// <summary>Records that an event from the given connection was read. Returns true if enough credit has accumulated to send it immediately.</summary>
+    /// <summary>
+    /// Records that an event from the given connection was read. Returns true if enough credit has accumulated to send it immediately.
+    /// </summary>
     public bool OnRead(long cost, int connection)
     {
         ClientTelemetry.RecordQueuedBytes(-cost);

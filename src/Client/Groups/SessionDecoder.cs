@@ -37,7 +37,9 @@ internal readonly ref struct SessionEvent
     public ReadOnlySpan<byte> Body { get; }
 }
 
-/// <summary>Decodes messages and receipts without allocating protobuf objects, and remembers the fields that the daemon sends only once.</summary>
+/// <summary>
+/// Decodes messages and receipts without allocating protobuf objects, and remembers the fields that the daemon sends only once.
+/// </summary>
 internal sealed class SessionDecoder
 {
     private string _messageRingId = "";
@@ -69,14 +71,19 @@ internal sealed class SessionDecoder
                 case GroupMessage.SeqFieldNumber: seq = fields.Number; break;
                 case GroupMessage.IndexFieldNumber: index = (uint)fields.Number; break;
                 case GroupMessage.ViewNumberFieldNumber: view = fields.Number; break;
-                case GroupMessage.FollowingFieldNumber: (begin, end) = (count++ == 0 ? at : begin, sessionEvent.Body.Length - fields.Left); break;
+                case GroupMessage.FollowingFieldNumber:
+                    (begin, end) = (count++ == 0 ? at : begin, sessionEvent.Body.Length - fields.Left);
+                    break;
             }
         }
-        var head = new GroupMessageHeader(sender, new OrderPosition(_messageRingId, seq, index), level, counter, view, sessionEvent.Time, sessionEvent.Position);
+        var head = new GroupMessageHeader(
+            sender, new OrderPosition(_messageRingId, seq, index), level, counter, view, sessionEvent.Time, sessionEvent.Position);
         return new MessageBatch(handle, head, payload, sessionEvent.Body[begin..end], 1 + count);
     }
 
-    /// <summary>Decodes the receipt of a delivered message and the number of further messages that it covers. Returns null for a failure receipt.</summary>
+    /// <summary>
+    /// Decodes the receipt of a delivered message and the number of further messages that it covers. Returns null for a failure receipt.
+    /// </summary>
     public GroupReceipt? DecodeReceipt(ReadOnlySpan<byte> receipt, out uint following)
     {
         following = 0;

@@ -7,7 +7,8 @@ namespace Membership.Client;
 
 /// <summary>A hosted service that runs an <see cref="IClusterSingleton"/> whenever this client holds its lock.</summary>
 internal sealed partial class ClusterSingletonService<T>(
-    string name, MembershipClient client, IServiceScopeFactory scopes, IOptions<MembershipClientOptions> options, ILogger<T> logger) : BackgroundService
+    string name, MembershipClient client, IServiceScopeFactory scopes, IOptions<MembershipClientOptions> options, ILogger<T> logger)
+    : BackgroundService
     where T : class, IClusterSingleton
 {
     /// <inheritdoc/>
@@ -46,7 +47,8 @@ internal sealed partial class ClusterSingletonService<T>(
         try
         {
             var scope = scopes.CreateAsyncScope();
-            await using (scope.ConfigureAwait(false)) await scope.ServiceProvider.GetRequiredService<T>().RunAsync(held, linked.Token).ConfigureAwait(false);
+            await using (scope.ConfigureAwait(false))
+                await scope.ServiceProvider.GetRequiredService<T>().RunAsync(held, linked.Token).ConfigureAwait(false);
         }
         catch (Exception failure) when (!linked.IsCancellationRequested)
         {
@@ -66,7 +68,8 @@ internal sealed partial class ClusterSingletonService<T>(
     [LoggerMessage(EventId = 5112, Level = LogLevel.Information, Message = "{Lock} stopped in this process (fencing token {Token}).")]
     private static partial void LogStopped(ILogger logger, string @lock, ulong token);
 
-    [LoggerMessage(EventId = 5113, Level = LogLevel.Error, Message = "{Lock} failed in this process (fencing token {Token}). The next holder of the lock restarts it.")]
+    [LoggerMessage(EventId = 5113, Level = LogLevel.Error, Message =
+        "{Lock} failed in this process (fencing token {Token}). The next holder of the lock restarts it.")]
     private static partial void LogFailed(ILogger logger, Exception failure, string @lock, ulong token);
 
     [LoggerMessage(EventId = 5114, Level = LogLevel.Warning, Message = "{Failure} Trying again.")]

@@ -7,7 +7,8 @@ namespace Membership.Client;
 
 /// <summary>A hosted service that serves one consumer resource for the lifetime of the host.</summary>
 internal sealed partial class FailoverConsumerService<T>(
-    string name, MembershipClient client, IServiceScopeFactory scopes, IOptions<MembershipClientOptions> options, ILogger<T> logger) : BackgroundService
+    string name, MembershipClient client, IServiceScopeFactory scopes, IOptions<MembershipClientOptions> options, ILogger<T> logger)
+    : BackgroundService
     where T : class, IFailoverConsumer
 {
     /// <inheritdoc/>
@@ -37,7 +38,8 @@ internal sealed partial class FailoverConsumerService<T>(
         try
         {
             var scope = scopes.CreateAsyncScope();
-            await using (scope.ConfigureAwait(false)) await scope.ServiceProvider.GetRequiredService<T>().RunAsync(hold, cancellationToken).ConfigureAwait(false);
+            await using (scope.ConfigureAwait(false))
+                await scope.ServiceProvider.GetRequiredService<T>().RunAsync(hold, cancellationToken).ConfigureAwait(false);
         }
         catch (Exception failure) when (!cancellationToken.IsCancellationRequested)
         {
@@ -58,7 +60,8 @@ internal sealed partial class FailoverConsumerService<T>(
     [LoggerMessage(EventId = 5102, Level = LogLevel.Information, Message = "{Resource} stopped in this process (fencing token {Number}).")]
     private static partial void LogStopped(ILogger logger, string resource, ulong number);
 
-    [LoggerMessage(EventId = 5103, Level = LogLevel.Error, Message = "{Resource} failed in this process (fencing token {Number}). The cluster restarts it on this node or another.")]
+    [LoggerMessage(EventId = 5103, Level = LogLevel.Error, Message =
+        "{Resource} failed in this process (fencing token {Number}). The cluster restarts it on this node or another.")]
     private static partial void LogFailed(ILogger logger, Exception failure, string resource, ulong number);
 
     [LoggerMessage(EventId = 5104, Level = LogLevel.Warning, Message = "{Failure} Trying again.")]

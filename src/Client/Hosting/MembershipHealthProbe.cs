@@ -4,9 +4,13 @@ using Microsoft.Extensions.Options;
 
 namespace Membership.Client;
 
-/// <summary>Queries the daemon for quorum and cluster problems on behalf of the health checks, and tracks how long a failure has lasted.</summary>
+/// <summary>
+/// Queries the daemon for quorum and cluster problems on behalf of the health checks, and tracks how long a failure has lasted.
+/// </summary>
 /// <remarks>
-/// A check is at most degraded until <see cref="GracePeriod"/> has passed, which is longer than a daemon restart or a view change takes. Cluster problems are reported but do not affect the result, because a full disk on another node does not stop this client from working. Thread-safe; concurrent checks each send their own query.
+/// A check is at most degraded until <see cref="GracePeriod"/> has passed, which is longer than a daemon restart or a view change takes.
+/// Cluster problems are reported but do not affect the result, because a full disk on another node does not stop this client from working.
+/// Thread-safe; concurrent checks each send their own query.
 /// </remarks>
 internal sealed class MembershipHealthProbe(MembershipClient client, IOptions<MembershipClientOptions> options)
 {
@@ -28,17 +32,23 @@ internal sealed class MembershipHealthProbe(MembershipClient client, IOptions<Me
             lock (_gate)
             {
                 _unreachableSince = null;
-                return new ProbeResult(quorum, [.. problems.Where(static problem => !problem.IsHidden).Select(static problem => problem.Text)], null, TimeSpan.Zero, TrackFailureDuration(ref _inquorateSince, !quorum.Quorate));
+                return new ProbeResult(
+                    quorum, [.. problems.Where(static problem => !problem.IsHidden).Select(static problem => problem.Text)], null,
+                    TimeSpan.Zero, TrackFailureDuration(ref _inquorateSince, !quorum.Quorate));
             }
         }
         catch (MembershipException failure)
         {
-            lock (_gate) return new ProbeResult(null, [], WithoutStackTrace(failure), TrackFailureDuration(ref _unreachableSince, true), TrackFailureDuration(ref _inquorateSince, true));
+            lock (_gate)
+                return new ProbeResult(
+                    null, [], WithoutStackTrace(failure), TrackFailureDuration(ref _unreachableSince, true),
+                    TrackFailureDuration(ref _inquorateSince, true));
         }
     }
 
     // Health check loggers write the exception with all inner stack traces on every poll, so keep only the message and the reason.
-    private static MembershipException WithoutStackTrace(MembershipException failure) => new(failure.Reason, failure.Message) { ErrorCode = failure.ErrorCode, Metadata = failure.Metadata };
+    private static MembershipException WithoutStackTrace(MembershipException failure) =>
+        new(failure.Reason, failure.Message) { ErrorCode = failure.ErrorCode, Metadata = failure.Metadata };
 
     private TimeSpan TrackFailureDuration(ref long? since, bool isFailing)
     {
@@ -48,11 +58,18 @@ internal sealed class MembershipHealthProbe(MembershipClient client, IOptions<Me
     }
 
     /// <summary>The result of one query. The durations are zero while the daemon is reachable and quorate.</summary>
-    public sealed record ProbeResult(Quorum? Quorum, IReadOnlyList<string> Problems, MembershipException? Failure, TimeSpan Unreachable, TimeSpan Inquorate)
+    public sealed record ProbeResult(
+        Quorum? Quorum, IReadOnlyList<string> Problems, MembershipException? Failure, TimeSpan Unreachable, TimeSpan Inquorate)
     {
         public IReadOnlyDictionary<string, object> Values { get; } = Quorum is null
             ? new Dictionary<string, object>()
-            : new Dictionary<string, object> { ["votes"] = Quorum.Votes, ["needed"] = Quorum.VotesNeeded, ["expected"] = Quorum.VotesExpected, ["problems"] = Problems };
+            : new Dictionary<string, object>
+            {
+                ["votes"] = Quorum.Votes,
+                ["needed"] = Quorum.VotesNeeded,
+                ["expected"] = Quorum.VotesExpected,
+                ["problems"] = Problems,
+            };
     }
 }
 
@@ -64,7 +81,9 @@ internal sealed class ConnectedHealthCheck(MembershipHealthProbe health) : IHeal
         var found = await health.ProbeAsync(cancellationToken).ConfigureAwait(false);
         if (found.Failure is not { } failure) return HealthCheckResult.Healthy("the daemon is responding");
         string text = $"the daemon has not responded for {found.Unreachable.TotalSeconds:0} s: {failure.Message}";
-        return found.Unreachable < MembershipHealthProbe.GracePeriod ? HealthCheckResult.Degraded(text, failure) : new HealthCheckResult(context.Registration.FailureStatus, text, failure);
+        return found.Unreachable < MembershipHealthProbe.GracePeriod
+            ? HealthCheckResult.Degraded(text, failure)
+            : new HealthCheckResult(context.Registration.FailureStatus, text, failure);
     }
 }
 
@@ -74,7 +93,8 @@ internal sealed class QuorateHealthCheck(MembershipHealthProbe health) : IHealth
     public async Task<HealthCheckResult> CheckHealthAsync(HealthCheckContext context, CancellationToken cancellationToken = default)
     {
         var found = await health.ProbeAsync(cancellationToken).ConfigureAwait(false);
-        if (found.Quorum is { Quorate: true } quorate) return HealthCheckResult.Healthy(string.Join(" ", found.Problems.Prepend(quorate.Reason)), found.Values);
+        if (found.Quorum is { Quorate: true } quorate)
+            return HealthCheckResult.Healthy(string.Join(" ", found.Problems.Prepend(quorate.Reason)), found.Values);
         string text = found.Quorum is { } inquorate ? $"no quorum: {inquorate.Reason}" : $"quorum is not known: {found.Failure?.Message}";
         return found.Inquorate < MembershipHealthProbe.GracePeriod
             ? HealthCheckResult.Degraded(text, found.Failure, found.Values)

@@ -26,7 +26,8 @@ public static class MembershipServiceCollectionExtensions
     public const string QuorateCheck = "membership-quorate";
 
     /// <summary>
-    /// Registers a singleton <see cref="MembershipClient"/> that is disposed with the host, its options (validated at startup), and two health checks: <see cref="ConnectedCheck"/>, and <see cref="QuorateCheck"/> with the tag <see cref="ReadyTag"/>.
+    /// Registers a singleton <see cref="MembershipClient"/> that is disposed with the host, its options (validated at startup), and two
+    /// health checks: <see cref="ConnectedCheck"/>, and <see cref="QuorateCheck"/> with the tag <see cref="ReadyTag"/>.
     /// </summary>
     /// <remarks>Further calls only add to the options.</remarks>
     /// <param name="services">The service collection to add to.</param>
@@ -41,15 +42,22 @@ public static class MembershipServiceCollectionExtensions
         options.ValidateOnStart();
         services.AddSingleton<IValidateOptions<MembershipClientOptions>, OptionsValidator>();
         services.TryAddSingleton<MembershipHealthProbe>();
-        services.AddSingleton(static provider => MembershipClient.Create(provider.GetRequiredService<IOptions<MembershipClientOptions>>().Value));
+        services.AddSingleton(
+            static provider => MembershipClient.Create(provider.GetRequiredService<IOptions<MembershipClientOptions>>().Value));
         services.AddHealthChecks()
-            .Add(new HealthCheckRegistration(ConnectedCheck, static provider => new ConnectedHealthCheck(provider.GetRequiredService<MembershipHealthProbe>()), null, null))
-            .Add(new HealthCheckRegistration(QuorateCheck, static provider => new QuorateHealthCheck(provider.GetRequiredService<MembershipHealthProbe>()), null, [ReadyTag]));
+            .Add(new HealthCheckRegistration(
+                ConnectedCheck, static provider => new ConnectedHealthCheck(provider.GetRequiredService<MembershipHealthProbe>()), null,
+                null))
+            .Add(new HealthCheckRegistration(
+                QuorateCheck, static provider => new QuorateHealthCheck(provider.GetRequiredService<MembershipHealthProbe>()), null,
+                [ReadyTag]));
         return services;
     }
 
     /// <summary>
-    /// Registers a class that the cluster runs in one process at a time, on the node that owns the <c>consumer</c> resource <paramref name="name"/>. Each start creates an instance in its own scope, and its work is canceled before the resource starts elsewhere. When the host stops, the resource is released first.
+    /// Registers a class that the cluster runs in one process at a time, on the node that owns the <c>consumer</c> resource
+    /// <paramref name="name"/>. Each start creates an instance in its own scope, and its work is canceled before the resource starts
+    /// elsewhere. When the host stops, the resource is released first.
     /// </summary>
     /// <remarks>Also calls <see cref="AddMembership"/>.</remarks>
     /// <example>
@@ -60,16 +68,20 @@ public static class MembershipServiceCollectionExtensions
     /// <typeparam name="T">The class to run. It is registered as scoped unless it is already registered.</typeparam>
     /// <param name="services">The service collection to add to.</param>
     /// <param name="name">The resource's name in the cluster configuration.</param>
-    public static IServiceCollection AddFailoverConsumer<[DynamicallyAccessedMembers(DynamicallyAccessedMemberTypes.PublicConstructors)] T>(this IServiceCollection services, string name)
+    public static IServiceCollection AddFailoverConsumer<[DynamicallyAccessedMembers(
+        DynamicallyAccessedMemberTypes.PublicConstructors)] T>(this IServiceCollection services, string name)
         where T : class, IFailoverConsumer
     {
         ArgumentException.ThrowIfNullOrEmpty(name);
         services.AddMembership().TryAddScoped<T>();
-        return services.AddSingleton<IHostedService>(provider => ActivatorUtilities.CreateInstance<FailoverConsumerService<T>>(provider, name));
+        return services.AddSingleton<IHostedService>(
+            provider => ActivatorUtilities.CreateInstance<FailoverConsumerService<T>>(provider, name));
     }
 
     /// <summary>
-    /// Registers a class that runs in one process of the cluster at a time: the one that holds the lock <paramref name="name"/>. Each start creates an instance in its own scope, and its work is canceled if the lock is lost. It needs no cluster configuration. If operators need to see and move the work, use <see cref="AddFailoverConsumer"/> instead.
+    /// Registers a class that runs in one process of the cluster at a time: the one that holds the lock <paramref name="name"/>. Each start
+    /// creates an instance in its own scope, and its work is canceled if the lock is lost. It needs no cluster configuration. If operators
+    /// need to see and move the work, use <see cref="AddFailoverConsumer"/> instead.
     /// </summary>
     /// <remarks>Also calls <see cref="AddMembership"/>.</remarks>
     /// <example>
@@ -80,12 +92,14 @@ public static class MembershipServiceCollectionExtensions
     /// <typeparam name="T">The class to run. It is registered as scoped unless it is already registered.</typeparam>
     /// <param name="services">The service collection to add to.</param>
     /// <param name="name">The name of the lock.</param>
-    public static IServiceCollection AddClusterSingleton<[DynamicallyAccessedMembers(DynamicallyAccessedMemberTypes.PublicConstructors)] T>(this IServiceCollection services, string name)
+    public static IServiceCollection AddClusterSingleton<[DynamicallyAccessedMembers(
+        DynamicallyAccessedMemberTypes.PublicConstructors)] T>(this IServiceCollection services, string name)
         where T : class, IClusterSingleton
     {
         ArgumentException.ThrowIfNullOrEmpty(name);
         services.AddMembership().TryAddScoped<T>();
-        return services.AddSingleton<IHostedService>(provider => ActivatorUtilities.CreateInstance<ClusterSingletonService<T>>(provider, name));
+        return services.AddSingleton<IHostedService>(
+            provider => ActivatorUtilities.CreateInstance<ClusterSingletonService<T>>(provider, name));
     }
 
     private sealed class OptionsValidator : IValidateOptions<MembershipClientOptions>

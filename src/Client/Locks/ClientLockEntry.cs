@@ -19,10 +19,21 @@ internal sealed record LockRequestSpec(string Name, LockMode Mode)
 
     /// <summary>Converts the parameters to the protocol message for the daemon.</summary>
     public LockAcquire ToRequest(ulong number, bool allowCaching) =>
-        new() { Request = number, Name = Name, Mode = Mode, NoWait = NoWait, Keeps = allowCaching, Slots = (uint)SemaphoreSlots, Besides = ParentRequest };
+        new()
+        {
+            Request = number,
+            Name = Name,
+            Mode = Mode,
+            NoWait = NoWait,
+            Keeps = allowCaching,
+            Slots = (uint)SemaphoreSlots,
+            Besides = ParentRequest,
+        };
 }
 
-/// <summary>The result of an acquire request. If both values are null, the session ended and the request must be repeated on a new one.</summary>
+/// <summary>
+/// The result of an acquire request. If both values are null, the session ended and the request must be repeated on a new one.
+/// </summary>
 internal readonly record struct LockOutcome(IReadOnlyList<HeldLock>? Held, LockRefused? Refused);
 
 /// <summary>The client-side state of one requested lock.</summary>
@@ -64,10 +75,14 @@ internal sealed class ClientLockEntry(LockRequestSpec spec) : IResumableWaiter
     /// <summary>Whether the grant allows another local acquisition, either with a higher token or in a shared mode.</summary>
     public bool CanReacquire => Spec.Mode != LockMode.Exclusive || _acquisitionCount < _acquisitionLimit;
 
-    /// <summary>Completes when the request is granted or rejected. If it is neither granted nor has a rejection, the session ended.</summary>
+    /// <summary>
+    /// Completes when the request is granted or rejected. If it is neither granted nor has a rejection, the session ended.
+    /// </summary>
     public Task<(bool IsGranted, LockRefused? Refused)> Completion => _completion.Task;
 
-    public void RecordGrant(LockGranted granted, long now) => (FencingToken, GrantedAt, _acquisitionLimit, Value, IsValueInDoubt) = (granted.Token, now, granted.Takings, granted.Value.Memory, granted.InDoubt);
+    public void RecordGrant(LockGranted granted, long now) =>
+        (FencingToken, GrantedAt, _acquisitionLimit, Value, IsValueInDoubt) =
+            (granted.Token, now, granted.Takings, granted.Value.Memory, granted.InDoubt);
 
     /// <summary>Discards a grant that was never used and may no longer be valid.</summary>
     public void ForgetGrant() => FencingToken = null;
@@ -75,7 +90,8 @@ internal sealed class ClientLockEntry(LockRequestSpec spec) : IResumableWaiter
     /// <summary>Starts an acquisition under the current grant and returns its handle.</summary>
     public HeldLock CreateHandle(LockSession session, ulong request)
     {
-        var token = FencingToken!.Value + (Spec.Mode == LockMode.Exclusive ? _acquisitionCount++ : 0);   // The token is set, because only a granted lock can be held.
+        // The token is set, because only a granted lock can be held.
+        var token = FencingToken!.Value + (Spec.Mode == LockMode.Exclusive ? _acquisitionCount++ : 0);
         return ActiveHandle = new HeldLock(session, request, this, token);
     }
 
@@ -93,5 +109,6 @@ internal sealed class ClientLockEntry(LockRequestSpec spec) : IResumableWaiter
     public void Reject(LockRefused? refused) => CompleteOnPool((false, refused));
 
     private void CompleteOnPool((bool IsGranted, LockRefused? Refused) result) =>
-        ThreadPool.UnsafeQueueUserWorkItem(static state => state.Asked._completion.TrySetResult(state.Completion), (Asked: this, Completion: result), preferLocal: false);
+        ThreadPool.UnsafeQueueUserWorkItem(
+            static state => state.Asked._completion.TrySetResult(state.Completion), (Asked: this, Completion: result), preferLocal: false);
 }

@@ -1,6 +1,8 @@
 namespace Membership.Client;
 
-/// <summary>A handle to an acquired distributed lock. The lock is held until the handle is disposed or <see cref="Lost"/> is canceled.</summary>
+/// <summary>
+/// A handle to an acquired distributed lock. The lock is held until the handle is disposed or <see cref="Lost"/> is canceled.
+/// </summary>
 /// <example>
 /// <code>
 /// await using var held = await client.Locks.AcquireAsync("orders", cancellationToken);
@@ -15,13 +17,16 @@ public sealed class HeldLock : IAsyncDisposable
     private readonly LockSession _session;
     private readonly ulong _requestNumber;
 
-    internal HeldLock(LockSession session, ulong request, ClientLockEntry entry, ulong token) => (_session, _requestNumber, Entry, FencingToken) = (session, request, entry, token);
+    internal HeldLock(LockSession session, ulong request, ClientLockEntry entry, ulong token) =>
+        (_session, _requestNumber, Entry, FencingToken) = (session, request, entry, token);
 
     /// <summary>The name of the lock.</summary>
     public string Name => Entry.Spec.Name;
 
     /// <summary>
-    /// The fencing token: greater than the token of every earlier holder in a conflicting mode, even after all nodes restart. Send it with every external write. A store that rejects tokens lower than the highest it has seen is safe even from a paused process that does not yet know it has lost the lock.
+    /// The fencing token: greater than the token of every earlier holder in a conflicting mode, even after all nodes restart. Send it with
+    /// every external write. A store that rejects tokens lower than the highest it has seen is safe even from a paused process that does
+    /// not yet know it has lost the lock.
     /// </summary>
     /// <remarks>
     /// Tokens exceed 2^53. Send and store them as 64-bit integers or as strings: JavaScript, Lua and many JSON parsers round such
@@ -30,22 +35,31 @@ public sealed class HeldLock : IAsyncDisposable
     public ulong FencingToken { get; }
 
     /// <summary>
-    /// A token that is canceled when the lock is lost or the client is disposed. Stop the protected work when it fires. The loss is detected on this process's own clock, before another client can acquire the lock. Releasing the lock does not cancel the token.
+    /// A token that is canceled when the lock is lost or the client is disposed. Stop the protected work when it fires. The loss is
+    /// detected on this process's own clock, before another client can acquire the lock. Releasing the lock does not cancel the token.
     /// </summary>
     /// <remarks>
-    /// Each lock has its own token, so a slow callback does not delay the notification for other locks. Cancellation does not depend on the thread pool; callbacks run on SDK threads. An exception from a callback is reported through <see cref="ClientTelemetry"/>.
+    /// Each lock has its own token, so a slow callback does not delay the notification for other locks. Cancellation does not depend on the
+    /// thread pool; callbacks run on SDK threads. An exception from a callback is reported through <see cref="ClientTelemetry"/>.
     /// </remarks>
     public CancellationToken Lost => _session.GetLostToken(_requestNumber, this);
 
     /// <summary>
-    /// Whether the lock is held at this instant. It checks the lease against the clock, so it is correct even right after a process pause. The lock can be lost at any time after the check. To prove that the lock was held at some moment, take the timestamp first and then read this property.
+    /// Whether the lock is held at this instant. It checks the lease against the clock, so it is correct even right after a process pause.
+    /// The lock can be lost at any time after the check. To prove that the lock was held at some moment, take the timestamp first and then
+    /// read this property.
     /// </summary>
     public bool IsHeld => _session.IsHeld(_requestNumber, this);
 
-    /// <summary>The value last stored with <see cref="Write"/>. Empty if none was stored since the lock last had no holder or waiter.</summary>
+    /// <summary>
+    /// The value last stored with <see cref="Write"/>. Empty if none was stored since the lock last had no holder or waiter.
+    /// </summary>
     public ReadOnlyMemory<byte> Value => Entry.Value;
 
-    /// <summary>Whether <see cref="Value"/> may be stale, because an exclusive holder was lost after it was written and may have been about to update it.</summary>
+    /// <summary>
+    /// Whether <see cref="Value"/> may be stale, because an exclusive holder was lost after it was written and may have been about to
+    /// update it.
+    /// </summary>
     public bool IsValueInDoubt => Entry.IsValueInDoubt;
 
     /// <summary>The remaining time for which the lock is guaranteed to be held, or zero if it is not held.</summary>
@@ -62,18 +76,24 @@ public sealed class HeldLock : IAsyncDisposable
     /// <summary>Whether the lock was lost, as opposed to released.</summary>
     internal bool IsLost => _session.HasLostLock(_requestNumber, this);
 
-    /// <summary>Stores a value for the lock's next holder; anyone can see it with <see cref="LockClient.ListAsync"/>. The value is kept while the lock has a holder or waiter. Not allowed on a reader lock.</summary>
+    /// <summary>
+    /// Stores a value for the lock's next holder; anyone can see it with <see cref="LockClient.ListAsync"/>. The value is kept while the
+    /// lock has a holder or waiter. Not allowed on a reader lock.
+    /// </summary>
     /// <param name="value">The value, at most <see cref="ValueBytesMax"/> bytes.</param>
     /// <exception cref="MembershipException">The lock was lost or released.</exception>
     public void Write(ReadOnlySpan<byte> value)
     {
         if (value.Length > ValueBytesMax) throw new ArgumentException($"a lock value must be at most {ValueBytesMax} bytes", nameof(value));
-        if (Entry.Spec.Mode != V1.LockMode.Exclusive) throw new InvalidOperationException($"{Name} is held as a reader lock, so its value cannot be written");
+        if (Entry.Spec.Mode != V1.LockMode.Exclusive)
+            throw new InvalidOperationException($"{Name} is held as a reader lock, so its value cannot be written");
         if (!_session.WriteLockValue(_requestNumber, this, value.ToArray())) throw CreateNotHeldException();
     }
 
     /// <summary>
-    /// Acquires an additional lock for the same unit of work, with deadlock detection. If the wait would close a cycle, the last requester gets an exception and should release its locks and retry. If all names are known in advance, <see cref="LockClient.AcquireAsync(IReadOnlyCollection{string}, CancellationToken)"/> avoids deadlocks altogether.
+    /// Acquires an additional lock for the same unit of work, with deadlock detection. If the wait would close a cycle, the last requester
+    /// gets an exception and should release its locks and retry. If all names are known in advance,
+    /// <see cref="LockClient.AcquireAsync(IReadOnlyCollection{string}, CancellationToken)"/> avoids deadlocks altogether.
     /// </summary>
     /// <param name="name">The lock name, 1 to 255 bytes of UTF-8.</param>
     /// <param name="cancellationToken">Cancels the wait for the lock.</param>
@@ -82,12 +102,20 @@ public sealed class HeldLock : IAsyncDisposable
     {
         LockClient.ValidateName(name);
         if (!IsHeld) throw CreateNotHeldException();
-        var spec = new LockRequestSpec(name, V1.LockMode.Exclusive) { ParentRequest = Entry.Spec.ParentRequest > 0 ? Entry.Spec.ParentRequest : _requestNumber };
+        var spec = new LockRequestSpec(name, V1.LockMode.Exclusive)
+        {
+            ParentRequest = Entry.Spec.ParentRequest > 0 ? Entry.Spec.ParentRequest : _requestNumber,
+        };
         var outcome = await _session.AcquireAsync([spec], cancellationToken).ConfigureAwait(false);
-        return outcome.Refused is { } refused ? throw LockClient.CreateRejectionException(name, refused) : outcome.Held is [var held] ? held : throw CreateNotHeldException();
+        return outcome.Refused is { } refused ? throw LockClient.CreateRejectionException(name, refused)
+            : outcome.Held is [var held] ? held
+            : throw CreateNotHeldException();
     }
 
-    /// <summary>Releases the lock and returns immediately. By default the client caches the lock until another client requests it, so that reacquiring it needs no message.</summary>
+    /// <summary>
+    /// Releases the lock and returns immediately. By default the client caches the lock until another client requests it, so that
+    /// reacquiring it needs no message.
+    /// </summary>
     public ValueTask DisposeAsync()
     {
         _session.Release(_requestNumber, this);
@@ -104,5 +132,6 @@ public sealed class HeldLock : IAsyncDisposable
     /// <summary>Arranges for the source to be canceled when this lock is lost. Returns false if it is already lost.</summary>
     internal bool TryCancelOnLoss(CancellationTokenSource source) => _session.TryCancelOnLoss(_requestNumber, this, source);
 
-    private MembershipException CreateNotHeldException() => new(MembershipReason.NotPossibleNow, $"Lock {Name}: this client no longer holds it.");
+    private MembershipException CreateNotHeldException() =>
+        new(MembershipReason.NotPossibleNow, $"Lock {Name}: this client no longer holds it.");
 }

@@ -2,7 +2,9 @@ using System.Collections;
 
 namespace Membership.Client;
 
-/// <summary>A handle to several locks acquired together, in request order. They are held until the handle is disposed or all are lost.</summary>
+/// <summary>
+/// A handle to several locks acquired together, in request order. They are held until the handle is disposed or all are lost.
+/// </summary>
 public sealed class HeldLocks : IReadOnlyList<HeldLock>, IAsyncDisposable
 {
     private readonly IReadOnlyList<HeldLock> _locks;
@@ -19,14 +21,17 @@ public sealed class HeldLocks : IReadOnlyList<HeldLock>, IAsyncDisposable
     /// <inheritdoc/>
     public int Count => _locks.Count;
 
-    /// <summary>A token that is canceled when the locks are lost, which happens to all of them at once. See <see cref="HeldLock.Lost"/>.</summary>
+    /// <summary>
+    /// A token that is canceled when the locks are lost, which happens to all of them at once. See <see cref="HeldLock.Lost"/>.
+    /// </summary>
     public CancellationToken Lost => _lost.Value;
 
     /// <inheritdoc/>
     public HeldLock this[int index] => _locks[index];
 
     /// <summary>Gets the lock with the given name.</summary>
-    public HeldLock this[string name] => _locks.FirstOrDefault(held => held.Name == name) ?? throw new KeyNotFoundException($"{name} is not one of these locks");
+    public HeldLock this[string name] =>
+        _locks.FirstOrDefault(held => held.Name == name) ?? throw new KeyNotFoundException($"{name} is not one of these locks");
 
     /// <inheritdoc/>
     public IEnumerator<HeldLock> GetEnumerator() => _locks.GetEnumerator();

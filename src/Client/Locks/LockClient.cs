@@ -3,10 +3,19 @@ using Membership.V1;
 
 namespace Membership.Client;
 
-/// <summary>Acquires cluster-wide distributed locks. A named lock is held by one client at a time on any node, or shared by several readers.</summary>
+/// <summary>
+/// Acquires cluster-wide distributed locks. A named lock is held by one client at a time on any node, or shared by several readers.
+/// </summary>
 /// <remarks>
-/// <para>A lock is lost, and <see cref="HeldLock.Lost"/> is canceled, if the daemon dies or its node is partitioned or loses quorum. Other clients can acquire the lock only after that.</para>
-/// <para>Locks are not reentrant and have no thread affinity. A second acquire of the same name blocks until the first is released. Two clients that acquire the same locks one by one in different orders deadlock. To avoid that, acquire all locks in one call, or acquire additional ones with <see cref="HeldLock.AcquireAlsoAsync"/>. <see cref="WhyAsync"/> diagnoses such a deadlock.</para>
+/// <para>
+/// A lock is lost, and <see cref="HeldLock.Lost"/> is canceled, if the daemon dies or its node is partitioned or loses quorum. Other
+/// clients can acquire the lock only after that.
+/// </para>
+/// <para>
+/// Locks are not reentrant and have no thread affinity. A second acquire of the same name blocks until the first is released. Two clients
+/// that acquire the same locks one by one in different orders deadlock. To avoid that, acquire all locks in one call, or acquire additional
+/// ones with <see cref="HeldLock.AcquireAlsoAsync"/>. <see cref="WhyAsync"/> diagnoses such a deadlock.
+/// </para>
 /// </remarks>
 /// <example>
 /// <code>
@@ -28,7 +37,12 @@ public sealed class LockClient : IAsyncDisposable
     private LockSession? _session;
     private bool _isClosed;
 
-    internal LockClient(LockService.LockServiceClient service, LockDaemonSelector daemons, MembershipClient client, MembershipClientOptions options, Func<Random> random) =>
+    internal LockClient(
+        LockService.LockServiceClient service,
+        LockDaemonSelector daemons,
+        MembershipClient client,
+        MembershipClientOptions options,
+        Func<Random> random) =>
         (_service, _daemons, _client, _options, _random) = (service, daemons, client, options, random);
 
     /// <summary>The maximum number of locks that can be acquired in one call.</summary>
@@ -40,55 +54,95 @@ public sealed class LockClient : IAsyncDisposable
     /// <exception cref="MembershipException">
     /// The daemon is unreachable for longer than the options allow, rejects the request, or fails repeatedly with an internal error.
     /// </exception>
-    public async Task<HeldLock> AcquireAsync(string name, CancellationToken cancellationToken = default) => (await AcquireOrWaitAsync([new LockRequestSpec(name, LockMode.Exclusive)], cancellationToken).ConfigureAwait(false))[0];
+    public async Task<HeldLock> AcquireAsync(string name, CancellationToken cancellationToken = default) =>
+        (await AcquireOrWaitAsync([new LockRequestSpec(name, LockMode.Exclusive)], cancellationToken).ConfigureAwait(false))[0];
 
-    /// <summary>Acquires several exclusive locks, either all or none, waiting until they are available. Two such calls never deadlock, regardless of the order of the names.</summary>
+    /// <summary>
+    /// Acquires several exclusive locks, either all or none, waiting until they are available. Two such calls never deadlock, regardless of
+    /// the order of the names.
+    /// </summary>
     /// <param name="names">Up to <see cref="TogetherMax"/> distinct lock names.</param>
     /// <param name="cancellationToken">Cancels the wait for the locks.</param>
-    /// <exception cref="MembershipException">The daemon is unreachable, rejects the request or fails repeatedly, as for <see cref="AcquireAsync(string, CancellationToken)"/>.</exception>
-    public async Task<HeldLocks> AcquireAsync(IReadOnlyCollection<string> names, CancellationToken cancellationToken = default) => new(await AcquireOrWaitAsync(CreateSpecs(names, noWait: false), cancellationToken).ConfigureAwait(false));
+    /// <exception cref="MembershipException">
+    /// The daemon is unreachable, rejects the request or fails repeatedly, as for <see cref="AcquireAsync(string, CancellationToken)"/>.
+    /// </exception>
+    public async Task<HeldLocks> AcquireAsync(IReadOnlyCollection<string> names, CancellationToken cancellationToken = default) =>
+        new(await AcquireOrWaitAsync(CreateSpecs(names, noWait: false), cancellationToken).ConfigureAwait(false));
 
     /// <summary>Acquires a shared (reader) lock, waiting until no writer holds it. Other readers may hold it at the same time.</summary>
     /// <param name="name">The lock name, 1 to 255 bytes of UTF-8.</param>
     /// <param name="cancellationToken">Cancels the wait for the lock.</param>
-    /// <exception cref="MembershipException">The daemon is unreachable, rejects the request or fails repeatedly, as for <see cref="AcquireAsync(string, CancellationToken)"/>.</exception>
-    public async Task<HeldLock> AcquireReaderAsync(string name, CancellationToken cancellationToken = default) => (await AcquireOrWaitAsync([new LockRequestSpec(name, LockMode.ProtectedRead)], cancellationToken).ConfigureAwait(false))[0];
+    /// <exception cref="MembershipException">
+    /// The daemon is unreachable, rejects the request or fails repeatedly, as for <see cref="AcquireAsync(string, CancellationToken)"/>.
+    /// </exception>
+    public async Task<HeldLock> AcquireReaderAsync(string name, CancellationToken cancellationToken = default) =>
+        (await AcquireOrWaitAsync([new LockRequestSpec(name, LockMode.ProtectedRead)], cancellationToken).ConfigureAwait(false))[0];
 
     /// <summary>Acquires one slot of a cluster-wide semaphore, waiting until one is available.</summary>
     /// <param name="name">The semaphore name, 1 to 255 bytes of UTF-8.</param>
     /// <param name="slots">The maximum number of concurrent holders. All clients must use the same value.</param>
     /// <param name="cancellationToken">Cancels the wait for a slot.</param>
-    /// <exception cref="MembershipException">The daemon is unreachable, rejects the request or fails repeatedly, as for <see cref="AcquireAsync(string, CancellationToken)"/>.</exception>
-    public async Task<HeldLock> AcquireSlotAsync(string name, int slots, CancellationToken cancellationToken = default) => (await AcquireOrWaitAsync([CreateSlotSpec(name, slots)], cancellationToken).ConfigureAwait(false))[0];
+    /// <exception cref="MembershipException">
+    /// The daemon is unreachable, rejects the request or fails repeatedly, as for <see cref="AcquireAsync(string, CancellationToken)"/>.
+    /// </exception>
+    public async Task<HeldLock> AcquireSlotAsync(string name, int slots, CancellationToken cancellationToken = default) =>
+        (await AcquireOrWaitAsync([CreateSlotSpec(name, slots)], cancellationToken).ConfigureAwait(false))[0];
 
-    /// <summary>Acquires an exclusive lock if it is free, or returns null if another client holds it. Right after a node is lost, the call waits until that node's lease has expired.</summary>
+    /// <summary>
+    /// Acquires an exclusive lock if it is free, or returns null if another client holds it. Right after a node is lost, the call waits
+    /// until that node's lease has expired.
+    /// </summary>
     /// <param name="name">The lock name, 1 to 255 bytes of UTF-8.</param>
     /// <param name="cancellationToken">Cancels the wait for the response.</param>
-    /// <exception cref="MembershipException">The request failed, for example because there is no quorum (<see cref="MembershipReason.NotPossibleNow"/>).</exception>
-    public Task<HeldLock?> TryAcquireAsync(string name, CancellationToken cancellationToken = default) => TryAcquireOneAsync(new LockRequestSpec(name, LockMode.Exclusive), cancellationToken);
+    /// <exception cref="MembershipException">
+    /// The request failed, for example because there is no quorum (<see cref="MembershipReason.NotPossibleNow"/>).
+    /// </exception>
+    public Task<HeldLock?> TryAcquireAsync(string name, CancellationToken cancellationToken = default) =>
+        TryAcquireOneAsync(new LockRequestSpec(name, LockMode.Exclusive), cancellationToken);
 
     /// <summary>Acquires several exclusive locks if all are free, or returns null if another client holds any of them.</summary>
     /// <param name="names">Up to <see cref="TogetherMax"/> distinct lock names.</param>
     /// <param name="cancellationToken">Cancels the wait for the response.</param>
-    /// <exception cref="MembershipException">The request failed, for example because there is no quorum, as for <see cref="TryAcquireAsync(string, CancellationToken)"/>.</exception>
+    /// <exception cref="MembershipException">
+    /// The request failed, for example because there is no quorum, as for <see cref="TryAcquireAsync(string, CancellationToken)"/>.
+    /// </exception>
     public async Task<HeldLocks?> TryAcquireAsync(IReadOnlyCollection<string> names, CancellationToken cancellationToken = default) =>
-        await AcquireCoreAsync(CreateSpecs(names, noWait: true), cancellationToken).ConfigureAwait(false) is { } held ? new HeldLocks(held) : null;
+        await AcquireCoreAsync(CreateSpecs(names, noWait: true), cancellationToken).ConfigureAwait(false) is { } held
+            ? new HeldLocks(held)
+            : null;
 
-    /// <summary>Acquires a shared (reader) lock, or returns null if a writer holds it. Otherwise behaves like <see cref="TryAcquireAsync(string, CancellationToken)"/>.</summary>
+    /// <summary>
+    /// Acquires a shared (reader) lock, or returns null if a writer holds it. Otherwise behaves like
+    /// <see cref="TryAcquireAsync(string, CancellationToken)"/>.
+    /// </summary>
     /// <param name="name">The lock name, 1 to 255 bytes of UTF-8.</param>
     /// <param name="cancellationToken">Cancels the wait for the response.</param>
-    /// <exception cref="MembershipException">The request failed, for example because there is no quorum (<see cref="MembershipReason.NotPossibleNow"/>).</exception>
-    public Task<HeldLock?> TryAcquireReaderAsync(string name, CancellationToken cancellationToken = default) => TryAcquireOneAsync(new LockRequestSpec(name, LockMode.ProtectedRead), cancellationToken);
+    /// <exception cref="MembershipException">
+    /// The request failed, for example because there is no quorum (<see cref="MembershipReason.NotPossibleNow"/>).
+    /// </exception>
+    public Task<HeldLock?> TryAcquireReaderAsync(string name, CancellationToken cancellationToken = default) =>
+        TryAcquireOneAsync(new LockRequestSpec(name, LockMode.ProtectedRead), cancellationToken);
 
-    /// <summary>Acquires one slot of a cluster-wide semaphore, or returns null if all slots are taken. See <see cref="AcquireSlotAsync"/>.</summary>
+    /// <summary>
+    /// Acquires one slot of a cluster-wide semaphore, or returns null if all slots are taken. See <see cref="AcquireSlotAsync"/>.
+    /// </summary>
     /// <param name="name">The semaphore name, 1 to 255 bytes of UTF-8.</param>
     /// <param name="slots">The maximum number of concurrent holders. All clients must use the same value.</param>
     /// <param name="cancellationToken">Cancels the wait for the response.</param>
-    /// <exception cref="MembershipException">The request failed, for example because there is no quorum (<see cref="MembershipReason.NotPossibleNow"/>).</exception>
-    public Task<HeldLock?> TryAcquireSlotAsync(string name, int slots, CancellationToken cancellationToken = default) => TryAcquireOneAsync(CreateSlotSpec(name, slots), cancellationToken);
+    /// <exception cref="MembershipException">
+    /// The request failed, for example because there is no quorum (<see cref="MembershipReason.NotPossibleNow"/>).
+    /// </exception>
+    public Task<HeldLock?> TryAcquireSlotAsync(string name, int slots, CancellationToken cancellationToken = default) =>
+        TryAcquireOneAsync(CreateSlotSpec(name, slots), cancellationToken);
 
-    /// <summary>Joins the leader election for a name and runs <paramref name="lead"/> whenever this client is the leader, until that work completes.</summary>
-    /// <remarks>If the lock is lost, the work is canceled and the client waits to be elected again, whether the work then returns or throws. The leader can publish a value such as its address with <see cref="HeldLock.Write"/>, and other clients can read it with <see cref="ListAsync"/>.</remarks>
+    /// <summary>
+    /// Joins the leader election for a name and runs <paramref name="lead"/> whenever this client is the leader, until that work completes.
+    /// </summary>
+    /// <remarks>
+    /// If the lock is lost, the work is canceled and the client waits to be elected again, whether the work then returns or throws. The
+    /// leader can publish a value such as its address with <see cref="HeldLock.Write"/>, and other clients can read it with
+    /// <see cref="ListAsync"/>.
+    /// </remarks>
     /// <example>
     /// <code>
     /// await client.Locks.ElectAsync("scheduler", async (held, token) =&gt;
@@ -101,7 +155,9 @@ public sealed class LockClient : IAsyncDisposable
     /// <param name="name">The name of the lock that decides the election.</param>
     /// <param name="lead">The leader's work.</param>
     /// <param name="cancellationToken">Cancels the leader's work or the wait to be elected.</param>
-    /// <exception cref="MembershipException">The daemon is unreachable, rejects the request or fails repeatedly, as for <see cref="AcquireAsync(string, CancellationToken)"/>.</exception>
+    /// <exception cref="MembershipException">
+    /// The daemon is unreachable, rejects the request or fails repeatedly, as for <see cref="AcquireAsync(string, CancellationToken)"/>.
+    /// </exception>
     public async Task ElectAsync(string name, Func<HeldLock, CancellationToken, Task> lead, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(lead);
@@ -138,7 +194,8 @@ public sealed class LockClient : IAsyncDisposable
         do
         {
             var request = new ListLocksRequest { Name = name ?? "", After = all.Locks.Count > 0 ? all.Locks[^1].Name : "" };
-            var page = await _client.CallAsync("Listing locks", call => _service.ListLocksAsync(request, call), cancellationToken).ConfigureAwait(false);
+            var page = await _client.CallAsync("Listing locks", call => _service.ListLocksAsync(request, call), cancellationToken)
+                .ConfigureAwait(false);
             all.Locks.AddRange(page.Locks);
             (all.More, all.Quorate, all.Clear, all.Behind) = (page.More, page.Quorate, page.Clear, page.Behind);
             all.Awaits.Clear();
@@ -149,7 +206,9 @@ public sealed class LockClient : IAsyncDisposable
     }
 
     /// <summary>
-    /// Returns a short explanation of why a lock is not available: who holds it, and whether that client is waiting for one of this client's locks (a deadlock). Log it after an acquire times out. A deadlock arises when two clients acquire the same locks one by one in different orders.
+    /// Returns a short explanation of why a lock is not available: who holds it, and whether that client is waiting for one of this
+    /// client's locks (a deadlock). Log it after an acquire times out. A deadlock arises when two clients acquire the same locks one by one
+    /// in different orders.
     /// </summary>
     /// <example>
     /// <code>
@@ -166,7 +225,9 @@ public sealed class LockClient : IAsyncDisposable
     /// </example>
     /// <param name="name">The name of the lock.</param>
     /// <param name="cancellationToken">Cancels the wait for the response.</param>
-    /// <exception cref="MembershipException">The locks could not be listed. This method needs the same role as <see cref="ListAsync"/>.</exception>
+    /// <exception cref="MembershipException">
+    /// The locks could not be listed. This method needs the same role as <see cref="ListAsync"/>.
+    /// </exception>
     public async Task<string> WhyAsync(string name, CancellationToken cancellationToken = default)
     {
         ValidateName(name);
@@ -187,20 +248,29 @@ public sealed class LockClient : IAsyncDisposable
 
     /// <summary>Waits until this client is elected leader. Deadlock detection ignores this wait.</summary>
     internal async Task<HeldLock> AcquireLeadershipAsync(string name, CancellationToken cancellationToken) =>
-        (await AcquireOrWaitAsync([new LockRequestSpec(name, LockMode.Exclusive) { IsElection = true }], cancellationToken).ConfigureAwait(false))[0];
+        (await AcquireOrWaitAsync([new LockRequestSpec(name, LockMode.Exclusive) { IsElection = true }], cancellationToken)
+            .ConfigureAwait(false))[0];
 
     /// <summary>Revokes all locks of a client. Used by <c>mbr</c>.</summary>
     internal Task RevokeAsync(uint node, uint session, CancellationToken cancellationToken) =>
-        _client.CallAsync("Taking locks away", call => _service.RevokeLocksAsync(new RevokeLocksRequest { Node = node, Session = session }, call), cancellationToken);
+        _client.CallAsync(
+            "Taking locks away", call => _service.RevokeLocksAsync(new RevokeLocksRequest { Node = node, Session = session }, call),
+            cancellationToken);
 
     internal static void ValidateName(string name)
     {
         ArgumentException.ThrowIfNullOrEmpty(name);
-        if (Encoding.UTF8.GetByteCount(name) > NameBytesMax) throw new ArgumentException($"a lock name must be at most {NameBytesMax} bytes of UTF-8", nameof(name));
+        if (Encoding.UTF8.GetByteCount(name) > NameBytesMax)
+            throw new ArgumentException($"a lock name must be at most {NameBytesMax} bytes of UTF-8", nameof(name));
     }
 
     internal static MembershipException CreateRejectionException(string names, LockRefused refused) =>
-        new(refused.Reason == LockRefusal.Limit ? MembershipReason.LimitReached : MembershipReason.NotPossibleNow, $"Acquiring {names}: {refused.Message}.") { ErrorCode = refused.Reason == LockRefusal.Deadlock ? DaemonErrorCodes.LockDeadlock : null };
+        new(
+            refused.Reason == LockRefusal.Limit ? MembershipReason.LimitReached : MembershipReason.NotPossibleNow,
+            $"Acquiring {names}: {refused.Message}.")
+            {
+                ErrorCode = refused.Reason == LockRefusal.Deadlock ? DaemonErrorCodes.LockDeadlock : null,
+            };
 
     private static LockRequestSpec CreateSlotSpec(string name, int slots)
     {
@@ -212,13 +282,17 @@ public sealed class LockClient : IAsyncDisposable
     private static LockRequestSpec[] CreateSpecs(IReadOnlyCollection<string> names, bool noWait)
     {
         ArgumentNullException.ThrowIfNull(names);
-        if (names.Count is 0 or > TogetherMax || names.Distinct(StringComparer.Ordinal).Count() < names.Count) throw new ArgumentException($"1 to {TogetherMax} distinct names can be locked together", nameof(names));
+        if (names.Count is 0 or > TogetherMax || names.Distinct(StringComparer.Ordinal).Count() < names.Count)
+            throw new ArgumentException($"1 to {TogetherMax} distinct names can be locked together", nameof(names));
         return [.. names.Select(name => new LockRequestSpec(name, LockMode.Exclusive) { NoWait = noWait })];
     }
 
-    private async Task<HeldLock?> TryAcquireOneAsync(LockRequestSpec spec, CancellationToken cancellationToken) => (await AcquireCoreAsync([spec with { NoWait = true }], cancellationToken).ConfigureAwait(false))?[0];
+    private async Task<HeldLock?> TryAcquireOneAsync(LockRequestSpec spec, CancellationToken cancellationToken) =>
+        (await AcquireCoreAsync([spec with { NoWait = true }], cancellationToken).ConfigureAwait(false))?[0];
 
-    private Task<IReadOnlyList<HeldLock>> AcquireOrWaitAsync(IReadOnlyList<LockRequestSpec> specs, CancellationToken cancellationToken) => AcquireCoreAsync(specs, cancellationToken)!;   // Only a no-wait request returns null.
+    // Only a no-wait request returns null.
+    private Task<IReadOnlyList<HeldLock>> AcquireOrWaitAsync(IReadOnlyList<LockRequestSpec> specs, CancellationToken cancellationToken) =>
+        AcquireCoreAsync(specs, cancellationToken)!;
 
     private async Task<IReadOnlyList<HeldLock>?> AcquireCoreAsync(IReadOnlyList<LockRequestSpec> specs, CancellationToken cancellationToken)
     {
@@ -230,16 +304,20 @@ public sealed class LockClient : IAsyncDisposable
         while (true)
         {
             var session = GetOrOpenSession();
-            var outcome = await (specs[0].NoWait ? AcquireWithTimeoutAsync(session, specs, cancellationToken) : session.AcquireAsync(specs, cancellationToken)).ConfigureAwait(false);
+            var outcome = await (specs[0].NoWait
+                ? AcquireWithTimeoutAsync(session, specs, cancellationToken)
+                : session.AcquireAsync(specs, cancellationToken)).ConfigureAwait(false);
             if (outcome.Held is { } held) return held;
             if (outcome.Refused is { } refused)
             {
                 if (refused.Reason == LockRefusal.Busy && specs[0].NoWait) return null;
-                if (refused.Reason == LockRefusal.Deadlock && specs.Count > 1) continue;   // The loss of a node split the batch. Request all locks again.
+                // The loss of a node split the batch. Request all locks again.
+                if (refused.Reason == LockRefusal.Deadlock && specs.Count > 1) continue;
                 throw CreateRejectionException(FormatNames(specs), refused);
             }
 
-            if (session.Failure is not { } failure || failure.ErrorCode == DaemonErrorCodes.LocksLost) continue;   // Repeat the request on a new session.
+            // Repeat the request on a new session.
+            if (session.Failure is not { } failure || failure.ErrorCode == DaemonErrorCodes.LocksLost) continue;
             _daemons.SkipFailed(session.InitialDaemonIndex);
             if (session.HasGivenUp) throw failure;
             if (!session.WasConnected && ++unreached < _daemons.Count) continue;   // Try the next daemon without a delay.
@@ -253,7 +331,8 @@ public sealed class LockClient : IAsyncDisposable
 
     private static string FormatNames(IReadOnlyList<LockRequestSpec> specs) => string.Join(", ", specs.Select(static spec => spec.Name));
 
-    private async Task<LockOutcome> AcquireWithTimeoutAsync(LockSession session, IReadOnlyList<LockRequestSpec> specs, CancellationToken cancellationToken)
+    private async Task<LockOutcome> AcquireWithTimeoutAsync(
+        LockSession session, IReadOnlyList<LockRequestSpec> specs, CancellationToken cancellationToken)
     {
         using var limit = new CancellationTokenSource(_options.CallTimeout, _options.TimeProvider);
         using var linked = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, limit.Token);
@@ -263,7 +342,10 @@ public sealed class LockClient : IAsyncDisposable
         }
         catch (OperationCanceledException slow) when (!cancellationToken.IsCancellationRequested)
         {
-            throw new MembershipException(MembershipReason.TimedOut, $"Acquiring {FormatNames(specs)}: no response within {_options.CallTimeout.TotalMilliseconds} ms. Call ListAsync to see what is blocking the locks.", slow);
+            throw new MembershipException(
+                MembershipReason.TimedOut,
+                $"Acquiring {FormatNames(specs)}: no response within {_options.CallTimeout.TotalMilliseconds} ms. Call ListAsync to see what is blocking the locks.",
+                slow);
         }
     }
 

@@ -13,10 +13,14 @@ internal sealed class LockDaemonSelector : IDisposable
     /// <summary>Uses a single daemon, over the same channel as all other calls.</summary>
     /// <param name="only">The daemon's lock service.</param>
     /// <param name="fastPath">The daemon's fast-path address, or null if it has none.</param>
-    public LockDaemonSelector(LockService.LockServiceClient only, FastPathAddress? fastPath) => (_singleService, _channels, FastPathAddress) = (only, [], fastPath);
+    public LockDaemonSelector(LockService.LockServiceClient only, FastPathAddress? fastPath) =>
+        (_singleService, _channels, FastPathAddress) = (only, [], fastPath);
 
-    /// <summary>Uses several daemons with one connection each, so that a session can migrate from a daemon that is still responding.</summary>
-    public LockDaemonSelector(IEnumerable<Endpoint> endpoints, MembershipClientOptions options) => _channels = [.. endpoints.Select(endpoint => new Lazy<GrpcChannel>(() => endpoint.OpenChannel(options)))];
+    /// <summary>
+    /// Uses several daemons with one connection each, so that a session can migrate from a daemon that is still responding.
+    /// </summary>
+    public LockDaemonSelector(IEnumerable<Endpoint> endpoints, MembershipClientOptions options) =>
+        _channels = [.. endpoints.Select(endpoint => new Lazy<GrpcChannel>(() => endpoint.OpenChannel(options)))];
 
     /// <summary>The address that sessions use when the daemon offers the fast path, or null if there is none.</summary>
     public FastPathAddress? FastPathAddress { get; }
@@ -31,7 +35,8 @@ internal sealed class LockDaemonSelector : IDisposable
     public int CurrentIndex => _currentIndex;
 
     /// <summary>Advances past a daemon that failed. Concurrent calls for the same daemon advance by only one.</summary>
-    public void SkipFailed(int daemon) => Interlocked.CompareExchange(ref _currentIndex, (daemon + 1) % Math.Max(_channels.Count, 1), daemon);
+    public void SkipFailed(int daemon) =>
+        Interlocked.CompareExchange(ref _currentIndex, (daemon + 1) % Math.Max(_channels.Count, 1), daemon);
 
     /// <summary>Selects the next daemon.</summary>
     public void SelectNext() => _currentIndex = (_currentIndex + 1) % Math.Max(_channels.Count, 1);

@@ -7,7 +7,8 @@ internal sealed class LockRequestNumberGenerator
     private const ulong ElectionNumberPrefix = 0xE1EC70UL << 40;
 
     private ulong _lastLockNumber;
-    private ulong _lastElectionNumber = ElectionNumberPrefix;   // A separate counter. Its 2^40 values last 3,000 years at ten elections per second.
+    // A separate counter. Its 2^40 values last 3,000 years at ten elections per second.
+    private ulong _lastElectionNumber = ElectionNumberPrefix;
 
     /// <summary>Returns a request number that the session has not used yet.</summary>
     public ulong Next(LockRequestSpec spec) => spec.IsElection ? ++_lastElectionNumber : ++_lastLockNumber;

@@ -6,7 +6,8 @@ namespace Membership.Client;
 
 /// <summary>Writes the requests of one <see cref="LockSessionCall"/> in order, and a lease renewal whenever one is due.</summary>
 /// <remarks>
-/// On the fast path, the caller or the <see cref="TimerThread"/> writes, so neither a lock request nor a renewal needs the thread pool. The gRPC stream is written on the thread pool, which HTTP/2 needs anyway.
+/// On the fast path, the caller or the <see cref="TimerThread"/> writes, so neither a lock request nor a renewal needs the thread pool. The
+/// gRPC stream is written on the thread pool, which HTTP/2 needs anyway.
 /// </remarks>
 internal sealed class LockRequestWriter
 {
@@ -29,12 +30,18 @@ internal sealed class LockRequestWriter
     private bool _hasJustRenewed;
 
     /// <param name="stream">The gRPC request stream, used unless there is a fast-path socket.</param>
-    /// <param name="untilRenewal">Returns the time until the next renewal, given the timestamp of the last. See <see cref="LockSession.GetTimeUntilRenewal"/>.</param>
+    /// <param name="untilRenewal">
+    /// Returns the time until the next renewal, given the timestamp of the last. See <see cref="LockSession.GetTimeUntilRenewal"/>.
+    /// </param>
     /// <param name="canMigrate">Whether the session can migrate to another node.</param>
     /// <param name="time">The client's clock.</param>
     /// <param name="onFailure">Called with an unexpected exception, after which nothing is written.</param>
     public LockRequestWriter(
-        IClientStreamWriter<HoldRequest> stream, Func<long, TimeSpan> untilRenewal, bool canMigrate, TimeProvider time, Action<Exception> onFailure)
+        IClientStreamWriter<HoldRequest> stream,
+        Func<long, TimeSpan> untilRenewal,
+        bool canMigrate,
+        TimeProvider time,
+        Action<Exception> onFailure)
     {
         (_stream, _getTimeUntilRenewal, _canMigrate, _time, _onFailure) = (stream, untilRenewal, canMigrate, time, onFailure);
         _renewalTimer = TimerThread.ForShortCallbacks(time)
@@ -90,7 +97,9 @@ internal sealed class LockRequestWriter
         else ThreadPool.UnsafeQueueUserWorkItem(static writer => _ = writer.WriteAllAsync(), this, preferLocal: false);
     }
 
-    /// <summary>The write loop. Runs on one thread at a time and never faults. It is not entered again after completion or an error.</summary>
+    /// <summary>
+    /// The write loop. Runs on one thread at a time and never faults. It is not entered again after completion or an error.
+    /// </summary>
     private async Task WriteAllAsync()
     {
         try
@@ -131,7 +140,9 @@ internal sealed class LockRequestWriter
         _finished.TrySetResult();
     }
 
-    /// <summary>Returns a due renewal, or else the oldest request. If there is neither, sets the timer for the next renewal and returns null.</summary>
+    /// <summary>
+    /// Returns a due renewal, or else the oldest request. If there is neither, sets the timer for the next renewal and returns null.
+    /// </summary>
     private HoldRequest? NextRequest(out bool othersFollow)
     {
         othersFollow = false;

@@ -1,12 +1,20 @@
 namespace Membership.Client;
 
-/// <content>Lock caching: a released lock stays with the client until another client requests it or it has been idle for too long.</content>
+/// <content>
+/// Lock caching: a released lock stays with the client until another client requests it or it has been idle for too long.
+/// </content>
 internal sealed partial class LockSession
 {
-    /// <summary>Returns whether a lock may be cached. A semaphore slot is not, because a waiter could not know which holder to ask. Additional locks of a unit of work are not, because they are rarely reacquired alone.</summary>
+    /// <summary>
+    /// Returns whether a lock may be cached. A semaphore slot is not, because a waiter could not know which holder to ask. Additional locks
+    /// of a unit of work are not, because they are rarely reacquired alone.
+    /// </summary>
     private bool IsCacheable(LockRequestSpec spec) => _options.KeepsLocks && spec is { SemaphoreSlots: 1, ParentRequest: 0 };
 
-    /// <summary>Reports a cacheable lock as in use before its holder waits for another lock, so that the daemon knows that others wait for the work and not just for a release from the cache.</summary>
+    /// <summary>
+    /// Reports a cacheable lock as in use before its holder waits for another lock, so that the daemon knows that others wait for the work
+    /// and not just for a release from the cache.
+    /// </summary>
     private void MarkInUse(ulong parentRequest)
     {
         if (!_locks.TryGetValue(parentRequest, out var first) || first.IsWantedByOtherClient || !IsCacheable(first.Spec)) return;
@@ -15,7 +23,9 @@ internal sealed partial class LockSession
     }
 
     private HeldLock? TryAcquireCached(LockRequestSpec spec) =>
-        RemainingLease <= TimeSpan.Zero || !IsCacheable(spec) || !_cachedLocks.Remove((spec.Name, spec.Mode), out var request) ? null : _locks[request].CreateHandle(this, request);
+        RemainingLease <= TimeSpan.Zero || !IsCacheable(spec) || !_cachedLocks.Remove((spec.Name, spec.Mode), out var request)
+            ? null
+            : _locks[request].CreateHandle(this, request);
 
     /// <summary>Responds when another client wants a lock: releases it if it is only cached, otherwise reports that it is in use.</summary>
     private void OnWantedByOtherClient(ulong request)
@@ -40,7 +50,8 @@ internal sealed partial class LockSession
     private void ReleaseToDaemon(ulong request)
     {
         if (_hasEnded || !_locks.Remove(request, out var entry)) return;
-        if (_cachedLocks.TryGetValue((entry.Spec.Name, entry.Spec.Mode), out var cached) && cached == request) _cachedLocks.Remove((entry.Spec.Name, entry.Spec.Mode));
+        if (_cachedLocks.TryGetValue((entry.Spec.Name, entry.Spec.Mode), out var cached) && cached == request)
+            _cachedLocks.Remove((entry.Spec.Name, entry.Spec.Mode));
         if (entry.IsGranted && --_grantedLockCount == 0) _leaseExpiry.CancelAfter(Timeout.InfiniteTimeSpan);
         if (entry.NeedsValueResend) WriteLockValue(request, entry);
         SendRelease(request);
@@ -48,6 +59,8 @@ internal sealed partial class LockSession
 
     private void EvictIdleLocks()
     {
-        foreach (var request in _cachedLocks.Values.Where(request => _time.GetElapsedTime(_locks[request].CachedSince) > CacheIdleTimeout).ToList()) ReleaseToDaemon(request);
+        foreach (var request in _cachedLocks.Values.Where(request => _time.GetElapsedTime(_locks[request].CachedSince) > CacheIdleTimeout)
+            .ToList())
+            ReleaseToDaemon(request);
     }
 }

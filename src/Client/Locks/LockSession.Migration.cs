@@ -12,7 +12,8 @@ internal sealed partial class LockSession
     private HashSet<ulong>? _resumedLocks;     // During a migration: the locks that the new daemon reports as held.
     private int _migrationAttempts;                      // Migration attempts since a daemon last hosted the session.
     private int _untriedDaemonCount;                 // The number of daemons not yet tried.
-    private LockSessionCall? _nextCall;                 // A call to another daemon that has not responded yet. The stopping daemon keeps serving the session until it does.
+    // A call to another daemon that has not responded yet. The stopping daemon keeps serving the session until it does.
+    private LockSessionCall? _nextCall;
     private Task? _warmUp;                // The warm-up of the next daemon.
 
     /// <summary>Whether the session ended because successive daemons failed with internal errors.</summary>
@@ -27,7 +28,10 @@ internal sealed partial class LockSession
         }
     }
 
-    /// <summary>Prepares a migration when the current daemon announces its shutdown. That daemon keeps serving the session until another has responded.</summary>
+    /// <summary>
+    /// Prepares a migration when the current daemon announces its shutdown. That daemon keeps serving the session until another has
+    /// responded.
+    /// </summary>
     private void PrepareMigration()
     {
         lock (_gate)
@@ -39,10 +43,13 @@ internal sealed partial class LockSession
     private void OpenCallToNextDaemon(int others)
     {
         _daemons.SelectNext();
-        (_nextCall, _untriedDaemonCount) = (others > 0 ? OpenCall() : null, others - 1);   // Stop after all other daemons; the next would be the current one.
+        // Stop after all other daemons; the next would be the current one.
+        (_nextCall, _untriedDaemonCount) = (others > 0 ? OpenCall() : null, others - 1);
     }
 
-    /// <summary>Abandons the current daemon and resumes the session on the next. Returns false if there is no other daemon or no time left.</summary>
+    /// <summary>
+    /// Abandons the current daemon and resumes the session on the next. Returns false if there is no other daemon or no time left.
+    /// </summary>
     private bool TryMigrate()
     {
         lock (_gate)
@@ -50,9 +57,11 @@ internal sealed partial class LockSession
             if (!CanMigrate(out var name)) return false;
             if (_nextCall is null) _daemons.SelectNext();
             var next = _nextCall ?? OpenCall();
-            if (_previousCall is null) _call.RenewLease(_lastRenewalToPreviousAt = _time.GetTimestamp());   // This last renewal must cover the whole migration.
+            // This last renewal must cover the whole migration.
+            if (_previousCall is null) _call.RenewLease(_lastRenewalToPreviousAt = _time.GetTimestamp());
             next.ResumeSession(name);
-            foreach (var entry in _locks.Values.Where(static entry => !entry.IsGranted)) entry.ForgetGrant();   // These grants have not been used yet.
+            // These grants have not been used yet.
+            foreach (var entry in _locks.Values.Where(static entry => !entry.IsGranted)) entry.ForgetGrant();
             if (_previousCall is null) _previousCall = _call;
             else _call.Abort();
             (_call, _nextCall, _resumedLocks, _migrationAttempts) = (next, null, [], _migrationAttempts + 1);
@@ -60,17 +69,24 @@ internal sealed partial class LockSession
         }
     }
 
-    /// <summary>Accepts a lease from the previous daemon for a renewal sent before the migration. This is safe because the new daemon allows for such a lease and grants the locks to no one else before it expires.</summary>
+    /// <summary>
+    /// Accepts a lease from the previous daemon for a renewal sent before the migration. This is safe because the new daemon allows for
+    /// such a lease and grants the locks to no one else before it expires.
+    /// </summary>
     private void AcceptLeaseFromPreviousDaemon(LockTime time)
     {
         if (_hasEnded || (long)time.Sent > _lastRenewalToPreviousAt || RemainingLease <= TimeSpan.Zero) return;
         var run = TimeSpan.FromMilliseconds(time.RunMs);
-        if (run - _time.GetElapsedTime((long)time.Sent) <= RemainingLease) return;   // No extension: the previous daemon has already handed the session over.
+        // No extension: the previous daemon has already handed the session over.
+        if (run - _time.GetElapsedTime((long)time.Sent) <= RemainingLease) return;
         (_leaseStartedAt, _leaseDuration) = ((long)time.Sent, run);
         if (_grantedLockCount > 0) _leaseExpiry.CancelAfter(RemainingLease > TimeSpan.Zero ? RemainingLease : TimeSpan.Zero);
     }
 
-    /// <summary>Counts an internal error and returns true at the limit. Otherwise a session that holds locks would migrate between failing daemons forever.</summary>
+    /// <summary>
+    /// Counts an internal error and returns true at the limit. Otherwise a session that holds locks would migrate between failing daemons
+    /// forever.
+    /// </summary>
     private bool ShouldGiveUp(MembershipException failure)
     {
         lock (_gate)
@@ -84,10 +100,14 @@ internal sealed partial class LockSession
     private bool CanMigrate([NotNullWhen(true)] out string? name)
     {
         name = (_previousCall ?? _call).SessionName;
-        return !_hasEnded && !_isClosing && _daemons.Count > 1 && name is not null && (_grantedLockCount > 0 || _migrationAttempts < _daemons.Count);
+        return !_hasEnded && !_isClosing && _daemons.Count > 1 && name is not null
+            && (_grantedLockCount > 0 || _migrationAttempts < _daemons.Count);
     }
 
-    /// <summary>Completes a migration after the new daemon has reported the session's locks. Repeats pending requests, or ends the session if a held lock is missing.</summary>
+    /// <summary>
+    /// Completes a migration after the new daemon has reported the session's locks. Repeats pending requests, or ends the session if a held
+    /// lock is missing.
+    /// </summary>
     private void CompleteMigration()
     {
         lock (_gate)
@@ -115,7 +135,8 @@ internal sealed partial class LockSession
         Terminate(null);
     }
 
-    private LockSessionCall OpenCall(TimeSpan? pause = null) => new(_daemons.CurrentService, this, _options, _daemons.FastPathAddress, _daemons.Count > 1, pause ?? _options.ReconnectDelayMin);
+    private LockSessionCall OpenCall(TimeSpan? pause = null) =>
+        new(_daemons.CurrentService, this, _options, _daemons.FastPathAddress, _daemons.Count > 1, pause ?? _options.ReconnectDelayMin);
 
     private void AbortCalls()
     {

@@ -5,7 +5,10 @@ namespace Membership.Client;
 
 /// <summary>All locks of one client, and the single lease that covers them.</summary>
 /// <remarks>
-/// The lease is renewed while there are locks or pending requests. An expired lease is never revived: the session ends and all its locks are lost. The daemon ends an unused session. A released lock is cached until another client requests it or it has been idle for a while. The next local acquire then needs no message and gets a higher token, as long as the grant allows another acquisition. Migration between daemons is in LockSession.Migration.cs.
+/// The lease is renewed while there are locks or pending requests. An expired lease is never revived: the session ends and all its locks
+/// are lost. The daemon ends an unused session. A released lock is cached until another client requests it or it has been idle for a while.
+/// The next local acquire then needs no message and gets a higher token, as long as the grant allows another acquisition. Migration between
+/// daemons is in LockSession.Migration.cs.
 /// </remarks>
 internal sealed partial class LockSession : IAsyncDisposable
 {
@@ -60,7 +63,10 @@ internal sealed partial class LockSession : IAsyncDisposable
     /// <summary>The error that ended the call. Null if the call is active or ended without an error.</summary>
     public MembershipException? Failure { get; private set; }
 
-    /// <summary>Requests locks and waits until all are granted. If one is rejected or the wait is canceled, releases all of them, including any granted later.</summary>
+    /// <summary>
+    /// Requests locks and waits until all are granted. If one is rejected or the wait is canceled, releases all of them, including any
+    /// granted later.
+    /// </summary>
     public async Task<LockOutcome> AcquireAsync(IReadOnlyList<LockRequestSpec> specs, CancellationToken cancellationToken)
     {
         var wanted = new (ulong Request, ClientLockEntry Entry)[specs.Count];
@@ -72,7 +78,8 @@ internal sealed partial class LockSession : IAsyncDisposable
             for (var i = 0; i < wanted.Length; i++)
             {
                 var spec = i == 0 ? specs[0] : specs[i] with { ParentRequest = wanted[0].Request };
-                if (_cachedLocks.TryGetValue((spec.Name, spec.Mode), out var own)) ReleaseToDaemon(own);   // Release the cached lock first, or the request would wait for itself.
+                // Release the cached lock first, or the request would wait for itself.
+                if (_cachedLocks.TryGetValue((spec.Name, spec.Mode), out var own)) ReleaseToDaemon(own);
                 var request = _requestNumbers.Next(spec);
                 wanted[i] = (request, _locks[request] = new ClientLockEntry(spec));
             }
@@ -95,7 +102,8 @@ internal sealed partial class LockSession : IAsyncDisposable
             throw;
         }
 
-        return new LockOutcome(Array.ConvertAll(wanted, static one => one.Entry.ActiveHandle!), null);   // The holders are set, because only this caller can release them.
+        // The holders are set, because only this caller can release them.
+        return new LockOutcome(Array.ConvertAll(wanted, static one => one.Entry.ActiveHandle!), null);
     }
 
     public void Release(ulong request, HeldLock held)
@@ -105,7 +113,9 @@ internal sealed partial class LockSession : IAsyncDisposable
             if (_hasEnded || !IsHolder(request, held)) return;
             var entry = held.Entry;
             entry.ReleaseHandle(_time.GetTimestamp());
-            if (entry.IsWantedByOtherClient || !IsCacheable(entry.Spec) || !entry.CanReacquire || _cachedLocks.Count >= CachedLocksMax || !_cachedLocks.TryAdd((entry.Spec.Name, entry.Spec.Mode), request)) ReleaseToDaemon(request);
+            if (entry.IsWantedByOtherClient || !IsCacheable(entry.Spec) || !entry.CanReacquire || _cachedLocks.Count >= CachedLocksMax
+                || !_cachedLocks.TryAdd((entry.Spec.Name, entry.Spec.Mode), request))
+                ReleaseToDaemon(request);
         }
     }
 
@@ -162,12 +172,17 @@ internal sealed partial class LockSession : IAsyncDisposable
         }
     }
 
-    /// <summary>Finds this session's entry in the cluster's lock list by matching fencing tokens, its only identification there. Returns null if it holds none of the locks.</summary>
+    /// <summary>
+    /// Finds this session's entry in the cluster's lock list by matching fencing tokens, its only identification there. Returns null if it
+    /// holds none of the locks.
+    /// </summary>
     public V1.LockPlace? FindOwnEntry(IEnumerable<LockStatus> locks)
     {
         lock (_gate)
         {
-            var own = _locks.Values.Where(static entry => entry.IsGranted).Select(static entry => (entry.Spec.Name, entry.FencingToken)).ToHashSet();
+            var own = _locks.Values.Where(static entry => entry.IsGranted)
+                .Select(static entry => (entry.Spec.Name, entry.FencingToken))
+                .ToHashSet();
             return locks.SelectMany(status => status.Holders.Where(holder => own.Contains((status.Name, holder.Token)))).FirstOrDefault();
         }
     }
@@ -184,7 +199,9 @@ internal sealed partial class LockSession : IAsyncDisposable
         LockSessionCall last;
         TimeSpan left;
         bool isInUse;
-        lock (_gate) (last, left, isInUse, _isClosing) = (_call, RemainingLease, _locks.Values.Any(static entry => entry.ActiveHandle is not null), true);
+        lock (_gate)
+            (last, left, isInUse, _isClosing) =
+                (_call, RemainingLease, _locks.Values.Any(static entry => entry.ActiveHandle is not null), true);
         if (left > Delays.ClampDelay(_options.CallTimeout)) left = Delays.ClampDelay(_options.CallTimeout);
 
         // No other client may get the locks until all local loss callbacks have finished or the lease has expired.
@@ -196,11 +213,14 @@ internal sealed partial class LockSession : IAsyncDisposable
         await last.ReaderCompletion.WaitAsync(_options.CallTimeout, _time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         AbortCalls();
         await last.WriterCompletion.ConfigureAwait(false);
-        if (_warmUp is { } preparing) await preparing.WaitAsync(_options.CallTimeout, _time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        if (_warmUp is { } preparing)
+            await preparing.WaitAsync(_options.CallTimeout, _time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         _leaseExpiry.Dispose();
     }
 
-    /// <summary>A real-time grace period before the release, for code that checked its lock just before the session ended and acts just after.</summary>
+    /// <summary>
+    /// A real-time grace period before the release, for code that checked its lock just before the session ended and acts just after.
+    /// </summary>
     private static readonly TimeSpan ReleaseGracePeriod = TimeSpan.FromMilliseconds(20);
 
     private TimeSpan RemainingLease => _leaseDuration - _time.GetElapsedTime(_leaseStartedAt);
@@ -264,7 +284,9 @@ internal sealed partial class LockSession : IAsyncDisposable
         }
 
         // Half the lease has passed without a response, so the daemon is frozen or unreachable. Try to migrate.
-        if (lastRenewalAt != 0 && _grantedLockCount > 0 && RemainingLease > TimeSpan.Zero && RemainingLease < _leaseDuration / 2 && TryMigrate()) return Timeout.InfiniteTimeSpan;
+        if (lastRenewalAt != 0 && _grantedLockCount > 0 && RemainingLease > TimeSpan.Zero && RemainingLease < _leaseDuration / 2
+            && TryMigrate())
+            return Timeout.InfiniteTimeSpan;
         return TimeSpan.Zero;
     }
 
@@ -292,7 +314,8 @@ internal sealed partial class LockSession : IAsyncDisposable
         lock (_gate)
         {
             if (_hasEnded) return;
-            var hasExpired = _grantedLockCount > 0 && RemainingLease <= TimeSpan.Zero;   // After an expiry, other clients may hold the locks, so a late renewal must not revive them.
+            // After an expiry, other clients may hold the locks, so a late renewal must not revive them.
+            var hasExpired = _grantedLockCount > 0 && RemainingLease <= TimeSpan.Zero;
             if (!hasExpired)
             {
                 (_leaseStartedAt, _leaseDuration) = ((long)time.Sent, TimeSpan.FromMilliseconds(time.RunMs));
@@ -318,7 +341,8 @@ internal sealed partial class LockSession : IAsyncDisposable
             _resumedLocks?.Add(granted.Request);
             if (!_locks.TryGetValue(granted.Request, out var entry))
             {
-                SendRelease(granted.Request);   // The lock was released while the grant was in flight, and this daemon may have missed the release.
+                // The lock was released while the grant was in flight, and this daemon may have missed the release.
+                SendRelease(granted.Request);
                 return;
             }
 
@@ -328,7 +352,10 @@ internal sealed partial class LockSession : IAsyncDisposable
         }
     }
 
-    /// <summary>Hands a granted lock to its caller once the lease has enough time left. With the remainder of an old lease, after a slow client or daemon, the lock would be lost immediately.</summary>
+    /// <summary>
+    /// Hands a granted lock to its caller once the lease has enough time left. With the remainder of an old lease, after a slow client or
+    /// daemon, the lock would be lost immediately.
+    /// </summary>
     private void TryActivateGrant(ulong request, ClientLockEntry entry)
     {
         if (_hasEnded || _leaseExpiry.IsCancellationRequested || entry.IsGranted || entry.FencingToken is null) return;
@@ -343,9 +370,12 @@ internal sealed partial class LockSession : IAsyncDisposable
     private bool IsHolder(ulong request, HeldLock held) => _locks.TryGetValue(request, out var entry) && entry.ActiveHandle == held;
 
     private HoldRequest CreateAcquireRequest((ulong Request, ClientLockEntry Entry)[] wanted) =>
-        wanted is [var only] ? new HoldRequest { Acquire = ToLockAcquire(only) } : new HoldRequest { AcquireAll = new LockAcquireAll { Locks = { wanted.Select(ToLockAcquire) } } };
+        wanted is [var only]
+            ? new HoldRequest { Acquire = ToLockAcquire(only) }
+            : new HoldRequest { AcquireAll = new LockAcquireAll { Locks = { wanted.Select(ToLockAcquire) } } };
 
-    private LockAcquire ToLockAcquire((ulong Request, ClientLockEntry Entry) one) => one.Entry.Spec.ToRequest(one.Request, IsCacheable(one.Entry.Spec));
+    private LockAcquire ToLockAcquire((ulong Request, ClientLockEntry Entry) one) =>
+        one.Entry.Spec.ToRequest(one.Request, IsCacheable(one.Entry.Spec));
 
     private void OnRejected(LockRefused refused)
     {
@@ -355,7 +385,8 @@ internal sealed partial class LockSession : IAsyncDisposable
             if (!_locks.TryGetValue(refused.Request, out entry)) return;
             if (entry.FencingToken is not null)
             {
-                entry.NeedsValueResend = entry.HasWrittenValue;   // The lock is already granted, so the rejection is for a later request about it, such as a value write.
+                // The lock is already granted, so the rejection is for a later request about it, such as a value write.
+                entry.NeedsValueResend = entry.HasWrittenValue;
                 return;
             }
 
@@ -365,7 +396,9 @@ internal sealed partial class LockSession : IAsyncDisposable
         entry.Reject(refused);
     }
 
-    /// <summary>Ends the session and loses all locks. The daemon is not notified, and frees the locks once it is sure that the lease has expired.</summary>
+    /// <summary>
+    /// Ends the session and loses all locks. The daemon is not notified, and frees the locks once it is sure that the lease has expired.
+    /// </summary>
     private void Terminate(MembershipException? failure)
     {
         _ = MarkAllLost(failure);   // Not awaited: application callbacks must not block this thread.

@@ -24,11 +24,19 @@ internal sealed class LockSessionCall
     /// <param name="fastPathAddress">The daemon's fast-path address, if it has one.</param>
     /// <param name="canMigrate">Whether the session can migrate to another node.</param>
     /// <param name="failureDelay">The delay before a failure to reach the daemon is reported.</param>
-    public LockSessionCall(LockService.LockServiceClient service, LockSession session, MembershipClientOptions options, FastPathAddress? fastPathAddress, bool canMigrate, TimeSpan failureDelay)
+    public LockSessionCall(
+        LockService.LockServiceClient service,
+        LockSession session,
+        MembershipClientOptions options,
+        FastPathAddress? fastPathAddress,
+        bool canMigrate,
+        TimeSpan failureDelay)
     {
         (_session, _options, _fastPathAddress, _failureDelay) = (session, options, fastPathAddress, failureDelay);
         _call = service.Hold(cancellationToken: CancellationToken.None);
-        _writer = new LockRequestWriter(_call.RequestStream, lastRenewalAt => session.GetTimeUntilRenewal(this, lastRenewalAt), canMigrate, options.TimeProvider, ReportWriterFailure);
+        _writer = new LockRequestWriter(
+            _call.RequestStream, lastRenewalAt => session.GetTimeUntilRenewal(this, lastRenewalAt), canMigrate, options.TimeProvider,
+            ReportWriterFailure);
         if (fastPathAddress is null) _writer.Start(null);
         ReaderCompletion = ReadAsync();
     }
@@ -109,14 +117,18 @@ internal sealed class LockSessionCall
         _writer.Abort();
     }
 
-    /// <summary>Switches to the fast-path socket if one is offered, and reads it until it closes. The gRPC call then reports why it ended.</summary>
+    /// <summary>
+    /// Switches to the fast-path socket if one is offered, and reads it until it closes. The gRPC call then reports why it ended.
+    /// </summary>
     private async Task OnOpenedAsync(LockOpened opened)
     {
         SessionName = opened.Session;
         if (_fastPathAddress is not null)
         {
             if (!opened.Lane.IsEmpty)
-                _fastPath = await FastPathSocket.TryConnectAsync(_fastPathAddress, opened.Lane, _options.CallTimeout, CancellationToken.None).ConfigureAwait(false);
+                _fastPath = await FastPathSocket
+                    .TryConnectAsync(_fastPathAddress, opened.Lane, _options.CallTimeout, CancellationToken.None)
+                    .ConfigureAwait(false);
             if (_isAborted) _fastPath?.Dispose();
             _writer.Start(_fastPath);
         }
@@ -131,5 +143,6 @@ internal sealed class LockSessionCall
         await reading.RunAsync().ConfigureAwait(false);
     }
 
-    private DispatchResult Dispatch(ReadOnlySpan<byte> response) => new(null, _session.HandleResponse(this, HoldResponse.Parser.ParseFrom(response)));
+    private DispatchResult Dispatch(ReadOnlySpan<byte> response) =>
+        new(null, _session.HandleResponse(this, HoldResponse.Parser.ParseFrom(response)));
 }

@@ -8,7 +8,9 @@ namespace Membership.Client;
 /// <param name="Holder">The holder's node and session number.</param>
 internal sealed record WaitForEdge((uint Node, uint Session) Waiter, string Name, (uint Node, uint Session) Holder);
 
-/// <summary>Analyzes the wait-for graph of lock clients. A cycle is only a possible deadlock, because a client's locks may belong to unrelated work.</summary>
+/// <summary>
+/// Analyzes the wait-for graph of lock clients. A cycle is only a possible deadlock, because a client's locks may belong to unrelated work.
+/// </summary>
 internal static class WaitForGraph
 {
     /// <summary>Explains why a lock is not available.</summary>
@@ -22,14 +24,19 @@ internal static class WaitForGraph
         var holder = all.Locks.FirstOrDefault(status => status.Name == name)?.Holders.FirstOrDefault();
         if (!all.Quorate) return $"{name}: this node cannot grant locks now, because it is not in a quorate view that has the lock table.";
         if (holder is null) return all.Clear ? $"{name}: the lock is free." : $"{name}: a lost node may hold it until its lease expires.";
-        if (holder.Lost) return $"{name}: held by a client on node {holder.Node}, which was lost. The lock is released when its lease expires.";
+        if (holder.Lost)
+            return $"{name}: held by a client on node {holder.Node}, which was lost. The lock is released when its lease expires.";
         if (own is null) return $"{name}: held by client {holder.Session} on node {holder.Node}.";
         var self = GetClientId(own);
-        if (GetClientId(holder) == self) return $"{name}: this client already holds it. Locks are not reentrant: a second acquire blocks until the first is released.";
-        if (ownElections.Contains(name)) return $"{name}: client {holder.Session} on node {holder.Node} is the leader; this client is a standby.";
+        if (GetClientId(holder) == self)
+            return $"{name}: this client already holds it. Locks are not reentrant: a second acquire blocks until the first is released.";
+        if (ownElections.Contains(name))
+            return $"{name}: client {holder.Session} on node {holder.Node} is the leader; this client is a standby.";
         var cycle = holder.Slots > 1 ? null : FindCycle(self, [new WaitForEdge(self, name, GetClientId(holder)), .. GetEdges(all.Locks)]);
-        if (cycle is null) return $"{name}: held by client {holder.Session} on node {holder.Node}, which is not waiting for any lock of this client.";
-        var path = cycle.Skip(1).Select(wait => $"which waits for {wait.Name}, held by {(wait.Holder == self ? "this client" : $"client {wait.Holder.Session} on node {wait.Holder.Node}")}");
+        if (cycle is null)
+            return $"{name}: held by client {holder.Session} on node {holder.Node}, which is not waiting for any lock of this client.";
+        var path = cycle.Skip(1).Select(wait =>
+            $"which waits for {wait.Name}, held by {(wait.Holder == self ? "this client" : $"client {wait.Holder.Session} on node {wait.Holder.Node}")}");
         return $"{name}: held by client {holder.Session} on node {holder.Node}, {string.Join(", ", path)}. The clients wait for each other (deadlock). Acquire all locks in one call, or acquire additional locks with AcquireAlsoAsync, which detects deadlocks.";
     }
 
@@ -43,7 +50,11 @@ internal static class WaitForGraph
             // Repeat, because removing edges can leave more clients that wait for no one.
         }
 
-        while (waits.Select(static wait => wait.Waiter).Distinct().Order().Select(client => FindCycle(client, waits)).FirstOrDefault(static cycle => cycle is not null) is { } found)
+        while (waits.Select(static wait => wait.Waiter)
+            .Distinct()
+            .Order()
+            .Select(client => FindCycle(client, waits))
+            .FirstOrDefault(static cycle => cycle is not null) is { } found)
         {
             cycles.Add(found);
             waits.RemoveAll(wait => found.Any(known => known.Waiter == wait.Waiter));
@@ -52,7 +63,10 @@ internal static class WaitForGraph
         return cycles;
     }
 
-    /// <summary>Marks election waiters for an older daemon that does not report them. The client knows its own elections and treats their other waiters as candidates.</summary>
+    /// <summary>
+    /// Marks election waiters for an older daemon that does not report them. The client knows its own elections and treats their other
+    /// waiters as candidates.
+    /// </summary>
     private static void MarkElectionWaiters(IEnumerable<LockStatus> locks, HashSet<string> ownElections)
     {
         var waiting = locks.Where(status => ownElections.Contains(status.Name)).SelectMany(static status => status.Waiting);
@@ -66,14 +80,22 @@ internal static class WaitForGraph
         return waits.RemoveAll(wait => !waiting.Contains(wait.Holder));
     }
 
-    /// <summary>Returns the edges of the wait-for graph. A standby's wait in an election is not an edge, because its other work continues.</summary>
+    /// <summary>
+    /// Returns the edges of the wait-for graph. A standby's wait in an election is not an edge, because its other work continues.
+    /// </summary>
     private static IEnumerable<WaitForEdge> GetEdges(IEnumerable<LockStatus> locks) => locks.SelectMany(static status =>
         status.Waiting.Where(static waiter => !waiter.Election)
             .Concat(status.Holders.Where(static holder => holder.Wants != LockMode.Unspecified)).SelectMany(entry =>
-            status.Holders.Where(holder => !holder.Keeps && !holder.Lost && GetClientId(holder) != GetClientId(entry) && !IsSemaphoreWait(holder, entry)).Select(holder => new WaitForEdge(GetClientId(entry), status.Name, GetClientId(holder)))));
+            status.Holders
+                .Where(
+                    holder => !holder.Keeps && !holder.Lost && GetClientId(holder) != GetClientId(entry) && !IsSemaphoreWait(holder, entry))
+                .Select(holder => new WaitForEdge(GetClientId(entry), status.Name, GetClientId(holder)))));
 
-    /// <summary>Returns true for a wait on a semaphore. Any holder can free a slot, so the waiter does not depend on this particular one.</summary>
-    private static bool IsSemaphoreWait(V1.LockPlace holder, V1.LockPlace entry) => holder.Slots > 1 && entry is { Slots: > 1, Wants: LockMode.Unspecified };
+    /// <summary>
+    /// Returns true for a wait on a semaphore. Any holder can free a slot, so the waiter does not depend on this particular one.
+    /// </summary>
+    private static bool IsSemaphoreWait(V1.LockPlace holder, V1.LockPlace entry) =>
+        holder.Slots > 1 && entry is { Slots: > 1, Wants: LockMode.Unspecified };
 
     private static (uint Node, uint Session) GetClientId(V1.LockPlace entry) => (entry.Node, entry.Session);
 

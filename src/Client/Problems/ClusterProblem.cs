@@ -3,7 +3,9 @@ using Membership.V1;
 namespace Membership.Client;
 
 /// <summary>A problem that the cluster has detected, with a suggested next step.</summary>
-/// <param name="Id">The problem's kind and subject, for example <c>node-lost:n2</c>. Stable while the problem lasts, even if the text changes.</param>
+/// <param name="Id">
+/// The problem's kind and subject, for example <c>node-lost:n2</c>. Stable while the problem lasts, even if the text changes.
+/// </param>
 /// <param name="Level">The severity of the problem.</param>
 /// <param name="About">The name of the affected node, link, resource or client.</param>
 /// <param name="Text">One sentence that describes the problem and names the node.</param>
@@ -12,7 +14,16 @@ namespace Membership.Client;
 /// <param name="On">The name of the node on which to run the command, or empty if any node will do.</param>
 /// <param name="Lasted">How long the problem has lasted.</param>
 /// <param name="HiddenFor">How much longer an operator has hidden (silenced) the problem, or zero if it is not hidden.</param>
-public sealed record ClusterProblem(string Id, ClusterProblemLevel Level, string About, string Text, string Next, string Command, string On, TimeSpan Lasted, TimeSpan HiddenFor)
+public sealed record ClusterProblem(
+    string Id,
+    ClusterProblemLevel Level,
+    string About,
+    string Text,
+    string Next,
+    string Command,
+    string On,
+    TimeSpan Lasted,
+    TimeSpan HiddenFor)
 {
     /// <summary>Whether an operator has temporarily hidden (silenced) the problem.</summary>
     public bool IsHidden => HiddenFor > TimeSpan.Zero;

@@ -22,7 +22,8 @@ internal sealed class ConsumerResourceRun : IDisposable
     /// <param name="previousRun">Completes when the previous run has ended. The two runs must not overlap.</param>
     /// <param name="changed">Called when there is a state change to report to the daemon.</param>
     /// <param name="time">The client's clock.</param>
-    public ConsumerResourceRun(FailoverHold hold, Func<FailoverHold, CancellationToken, Task> run, Task previousRun, Action changed, TimeProvider time)
+    public ConsumerResourceRun(
+        FailoverHold hold, Func<FailoverHold, CancellationToken, Task> run, Task previousRun, Action changed, TimeProvider time)
     {
         (FencingToken, _time) = (hold.Number, time);
         _stopSource = new CancellationTokenSource(Timeout.InfiniteTimeSpan, TimerThread.ForBlockingCallbacks(time));
@@ -34,7 +35,10 @@ internal sealed class ConsumerResourceRun : IDisposable
     /// <summary>Completes when the application's method has ended. Never faults.</summary>
     public Task Completion { get; }
 
-    /// <summary>Whether the previous run has ended, so that this one may request a lease. Otherwise a run behind a hung one would appear to be starting forever, although another client could take over.</summary>
+    /// <summary>
+    /// Whether the previous run has ended, so that this one may request a lease. Otherwise a run behind a hung one would appear to be
+    /// starting forever, although another client could take over.
+    /// </summary>
     public bool IsReadyToStart => _isReadyToStart;
 
     /// <summary>Whether the application's method has been called.</summary>
@@ -46,7 +50,9 @@ internal sealed class ConsumerResourceRun : IDisposable
     /// <summary>Whether the outcome has been reported to the daemon.</summary>
     public bool IsOutcomeReported { get; set; }
 
-    /// <summary>Renews the lease. It counts from when the request was sent, so a slow response or a process pause cannot lengthen it.</summary>
+    /// <summary>
+    /// Renews the lease. It counts from when the request was sent, so a slow response or a process pause cannot lengthen it.
+    /// </summary>
     public void RenewLease(ServeTime granted)
     {
         var left = TimeSpan.FromMilliseconds(granted.RunMs) - _time.GetElapsedTime((long)granted.Sent);
@@ -106,7 +112,14 @@ internal sealed class ConsumerResourceRun : IDisposable
         }
 
         var isCancelled = IsCancelled;
-        _outcome = new ServeEnded { Hold = FencingToken, Failed = !isCancelled, Reason = isCancelled ? "" : failure ?? "", OutOfTime = isCancelled && !_isStopRequested, Withdraws = _isClosing };
+        _outcome = new ServeEnded
+        {
+            Hold = FencingToken,
+            Failed = !isCancelled,
+            Reason = isCancelled ? "" : failure ?? "",
+            OutOfTime = isCancelled && !_isStopRequested,
+            Withdraws = _isClosing,
+        };
         changed();
     }
 

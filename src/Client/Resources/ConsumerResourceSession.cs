@@ -4,19 +4,32 @@ using Membership.V1;
 
 namespace Membership.Client;
 
-/// <summary>Serves one consumer resource. Keeps a call to the daemon open, and runs the application's method whenever the daemon starts the resource.</summary>
-/// <remarks>Requests are derived from the run's state, not from events, so that they are sent again on the next call if one is lost.</remarks>
+/// <summary>
+/// Serves one consumer resource. Keeps a call to the daemon open, and runs the application's method whenever the daemon starts the
+/// resource.
+/// </summary>
+/// <remarks>
+/// Requests are derived from the run's state, not from events, so that they are sent again on the next call if one is lost.
+/// </remarks>
 internal sealed class ConsumerResourceSession(
-    ResourceService.ResourceServiceClient service, MembershipClientOptions options, ReconnectPolicy reconnect, string name, Func<FailoverHold, CancellationToken, Task> run) : IDisposable
+    ResourceService.ResourceServiceClient service,
+    MembershipClientOptions options,
+    ReconnectPolicy reconnect,
+    string name,
+    Func<FailoverHold, CancellationToken, Task> run) : IDisposable
 {
     private readonly string _operation = $"Serving {name}";
-    private readonly Channel<bool> _stateChanged = Channel.CreateBounded<bool>(new BoundedChannelOptions(1) { FullMode = BoundedChannelFullMode.DropWrite, SingleReader = true });
+    private readonly Channel<bool> _stateChanged = Channel.CreateBounded<bool>(
+        new BoundedChannelOptions(1) { FullMode = BoundedChannelFullMode.DropWrite, SingleReader = true });
     private volatile ConsumerResourceRun? _latestRun;   // The latest run. Only the reader replaces it.
     private volatile bool _isClosing;
-    private Task _nextStateChange = Task.CompletedTask;   // Kept across calls, because an abandoned read would consume the next call's signal.
+    // Kept across calls, because an abandoned read would consume the next call's signal.
+    private Task _nextStateChange = Task.CompletedTask;
     private TimeSpan _renewalInterval = LeaseRenewalInterval.Minimum;
 
-    /// <summary>Serves until canceled or until a failure that a retry cannot fix. Completes only after the application's method has ended.</summary>
+    /// <summary>
+    /// Serves until canceled or until a failure that a retry cannot fix. Completes only after the application's method has ended.
+    /// </summary>
     public async Task RunAsync(CancellationToken cancellationToken)
     {
         var started = options.TimeProvider.GetTimestamp();
@@ -28,7 +41,8 @@ internal sealed class ConsumerResourceSession(
                 var failure = await ServeAsync(cancellationToken).ConfigureAwait(false);
                 if (_isClosing) return;
                 if (reconnect.OnFailed(options.TimeProvider.GetElapsedTime(started), failure.Reason) is not { } pause) throw failure;
-                if (_latestRun is { Outcome: null } && pause > options.ReconnectDelayMin) pause = options.ReconnectDelayMin;   // Retry quickly, because the lease is running out.
+                // Retry quickly, because the lease is running out.
+                if (_latestRun is { Outcome: null } && pause > options.ReconnectDelayMin) pause = options.ReconnectDelayMin;
                 options.ConnectionChanged?.Invoke(new ConnectionState(false, failure, pause));
                 await Task.Delay(pause, options.TimeProvider, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             }
@@ -66,11 +80,14 @@ internal sealed class ConsumerResourceSession(
         return await reading.ConfigureAwait(false);
     }
 
-    /// <summary>Completes if the daemon does not end the call within the call timeout after the resource was released at shutdown.</summary>
+    /// <summary>
+    /// Completes if the daemon does not end the call within the call timeout after the resource was released at shutdown.
+    /// </summary>
     private async Task WaitForShutdownTimeoutAsync(CancellationToken closing, CancellationToken ends)
     {
         using var linked = CancellationTokenSource.CreateLinkedTokenSource(closing, ends);
-        await Task.Delay(Timeout.InfiniteTimeSpan, options.TimeProvider, linked.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await Task.Delay(Timeout.InfiniteTimeSpan, options.TimeProvider, linked.Token)
+            .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         if (_latestRun is { } last) await last.Completion.WaitAsync(ends).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         await Task.Delay(options.CallTimeout, options.TimeProvider, ends).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
@@ -82,7 +99,8 @@ internal sealed class ConsumerResourceSession(
             await call.ResponseHeadersAsync.ConfigureAwait(false);
             reconnect.OnConnected();
             options.ConnectionChanged?.Invoke(new ConnectionState(true, null, TimeSpan.Zero));
-            while (await call.ResponseStream.MoveNext(CancellationToken.None).ConfigureAwait(false)) HandleResponse(call.ResponseStream.Current);
+            while (await call.ResponseStream.MoveNext(CancellationToken.None).ConfigureAwait(false))
+                HandleResponse(call.ResponseStream.Current);
             return new MembershipException(MembershipReason.Unavailable, $"{_operation}: the daemon ended the call.");
         }
         catch (RpcException broken)
@@ -98,7 +116,8 @@ internal sealed class ConsumerResourceSession(
         {
             case ServeResponse.MessageOneofCase.Start when response.Start.Hold != current?.FencingToken:
                 current?.CancelForStopRequest();
-                _latestRun = new ConsumerResourceRun(new FailoverHold(name, response.Start.Hold), run, FinishPreviousRunAsync(current), SignalWriter, options.TimeProvider);
+                _latestRun = new ConsumerResourceRun(
+                    new FailoverHold(name, response.Start.Hold), run, FinishPreviousRunAsync(current), SignalWriter, options.TimeProvider);
                 if (_isClosing) _latestRun.CancelForShutdown();
                 SignalWriter();
                 break;
@@ -125,14 +144,16 @@ internal sealed class ConsumerResourceSession(
         try
         {
             var begun = _latestRun is { IsOutcomeReported: false } still ? still.FencingToken : 0;
-            await requests.WriteAsync(new ServeRequest { Offer = new ServeOffer { Name = name, Hold = begun } }, CancellationToken.None).ConfigureAwait(false);
+            await requests.WriteAsync(new ServeRequest { Offer = new ServeOffer { Name = name, Hold = begun } }, CancellationToken.None)
+                .ConfigureAwait(false);
             while (!ends.IsCancellationRequested)
             {
                 var current = _latestRun is { IsOutcomeReported: false } unreported ? unreported : null;
                 if (current is { HasBegun: true } && current.FencingToken != begun)
                 {
                     begun = current.FencingToken;
-                    await requests.WriteAsync(new ServeRequest { Started = new ServeStarted { Hold = begun } }, CancellationToken.None).ConfigureAwait(false);
+                    await requests.WriteAsync(new ServeRequest { Started = new ServeStarted { Hold = begun } }, CancellationToken.None)
+                        .ConfigureAwait(false);
                 }
 
                 if (current?.Outcome is { } end)
@@ -154,7 +175,8 @@ internal sealed class ConsumerResourceSession(
                 }
 
                 if (_nextStateChange.IsCompleted) _nextStateChange = _stateChanged.Reader.ReadAsync(CancellationToken.None).AsTask();
-                await _nextStateChange.WaitAsync(current is null ? Timeout.InfiniteTimeSpan : _renewalInterval, options.TimeProvider, ends).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+                await _nextStateChange.WaitAsync(current is null ? Timeout.InfiniteTimeSpan : _renewalInterval, options.TimeProvider, ends)
+                    .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             }
         }
         catch (Exception ended) when (CallTermination.IsIndicatedBy(ended))

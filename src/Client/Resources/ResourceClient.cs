@@ -3,9 +3,14 @@ using Membership.V1;
 
 namespace Membership.Client;
 
-/// <summary>Inspects, controls and serves resources: services that the cluster runs on exactly one node and fails over when that node is lost.</summary>
+/// <summary>
+/// Inspects, controls and serves resources: services that the cluster runs on exactly one node and fails over when that node is lost.
+/// </summary>
 /// <remarks>
-/// A change returns once it is committed in the total order; use <see cref="WaitAsync"/> to wait until the resource reaches its target. Calls fail with <see cref="MembershipReason.Unsupported"/> if the daemon is too old to support resources, with <see cref="MembershipReason.NotFound"/> if the resource or node is not configured, and with <see cref="MembershipReason.NotPossibleNow"/> if, for example, there is no quorum.
+/// A change returns once it is committed in the total order; use <see cref="WaitAsync"/> to wait until the resource reaches its target.
+/// Calls fail with <see cref="MembershipReason.Unsupported"/> if the daemon is too old to support resources, with
+/// <see cref="MembershipReason.NotFound"/> if the resource or node is not configured, and with
+/// <see cref="MembershipReason.NotPossibleNow"/> if, for example, there is no quorum.
 /// </remarks>
 /// <example>
 /// <code>
@@ -27,19 +32,27 @@ public sealed class ResourceClient
 
     /// <summary>Gets all resources as currently known to the daemon, and the nodes on which they may run.</summary>
     /// <remarks>
-    /// A node with <see cref="ResourceNode.KeeperMissing"/> cannot start resources until its membership-keeper is started. A node with <see cref="ResourceNode.SectionDiffers"/> has a <c>resources</c> section that differs from the active one; a section takes effect when it is identical on all members. Daemons that predate these two fields report false.
+    /// A node with <see cref="ResourceNode.KeeperMissing"/> cannot start resources until its membership-keeper is started. A node with
+    /// <see cref="ResourceNode.SectionDiffers"/> has a <c>resources</c> section that differs from the active one; a section takes effect
+    /// when it is identical on all members. Daemons that predate these two fields report false.
     /// </remarks>
     public async Task<ResourceTable> ListAsync(CancellationToken cancellationToken = default)
     {
-        var response = await _client.CallAsync("Reading the resources", call => _service.GetResourcesAsync(new GetResourcesRequest(), call), cancellationToken).ConfigureAwait(false);
+        var response = await _client
+            .CallAsync("Reading the resources", call => _service.GetResourcesAsync(new GetResourcesRequest(), call), cancellationToken)
+            .ConfigureAwait(false);
         return response.Table ?? new ResourceTable();
     }
 
     /// <summary>Streams the current resource table, then the new table after each change. Reconnects automatically.</summary>
-    /// <remarks>A slow reader receives only the latest table. After a reconnect the current table is sent again, even if nothing changed.</remarks>
+    /// <remarks>
+    /// A slow reader receives only the latest table. After a reconnect the current table is sent again, even if nothing changed.
+    /// </remarks>
     public async IAsyncEnumerable<ResourceTable> WatchAsync([EnumeratorCancellation] CancellationToken cancellationToken = default)
     {
-        var responses = _client.StreamAsync("Watching resources", cancel => _service.WatchResources(new WatchResourcesRequest(), cancellationToken: cancel), cancellationToken);
+        var responses = _client.StreamAsync(
+            "Watching resources", cancel => _service.WatchResources(new WatchResourcesRequest(), cancellationToken: cancel),
+            cancellationToken);
         await foreach (var response in responses.ConfigureAwait(false))
         {
             if (response.Table is { } table) yield return table;
@@ -61,7 +74,9 @@ public sealed class ResourceClient
     public Task<ActOnResourceResponse> StopAsync(string name, CancellationToken cancellationToken = default) =>
         ActAsync("Stopping", name, ResourceAction.Stop, 0, cancellationToken);
 
-    /// <summary>Makes a resource unmanaged: the cluster leaves it as it is, running or not, until <see cref="ReleaseAsync"/> is called.</summary>
+    /// <summary>
+    /// Makes a resource unmanaged: the cluster leaves it as it is, running or not, until <see cref="ReleaseAsync"/> is called.
+    /// </summary>
     public Task<ActOnResourceResponse> HoldAsync(string name, CancellationToken cancellationToken = default) =>
         ActAsync("Holding", name, ResourceAction.Hold, 0, cancellationToken);
 
@@ -81,29 +96,40 @@ public sealed class ResourceClient
     public async Task<ResourceTable> SetStandbyAsync(uint node, bool standby, CancellationToken cancellationToken = default)
     {
         var request = new SetNodeStandbyRequest { Node = node, Standby = standby };
-        var response = await _client.CallAsync("Changing standby", call => _service.SetNodeStandbyAsync(request, call), cancellationToken).ConfigureAwait(false);
+        var response = await _client.CallAsync("Changing standby", call => _service.SetNodeStandbyAsync(request, call), cancellationToken)
+            .ConfigureAwait(false);
         return response.Table ?? new ResourceTable();
     }
 
-    /// <summary>Confirms that a missing node runs nothing (manual fencing), so that its exclusive resources may start elsewhere. If the node is still running them, they will run twice (split brain).</summary>
+    /// <summary>
+    /// Confirms that a missing node runs nothing (manual fencing), so that its exclusive resources may start elsewhere. If the node is
+    /// still running them, they will run twice (split brain).
+    /// </summary>
     /// <returns>The resource table immediately after the change.</returns>
     public async Task<ResourceTable> ConfirmDownAsync(uint node, CancellationToken cancellationToken = default)
     {
         var request = new ConfirmNodeDownRequest { Node = node };
-        var response = await _client.CallAsync("Confirming that a node is down", call => _service.ConfirmNodeDownAsync(request, call), cancellationToken).ConfigureAwait(false);
+        var response = await _client
+            .CallAsync("Confirming that a node is down", call => _service.ConfirmNodeDownAsync(request, call), cancellationToken)
+            .ConfigureAwait(false);
         return response.Table ?? new ResourceTable();
     }
 
-    /// <summary>Explains a resource's placement: the decision, the reason for each node, and what would have to change for a different decision.</summary>
+    /// <summary>
+    /// Explains a resource's placement: the decision, the reason for each node, and what would have to change for a different decision.
+    /// </summary>
     public Task<ExplainResourceResponse> ExplainAsync(string name, CancellationToken cancellationToken = default)
     {
         ArgumentException.ThrowIfNullOrEmpty(name);
-        return _client.CallAsync($"Explaining {name}", call => _service.ExplainResourceAsync(new ExplainResourceRequest { Name = name }, call), cancellationToken);
+        return _client.CallAsync(
+            $"Explaining {name}", call => _service.ExplainResourceAsync(new ExplainResourceRequest { Name = name }, call),
+            cancellationToken);
     }
 
     /// <summary>Waits until a changed resource reaches its target state, or cannot progress without an operator.</summary>
     /// <remarks>
-    /// Check the returned state: it is <see cref="ResourceState.Failed"/> or <see cref="ResourceState.Blocked"/> if the resource did not reach its target. There is no timeout, and the wait continues while the resource is temporarily blocked, for example without quorum.
+    /// Check the returned state: it is <see cref="ResourceState.Failed"/> or <see cref="ResourceState.Blocked"/> if the resource did not
+    /// reach its target. There is no timeout, and the wait continues while the resource is temporarily blocked, for example without quorum.
     /// </remarks>
     /// <param name="change">The response of the call that changed the resource.</param>
     /// <param name="cancellationToken">Cancels the wait, but not the change.</param>
@@ -121,9 +147,15 @@ public sealed class ResourceClient
         throw new MembershipException(MembershipReason.Internal, $"Waiting for {name}: the watch ended without an error.");
     }
 
-    /// <summary>Serves a resource of type <c>consumer</c>: runs a method whenever the connected node owns the resource, and cancels it before another node takes over. In a hosted application, use <c>AddFailoverConsumer</c> instead.</summary>
+    /// <summary>
+    /// Serves a resource of type <c>consumer</c>: runs a method whenever the connected node owns the resource, and cancels it before
+    /// another node takes over. In a hosted application, use <c>AddFailoverConsumer</c> instead.
+    /// </summary>
     /// <remarks>
-    /// After cancellation, the task completes once the method has ended and the resource is released. The client reconnects automatically, and the method keeps running in the meantime while its lease is valid. As with streams, a final failure throws <see cref="MembershipException"/>, but only after the method has ended. The reason is <see cref="MembershipReason.NotFound"/> if the resource is not configured.
+    /// After cancellation, the task completes once the method has ended and the resource is released. The client reconnects automatically,
+    /// and the method keeps running in the meantime while its lease is valid. As with streams, a final failure throws
+    /// <see cref="MembershipException"/>, but only after the method has ended. The reason is <see cref="MembershipReason.NotFound"/> if the
+    /// resource is not configured.
     /// </remarks>
     /// <param name="name">The name of the resource.</param>
     /// <param name="run">The work to run, with the same contract as <see cref="IFailoverConsumer.RunAsync"/>.</param>
@@ -135,7 +167,8 @@ public sealed class ResourceClient
         return _client.ServeAsync(_service, name, run, cancellationToken);
     }
 
-    private Task<ActOnResourceResponse> ActAsync(string operation, string name, ResourceAction action, uint node, CancellationToken cancellationToken)
+    private Task<ActOnResourceResponse> ActAsync(
+        string operation, string name, ResourceAction action, uint node, CancellationToken cancellationToken)
     {
         ArgumentException.ThrowIfNullOrEmpty(name);
         var request = new ActOnResourceRequest { Name = name, Action = action, Node = node };

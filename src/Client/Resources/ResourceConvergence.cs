@@ -9,7 +9,10 @@ internal static class ResourceConvergence
     public static bool IncludesChange(ResourceTable table, ulong era, ulong place) =>
         table.Era > era || (table.Era == era && table.Place >= place);
 
-    /// <summary>Returns whether a resource will not change further by itself: it has reached its target, is on hold, has failed or needs an operator.</summary>
+    /// <summary>
+    /// Returns whether a resource will not change further by itself: it has reached its target, is on hold, has failed or needs an
+    /// operator.
+    /// </summary>
     public static bool IsSettled(ResourceStatus resource) =>
         resource.Held || resource.NeedsOperator || resource.State is ResourceState.Failed || HasReachedTarget(resource);
 

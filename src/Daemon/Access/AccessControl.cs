@@ -9,7 +9,9 @@ using Status = Grpc.Core.Status;
 namespace Membership.Daemon.Access;
 
 /// <summary>Authorizes every call on every listener by comparing the caller's role with the role that the method requires.</summary>
-/// <remarks>Access is denied by default, both for a method that is not in the method table and for a caller that no rule matches. Thread-safe.</remarks>
+/// <remarks>
+/// Access is denied by default, both for a method that is not in the method table and for a caller that no rule matches. Thread-safe.
+/// </remarks>
 internal sealed class AccessControl
 {
     /// <summary>The machine-readable error reason of a denied call.</summary>
@@ -24,7 +26,12 @@ internal sealed class AccessControl
     private long _deniedCount;
 
     /// <param name="onChangeCompleted">Called after each state-changing call, whether or not it succeeded.</param>
-    public AccessControl(MethodAccessTable methods, RoleAssignments roles, AuditLog audit, string configurationFile, Action<AuditedCall>? onChangeCompleted = null)
+    public AccessControl(
+        MethodAccessTable methods,
+        RoleAssignments roles,
+        AuditLog audit,
+        string configurationFile,
+        Action<AuditedCall>? onChangeCompleted = null)
     {
         (_methods, _roles, _audit, _configurationFile) = (methods, roles, audit, configurationFile);
         _onChangeCompleted = onChangeCompleted;
@@ -37,7 +44,8 @@ internal sealed class AccessControl
     public RoleAssignments Roles => _roles;
 
     /// <summary>Returns server options that route every call through this access check and the audit log.</summary>
-    public GrpcServerOptions WithAuthorization(GrpcServerOptions options) => options with { Authorize = Authorize, RequestRead = OnRequestRead, Ended = OnCallEnded };
+    public GrpcServerOptions WithAuthorization(GrpcServerOptions options) =>
+        options with { Authorize = Authorize, RequestRead = OnRequestRead, Ended = OnCallEnded };
 
     /// <summary>Replaces the role assignments and terminates any running call that is no longer permitted.</summary>
     public void ReplaceRoles(RoleAssignments roles)
@@ -49,7 +57,10 @@ internal sealed class AccessControl
         }
     }
 
-    /// <summary>Returns the caller's identity, its role and the rule that grants the role. If a method name is given, also reports whether the caller may call that method.</summary>
+    /// <summary>
+    /// Returns the caller's identity, its role and the rule that grants the role. If a method name is given, also reports whether the
+    /// caller may call that method.
+    /// </summary>
     public WhoAmIResponse DescribeCaller(ServerCallContext context, string method)
     {
         var caller = ApiCaller.From(context);
@@ -57,7 +68,8 @@ internal sealed class AccessControl
         var response = new WhoAmIResponse { Identity = caller.Identity, Role = role, Because = because };
         if (method.Length == 0) return response;
         var queriedMethod = _methods.Find(method) ?? throw RichError.Of(StatusCode.NotFound, "UNKNOWN_METHOD",
-            $"method {Printable.Quote(method)} not found. Use a name such as membership.v1.AdminService/SetVotes; the methods are defined in proto/membership/v1.", ("method", Printable.Escape(method))).ToException();
+            $"method {Printable.Quote(method)} not found. Use a name such as membership.v1.AdminService/SetVotes; the methods are defined in proto/membership/v1.",
+            ("method", Printable.Escape(method))).ToException();
         response.Needed = queriedMethod.RequiredRole;
         response.Allowed = role >= queriedMethod.RequiredRole;
         return response;
@@ -70,7 +82,8 @@ internal sealed class AccessControl
         while (true)
         {
             var roles = _roles;
-            if (CheckPermission(roles, caller, method, context.Method, out var role) is { } denial) return Deny(context, caller, role, method, denial);
+            if (CheckPermission(roles, caller, method, context.Method, out var role) is { } denial)
+                return Deny(context, caller, role, method, denial);
             _runningCalls[context] = new RunningCall(caller, role, method!);   // an unknown method was denied above
             if (ReferenceEquals(roles, _roles)) return null;          // otherwise check again: the role update may have missed this call
         }
@@ -81,7 +94,9 @@ internal sealed class AccessControl
         _runningCalls.TryRemove(context, out _);
         Interlocked.Increment(ref _deniedCount);
         denial.AddTo(context.ResponseTrailers);
-        _audit.LogDenial(caller.Identity, RoleText.Format(role), context.Method.TrimStart('/'), method is null ? AuditLog.UnknownMethodRole : RoleText.Format(method.RequiredRole));
+        _audit.LogDenial(
+            caller.Identity, RoleText.Format(role), context.Method.TrimStart('/'),
+            method is null ? AuditLog.UnknownMethodRole : RoleText.Format(method.RequiredRole));
         return denial.Status;
     }
 
@@ -113,7 +128,8 @@ internal sealed class AccessControl
             ? $"{methodName} declares no role in its proto file, so all calls to it are denied. This is a bug; please report it."
             : $"{methodName} requires the role {needed}; you are {caller.Identity} with the role {RoleText.Format(role)} ({because}). {DescribeRemedy(caller, method.RequiredRole)}";
         return RichError.Of(StatusCode.PermissionDenied, DeniedReason, message,
-            ("method", methodName), ("role_needed", needed), ("role", RoleText.Format(role)), ("identity", caller.Identity), ("because", because));
+            ("method", methodName), ("role_needed", needed), ("role", RoleText.Format(role)), ("identity", caller.Identity),
+            ("because", because));
     }
 
     private string DescribeRemedy(ApiCaller caller, Role needed)

@@ -8,7 +8,9 @@ using Membership.Grpc.Unix;
 
 namespace Membership.Daemon.Access;
 
-/// <summary>The identity of an API caller, as verified by the kernel or by a certificate authority. An identity claimed by the caller is never used.</summary>
+/// <summary>
+/// The identity of an API caller, as verified by the kernel or by a certificate authority. An identity claimed by the caller is never used.
+/// </summary>
 internal abstract record ApiCaller
 {
     private static readonly ConditionalWeakTable<X509Certificate2, Certificate> CallersByCertificate = [];
@@ -29,7 +31,8 @@ internal abstract record ApiCaller
     /// <summary>A client with a certificate issued by one of the configured certificate authorities.</summary>
     public sealed record Certificate(IReadOnlyList<string> Names) : ApiCaller
     {
-        public override string Identity => Names.Count == 0 ? "cert: (without a name)" : $"cert:{Printable.Escape(Names[0], MaxNameLength)}";
+        public override string Identity =>
+            Names.Count == 0 ? "cert: (without a name)" : $"cert:{Printable.Escape(Names[0], MaxNameLength)}";
     }
 
     /// <summary>A caller with neither Unix peer credentials nor a client certificate.</summary>
@@ -44,7 +47,8 @@ internal abstract record ApiCaller
     public static ApiCaller From(ServerCallContext context)
     {
         if (context.GetUnixPeer() is { } peer) return new Process(peer, context.GetUnixGroups());
-        if (context.GetClientCertificate() is { } certificate) return CallersByCertificate.GetValue(certificate, static found => new Certificate(CertificateNames.Of(found)));
+        if (context.GetClientCertificate() is { } certificate)
+            return CallersByCertificate.GetValue(certificate, static found => new Certificate(CertificateNames.Of(found)));
         return new Anonymous();
     }
 }

@@ -4,33 +4,50 @@ using Membership.Grpc.Unix;
 
 namespace Membership.Daemon.Access;
 
-/// <summary>Prepares the path of the API's Unix socket. Creates the directory with access for owner and group only, and never removes the socket of a running server.</summary>
+/// <summary>
+/// Prepares the path of the API's Unix socket. Creates the directory with access for owner and group only, and never removes the socket of
+/// a running server.
+/// </summary>
 internal static class ApiSocket
 {
-    /// <summary>The mode of a socket directory that the daemon creates. Other users cannot reach the socket unless api.roles grants a role to local users.</summary>
-    private const UnixFileMode DirectoryMode = UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute | UnixFileMode.GroupRead | UnixFileMode.GroupExecute;
+    /// <summary>
+    /// The mode of a socket directory that the daemon creates. Other users cannot reach the socket unless api.roles grants a role to local
+    /// users.
+    /// </summary>
+    private const UnixFileMode DirectoryMode = UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute
+        | UnixFileMode.GroupRead | UnixFileMode.GroupExecute;
 
-    private const UnixFileMode SocketMode = UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.GroupRead | UnixFileMode.GroupWrite;
+    private const UnixFileMode SocketMode = UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.GroupRead
+        | UnixFileMode.GroupWrite;
 
-    /// <summary>Returns the file mode of the socket. If api.roles grants roles to users other than root and the daemon's user, everyone may connect and the roles restrict the calls.</summary>
-    public static UnixFileMode GetSocketMode(bool allowsOtherUsers) => allowsOtherUsers ? SocketMode | UnixFileMode.OtherRead | UnixFileMode.OtherWrite : SocketMode;
+    /// <summary>
+    /// Returns the file mode of the socket. If api.roles grants roles to users other than root and the daemon's user, everyone may connect
+    /// and the roles restrict the calls.
+    /// </summary>
+    public static UnixFileMode GetSocketMode(bool allowsOtherUsers) =>
+        allowsOtherUsers ? SocketMode | UnixFileMode.OtherRead | UnixFileMode.OtherWrite : SocketMode;
 
     /// <summary>Creates the socket directory and removes a stale socket left by a killed daemon.</summary>
     /// <exception cref="DaemonStartException">Exit code 74: the path cannot be used, or another process is listening on it.</exception>
     public static void PreparePath(string path, bool allowsOtherUsers)
     {
         if (System.Text.Encoding.UTF8.GetByteCount(path) > ConfigurationReader.SocketPathBytesMax)
-            throw new DaemonStartException(ExitCode.Usage, $"{path}: the path is longer than {ConfigurationReader.SocketPathBytesMax} bytes, the system limit for a Unix socket. Choose a shorter path with --socket.");
+            throw new DaemonStartException(
+                ExitCode.Usage,
+                $"{path}: the path is longer than {ConfigurationReader.SocketPathBytesMax} bytes, the system limit for a Unix socket. Choose a shorter path with --socket.");
         try
         {
             var directory = Path.GetDirectoryName(path)!;   // the path is absolute
-            if (!Directory.Exists(directory)) Directory.CreateDirectory(directory, allowsOtherUsers ? DirectoryMode | UnixFileMode.OtherExecute : DirectoryMode);
+            if (!Directory.Exists(directory))
+                Directory.CreateDirectory(directory, allowsOtherUsers ? DirectoryMode | UnixFileMode.OtherExecute : DirectoryMode);
             RejectWorldWritable(directory);
             RemoveStaleSocket(path);
         }
         catch (Exception failed) when (failed is IOException or UnauthorizedAccessException)
         {
-            throw new DaemonStartException(ExitCode.InputOutput, $"{path}: cannot use the socket directory: {failed.Message} Choose another path with --socket PATH, or create the directory for user {UnixPeer.OwnUserId}.");
+            throw new DaemonStartException(
+                ExitCode.InputOutput,
+                $"{path}: cannot use the socket directory: {failed.Message} Choose another path with --socket PATH, or create the directory for user {UnixPeer.OwnUserId}.");
         }
     }
 
@@ -39,7 +56,9 @@ internal static class ApiSocket
     {
         var mode = File.GetUnixFileMode(directory);
         if ((mode & UnixFileMode.OtherWrite) != 0 && (mode & UnixFileMode.StickyBit) == 0)
-            throw new DaemonStartException(ExitCode.InputOutput, $"{directory}: the socket directory is world-writable, so any user could replace the socket. Run: chmod o-w {directory}");
+            throw new DaemonStartException(
+                ExitCode.InputOutput,
+                $"{directory}: the socket directory is world-writable, so any user could replace the socket. Run: chmod o-w {directory}");
     }
 
     private static void RemoveStaleSocket(string path)
@@ -53,14 +72,20 @@ internal static class ApiSocket
         catch (SocketException refused) when (refused.SocketErrorCode == SocketError.ConnectionRefused)
         {
             if (new FileInfo(path).Length > 0 || File.ResolveLinkTarget(path, false) is not null)
-                throw new DaemonStartException(ExitCode.InputOutput, $"{path}: this is a file, not a socket, so it was not removed. Choose another path with --socket PATH.");
+                throw new DaemonStartException(
+                    ExitCode.InputOutput,
+                    $"{path}: this is a file, not a socket, so it was not removed. Choose another path with --socket PATH.");
             File.Delete(path);
             return;
         }
         catch (SocketException failed)
         {
-            throw new DaemonStartException(ExitCode.InputOutput, $"{path}: cannot check whether another daemon is listening on this socket: {failed.Message} Choose another path with --socket PATH.");
+            throw new DaemonStartException(
+                ExitCode.InputOutput,
+                $"{path}: cannot check whether another daemon is listening on this socket: {failed.Message} Choose another path with --socket PATH.");
         }
-        throw new DaemonStartException(ExitCode.InputOutput, $"{path}: another daemon is already listening on this socket. Stop it, or choose another path with --socket PATH.");
+        throw new DaemonStartException(
+            ExitCode.InputOutput,
+            $"{path}: another daemon is already listening on this socket. Stop it, or choose another path with --socket PATH.");
     }
 }

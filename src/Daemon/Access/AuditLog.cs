@@ -7,7 +7,10 @@ using Status = Grpc.Core.Status;
 namespace Membership.Daemon.Access;
 
 /// <summary>Logs one line for each state-changing call and for denied calls, with the caller, method, arguments and outcome.</summary>
-/// <remarks>A persistent caller cannot flood the log: repeated denials for the same caller and method are merged, and at most ten denials per second are logged. Thread-safe.</remarks>
+/// <remarks>
+/// A persistent caller cannot flood the log: repeated denials for the same caller and method are merged, and at most ten denials per second
+/// are logged. Thread-safe.
+/// </remarks>
 internal sealed class AuditLog(ILogger logger, TimeProvider time, DaemonCounters counters)
 {
     private const int ArgumentCharactersMax = 300;
@@ -27,9 +30,13 @@ internal sealed class AuditLog(ILogger logger, TimeProvider time, DaemonCounters
     private readonly LogRateLimiter _limiter = new(time);
 
     /// <summary>Logs a completed state-changing call.</summary>
-    public void LogCall(string caller, string role, string method, string arguments, string outcome) => AccessLog.StateChangingCall(logger, caller, role, method, arguments, outcome);
+    public void LogCall(string caller, string role, string method, string arguments, string outcome) =>
+        AccessLog.StateChangingCall(logger, caller, role, method, arguments, outcome);
 
-    /// <summary>Logs a denied call. This is the only place that counts denials, by method and by the caller's role. All unknown methods share one counter.</summary>
+    /// <summary>
+    /// Logs a denied call. This is the only place that counts denials, by method and by the caller's role. All unknown methods share one
+    /// counter.
+    /// </summary>
     public void LogDenial(string caller, string role, string method, string needed)
     {
         var key = $"{caller} {method}";
@@ -44,11 +51,13 @@ internal sealed class AuditLog(ILogger logger, TimeProvider time, DaemonCounters
     /// <summary>Logs a connection that was rejected before it could make a call.</summary>
     public void LogRejectedConnection(string remote, string reason)
     {
-        var source = remote.LastIndexOf(':') is > 0 and var port ? remote[..port] : remote;   // drop the port, which differs for each attempt
+        // Drop the port, which differs for each attempt.
+        var source = remote.LastIndexOf(':') is > 0 and var port ? remote[..port] : remote;
         lock (_gate)
         {
             LogRepeats(_limiter.TakeDueSummaries());
-            if (_limiter.ShouldLog($"a connection from {source}: {Printable.Escape(reason, OutcomeCharactersMax)}")) AccessLog.ConnectionRefused(logger, remote, Printable.Escape(reason, OutcomeCharactersMax));
+            if (_limiter.ShouldLog($"a connection from {source}: {Printable.Escape(reason, OutcomeCharactersMax)}"))
+                AccessLog.ConnectionRefused(logger, remote, Printable.Escape(reason, OutcomeCharactersMax));
         }
     }
 
@@ -74,7 +83,9 @@ internal sealed class AuditLog(ILogger logger, TimeProvider time, DaemonCounters
 
     /// <summary>Formats the outcome of a call as one line.</summary>
     public static string FormatOutcome(Status status) =>
-        status.StatusCode == StatusCode.OK ? SuccessOutcome : $"{status.StatusCode}: {Printable.Escape(status.Detail, OutcomeCharactersMax)}";
+        status.StatusCode == StatusCode.OK
+            ? SuccessOutcome
+            : $"{status.StatusCode}: {Printable.Escape(status.Detail, OutcomeCharactersMax)}";
 
     private void LogRepeats(IReadOnlyList<LogRateLimiter.RepeatSummary> lines)
     {

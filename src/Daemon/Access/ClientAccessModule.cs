@@ -35,22 +35,37 @@ internal sealed class ClientAccessModule : IDaemonModule
     private readonly TlsListener? _tls;
     private long? _lastExpiryWarning;
 
-    private ClientAccessModule(ClusterConfiguration configuration, string socket, (IPEndPoint At, IPNetwork? Awaited)? tcp, TlsCredentials? credentials, ILogger logger, DaemonCounters counters, TimeProvider time, Action<AuditedCall>? onChangeCompleted)
+    private ClientAccessModule(
+        ClusterConfiguration configuration,
+        string socket,
+        (IPEndPoint At, IPNetwork? Awaited)? tcp,
+        TlsCredentials? credentials,
+        ILogger logger,
+        DaemonCounters counters,
+        TimeProvider time,
+        Action<AuditedCall>? onChangeCompleted)
     {
-        (_configuration, _socketPath, _fastPathSocketPath, _credentials, _logger, _time) = (configuration, socket, socket + FastPathListener.SocketPathSuffix, credentials, logger, time);
+        (_configuration, _socketPath, _fastPathSocketPath, _credentials, _logger, _time) =
+            (configuration, socket, socket + FastPathListener.SocketPathSuffix, credentials, logger, time);
         _audit = new AuditLog(logger, _time, counters);
-        AccessControl = new AccessControl(MethodAccessTable.CreateDefault(), ReadRoles(configuration.Api), _audit, configuration.FilePath, onChangeCompleted);
+        AccessControl = new AccessControl(
+            MethodAccessTable.CreateDefault(), ReadRoles(configuration.Api), _audit, configuration.FilePath, onChangeCompleted);
         if (tcp is not { } endpoint || credentials is null) return;
         _tls = new TlsListener(endpoint.At, credentials) { Refused = _audit.LogRejectedConnection, Within = endpoint.Awaited };
-        credentials.Changed += identity => AccessLog.CertificateReloaded(_logger, identity.Certificate.Subject, FormatDate(identity.ExpiresAt));
+        credentials.Changed +=
+            identity => AccessLog.CertificateReloaded(_logger, identity.Certificate.Subject, FormatDate(identity.ExpiresAt));
         credentials.Refused += refused => AccessLog.CertificateNotReloaded(_logger, refused.Message);
     }
 
     /// <summary>Decides which caller may call which method.</summary>
     public AccessControl AccessControl { get; }
 
-    /// <summary>The time until the TCP listener's certificate or one of its CA certificates expires. Negative after expiry, and null without a TCP listener.</summary>
-    public TimeSpan? CertificateTimeRemaining => _credentials is null ? null : _credentials.Current.ExpiresAt - _time.GetUtcNow().UtcDateTime;
+    /// <summary>
+    /// The time until the TCP listener's certificate or one of its CA certificates expires. Negative after expiry, and null without a TCP
+    /// listener.
+    /// </summary>
+    public TimeSpan? CertificateTimeRemaining =>
+        _credentials is null ? null : _credentials.Current.ExpiresAt - _time.GetUtcNow().UtcDateTime;
 
     /// <summary>Loads the roles and certificates and prepares the socket directory.</summary>
     /// <param name="configuration">The cluster configuration.</param>
@@ -60,8 +75,17 @@ internal sealed class ClientAccessModule : IDaemonModule
     /// <param name="counters">Counts denied calls and dropped audit log lines.</param>
     /// <param name="time">The clock for flushing the audit log, polling the certificate files and checking their expiry.</param>
     /// <param name="onChangeCompleted">Called after each state-changing call.</param>
-    /// <exception cref="DaemonStartException">Exit code 78: a certificate cannot be used. Exit code 74: the socket path cannot be used.</exception>
-    public static ClientAccessModule Open(ClusterConfiguration configuration, NodeConfiguration self, string socket, ILogger logger, DaemonCounters counters, TimeProvider time, Action<AuditedCall>? onChangeCompleted = null)
+    /// <exception cref="DaemonStartException">
+    /// Exit code 78: a certificate cannot be used. Exit code 74: the socket path cannot be used.
+    /// </exception>
+    public static ClientAccessModule Open(
+        ClusterConfiguration configuration,
+        NodeConfiguration self,
+        string socket,
+        ILogger logger,
+        DaemonCounters counters,
+        TimeProvider time,
+        Action<AuditedCall>? onChangeCompleted = null)
     {
         var access = Create(configuration, self, socket, logger, counters, time, onChangeCompleted);
         ApiSocket.PreparePath(socket, access.AccessControl.Roles.AllowsOtherUsers);
@@ -69,7 +93,10 @@ internal sealed class ClientAccessModule : IDaemonModule
         return access;
     }
 
-    /// <summary>Returns the gRPC server's settings and listeners. Every call is authorized by <see cref="AccessControl"/> and counted in the metrics.</summary>
+    /// <summary>
+    /// Returns the gRPC server's settings and listeners. Every call is authorized by <see cref="AccessControl"/> and counted in the
+    /// metrics.
+    /// </summary>
     public GrpcServerSettings CreateServerSettings(GrpcServerOptions options, CallMetrics calls, ILoggerFactory loggers) => new()
     {
         SocketPath = _socketPath,
@@ -80,7 +107,10 @@ internal sealed class ClientAccessModule : IDaemonModule
         LoggerFactory = loggers,
     };
 
-    /// <summary>Opens the fast-path socket for local sessions, with the same permissions as the API socket. Returns null if its path would be too long for a Unix socket.</summary>
+    /// <summary>
+    /// Opens the fast-path socket for local sessions, with the same permissions as the API socket. Returns null if its path would be too
+    /// long for a Unix socket.
+    /// </summary>
     /// <exception cref="DaemonStartException">Exit code 74: the socket path cannot be used.</exception>
     public FastPathListener? OpenFastPathListener(ClientSocketPoller? sockets, int requestBytesMax)
     {
@@ -88,11 +118,14 @@ internal sealed class ClientAccessModule : IDaemonModule
         ApiSocket.PreparePath(_fastPathSocketPath, AccessControl.Roles.AllowsOtherUsers);
         try
         {
-            return new FastPathListener(_fastPathSocketPath, ApiSocket.GetSocketMode(AccessControl.Roles.AllowsOtherUsers), sockets, requestBytesMax);
+            return new FastPathListener(
+                _fastPathSocketPath, ApiSocket.GetSocketMode(AccessControl.Roles.AllowsOtherUsers), sockets, requestBytesMax);
         }
         catch (Exception error) when (error is IOException or UnauthorizedAccessException or SocketException)
         {
-            throw new DaemonStartException(ExitCode.InputOutput, $"{_fastPathSocketPath}: cannot listen on the fast-path socket for local sessions: {error.Message} Choose another socket with --socket PATH.");
+            throw new DaemonStartException(
+                ExitCode.InputOutput,
+                $"{_fastPathSocketPath}: cannot listen on the fast-path socket for local sessions: {error.Message} Choose another socket with --socket PATH.");
         }
     }
 
@@ -106,12 +139,16 @@ internal sealed class ClientAccessModule : IDaemonModule
         WarnIfCertificateExpiring();
     }
 
-    /// <summary>Applies the roles of a reloaded configuration, updates the socket permissions to match, and reloads the certificates if they have changed.</summary>
+    /// <summary>
+    /// Applies the roles of a reloaded configuration, updates the socket permissions to match, and reloads the certificates if they have
+    /// changed.
+    /// </summary>
     public void ApplyApiConfiguration(ApiConfiguration api)
     {
         var roles = ReadRoles(api);
         AccessControl.ReplaceRoles(roles);
-        foreach (var socket in new[] { _socketPath, _fastPathSocketPath }.Where(File.Exists)) File.SetUnixFileMode(socket, ApiSocket.GetSocketMode(roles.AllowsOtherUsers));
+        foreach (var socket in new[] { _socketPath, _fastPathSocketPath }.Where(File.Exists))
+            File.SetUnixFileMode(socket, ApiSocket.GetSocketMode(roles.AllowsOtherUsers));
         CheckSocketDirectory();
         AccessLog.RolesReloaded(_logger, _configuration.FilePath, api.Roles.Count);
         _tls?.Refresh();
@@ -126,7 +163,9 @@ internal sealed class ClientAccessModule : IDaemonModule
 
     IEnumerable<Task> IDaemonModule.Start(CancellationToken cancellationToken) => [RunAsync(cancellationToken)];
 
-    /// <summary>Periodically flushes the audit log, reloads changed certificates and warns before they expire. Runs until cancelled.</summary>
+    /// <summary>
+    /// Periodically flushes the audit log, reloads changed certificates and warns before they expire. Runs until cancelled.
+    /// </summary>
     public async Task RunAsync(CancellationToken cancellationToken)
     {
         using var timer = new PeriodicTimer(AuditFlushInterval, _time);
@@ -149,13 +188,22 @@ internal sealed class ClientAccessModule : IDaemonModule
         _audit.LogAllSummaries();
     }
 
-    private static ClientAccessModule Create(ClusterConfiguration configuration, NodeConfiguration self, string socket, ILogger logger, DaemonCounters counters, TimeProvider time, Action<AuditedCall>? onChangeCompleted)
+    private static ClientAccessModule Create(
+        ClusterConfiguration configuration,
+        NodeConfiguration self,
+        string socket,
+        ILogger logger,
+        DaemonCounters counters,
+        TimeProvider time,
+        Action<AuditedCall>? onChangeCompleted)
     {
-        if (configuration.Api.Tcp is not { } tcp) return new ClientAccessModule(configuration, socket, null, null, logger, counters, time, onChangeCompleted);
+        if (configuration.Api.Tcp is not { } tcp)
+            return new ClientAccessModule(configuration, socket, null, null, logger, counters, time, onChangeCompleted);
         var endpoint = TcpListenAddress.Resolve(tcp, self.Links.Select(link => link.Address), TcpListenAddress.GetHostAddresses());
         try
         {
-            return new ClientAccessModule(configuration, socket, endpoint, TlsCredentials.Load(configuration.Api.Tls), logger, counters, time, onChangeCompleted);
+            return new ClientAccessModule(
+                configuration, socket, endpoint, TlsCredentials.Load(configuration.Api.Tls), logger, counters, time, onChangeCompleted);
         }
         catch (TlsFileException error)
         {
@@ -173,7 +221,8 @@ internal sealed class ClientAccessModule : IDaemonModule
     private void CheckSocketDirectory()
     {
         var directory = Path.GetDirectoryName(_socketPath)!;   // the path is absolute
-        if (AccessControl.Roles.AllowsOtherUsers && (File.GetUnixFileMode(directory) & UnixFileMode.OtherExecute) == 0) AccessLog.SocketDirectoryInaccessible(_logger, directory);
+        if (AccessControl.Roles.AllowsOtherUsers && (File.GetUnixFileMode(directory) & UnixFileMode.OtherExecute) == 0)
+            AccessLog.SocketDirectoryInaccessible(_logger, directory);
     }
 
     private void WarnIfCertificateExpiring()

@@ -41,7 +41,8 @@ internal sealed class LocalAccounts
         return fields.Length >= 3 && fields[0].Length > 0 && ParseId(fields[2]) is { } id ? (fields[0], id) : null;
     }
 
-    private static uint? ParseId(string text) => uint.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var number) ? number : null;
+    private static uint? ParseId(string text) =>
+        uint.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var number) ? number : null;
 
     private static string[] ReadLinesOrEmpty(string file)
     {

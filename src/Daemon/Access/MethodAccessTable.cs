@@ -9,10 +9,16 @@ namespace Membership.Daemon.Access;
 /// <param name="Mutates">True if the method changes state. Every call to such a method is audited.</param>
 internal sealed record MethodAccess(string Name, Role RequiredRole, bool Mutates);
 
-/// <summary>Maps each gRPC method to the role that it requires, as declared in the proto descriptors. All calls to a method that is not in the table are denied.</summary>
+/// <summary>
+/// Maps each gRPC method to the role that it requires, as declared in the proto descriptors. All calls to a method that is not in the table
+/// are denied.
+/// </summary>
 internal sealed class MethodAccessTable
 {
-    /// <summary>The standard gRPC health and reflection services, whose proto files declare no roles. They are read-only, so the read role is sufficient.</summary>
+    /// <summary>
+    /// The standard gRPC health and reflection services, whose proto files declare no roles. They are read-only, so the read role is
+    /// sufficient.
+    /// </summary>
     private static readonly (ServiceDescriptor Service, Role Needed)[] StandardServices =
     [
         (global::Grpc.Health.V1.Health.Descriptor, Role.Read),
@@ -28,7 +34,8 @@ internal sealed class MethodAccessTable
         {
             var options = method.GetOptions();
             var needed = options?.GetExtension(AccessExtensions.Role) ?? Role.Unspecified;
-            if (needed != Role.Unspecified) Add(method, needed, options!.GetExtension(AccessExtensions.Mutates));   // options is not null, because it supplied the role
+            // Options is not null, because it supplied the role.
+            if (needed != Role.Unspecified) Add(method, needed, options!.GetExtension(AccessExtensions.Mutates));
         }
         foreach (var (service, needed) in StandardServices)
         {
@@ -48,11 +55,19 @@ internal sealed class MethodAccessTable
     /// <summary>Returns every service declared in this project's proto files.</summary>
     public static IReadOnlyList<ServiceDescriptor> GetDeclaredServices() =>
     [
-        .. new[] { AccessReflection.Descriptor, AdminReflection.Descriptor, FencingReflection.Descriptor, GroupReflection.Descriptor, HistoryReflection.Descriptor, LocksReflection.Descriptor, MembershipReflection.Descriptor, ProblemsReflection.Descriptor, QuorumReflection.Descriptor, ResourcesReflection.Descriptor, WhatifReflection.Descriptor, WitnessReflection.Descriptor }
+        .. new[]
+        {
+            AccessReflection.Descriptor, AdminReflection.Descriptor, FencingReflection.Descriptor, GroupReflection.Descriptor,
+            HistoryReflection.Descriptor, LocksReflection.Descriptor, MembershipReflection.Descriptor, ProblemsReflection.Descriptor,
+            QuorumReflection.Descriptor, ResourcesReflection.Descriptor, WhatifReflection.Descriptor, WitnessReflection.Descriptor,
+        }
             .SelectMany(static file => file.Services).OrderBy(static service => service.FullName, StringComparer.Ordinal),
     ];
 
-    /// <summary>Looks up a method by its full name, with or without the leading slash. Returns null if the method is not in the table and must be denied.</summary>
+    /// <summary>
+    /// Looks up a method by its full name, with or without the leading slash. Returns null if the method is not in the table and must be
+    /// denied.
+    /// </summary>
     public MethodAccess? Find(string name) => _methods.GetValueOrDefault(name.TrimStart('/'));
 
     private void Add(MethodDescriptor method, Role needed, bool mutates)

@@ -6,7 +6,10 @@ namespace Membership.Daemon.Access;
 /// <summary>A caller's role, with a description of the rule that granted it.</summary>
 internal readonly record struct RoleDecision(Role Role, string Reason);
 
-/// <summary>Assigns roles to callers. Root and the daemon's own user are admins. Any other caller gets the highest role that an entry of <c>api.roles</c> grants it.</summary>
+/// <summary>
+/// Assigns roles to callers. Root and the daemon's own user are admins. Any other caller gets the highest role that an entry of
+/// <c>api.roles</c> grants it.
+/// </summary>
 /// <remarks>Immutable and deterministic. There are no deny entries: a caller that no entry matches has no role.</remarks>
 internal sealed class RoleAssignments
 {
@@ -60,10 +63,12 @@ internal sealed class RoleAssignments
         (GranteeKind.User, ApiCaller.Process process) => process.Peer.UserId == id,
         (GranteeKind.Group, ApiCaller.Process process) => process.Peer.GroupId == id || process.Groups.Any(group => group == id),
         (GranteeKind.Others, ApiCaller.Process) => true,
-        (GranteeKind.Certificate, ApiCaller.Certificate certificate) => grant.Name == "*" || certificate.Names.Any(name => NamesMatch(name, grant.Name)),
+        (GranteeKind.Certificate, ApiCaller.Certificate certificate) =>
+            grant.Name == "*" || certificate.Names.Any(name => NamesMatch(name, grant.Name)),
         _ => false,
     };
 
-    // DNS names and the scheme and host of a URI are case-insensitive. A CA that issues names differing only in case to different holders is not supported.
+    // DNS names and the scheme and host of a URI are case-insensitive. A CA that issues names differing only in case to different holders
+    // is not supported.
     private static bool NamesMatch(string name, string granted) => name.Equals(granted, StringComparison.OrdinalIgnoreCase);
 }

@@ -31,6 +31,8 @@ internal enum PageDetailLevel
     /// <summary>The cluster overview shows names and states.</summary>
     Names,
 
-    /// <summary>The cluster overview also shows reason texts. Some quote a program's last output line, which may contain a secret.</summary>
+    /// <summary>
+    /// The cluster overview also shows reason texts. Some quote a program's last output line, which may contain a secret.
+    /// </summary>
     Reasons,
 }

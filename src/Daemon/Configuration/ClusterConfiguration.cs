@@ -10,7 +10,10 @@ using Membership.Totem;
 namespace Membership.Daemon.Configuration;
 
 /// <summary>The parsed and validated configuration. An instance is always valid.</summary>
-/// <remarks>The values that <see cref="ConfigurationDigest.ToCanonicalText"/> writes apply to the whole cluster. The other values are local to this node.</remarks>
+/// <remarks>
+/// The values that <see cref="ConfigurationDigest.ToCanonicalText"/> writes apply to the whole cluster. The other values are local to this
+/// node.
+/// </remarks>
 internal sealed record ClusterConfiguration
 {
     /// <summary>The absolute path of the configuration file.</summary>
@@ -28,7 +31,9 @@ internal sealed record ClusterConfiguration
     /// <summary>How traffic is distributed over redundant links.</summary>
     public required LinkPolicy LinkPolicy { get; init; }
 
-    /// <summary>The priority of each link, in link order. With the passive policy, the working link with the highest priority carries the traffic.</summary>
+    /// <summary>
+    /// The priority of each link, in link order. With the passive policy, the working link with the highest priority carries the traffic.
+    /// </summary>
     public required IReadOnlyList<int> LinkPriorities { get; init; }
 
     /// <summary>The largest UDP payload that path MTU probing tries, in bytes.</summary>
@@ -64,7 +69,10 @@ internal sealed record ClusterConfiguration
     /// <summary>The digest of the settings that two nodes must share to communicate at all.</summary>
     public ulong RingDigest => ConfigurationDigest.ComputeRingDigest(this);
 
-    /// <summary>The digest of <see cref="Resources"/>. It is separate because resources may change at run time, and a mismatch does not disconnect nodes.</summary>
+    /// <summary>
+    /// The digest of <see cref="Resources"/>. It is separate because resources may change at run time, and a mismatch does not disconnect
+    /// nodes.
+    /// </summary>
     public ulong ResourcesDigest => SpecText.Digest(Resources);
 
     /// <summary>Finds a node by name. Returns null if there is none.</summary>
@@ -76,11 +84,15 @@ internal sealed record ClusterConfiguration
     /// <summary>Returns the configured name of a node, or <c>node-ID</c> for an unknown id.</summary>
     public string NameOf(NodeId node) => Nodes.FirstOrDefault(n => n.Id == node)?.Name ?? $"node-{node}";
 
-    /// <summary>Returns a copy with the given nodes added as non-voting ring members. Nodes that are already configured are skipped.</summary>
+    /// <summary>
+    /// Returns a copy with the given nodes added as non-voting ring members. Nodes that are already configured are skipped.
+    /// </summary>
     /// <exception cref="ArgumentException">The total number of nodes exceeds <see cref="NodeTable.NodesMax"/>.</exception>
     public ClusterConfiguration WithNonVotingNodes(IEnumerable<NodeConfiguration> additional)
     {
-        var listeners = additional.Where(node => !NodeTable.TryGetPosition(node.Id, out _)).DistinctBy(static node => node.Id).Select(static node => node with { Votes = 0, IsNonVotingMember = true });
+        var listeners = additional.Where(node => !NodeTable.TryGetPosition(node.Id, out _))
+            .DistinctBy(static node => node.Id)
+            .Select(static node => node with { Votes = 0, IsNonVotingMember = true });
         NodeConfiguration[] nodes = [.. Nodes.Concat(listeners).OrderBy(static node => node.Id)];
         return this with { Nodes = nodes, NodeTable = new NodeTable(nodes.Select(static node => node.Id)) };
     }
@@ -121,7 +133,8 @@ internal sealed record ClusterConfiguration
     };
 
     /// <summary>Creates the quorum options for the given node.</summary>
-    public QuorumOptions CreateQuorumOptions(NodeId self) => Quorum.CreateOptions(self, Nodes) with { LeaseDuration = Timing.MaxFailureDetectionTime, LinkDownTimeout = Timing.LinkDownTimeout };
+    public QuorumOptions CreateQuorumOptions(NodeId self) =>
+        Quorum.CreateOptions(self, Nodes) with { LeaseDuration = Timing.MaxFailureDetectionTime, LinkDownTimeout = Timing.LinkDownTimeout };
 
     /// <summary>The voter set and shared settings from this file, in the form that the quorum core compares with other nodes.</summary>
     public VoterSet VoterSet => new(CreateQuorumOptions(default), ConfigurationDigest.ToCanonicalText(this));
@@ -131,14 +144,28 @@ internal sealed record ClusterConfiguration
 
     /// <summary>Creates the plan for fencing the other nodes from the fence devices in this file.</summary>
     public PowerPlan CreateFencingPlan(NodeId self) => new(
-        [.. Nodes.Where(node => node.Id != self && node.FencingLevels.Count > 0).Select(static node => new PowerTarget(node.Id, node.MaxFencingTime, node.StaysOffAfterFencing) { Devices = FenceSettingsFormatter.Format(node) })],
+        [
+            .. Nodes.Where(node => node.Id != self && node.FencingLevels.Count > 0)
+                .Select(static node =>
+                    new PowerTarget(
+                        node.Id, node.MaxFencingTime, node.StaysOffAfterFencing) { Devices = FenceSettingsFormatter.Format(node) }),
+        ],
         Fencing.Delay, Fencing.FencesForBlockedLocks);
 
-    /// <summary>Returns a copy with the fence devices, watchdogs and fencing settings of another file. These settings are not part of the configuration that the nodes agree on.</summary>
+    /// <summary>
+    /// Returns a copy with the fence devices, watchdogs and fencing settings of another file. These settings are not part of the
+    /// configuration that the nodes agree on.
+    /// </summary>
     public ClusterConfiguration WithFencingFrom(ClusterConfiguration file) => this with
     {
         Fencing = file.Fencing,
-        Nodes = [.. Nodes.Select(node => file.Find(node.Id) is { } same && same.Name == node.Name ? node with { FencingLevels = same.FencingLevels, Watchdog = same.Watchdog } : node with { FencingLevels = [], Watchdog = null })],
+        Nodes =
+        [
+            .. Nodes.Select(node =>
+                file.Find(node.Id) is { } same && same.Name == node.Name
+                    ? node with { FencingLevels = same.FencingLevels, Watchdog = same.Watchdog }
+                    : node with { FencingLevels = [], Watchdog = null }),
+        ],
     };
 
     /// <summary>Creates the process group options for the given node.</summary>
@@ -155,10 +182,14 @@ internal sealed record NodeConfiguration(string Name, NodeId Id, IReadOnlyList<I
     /// <summary>True if the node takes part in the ring but is not in the cluster configuration. Quorum ignores such a node.</summary>
     public bool IsNonVotingMember { get; init; }
 
-    /// <summary>The node's fencing levels, in order of preference. A level succeeds only if all of its devices are off at the same time.</summary>
+    /// <summary>
+    /// The node's fencing levels, in order of preference. A level succeeds only if all of its devices are off at the same time.
+    /// </summary>
     public IReadOnlyList<IReadOnlyList<FenceDevice>> FencingLevels { get; init; } = [];
 
-    /// <summary>The maximum duration of a fencing operation on this node. The devices of one level run in parallel, and the levels run in sequence.</summary>
+    /// <summary>
+    /// The maximum duration of a fencing operation on this node. The devices of one level run in parallel, and the levels run in sequence.
+    /// </summary>
     public TimeSpan MaxFencingTime => new(FencingLevels.Sum(static level => level.Max(static device => device.OffWithin.Ticks)));
 
     /// <summary>True if the node stays off after fencing. <c>after: off</c> on any device of any level applies to the node.</summary>
@@ -170,11 +201,17 @@ internal sealed record NodeConfiguration(string Name, NodeId Id, IReadOnlyList<I
 
 /// <summary>The watchdog device of a node.</summary>
 /// <param name="Device">The path of the device.</param>
-/// <param name="IsTrusted">True to accept the watchdog as proof of self-fencing even if only the kernel runs its timer (a software watchdog) or the host can be paused.</param>
+/// <param name="IsTrusted">
+/// True to accept the watchdog as proof of self-fencing even if only the kernel runs its timer (a software watchdog) or the host can be
+/// paused.
+/// </param>
 internal sealed record WatchdogConfiguration(string Device, bool IsTrusted);
 
 /// <summary>The <c>fencing</c> section of the configuration.</summary>
-/// <param name="Delay">When a two-node cluster is partitioned, how long the node that ran fewer resources waits before fencing the other. Must cover a view change plus either node's fencing time.</param>
+/// <param name="Delay">
+/// When a two-node cluster is partitioned, how long the node that ran fewer resources waits before fencing the other. Must cover a view
+/// change plus either node's fencing time.
+/// </param>
 /// <param name="FencesForBlockedLocks">True to also fence a missing node when a client is waiting for a lock that the node holds.</param>
 internal sealed record FencingConfiguration(TimeSpan Delay, bool FencesForBlockedLocks)
 {
@@ -185,19 +222,24 @@ internal sealed record FencingConfiguration(TimeSpan Delay, bool FencesForBlocke
 /// <summary>The failure detection timeouts, from a named profile or from three custom values.</summary>
 /// <param name="Profile">The profile name: fast, lan, wan or custom.</param>
 /// <param name="TokenTimeout">The token timeout. If no token arrives for this long, a new ring is formed.</param>
-/// <param name="ConsensusTimeout">The consensus timeout. Nodes that do not agree on the membership within this time are excluded. At least 1.2 x token.</param>
+/// <param name="ConsensusTimeout">
+/// The consensus timeout. Nodes that do not agree on the membership within this time are excluded. At least 1.2 x token.
+/// </param>
 /// <param name="LinkDownTimeout">The time after which a silent link is marked down. At most 0.75 x token.</param>
 internal sealed record TimingConfiguration(string Profile, TimeSpan TokenTimeout, TimeSpan ConsensusTimeout, TimeSpan LinkDownTimeout)
 {
     /// <summary>The profile name for timeouts that are set individually.</summary>
     public const string CustomProfileName = "custom";
 
-    public static readonly TimingConfiguration Fast = new("fast", TimeSpan.FromMilliseconds(250), TimeSpan.FromMilliseconds(300), TimeSpan.FromMilliseconds(150));
-    public static readonly TimingConfiguration Lan = new("lan", TimeSpan.FromMilliseconds(1000), TimeSpan.FromMilliseconds(1200), TimeSpan.FromMilliseconds(600));
+    public static readonly TimingConfiguration Fast =
+        new("fast", TimeSpan.FromMilliseconds(250), TimeSpan.FromMilliseconds(300), TimeSpan.FromMilliseconds(150));
+    public static readonly TimingConfiguration Lan =
+        new("lan", TimeSpan.FromMilliseconds(1000), TimeSpan.FromMilliseconds(1200), TimeSpan.FromMilliseconds(600));
     public static readonly TimingConfiguration Wan = new("wan", TimeSpan.FromSeconds(5), TimeSpan.FromSeconds(6), TimeSpan.FromSeconds(3));
 
     /// <summary>The predefined profile that has the same timeouts, or this instance if there is none.</summary>
-    public TimingConfiguration MatchingProfile => new[] { Fast, Lan, Wan }.FirstOrDefault(profile => profile == this with { Profile = profile.Profile }) ?? this;
+    public TimingConfiguration MatchingProfile =>
+        new[] { Fast, Lan, Wan }.FirstOrDefault(profile => profile == this with { Profile = profile.Profile }) ?? this;
 
     private static readonly TimeSpan MaxJoinInterval = TimeSpan.FromMilliseconds(50);
 
@@ -219,14 +261,19 @@ internal sealed record TimingConfiguration(string Profile, TimeSpan TokenTimeout
 /// <param name="QueueBytesMax">The maximum amount of submitted data that may wait for the token.</param>
 /// <param name="WindowBytes">The amount that all members together may multicast in one token rotation.</param>
 /// <param name="VisitBytes">The amount that one member may multicast in one token visit.</param>
-/// <param name="PostTokenBytes">The part of a visit's data that may be sent after passing on the token (accelerated ring). 0 selects the classic ring.</param>
+/// <param name="PostTokenBytes">
+/// The part of a visit's data that may be sent after passing on the token (accelerated ring). 0 selects the classic ring.
+/// </param>
 /// <param name="WindowFrames">The maximum number of frames in flight. Must be a power of two.</param>
-internal sealed record RingConfiguration(int MessageBytesMax, int QueueBytesMax, int WindowBytes, int VisitBytes, int PostTokenBytes, int WindowFrames);
+internal sealed record RingConfiguration(
+    int MessageBytesMax, int QueueBytesMax, int WindowBytes, int VisitBytes, int PostTokenBytes, int WindowFrames);
 
 /// <summary>The <c>quorum</c> section of the configuration, as written in the file.</summary>
 /// <param name="Mode">The quorum mode: majority, two-node or last-man-standing.</param>
 /// <param name="WaitForAll">True to withhold quorum after startup until every node has been seen once.</param>
-/// <param name="StartWait">After startup, quorum is withheld until every node has been seen once or this time has passed. Zero disables the option.</param>
+/// <param name="StartWait">
+/// After startup, quorum is withheld until every node has been seen once or this time has passed. Zero disables the option.
+/// </param>
 /// <param name="LastManStandingWindow">How long the membership must go without losing a node before expected votes are lowered.</param>
 /// <param name="TieBreaker">Selects the partition that stays quorate after an even split.</param>
 /// <param name="TieBreakerNodes">The nodes of a list tie-breaker, in order of preference.</param>
@@ -278,7 +325,9 @@ internal sealed record QuorumConfiguration(
 /// <param name="Tls">This node's certificate and key, and the CA certificates that sign the witness and node certificates.</param>
 /// <param name="Timeout">If the witness is silent for this long, it is considered lost and its votes no longer count.</param>
 /// <param name="Heuristics">Health check commands whose results count for or against this node's partition.</param>
-/// <param name="TieBreaker">Selects among equal partitions. With none, the witness prefers the partition that last had its votes, then the lowest node id.</param>
+/// <param name="TieBreaker">
+/// Selects among equal partitions. With none, the witness prefers the partition that last had its votes, then the lowest node id.
+/// </param>
 /// <param name="TieBreakerNodes">The nodes of a list tie-breaker, in order of preference.</param>
 internal sealed record WitnessConfiguration(
     string Host,
@@ -291,7 +340,10 @@ internal sealed record WitnessConfiguration(
     TieBreakerKind TieBreaker,
     IReadOnlyList<NodeId> TieBreakerNodes)
 {
-    /// <summary>False if the cluster has this witness but the local file lists no certificates for it, so this node cannot connect to it. <see cref="Tls"/> then holds the files from <c>api.tls</c>.</summary>
+    /// <summary>
+    /// False if the cluster has this witness but the local file lists no certificates for it, so this node cannot connect to it.
+    /// <see cref="Tls"/> then holds the files from <c>api.tls</c>.
+    /// </summary>
     public bool HasClientCertificate { get; init; } = true;
 
     /// <summary>The witness address as host:port, for use in messages.</summary>
@@ -304,7 +356,8 @@ internal sealed record WitnessConfiguration(
 /// <param name="Interval">The interval between metric exports.</param>
 /// <param name="Traces">True to export spans as well as metrics.</param>
 /// <param name="Groups">The process groups whose member counts are reported under the group's name.</param>
-internal sealed record TelemetryConfiguration(Uri? Otlp, OtlpProtocol Protocol, TimeSpan Interval, bool Traces, IReadOnlyList<string> Groups)
+internal sealed record TelemetryConfiguration(
+    Uri? Otlp, OtlpProtocol Protocol, TimeSpan Interval, bool Traces, IReadOnlyList<string> Groups)
 {
     /// <summary>The default telemetry settings, which export nothing.</summary>
     public static readonly TelemetryConfiguration Default = new(null, OtlpProtocol.Grpc, TimeSpan.FromSeconds(10), true, []);

@@ -6,17 +6,27 @@ namespace Membership.Daemon.Configuration;
 /// <summary>Loads and validates the configuration and key files, at startup and for <c>--check-config</c>.</summary>
 internal static class ConfigurationCheck
 {
-    /// <summary>Runs <c>--check-config</c>: prints the errors, warnings and, if requested, the effective values. Returns the exit code.</summary>
+    /// <summary>
+    /// Runs <c>--check-config</c>: prints the errors, warnings and, if requested, the effective values. Returns the exit code.
+    /// </summary>
     public static async Task<int> RunAsync(CommandLine line, TextWriter output, TextWriter errors)
     {
-        var result = CheckLinkNetworks(CheckCertificates(CheckSecretFiles(CheckKeyFile(await ReadWithAgentsAsync(line.ConfigFile, line.NodeName)))));
-        if (line.JsonOutput) output.WriteLine(EffectiveConfiguration.FormatCheckResultJson(line.ConfigFile, result, line.NodeName ?? LocalNodeDetector.Detect(result.Configuration?.Nodes ?? [])?.Name, line.ShowEffectiveConfiguration));
+        var result = CheckLinkNetworks(
+            CheckCertificates(CheckSecretFiles(CheckKeyFile(await ReadWithAgentsAsync(line.ConfigFile, line.NodeName)))));
+        if (line.JsonOutput)
+            output.WriteLine(
+                EffectiveConfiguration.FormatCheckResultJson(
+                    line.ConfigFile, result, line.NodeName ?? LocalNodeDetector.Detect(result.Configuration?.Nodes ?? [])?.Name,
+                    line.ShowEffectiveConfiguration));
         else
         {
             foreach (var error in result.Errors) errors.WriteLine(error);
             foreach (var warning in result.Warnings) errors.WriteLine($"{warning} (warning)");
-            if (line.ShowEffectiveConfiguration && result.Configuration is { } configuration) output.Write(EffectiveConfiguration.Format(configuration));
-            else if (result.Configuration is { } valid) output.WriteLine($"{line.ConfigFile}: valid: cluster {valid.ClusterName}, {Plural.Format(valid.Nodes.Count, "node")}, timing {valid.Timing.Profile}");
+            if (line.ShowEffectiveConfiguration && result.Configuration is { } configuration)
+                output.Write(EffectiveConfiguration.Format(configuration));
+            else if (result.Configuration is { } valid)
+                output.WriteLine(
+                    $"{line.ConfigFile}: valid: cluster {valid.ClusterName}, {Plural.Format(valid.Nodes.Count, "node")}, timing {valid.Timing.Profile}");
         }
         return result.Errors.Count == 0 ? ExitCode.Ok : ExitCode.Configuration;
     }
@@ -25,7 +35,8 @@ internal static class ConfigurationCheck
     private static async Task<ConfigurationResult> ReadWithAgentsAsync(string file, string? self)
     {
         var result = Read(file, self);
-        if (result.Configuration is not { } configuration || configuration.Nodes.All(static node => node.FencingLevels.Count == 0)) return result;
+        if (result.Configuration is not { } configuration || configuration.Nodes.All(static node => node.FencingLevels.Count == 0))
+            return result;
         var agents = await FenceAgentMetadataQuery.QueryAsync(configuration, FenceAgentMetadataQuery.Timeout);
         result = Read(file, self, agents);
         var isError = FenceConfigurationReview.Review(configuration, agents, FenceConfigurationReview.IsReadableByOthers(file))
@@ -68,23 +79,40 @@ internal static class ConfigurationCheck
         : $"the configuration file cannot be read: {reason.Message} Check its owner and mode: ls -l {file}";
 
     // This is only a warning, because a host that routes between the two networks may be set up this way on purpose.
-    private static ConfigurationResult CheckLinkNetworks(ConfigurationResult result) => result.Configuration is not { } configuration ? result : result with
-    {
-        Warnings = [.. result.Warnings, .. LinkSubnetChecker.FindLinksSpanningNetworks([.. configuration.Nodes.Select(static node => (node.Name, node.Links))], LinkSubnetChecker.GetLocalAddresses()).Select(text => new ConfigurationError(configuration.FilePath, 0, 0, "nodes", $"{text}."))],
-    };
+    private static ConfigurationResult CheckLinkNetworks(ConfigurationResult result) =>
+        result.Configuration is not { } configuration ? result : result with
+        {
+            Warnings =
+            [
+                .. result.Warnings,
+                .. LinkSubnetChecker
+                    .FindLinksSpanningNetworks(
+                        [.. configuration.Nodes.Select(static node => (node.Name, node.Links))], LinkSubnetChecker.GetLocalAddresses())
+                    .Select(text => new ConfigurationError(configuration.FilePath, 0, 0, "nodes", $"{text}.")),
+            ],
+        };
 
     // A missing key file is only a warning, because configurations are also checked on hosts that have no secrets.
     private static ConfigurationResult CheckKeyFile(ConfigurationResult result)
     {
         if (result.Configuration is not { } configuration) return result;
         if (!File.Exists(configuration.KeyFile))
-            return result with { Warnings = [.. result.Warnings, new ConfigurationError(configuration.KeyFile, 0, 0, "", "the key file does not exist on this host. The daemon will not start without it.")] };
+            return result with
+            {
+                Warnings =
+                [
+                    .. result.Warnings,
+                    new ConfigurationError(
+                        configuration.KeyFile, 0, 0, "", "the key file does not exist on this host. The daemon will not start without it."),
+                ],
+            };
         var errors = new ConfigurationErrorList(configuration.KeyFile);
         KeyFile.Read(configuration.KeyFile, errors);
         return result with { Errors = [.. result.Errors, .. errors.Errors], Configuration = errors.HasNoErrors ? configuration : null };
     }
 
-    // As with the key file, a missing secret file is only a warning. The daemon starts anyway, and a node that cannot be fenced is reported as a problem.
+    // As with the key file, a missing secret file is only a warning. The daemon starts anyway, and a node that cannot be fenced is reported
+    // as a problem.
     private static ConfigurationResult CheckSecretFiles(ConfigurationResult result)
     {
         if (result.Configuration is not { } configuration) return result;
@@ -95,15 +123,19 @@ internal static class ConfigurationCheck
         {
             try
             {
-                if (SecretFilePermissions.CheckPermissions(file, "the fence device's secret file") is { } reason) errors.Add(new ConfigurationError(file, 0, 0, "", reason));
+                if (SecretFilePermissions.CheckPermissions(file, "the fence device's secret file") is { } reason)
+                    errors.Add(new ConfigurationError(file, 0, 0, "", reason));
             }
             catch (Exception missing) when (missing is FileNotFoundException or DirectoryNotFoundException)
             {
-                warnings.Add(new ConfigurationError(file, 0, 0, "", $"the fence device's secret file does not exist on this host, so this node cannot use the device. Copy the file from another node, or create it: (umask 077; cat > {file})"));
+                warnings.Add(new ConfigurationError(
+                    file, 0, 0, "",
+                    $"the fence device's secret file does not exist on this host, so this node cannot use the device. Copy the file from another node, or create it: (umask 077; cat > {file})"));
             }
             catch (Exception failed) when (failed is IOException or UnauthorizedAccessException)
             {
-                warnings.Add(new ConfigurationError(file, 0, 0, "", $"the fence device's secret file cannot be checked: {failed.Message} Run the check as root."));
+                warnings.Add(new ConfigurationError(
+                    file, 0, 0, "", $"the fence device's secret file cannot be checked: {failed.Message} Run the check as root."));
             }
         }
         return new ConfigurationResult(errors.Count == 0 ? configuration : null, errors, warnings);
@@ -115,20 +147,28 @@ internal static class ConfigurationCheck
         if (result.Configuration is not { } configuration) return result;
         var warnings = new List<ConfigurationError>(result.Warnings);
         var errors = new List<ConfigurationError>(result.Errors);
-        if (configuration.Api.Tcp is not null) CheckTlsFiles(configuration.Api.Tls, "api.tls", "api.tcp is set", "remote clients will be rejected");
-        if (configuration.Quorum.Witness is { } witness) CheckTlsFiles(witness.Tls, "quorum.witness", "a witness is configured", "the witness will reject this node");
+        if (configuration.Api.Tcp is not null)
+            CheckTlsFiles(configuration.Api.Tls, "api.tls", "api.tcp is set", "remote clients will be rejected");
+        if (configuration.Quorum.Witness is { } witness)
+            CheckTlsFiles(witness.Tls, "quorum.witness", "a witness is configured", "the witness will reject this node");
         return new ConfigurationResult(errors.Count == 0 ? configuration : null, errors, warnings);
 
         void CheckTlsFiles(TlsFiles files, string path, string reason, string consequence)
         {
             string[] missing = [.. new[] { files.Authorities, files.Certificate, files.Key }.Where(file => !File.Exists(file))];
-            warnings.AddRange(missing.Select(file => new ConfigurationError(file, 0, 0, "", $"the file does not exist on this host. The daemon will not start without it, because {reason}. Create it with mbr ca issue.")));
+            warnings.AddRange(
+                missing.Select(file =>
+                    new ConfigurationError(
+                        file, 0, 0, "",
+                        $"the file does not exist on this host. The daemon will not start without it, because {reason}. Create it with mbr ca issue.")));
             if (missing.Length > 0) return;
             try
             {
                 var until = TlsIdentity.Load(files).ExpiresAt;
                 if (until <= DateTime.UtcNow)
-                    warnings.Add(new ConfigurationError(files.Certificate, 0, 0, "", $"the certificate or one of its CA certificates expired on {until:yyyy-MM-dd}, so {consequence}. Issue a new certificate with mbr ca issue."));
+                    warnings.Add(new ConfigurationError(
+                        files.Certificate, 0, 0, "",
+                        $"the certificate or one of its CA certificates expired on {until:yyyy-MM-dd}, so {consequence}. Issue a new certificate with mbr ca issue."));
             }
             catch (TlsFileException error)
             {

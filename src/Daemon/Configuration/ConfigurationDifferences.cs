@@ -10,9 +10,13 @@ internal static class ConfigurationDifferences
     private const string LinksKeySuffix = ".links";
 
     /// <summary>Formats a difference as one line.</summary>
-    public static string Format(Proto.ConfigurationDifference difference) => $"{difference.What}: {difference.Running} -> {difference.File}";
+    public static string Format(Proto.ConfigurationDifference difference) =>
+        $"{difference.What}: {difference.Running} -> {difference.File}";
 
-    /// <summary>Lists all differences in a fixed order. A change to a node's addresses requires a restart of that node, which keeps the addresses that it started with.</summary>
+    /// <summary>
+    /// Lists all differences in a fixed order. A change to a node's addresses requires a restart of that node, which keeps the addresses
+    /// that it started with.
+    /// </summary>
     public static IEnumerable<Proto.ConfigurationDifference> Compare(ClusterConfiguration before, ClusterConfiguration after)
     {
         var (oldValues, newValues) = (GetValuesByKey(before), GetValuesByKey(after));
@@ -20,16 +24,23 @@ internal static class ConfigurationDifferences
         {
             var (old, other) = (oldValues.GetValueOrDefault(key, "none"), newValues.GetValueOrDefault(key, "none"));
             // The profile name "custom" does not appear in any file, so skip it. The individual timeouts show the change.
-            if (old == other || (key == "timing.profile" && (old == TimingConfiguration.CustomProfileName || other == TimingConfiguration.CustomProfileName))) continue;
+            if (old == other
+                || (key == "timing.profile"
+                    && (old == TimingConfiguration.CustomProfileName || other == TimingConfiguration.CustomProfileName)))
+                continue;
             var difference = new Proto.ConfigurationDifference { What = key, Running = old, File = other };
-            if (key.StartsWith("nodes.", StringComparison.Ordinal) && key.EndsWith(LinksKeySuffix, StringComparison.Ordinal) && old != "none" && other != "none")
+            if (key.StartsWith("nodes.", StringComparison.Ordinal) && key.EndsWith(LinksKeySuffix, StringComparison.Ordinal)
+                && old != "none" && other != "none")
                 (difference.NeedsRestart, difference.RestartOf) = (true, key["nodes.".Length..^LinksKeySuffix.Length]);
             yield return difference;
         }
     }
 
-    /// <summary>Lists the differences between two <c>resources</c> sections. Node names are taken from <paramref name="configuration"/>.</summary>
-    public static IEnumerable<Proto.ConfigurationDifference> Compare(ClusterConfiguration configuration, IReadOnlyList<ResourceSpec> before, IReadOnlyList<ResourceSpec> after)
+    /// <summary>
+    /// Lists the differences between two <c>resources</c> sections. Node names are taken from <paramref name="configuration"/>.
+    /// </summary>
+    public static IEnumerable<Proto.ConfigurationDifference> Compare(
+        ClusterConfiguration configuration, IReadOnlyList<ResourceSpec> before, IReadOnlyList<ResourceSpec> after)
     {
         if (SpecText.Digest(before) == SpecText.Digest(after)) yield break;
         var (oldValues, newValues) = (Values(before), Values(after));
@@ -42,9 +53,18 @@ internal static class ConfigurationDifferences
             yield return new Proto.ConfigurationDifference { What = $"resources.{key}", Running = old, File = other };
         }
 
-        if (onlyOrderDiffers) yield return new Proto.ConfigurationDifference { What = "resources", Running = "active order", File = "same resources in a different order" };
+        if (onlyOrderDiffers)
+            yield return new Proto.ConfigurationDifference
+            {
+                What = "resources",
+                Running = "active order",
+                File = "same resources in a different order",
+            };
 
-        Dictionary<string, string> Values(IReadOnlyList<ResourceSpec> resources) => resources.ToDictionary(static resource => resource.Name, resource => ResourceSettingsFormatter.Format(configuration, resource), StringComparer.Ordinal);
+        Dictionary<string, string> Values(IReadOnlyList<ResourceSpec> resources) =>
+            resources.ToDictionary(
+                static resource => resource.Name, resource => ResourceSettingsFormatter.Format(configuration, resource),
+                StringComparer.Ordinal);
     }
 
     // Derived values are omitted, because they would only repeat the differences that they are derived from.
@@ -53,7 +73,9 @@ internal static class ConfigurationDifferences
         var values = new Dictionary<string, string>(StringComparer.Ordinal);
         foreach (var (name, text, _) in EffectiveConfiguration.ListSettings(configuration))
         {
-            if (name is not ("config_digest" or "config_file" or "quorum.votes_needed" or "resources" or "resources_digest") && !name.StartsWith("derived.", StringComparison.Ordinal)) values[name] = text;
+            if (name is not ("config_digest" or "config_file" or "quorum.votes_needed" or "resources" or "resources_digest")
+                && !name.StartsWith("derived.", StringComparison.Ordinal))
+                values[name] = text;
         }
         foreach (var each in configuration.Nodes.Where(static each => !each.IsNonVotingMember))
         {

@@ -10,7 +10,9 @@ namespace Membership.Daemon.Configuration;
 /// <param name="Text">The message: the invalid value, the limit and the remedy.</param>
 internal sealed record ConfigurationError(string File, int Line, int Column, string Path, string Text)
 {
-    /// <summary>Formats the error as <c>file:line:column: path text</c>. The result is one line, regardless of the file's content.</summary>
+    /// <summary>
+    /// Formats the error as <c>file:line:column: path text</c>. The result is one line, regardless of the file's content.
+    /// </summary>
     public override string ToString()
     {
         var location = Line == 0 ? File : string.Create(CultureInfo.InvariantCulture, $"{File}:{Line}:{Column}");
@@ -40,7 +42,10 @@ internal sealed class ConfigurationErrorList(string file)
         get
         {
             List<ConfigurationError> sorted = [.. _errors.OrderBy(m => m.Line).ThenBy(m => m.Column)];
-            if (_unlistedErrorCount > 0) sorted.Add(new ConfigurationError(File, 0, 0, "", $"{(_unlistedErrorCount == 1 ? "1 more error is" : $"{_unlistedErrorCount} more errors are")} not listed. Correct the errors above first."));
+            if (_unlistedErrorCount > 0)
+                sorted.Add(new ConfigurationError(
+                    File, 0, 0, "",
+                    $"{(_unlistedErrorCount == 1 ? "1 more error is" : $"{_unlistedErrorCount} more errors are")} not listed. Correct the errors above first."));
             return sorted;
         }
     }
@@ -51,7 +56,10 @@ internal sealed class ConfigurationErrorList(string file)
     /// <summary>Adds an error at a source location. <paramref name="text"/> has the form "is VALUE, LIMIT. REMEDY".</summary>
     public void Add(YamlNode at, string path, string text) => Add(new ConfigurationError(File, at.Line, at.Column, path, text));
 
-    /// <summary>Adds an error like <see cref="Add(YamlNode, string, string)"/>, for a message that is expensive to build. The message is not built if the error is only counted.</summary>
+    /// <summary>
+    /// Adds an error like <see cref="Add(YamlNode, string, string)"/>, for a message that is expensive to build. The message is not built
+    /// if the error is only counted.
+    /// </summary>
     public void Add(YamlNode at, string path, Func<string> text)
     {
         if (_errors.Count < MaxListedErrors) Add(at, path, text());
@@ -73,7 +81,8 @@ internal sealed class ConfigurationErrorList(string file)
     }
 
     /// <summary>Adds a warning at a source location.</summary>
-    public void AddWarning(YamlNode at, string path, string text) => _warnings.Add(new ConfigurationError(File, at.Line, at.Column, path, text));
+    public void AddWarning(YamlNode at, string path, string text) =>
+        _warnings.Add(new ConfigurationError(File, at.Line, at.Column, path, text));
 
     /// <summary>Adds a warning about the file as a whole.</summary>
     public void AddWarning(string text) => _warnings.Add(new ConfigurationError(File, 0, 0, "", text));

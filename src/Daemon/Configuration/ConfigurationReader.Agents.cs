@@ -24,7 +24,8 @@ internal sealed partial class ConfigurationReader
         if (queryResult.Metadata is not { } metadata)
         {
             if (!_reportedHelperPrograms.Add(agent)) return;
-            // This is only a warning. The same file is checked on many hosts, and a missing agent on one of them does not make the file invalid.
+            // This is only a warning. The same file is checked on many hosts, and a missing agent on one of them does not make the file
+            // invalid.
             map.AddWarning("agent", !queryResult.IsInstalled
                 ? $"is {shown}, which is not installed on this host. {(agent[0] == '/' ? "Copy it to each node." : $"On each node, run: apt install {FenceAgents.GetPackageName(agent)}")}"
                 : $"is {shown}, whose parameters could not be checked because it {queryResult.Problem}. Test it with: {Printable.Escape(agent)} -o metadata");
@@ -43,8 +44,10 @@ internal sealed partial class ConfigurationReader
     private static void CheckParameterNames(YamlMapBinder map, FenceDevice device, FenceAgentMetadata metadata)
     {
         var shown = Printable.Quote(device.Agent);
-        string[] known = [.. metadata.Parameters.Select(static parameter => parameter.Name).Except(ForbiddenAgentParameters.Keys), .. FenceDeviceKeys];
-        foreach (var name in device.Parameters.Keys.Where(name => metadata.FindParameter(name) is null && FenceAgents.DescribeFalseOffRisk(name) is null))
+        string[] known =
+            [.. metadata.Parameters.Select(static parameter => parameter.Name).Except(ForbiddenAgentParameters.Keys), .. FenceDeviceKeys];
+        foreach (var name in device.Parameters.Keys.Where(
+            name => metadata.FindParameter(name) is null && FenceAgents.DescribeFalseOffRisk(name) is null))
         {
             map.AddError(name, name == SecretFilesKey
                 ? "must be a map. Example: secret_files: { community: snmp.secret }."
@@ -69,7 +72,9 @@ internal sealed partial class ConfigurationReader
         foreach (var (name, _, former, _) in needed)
         {
             // With port_as_ip, the agent takes the address from the plug parameter.
-            if (device.ProvidesParameter(name) || device.ProvidesParameter(former) || (name == "ip" && device.ProvidesParameter("port_as_ip"))) continue;
+            if (device.ProvidesParameter(name) || device.ProvidesParameter(former)
+                || (name == "ip" && device.ProvidesParameter("port_as_ip")))
+                continue;
             var key = name == FenceAgents.GetMainSecretParameter(device.Agent) ? "secret_file" : name;
             map.Require(key, $"{Printable.Quote(device.Agent)} requires this parameter.");
         }

@@ -23,12 +23,14 @@ internal sealed partial class ConfigurationReader
         var items = file.ReadList("nodes", Remedy);
         if (_errors.Errors.Count > errorsBefore) return [];
         if (items.Count == 0) _errors.Add(location, "nodes", $"is an empty list, but must have 1 to {NodeTable.NodesMax} nodes. {Remedy}");
-        if (items.Count > NodeTable.NodesMax) _errors.Add(location, "nodes", $"has {items.Count} entries, above the maximum of {NodeTable.NodesMax}. Remove some nodes.");
+        if (items.Count > NodeTable.NodesMax)
+            _errors.Add(location, "nodes", $"has {items.Count} entries, above the maximum of {NodeTable.NodesMax}. Remove some nodes.");
 
         List<NodeConfiguration> nodes = [];
         for (var i = 0; i < items.Count; i++)
         {
-            if (file.ReadMap(items[i], $"nodes[{i}]", Remedy, "name", "id", "links", "votes", "fence", "watchdog") is { } map) nodes.Add(ReadNode(map));
+            if (file.ReadMap(items[i], $"nodes[{i}]", Remedy, "name", "id", "links", "votes", "fence", "watchdog") is { } map)
+                nodes.Add(ReadNode(map));
         }
         CheckNodesConsistent(file, nodes, self);
         return SharedFenceDevices.DisableAmbiguous([.. nodes.OrderBy(n => n.Id)]);
@@ -38,12 +40,16 @@ internal sealed partial class ConfigurationReader
     {
         var name = ReadName(map, "name", "Give the node a name, usually its host name.");
         if (name.Length > 0 && !_seenNodeNames.TryAdd(name, map.LocationOf("name").Line))
-            map.AddError("name", $"is {Printable.Quote(name)}, which the node on line {_seenNodeNames[name]} already uses. Give each node a unique name.");
+            map.AddError(
+                "name",
+                $"is {Printable.Quote(name)}, which the node on line {_seenNodeNames[name]} already uses. Give each node a unique name.");
         map.Require("id", "Number the nodes from 1, and never change a node's id.");
         var id = (ushort)map.ReadNumber("id", 1, ushort.MaxValue, 0);
         if (id != 0 && !_seenNodeIds.TryAdd(id, map.LocationOf("id").Line))
             map.AddError("id", $"is {id}, which the node on line {_seenNodeIds[id]} already uses. Give each node a unique id.");
-        return new NodeConfiguration(name, new NodeId(id), ReadLinks(map), (ulong)map.ReadNumber("votes", 0, (long)VotesMax, 1)) { FencingLevels = ReadFencingLevels(map), Watchdog = ReadWatchdog(map) };
+        return new NodeConfiguration(
+            name, new NodeId(id), ReadLinks(map),
+            (ulong)map.ReadNumber("votes", 0, (long)VotesMax, 1)) { FencingLevels = ReadFencingLevels(map), Watchdog = ReadWatchdog(map) };
     }
 
     private List<IPEndPoint> ReadLinks(YamlMapBinder map)
@@ -53,13 +59,16 @@ internal sealed partial class ConfigurationReader
         var errorsBefore = _errors.Errors.Count;
         var items = map.ReadList("links", Remedy);
         if (_errors.Errors.Count == errorsBefore && items.Count is 0 or > LinkId.LinksPerNodeMax)
-            _errors.Add(location, map.PathOf("links"), $"has {items.Count} addresses, but must have 1 to {LinkId.LinksPerNodeMax}. {Remedy}");
+            _errors.Add(
+                location, map.PathOf("links"), $"has {items.Count} addresses, but must have 1 to {LinkId.LinksPerNodeMax}. {Remedy}");
         List<IPEndPoint> links = [];
         for (var i = 0; i < items.Count; i++)
         {
             var address = ReadLink(map, items[i], $"{map.PathOf("links")}[{i}]");
             if (address is not null && !_seenLinkAddresses.TryAdd(address, items[i].Line))
-                _errors.Add(items[i], $"{map.PathOf("links")}[{i}]", $"is {address}, which is already used on line {_seenLinkAddresses[address]}. Each link of each node needs a unique address and port.");
+                _errors.Add(
+                    items[i], $"{map.PathOf("links")}[{i}]",
+                    $"is {address}, which is already used on line {_seenLinkAddresses[address]}. Each link of each node needs a unique address and port.");
             links.Add(address ?? new IPEndPoint(IPAddress.None, 0));
         }
         return links;
@@ -70,9 +79,12 @@ internal sealed partial class ConfigurationReader
         const string Form = "an address and port";
         const string Remedy = "Use a quoted IP address such as \"10.0.0.1:5405\" or \"[fd00::1]:5405\"; host names are not resolved.";
         if (map.ReadScalar(item, path, Form, Remedy) is not { } text) return null;
-        if (!NodeAddress.TryParseEndPoint(text, out var address)) _errors.Add(item, path, $"is {Printable.Quote(text)}, but must be {Form}. {Remedy}");
-        else if (address.Port == 0) _errors.Add(item, path, $"is {text}, but port 0 is not valid. Use a port from 1 to 65535, usually 5405.");
-        else if (NodeAddress.CheckNodeAddress(address.Address) is { } why) _errors.Add(item, path, $"is {text}, {why}. Use an address of this node that the other nodes can reach.");
+        if (!NodeAddress.TryParseEndPoint(text, out var address))
+            _errors.Add(item, path, $"is {Printable.Quote(text)}, but must be {Form}. {Remedy}");
+        else if (address.Port == 0)
+            _errors.Add(item, path, $"is {text}, but port 0 is not valid. Use a port from 1 to 65535, usually 5405.");
+        else if (NodeAddress.CheckNodeAddress(address.Address) is { } why)
+            _errors.Add(item, path, $"is {text}, {why}. Use an address of this node that the other nodes can reach.");
         else return address;
         return null;
     }
@@ -83,15 +95,22 @@ internal sealed partial class ConfigurationReader
         var items = file.ReadList("nodes", "");
         for (var i = 1; i < nodes.Count && nodes.Count == items.Count; i++)
         {
-            var location = items[i] is YamlMap map && map.Entries.FirstOrDefault(e => e.Key.Text == "links") is { } entry ? entry.Value : items[i];
+            var location = items[i] is YamlMap map && map.Entries.FirstOrDefault(e => e.Key.Text == "links") is { } entry
+                ? entry.Value
+                : items[i];
             CheckLinksMatchFirstNode(nodes[0], nodes[i], location, i);
         }
-        if (nodes.All(n => n.Votes == 0)) file.AddError("nodes", "has no votes in total, so the cluster can never have quorum. Give at least one node votes: 1, or delete the votes lines (default 1).");
+        if (nodes.All(n => n.Votes == 0))
+            file.AddError(
+                "nodes",
+                "has no votes in total, so the cluster can never have quorum. Give at least one node votes: 1, or delete the votes lines (default 1).");
         if (self is not null && nodes.All(n => n.Name != self))
         {
             var names = nodes.Select(n => n.Name).ToList();
             var nearest = SpellingSuggester.FindClosest(self, names);
-            file.AddError("nodes", $"does not include this node, {Printable.Quote(self)}; it lists only {string.Join(", ", names)}. Add the node, or start with --node {nearest ?? names[0]}.");
+            file.AddError(
+                "nodes",
+                $"does not include this node, {Printable.Quote(self)}; it lists only {string.Join(", ", names)}. Add the node, or start with --node {nearest ?? names[0]}.");
         }
     }
 
@@ -100,7 +119,9 @@ internal sealed partial class ConfigurationReader
         if (node.Links.Count == 0 || first.Links.Count == 0) return;
         if (node.Links.Count != first.Links.Count)
         {
-            _errors.Add(location, $"nodes[{index}].links", $"has a link count of {node.Links.Count}, but {Printable.Quote(first.Name)} has {first.Links.Count}. Give every node the same number of links.");
+            _errors.Add(
+                location, $"nodes[{index}].links",
+                $"has a link count of {node.Links.Count}, but {Printable.Quote(first.Name)} has {first.Links.Count}. Give every node the same number of links.");
             return;
         }
         for (var link = 0; link < node.Links.Count; link++)
@@ -109,9 +130,13 @@ internal sealed partial class ConfigurationReader
             if (address.Port == 0 || firstNodeAddress.Port == 0) continue;
             var at = location is YamlList list ? list.Items[link] : location;
             if (IPAddress.IsLoopback(address.Address) != IPAddress.IsLoopback(firstNodeAddress.Address))
-                _errors.AddWarning(at, $"nodes[{index}].links[{link}]", $"is {address}, but {Printable.Quote(first.Name)} uses {firstNodeAddress} on this link, and only one of them is a loopback address. On separate hosts, these nodes cannot reach each other.");
+                _errors.AddWarning(
+                    at, $"nodes[{index}].links[{link}]",
+                    $"is {address}, but {Printable.Quote(first.Name)} uses {firstNodeAddress} on this link, and only one of them is a loopback address. On separate hosts, these nodes cannot reach each other.");
             if (address.AddressFamily == firstNodeAddress.AddressFamily) continue;
-            _errors.Add(at, $"nodes[{index}].links[{link}]", $"is {address}, but {Printable.Quote(first.Name)} uses {GetAddressFamilyName(firstNodeAddress)} on this link. Use the same IP version for all addresses of a link.");
+            _errors.Add(
+                at, $"nodes[{index}].links[{link}]",
+                $"is {address}, but {Printable.Quote(first.Name)} uses {GetAddressFamilyName(firstNodeAddress)} on this link. Use the same IP version for all addresses of a link.");
         }
     }
 

@@ -16,7 +16,9 @@ internal sealed partial class ConfigurationReader
     private QuorumConfiguration ReadQuorum(YamlMapBinder file, List<NodeConfiguration> nodes)
     {
         const string Remedy = "Use a value such as quorum: { mode: majority }, or delete the line.";
-        var map = file.ReadMap("quorum", Remedy, "mode", "wait_for_all", "start_wait", "last_man_standing_window", "tie_breaker", "allow_downscale", "expected_votes", "expected_votes_tracking", "witness");
+        var map = file.ReadMap(
+            "quorum", Remedy, "mode", "wait_for_all", "start_wait", "last_man_standing_window", "tie_breaker", "allow_downscale",
+            "expected_votes", "expected_votes_tracking", "witness");
         if (map is null)
         {
             if (nodes.Count > 0 && file.Find("quorum") is null) WarnOfDefaultQuorum(file, nodes);
@@ -24,20 +26,27 @@ internal sealed partial class ConfigurationReader
         }
 
         var errorsBefore = _errors.Errors.Count;
-        var mode = map.ReadChoice("mode", QuorumMode.Majority, ("majority", QuorumMode.Majority), ("two-node", QuorumMode.TwoNode), ("last-man-standing", QuorumMode.LastManStanding));
+        var mode = map.ReadChoice(
+            "mode", QuorumMode.Majority, ("majority", QuorumMode.Majority), ("two-node", QuorumMode.TwoNode),
+            ("last-man-standing", QuorumMode.LastManStanding));
         var (tieBreaker, tieBreakerNodes) = ReadTieBreaker(map, nodes);
         var startWait = map.ReadDuration("start_wait", TimeSpan.Zero, TimeSpan.FromHours(1), TimeSpan.Zero);
         var waitsForAll = map.ReadBool("wait_for_all", mode == QuorumMode.TwoNode && startWait == TimeSpan.Zero);
-        if (waitsForAll && startWait > TimeSpan.Zero) map.AddError("start_wait", "conflicts with wait_for_all: true, which waits indefinitely. Delete one of them.");
+        if (waitsForAll && startWait > TimeSpan.Zero)
+            map.AddError("start_wait", "conflicts with wait_for_all: true, which waits indefinitely. Delete one of them.");
         var quorum = new QuorumConfiguration(
             mode,
             waitsForAll,
             startWait,
-            map.ReadDuration("last_man_standing_window", TimeSpan.FromMilliseconds(100), TimeSpan.FromHours(1), QuorumConfiguration.Default.LastManStandingWindow),
+            map.ReadDuration(
+                "last_man_standing_window", TimeSpan.FromMilliseconds(100), TimeSpan.FromHours(1),
+                QuorumConfiguration.Default.LastManStandingWindow),
             tieBreaker,
             tieBreakerNodes,
             map.ReadBool("allow_downscale", false),
-            map.Find("expected_votes") is null ? null : (ulong?)map.ReadNumber("expected_votes", 1, (long)(VotesMax * NodeTable.NodesMax), 1),
+            map.Find("expected_votes") is null
+                ? null
+                : (ulong?)map.ReadNumber("expected_votes", 1, (long)(VotesMax * NodeTable.NodesMax), 1),
             map.ReadBool("expected_votes_tracking", false),
             ReadWitness(map, nodes));
         if (_errors.Errors.Count > errorsBefore || nodes.All(node => node.Votes == 0)) return QuorumConfiguration.Default;
@@ -55,7 +64,8 @@ internal sealed partial class ConfigurationReader
     private void CheckQuorum(YamlMapBinder map, QuorumOptions options)
     {
         foreach (var (key, error) in QuorumValidator.FindErrors(options)) _errors.Add(FindSourceLocation(map, key), key, error);
-        foreach (var (key, warning) in QuorumValidator.FindWarnings(options)) _errors.AddWarning(FindSourceLocation(map, key), key, warning);
+        foreach (var (key, warning) in QuorumValidator.FindWarnings(options))
+            _errors.AddWarning(FindSourceLocation(map, key), key, warning);
     }
 
     private static YamlNode FindSourceLocation(YamlMapBinder map, string key)
@@ -69,11 +79,15 @@ internal sealed partial class ConfigurationReader
     private (TieBreakerKind Kind, IReadOnlyList<NodeId> Nodes) ReadTieBreaker(YamlMapBinder map, List<NodeConfiguration> nodes)
     {
         if (map.Find("tie_breaker") is not YamlList list)
-            return (map.ReadChoice("tie_breaker", TieBreakerKind.None, ("none", TieBreakerKind.None), ("lowest", TieBreakerKind.Lowest), ("highest", TieBreakerKind.Highest)), []);
+            return (map.ReadChoice(
+                "tie_breaker", TieBreakerKind.None, ("none", TieBreakerKind.None), ("lowest", TieBreakerKind.Lowest),
+                ("highest", TieBreakerKind.Highest)),
+                []);
         List<NodeId> chosen = [];
         foreach (var (name, at, path) in map.ReadStrings("tie_breaker", "", "the name of a node", "Use a name from the nodes section."))
         {
-            if (nodes.Find(n => n.Name == name) is not { } node) _errors.Add(at, path, $"is {Printable.Quote(name)}, which is not a configured node. Use a name from the nodes section.");
+            if (nodes.Find(n => n.Name == name) is not { } node)
+                _errors.Add(at, path, $"is {Printable.Quote(name)}, which is not a configured node. Use a name from the nodes section.");
             else if (chosen.Contains(node.Id)) _errors.Add(at, path, $"is {name}, which is already in the list. Delete the duplicate.");
             else chosen.Add(node.Id);
         }
@@ -84,12 +98,16 @@ internal sealed partial class ConfigurationReader
     private WitnessConfiguration? ReadWitness(YamlMapBinder quorum, List<NodeConfiguration> nodes)
     {
         const string Remedy = "Example: witness: { address: \"witness.example:5403\", algorithm: ffsplit, ca_file: ca.pem, certificate_file: node.pem, key_file: node.key }.";
-        var map = quorum.ReadMap("witness", Remedy, "address", "algorithm", "votes", "ca_file", "certificate_file", "key_file", "timeout", "heuristics", "heuristics_timeout", "tie_breaker");
+        var map = quorum.ReadMap(
+            "witness", Remedy, "address", "algorithm", "votes", "ca_file", "certificate_file", "key_file", "timeout", "heuristics",
+            "heuristics_timeout", "tie_breaker");
         if (map is null) return null;
         map.Require("address", "Set it to the address that the witness listens on, such as \"192.0.2.7:5403\".");
         map.Require("algorithm", "Use ffsplit for an even number of nodes, or lms to let a single surviving node keep quorum.");
         var (host, port) = ReadWitnessAddress(map);
-        var algorithm = map.ReadChoice("algorithm", WitnessAlgorithm.FiftyFiftySplit, ("ffsplit", WitnessAlgorithm.FiftyFiftySplit), ("lms", WitnessAlgorithm.LastManStanding));
+        var algorithm = map.ReadChoice(
+            "algorithm", WitnessAlgorithm.FiftyFiftySplit, ("ffsplit", WitnessAlgorithm.FiftyFiftySplit),
+            ("lms", WitnessAlgorithm.LastManStanding));
         var sum = nodes.Aggregate(0UL, (all, node) => all + node.Votes);
         var votes = algorithm == WitnessAlgorithm.LastManStanding && sum > 1 ? sum - 1 : 1;
         var (tieBreaker, tieBreakerNodes) = ReadTieBreaker(map, nodes);
@@ -105,7 +123,9 @@ internal sealed partial class ConfigurationReader
                 Key = ReadWitnessFile(map, "key_file", "the private key of this node's certificate"),
             },
             map.ReadDuration("timeout", TimeSpan.FromMilliseconds(500), TimeSpan.FromMinutes(5), DefaultWitnessTimeout),
-            new HeuristicsOptions(ReadCommandLines(map, "heuristics"), map.ReadDuration("heuristics_timeout", TimeSpan.FromMilliseconds(100), TimeSpan.FromMinutes(2), DefaultHeuristicsTimeout)),
+            new HeuristicsOptions(
+                ReadCommandLines(map, "heuristics"),
+                map.ReadDuration("heuristics_timeout", TimeSpan.FromMilliseconds(100), TimeSpan.FromMinutes(2), DefaultHeuristicsTimeout)),
             tieBreaker,
             tieBreakerNodes);
     }
@@ -119,8 +139,10 @@ internal sealed partial class ConfigurationReader
         var host = colon > 0 ? text[..colon] : "";
         var isLiteral = NodeAddress.TryParseEndPoint(text, out var endPoint);
         // Text that the system would parse as an IP address despite its non-standard form (010.0.0.1) is not accepted as a host name.
-        var isName = !IPAddress.TryParse(host, out _) && host.Length is > 0 and <= 253 && char.IsAsciiLetterOrDigit(host[0]) && host.All(c => char.IsAsciiLetterOrDigit(c) || c is '.' or '-');
-        if ((isLiteral || isName) && ushort.TryParse(text.AsSpan(colon + 1), NumberStyles.None, CultureInfo.InvariantCulture, out var port) && port != 0)
+        var isName = !IPAddress.TryParse(host, out _) && host.Length is > 0 and <= 253 && char.IsAsciiLetterOrDigit(host[0])
+            && host.All(c => char.IsAsciiLetterOrDigit(c) || c is '.' or '-');
+        if ((isLiteral || isName) && ushort.TryParse(text.AsSpan(colon + 1), NumberStyles.None, CultureInfo.InvariantCulture, out var port)
+            && port != 0)
             return (isLiteral ? endPoint.Address.ToString() : host, port);
         map.AddError("address", $"is {Printable.Quote(text)}, but must be {Form}. {Remedy}");
         return ("", 0);
@@ -133,7 +155,9 @@ internal sealed partial class ConfigurationReader
         return map.ReadFilePath(key, _directory, remedy) ?? "";
     }
 
-    /// <summary>Parses a list of health check commands (witness heuristics or resource probes). Each command is one string that is split at spaces.</summary>
+    /// <summary>
+    /// Parses a list of health check commands (witness heuristics or resource probes). Each command is one string that is split at spaces.
+    /// </summary>
     private List<IReadOnlyList<string>> ReadCommandLines(YamlMapBinder map, string key)
     {
         const string Form = "a command with its arguments";
@@ -142,10 +166,14 @@ internal sealed partial class ConfigurationReader
         foreach (var (text, at, path) in map.ReadStrings(key, remedy, Form, remedy))
         {
             var words = text.Split(' ', StringSplitOptions.RemoveEmptyEntries);
-            if (words.Length == 0 || !Path.IsPathRooted(words[0])) _errors.Add(at, path, $"is {Printable.Quote(text)}, but must be {Form}. {remedy}");
+            if (words.Length == 0 || !Path.IsPathRooted(words[0]))
+                _errors.Add(at, path, $"is {Printable.Quote(text)}, but must be {Form}. {remedy}");
             else commands.Add(words);
         }
-        if (map.Find(key) is YamlList { Items.Count: > ConfigurationLimits.HealthCommandsMax and var count }) map.AddError(key, $"has {count} commands, above the maximum of {ConfigurationLimits.HealthCommandsMax}. Combine several checks into one script.");
+        if (map.Find(key) is YamlList { Items.Count: > ConfigurationLimits.HealthCommandsMax and var count })
+            map.AddError(
+                key,
+                $"has {count} commands, above the maximum of {ConfigurationLimits.HealthCommandsMax}. Combine several checks into one script.");
         return commands;
     }
 }

@@ -9,7 +9,10 @@ using Membership.Settings;
 
 namespace Membership.Daemon.Configuration;
 
-/// <content>Parses the type-specific settings of a resource into the JSON that the type's implementation reads: one line, with keys in a fixed order and unset values omitted.</content>
+/// <content>
+/// Parses the type-specific settings of a resource into the JSON that the type's implementation reads: one line, with keys in a fixed order
+/// and unset values omitted.
+/// </content>
 internal sealed partial class ConfigurationReader
 {
     /// <summary>The maximum length of a unit name that systemd accepts.</summary>
@@ -18,8 +21,11 @@ internal sealed partial class ConfigurationReader
     private static readonly TimeSpan DefaultCheckInterval = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan DefaultStartTimeout = TimeSpan.FromSeconds(60);
 
-    /// <summary>The suffixes of systemd units that can be started and stopped. As in systemctl, a name without a suffix means a service.</summary>
-    private static readonly string[] UnitSuffixes = [".service", ".socket", ".mount", ".automount", ".swap", ".target", ".path", ".timer", ".slice", ".scope"];
+    /// <summary>
+    /// The suffixes of systemd units that can be started and stopped. As in systemctl, a name without a suffix means a service.
+    /// </summary>
+    private static readonly string[] UnitSuffixes =
+        [".service", ".socket", ".mount", ".automount", ".swap", ".target", ".path", ".timer", ".slice", ".scope"];
 
     private static readonly JsonSerializerOptions CompactJson = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
 
@@ -38,11 +44,15 @@ internal sealed partial class ConfigurationReader
 
     private (string Type, string Settings) ReadResourceTypeAndSettings(YamlMapBinder map, List<NodeConfiguration> nodes)
     {
-        map.Require("type", "Set type to systemd (a unit), script (an init script), process (a program), ip (a virtual IP), hook (commands run on start and stop) or consumer (an application connected to the daemon).");
+        map.Require(
+            "type",
+            "Set type to systemd (a unit), script (an init script), process (a program), ip (a virtual IP), hook (commands run on start and stop) or consumer (an application connected to the daemon).");
         var type = map.ReadChoice("type", "", [.. KeysByResourceType.Select(each => (each.Type, each.Type))]);
         if (type.Length == 0) return ("", "{}");
         var typeKeys = KeysByResourceType.First(each => each.Type == type).Words;
-        foreach (var key in KeysByResourceType.SelectMany(each => each.Words).Distinct().Where(key => !typeKeys.Contains(key) && map.Find(key) is not null))
+        foreach (var key in KeysByResourceType.SelectMany(each => each.Words)
+            .Distinct()
+            .Where(key => !typeKeys.Contains(key) && map.Find(key) is not null))
         {
             var others = YamlMapBinder.JoinWithOr(KeysByResourceType.Where(each => each.Words.Contains(key)).Select(each => each.Type));
             map.AddError(key, $"is valid only for type {others}, not for {type}. Delete it, or set type: {others}.");
@@ -66,7 +76,8 @@ internal sealed partial class ConfigurationReader
         map.Require("unit", Remedy);
         if (map.ReadString("unit", "a systemd unit name", Remedy) is { } unit)
         {
-            var isUnit = unit.Length is >= 1 and <= UnitNameLengthMax && char.IsAsciiLetterOrDigit(unit[0]) && unit.All(c => char.IsAsciiLetterOrDigit(c) || c is ':' or '-' or '_' or '.' or '\\' or '@');
+            var isUnit = unit.Length is >= 1 and <= UnitNameLengthMax && char.IsAsciiLetterOrDigit(unit[0])
+                && unit.All(c => char.IsAsciiLetterOrDigit(c) || c is ':' or '-' or '_' or '.' or '\\' or '@');
             if (!isUnit) map.AddError("unit", $"is {Printable.Quote(unit)}, but must be a systemd unit name. {Remedy}");
             settings["unit"] = UnitSuffixes.Any(suffix => unit.EndsWith(suffix, StringComparison.Ordinal)) ? unit : $"{unit}.service";
         }
@@ -76,13 +87,16 @@ internal sealed partial class ConfigurationReader
 
     private JsonObject ReadScriptSettings(YamlMapBinder map)
     {
-        const string Remedy = "Use the name of a script in /etc/init.d or /etc/membership/resource.d, such as script: httpd, or an absolute path.";
+        const string Remedy =
+            "Use the name of a script in /etc/init.d or /etc/membership/resource.d, such as script: httpd, or an absolute path.";
         var settings = new JsonObject();
         map.Require("script", Remedy);
         if (map.ReadString("script", "the name or the absolute path of a script", Remedy) is { } script)
         {
-            var isScript = IsValidProcessArgument(script) && script.Length > 0 && (script.Contains('/', StringComparison.Ordinal) ? IsAbsoluteFilePath(script) : script is not ("." or ".."));
-            if (!isScript) map.AddError("script", $"is {Printable.Quote(script)}, but must be the name or the absolute path of a script. {Remedy}");
+            var isScript = IsValidProcessArgument(script) && script.Length > 0
+                && (script.Contains('/', StringComparison.Ordinal) ? IsAbsoluteFilePath(script) : script is not ("." or ".."));
+            if (!isScript)
+                map.AddError("script", $"is {Printable.Quote(script)}, but must be the name or the absolute path of a script. {Remedy}");
             settings["script"] = script;
         }
         if (ReadArguments(map) is { Count: > 0 } arguments) settings["arguments"] = arguments;
@@ -92,7 +106,8 @@ internal sealed partial class ConfigurationReader
         {
             settings["monitor"] = false;
             if (map.Find("exclusive") is not (null or YamlScalar { Text: "false" })) settings["confirms_stop"] = true;
-            if (map.Find("check") is not null) map.AddError("check", "has no effect with monitor: false, which disables the periodic status check. Delete one of them.");
+            if (map.Find("check") is not null)
+                map.AddError("check", "has no effect with monitor: false, which disables the periodic status check. Delete one of them.");
         }
         ReadServiceTimeouts(map, settings);
         return settings;
@@ -101,15 +116,20 @@ internal sealed partial class ConfigurationReader
     private JsonArray ReadArguments(YamlMapBinder map)
     {
         var words = new JsonArray();
-        foreach (var (text, at, path) in map.ReadStringOrStrings("arguments", "an argument to pass before start, stop or status", "Example: arguments: [r0]."))
+        foreach (var (text, at, path) in map.ReadStringOrStrings(
+            "arguments", "an argument to pass before start, stop or status", "Example: arguments: [r0]."))
         {
-            if (!IsValidProcessArgument(text)) _errors.Add(at, path, () => $"is {Printable.Quote(text)}, which contains a character that cannot be passed to a program. Remove the character.");
+            if (!IsValidProcessArgument(text))
+                _errors.Add(at, path, () =>
+                    $"is {Printable.Quote(text)}, which contains a character that cannot be passed to a program. Remove the character.");
             words.Add((JsonNode?)JsonValue.Create(text));
         }
         return words;
     }
 
-    /// <summary>Parses the check interval and the timeouts of a resource type that has its own status command (systemd and script).</summary>
+    /// <summary>
+    /// Parses the check interval and the timeouts of a resource type that has its own status command (systemd and script).
+    /// </summary>
     private static void ReadServiceTimeouts(YamlMapBinder map, JsonObject settings)
     {
         var interval = map.ReadDuration("check", TimeSpan.FromSeconds(1), TimeSpan.FromHours(1), DefaultCheckInterval);
@@ -122,13 +142,17 @@ internal sealed partial class ConfigurationReader
     private static void ReadStartTimeout(YamlMapBinder map, JsonObject settings)
     {
         if (map.Find("start_timeout") is null) return;
-        settings["start_timeout_ms"] = (long)map.ReadDuration("start_timeout", TimeSpan.FromMilliseconds(100), TimeSpan.FromHours(1), DefaultStartTimeout).TotalMilliseconds;
+        settings["start_timeout_ms"] = (long)map.ReadDuration(
+            "start_timeout", TimeSpan.FromMilliseconds(100), TimeSpan.FromHours(1), DefaultStartTimeout).TotalMilliseconds;
     }
 
     private JsonObject ReadHookSettings(YamlMapBinder map)
     {
         var settings = new JsonObject();
-        if (map.Find("started") is null && map.Find("stopped") is null) map.Require("started", "Set the command to run when the resource starts, such as started: [/usr/local/bin/notify, master], or set stopped: for when it stops.");
+        if (map.Find("started") is null && map.Find("stopped") is null)
+            map.Require(
+                "started",
+                "Set the command to run when the resource starts, such as started: [/usr/local/bin/notify, master], or set stopped: for when it stops.");
         if (ReadCommand(map, "started", "[/usr/local/bin/notify, master]") is { } started) settings["started"] = started;
         if (ReadCommand(map, "stopped", "[/usr/local/bin/notify, backup]") is { } stopped) settings["stopped"] = stopped;
         if (ReadEnvironment(map) is { Count: > 0 } environment) settings["environment"] = environment;
@@ -148,13 +172,19 @@ internal sealed partial class ConfigurationReader
         if (check is not null) settings["check"] = check;
         if (check is not null || map.Find("check") is not null) settings["check_interval_ms"] = (long)interval.TotalMilliseconds;
         if (check is not null) settings["check_timeout_ms"] = (long)timeout.TotalMilliseconds;
-        else if (map.Find("check_timeout") is not null && map.Find("check_command") is null) map.AddError("check_timeout", "requires check_command, the command that it limits. Add check_command, or delete this line.");
+        else if (map.Find("check_timeout") is not null && map.Find("check_command") is null)
+            map.AddError("check_timeout", "requires check_command, the command that it limits. Add check_command, or delete this line.");
         if (check is not null) ReadStartTimeout(map, settings);
-        else if (map.Find("start_timeout") is not null && map.Find("check_command") is null) map.AddError("start_timeout", "requires check_command; without one, a process counts as started as soon as it runs. Add check_command, or delete this line.");
+        else if (map.Find("start_timeout") is not null && map.Find("check_command") is null)
+            map.AddError(
+                "start_timeout",
+                "requires check_command; without one, a process counts as started as soon as it runs. Add check_command, or delete this line.");
         return settings;
     }
 
-    /// <summary>Parses a command given as a list of program and arguments. Returns null if the key is absent or has no usable entries.</summary>
+    /// <summary>
+    /// Parses a command given as a list of program and arguments. Returns null if the key is absent or has no usable entries.
+    /// </summary>
     private JsonArray? ReadCommand(YamlMapBinder map, string key, string example)
     {
         if (map.Find(key) is null) return null;
@@ -162,11 +192,16 @@ internal sealed partial class ConfigurationReader
         var words = new JsonArray();
         foreach (var (text, at, path) in map.ReadStrings(key, remedy, "a command argument", "Use \"\" for an empty argument."))
         {
-            if (!IsValidProcessArgument(text)) _errors.Add(at, path, () => $"is {Printable.Quote(text)}, which contains a character that cannot be passed to a program. Remove the character.");
-            else if (words.Count == 0 && !IsAbsoluteFilePath(text)) _errors.Add(at, path, () => $"is {Printable.Quote(text)}, but must be the absolute path of a program. Example: /usr/bin/report.");
+            if (!IsValidProcessArgument(text))
+                _errors.Add(at, path, () =>
+                    $"is {Printable.Quote(text)}, which contains a character that cannot be passed to a program. Remove the character.");
+            else if (words.Count == 0 && !IsAbsoluteFilePath(text))
+                _errors.Add(
+                    at, path, () => $"is {Printable.Quote(text)}, but must be the absolute path of a program. Example: /usr/bin/report.");
             words.Add((JsonNode?)JsonValue.Create(text));
         }
-        if (map.Find(key) is YamlList { Items.Count: 0 }) map.AddError(key, $"is an empty list, but must contain a program and its arguments. {remedy}");
+        if (map.Find(key) is YamlList { Items.Count: 0 })
+            map.AddError(key, $"is an empty list, but must contain a program and its arguments. {remedy}");
         return words.Count == 0 ? null : words;
     }
 
@@ -175,7 +210,8 @@ internal sealed partial class ConfigurationReader
         const string Form = "an absolute path";
         const string Remedy = "Example: /var/lib/report.";
         if (map.ReadString("directory", Form, Remedy) is not { } directory) return null;
-        if (!Path.IsPathRooted(directory) || !IsValidProcessArgument(directory)) map.AddError("directory", $"is {Printable.Quote(directory)}, but must be {Form}. {Remedy}");
+        if (!Path.IsPathRooted(directory) || !IsValidProcessArgument(directory))
+            map.AddError("directory", $"is {Printable.Quote(directory)}, but must be {Form}. {Remedy}");
         return directory;
     }
 
@@ -185,10 +221,15 @@ internal sealed partial class ConfigurationReader
         foreach (var (key, value) in map.ReadEntries("environment", "Example: environment: { LANG: C.UTF-8 }."))
         {
             var path = $"{map.PathOf("environment")}.{Printable.Escape(key.Text)}";
-            var isName = key.Text.Length > 0 && !char.IsAsciiDigit(key.Text[0]) && key.Text.All(c => char.IsAsciiLetterOrDigit(c) || c == '_');
-            if (!isName) _errors.Add(key, path, "is not a valid environment variable name. Use only letters, digits and underscores, and do not start with a digit.");
+            var isName = key.Text.Length > 0 && !char.IsAsciiDigit(key.Text[0])
+                && key.Text.All(c => char.IsAsciiLetterOrDigit(c) || c == '_');
+            if (!isName)
+                _errors.Add(
+                    key, path,
+                    "is not a valid environment variable name. Use only letters, digits and underscores, and do not start with a digit.");
             else if (map.ReadScalar(value, path, "a string", "Use \"\" for an empty value.") is not { } text) continue;
-            else if (!IsValidProcessArgument(text)) _errors.Add(value, path, "contains a character that cannot be passed to a program. Remove the character.");
+            else if (!IsValidProcessArgument(text))
+                _errors.Add(value, path, "contains a character that cannot be passed to a program. Remove the character.");
             else if (!variables.TryAdd(key.Text, text)) _errors.Add(key, path, "is defined twice. Delete one of them.");
         }
         return new JsonObject(variables.Select(each => new KeyValuePair<string, JsonNode?>(each.Key, each.Value)));
@@ -202,10 +243,17 @@ internal sealed partial class ConfigurationReader
         map.Require("address", Remedy);
         if (map.ReadString("address", Form, Remedy) is { } text)
         {
-            if (!TryParseAddressWithPrefix(text, out var address, out var prefix)) map.AddError("address", $"is {Printable.Quote(text)}, but must be {Form}. {Remedy}");
-            else if (NodeAddress.CheckVirtualIp(address, prefix) is { } why) map.AddError("address", $"is {text}, {why}. Use an address that clients can reach and that no host already uses.");
-            else if (nodes.Find(node => node.Links.Any(link => link.Address.Equals(address))) is { } owner) map.AddError("address", $"is {text}, which is the link address of node {owner.Name}. Use an address that no host already uses.");
-            else if (!_resourceAddresses.TryAdd(address, map.LocationOf("address").Line)) map.AddError("address", $"is {text}, which is already used on line {_resourceAddresses[address]}. Give each resource a unique address.");
+            if (!TryParseAddressWithPrefix(text, out var address, out var prefix))
+                map.AddError("address", $"is {Printable.Quote(text)}, but must be {Form}. {Remedy}");
+            else if (NodeAddress.CheckVirtualIp(address, prefix) is { } why)
+                map.AddError("address", $"is {text}, {why}. Use an address that clients can reach and that no host already uses.");
+            else if (nodes.Find(node => node.Links.Any(link => link.Address.Equals(address))) is { } owner)
+                map.AddError(
+                    "address", $"is {text}, which is the link address of node {owner.Name}. Use an address that no host already uses.");
+            else if (!_resourceAddresses.TryAdd(address, map.LocationOf("address").Line))
+                map.AddError(
+                    "address",
+                    $"is {text}, which is already used on line {_resourceAddresses[address]}. Give each resource a unique address.");
             settings["address"] = prefix == 0 ? address.ToString() : string.Create(CultureInfo.InvariantCulture, $"{address}/{prefix}");
         }
         if (ReadInterface(map) is { } name) settings["interface"] = name;
@@ -217,7 +265,8 @@ internal sealed partial class ConfigurationReader
         const string Form = "the name of a network interface";
         const string Remedy = "Use a name such as eth0, or delete the line to select the interface from the routing table.";
         if (map.ReadString("interface", Form, Remedy) is not { } name) return null;
-        var isName = name.Length is >= 1 and <= ConfigurationLimits.InterfaceNameLengthMax && name is not ("." or "..") && name.All(c => char.IsAscii(c) && !char.IsControl(c) && c is not (' ' or '/' or ':'));
+        var isName = name.Length is >= 1 and <= ConfigurationLimits.InterfaceNameLengthMax && name is not ("." or "..")
+            && name.All(c => char.IsAscii(c) && !char.IsControl(c) && c is not (' ' or '/' or ':'));
         if (!isName) map.AddError("interface", $"is {Printable.Quote(name)}, but must be {Form}. {Remedy}");
         return name;
     }
@@ -230,12 +279,15 @@ internal sealed partial class ConfigurationReader
         if (text.AsSpan().ContainsAny('[', '%')) return false;
         if (slash < 0) return NodeAddress.TryParse(text, out address);
         if (!int.TryParse(text.AsSpan(slash + 1), NumberStyles.None, CultureInfo.InvariantCulture, out prefix)) return false;
-        return NodeAddress.TryParse(text.AsSpan(0, slash), out address) && prefix >= 1 && prefix <= (address.AddressFamily == AddressFamily.InterNetwork ? 32 : 128);
+        return NodeAddress.TryParse(text.AsSpan(0, slash), out address) && prefix >= 1
+            && prefix <= (address.AddressFamily == AddressFamily.InterNetwork ? 32 : 128);
     }
 
     private static bool IsAbsoluteFilePath(string text) => Path.IsPathRooted(text) && !text.EndsWith('/');
 
-    /// <summary>Returns true if the text can be passed to a program: it contains no NUL, which would truncate it, and no unpaired surrogate.</summary>
+    /// <summary>
+    /// Returns true if the text can be passed to a program: it contains no NUL, which would truncate it, and no unpaired surrogate.
+    /// </summary>
     private static bool IsValidProcessArgument(string text)
     {
         for (var rest = text.AsSpan(); !rest.IsEmpty;)

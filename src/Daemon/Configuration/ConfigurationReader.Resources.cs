@@ -6,7 +6,10 @@ using Membership.Settings;
 
 namespace Membership.Daemon.Configuration;
 
-/// <content>Parses the keys that all types in the <c>resources</c> section share. Type-specific keys are parsed in <c>ConfigurationReader.ResourceTypes.cs</c>.</content>
+/// <content>
+/// Parses the keys that all types in the <c>resources</c> section share. Type-specific keys are parsed in
+/// <c>ConfigurationReader.ResourceTypes.cs</c>.
+/// </content>
 internal sealed partial class ConfigurationReader
 {
     private const int ResourceNameLengthMax = 64;
@@ -14,8 +17,10 @@ internal sealed partial class ConfigurationReader
 
     private static readonly string[] ResourceKeys =
     [
-        "name", "type", "unit", "script", "arguments", "status", "monitor", "command", "directory", "environment", "check", "check_command", "check_timeout", "start_timeout", "address", "interface", "started", "stopped",
-        "prefer", "only", "with", "after", "apart_from", "failback", "restarts", "stop_timeout", "probes", "exclusive", "split", "on_stop_failure",
+        "name", "type", "unit", "script", "arguments", "status", "monitor", "command", "directory", "environment", "check", "check_command",
+        "check_timeout", "start_timeout", "address", "interface", "started", "stopped",
+        "prefer", "only", "with", "after", "apart_from", "failback", "restarts", "stop_timeout", "probes", "exclusive", "split",
+        "on_stop_failure",
     ];
 
     // The line on which each resource name first appears, for reporting duplicates.
@@ -23,16 +28,21 @@ internal sealed partial class ConfigurationReader
 
     private List<ResourceSpec> ReadResources(YamlMapBinder file, List<NodeConfiguration> nodes, QuorumConfiguration quorum)
     {
-        const string Remedy = "Use a list with one entry per resource, such as - { name: web-ip, type: ip, address: 10.0.0.100/24 }, or delete the line.";
+        const string Remedy =
+            "Use a list with one entry per resource, such as - { name: web-ip, type: ip, address: 10.0.0.100/24 }, or delete the line.";
         var items = file.ReadList("resources", Remedy);
-        if (items.Count > ConfigurationLimits.ResourcesMax) file.AddError("resources", $"has {items.Count} entries, above the maximum of {ConfigurationLimits.ResourcesMax}. Combine related services into one resource.");
+        if (items.Count > ConfigurationLimits.ResourcesMax)
+            file.AddError(
+                "resources",
+                $"has {items.Count} entries, above the maximum of {ConfigurationLimits.ResourcesMax}. Combine related services into one resource.");
 
         List<(string Name, YamlMapBinder Map)> named = [];   // read all names first, because a resource may refer to a later one
         for (var i = 0; i < Math.Min(items.Count, ConfigurationLimits.ResourcesMax); i++)
         {
             if (file.ReadMap(items[i], $"resources[{i}]", Remedy, ResourceKeys) is { } map) named.Add((ReadResourceName(map), map));
         }
-        List<(ResourceSpec Spec, YamlMapBinder Map)> resources = [.. named.Select(each => (ReadResource(each.Name, each.Map, nodes, quorum), each.Map))];
+        List<(ResourceSpec Spec, YamlMapBinder Map)> resources =
+            [.. named.Select(each => (ReadResource(each.Name, each.Map, nodes, quorum), each.Map))];
         new ResourceConstraintValidator(resources, nodes, _errors).Check();
         return [.. resources.Select(each => each.Spec)];
     }
@@ -43,9 +53,13 @@ internal sealed partial class ConfigurationReader
         const string Remedy = "Give the resource a name, such as name: web-ip.";
         map.Require("name", Remedy);
         if (map.ReadString("name", Form, Remedy) is not { } name) return "";
-        var isName = name.Length is >= 1 and <= ResourceNameLengthMax && name.All(c => char.IsAsciiLetterOrDigit(c) || c is '.' or '-' or '_');
+        var isName = name.Length is >= 1 and <= ResourceNameLengthMax
+            && name.All(c => char.IsAsciiLetterOrDigit(c) || c is '.' or '-' or '_');
         if (!isName) map.AddError("name", $"is {Printable.Quote(name)}, but must be {Form}. {Remedy}");
-        else if (!_seenResourceNames.TryAdd(name, map.LocationOf("name").Line)) map.AddError("name", $"is {name}, which the resource on line {_seenResourceNames[name]} already uses. Give each resource a unique name.");
+        else if (!_seenResourceNames.TryAdd(name, map.LocationOf("name").Line))
+            map.AddError(
+                "name",
+                $"is {name}, which the resource on line {_seenResourceNames[name]} already uses. Give each resource a unique name.");
         return name;
     }
 
@@ -65,7 +79,8 @@ internal sealed partial class ConfigurationReader
             Failback = failback,
             FailbackAfter = failbackAfter,
             Restarts = (int)map.ReadNumber("restarts", 0, RestartsMax, ResourceSpec.RestartsDefault),
-            StopTimeout = map.ReadDuration("stop_timeout", TimeSpan.FromMilliseconds(100), TimeSpan.FromHours(1), ResourceSpec.StopTimeoutDefault),
+            StopTimeout = map.ReadDuration(
+                "stop_timeout", TimeSpan.FromMilliseconds(100), TimeSpan.FromHours(1), ResourceSpec.StopTimeoutDefault),
             Probes = [.. ReadCommandLines(map, "probes").Select(static words => string.Join(' ', words)).Distinct()],
             Exclusive = isExclusive,
             ServesBothSides = map.ReadChoice("split", false, ("serve-both", true)),
@@ -78,11 +93,19 @@ internal sealed partial class ConfigurationReader
 
     private void CheckSplitBrainPolicy(YamlMapBinder map, ResourceSpec resource, QuorumConfiguration quorum)
     {
-        if (resource is { ServesBothSides: true, Exclusive: true }) map.AddError("split", "is serve-both, which conflicts with exclusive: an exclusive resource must never run on two nodes. Delete one of them.");
-        // With a witness there is no warning: the key may remain from when the two-node cluster had no witness, and the witness now decides.
-        else if (resource.ServesBothSides && quorum is { Mode: not QuorumMode.TwoNode, Witness: null }) map.AddWarning("split", "has no effect: both partitions can have quorum only in quorum.mode two-node.");
-        if (quorum.Mode == QuorumMode.TwoNode && !resource.Exclusive && map.Find("split") is null && map.Find("exclusive") is null or YamlScalar { Text: "false" })
-            _errors.Add(map.LocationOf("exclusive"), map.Path, "is not exclusive, so in quorum.mode two-node both nodes would run it during a network partition (split brain). Set mode: majority and add either a witness with algorithm ffsplit or a third node, or accept the risk with split: serve-both.");
+        if (resource is { ServesBothSides: true, Exclusive: true })
+            map.AddError(
+                "split",
+                "is serve-both, which conflicts with exclusive: an exclusive resource must never run on two nodes. Delete one of them.");
+        // With a witness there is no warning: the key may remain from when the two-node cluster had no witness, and the witness now
+        // decides.
+        else if (resource.ServesBothSides && quorum is { Mode: not QuorumMode.TwoNode, Witness: null })
+            map.AddWarning("split", "has no effect: both partitions can have quorum only in quorum.mode two-node.");
+        if (quorum.Mode == QuorumMode.TwoNode && !resource.Exclusive && map.Find("split") is null
+            && map.Find("exclusive") is null or YamlScalar { Text: "false" })
+            _errors.Add(
+                map.LocationOf("exclusive"), map.Path,
+                "is not exclusive, so in quorum.mode two-node both nodes would run it during a network partition (split brain). Set mode: majority and add either a witness with algorithm ffsplit or a third node, or accept the risk with split: serve-both.");
     }
 
     private static (Failback When, TimeSpan After) ReadFailback(YamlMapBinder map)
@@ -91,12 +114,15 @@ internal sealed partial class ConfigurationReader
         const string Remedy = "Example: failback: after 10m.";
         const string After = "after ";
         if (map.ReadString("failback", Form, Remedy) is not { } text) return (Failback.Never, TimeSpan.Zero);
-        if (text is not "never" && map.Find("prefer") is null) map.AddWarning("failback", "has no effect without prefer: there is no preferred node to fail back to.");
+        if (text is not "never" && map.Find("prefer") is null)
+            map.AddWarning("failback", "has no effect without prefer: there is no preferred node to fail back to.");
         if (text is "never") return (Failback.Never, TimeSpan.Zero);
         if (text is "always") return (Failback.Always, TimeSpan.Zero);
         var (min, max) = (TimeSpan.FromSeconds(1), TimeSpan.FromHours(24));
-        if (!text.StartsWith(After, StringComparison.Ordinal) || !Units.TryParseDuration(text[After.Length..].Trim(), out var time)) map.AddError("failback", $"is {Printable.Quote(text)}, but must be {Form}. {Remedy}");
-        else if (time < min || time > max) map.AddError("failback", $"is {Printable.Quote(text)}, but the duration must be 1s to 24h. {Remedy}");
+        if (!text.StartsWith(After, StringComparison.Ordinal) || !Units.TryParseDuration(text[After.Length..].Trim(), out var time))
+            map.AddError("failback", $"is {Printable.Quote(text)}, but must be {Form}. {Remedy}");
+        else if (time < min || time > max)
+            map.AddError("failback", $"is {Printable.Quote(text)}, but the duration must be 1s to 24h. {Remedy}");
         else return (Failback.After, time);
         return (Failback.Never, TimeSpan.Zero);
     }
@@ -105,7 +131,10 @@ internal sealed partial class ConfigurationReader
     {
         var prefer = ReadNodeNames(map, "prefer", nodes);
         var excluded = only.Count == 0 ? [] : prefer.Except(only).ToList();
-        if (excluded.Count > 0) map.AddError("prefer", $"lists {FormatNodeNames(excluded, nodes)}, which the key only excludes. Add the node to only, or remove it from prefer.");
+        if (excluded.Count > 0)
+            map.AddError(
+                "prefer",
+                $"lists {FormatNodeNames(excluded, nodes)}, which the key only excludes. Add the node to only, or remove it from prefer.");
         return prefer;
     }
 
@@ -116,40 +145,56 @@ internal sealed partial class ConfigurationReader
     {
         List<NodeId> chosen = [];
         if (nodes.Count == 0) return chosen;   // already reported as an error in the nodes section
-        foreach (var (text, at, path) in map.ReadStringOrStrings(key, "the name or id of a node", $"Example: {key}: [{Printable.Escape(nodes[0].Name)}]."))
+        foreach (var (text, at, path) in map.ReadStringOrStrings(
+            key, "the name or id of a node", $"Example: {key}: [{Printable.Escape(nodes[0].Name)}]."))
         {
-            if (FindNode(nodes, text) is not { } node) _errors.Add(at, path, () => $"is {Printable.Quote(text)}, which is not a configured node. {SuggestNearest(text, nodes.Select(each => each.Name), "Use a name from the nodes section.")}");
-            else if (chosen.Contains(node.Id)) _errors.Add(at, path, () => $"is {text}, which is already in the list. Delete the duplicate.");
+            if (FindNode(nodes, text) is not { } node)
+                _errors.Add(
+                    at, path,
+                    () => $"is {Printable.Quote(text)}, which is not a configured node. {SuggestNearest(text, nodes.Select(each => each.Name), "Use a name from the nodes section.")}");
+            else if (chosen.Contains(node.Id))
+                _errors.Add(at, path, () => $"is {text}, which is already in the list. Delete the duplicate.");
             else chosen.Add(node.Id);
         }
-        if (map.Find(key) is YamlList { Items.Count: 0 }) map.AddError(key, "is an empty list. List node names, or delete the line to allow all nodes.");
+        if (map.Find(key) is YamlList { Items.Count: 0 })
+            map.AddError(key, "is an empty list. List node names, or delete the line to allow all nodes.");
         return chosen;
     }
 
     private static NodeConfiguration? FindNode(List<NodeConfiguration> nodes, string text) =>
         nodes.Find(node => node.Name == text)
-        ?? (ushort.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var id) ? nodes.Find(node => node.Id.Value == id) : null);
+        ?? (ushort.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var id)
+            ? nodes.Find(node => node.Id.Value == id)
+            : null);
 
     private string? ReadColocation(YamlMapBinder map, string self)
     {
         if (map.Find("with") is not YamlList) return ReadResourceReferences(map, "with", self).FirstOrDefault();
-        map.AddError("with", "is a list, but must be a single resource name. To colocate several resources, chain them: each one names the next.");
+        map.AddError(
+            "with", "is a list, but must be a single resource name. To colocate several resources, chain them: each one names the next.");
         return null;
     }
 
-    /// <summary>Parses a list of references to other resources. The result is sorted, so the order in the file makes no difference.</summary>
+    /// <summary>
+    /// Parses a list of references to other resources. The result is sorted, so the order in the file makes no difference.
+    /// </summary>
     private List<string> ReadResourceReferences(YamlMapBinder map, string key, string self)
     {
         const string Remedy = "Use a name from the resources section.";
         HashSet<string> others = new(StringComparer.Ordinal);
         foreach (var (name, at, path) in map.ReadStringOrStrings(key, "the name of a resource", Remedy))
         {
-            if (!_seenResourceNames.ContainsKey(name)) _errors.Add(at, path, () => $"is {Printable.Quote(name)}, which is not a configured resource. {SuggestNearest(name, _seenResourceNames.Keys.Where(each => each != self), Remedy)}");
-            else if (name == self) _errors.Add(at, path, () => $"is {name}, which is this resource itself. Refer to another resource, or delete the entry.");
+            if (!_seenResourceNames.ContainsKey(name))
+                _errors.Add(
+                    at, path,
+                    () => $"is {Printable.Quote(name)}, which is not a configured resource. {SuggestNearest(name, _seenResourceNames.Keys.Where(each => each != self), Remedy)}");
+            else if (name == self)
+                _errors.Add(at, path, () => $"is {name}, which is this resource itself. Refer to another resource, or delete the entry.");
             else if (!others.Add(name)) _errors.Add(at, path, () => $"is {name}, which is already in the list. Delete the duplicate.");
         }
         return [.. others.Order(StringComparer.Ordinal)];
     }
 
-    private static string SuggestNearest(string word, IEnumerable<string> known, string remedy) => SpellingSuggester.FindClosest(word, known) is { } nearest ? $"Did you mean {nearest}?" : remedy;
+    private static string SuggestNearest(string word, IEnumerable<string> known, string remedy) =>
+        SpellingSuggester.FindClosest(word, known) is { } nearest ? $"Did you mean {nearest}?" : remedy;
 }

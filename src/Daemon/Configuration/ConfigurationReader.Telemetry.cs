@@ -19,7 +19,9 @@ internal sealed partial class ConfigurationReader
         var collector = ReadOtlpCollectorUri(map);
         return new TelemetryConfiguration(
             collector,
-            map.ReadChoice("protocol", collector?.Port == HttpCollectorPort ? OtlpProtocol.Http : fallback.Protocol, ("grpc", OtlpProtocol.Grpc), ("http", OtlpProtocol.Http)),
+            map.ReadChoice(
+                "protocol", collector?.Port == HttpCollectorPort ? OtlpProtocol.Http : fallback.Protocol, ("grpc", OtlpProtocol.Grpc),
+                ("http", OtlpProtocol.Http)),
             map.ReadDuration("interval", TimeSpan.FromSeconds(1), TimeSpan.FromHours(1), fallback.Interval),
             map.ReadBool("traces", fallback.Traces),
             ReadMonitoredGroups(map));
@@ -30,11 +32,15 @@ internal sealed partial class ConfigurationReader
         const string Form = "the URL of an OTLP collector";
         const string Remedy = "Example: http://127.0.0.1:4317.";
         if (map.ReadString("otlp", Form, Remedy) is not { } text) return null;
-        if (!Uri.TryCreate(text, UriKind.Absolute, out var uri) || uri.Scheme is not ("http" or "https") || uri.Query.Length > 0 || uri.Fragment.Length > 0
-            || (uri.HostNameType == UriHostNameType.IPv4 && !text.Contains(uri.Host, StringComparison.Ordinal)))   // 010.0.0.1 would be 8.0.0.1
+        if (!Uri.TryCreate(text, UriKind.Absolute, out var uri) || uri.Scheme is not ("http" or "https") || uri.Query.Length > 0
+            || uri.Fragment.Length > 0
+            // 010.0.0.1 would be 8.0.0.1.
+            || (uri.HostNameType == UriHostNameType.IPv4 && !text.Contains(uri.Host, StringComparison.Ordinal)))
             map.AddError("otlp", $"is {Printable.Quote(text)}, but must be {Form}. {Remedy}");
         else if (uri.UserInfo.Length > 0)
-            map.AddError("otlp", "contains a user name or password, which must not be stored in this file. Use a local collector that adds the credentials.");
+            map.AddError(
+                "otlp",
+                "contains a user name or password, which must not be stored in this file. Use a local collector that adds the credentials.");
         else return uri;
         return null;
     }
@@ -43,13 +49,19 @@ internal sealed partial class ConfigurationReader
     {
         const string Remedy = "Use the name of a process group.";
         List<string> names = [];
-        foreach (var (name, at, path) in map.ReadStrings("groups", "Use a list of names, such as groups: [orders].", "the name of a group", Remedy))
+        foreach (var (name, at, path) in map.ReadStrings(
+            "groups", "Use a list of names, such as groups: [orders].", "the name of a group", Remedy))
         {
-            if (GroupName.Validate(name) is { } error) _errors.Add(at, path, $"is {Printable.Quote(name)}, which is not a valid group name: {error}. {Remedy}");
-            else if (names.Contains(name)) _errors.Add(at, path, $"is {Printable.Quote(name)}, which is already in the list. Delete the duplicate.");
+            if (GroupName.Validate(name) is { } error)
+                _errors.Add(at, path, $"is {Printable.Quote(name)}, which is not a valid group name: {error}. {Remedy}");
+            else if (names.Contains(name))
+                _errors.Add(at, path, $"is {Printable.Quote(name)}, which is already in the list. Delete the duplicate.");
             else names.Add(name);
         }
-        if (names.Count > MaxMonitoredGroups) map.AddError("groups", $"has {names.Count} names, above the maximum of {MaxMonitoredGroups}. List only the groups that you need to monitor.");
+        if (names.Count > MaxMonitoredGroups)
+            map.AddError(
+                "groups",
+                $"has {names.Count} names, above the maximum of {MaxMonitoredGroups}. List only the groups that you need to monitor.");
         return names;
     }
 }

@@ -6,24 +6,33 @@ using Membership.Settings;
 namespace Membership.Daemon.Configuration;
 
 /// <summary>The result of parsing a configuration file: its errors and warnings, and the configuration if there are no errors.</summary>
-internal sealed record ConfigurationResult(ClusterConfiguration? Configuration, IReadOnlyList<ConfigurationError> Errors, IReadOnlyList<ConfigurationError> Warnings);
+internal sealed record ConfigurationResult(
+    ClusterConfiguration? Configuration, IReadOnlyList<ConfigurationError> Errors, IReadOnlyList<ConfigurationError> Warnings);
 
 /// <summary>Parses and validates a configuration file into a <see cref="ClusterConfiguration"/>. Reports all errors in one pass.</summary>
-/// <remarks>docs/operating/configuration.md gives each option's default, unit and range, and the effects of setting it too low or too high.</remarks>
+/// <remarks>
+/// docs/operating/configuration.md gives each option's default, unit and range, and the effects of setting it too low or too high.
+/// </remarks>
 internal sealed partial class ConfigurationReader
 {
     /// <summary>The maximum length of a Unix socket path in bytes (sun_path minus the terminating zero).</summary>
     public const int SocketPathBytesMax = 107;
 
     /// <summary>The minimum payload of a full frame in bytes, for any path MTU.</summary>
-    /// <remarks>A member sends only while at most half of the frame window is in flight. One token visit must fit into the other half, or members would have to drop frames.</remarks>
+    /// <remarks>
+    /// A member sends only while at most half of the frame window is in flight. One token visit must fit into the other half, or members
+    /// would have to drop frames.
+    /// </remarks>
     private const int FrameBytesMin = 512;
 
     /// <summary>The upper limit for <c>datagram_max</c>: the number of bytes that the link layer accepts in one batch.</summary>
     private const int DatagramBytesLimit = 65000;
 
     private static readonly string[] TopLevelKeys =
-        ["cluster", "key_file", "timing", "link_policy", "link_priorities", "datagram_max", "ring", "quorum", "nodes", "fencing", "api", "telemetry", "resources"];
+        [
+            "cluster", "key_file", "timing", "link_policy", "link_priorities", "datagram_max", "ring", "quorum", "nodes", "fencing", "api",
+            "telemetry", "resources",
+        ];
 
     private readonly ConfigurationErrorList _errors;
     private readonly IReadOnlyDictionary<string, FenceAgentQueryResult>? _fenceAgentResults;
@@ -38,14 +47,22 @@ internal sealed partial class ConfigurationReader
         _directory = Path.GetDirectoryName(_file) ?? "/";
     }
 
-    /// <summary>Reads and parses a configuration file. If <paramref name="self"/> is not null, the file must contain a node with that name.</summary>
+    /// <summary>
+    /// Reads and parses a configuration file. If <paramref name="self"/> is not null, the file must contain a node with that name.
+    /// </summary>
     /// <param name="agents">The metadata of the locally installed fence agents, or null to skip the validation of agent parameters.</param>
     /// <exception cref="IOException">The file cannot be read.</exception>
     /// <exception cref="UnauthorizedAccessException">Permission to read the file was denied.</exception>
-    public static ConfigurationResult ReadFile(string file, string? self, IReadOnlyDictionary<string, FenceAgentQueryResult>? agents = null) => Read(file, YamlReader.ReadFile(file), self, agents);
+    public static ConfigurationResult ReadFile(
+        string file, string? self, IReadOnlyDictionary<string, FenceAgentQueryResult>? agents = null) =>
+        Read(file, YamlReader.ReadFile(file), self, agents);
 
-    /// <summary>Parses the contents of a configuration file. <paramref name="file"/> is the path as the operator gave it, and appears in error messages.</summary>
-    public static ConfigurationResult Read(string file, ReadOnlySpan<byte> bytes, string? self, IReadOnlyDictionary<string, FenceAgentQueryResult>? agents = null)
+    /// <summary>
+    /// Parses the contents of a configuration file. <paramref name="file"/> is the path as the operator gave it, and appears in error
+    /// messages.
+    /// </summary>
+    public static ConfigurationResult Read(
+        string file, ReadOnlySpan<byte> bytes, string? self, IReadOnlyDictionary<string, FenceAgentQueryResult>? agents = null)
     {
         var errors = new ConfigurationErrorList(file);
         return Read(file, YamlMapBinder.FromFile(bytes, errors, "cluster: web", TopLevelKeys), errors, self, agents);
@@ -58,7 +75,12 @@ internal sealed partial class ConfigurationReader
         return Read(file, new YamlMapBinder(content, "", errors, TopLevelKeys), errors, null, null);
     }
 
-    private static ConfigurationResult Read(string file, YamlMapBinder? map, ConfigurationErrorList errors, string? self, IReadOnlyDictionary<string, FenceAgentQueryResult>? agents)
+    private static ConfigurationResult Read(
+        string file,
+        YamlMapBinder? map,
+        ConfigurationErrorList errors,
+        string? self,
+        IReadOnlyDictionary<string, FenceAgentQueryResult>? agents)
     {
         var configuration = map is null ? null : new ConfigurationReader(file, errors, agents).BindConfiguration(map, self);
         return new ConfigurationResult(errors.HasNoErrors ? configuration : null, errors.Errors, errors.Warnings);
@@ -77,7 +99,9 @@ internal sealed partial class ConfigurationReader
             ClusterName = ReadName(file, "cluster", "Give the cluster a name, such as cluster: web."),
             KeyFile = ReadKeyFile(file),
             Timing = timing,
-            LinkPolicy = file.ReadChoice("link_policy", LinkPolicy.Passive, ("passive", LinkPolicy.Passive), ("active", LinkPolicy.Active), ("round-robin", LinkPolicy.RoundRobin)),
+            LinkPolicy = file.ReadChoice(
+                "link_policy", LinkPolicy.Passive, ("passive", LinkPolicy.Passive), ("active", LinkPolicy.Active),
+                ("round-robin", LinkPolicy.RoundRobin)),
             LinkPriorities = ReadLinkPriorities(file, linkCount),
             DatagramBytesMax = (int)file.ReadSize("datagram_max", 1232, DatagramBytesLimit, 8952),
             Ring = ReadRing(file),
@@ -102,11 +126,13 @@ internal sealed partial class ConfigurationReader
     internal const string NameSyntax = "1 to 63 letters, digits, dots, dashes or underscores, starting with a letter or digit";
 
     internal static bool IsValidName(string text) =>
-        text.Length is >= 1 and <= 63 && char.IsAsciiLetterOrDigit(text[0]) && text.All(c => char.IsAsciiLetterOrDigit(c) || c is '.' or '-' or '_');
+        text.Length is >= 1 and <= 63 && char.IsAsciiLetterOrDigit(text[0])
+        && text.All(c => char.IsAsciiLetterOrDigit(c) || c is '.' or '-' or '_');
 
     private string ReadKeyFile(YamlMapBinder file)
     {
-        const string Remedy = "Set it to the path of the cluster's key file, relative to the configuration file, such as key_file: web.key.";
+        const string Remedy =
+            "Set it to the path of the cluster's key file, relative to the configuration file, such as key_file: web.key.";
         file.Require("key_file", Remedy);
         return file.ReadFilePath("key_file", _directory, Remedy) ?? "";
     }
@@ -114,17 +140,25 @@ internal sealed partial class ConfigurationReader
     private TimingConfiguration ReadTiming(YamlMapBinder file)
     {
         if (file.Find("timing") is not YamlMap)
-            return file.ReadChoice("timing", TimingConfiguration.Lan, ("fast", TimingConfiguration.Fast), ("lan", TimingConfiguration.Lan), ("wan", TimingConfiguration.Wan));
+            return file.ReadChoice(
+                "timing", TimingConfiguration.Lan, ("fast", TimingConfiguration.Fast), ("lan", TimingConfiguration.Lan),
+                ("wan", TimingConfiguration.Wan));
         var map = file.ReadMap("timing", "", "token", "consensus", "link_down")!;   // the check above ensures that timing is a map
         var errorsBefore = _errors.Errors.Count;
-        var token = map.ReadDuration("token", TimeSpan.FromMilliseconds(ConfigurationLimits.TokenTimeoutMinMs), TimeSpan.FromMilliseconds(ConfigurationLimits.TokenTimeoutMaxMs), TimingConfiguration.Lan.TokenTimeout);
+        var token = map.ReadDuration(
+            "token", TimeSpan.FromMilliseconds(ConfigurationLimits.TokenTimeoutMinMs),
+            TimeSpan.FromMilliseconds(ConfigurationLimits.TokenTimeoutMaxMs), TimingConfiguration.Lan.TokenTimeout);
         var consensus = map.ReadDuration("consensus", TimeSpan.FromMilliseconds(60), TimeSpan.FromSeconds(120), token * 1.2);
         var linkDown = map.ReadDuration("link_down", TimeSpan.FromMilliseconds(30), TimeSpan.FromSeconds(45), token * 0.6);
         if (_errors.Errors.Count > errorsBefore) return TimingConfiguration.Lan;
         if (consensus < token * 1.2)
-            map.AddError("consensus", $"is {Units.Format(consensus)}, below 1.2 x token ({Units.Format(token * 1.2)}). Raise it, or delete the line (default 1.2 x token).");
+            map.AddError(
+                "consensus",
+                $"is {Units.Format(consensus)}, below 1.2 x token ({Units.Format(token * 1.2)}). Raise it, or delete the line (default 1.2 x token).");
         if (linkDown > token * 0.75)
-            map.AddError("link_down", $"is {Units.Format(linkDown)}, above 0.75 x token ({Units.Format(token * 0.75)}). Lower it, or delete the line (default 0.6 x token).");
+            map.AddError(
+                "link_down",
+                $"is {Units.Format(linkDown)}, above 0.75 x token ({Units.Format(token * 0.75)}). Lower it, or delete the line (default 0.6 x token).");
         return new TimingConfiguration(TimingConfiguration.CustomProfileName, token, consensus, linkDown);
     }
 
@@ -133,15 +167,22 @@ internal sealed partial class ConfigurationReader
         var items = file.ReadList("link_priorities", "List one number per link, such as [2, 1].");
         int[] priorities = [.. items.Select((item, i) => (int)file.ReadNumber(item, $"link_priorities[{i}]", 0, 255, 1))];
         if (priorities.Length != 0 && priorities.Length != linkCount)
-            file.AddError("link_priorities", $"has length {priorities.Length}, but the number of links is {linkCount}. List one number per link, starting with link A.");
+            file.AddError(
+                "link_priorities",
+                $"has length {priorities.Length}, but the number of links is {linkCount}. List one number per link, starting with link A.");
         return priorities;
     }
 
     private RingConfiguration ReadRing(YamlMapBinder file)
     {
         var fallback = new Totem.TotemOptions { Nodes = new NodeTable([new NodeId(1)]), Self = new NodeId(1) };
-        var defaults = new RingConfiguration(fallback.MessageBytesMax, fallback.SendQueueBytesMax, fallback.FlowControlWindowBytes, fallback.BytesPerTokenVisitMax, fallback.PostTokenBytes, fallback.FramesInFlightMax);
-        if (file.ReadMap("ring", "Use a value such as ring: { post_token: 64KiB }, or delete the line.", "message_max", "queue", "window", "visit", "post_token", "window_frames") is not { } map) return defaults;
+        var defaults = new RingConfiguration(
+            fallback.MessageBytesMax, fallback.SendQueueBytesMax, fallback.FlowControlWindowBytes, fallback.BytesPerTokenVisitMax,
+            fallback.PostTokenBytes, fallback.FramesInFlightMax);
+        if (file.ReadMap(
+            "ring", "Use a value such as ring: { post_token: 64KiB }, or delete the line.", "message_max", "queue", "window", "visit",
+            "post_token", "window_frames") is not { } map)
+            return defaults;
         var errorsBefore = _errors.Errors.Count;
         var ring = new RingConfiguration(
             (int)map.ReadSize("message_max", 1024, 16 << 20, defaults.MessageBytesMax),
@@ -152,15 +193,23 @@ internal sealed partial class ConfigurationReader
             (int)map.ReadNumber("window_frames", 1024, 1 << 20, defaults.WindowFrames));
         if (_errors.Errors.Count > errorsBefore) return defaults;
         if (ring.VisitBytes > ring.WindowBytes)
-            map.AddError("visit", $"is {Units.Format(ring.VisitBytes)}, above window ({Units.Format(ring.WindowBytes)}). Lower it, or raise window.");
+            map.AddError(
+                "visit",
+                $"is {Units.Format(ring.VisitBytes)}, above window ({Units.Format(ring.WindowBytes)}). Lower it, or raise window.");
         if (ring.PostTokenBytes > ring.VisitBytes)
-            map.AddError("post_token", $"is {Units.Format(ring.PostTokenBytes)}, above visit ({Units.Format(ring.VisitBytes)}). Lower it, or raise visit.");
+            map.AddError(
+                "post_token",
+                $"is {Units.Format(ring.PostTokenBytes)}, above visit ({Units.Format(ring.VisitBytes)}). Lower it, or raise visit.");
         if (ring.QueueBytesMax < ring.MessageBytesMax)
-            map.AddError("queue", $"is {Units.Format(ring.QueueBytesMax)}, below message_max ({Units.Format(ring.MessageBytesMax)}). Raise it, or lower message_max.");
+            map.AddError(
+                "queue",
+                $"is {Units.Format(ring.QueueBytesMax)}, below message_max ({Units.Format(ring.MessageBytesMax)}). Raise it, or lower message_max.");
         if ((ring.WindowFrames & (ring.WindowFrames - 1)) != 0)
             map.AddError("window_frames", $"is {ring.WindowFrames}, but must be a power of two. Example: 16384.");
         else if (ring.VisitBytes / FrameBytesMin > ring.WindowFrames / 2)
-            map.AddError("window_frames", $"is {ring.WindowFrames}, which is too small: one token visit of {Units.Format(ring.VisitBytes)} could fill more than half of the window. Use at least {BitOperations.RoundUpToPowerOf2((uint)(ring.VisitBytes / FrameBytesMin * 2))}, or lower visit.");
+            map.AddError(
+                "window_frames",
+                $"is {ring.WindowFrames}, which is too small: one token visit of {Units.Format(ring.VisitBytes)} could fill more than half of the window. Use at least {BitOperations.RoundUpToPowerOf2((uint)(ring.VisitBytes / FrameBytesMin * 2))}, or lower visit.");
         return ring;
     }
 
@@ -172,10 +221,15 @@ internal sealed partial class ConfigurationReader
         var (socket, tcp) = (ReadSocket(map), ReadTcp(map));
         var page = map.ReadString("page", "an address and port", "Example: 127.0.0.1:7800.");
         IPEndPoint? at = null;
-        if (page is not null && !(NodeAddress.TryParseEndPoint(page, out at) && at.Port != 0)) map.AddError("page", $"is {Printable.Quote(page)}, but must be an address and port. Example: 127.0.0.1:7800.");
+        if (page is not null && !(NodeAddress.TryParseEndPoint(page, out at) && at.Port != 0))
+            map.AddError("page", $"is {Printable.Quote(page)}, but must be an address and port. Example: 127.0.0.1:7800.");
         else if (at is not null && !IPAddress.IsLoopback(at.Address))
-            map.AddWarning("page", $"is {at}, which is not a loopback address: anyone who can reach it can read metrics and health. Use 127.0.0.1:{at.Port}, or restrict access to a management network.");
-        var shows = map.ReadChoice("page_shows", PageDetailLevel.Nothing, ("nothing", PageDetailLevel.Nothing), ("names", PageDetailLevel.Names), ("reasons", PageDetailLevel.Reasons));
+            map.AddWarning(
+                "page",
+                $"is {at}, which is not a loopback address: anyone who can reach it can read metrics and health. Use 127.0.0.1:{at.Port}, or restrict access to a management network.");
+        var shows = map.ReadChoice(
+            "page_shows", PageDetailLevel.Nothing, ("nothing", PageDetailLevel.Nothing), ("names", PageDetailLevel.Names),
+            ("reasons", PageDetailLevel.Reasons));
         return new ApiConfiguration(socket, tcp, at)
         {
             PageDetailLevel = shows,

@@ -4,7 +4,10 @@ using Membership.Links;
 namespace Membership.Daemon.Configuration;
 
 /// <summary>Holds the configuration that the daemon currently uses.</summary>
-/// <remarks>May be read on any thread. The value is replaced atomically on the ring thread, so each ring event is described with the node list that it refers to.</remarks>
+/// <remarks>
+/// May be read on any thread. The value is replaced atomically on the ring thread, so each ring event is described with the node list that
+/// it refers to.
+/// </remarks>
 internal sealed class CurrentConfiguration
 {
     private readonly ConcurrentDictionary<NodeId, string> _names = [];
@@ -27,7 +30,10 @@ internal sealed class CurrentConfiguration
         }
     }
 
-    /// <summary>Returns the name of a current or former node, because older views and quorum states may refer to removed nodes. Returns null if the node was never configured.</summary>
+    /// <summary>
+    /// Returns the name of a current or former node, because older views and quorum states may refer to removed nodes. Returns null if the
+    /// node was never configured.
+    /// </summary>
     public string? NameOf(NodeId node) => _names.GetValueOrDefault(node);
 
     /// <summary>Returns the name of a node for use in messages, or <c>node-ID</c> if the node was never configured.</summary>

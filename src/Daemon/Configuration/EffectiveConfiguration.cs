@@ -30,7 +30,8 @@ internal static class EffectiveConfiguration
         yield return DurationSetting("derived.heartbeat_neighbours", c.Timing.HeartbeatInterval);
         yield return DurationSetting("derived.heartbeat_others", TimeSpan.FromSeconds(2));
         yield return DurationSetting("derived.detection_worst_case", c.Timing.MaxFailureDetectionTime);
-        yield return StringSetting("link_policy", c.LinkPolicy == Links.LinkPolicy.RoundRobin ? "round-robin" : c.LinkPolicy.ToString().ToLowerInvariant());
+        yield return StringSetting(
+            "link_policy", c.LinkPolicy == Links.LinkPolicy.RoundRobin ? "round-robin" : c.LinkPolicy.ToString().ToLowerInvariant());
         yield return StringSetting("link_priorities", c.LinkPriorities.Count == 0 ? "equal" : string.Join(",", c.LinkPriorities));
         yield return SizeSetting("datagram_max", c.DatagramBytesMax);
         yield return SizeSetting("ring.message_max", c.Ring.MessageBytesMax);
@@ -89,7 +90,9 @@ internal static class EffectiveConfiguration
         yield return StringSetting("quorum.witness.certificate_file", w.HasClientCertificate ? w.Tls.Certificate : "none");
         yield return StringSetting("quorum.witness.key_file", w.HasClientCertificate ? w.Tls.Key : "none");
         yield return DurationSetting("quorum.witness.timeout", w.Timeout);
-        yield return StringSetting("quorum.witness.heuristics", w.Heuristics.Commands.Count == 0 ? "none" : string.Join("; ", w.Heuristics.Commands.Select(words => string.Join(' ', words))));
+        yield return StringSetting(
+            "quorum.witness.heuristics",
+            w.Heuristics.Commands.Count == 0 ? "none" : string.Join("; ", w.Heuristics.Commands.Select(words => string.Join(' ', words))));
         yield return DurationSetting("quorum.witness.heuristics_timeout", w.Heuristics.Timeout);
         yield return StringSetting("quorum.witness.tie_breaker", FormatTieBreaker(c, w.TieBreaker, w.TieBreakerNodes));
     }
@@ -103,15 +106,23 @@ internal static class EffectiveConfiguration
         var text = new StringBuilder();
         foreach (var (name, value, _) in ListSettings(configuration)) text.Append(CultureInfo.InvariantCulture, $"{name} = {value}\n");
         foreach (var node in configuration.Nodes)
-            text.Append(CultureInfo.InvariantCulture, $"node {node.Id} = {node.Name} votes {node.Votes} links {string.Join(' ', node.Links)}{FormatFencing(node)}\n");
-        foreach (var resource in configuration.Resources) text.Append(CultureInfo.InvariantCulture, $"resource {resource.Name} = {ResourceSettingsFormatter.Format(configuration, resource)}\n");
+            text.Append(
+                CultureInfo.InvariantCulture,
+                $"node {node.Id} = {node.Name} votes {node.Votes} links {string.Join(' ', node.Links)}{FormatFencing(node)}\n");
+        foreach (var resource in configuration.Resources)
+            text.Append(
+                CultureInfo.InvariantCulture, $"resource {resource.Name} = {ResourceSettingsFormatter.Format(configuration, resource)}\n");
         return text.ToString();
     }
 
     private static string FormatFencing(NodeConfiguration node) =>
-        (node.FencingLevels.Count == 0 ? "" : $" fence {FenceSettingsFormatter.Format(node)}") + (node.Watchdog is null ? "" : $" watchdog {FenceSettingsFormatter.FormatWatchdog(node)}");
+        (node.FencingLevels.Count == 0 ? "" : $" fence {FenceSettingsFormatter.Format(node)}")
+        + (node.Watchdog is null ? "" : $" watchdog {FenceSettingsFormatter.FormatWatchdog(node)}");
 
-    /// <summary>Formats the result of a configuration check as a JSON object. Durations are in milliseconds and sizes in bytes, as the key suffixes indicate.</summary>
+    /// <summary>
+    /// Formats the result of a configuration check as a JSON object. Durations are in milliseconds and sizes in bytes, as the key suffixes
+    /// indicate.
+    /// </summary>
     /// <param name="self">The name of the local node, or null if this host is not one of the nodes.</param>
     /// <param name="effective">True to include the effective values if the configuration is valid.</param>
     public static string FormatCheckResultJson(string file, ConfigurationResult result, string? self, bool effective)
@@ -129,7 +140,8 @@ internal static class EffectiveConfiguration
             json["effective"] = new JsonObject(ListSettings(configuration).Select(value => value.Json))
             {
                 ["nodes"] = new JsonArray([.. configuration.Nodes.Select(ToJson)]),
-                ["resources"] = new JsonArray([.. configuration.Resources.Select(resource => ResourceSettingsFormatter.ToJson(configuration, resource))]),
+                ["resources"] = new JsonArray(
+                    [.. configuration.Resources.Select(resource => ResourceSettingsFormatter.ToJson(configuration, resource))]),
             };
         }
 
@@ -159,9 +171,11 @@ internal static class EffectiveConfiguration
 
     private static EffectiveSetting BoolSetting(string name, bool value) => new(name, value ? "true" : "false", new(name, value));
 
-    private static EffectiveSetting NumberSetting(string name, long value) => new(name, value.ToString(CultureInfo.InvariantCulture), new(name, value));
+    private static EffectiveSetting NumberSetting(string name, long value) =>
+        new(name, value.ToString(CultureInfo.InvariantCulture), new(name, value));
 
-    private static EffectiveSetting DurationSetting(string name, TimeSpan value) => new(name, Units.Format(value), new($"{name}_ms", value.TotalMilliseconds));
+    private static EffectiveSetting DurationSetting(string name, TimeSpan value) =>
+        new(name, Units.Format(value), new($"{name}_ms", value.TotalMilliseconds));
 
     private static EffectiveSetting SizeSetting(string name, long value) => new(name, Units.Format(value), new($"{name}_bytes", value));
 

@@ -18,12 +18,18 @@ internal sealed record FenceAgentMetadata(IReadOnlyList<FenceAgentParameter> Par
     /// <summary>The maximum length of the metadata XML. The longest among Debian's agents is 13 KiB.</summary>
     public const int XmlLengthMax = 256 * 1024;
 
-    private static readonly XmlReaderSettings SafeXmlSettings = new() { DtdProcessing = DtdProcessing.Prohibit, XmlResolver = null, MaxCharactersInDocument = XmlLengthMax };
+    private static readonly XmlReaderSettings SafeXmlSettings =
+        new() { DtdProcessing = DtdProcessing.Prohibit, XmlResolver = null, MaxCharactersInDocument = XmlLengthMax };
 
-    /// <summary>Finds a parameter by name, treating dashes and underscores as equal. Returns null if the agent has no such parameter.</summary>
-    public FenceAgentParameter? FindParameter(string name) => Parameters.FirstOrDefault(parameter => FenceAgents.IsSameParameter(parameter.Name, name));
+    /// <summary>
+    /// Finds a parameter by name, treating dashes and underscores as equal. Returns null if the agent has no such parameter.
+    /// </summary>
+    public FenceAgentParameter? FindParameter(string name) =>
+        Parameters.FirstOrDefault(parameter => FenceAgents.IsSameParameter(parameter.Name, name));
 
-    /// <summary>Parses the XML that an agent prints for the <c>metadata</c> action. Returns null if the text is not valid agent metadata.</summary>
+    /// <summary>
+    /// Parses the XML that an agent prints for the <c>metadata</c> action. Returns null if the text is not valid agent metadata.
+    /// </summary>
     public static FenceAgentMetadata? Parse(string text)
     {
         List<FenceAgentParameter> parameters = [];
@@ -39,8 +45,12 @@ internal sealed record FenceAgentMetadata(IReadOnlyList<FenceAgentParameter> Par
                 if (reader.Name == "content" && parameters.Count > 0)
                     parameters[^1] = parameters[^1] with { Default = reader.GetAttribute("default") ?? "" };
                 if (reader.GetAttribute("name") is not { Length: > 0 } name) continue;
-                // A deprecated name has its own entry, which is marked as required like its replacement. Only the replacement counts as required.
-                if (reader.Name == "parameter") parameters.Add(new FenceAgentParameter(name, reader.GetAttribute("required") == "1" && reader.GetAttribute("deprecated") != "1", reader.GetAttribute("obsoletes") ?? ""));
+                // A deprecated name has its own entry, which is marked as required like its replacement. Only the replacement counts as
+                // required.
+                if (reader.Name == "parameter")
+                    parameters.Add(new FenceAgentParameter(
+                        name, reader.GetAttribute("required") == "1" && reader.GetAttribute("deprecated") != "1",
+                        reader.GetAttribute("obsoletes") ?? ""));
                 if (reader.Name == "action") actions.Add(name);
             }
         }

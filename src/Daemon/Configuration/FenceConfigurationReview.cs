@@ -28,7 +28,8 @@ internal enum FenceRisk
 internal sealed record FenceFinding(FenceRisk Risk, NodeConfiguration Node, FenceDevice Device, string Text, string Remedy)
 {
     /// <summary>Converts the finding to the form that <c>config check</c> prints.</summary>
-    public ConfigurationError ToConfigurationError(string file) => new(file, Device.SourceLocation.Line, Device.SourceLocation.Column, Device.SourceLocation.Path, $"{Text}. {Remedy}");
+    public ConfigurationError ToConfigurationError(string file) =>
+        new(file, Device.SourceLocation.Line, Device.SourceLocation.Column, Device.SourceLocation.Path, $"{Text}. {Remedy}");
 }
 
 /// <summary>Reviews the fence devices for <c>config check</c> and for the status. A finding never prevents a start or a reload.</summary>
@@ -54,7 +55,8 @@ internal static class FenceConfigurationReview
             }
             if (CheckAfterFencingSetting(node) is { } after) yield return after;
         }
-        foreach (var (node, device, others) in SharedFenceDevices.Find(configuration.Nodes)) yield return CreateSharedDeviceFinding(node, device, others);
+        foreach (var (node, device, others) in SharedFenceDevices.Find(configuration.Nodes))
+            yield return CreateSharedDeviceFinding(node, device, others);
     }
 
     /// <summary>Returns true if users other than its owner can read the file, and false if they cannot or the mode is unknown.</summary>
@@ -76,19 +78,28 @@ internal static class FenceConfigurationReview
         : $"Set off_within: {FormatSeconds(new[] { time.RecommendedOffTimeout, ConfigurationLimits.PowerOffTimeoutMax }.Min())} for this device.";
 
     private static FenceFinding? CheckTimeout(
-        NodeConfiguration node, IReadOnlyList<FenceDevice> level, FenceDevice device, FenceAgentMetadata? metadata, bool isTwoNodeWithoutWitness)
+        NodeConfiguration node,
+        IReadOnlyList<FenceDevice> level,
+        FenceDevice device,
+        FenceAgentMetadata? metadata,
+        bool isTwoNodeWithoutWitness)
     {
         var outlets = level.Count(other => GetAddress(other) == GetAddress(device));   // the keeper switches these one after the other
         var agent = Printable.Escape(Path.GetFileName(device.Agent));
-        var consequence = isTwoNodeWithoutWitness ? "both nodes could power each other off" : "successful fencing could be recorded as failed";
+        var consequence = isTwoNodeWithoutWitness
+            ? "both nodes could power each other off"
+            : "successful fencing could be recorded as failed";
         if (PowerOffTime.Estimate(device, metadata)?.ForOutlets(outlets) is { } time)
         {
             var text = $"may take {FormatSeconds(time.SwitchDuration)} to cut the power, according to power_timeout and power_wait of {agent}. "
                 + $"Its limit of {Units.Format(device.OffWithin)} is too short for that and the status queries: {consequence}";
-            return device.OffWithin < time.MinimumOffTimeout ? new FenceFinding(FenceRisk.Timeout, node, device, text, FormatTimeoutRemedy(time)) : null;
+            return device.OffWithin < time.MinimumOffTimeout
+                ? new FenceFinding(FenceRisk.Timeout, node, device, text, FormatTimeoutRemedy(time))
+                : null;
         }
 
-        // Only a two-node cluster without a witness depends on this bound for safety. An explicit off_within is the operator's statement of the bound.
+        // Only a two-node cluster without a witness depends on this bound for safety. An explicit off_within is the operator's statement of
+        // the bound.
         if (!isTwoNodeWithoutWitness || device.HasExplicitOffTimeout) return null;
         return new FenceFinding(
             FenceRisk.Timeout, node, device,
@@ -110,19 +121,23 @@ internal static class FenceConfigurationReview
     {
         string[] names = [.. device.Parameters.Keys.Where(FenceAgents.IsSecretParameter).Select(static name => Printable.Escape(name))];
         return names.Length == 0 ? null : new FenceFinding(
-            FenceRisk.ExposedSecret, node, device, $"has the secret {NameListFormatter.Join(names)} in a configuration file that other users can read",
+            FenceRisk.ExposedSecret, node, device,
+            $"has the secret {NameListFormatter.Join(names)} in a configuration file that other users can read",
             "Put each secret in its own file with mode 0600 and refer to it: "
             + $"secret_files: {{ {string.Join(", ", names.Select(static name => $"{name}: FILE"))} }}.");
     }
 
     private static FenceFinding? CheckAfterFencingSetting(NodeConfiguration node) =>
-        node.StaysOffAfterFencing && node.FencingLevels.FirstOrDefault(static level => !level.Any(static device => device.StaysOff)) is [var device, ..]
+        node.StaysOffAfterFencing
+            && node.FencingLevels.FirstOrDefault(static level => !level.Any(static device => device.StaysOff)) is [var device, ..]
             ? new FenceFinding(
-                FenceRisk.After, node, device, "also leaves its node powered off, because after: off on another level applies to the whole node",
+                FenceRisk.After, node, device,
+                "also leaves its node powered off, because after: off on another level applies to the whole node",
                 "Set after: off on every level, or on none.")
             : null;
 
-    private static FenceFinding CreateSharedDeviceFinding(NodeConfiguration node, FenceDevice device, IReadOnlyList<NodeConfiguration> others) => new(
+    private static FenceFinding CreateSharedDeviceFinding(
+        NodeConfiguration node, FenceDevice device, IReadOnlyList<NodeConfiguration> others) => new(
         FenceRisk.Shared, node, device,
         $"is also configured for {NameListFormatter.Join([.. others.Select(static other => other.Name)])}, so fencing one node could power off another"
         + (device.HasAmbiguousTarget ? ". The device is not used until this is corrected" : ""),

@@ -6,7 +6,9 @@ using Membership.Links;
 
 namespace Membership.Daemon.Configuration;
 
-/// <summary>Parses the cluster's key file. Each line has the form <c>id active|accepted base64(32 bytes)</c>, and <c>#</c> starts a comment.</summary>
+/// <summary>
+/// Parses the cluster's key file. Each line has the form <c>id active|accepted base64(32 bytes)</c>, and <c>#</c> starts a comment.
+/// </summary>
 /// <remarks>Error messages give the line and key id, and never include any part of a secret.</remarks>
 internal static class KeyFile
 {
@@ -36,20 +38,24 @@ internal static class KeyFile
             var length = stream.ReadAtLeast(bytes, bytes.Length, throwOnEndOfStream: false);
             if (length > FileBytesMax)
             {
-                errors.Add(new ConfigurationError(path, 0, 0, "", $"the key file is larger than {FileBytesMax} bytes. Check that the path points to a key file."));
+                errors.Add(new ConfigurationError(
+                    path, 0, 0, "", $"the key file is larger than {FileBytesMax} bytes. Check that the path points to a key file."));
                 return [];
             }
             bytes = bytes[..length];
         }
         catch (Exception missing) when (missing is FileNotFoundException or DirectoryNotFoundException)
         {
-            errors.Add(new ConfigurationError(path, 0, 0, "", $"the key file does not exist. Copy it from another node, or create the cluster's first key:\n" +
-                $"  (umask 077; echo \"1 active $(head -c {SecretBytes} /dev/urandom | base64)\" > {path})"));
+            errors.Add(new ConfigurationError(
+                path, 0, 0, "", $"the key file does not exist. Copy it from another node, or create the cluster's first key:\n" +
+                    $"  (umask 077; echo \"1 active $(head -c {SecretBytes} /dev/urandom | base64)\" > {path})"));
             return [];
         }
         catch (Exception failed) when (failed is IOException or UnauthorizedAccessException)
         {
-            errors.Add(new ConfigurationError(path, 0, 0, "", $"the key file cannot be read: {failed.Message} Access to it is restricted on purpose; run the command as root or as the daemon's user."));
+            errors.Add(new ConfigurationError(
+                path, 0, 0, "",
+                $"the key file cannot be read: {failed.Message} Access to it is restricted on purpose; run the command as root or as the daemon's user."));
             return [];
         }
         var keys = Parse(path, bytes, errors);
@@ -60,7 +66,8 @@ internal static class KeyFile
     /// <summary>Parses and validates the contents of a key file.</summary>
     public static IReadOnlyList<ClusterKey> Parse(string path, ReadOnlySpan<byte> bytes, ConfigurationErrorList errors)
     {
-        if (bytes.StartsWith(Encoding.UTF8.Preamble)) bytes = bytes[Encoding.UTF8.Preamble.Length..];   // some editors write a byte order mark
+        // Some editors write a byte order mark.
+        if (bytes.StartsWith(Encoding.UTF8.Preamble)) bytes = bytes[Encoding.UTF8.Preamble.Length..];
         List<ClusterKey> keys = [];
         Span<byte> secret = stackalloc byte[SecretBytes];
         var line = 0;
@@ -80,25 +87,32 @@ internal static class KeyFile
         CryptographicOperations.ZeroMemory(secret);
         if (!errors.HasNoErrors) return [];
         if (keys.Count > ClusterKey.KeysMax)
-            errors.Add(new ConfigurationError(path, 0, 0, "", $"the key file has {keys.Count} keys, above the maximum of {ClusterKey.KeysMax}. Delete the oldest keys that are marked accepted."));
+            errors.Add(new ConfigurationError(
+                path, 0, 0, "",
+                $"the key file has {keys.Count} keys, above the maximum of {ClusterKey.KeysMax}. Delete the oldest keys that are marked accepted."));
         var active = keys.Count(k => k.Active);
         if (active != 1)
-            errors.Add(new ConfigurationError(path, 0, 0, "", $"the key file has {active} active keys, but must have exactly one: {string.Join(", ", keys.Where(k => k.Active).Select(k => k.Id))}. Mark one key as active and the others as accepted."
-                .Replace(": .", ".", StringComparison.Ordinal)));
+            errors.Add(new ConfigurationError(
+                path, 0, 0, "",
+                $"the key file has {active} active keys, but must have exactly one: {string.Join(", ", keys.Where(k => k.Active).Select(k => k.Id))}. Mark one key as active and the others as accepted."
+                    .Replace(": .", ".", StringComparison.Ordinal)));
         return errors.HasNoErrors ? keys : [];
     }
 
-    // Does not allocate, because a garbage file can have a line every two bytes. "number" returns the key id, or the field count if that count is wrong.
+    // Does not allocate, because a garbage file can have a line every two bytes. "number" returns the key id, or the field count if that
+    // count is wrong.
     private static LineError ParseLine(ReadOnlySpan<byte> text, out int number, Span<byte> secret)
     {
         Span<Range> fields = stackalloc Range[4];
         number = SplitFields(text, fields);
         if (number != 3) return LineError.FieldCount;
-        if (!Utf8Parser.TryParse(text[fields[0]], out byte id, out var used) || used != text[fields[0]].Length || id == 0) return LineError.Id;
+        if (!Utf8Parser.TryParse(text[fields[0]], out byte id, out var used) || used != text[fields[0]].Length || id == 0)
+            return LineError.Id;
         number = id;
         if (!text[fields[1]].SequenceEqual("active"u8) && !text[fields[1]].SequenceEqual("accepted"u8)) return LineError.State;
         var status = Base64.DecodeFromUtf8(text[fields[2]], secret, out var consumed, out var written);
-        if (status != System.Buffers.OperationStatus.Done || consumed != text[fields[2]].Length || written != SecretBytes) return LineError.Secret;
+        if (status != System.Buffers.OperationStatus.Done || consumed != text[fields[2]].Length || written != SecretBytes)
+            return LineError.Secret;
         return IsWeakSecret(secret) ? LineError.Weak : LineError.None;
     }
 
@@ -129,7 +143,8 @@ internal static class KeyFile
         LineError.Secret => $"the secret of key {number} is not {SecretBytes} bytes in base64 (44 characters). Generate a secret with: head -c {SecretBytes} /dev/urandom | base64",
         LineError.Weak => $"the secret of key {number} is not random. Generate a secret with: head -c {SecretBytes} /dev/urandom | base64",
         LineError.DuplicateId => $"key id {number} is used twice. Give each key a unique id.",
-        LineError.DuplicateSecret => $"key {number} has the same secret as another key. Generate a new secret with: head -c {SecretBytes} /dev/urandom | base64",
+        LineError.DuplicateSecret =>
+            $"key {number} has the same secret as another key. Generate a new secret with: head -c {SecretBytes} /dev/urandom | base64",
         _ => throw new UnreachableException($"unexpected key line error {wrong}"),
     };
 

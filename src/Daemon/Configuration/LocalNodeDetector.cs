@@ -6,11 +6,16 @@ namespace Membership.Daemon.Configuration;
 internal static class LocalNodeDetector
 {
     /// <summary>Returns the node that matches this host, or null if there is no unique match.</summary>
-    public static NodeConfiguration? Detect(IReadOnlyList<NodeConfiguration> nodes) => Find(nodes, Dns.GetHostName(), TcpListenAddress.GetHostAddresses());
+    public static NodeConfiguration? Detect(IReadOnlyList<NodeConfiguration> nodes) =>
+        Find(nodes, Dns.GetHostName(), TcpListenAddress.GetHostAddresses());
 
-    /// <summary>Finds the node for a host. Tries the full host name, then the short host name (up to the first dot), then the short forms of both names, then the host's addresses. Returns null if there is no unique match.</summary>
+    /// <summary>
+    /// Finds the node for a host. Tries the full host name, then the short host name (up to the first dot), then the short forms of both
+    /// names, then the host's addresses. Returns null if there is no unique match.
+    /// </summary>
     public static NodeConfiguration? Find(IReadOnlyList<NodeConfiguration> nodes, string host, IReadOnlyCollection<IPAddress> addresses) =>
-        FindUnique(nodes, node => NamesEqual(node.Name, host)) ?? FindUnique(nodes, node => NamesEqual(node.Name, ShortName(host))) ?? FindUnique(nodes, node => NamesEqual(ShortName(node.Name), ShortName(host)))
+        FindUnique(nodes, node => NamesEqual(node.Name, host)) ?? FindUnique(nodes, node => NamesEqual(node.Name, ShortName(host)))
+        ?? FindUnique(nodes, node => NamesEqual(ShortName(node.Name), ShortName(host)))
         ?? FindUnique(nodes, node => node.Links.Any(link => addresses.Contains(link.Address) || IPAddress.IsLoopback(link.Address)));
 
     private static NodeConfiguration? FindUnique(IReadOnlyList<NodeConfiguration> nodes, Func<NodeConfiguration, bool> matches)

@@ -3,7 +3,9 @@ using Membership.Settings;
 
 namespace Membership.Daemon.Configuration;
 
-/// <summary>The time that a fence device may take according to its agent's timeouts, and the <c>off_within</c> that this requires.</summary>
+/// <summary>
+/// The time that a fence device may take according to its agent's timeouts, and the <c>off_within</c> that this requires.
+/// </summary>
 /// <param name="SwitchDuration">The time from the power-off command until the power is off.</param>
 /// <param name="LoginDuration">The time to connect to the device, which each call of the agent does first.</param>
 internal readonly record struct PowerOffTime(TimeSpan SwitchDuration, TimeSpan LoginDuration)
@@ -13,20 +15,28 @@ internal readonly record struct PowerOffTime(TimeSpan SwitchDuration, TimeSpan L
 
     private const double SecondsMax = 24 * 3600;
 
-    /// <summary>The smallest safe <c>off_within</c>. With a smaller value, the device may cut the power after the fencing operation has ended.</summary>
+    /// <summary>
+    /// The smallest safe <c>off_within</c>. With a smaller value, the device may cut the power after the fencing operation has ended.
+    /// </summary>
     public TimeSpan MinimumOffTimeout => SwitchDuration + LoginDuration;
 
     /// <summary>
-    /// An <c>off_within</c> that lets a single attempt succeed. The keeper queries the status, gives "off" three quarters of the
-    /// remaining time, and queries again. Rounded up to a multiple of five seconds; may exceed <see cref="ConfigurationLimits.PowerOffTimeoutMax"/>.
+    /// An <c>off_within</c> that lets a single attempt succeed. The keeper queries the status, gives "off" three quarters of the remaining
+    /// time, and queries again. Rounded up to a multiple of five seconds; may exceed <see cref="ConfigurationLimits.PowerOffTimeoutMax"/>.
     /// </summary>
-    public TimeSpan RecommendedOffTimeout => TimeSpan.FromSeconds(Math.Ceiling((LoginDuration + (MinimumOffTimeout * 4 / 3)).TotalSeconds / 5) * 5);
+    public TimeSpan RecommendedOffTimeout =>
+        TimeSpan.FromSeconds(Math.Ceiling((LoginDuration + (MinimumOffTimeout * 4 / 3)).TotalSeconds / 5) * 5);
 
-    /// <summary>Computes the time from the device's parameters, falling back to the agent's defaults. Returns null if neither has a <c>power_timeout</c>.</summary>
+    /// <summary>
+    /// Computes the time from the device's parameters, falling back to the agent's defaults. Returns null if neither has a
+    /// <c>power_timeout</c>.
+    /// </summary>
     public static PowerOffTime? Estimate(FenceDevice device, FenceAgentMetadata? metadata)
     {
         // A power_timeout of 0 means "wait forever" and gives no information about the device.
-        var polls = ParseSeconds(device.GetParameter("power_timeout")) is > 0 and var own ? own : ParseSeconds(metadata?.FindParameter("power_timeout")?.Default);
+        var polls = ParseSeconds(device.GetParameter("power_timeout")) is > 0 and var own
+            ? own
+            : ParseSeconds(metadata?.FindParameter("power_timeout")?.Default);
         if (polls is not > 0) return null;
         // The agents count power_timeout in status queries, with a pause between them.
         var seconds = (polls.Value * Math.Max(1, Setting("stonith_status_sleep") ?? 1)) + (Setting("power_wait") ?? 0);

@@ -3,7 +3,9 @@ using Membership.Links;
 
 namespace Membership.Daemon.Configuration;
 
-/// <summary>Validates the constraints between resources: there must be no dependency cycles and no contradictory placement constraints.</summary>
+/// <summary>
+/// Validates the constraints between resources: there must be no dependency cycles and no contradictory placement constraints.
+/// </summary>
 /// <remarks>Resources that are linked by <c>with</c>, directly or indirectly, form a colocation group and run on the same node.</remarks>
 internal sealed class ResourceConstraintValidator
 {
@@ -13,7 +15,10 @@ internal sealed class ResourceConstraintValidator
     private readonly Dictionary<string, int> _indexes = new(StringComparer.Ordinal);
 
     /// <param name="resources">The resources to check. Invalid references have already been reported and removed.</param>
-    public ResourceConstraintValidator(IReadOnlyList<(ResourceSpec Spec, YamlMapBinder Map)> resources, IReadOnlyList<NodeConfiguration> nodes, ConfigurationErrorList errors)
+    public ResourceConstraintValidator(
+        IReadOnlyList<(ResourceSpec Spec, YamlMapBinder Map)> resources,
+        IReadOnlyList<NodeConfiguration> nodes,
+        ConfigurationErrorList errors)
     {
         _resources = resources;
         _nodes = nodes;
@@ -65,7 +70,10 @@ internal sealed class ResourceConstraintValidator
         });
     }
 
-    /// <summary>Returns the root of a resource's colocation group, found by following <c>with</c>. If the references form a cycle, returns any resource in it.</summary>
+    /// <summary>
+    /// Returns the root of a resource's colocation group, found by following <c>with</c>. If the references form a cycle, returns any
+    /// resource in it.
+    /// </summary>
     private int FindColocationRoot(int index)
     {
         for (var steps = 0; steps < _resources.Count && _resources[index].Spec.With is { } with; steps++) index = _indexes[with];
@@ -87,14 +95,23 @@ internal sealed class ResourceConstraintValidator
             }
             List<NodeId> remaining = [.. before.Intersect(spec.Only)];
             if (remaining.Count > 0) common[groups[i]] = remaining;
-            else map.AddError("only", $"lists {ConfigurationReader.FormatNodeNames(spec.Only, _nodes)}, but the colocated resources ({ListRestrictingResources(groups, i)}) may run only on {ConfigurationReader.FormatNodeNames(before, _nodes)}. Add a common node, or delete the with constraint.");
+            else
+                map.AddError(
+                    "only",
+                    $"lists {ConfigurationReader.FormatNodeNames(spec.Only, _nodes)}, but the colocated resources ({ListRestrictingResources(groups, i)}) may run only on {ConfigurationReader.FormatNodeNames(before, _nodes)}. Add a common node, or delete the with constraint.");
         }
         return common;
     }
 
     /// <summary>Lists the earlier resources in the same colocation group that have an <c>only</c> constraint.</summary>
     private string ListRestrictingResources(int[] groups, int index) =>
-        Printable.Escape(string.Join(", ", Enumerable.Range(0, index).Where(i => groups[i] == groups[index] && _resources[i].Spec.Only.Count > 0).Select(i => _resources[i].Spec.Name)), 200);
+        Printable.Escape(
+            string.Join(
+                ", ",
+                Enumerable.Range(0, index)
+                    .Where(i => groups[i] == groups[index] && _resources[i].Spec.Only.Count > 0)
+                    .Select(i => _resources[i].Spec.Name)),
+            200);
 
     private void CheckAntiColocation(int[] groups, Dictionary<int, IReadOnlyList<NodeId>> common)
     {
@@ -104,9 +121,13 @@ internal sealed class ResourceConstraintValidator
             foreach (var name in spec.ApartFrom)
             {
                 var (ownGroup, otherGroup) = (groups[i], groups[_indexes[name]]);
-                if (ownGroup == otherGroup) Add(map, name, "but a with constraint keeps both resources on the same node. Delete one of the two constraints.");
-                else if (common.GetValueOrDefault(ownGroup) is [var node] && common.GetValueOrDefault(otherGroup) is [var other] && node == other)
-                    Add(map, name, $"but their only constraints restrict both resources to {ConfigurationReader.FormatNodeNames([node], _nodes)}. Allow one of them to run on another node.");
+                if (ownGroup == otherGroup)
+                    Add(map, name, "but a with constraint keeps both resources on the same node. Delete one of the two constraints.");
+                else if (common.GetValueOrDefault(ownGroup) is [var node] && common.GetValueOrDefault(otherGroup) is [var other]
+                    && node == other)
+                    Add(
+                        map, name,
+                        $"but their only constraints restrict both resources to {ConfigurationReader.FormatNodeNames([node], _nodes)}. Allow one of them to run on another node.");
             }
         }
 

@@ -9,7 +9,10 @@ namespace Membership.Daemon.Configuration;
 /// <summary>Formats the effective settings of a resource, with node names instead of ids.</summary>
 internal static class ResourceSettingsFormatter
 {
-    /// <summary>Formats a resource as one line, using the configuration keys. Constraints and node lists appear only if set, and the type-specific settings come last.</summary>
+    /// <summary>
+    /// Formats a resource as one line, using the configuration keys. Constraints and node lists appear only if set, and the type-specific
+    /// settings come last.
+    /// </summary>
     public static string Format(ClusterConfiguration configuration, ResourceSpec resource)
     {
         var text = new StringBuilder(resource.Type);
@@ -18,10 +21,17 @@ internal static class ResourceSettingsFormatter
         Append("apart_from", resource.ApartFrom);
         Append("prefer", GetNodeNames(configuration, resource.Prefer));
         Append("only", GetNodeNames(configuration, resource.Only));
-        text.Append(CultureInfo.InvariantCulture, $" failback {FormatFailback(resource)} restarts {resource.Restarts} stop_timeout {Units.Format(resource.StopTimeout)}");
-        if (resource.Probes.Count > 0) text.Append(CultureInfo.InvariantCulture, $" probes [{string.Join("; ", resource.Probes.Select(probe => Printable.Escape(probe)))}]");
-        text.Append(CultureInfo.InvariantCulture, $" exclusive {(resource.Exclusive ? "true" : "false")}{(resource.ServesBothSides ? " split serve-both" : "")}");
-        if (resource.FencesOnStopFailure != resource.Exclusive) text.Append(CultureInfo.InvariantCulture, $" on_stop_failure {FormatStopFailurePolicy(resource)}");
+        text.Append(
+            CultureInfo.InvariantCulture,
+            $" failback {FormatFailback(resource)} restarts {resource.Restarts} stop_timeout {Units.Format(resource.StopTimeout)}");
+        if (resource.Probes.Count > 0)
+            text.Append(
+                CultureInfo.InvariantCulture, $" probes [{string.Join("; ", resource.Probes.Select(probe => Printable.Escape(probe)))}]");
+        text.Append(
+            CultureInfo.InvariantCulture,
+            $" exclusive {(resource.Exclusive ? "true" : "false")}{(resource.ServesBothSides ? " split serve-both" : "")}");
+        if (resource.FencesOnStopFailure != resource.Exclusive)
+            text.Append(CultureInfo.InvariantCulture, $" on_stop_failure {FormatStopFailurePolicy(resource)}");
         text.Append(CultureInfo.InvariantCulture, $" {resource.Settings}");
         return text.ToString();
 
@@ -59,7 +69,8 @@ internal static class ResourceSettingsFormatter
         var word => word.ToString().ToLowerInvariant(),
     };
 
-    private static string[] GetNodeNames(ClusterConfiguration configuration, IReadOnlyList<NodeId> nodes) => [.. nodes.Select(configuration.NameOf)];
+    private static string[] GetNodeNames(ClusterConfiguration configuration, IReadOnlyList<NodeId> nodes) =>
+        [.. nodes.Select(configuration.NameOf)];
 
     private static JsonArray ToJsonArray(IReadOnlyList<string> words) => new([.. words.Select(word => JsonValue.Create(word))]);
 }

@@ -12,7 +12,10 @@ internal static class SecretFilePermissions
     private const UnixFileMode GroupAndOtherAccess = UnixFileMode.GroupRead | UnixFileMode.GroupWrite | UnixFileMode.GroupExecute
         | UnixFileMode.OtherRead | UnixFileMode.OtherWrite | UnixFileMode.OtherExecute;
 
-    /// <summary>Checks that root or the current user owns the file and that no other user has access. Returns null if so, or an error message with the command that fixes it.</summary>
+    /// <summary>
+    /// Checks that root or the current user owns the file and that no other user has access. Returns null if so, or an error message with
+    /// the command that fixes it.
+    /// </summary>
     /// <param name="path">The path of the file.</param>
     /// <param name="description">The noun phrase for the file that begins the error message.</param>
     /// <exception cref="FileNotFoundException">The file does not exist.</exception>
@@ -22,7 +25,9 @@ internal static class SecretFilePermissions
         var mode = File.GetUnixFileMode(path);
         var owner = GetOwnerId(path);
         if (owner != 0 && owner != UnixPeer.OwnUserId)
-            return string.Create(CultureInfo.InvariantCulture, $"{description} is owned by user {owner}, but must be owned by root or by the daemon's user {UnixPeer.OwnUserId}. Run: chown {UnixPeer.OwnUserId} {path}");
+            return string.Create(
+                CultureInfo.InvariantCulture,
+                $"{description} is owned by user {owner}, but must be owned by root or by the daemon's user {UnixPeer.OwnUserId}. Run: chown {UnixPeer.OwnUserId} {path}");
         if ((mode & GroupAndOtherAccess) != 0)
             return $"{description} has mode {Convert.ToString((int)mode, 8).PadLeft(4, '0')}, which gives other users access to it. Run: chmod 0600 {path}";
         return null;

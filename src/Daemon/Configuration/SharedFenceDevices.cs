@@ -27,20 +27,30 @@ internal static class SharedFenceDevices
 
     /// <summary>Marks the shared devices that must not be used, because they might report "off" for the wrong node.</summary>
     /// <remarks>
-    /// Two kinds of sharing are valid, and are reported but not disabled. Virtual machines on one host may use the host's BMC as a later level. In a two-node cluster, the same address may lead from each node to its peer, and a node that powers itself off by accident starts nothing afterwards.
+    /// Two kinds of sharing are valid, and are reported but not disabled. Virtual machines on one host may use the host's BMC as a later
+    /// level. In a two-node cluster, the same address may lead from each node to its peer, and a node that powers itself off by accident
+    /// starts nothing afterwards.
     /// </remarks>
     public static List<NodeConfiguration> DisableAmbiguous(List<NodeConfiguration> nodes)
     {
         if (nodes.Count <= 2) return nodes;
-        var nodeCounts = nodes.SelectMany(static node => node.FencingLevels.Take(1).SelectMany(static level => level).Select(GetOutletKey).Distinct())
+        var nodeCounts = nodes
+            .SelectMany(static node => node.FencingLevels.Take(1).SelectMany(static level => level).Select(GetOutletKey).Distinct())
             .CountBy(static target => target).ToDictionary();
         return [.. nodes.Select(node => node.FencingLevels.Count == 0 ? node : node with
         {
-            FencingLevels = [[.. node.FencingLevels[0].Select(device => device with { HasAmbiguousTarget = nodeCounts[GetOutletKey(device)] > 1 })], .. node.FencingLevels.Skip(1)],
+            FencingLevels =
+            [
+                [.. node.FencingLevels[0].Select(device => device with { HasAmbiguousTarget = nodeCounts[GetOutletKey(device)] > 1 })],
+                .. node.FencingLevels.Skip(1),
+            ],
         })];
     }
 
-    /// <summary>Returns a key that is equal for two devices that switch the same outlet. For a custom agent all parameters count, because any of them may select the node.</summary>
+    /// <summary>
+    /// Returns a key that is equal for two devices that switch the same outlet. For a custom agent all parameters count, because any of
+    /// them may select the node.
+    /// </summary>
     private static string GetOutletKey(FenceDevice device)
     {
         var parameters = device.Parameters.Select(static each => (Name: GetCanonicalParameterName(each.Key), each.Value)).ToList();

@@ -20,21 +20,26 @@ internal sealed class YamlMapBinder
         string[]? missing = null;   // the allowed keys that are absent: candidates for a mistyped key
         foreach (var (key, value) in map.Entries)
         {
-            if (!known.Contains(key.Text)) ReportUnknownKey(key, known, missing ??= [.. known.Except(map.Entries.Select(entry => entry.Key.Text))]);
+            if (!known.Contains(key.Text))
+                ReportUnknownKey(key, known, missing ??= [.. known.Except(map.Entries.Select(entry => entry.Key.Text))]);
             else if (!_values.TryAdd(key.Text, value))
                 errors.Add(key, PathOf(key.Text), $"is defined twice, first on line {_values[key.Text].Line}. Delete one of them.");
         }
     }
 
-    /// <summary>Parses a file and returns a binder for its top-level map. Reports an error and returns null if the file is not a YAML map.</summary>
+    /// <summary>
+    /// Parses a file and returns a binder for its top-level map. Reports an error and returns null if the file is not a YAML map.
+    /// </summary>
     /// <param name="bytes">The contents of the file.</param>
     /// <param name="exampleLine">An example of a valid first line, for the error message.</param>
     /// <param name="known">All keys that are allowed at the top level.</param>
-    public static YamlMapBinder? FromFile(ReadOnlySpan<byte> bytes, ConfigurationErrorList errors, string exampleLine, params string[] known)
+    public static YamlMapBinder? FromFile(
+        ReadOnlySpan<byte> bytes, ConfigurationErrorList errors, string exampleLine, params string[] known)
     {
         var root = YamlReader.Read(bytes, errors);
         if (root is YamlMap map) return new YamlMapBinder(map, "", errors, known);
-        if (root is not null) errors.Add(root, "", $"the file is {root.Kind}, but must be a map. Start it with a line such as {exampleLine}.");
+        if (root is not null)
+            errors.Add(root, "", $"the file is {root.Kind}, but must be a map. Start it with a line such as {exampleLine}.");
         return null;
     }
 
@@ -65,7 +70,8 @@ internal sealed class YamlMapBinder
     }
 
     /// <summary>Reads a key as a string. Returns null if the key is absent, or after reporting that the value is not a scalar.</summary>
-    public string? ReadString(string key, string expected, string remedy) => Find(key) is { } node ? ReadScalar(node, PathOf(key), expected, remedy) : null;
+    public string? ReadString(string key, string expected, string remedy) =>
+        Find(key) is { } node ? ReadScalar(node, PathOf(key), expected, remedy) : null;
 
     /// <summary>Returns the text of a scalar node. Reports an error and returns null for any other node.</summary>
     public string? ReadScalar(YamlNode node, string path, string expected, string remedy)
@@ -75,7 +81,10 @@ internal sealed class YamlMapBinder
         return null;
     }
 
-    /// <summary>Reads a key as a file path and resolves it against <paramref name="directory"/>. Returns null if the key is absent, or after reporting an invalid value.</summary>
+    /// <summary>
+    /// Reads a key as a file path and resolves it against <paramref name="directory"/>. Returns null if the key is absent, or after
+    /// reporting an invalid value.
+    /// </summary>
     public string? ReadFilePath(string key, string directory, string remedy, string expected = "the name of a file")
     {
         if (ReadString(key, expected, remedy) is not { } text) return null;
@@ -94,7 +103,9 @@ internal sealed class YamlMapBinder
             if (word == text) return meaning;
         }
         var nearest = SpellingSuggester.FindClosest(text, choices.Select(c => c.Word));
-        AddError(key, $"is {Printable.Quote(text)}, but must be {all}. {(nearest is null ? "Use one of these values." : $"Did you mean {nearest}?")}");
+        AddError(
+            key,
+            $"is {Printable.Quote(text)}, but must be {all}. {(nearest is null ? "Use one of these values." : $"Did you mean {nearest}?")}");
         return fallback;
     }
 
@@ -111,7 +122,9 @@ internal sealed class YamlMapBinder
         var range = string.Create(CultureInfo.InvariantCulture, $"a whole number from {min} to {max}");
         if (ReadScalar(node, path, range, "Use a number in this range.") is not { } text) return fallback;
         var plain = text.Length > 0 && text.AsSpan().TrimStart('-').IndexOfAnyExceptInRange('0', '9') < 0;
-        if (plain && long.TryParse(text, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var number) && number >= min && number <= max) return number;
+        if (plain && long.TryParse(text, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var number) && number >= min
+            && number <= max)
+            return number;
         _errors.Add(node, path, $"is {Printable.Quote(text)}, but must be {range}. Use a number in this range.");
         return fallback;
     }
@@ -124,7 +137,9 @@ internal sealed class YamlMapBinder
     public long ReadSize(string key, long min, long max, long fallback) =>
         ReadWithUnit(key, min, max, fallback, Units.TryParseSize, Units.Format, "a size with a unit", "Examples: 64KiB or 16MiB.");
 
-    /// <summary>Returns a binder for a nested map. Returns null if the key is absent, or after reporting that the value is not a map.</summary>
+    /// <summary>
+    /// Returns a binder for a nested map. Returns null if the key is absent, or after reporting that the value is not a map.
+    /// </summary>
     public YamlMapBinder? ReadMap(string key, string remedy, params string[] known) =>
         Find(key) is { } node ? ReadMap(node, PathOf(key), remedy, known) : null;
 
@@ -139,8 +154,11 @@ internal sealed class YamlMapBinder
     /// <summary>Reads a key as a list. The result is empty if the key is absent or an error was reported.</summary>
     public IReadOnlyList<YamlNode> ReadList(string key, string remedy) => Find(key) is { } node ? ReadList(node, PathOf(key), remedy) : [];
 
-    /// <summary>Reads a key as a list of strings, each with its source location. Reports an error for each item that is not a string.</summary>
-    public IEnumerable<(string Text, YamlNode LocationOf, string Path)> ReadStrings(string key, string remedy, string expected, string itemRemedy)
+    /// <summary>
+    /// Reads a key as a list of strings, each with its source location. Reports an error for each item that is not a string.
+    /// </summary>
+    public IEnumerable<(string Text, YamlNode LocationOf, string Path)> ReadStrings(
+        string key, string remedy, string expected, string itemRemedy)
     {
         var items = ReadList(key, remedy);
         for (var i = 0; i < items.Count; i++)
@@ -175,13 +193,16 @@ internal sealed class YamlMapBinder
 
     private delegate bool TryParse<T>(string text, out T value);
 
-    private T ReadWithUnit<T>(string key, T min, T max, T fallback, TryParse<T> tryParse, Func<T, string> format, string expected, string remedy)
+    private T ReadWithUnit<T>(
+        string key, T min, T max, T fallback, TryParse<T> tryParse, Func<T, string> format, string expected, string remedy)
         where T : IComparable<T>
     {
         if (ReadString(key, expected, remedy) is not { } text) return fallback;
         if (!tryParse(text, out var value)) AddError(key, $"is {Printable.Quote(text)}, but must be {expected}. {remedy}");
-        else if (value.CompareTo(min) < 0) AddError(key, $"is {text}, below the minimum of {format(min)}. Raise it, or delete the line (default {format(fallback)}).");
-        else if (value.CompareTo(max) > 0) AddError(key, $"is {text}, above the maximum of {format(max)}. Lower it, or delete the line (default {format(fallback)}).");
+        else if (value.CompareTo(min) < 0)
+            AddError(key, $"is {text}, below the minimum of {format(min)}. Raise it, or delete the line (default {format(fallback)}).");
+        else if (value.CompareTo(max) > 0)
+            AddError(key, $"is {text}, above the maximum of {format(max)}. Lower it, or delete the line (default {format(fallback)}).");
         else return value;
         return fallback;
     }
@@ -193,7 +214,8 @@ internal sealed class YamlMapBinder
         return $"is not a known key. {remedy}";
     });
 
-    private static string DescribeValue(YamlNode node) => node is YamlScalar { Text.Length: > 0 } scalar ? Printable.Quote(scalar.Text) : node.Kind;
+    private static string DescribeValue(YamlNode node) =>
+        node is YamlScalar { Text.Length: > 0 } scalar ? Printable.Quote(scalar.Text) : node.Kind;
 
     public static string JoinWithOr(IEnumerable<string> words)
     {

@@ -5,8 +5,14 @@ using YamlDotNet.Core.Events;
 
 namespace Membership.Daemon.Configuration;
 
-/// <summary>Parses bytes into a YAML tree with source locations. Rejects YAML features that a configuration does not need and that an attacker could abuse.</summary>
-/// <remarks>Anchors, aliases, tags, directives and multiple documents are not supported. Size, depth and node count are bounded. JSON is accepted as a subset of YAML.</remarks>
+/// <summary>
+/// Parses bytes into a YAML tree with source locations. Rejects YAML features that a configuration does not need and that an attacker could
+/// abuse.
+/// </summary>
+/// <remarks>
+/// Anchors, aliases, tags, directives and multiple documents are not supported. Size, depth and node count are bounded. JSON is accepted as
+/// a subset of YAML.
+/// </remarks>
 internal sealed partial class YamlReader
 {
     /// <summary>The maximum file size in bytes. A larger file is rejected without parsing.</summary>
@@ -24,7 +30,9 @@ internal sealed partial class YamlReader
         _parser = new Parser(new StringReader(text));
     }
 
-    /// <summary>Reads the bytes of a file. Reads at most one byte more than the size limit, which is enough to reject an oversized file.</summary>
+    /// <summary>
+    /// Reads the bytes of a file. Reads at most one byte more than the size limit, which is enough to reject an oversized file.
+    /// </summary>
     /// <exception cref="IOException">The file cannot be read.</exception>
     /// <exception cref="UnauthorizedAccessException">Permission to read the file was denied.</exception>
     public static byte[] ReadFile(string file)
@@ -39,14 +47,18 @@ internal sealed partial class YamlReader
     {
         if (bytes.Length > FileBytesMax)
         {
-            errors.Add(new ConfigurationError(errors.File, 0, 0, "", $"the file has {bytes.Length} bytes, above the limit of {FileBytesMax}. Check that the path points to a configuration file."));
+            errors.Add(new ConfigurationError(
+                errors.File, 0, 0, "",
+                $"the file has {bytes.Length} bytes, above the limit of {FileBytesMax}. Check that the path points to a configuration file."));
             return null;
         }
         if (!TryDecode(bytes, errors, out var text)) return null;
         if (!HasOnlyAllowedCharacters(text, errors)) return null;
-        if (text.AsSpan().TrimStart(" \t\r\n").StartsWith("{")) text = text.Replace('\t', ' ');   // JSON may be indented with tabs; column numbers do not change
+        // JSON may be indented with tabs; column numbers do not change.
+        if (text.AsSpan().TrimStart(" \t\r\n").StartsWith("{")) text = text.Replace('\t', ' ');
         else if (!HasNoTabIndentation(text, errors)) return null;
-        else text = CommentIndentationPattern().Replace(text, static indentation => indentation.Value.Replace('\t', ' '));   // valid YAML that the parser cannot handle
+        // Valid YAML that the parser cannot handle.
+        else text = CommentIndentationPattern().Replace(text, static indentation => indentation.Value.Replace('\t', ' '));
         var reader = new YamlReader(text, errors);
         try
         {
@@ -59,10 +71,13 @@ internal sealed partial class YamlReader
                 $"invalid YAML: {Printable.Escape(LocationPrefixPattern().Replace(cause.Message, ""), 200)}. Check quotes, brackets and indentation here and on the line above."));
             return null;
         }
-        catch (Exception parserError) when (parserError is InvalidOperationException or ArgumentException)   // YamlDotNet throws these for some unclosed brackets and tags
+        // YamlDotNet throws these for some unclosed brackets and tags.
+        catch (Exception parserError) when (parserError is InvalidOperationException or ArgumentException)
         {
             var last = reader._parser.Current?.End ?? Mark.Empty;
-            errors.Add(new ConfigurationError(errors.File, (int)last.Line, (int)last.Column, "", "invalid YAML at or after this position. Check quotes, brackets and indentation here and below."));
+            errors.Add(new ConfigurationError(
+                errors.File, (int)last.Line, (int)last.Column, "",
+                "invalid YAML at or after this position. Check quotes, brackets and indentation here and below."));
             return null;
         }
     }
@@ -78,7 +93,8 @@ internal sealed partial class YamlReader
         }
         var before = Encoding.UTF8.GetString(bytes[..invalid]);
         var (line, column) = GetLineAndColumn(before, before.Length);
-        errors.Add(new ConfigurationError(errors.File, line, column, "", $"byte 0x{bytes[invalid]:x2} is not valid UTF-8. Save the file as UTF-8."));
+        errors.Add(new ConfigurationError(
+            errors.File, line, column, "", $"byte 0x{bytes[invalid]:x2} is not valid UTF-8. Save the file as UTF-8."));
         text = "";
         return false;
     }
@@ -97,7 +113,8 @@ internal sealed partial class YamlReader
             var c = text[i];
             if (c is '\n' or '\r' or '\t' || !char.IsControl(c)) continue;
             var (line, column) = GetLineAndColumn(text, i);
-            errors.Add(new ConfigurationError(errors.File, line, column, "", $"control character U+{(int)c:X4} is not allowed. Delete it."));
+            errors.Add(
+                new ConfigurationError(errors.File, line, column, "", $"control character U+{(int)c:X4} is not allowed. Delete it."));
             return false;
         }
         return true;
@@ -108,7 +125,8 @@ internal sealed partial class YamlReader
         foreach (Match tab in TabIndentationPattern().Matches(text))
         {
             var (line, column) = GetLineAndColumn(text, tab.Index + tab.Length - 1);
-            errors.Add(new ConfigurationError(errors.File, line, column, "", "YAML does not allow tabs for indentation. Indent with spaces."));
+            errors.Add(
+                new ConfigurationError(errors.File, line, column, "", "YAML does not allow tabs for indentation. Indent with spaces."));
         }
         return errors.HasNoErrors;
     }
@@ -124,7 +142,8 @@ internal sealed partial class YamlReader
         _parser.Consume<StreamStart>();
         if (!_parser.Accept<DocumentStart>(out _))
         {
-            _errors.Add(new ConfigurationError(_errors.File, 1, 1, "", "the file is empty. It needs at least cluster, key_file and nodes."));
+            _errors.Add(
+                new ConfigurationError(_errors.File, 1, 1, "", "the file is empty. It needs at least cluster, key_file and nodes."));
             return null;
         }
         _parser.Consume<DocumentStart>();
@@ -133,7 +152,9 @@ internal sealed partial class YamlReader
         _parser.Consume<DocumentEnd>();
         if (_parser.Accept<DocumentStart>(out var second))
         {
-            _errors.Add(new ConfigurationError(_errors.File, (int)second.Start.Line, (int)second.Start.Column, "", "a second YAML document starts here, but only one is allowed. Delete the line with ---."));
+            _errors.Add(new ConfigurationError(
+                _errors.File, (int)second.Start.Line, (int)second.Start.Column, "",
+                "a second YAML document starts here, but only one is allowed. Delete the line with ---."));
             return null;
         }
         return root;
@@ -145,9 +166,13 @@ internal sealed partial class YamlReader
         if (_parser.Accept<AnchorAlias>(out var alias))
             return Reject(alias, $"alias *{alias.Value} is not allowed in a configuration. Replace it with the value.");
         var current = _parser.Consume<NodeEvent>();
-        if (!current.Anchor.IsEmpty) return Reject(current, $"anchor &{current.Anchor.Value} is not allowed in a configuration. Repeat the value wherever it is used.");
-        if (!current.Tag.IsEmpty && !current.Tag.IsNonSpecific) return Reject(current, $"tag {Printable.Escape(current.Tag.Value, 40)} is not allowed in a configuration. Delete it.");
-        if (depth > DepthMax) return Reject(current, $"lists and maps are nested more than {DepthMax} levels deep. Check the indentation and brackets.");
+        if (!current.Anchor.IsEmpty)
+            return Reject(
+                current, $"anchor &{current.Anchor.Value} is not allowed in a configuration. Repeat the value wherever it is used.");
+        if (!current.Tag.IsEmpty && !current.Tag.IsNonSpecific)
+            return Reject(current, $"tag {Printable.Escape(current.Tag.Value, 40)} is not allowed in a configuration. Delete it.");
+        if (depth > DepthMax)
+            return Reject(current, $"lists and maps are nested more than {DepthMax} levels deep. Check the indentation and brackets.");
         var (line, column) = ((int)current.Start.Line, (int)current.Start.Column);
         return current switch
         {

@@ -6,7 +6,10 @@ using Membership.KeeperContract;
 
 namespace Membership.Daemon.Fencing;
 
-/// <summary>Queries a node's fence devices at an operator's request and shares the result with all members. A successful test therefore clears an earlier device problem.</summary>
+/// <summary>
+/// Queries a node's fence devices at an operator's request and shares the result with all members. A successful test therefore clears an
+/// earlier device problem.
+/// </summary>
 /// <param name="host">Runs work on the ring thread.</param>
 /// <param name="devices">Queries fence devices through the local keeper.</param>
 internal sealed class FenceDeviceTester(RingHost host, KeeperFencingClient devices)
@@ -15,7 +18,8 @@ internal sealed class FenceDeviceTester(RingHost host, KeeperFencingClient devic
     public async Task<FenceDeviceResult> RunAsync(NodeConfiguration target, CancellationToken cancellationToken)
     {
         var report = await devices.ExecuteAsync(target, PowerAction.Status, cancellationToken);
-        await host.InvokeAsync(loop => loop.Node.OnPowerSaid(loop.Now, target.Id, report.Answer, report.Reason, loop), cancellationToken).WithStoppedAsRpcError();
+        await host.InvokeAsync(loop => loop.Node.OnPowerSaid(loop.Now, target.Id, report.Answer, report.Reason, loop), cancellationToken)
+            .WithStoppedAsRpcError();
         return report;
     }
 }

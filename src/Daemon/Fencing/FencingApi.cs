@@ -22,7 +22,15 @@ namespace Membership.Daemon.Fencing;
 /// <param name="history">The record of past fencing operations.</param>
 /// <param name="time">The clock that measures the response time of fence devices.</param>
 internal sealed class FencingApi(
-    NodeId self, ResourceOperationSubmitter operations, CurrentConfiguration configuration, ResourceHistory states, QuorumHistory quorumStates, FencingStateMapper machines, FenceDeviceTester deviceTester, FencingHistory history, TimeProvider time) : Proto.FencingService.FencingServiceBase
+    NodeId self,
+    ResourceOperationSubmitter operations,
+    CurrentConfiguration configuration,
+    ResourceHistory states,
+    QuorumHistory quorumStates,
+    FencingStateMapper machines,
+    FenceDeviceTester deviceTester,
+    FencingHistory history,
+    TimeProvider time) : Proto.FencingService.FencingServiceBase
 {
     /// <summary>The maximum number of concurrent watch streams.</summary>
     public const int WatchesMax = 1024;
@@ -36,7 +44,8 @@ internal sealed class FencingApi(
     public override Task<Proto.GetMachinesResponse> GetMachines(Proto.GetMachinesRequest request, ServerCallContext context) =>
         Task.FromResult(new Proto.GetMachinesResponse { Table = machines.ToProto(operations.Current) });
 
-    public override async Task WatchMachines(Proto.WatchMachinesRequest request, IServerStreamWriter<Proto.WatchMachinesResponse> responseStream, ServerCallContext context)
+    public override async Task WatchMachines(
+        Proto.WatchMachinesRequest request, IServerStreamWriter<Proto.WatchMachinesResponse> responseStream, ServerCallContext context)
     {
         using var open = _watchLimiter.AdmitStream();
         while (true)
@@ -56,7 +65,12 @@ internal sealed class FencingApi(
         var report = await deviceTester.RunAsync(machine, context.CancellationToken);
         return new Proto.TestMachineResponse
         {
-            Answer = report.Answer switch { PowerAnswer.On => Proto.PowerAnswer.On, PowerAnswer.Off => Proto.PowerAnswer.Off, _ => Proto.PowerAnswer.Unknown },
+            Answer = report.Answer switch
+            {
+                PowerAnswer.On => Proto.PowerAnswer.On,
+                PowerAnswer.Off => Proto.PowerAnswer.Off,
+                _ => Proto.PowerAnswer.Unknown,
+            },
             Reason = report.Reason,
             Silent = report.UnresponsiveDevices ?? "",
             TookMs = (long)time.GetElapsedTime(startedAt).TotalMilliseconds,
@@ -67,20 +81,43 @@ internal sealed class FencingApi(
     {
         var machine = FindNode(request.Node);
         if (machine.Id == self && !request.On)
-            throw RichError.Of(StatusCode.FailedPrecondition, "OWN_MACHINE", $"this daemon cannot fence its own node {machine.Name}, because it could not report the result. Send the request to another node.").ToException();
+            throw RichError
+                .Of(
+                    StatusCode.FailedPrecondition, "OWN_MACHINE",
+                    $"this daemon cannot fence its own node {machine.Name}, because it could not report the result. Send the request to another node.")
+                .ToException();
         if (quorumStates.Current?.State is { IsQuorate: true, ProtocolVersion: < ProtocolFeatures.Fencing })
-            throw RichError.Of(StatusCode.FailedPrecondition, "OLDER_RULES", "the cluster still uses a protocol version that does not support fencing. Run `mbr status` to see which nodes to upgrade.").ToException();
-        if (operations.Current.State is { IsPrimary: true } state && !state.Machines.Any(known => known.Node == machine.Id && known.Means.Count > 0))
-            throw machine.FencingLevels.Count == 0 ? CreateNoDeviceError(machine) : RichError.Of(StatusCode.FailedPrecondition, "NOBODY_CAN", $"no member has a keeper that can operate the fence devices of {machine.Name}.").ToException();
-        var after = await operations.SubmitAsync(new Operation.SwitchPower(machine.Id, request.On), "the situation may change before quorum returns", context.CancellationToken);
+            throw RichError
+                .Of(
+                    StatusCode.FailedPrecondition, "OLDER_RULES",
+                    "the cluster still uses a protocol version that does not support fencing. Run `mbr status` to see which nodes to upgrade.")
+                .ToException();
+        if (operations.Current.State is { IsPrimary: true } state
+            && !state.Machines.Any(known => known.Node == machine.Id && known.Means.Count > 0))
+            throw machine.FencingLevels.Count == 0
+                ? CreateNoDeviceError(machine)
+                : RichError
+                    .Of(
+                        StatusCode.FailedPrecondition, "NOBODY_CAN",
+                        $"no member has a keeper that can operate the fence devices of {machine.Name}.")
+                    .ToException();
+        var after = await operations.SubmitAsync(
+            new Operation.SwitchPower(machine.Id, request.On), "the situation may change before quorum returns", context.CancellationToken);
         return new Proto.SwitchMachineResponse { Table = machines.ToProto(after) };
     }
 
-    public override Task<Proto.GetFencingHistoryResponse> GetFencingHistory(Proto.GetFencingHistoryRequest request, ServerCallContext context) =>
-        Task.FromResult(new Proto.GetFencingHistoryResponse { Events = { history.Records.Reverse().Select(static record => record.ToProto()) } });
+    public override Task<Proto.GetFencingHistoryResponse> GetFencingHistory(
+        Proto.GetFencingHistoryRequest request, ServerCallContext context) =>
+        Task.FromResult(
+            new Proto.GetFencingHistoryResponse { Events = { history.Records.Reverse().Select(static record => record.ToProto()) } });
 
-    private NodeConfiguration FindNode(uint nodeId) => configuration.Value.Find(ApiErrors.FindNode(configuration.Value, nodeId))!;   // not null: FindNode throws for an unknown node
+    // Not null: FindNode throws for an unknown node.
+    private NodeConfiguration FindNode(uint nodeId) => configuration.Value.Find(ApiErrors.FindNode(configuration.Value, nodeId))!;
 
     private static RpcException CreateNoDeviceError(NodeConfiguration machine) =>
-        RichError.Of(StatusCode.FailedPrecondition, "NO_DEVICE", $"no fence device is configured for {machine.Name}. Add `fence` to that node in the configuration file.").ToException();
+        RichError
+            .Of(
+                StatusCode.FailedPrecondition, "NO_DEVICE",
+                $"no fence device is configured for {machine.Name}. Add `fence` to that node in the configuration file.")
+            .ToException();
 }

@@ -7,13 +7,17 @@ using Membership.Replication;
 namespace Membership.Daemon.Fencing;
 
 /// <summary>Records in the state directory which nodes were fenced, by which node and why.</summary>
-/// <remarks>The records derive from the replicated state, so all nodes have the same history. A node that was absent has only what it learned when it rejoined.</remarks>
+/// <remarks>
+/// The records derive from the replicated state, so all nodes have the same history. A node that was absent has only what it learned when
+/// it rejoined.
+/// </remarks>
 /// <param name="directory">The state directory.</param>
 /// <param name="nameOf">Returns the name of a node.</param>
 /// <param name="withNames">Replaces node ids in a message with node names.</param>
 /// <param name="onDiskError">Called when a read or write of the file fails.</param>
 /// <param name="time">The clock for timestamps.</param>
-internal sealed class FencingHistory(string directory, Func<NodeId, string> nameOf, Func<string, string> withNames, Action onDiskError, TimeProvider time)
+internal sealed class FencingHistory(
+    string directory, Func<NodeId, string> nameOf, Func<string, string> withNames, Action onDiskError, TimeProvider time)
 {
     /// <summary>The name of the history file in the state directory.</summary>
     public const string FileName = "fencing-history";
@@ -39,7 +43,8 @@ internal sealed class FencingHistory(string directory, Func<NodeId, string> name
     {
         try
         {
-            if (new FileInfo(Path) is { Exists: true, Length: <= FileBytesMax }) Volatile.Write(ref _records, [.. File.ReadLines(Path).Select(Parse).OfType<FencingRecord>().TakeLast(RecordsMax)]);
+            if (new FileInfo(Path) is { Exists: true, Length: <= FileBytesMax })
+                Volatile.Write(ref _records, [.. File.ReadLines(Path).Select(Parse).OfType<FencingRecord>().TakeLast(RecordsMax)]);
         }
         catch (Exception unreadable) when (unreadable is IOException or UnauthorizedAccessException)
         {
@@ -57,13 +62,17 @@ internal sealed class FencingHistory(string directory, Func<NodeId, string> name
         var events = Records.ToList();
         foreach (var machine in state.Machines)
         {
-            foreach (var position in machine.Shots.Where(position => !events.Exists(record => record.IsAtLogPosition(position)))) events.Add(CreateRecord(machine, position, "", "", DescribeOutcome(machine, position)));
-            if (machine.Shooter is { } executor && !events.Exists(record => record.IsAtLogPosition(machine.ShotAt))) events.Add(CreateRecord(machine, machine.ShotAt, nameOf(executor), withNames(DescribeReason(state, machine)), ""));
+            foreach (var position in machine.Shots.Where(position => !events.Exists(record => record.IsAtLogPosition(position))))
+                events.Add(CreateRecord(machine, position, "", "", DescribeOutcome(machine, position)));
+            if (machine.Shooter is { } executor && !events.Exists(record => record.IsAtLogPosition(machine.ShotAt)))
+                events.Add(CreateRecord(machine, machine.ShotAt, nameOf(executor), withNames(DescribeReason(state, machine)), ""));
         }
 
         for (var index = 0; index < events.Count; index++)
         {
-            if (events[index] is { Outcome: "" } pending && !state.Machines.Any(machine => machine.Shooter is not null && pending.IsAtLogPosition(machine.ShotAt))) events[index] = pending with { Outcome = DescribeOutcome(state, pending) };
+            if (events[index] is { Outcome: "" } pending
+                && !state.Machines.Any(machine => machine.Shooter is not null && pending.IsAtLogPosition(machine.ShotAt)))
+                events[index] = pending with { Outcome = DescribeOutcome(state, pending) };
         }
 
         if (events.Count == Records.Count && events.SequenceEqual(Records)) return;
@@ -71,9 +80,12 @@ internal sealed class FencingHistory(string directory, Func<NodeId, string> name
         Save();
     }
 
-    private FencingRecord CreateRecord(MachineState machine, LogPosition position, string executorName, string reason, string outcome) => new(time.GetUtcNow(), nameOf(machine.Node), executorName, reason, outcome, position.Era, position.Step);
+    private FencingRecord CreateRecord(MachineState machine, LogPosition position, string executorName, string reason, string outcome) =>
+        new(time.GetUtcNow(), nameOf(machine.Node), executorName, reason, outcome, position.Era, position.Step);
 
-    /// <summary>Returns the outcome of a fencing operation. The replicated state has an outcome only for each node's latest operation.</summary>
+    /// <summary>
+    /// Returns the outcome of a fencing operation. The replicated state has an outcome only for each node's latest operation.
+    /// </summary>
     private string DescribeOutcome(MachineState machine, LogPosition position) =>
         machine.Shots[^1] == position && machine.Outcome.Length > 0 ? withNames(machine.Outcome) : "this node did not receive the result";
 
@@ -81,20 +93,29 @@ internal sealed class FencingHistory(string directory, Func<NodeId, string> name
     {
         foreach (var machine in state.Machines)
         {
-            if (machine.Shots.Where(pending.IsAtLogPosition).Cast<LogPosition?>().FirstOrDefault() is { } position) return DescribeOutcome(machine, position);
+            if (machine.Shots.Where(pending.IsAtLogPosition).Cast<LogPosition?>().FirstOrDefault() is { } position)
+                return DescribeOutcome(machine, position);
         }
 
-        return time.GetUtcNow() - pending.At < ReplicatedStateRetention ? "cancelled: the node rejoined first, or fencing was no longer required" : "this node did not receive the result"; 
+        return time.GetUtcNow() - pending.At < ReplicatedStateRetention
+            ? "cancelled: the node rejoined first, or fencing was no longer required"
+            : "this node did not receive the result"; 
     }
 
     /// <summary>Describes why a node had to be fenced, based on the state at the time of the decision.</summary>
     private static string DescribeReason(FailoverState state, MachineState machine)
     {
         if (machine.IsWantedOff) return "requested by an operator";
-        var stuck = state.Resources.Where(resource => resource.Owner == machine.Node && resource.State == ResourceState.Stopping).Select(static resource => resource.Spec.Name).ToList();
+        var stuck = state.Resources.Where(resource => resource.Owner == machine.Node && resource.State == ResourceState.Stopping)
+            .Select(static resource => resource.Spec.Name)
+            .ToList();
         if (stuck.Count > 0) return $"{NameListFormatter.Join(stuck)} failed to stop on the node";
-        var waiting = state.Resources.Where(resource => resource.LostWith == machine.Node && resource.Spec.Exclusive).Select(static resource => resource.Spec.Name).ToList();
-        return waiting.Count > 0 ? $"the node was missing, and {NameListFormatter.Join(waiting)} could not start elsewhere until it was fenced" : "the node was missing and may have held something that another node was waiting for";
+        var waiting = state.Resources.Where(resource => resource.LostWith == machine.Node && resource.Spec.Exclusive)
+            .Select(static resource => resource.Spec.Name)
+            .ToList();
+        return waiting.Count > 0
+            ? $"the node was missing, and {NameListFormatter.Join(waiting)} could not start elsewhere until it was fenced"
+            : "the node was missing and may have held something that another node was waiting for";
     }
 
     private static FencingRecord? Parse(string line)
@@ -114,7 +135,14 @@ internal sealed class FencingHistory(string directory, Func<NodeId, string> name
         try
         {
             File.Delete($"{Path}.new");
-            using (var file = new StreamWriter(new FileStream($"{Path}.new", new FileStreamOptions { Mode = FileMode.CreateNew, Access = FileAccess.Write, UnixCreateMode = UnixFileMode.UserRead | UnixFileMode.UserWrite })))
+            using (var file = new StreamWriter(new FileStream(
+                $"{Path}.new",
+                new FileStreamOptions
+                {
+                    Mode = FileMode.CreateNew,
+                    Access = FileAccess.Write,
+                    UnixCreateMode = UnixFileMode.UserRead | UnixFileMode.UserWrite,
+                })))
             {
                 foreach (var record in _records) file.WriteLine(JsonSerializer.Serialize(record, FencingRecordJson.Default.FencingRecord));
             }

@@ -11,15 +11,23 @@ namespace Membership.Daemon.Fencing;
 /// <param name="operations">Submits operator commands to the cluster.</param>
 internal sealed class FencingModule(DaemonContext node, ResourceOutputRouter feed, ResourceOperationSubmitter operations) : IDaemonModule
 {
-    private readonly FencingHistory _history = new(node.StateDirectory, node.CurrentConfiguration.GetDisplayName, node.QuorumFormatter.ReplaceNodeIdsWithNames, node.Counters.RecordDiskError, TimeProvider.System);
+    private readonly FencingHistory _history = new(
+        node.StateDirectory, node.CurrentConfiguration.GetDisplayName, node.QuorumFormatter.ReplaceNodeIdsWithNames,
+        node.Counters.RecordDiskError, TimeProvider.System);
 
     public void MapServices(IEndpointRouteBuilder services)
     {
         _history.Load();
-        var machines = new FencingStateMapper(node.CurrentConfiguration, node.QuorumFormatter, node.QuorumHistory, feed.FencingClient.GetTimeSinceResponse);
-        services.MapGrpcService(new FencingApi(node.LocalNodeId, operations, node.CurrentConfiguration, feed.StateHistory, node.QuorumHistory, machines, new FenceDeviceTester(node.Host, feed.FencingClient), _history, TimeProvider.System));
+        var machines = new FencingStateMapper(
+            node.CurrentConfiguration, node.QuorumFormatter, node.QuorumHistory, feed.FencingClient.GetTimeSinceResponse);
+        services.MapGrpcService(new FencingApi(
+            node.LocalNodeId, operations, node.CurrentConfiguration, feed.StateHistory, node.QuorumHistory, machines,
+            new FenceDeviceTester(node.Host, feed.FencingClient), _history, TimeProvider.System));
     }
 
     public IEnumerable<Task> Start(CancellationToken cancellationToken) =>
-        [_history.RunAsync(feed.StateHistory, cancellationToken), new LockWaitMonitor(node.Host, node.LocalNodeId, node.CurrentConfiguration, TimeProvider.System).RunAsync(cancellationToken)];
+        [
+            _history.RunAsync(feed.StateHistory, cancellationToken),
+            new LockWaitMonitor(node.Host, node.LocalNodeId, node.CurrentConfiguration, TimeProvider.System).RunAsync(cancellationToken),
+        ];
 }

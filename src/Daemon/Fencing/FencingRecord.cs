@@ -10,16 +10,21 @@ namespace Membership.Daemon.Fencing;
 /// <param name="By">The node whose keeper executed the operation, or empty if this node learned of the operation only afterwards.</param>
 /// <param name="Why">A description of why the node was fenced.</param>
 /// <param name="Outcome">A description of the result, or empty if the result is not known yet.</param>
-/// <param name="Era">The era (epoch of the replicated state) of the decision. With <paramref name="Place"/> it forms the decision's log position.</param>
+/// <param name="Era">
+/// The era (epoch of the replicated state) of the decision. With <paramref name="Place"/> it forms the decision's log position.
+/// </param>
 /// <param name="Place">The step within the era.</param>
 internal sealed record FencingRecord(DateTimeOffset At, string Machine, string By, string Why, string Outcome, ulong Era, ulong Place)
 {
     public bool IsAtLogPosition(LogPosition place) => place.Era == Era && place.Step == Place;
 
-    public Proto.SwitchedOff ToProto() => new() { UnixMs = At.ToUnixTimeMilliseconds(), Machine = Machine, By = By, Why = Why, Outcome = Outcome, Era = Era, Place = Place };
+    public Proto.SwitchedOff ToProto() =>
+        new() { UnixMs = At.ToUnixTimeMilliseconds(), Machine = Machine, By = By, Why = Why, Outcome = Outcome, Era = Era, Place = Place };
 }
 
 /// <summary>The JSON serialization settings for the fencing history file.</summary>
-[JsonSourceGenerationOptions(PropertyNamingPolicy = JsonKnownNamingPolicy.SnakeCaseLower, RespectNullableAnnotations = true, RespectRequiredConstructorParameters = true)]
+[JsonSourceGenerationOptions(
+    PropertyNamingPolicy = JsonKnownNamingPolicy.SnakeCaseLower, RespectNullableAnnotations = true,
+    RespectRequiredConstructorParameters = true)]
 [JsonSerializable(typeof(FencingRecord))]
 internal sealed partial class FencingRecordJson : JsonSerializerContext;

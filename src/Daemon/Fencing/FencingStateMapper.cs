@@ -8,14 +8,20 @@ using Proto = Membership.V1;
 
 namespace Membership.Daemon.Fencing;
 
-/// <summary>Converts the fencing state of the nodes to API messages. Node ids in messages are replaced with names, and device secrets are omitted.</summary>
+/// <summary>
+/// Converts the fencing state of the nodes to API messages. Node ids in messages are replaced with names, and device secrets are omitted.
+/// </summary>
 /// <param name="configuration">The active configuration, which lists the nodes and their fence devices.</param>
 /// <param name="names">Replaces node ids in a message with node names.</param>
 /// <param name="quorumStates">Provides the quorum state, which lists the current members.</param>
-/// <param name="timeSinceResponse">Returns the time since a node's fence devices last responded to this node, or null if they never have.</param>
-internal sealed class FencingStateMapper(CurrentConfiguration configuration, QuorumProtoMapper names, QuorumHistory quorumStates, Func<string, TimeSpan?> timeSinceResponse)
+/// <param name="timeSinceResponse">
+/// Returns the time since a node's fence devices last responded to this node, or null if they never have.
+/// </param>
+internal sealed class FencingStateMapper(
+    CurrentConfiguration configuration, QuorumProtoMapper names, QuorumHistory quorumStates, Func<string, TimeSpan?> timeSinceResponse)
 {
-    // The fence agent parameters for a device's address and for the outlet of a node. The current parameter name comes before its older aliases.
+    // The fence agent parameters for a device's address and for the outlet of a node. The current parameter name comes before its older
+    // aliases.
     private static readonly string[] AddressParameters = ["ip", "ipaddr", "devicename"];
     private static readonly string[] OutletParameters = ["plug", "port"];
 
@@ -38,7 +44,18 @@ internal sealed class FencingStateMapper(CurrentConfiguration configuration, Quo
             State = state,
             Text = names.ReplaceNodeIdsWithNames(Describe(state, machine, node.Name)),
             Devices = { node.FencingLevels.SelectMany(static (level, index) => level.Select(device => ToProto(device, index + 1))) },
-            Reach = { machine.Means.Select(means => new Proto.PowerReach { Node = means.Key.Value, MaySwitchOff = means.Value.MayShoot, Answers = means.Value.Answers, Asked = means.Value.WasAsked, Reason = names.ReplaceNodeIdsWithNames(means.Value.Reason) }) },
+            Reach =
+            {
+                machine.Means.Select(means =>
+                    new Proto.PowerReach
+                    {
+                        Node = means.Key.Value,
+                        MaySwitchOff = means.Value.MayShoot,
+                        Answers = means.Value.Answers,
+                        Asked = means.Value.WasAsked,
+                        Reason = names.ReplaceNodeIdsWithNames(means.Value.Reason),
+                    }),
+            },
             WatchdogMs = (uint)machine.Watchdog.TotalMilliseconds,
             SwitchedOffBy = machine.Shooter?.Value ?? 0u,
             TimesOff = (uint)machine.Shots.Count,
@@ -53,10 +70,19 @@ internal sealed class FencingStateMapper(CurrentConfiguration configuration, Quo
     {
         Level = (uint)level,
         Agent = device.Agent,
-        Address = string.Join(" ", new[] { FindFirstParameter(device, AddressParameters), FindFirstParameter(device, OutletParameters) is { } outlet ? string.Create(CultureInfo.InvariantCulture, $"plug {outlet}") : null }.OfType<string>()),
+        Address = string.Join(
+            " ",
+            new[]
+            {
+                FindFirstParameter(device, AddressParameters),
+                FindFirstParameter(device, OutletParameters) is { } outlet
+                    ? string.Create(CultureInfo.InvariantCulture, $"plug {outlet}")
+                    : null,
+            }.OfType<string>()),
     };
 
-    private static string? FindFirstParameter(FenceDevice device, IEnumerable<string> names) => names.Select(name => device.Parameters.GetValueOrDefault(name)).FirstOrDefault(static value => value is not null);
+    private static string? FindFirstParameter(FenceDevice device, IEnumerable<string> names) =>
+        names.Select(name => device.Parameters.GetValueOrDefault(name)).FirstOrDefault(static value => value is not null);
 
     private Proto.MachineState GetState(ResourceSnapshot known, MachineState machine)
     {
@@ -67,7 +93,8 @@ internal sealed class FencingStateMapper(CurrentConfiguration configuration, Quo
         return known.State.ConfirmedDown.Contains(machine.Node) ? Proto.MachineState.Off : Proto.MachineState.Missing;
     }
 
-    private bool IsPresent(NodeId node) => quorumStates.Current?.State.Members.Any(member => member.Node == node && member.IsPresent) ?? false;
+    private bool IsPresent(NodeId node) =>
+        quorumStates.Current?.State.Members.Any(member => member.Node == node && member.IsPresent) ?? false;
 
     /// <summary>Describes the fencing state of a node for the operator. Returns an empty string if there is nothing to report.</summary>
     private static string Describe(Proto.MachineState state, MachineState machine, string name) => state switch
@@ -76,8 +103,12 @@ internal sealed class FencingStateMapper(CurrentConfiguration configuration, Quo
         Proto.MachineState.GoingOff => "an operator requested fencing; its resources are moving away first",
         Proto.MachineState.ComingBack => "fenced by the cluster, which will power it on again",
         Proto.MachineState.Starting => "powered on again; waiting for its daemon to join",
-        Proto.MachineState.Off => machine.IsWantedOff || machine.Means.Count > 0 ? $"stays off until you power it on: mbr fence on {name}" : "an operator confirmed that it is down",
-        Proto.MachineState.Missing when machine.NeedsOperator => $"recovery is blocked until this node is confirmed down. Check the host, and only if it is powered off run: mbr node confirm-down {name}",
+        Proto.MachineState.Off =>
+            machine.IsWantedOff || machine.Means.Count > 0
+                ? $"stays off until you power it on: mbr fence on {name}"
+                : "an operator confirmed that it is down",
+        Proto.MachineState.Missing when machine.NeedsOperator =>
+            $"recovery is blocked until this node is confirmed down. Check the host, and only if it is powered off run: mbr node confirm-down {name}",
         Proto.MachineState.Missing when machine.IsAwaited => "recovery is waiting for the cluster to fence this node",
         Proto.MachineState.Missing => "power state unknown; nothing is waiting for this node to be fenced",
         _ => "",

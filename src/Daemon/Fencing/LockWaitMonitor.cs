@@ -4,7 +4,10 @@ using Membership.Links;
 
 namespace Membership.Daemon.Fencing;
 
-/// <summary>Notifies the node when a local client has waited a long time for a lock that only a missing node can hold. Active only if the configuration enables fencing for locks.</summary>
+/// <summary>
+/// Notifies the node when a local client has waited a long time for a lock that only a missing node can hold. Active only if the
+/// configuration enables fencing for locks.
+/// </summary>
 /// <param name="host">Runs work on the ring thread.</param>
 /// <param name="self">The id of the local node.</param>
 /// <param name="configuration">The active configuration.</param>
@@ -37,7 +40,10 @@ internal sealed class LockWaitMonitor(RingHost host, NodeId self, CurrentConfigu
         }
     }
 
-    /// <summary>Scans all locks page by page and returns true if a client has waited too long. Skips the scan if no node outside the view can hold a lock.</summary>
+    /// <summary>
+    /// Scans all locks page by page and returns true if a client has waited too long. Skips the scan if no node outside the view can hold a
+    /// lock.
+    /// </summary>
     private async Task<bool> ScanAsync(LongLockWaitDetector waits, CancellationToken cancellationToken)
     {
         var last = "";

@@ -3,17 +3,23 @@ using Membership.Links;
 
 namespace Membership.Daemon.Fencing;
 
-/// <summary>Detects, across successive scans of all locks, a local client that has waited a long time for a lock that no member holds. Does no I/O and reads no clock.</summary>
+/// <summary>
+/// Detects, across successive scans of all locks, a local client that has waited a long time for a lock that no member holds. Does no I/O
+/// and reads no clock.
+/// </summary>
 /// <param name="self">The id of the local node.</param>
 internal sealed class LongLockWaitDetector(NodeId self)
 {
     /// <summary>The minimum wait that justifies fencing a node.</summary>
     public static readonly TimeSpan Threshold = TimeSpan.FromSeconds(10);
 
-    /// <summary>The maximum number of tracked requests. One long wait is enough to trigger fencing, and most requests wait for the same node.</summary>
+    /// <summary>
+    /// The maximum number of tracked requests. One long wait is enough to trigger fencing, and most requests wait for the same node.
+    /// </summary>
     private const int TrackedRequestsMax = 1024;
 
-    private Dictionary<(uint Session, ulong Request), Instant> _previousScan = [];   // when each wait was first seen, as of the previous scan
+    // When each wait was first seen, as of the previous scan.
+    private Dictionary<(uint Session, ulong Request), Instant> _previousScan = [];
     private Dictionary<(uint Session, ulong Request), Instant> _currentScan = [];    // the same map for the scan in progress
 
     /// <summary>Adds one lock to the current scan.</summary>
@@ -21,8 +27,10 @@ internal sealed class LongLockWaitDetector(NodeId self)
     /// <param name="now">The current time.</param>
     public void AddLockToScan(LockState state, Instant now)
     {
-        if (state.Entries.Any(static line => line is { Held: not null, IsLost: false })) return;   // the holder is a member and will release the lock
-        foreach (var line in state.Entries.Where(line => line.Held is null && line.Session.Node == self).Take(TrackedRequestsMax - _currentScan.Count))
+        // The holder is a member and will release the lock.
+        if (state.Entries.Any(static line => line is { Held: not null, IsLost: false })) return;
+        foreach (var line in state.Entries.Where(line => line.Held is null && line.Session.Node == self)
+            .Take(TrackedRequestsMax - _currentScan.Count))
             _currentScan[(line.Session.Number, line.Request)] = _previousScan.GetValueOrDefault((line.Session.Number, line.Request), now);
     }
 

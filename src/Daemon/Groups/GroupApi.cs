@@ -12,10 +12,14 @@ using Proto = Membership.V1;
 
 namespace Membership.Daemon.Groups;
 
-/// <summary>Implements GroupService (proto/membership/v1/group.proto): sessions for members of closed process groups, and listing and watching for non-members.</summary>
+/// <summary>
+/// Implements GroupService (proto/membership/v1/group.proto): sessions for members of closed process groups, and listing and watching for
+/// non-members.
+/// </summary>
 /// <remarks>Streams end with UNAVAILABLE when the daemon stops. A session ends on its own, after it has written its last receipt.</remarks>
 [BindServiceMethod(typeof(GroupApiBinding), nameof(GroupApiBinding.BindService))]
-internal sealed class GroupApi(GroupClientDependencies services, CancellationToken leaving) : Proto.GroupService.GroupServiceBase, IDaemonModule
+internal sealed class GroupApi(GroupClientDependencies services, CancellationToken leaving)
+    : Proto.GroupService.GroupServiceBase, IDaemonModule
 {
     /// <summary>The maximum number of concurrent group sessions.</summary>
     public const int SessionsMax = 1024;
@@ -49,16 +53,31 @@ internal sealed class GroupApi(GroupClientDependencies services, CancellationTok
     public bool HasRetainedGroups => _retainedGroups.Any;
 
     /// <summary>Statistics about group sessions and watches, for telemetry.</summary>
-    public ClientStreamStats ClientStats => new(SessionCount + WatchCount, _clientRegistry.UnreadBytes, _sessionLimiter.ClosedCount + _watchLimiter.ClosedCount, _sessionLimiter.DisconnectedAsSlowCount + _watchLimiter.DisconnectedAsSlowCount, services.SlowClients.TimeSinceLastDisconnect);
+    public ClientStreamStats ClientStats =>
+        new(
+            SessionCount + WatchCount, _clientRegistry.UnreadBytes, _sessionLimiter.ClosedCount + _watchLimiter.ClosedCount,
+            _sessionLimiter.DisconnectedAsSlowCount + _watchLimiter.DisconnectedAsSlowCount, services.SlowClients.TimeSinceLastDisconnect);
 
-    /// <summary>Rejects new sessions and completes when all open sessions have written their last receipt. Call it after <c>leaving</c> is cancelled and the ring thread has stopped.</summary>
+    /// <summary>
+    /// Rejects new sessions and completes when all open sessions have written their last receipt. Call it after <c>leaving</c> is cancelled
+    /// and the ring thread has stopped.
+    /// </summary>
     public Task DrainSessionsAsync() => _sessionLimiter.CloseAndDrainAsync(ApiErrors.LeavingMessage);
 
-    /// <summary>Disconnects clients that stop reading, and stops recording groups for clients that do not reconnect in time. Runs until cancelled.</summary>
-    public Task MonitorClientsAsync(CancellationToken cancellationToken) => Task.WhenAll(_clientRegistry.MonitorStallsAsync(services.Time, cancellationToken), ExpireRetainedGroupsAsync(cancellationToken));
+    /// <summary>
+    /// Disconnects clients that stop reading, and stops recording groups for clients that do not reconnect in time. Runs until cancelled.
+    /// </summary>
+    public Task MonitorClientsAsync(CancellationToken cancellationToken) =>
+        Task.WhenAll(_clientRegistry.MonitorStallsAsync(services.Time, cancellationToken), ExpireRetainedGroupsAsync(cancellationToken));
 
-    /// <summary>Handles the Session RPC. Requests and responses stay serialized to avoid allocations (see <see cref="GroupSessionRequest"/> and <see cref="GroupResponseEncoder"/>).</summary>
-    public async Task Session(IAsyncStreamReader<GroupSessionRequest> requestStream, IServerStreamWriter<EncodedResponse> responseStream, ServerCallContext context)
+    /// <summary>
+    /// Handles the Session RPC. Requests and responses stay serialized to avoid allocations (see <see cref="GroupSessionRequest"/> and
+    /// <see cref="GroupResponseEncoder"/>).
+    /// </summary>
+    public async Task Session(
+        IAsyncStreamReader<GroupSessionRequest> requestStream,
+        IServerStreamWriter<EncodedResponse> responseStream,
+        ServerCallContext context)
     {
         using var open = _sessionLimiter.AdmitStream();
         using var callCancellation = CancellationTokenSource.CreateLinkedTokenSource(context.CancellationToken);
@@ -80,7 +99,9 @@ internal sealed class GroupApi(GroupClientDependencies services, CancellationTok
         if (disconnectReason is not null)
         {
             var nextStep = $"The client must open a new session and rejoin. For {RetainedGroups.RetentionPeriod.TotalSeconds} s it can read the missed events by watching its groups from the resume position that it was sent";
-            services.SlowClients.RecordDisconnect(open, ApiCaller.From(context).Identity, $"its session {Printable.Quote(session.ClientName)} ({SlowClientLog.FormatGroupList(groups)})", disconnectReason, nextStep);
+            services.SlowClients.RecordDisconnect(
+                open, ApiCaller.From(context).Identity,
+                $"its session {Printable.Quote(session.ClientName)} ({SlowClientLog.FormatGroupList(groups)})", disconnectReason, nextStep);
             await Task.WhenAny(writing, Task.Delay(DisconnectGracePeriod, services.Time, callCancellation.Token));
         }
         var isWriteAborted = !writing.IsCompleted;
@@ -89,29 +110,43 @@ internal sealed class GroupApi(GroupClientDependencies services, CancellationTok
         if (isWriteAborted || disconnectReason is not null) await ((Task)writing).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         if (disconnectReason is not null) Task.WhenAll(writing, reading).LogOnFailure("a group session that was disconnected");
         if (disconnectReason is null) await Task.WhenAll(writing, reading);
-        else if (isWriteAborted) throw RichError.Of(StatusCode.ResourceExhausted, "SESSION_CUT", $"{disconnectReason} {GroupResumeMessages.SessionRecoveryTextWithoutPosition}").ToException();
+        else if (isWriteAborted)
+            throw RichError
+                .Of(
+                    StatusCode.ResourceExhausted, "SESSION_CUT",
+                    $"{disconnectReason} {GroupResumeMessages.SessionRecoveryTextWithoutPosition}")
+                .ToException();
     }
 
     /// <inheritdoc/>
     public override async Task<Proto.ListGroupsResponse> ListGroups(Proto.ListGroupsRequest request, ServerCallContext context)
     {
         var page = new GroupListPage(request);
-        return await services.Host.QueryAsync(ring => page.Build(ring.Node.Groups.GroupNames, ring.Node.Groups.MembersOf), context.CancellationToken).WithStoppedAsRpcError();
+        return await services.Host
+            .QueryAsync(ring => page.Build(ring.Node.Groups.GroupNames, ring.Node.Groups.MembersOf), context.CancellationToken)
+            .WithStoppedAsRpcError();
     }
 
     /// <inheritdoc/>
     public override async Task<Proto.GetGroupResponse> GetGroup(Proto.GetGroupRequest request, ServerCallContext context)
     {
-        var (members, view) = await services.Host.QueryAsync(ring => (ring.Node.Groups.MembersOf(request.Group), ring.Node.View), context.CancellationToken).WithStoppedAsRpcError();
+        var (members, view) = await services.Host
+            .QueryAsync(ring => (ring.Node.Groups.MembersOf(request.Group), ring.Node.View), context.CancellationToken)
+            .WithStoppedAsRpcError();
         if (members.Count == 0)
-            throw RichError.Of(StatusCode.NotFound, "GROUP_NOT_FOUND", $"group {Printable.Quote(request.Group)} has no members. List the existing groups with: mbr group list.").ToException();
+            throw RichError
+                .Of(
+                    StatusCode.NotFound, "GROUP_NOT_FOUND",
+                    $"group {Printable.Quote(request.Group)} has no members. List the existing groups with: mbr group list.")
+                .ToException();
         var response = new Proto.GetGroupResponse { Group = GroupListPage.ToProto(request.Group, members, withMembers: true) };
         if (view is not null) response.View = new Proto.View { Id = view.Id.ToString(), Number = view.Number };
         return response;
     }
 
     /// <summary>Handles the WatchGroup RPC with pre-serialized responses.</summary>
-    public async Task WatchGroup(Proto.WatchGroupRequest request, IServerStreamWriter<EncodedResponse> responseStream, ServerCallContext context)
+    public async Task WatchGroup(
+        Proto.WatchGroupRequest request, IServerStreamWriter<EncodedResponse> responseStream, ServerCallContext context)
     {
         if (GroupName.Validate(request.Group) is { } error) throw ApiErrors.InvalidArgument(GroupRejection.InvalidNameCode, error);
         using var open = _watchLimiter.AdmitStream();
@@ -138,13 +173,20 @@ internal sealed class GroupApi(GroupClientDependencies services, CancellationTok
             await writing;
             return;
         }
-        services.SlowClients.RecordDisconnect(open, ApiCaller.From(context).Identity, $"its watch of group {Printable.Escape(request.Group)}", disconnectReason, $"For {RetainedGroups.RetentionPeriod.TotalSeconds} s the client can restart the watch from the resume position that it was sent");
+        services.SlowClients.RecordDisconnect(
+            open, ApiCaller.From(context).Identity, $"its watch of group {Printable.Escape(request.Group)}", disconnectReason,
+            $"For {RetainedGroups.RetentionPeriod.TotalSeconds} s the client can restart the watch from the resume position that it was sent");
         await Task.WhenAny(writing, Task.Delay(DisconnectGracePeriod, services.Time, callCancellation.Token));
         var isWriteAborted = !writing.IsCompleted;
         await callCancellation.CancelAsync();
         await ((Task)writing).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         writing.LogOnFailure("a group watch that was disconnected");
-        if (isWriteAborted) throw RichError.Of(StatusCode.ResourceExhausted, "WATCH_CUT", $"{disconnectReason} Restart the watch after the position of the last event received.").ToException();
+        if (isWriteAborted)
+            throw RichError
+                .Of(
+                    StatusCode.ResourceExhausted, "WATCH_CUT",
+                    $"{disconnectReason} Restart the watch after the position of the last event received.")
+                .ToException();
     }
 
     // Removes the session from all groups. Returns the groups that it had joined or had asked to join.
@@ -194,7 +236,10 @@ internal sealed class GroupApi(GroupClientDependencies services, CancellationTok
     }
 }
 
-/// <summary>Binds <see cref="GroupApi"/> like the generated gRPC code, except that the streaming methods use serialized bytes instead of message objects.</summary>
+/// <summary>
+/// Binds <see cref="GroupApi"/> like the generated gRPC code, except that the streaming methods use serialized bytes instead of message
+/// objects.
+/// </summary>
 internal static class GroupApiBinding
 {
     /// <summary>Registers the service methods. gRPC finds this method by name through <see cref="BindServiceMethodAttribute"/>.</summary>
@@ -203,19 +248,24 @@ internal static class GroupApiBinding
 
     private sealed class SerializedStreamBinder(ServiceBinderBase inner, GroupApi? service) : ForwardingBinder(inner)
     {
-        public override void AddMethod<TRequest, TResponse>(Method<TRequest, TResponse> method, DuplexStreamingServerMethod<TRequest, TResponse>? handler)
+        public override void AddMethod<TRequest, TResponse>(
+            Method<TRequest, TResponse> method, DuplexStreamingServerMethod<TRequest, TResponse>? handler)
         {
             if (method is Method<Proto.GroupRequest, Proto.GroupResponse> session)
                 Inner.AddMethod(
-                    new Method<GroupSessionRequest, EncodedResponse>(session.Type, session.ServiceName, session.Name, GroupSessionRequest.Marshaller, EncodedResponse.Marshaller),
+                    new Method<GroupSessionRequest, EncodedResponse>(
+                        session.Type, session.ServiceName, session.Name, GroupSessionRequest.Marshaller, EncodedResponse.Marshaller),
                     service is null ? null : new DuplexStreamingServerMethod<GroupSessionRequest, EncodedResponse>(service.Session));
             else base.AddMethod(method, handler);
         }
 
-        public override void AddMethod<TRequest, TResponse>(Method<TRequest, TResponse> method, ServerStreamingServerMethod<TRequest, TResponse>? handler)
+        public override void AddMethod<TRequest, TResponse>(
+            Method<TRequest, TResponse> method, ServerStreamingServerMethod<TRequest, TResponse>? handler)
         {
             if (method is Method<Proto.WatchGroupRequest, Proto.WatchGroupResponse> watch)
-                Inner.AddMethod(WithEncodedResponses(watch), service is null ? null : new ServerStreamingServerMethod<Proto.WatchGroupRequest, EncodedResponse>(service.WatchGroup));
+                Inner.AddMethod(
+                    WithEncodedResponses(watch),
+                    service is null ? null : new ServerStreamingServerMethod<Proto.WatchGroupRequest, EncodedResponse>(service.WatchGroup));
             else base.AddMethod(method, handler);
         }
     }

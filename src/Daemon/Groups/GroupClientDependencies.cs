@@ -15,7 +15,16 @@ namespace Membership.Daemon.Groups;
 /// <param name="MessageBytesMax">The maximum message size in bytes.</param>
 /// <param name="Time">The clock for client timeouts.</param>
 /// <param name="SlowClients">Logs the clients that are disconnected for reading too slowly.</param>
-internal sealed record GroupClientDependencies(NodeId Self, ulong IncarnationId, RingHost Host, GroupEventRouter Router, GroupEventLog Log, ReceiptTable Receipts, int MessageBytesMax, TimeProvider Time, SlowClientLog SlowClients)
+internal sealed record GroupClientDependencies(
+    NodeId Self,
+    ulong IncarnationId,
+    RingHost Host,
+    GroupEventRouter Router,
+    GroupEventLog Log,
+    ReceiptTable Receipts,
+    int MessageBytesMax,
+    TimeProvider Time,
+    SlowClientLog SlowClients)
 {
     /// <summary>Offers local clients a fast-path Unix socket in place of their gRPC stream. Null if the fast path is unavailable.</summary>
     public IFastPathProvider? FastPath { get; init; }

@@ -6,7 +6,10 @@ namespace Membership.Daemon.Groups;
 /// <summary>Tracks the open group sessions and watches, and disconnects clients that stop reading. Thread-safe.</summary>
 internal sealed class GroupClientRegistry
 {
-    /// <summary>The interval between stall checks. Together with <see cref="GroupSession.StallTimeout"/>, it disconnects a stalled client within 5 s.</summary>
+    /// <summary>
+    /// The interval between stall checks. Together with <see cref="GroupSession.StallTimeout"/>, it disconnects a stalled client within 5
+    /// s.
+    /// </summary>
     private static readonly TimeSpan StallCheckInterval = TimeSpan.FromMilliseconds(500);
 
     private readonly ConcurrentDictionary<IStallMonitoredStream, bool> _streams = new();

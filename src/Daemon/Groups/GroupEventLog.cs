@@ -14,9 +14,12 @@ namespace Membership.Daemon.Groups;
 internal sealed record RingContext(int Number, byte[] RingText, ulong ViewNumber, long FirstPosition);
 
 /// <summary>Stores, in total order, the recent messages and membership events of the groups that local clients read.</summary>
-/// <remarks>The records are in a <see cref="CircularRecordLog"/>. Ring ids and views are stored separately, because they rarely change.</remarks>
+/// <remarks>
+/// The records are in a <see cref="CircularRecordLog"/>. Ring ids and views are stored separately, because they rarely change.
+/// </remarks>
 /// <param name="bytes">The size of the circular buffer. Must be a power of two and at least 256 KiB.</param>
-internal sealed class GroupEventLog(int bytes = CircularRecordLog.DefaultBytes) : CircularRecordLog(bytes, Unsafe.SizeOf<GroupLogRecordHeader>())
+internal sealed class GroupEventLog(int bytes = CircularRecordLog.DefaultBytes)
+    : CircularRecordLog(bytes, Unsafe.SizeOf<GroupLogRecordHeader>())
 {
     /// <summary>The number of recent ring or view changes that are remembered.</summary>
     public const int RingContextsMax = 1024;
@@ -74,12 +77,19 @@ internal sealed class GroupEventLog(int bytes = CircularRecordLog.DefaultBytes) 
     }
 
     /// <inheritdoc/>
-    public override long GetOldestResumablePosition() => Math.Max(base.GetOldestResumablePosition(), Volatile.Read(ref _oldestContextPosition) - 1);
+    public override long GetOldestResumablePosition() =>
+        Math.Max(base.GetOldestResumablePosition(), Volatile.Read(ref _oldestContextPosition) - 1);
 
-    /// <summary>Consumes a position without writing an event, so that the time before and after this call can be distinguished by position. Call only on the ring thread.</summary>
+    /// <summary>
+    /// Consumes a position without writing an event, so that the time before and after this call can be distinguished by position. Call
+    /// only on the ring thread.
+    /// </summary>
     public long ReserveMarkerPosition() => SkipPosition();
 
-    /// <summary>Returns an offset at or shortly before the first record after a position, or null if some of the later records are no longer readable. Call only on the ring thread.</summary>
+    /// <summary>
+    /// Returns an offset at or shortly before the first record after a position, or null if some of the later records are no longer
+    /// readable. Call only on the ring thread.
+    /// </summary>
     /// <param name="position">A log position that does not exceed that of the last appended record.</param>
     public long? FindOffsetAfterPosition(long position)
     {
@@ -91,7 +101,10 @@ internal sealed class GroupEventLog(int bytes = CircularRecordLog.DefaultBytes) 
     {
         (_ring, _view) = (ring, view);
         _ringContextNumber++;
-        Volatile.Write(ref _oldestContextPosition, _ringContexts[(_ringContextNumber + 1) % RingContextsMax]?.FirstPosition ?? 0);   // Publish the new limit before the next line overwrites the oldest entry.
-        Volatile.Write(ref _ringContexts[_ringContextNumber % RingContextsMax], new RingContext(_ringContextNumber, Encoding.ASCII.GetBytes(ring.ToString()), view, NextPosition));
+        // Publish the new limit before the next line overwrites the oldest entry.
+        Volatile.Write(ref _oldestContextPosition, _ringContexts[(_ringContextNumber + 1) % RingContextsMax]?.FirstPosition ?? 0);
+        Volatile.Write(
+            ref _ringContexts[_ringContextNumber % RingContextsMax],
+            new RingContext(_ringContextNumber, Encoding.ASCII.GetBytes(ring.ToString()), view, NextPosition));
     }
 }

@@ -4,9 +4,13 @@ using Membership.Requests;
 
 namespace Membership.Daemon.Groups;
 
-/// <summary>The cursor of one session or watch in the <see cref="GroupEventLog"/>. Returns the records of the subscribed groups and skips all others.</summary>
+/// <summary>
+/// The cursor of one session or watch in the <see cref="GroupEventLog"/>. Returns the records of the subscribed groups and skips all
+/// others.
+/// </summary>
 /// <remarks>
-/// Before the ring thread publishes a batch, it marks each affected reader with the offset of the first relevant record. A reader is therefore not woken for other groups and can jump straight to its own records. Only one task may read at a time.
+/// Before the ring thread publishes a batch, it marks each affected reader with the offset of the first relevant record. A reader is
+/// therefore not woken for other groups and can jump straight to its own records. Only one task may read at a time.
 /// </remarks>
 internal sealed class GroupEventLogReader(GroupEventLog log, BatchSignal signal) : IBackpressureReader
 {
@@ -25,7 +29,9 @@ internal sealed class GroupEventLogReader(GroupEventLog log, BatchSignal signal)
     /// <summary>The signal that is raised when new events may be available.</summary>
     public BatchSignal Signal => signal;
 
-    /// <summary>The position of the last event read. For a watch that has not read an event yet, the position after which it started.</summary>
+    /// <summary>
+    /// The position of the last event read. For a watch that has not read an event yet, the position after which it started.
+    /// </summary>
     public long Position { get; private set; }
 
     /// <summary>True once the writer has overwritten the record that this reader needs next.</summary>
@@ -34,7 +40,10 @@ internal sealed class GroupEventLogReader(GroupEventLog log, BatchSignal signal)
     /// <summary>The offset of the first record for this reader in the current batch. Used only by the ring thread.</summary>
     public long FirstBatchOffset { get; set; } = NoOffset;
 
-    /// <summary>Positions the reader after a log position, with reading to start at the given offset (or, for <see cref="NoOffset"/>, at its first mark). Call it on the ring thread before the first read.</summary>
+    /// <summary>
+    /// Positions the reader after a log position, with reading to start at the given offset (or, for <see cref="NoOffset"/>, at its first
+    /// mark). Call it on the ring thread before the first read.
+    /// </summary>
     public void StartAfter(long position, long offset)
     {
         Position = position;
@@ -44,10 +53,14 @@ internal sealed class GroupEventLogReader(GroupEventLog log, BatchSignal signal)
     /// <summary>Adds a group subscription to this reader. Called on the ring thread.</summary>
     public void AddSubscription(GroupSubscription subscription) => _addedSubscriptions.Enqueue(subscription);
 
-    /// <summary>Notifies the reader that it has records from <see cref="FirstBatchOffset"/> onward. Called on the ring thread before the log is published.</summary>
+    /// <summary>
+    /// Notifies the reader that it has records from <see cref="FirstBatchOffset"/> onward. Called on the ring thread before the log is
+    /// published.
+    /// </summary>
     public void MarkRecordsAvailable(long upTo)
     {
-        Interlocked.Exchange(ref _markedUpTo, upTo);   // Written before the flag is read. The reader clears the flag before it reads this, so no mark is lost.
+        // Written before the flag is read. The reader clears the flag before it reads this, so no mark is lost.
+        Interlocked.Exchange(ref _markedUpTo, upTo);
         if (Volatile.Read(ref _isMarked) == 0)
         {
             _markedOffset = FirstBatchOffset;
@@ -72,12 +85,18 @@ internal sealed class GroupEventLogReader(GroupEventLog log, BatchSignal signal)
         }
     }
 
-    /// <summary>The bytes between this reader's next possibly relevant record and the end of the log. Can be read on any thread and may be slightly stale.</summary>
+    /// <summary>
+    /// The bytes between this reader's next possibly relevant record and the end of the log. Can be read on any thread and may be slightly
+    /// stale.
+    /// </summary>
     public long UnreadBytes => FirstUnreadOffset is var next and not NoOffset ? Math.Max(0, log.PublishedOffset - next) : 0;
 
     /// <inheritdoc/>
     /// <remarks>Includes a mark that the ring thread has set on a sleeping reader and that the reader has not picked up yet.</remarks>
-    public long FirstUnreadOffset => Volatile.Read(ref _nextOffset) is var next && next == NoOffset && Volatile.Read(ref _isMarked) != 0 ? Volatile.Read(ref _markedOffset) : next;
+    public long FirstUnreadOffset =>
+        Volatile.Read(ref _nextOffset) is var next && next == NoOffset && Volatile.Read(ref _isMarked) != 0
+            ? Volatile.Read(ref _markedOffset)
+            : next;
 
     /// <summary>Returns the next subscribed event among the records that were published at the last <see cref="Refresh"/>.</summary>
     public LogReadResult ReadNext(out GroupLogRecordHeader record, out long offset, out GroupSubscription subscription)
@@ -86,8 +105,12 @@ internal sealed class GroupEventLogReader(GroupEventLog log, BatchSignal signal)
         LogReadResult found;
         while ((found = log.Read(ref _nextOffset, _readLimitOffset, out record, out offset)) == LogReadResult.Event)
         {
-            if (!_subscriptions.TryGetValue(record.GroupNumber, out var list) || FindSubscription(list, record.Prefix.Position) is not { } matching) continue;
-            if (matching.ExcludesOwnMessages && record.IsMessage && record.SenderSessionId == OwnSessionId && record.SenderNodeId == OwnNodeId) continue;
+            if (!_subscriptions.TryGetValue(record.GroupNumber, out var list)
+                || FindSubscription(list, record.Prefix.Position) is not { } matching)
+                continue;
+            if (matching.ExcludesOwnMessages && record.IsMessage && record.SenderSessionId == OwnSessionId
+                && record.SenderNodeId == OwnNodeId)
+                continue;
             (_previousPosition, Position) = (Position, record.Prefix.Position);
             subscription = matching;
             return found;
@@ -97,21 +120,29 @@ internal sealed class GroupEventLogReader(GroupEventLog log, BatchSignal signal)
         return found;
     }
 
-    /// <summary>Peeks at the next record. Returns true if it is a message from the same member in the same frame, exactly <paramref name="distance"/> positions after <paramref name="first"/>.</summary>
+    /// <summary>
+    /// Peeks at the next record. Returns true if it is a message from the same member in the same frame, exactly
+    /// <paramref name="distance"/> positions after <paramref name="first"/>.
+    /// </summary>
     public bool TryPeekRunMessage(in GroupLogRecordHeader first, int distance, out RecordPrefix prefix, out long offset)
     {
         var next = _nextOffset;
         var found = log.Read(ref next, _readLimitOffset, out GroupLogRecordHeader record, out offset);
         prefix = record.Prefix;
-        // Sender node, time and counter need no comparison: a frame has one sender and one delivery time, and its messages have consecutive counters.
-        return found == LogReadResult.Event && record.IsMessage && record.Prefix.Position == first.Prefix.Position + distance && record.IndexInFrame == first.IndexInFrame + distance
-            && record.Seq == first.Seq && record.RingContextNumber == first.RingContextNumber && record.GroupNumber == first.GroupNumber && record.SenderSessionId == first.SenderSessionId && record.DeliveryLevel == first.DeliveryLevel;
+        // Sender node, time and counter need no comparison: a frame has one sender and one delivery time, and its messages have consecutive
+        // counters.
+        return found == LogReadResult.Event && record.IsMessage && record.Prefix.Position == first.Prefix.Position + distance
+            && record.IndexInFrame == first.IndexInFrame + distance
+            && record.Seq == first.Seq && record.RingContextNumber == first.RingContextNumber && record.GroupNumber == first.GroupNumber
+            && record.SenderSessionId == first.SenderSessionId && record.DeliveryLevel == first.DeliveryLevel;
     }
 
     /// <summary>Consumes the message that <see cref="TryPeekRunMessage"/> found.</summary>
     public void Consume(in RecordPrefix record, long offset) => (_nextOffset, Position) = (offset + record.RecordBytes, record.Position);
 
-    /// <summary>The id of the reader's own session, used to filter messages when <see cref="GroupSubscription.ExcludesOwnMessages"/> is set.</summary>
+    /// <summary>
+    /// The id of the reader's own session, used to filter messages when <see cref="GroupSubscription.ExcludesOwnMessages"/> is set.
+    /// </summary>
     public uint OwnSessionId { get; init; }
 
     /// <summary>The id of the local node. Together with <see cref="OwnSessionId"/>, it identifies the reader's own messages.</summary>

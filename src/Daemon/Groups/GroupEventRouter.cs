@@ -6,9 +6,13 @@ using Membership.Requests;
 
 namespace Membership.Daemon.Groups;
 
-/// <summary>Tracks which local clients read which group, and appends the events of those groups to the group log. Use only on the ring thread.</summary>
+/// <summary>
+/// Tracks which local clients read which group, and appends the events of those groups to the group log. Use only on the ring thread.
+/// </summary>
 /// <remarks>
-/// Each message costs one group lookup, regardless of the number of readers. Readers are marked once per batch, and only if one of their groups is in the batch. A group is recorded while it has a local reader or is retained for a disconnected client. The position at which recording began is tracked, so that a resumed watch never has an undetected gap.
+/// Each message costs one group lookup, regardless of the number of readers. Readers are marked once per batch, and only if one of their
+/// groups is in the batch. A group is recorded while it has a local reader or is retained for a disconnected client. The position at which
+/// recording began is tracked, so that a resumed watch never has an undetected gap.
 /// </remarks>
 internal sealed class GroupEventRouter(NodeId self, GroupEventLog log)
 {
@@ -20,10 +24,14 @@ internal sealed class GroupEventRouter(NodeId self, GroupEventLog log)
     private uint _lastGroupNumber;
 
     /// <summary>Returns true if the session is a member of the group or has a pending join.</summary>
-    public bool IsMemberOrJoining(uint session, string group) => _sessions.TryGetValue(session, out var list) && list.Exists(subscription => subscription.GroupName == group);
+    public bool IsMemberOrJoining(uint session, string group) =>
+        _sessions.TryGetValue(session, out var list) && list.Exists(subscription => subscription.GroupName == group);
 
-    /// <summary>Registers a subscription before the session's join is submitted, because the join's events may arrive before the join call returns.</summary>
-    public GroupSubscription RegisterPendingJoin(uint session, GroupEventLogReader reader, string group, uint handle, bool excludeOwnMessages)
+    /// <summary>
+    /// Registers a subscription before the session's join is submitted, because the join's events may arrive before the join call returns.
+    /// </summary>
+    public GroupSubscription RegisterPendingJoin(
+        uint session, GroupEventLogReader reader, string group, uint handle, bool excludeOwnMessages)
     {
         var entry = GetOrAddEntry(group);
         var subscription = new GroupSubscription(reader, entry.Number, group, handle, excludeOwnMessages);
@@ -46,7 +54,8 @@ internal sealed class GroupEventRouter(NodeId self, GroupEventLog log)
     }
 
     /// <summary>Returns the groups that a session has joined or has asked to join.</summary>
-    public IReadOnlyList<string> GetGroups(uint session) => _sessions.TryGetValue(session, out var list) ? [.. list.Select(static subscription => subscription.GroupName)] : [];
+    public IReadOnlyList<string> GetGroups(uint session) =>
+        _sessions.TryGetValue(session, out var list) ? [.. list.Select(static subscription => subscription.GroupName)] : [];
 
     /// <summary>Removes all subscriptions of a session that has ended.</summary>
     public void EndSession(uint session)
@@ -63,7 +72,10 @@ internal sealed class GroupEventRouter(NodeId self, GroupEventLog log)
         return Watch(reader, entry, log.NextPosition - 1, GroupEventLogReader.NoOffset);
     }
 
-    /// <summary>Starts a watch that resumes after a log position, which must not exceed that of the last event. Returns null if later events of the group were not recorded or have been overwritten.</summary>
+    /// <summary>
+    /// Starts a watch that resumes after a log position, which must not exceed that of the last event. Returns null if later events of the
+    /// group were not recorded or have been overwritten.
+    /// </summary>
     public GroupSubscription? WatchAfterPosition(GroupEventLogReader reader, string group, long position)
     {
         if (GetRecordingStartPosition(group) is not { } recorded || position < recorded) return null;
@@ -73,7 +85,8 @@ internal sealed class GroupEventRouter(NodeId self, GroupEventLog log)
     }
 
     /// <summary>Returns the position after which all events of the group were logged, or null if the group is not being recorded.</summary>
-    public long? GetRecordingStartPosition(string group) => _entries.TryGetValue(group, out var entry) && entry.IsRecorded ? entry.RecordingStartPosition : null;
+    public long? GetRecordingStartPosition(string group) =>
+        _entries.TryGetValue(group, out var entry) && entry.IsRecorded ? entry.RecordingStartPosition : null;
 
     /// <summary>Keeps recording a group even when it has no readers. Returns false if the group is not being recorded.</summary>
     public bool TryRetainRecording(string group)
@@ -153,10 +166,16 @@ internal sealed class GroupEventRouter(NodeId self, GroupEventLog log)
         _markedReaders.Clear();
     }
 
-    /// <summary>Returns how strongly the ring thread should throttle itself so that readers can catch up. See <see cref="ReaderBackpressure.ComputePauseFraction"/>.</summary>
+    /// <summary>
+    /// Returns how strongly the ring thread should throttle itself so that readers can catch up. See
+    /// <see cref="ReaderBackpressure.ComputePauseFraction"/>.
+    /// </summary>
     public double ComputeBackpressure(Instant now) => log.Backpressure.ComputePauseFraction(now);
 
-    /// <summary>Ends the log and wakes all readers once the node has left the cluster. Call it after the last <see cref="OnBatchEnd"/>, on the ring thread or after that thread has stopped.</summary>
+    /// <summary>
+    /// Ends the log and wakes all readers once the node has left the cluster. Call it after the last <see cref="OnBatchEnd"/>, on the ring
+    /// thread or after that thread has stopped.
+    /// </summary>
     public void EndLog()
     {
         log.End();
@@ -179,14 +198,16 @@ internal sealed class GroupEventRouter(NodeId self, GroupEventLog log)
 
     private static GroupSubscription Watch(GroupEventLogReader reader, GroupRoutingEntry entry, long position, long offset)
     {
-        var subscription = new GroupSubscription(reader, entry.Number, entry.Name, 0, excludeOwnMessages: false) { FirstPosition = position + 1 };
+        var subscription =
+            new GroupSubscription(reader, entry.Number, entry.Name, 0, excludeOwnMessages: false) { FirstPosition = position + 1 };
         reader.StartAfter(position, offset);
         AddReader(entry, subscription);
         reader.AddSubscription(subscription);
         return subscription;
     }
 
-    // Call before adding the first reader. The start of recording consumes a log position of its own. Otherwise a client that had read up to the last position before recording stopped could resume and miss the gap.
+    // Call before adding the first reader. The start of recording consumes a log position of its own. Otherwise a client that had read up
+    // to the last position before recording stopped could resume and miss the gap.
     private void StartRecording(GroupRoutingEntry entry)
     {
         if (!entry.IsRecorded) entry.RecordingStartPosition = log.ReserveMarkerPosition();
@@ -256,7 +277,10 @@ internal sealed class GroupEventRouter(NodeId self, GroupEventLog log)
 
         public string Name { get; } = name;
 
-        /// <summary>The string instance that the node uses for the group's name. It stays the same while the group has members, so it can be compared by reference.</summary>
+        /// <summary>
+        /// The string instance that the node uses for the group's name. It stays the same while the group has members, so it can be
+        /// compared by reference.
+        /// </summary>
         public string? CachedName { get; set; }
 
         public List<(uint Session, GroupSubscription Subscription)> PendingJoins { get; } = [];

@@ -37,7 +37,10 @@ internal struct GroupLogRecordHeader
     /// <summary>The node id of the sender.</summary>
     public ushort SenderNodeId;
 
-    /// <summary>True for a message, false for a membership event. A membership event's header is followed by the serialized GroupMembership fields (group.proto), except handle and group.</summary>
+    /// <summary>
+    /// True for a message, false for a membership event. A membership event's header is followed by the serialized GroupMembership fields
+    /// (group.proto), except handle and group.
+    /// </summary>
     public bool IsMessage;
 
     /// <summary>The delivery guarantee that the sender requested (agreed or safe).</summary>

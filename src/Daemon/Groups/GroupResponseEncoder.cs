@@ -8,15 +8,22 @@ using Proto = Membership.V1;
 namespace Membership.Daemon.Groups;
 
 /// <summary>Serializes group events directly into the wire format of a GroupResponse or WatchGroupResponse (group.proto).</summary>
-/// <remarks>Each stream needs its own encoder, because the encoder remembers which ring id it last sent to the client. Not thread-safe.</remarks>
+/// <remarks>
+/// Each stream needs its own encoder, because the encoder remembers which ring id it last sent to the client. Not thread-safe.
+/// </remarks>
 /// <param name="log">The log from which events are read.</param>
-/// <param name="hashesOnly">True for a watch without payloads. Each payload is then replaced by the first bytes of its SHA-256 hash.</param>
+/// <param name="hashesOnly">
+/// True for a watch without payloads. Each payload is then replaced by the first bytes of its SHA-256 hash.
+/// </param>
 internal sealed class GroupResponseEncoder(GroupEventLog log, bool hashesOnly) : ResponseEncoder(InitialBufferBytes)
 {
     private const int InitialBufferBytes = 4096;     // Start small, because most sessions have little traffic.
     private const int HashBytes = 8;
 
-    /// <summary>The maximum payload bytes in a run (consecutive messages that share one header). A client may store a run in one buffer, so retaining one message retains them all. Larger messages gain little from runs.</summary>
+    /// <summary>
+    /// The maximum payload bytes in a run (consecutive messages that share one header). A client may store a run in one buffer, so
+    /// retaining one message retains them all. Larger messages gain little from runs.
+    /// </summary>
     private const int MessageRunBytesMax = 2048;
 
     /// <summary>The maximum size of the protobuf tag and length that precede each additional payload in a run.</summary>
@@ -28,10 +35,16 @@ internal sealed class GroupResponseEncoder(GroupEventLog log, bool hashesOnly) :
     private (ushort Node, uint Pid, uint Session) _sender;
     private byte[] _senderBytes = [];
 
-    /// <summary>The bytes of group events in the response, excluding receipts and replies. Only these count against the client's flow-control window.</summary>
+    /// <summary>
+    /// The bytes of group events in the response, excluding receipts and replies. Only these count against the client's flow-control
+    /// window.
+    /// </summary>
     public int EventBytes { get; private set; }
 
-    /// <summary>True if the client accepts runs (OpenSession.runs in group.proto), in which consecutive small messages share one header. Set it before the session joins a group or sends a message.</summary>
+    /// <summary>
+    /// True if the client accepts runs (OpenSession.runs in group.proto), in which consecutive small messages share one header. Set it
+    /// before the session joins a group or sends a message.
+    /// </summary>
     public bool WritesMessageRuns { get; set; }
 
     /// <summary>Writes the daemon's incarnation id into a watch response. The field does not count as an event.</summary>
@@ -55,11 +68,16 @@ internal sealed class GroupResponseEncoder(GroupEventLog log, bool hashesOnly) :
         }
     }
 
-    /// <summary>Adds the event that the reader just returned. Returns false and leaves the event unconsumed if its record, payload or ring id has been overwritten.</summary>
+    /// <summary>
+    /// Adds the event that the reader just returned. Returns false and leaves the event unconsumed if its record, payload or ring id has
+    /// been overwritten.
+    /// </summary>
     public bool TryAdd(GroupEventLogReader reader, in GroupLogRecordHeader record, long offset, GroupSubscription subscription)
     {
         var isAdded = log.TryGetPayload(offset, record.Prefix, out var payload)
-            && (record.IsMessage ? TryAddMessage(reader, record, offset, subscription, payload) : TryAddMembershipChange(record, offset, subscription, payload));
+            && (record.IsMessage
+                ? TryAddMessage(reader, record, offset, subscription, payload)
+                : TryAddMembershipChange(record, offset, subscription, payload));
         if (!isAdded) reader.MarkOverrun(offset);
         return isAdded;
     }
@@ -95,7 +113,8 @@ internal sealed class GroupResponseEncoder(GroupEventLog log, bool hashesOnly) :
         WriteMessage(Proto.GroupResponse.EventsFieldNumber, groupEvent, size);
     }
 
-    private bool TryAddMessage(GroupEventLogReader reader, in GroupLogRecordHeader record, long offset, GroupSubscription subscription, ReadOnlySpan<byte> payload)
+    private bool TryAddMessage(
+        GroupEventLogReader reader, in GroupLogRecordHeader record, long offset, GroupSubscription subscription, ReadOnlySpan<byte> payload)
     {
         if (log.FindRingContext(record.RingContextNumber) is not { } ringContext) return false;
         var includeRingId = record.RingContextNumber != _ringContextNumber && !ringContext.RingText.AsSpan().SequenceEqual(_ring);
@@ -106,7 +125,9 @@ internal sealed class GroupResponseEncoder(GroupEventLog log, bool hashesOnly) :
         WriteVarint(Proto.GroupMessage.HandleFieldNumber, subscription.Handle);
         WriteBytes(Proto.GroupMessage.SenderFieldNumber, SerializeSender(record));
         WriteVarint(Proto.GroupMessage.CounterFieldNumber, record.SenderCounter);
-        WriteVarint(Proto.GroupMessage.LevelFieldNumber, (ulong)(record.DeliveryLevel == (byte)DeliveryLevel.Safe ? Proto.DeliveryLevel.Safe : Proto.DeliveryLevel.Agreed));
+        WriteVarint(
+            Proto.GroupMessage.LevelFieldNumber,
+            (ulong)(record.DeliveryLevel == (byte)DeliveryLevel.Safe ? Proto.DeliveryLevel.Safe : Proto.DeliveryLevel.Agreed));
         var hash = hashesOnly ? SHA256.HashData(payload)[..HashBytes] : null;
         if (!hashesOnly && size > 0) WriteBytes(Proto.GroupMessage.PayloadFieldNumber, payload);
         if (!log.IsIntact(offset, record.Prefix)) return RollBack(startLength);
@@ -144,7 +165,8 @@ internal sealed class GroupResponseEncoder(GroupEventLog log, bool hashesOnly) :
     }
 
     // The log record already holds the serialized GroupMembership fields that come after handle and group.
-    private bool TryAddMembershipChange(in GroupLogRecordHeader record, long offset, GroupSubscription subscription, ReadOnlySpan<byte> payload)
+    private bool TryAddMembershipChange(
+        in GroupLogRecordHeader record, long offset, GroupSubscription subscription, ReadOnlySpan<byte> payload)
     {
         var name = subscription.IsGroupNameSent ? [] : Encoding.UTF8.GetBytes(subscription.GroupName);
         var (startLength, minLength) = (Length, payload.Length + name.Length);
@@ -180,7 +202,11 @@ internal sealed class GroupResponseEncoder(GroupEventLog log, bool hashesOnly) :
     private byte[] SerializeSender(in GroupLogRecordHeader record)
     {
         var sender = (record.SenderNodeId, record.SenderPid, record.SenderSessionId);
-        if (sender != _sender) (_sender, _senderBytes) = (sender, new Proto.GroupMember { Node = record.SenderNodeId, Pid = record.SenderPid, Session = record.SenderSessionId }.ToByteArray());
+        if (sender != _sender)
+            (_sender, _senderBytes) =
+                (sender,
+                    new Proto.GroupMember { Node = record.SenderNodeId, Pid = record.SenderPid, Session = record.SenderSessionId }
+                        .ToByteArray());
         return _senderBytes;
     }
 }

@@ -19,14 +19,20 @@ internal sealed partial class GroupSession
     /// <summary>The maximum length of a client name, in UTF-8 bytes.</summary>
     public const int ClientNameBytesMax = 64;
 
-    /// <summary>The time within which a client must send OpenSession after starting the call. Without this limit, an idle call would occupy a session slot indefinitely.</summary>
+    /// <summary>
+    /// The time within which a client must send OpenSession after starting the call. Without this limit, an idle call would occupy a
+    /// session slot indefinitely.
+    /// </summary>
     public static readonly TimeSpan OpenTimeout = TimeSpan.FromSeconds(5);
 
     private readonly Dictionary<uint, GroupSubscription> _subscriptionsByHandle = [];
 
     /// <summary>Reads and handles requests until the client closes its request stream.</summary>
-    /// <exception cref="RpcException">The first request is not OpenSession or arrives too late, or the node is leaving the cluster.</exception>
-    public async Task ReadAllAsync(IAsyncStreamReader<GroupSessionRequest> requests, CancellationToken cancellationToken, CancellationToken leaving)
+    /// <exception cref="RpcException">
+    /// The first request is not OpenSession or arrives too late, or the node is leaving the cluster.
+    /// </exception>
+    public async Task ReadAllAsync(
+        IAsyncStreamReader<GroupSessionRequest> requests, CancellationToken cancellationToken, CancellationToken leaving)
     {
         using var linkedCancellation = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, leaving);
         try
@@ -41,11 +47,14 @@ internal sealed partial class GroupSession
                 next = requests.MoveNext(linkedCancellation.Token);
             }
             else _fastPathOffer?.Dispose();   // The client did not take the fast path and stays on the gRPC stream.
-            for (; await next; next = requests.MoveNext(linkedCancellation.Token)) await HandleAsync(requests.Current, linkedCancellation.Token);
+            for (; await next; next = requests.MoveNext(linkedCancellation.Token))
+                await HandleAsync(requests.Current, linkedCancellation.Token);
         }
-        catch (Exception error) when ((error is OperationCanceledException && leaving.IsCancellationRequested) || error is RingStoppedException)
+        catch (Exception error)
+            when ((error is OperationCanceledException && leaving.IsCancellationRequested) || error is RingStoppedException)
         {
-            throw ApiErrors.NodeLeaving(ApiErrors.LeavingMessage);   // The client gets this error after the receipts of all accepted messages.
+            // The client gets this error after the receipts of all accepted messages.
+            throw ApiErrors.NodeLeaving(ApiErrors.LeavingMessage);
         }
         finally
         {
@@ -75,9 +84,12 @@ internal sealed partial class GroupSession
     {
         first.SendBatch?.Dispose();
         if (first.Message is not { RequestCase: Proto.GroupRequest.RequestOneofCase.Open } request)
-            throw ApiErrors.InvalidArgument("NOT_OPENED", $"the first request of a session must be OpenSession, but it was {first.Message?.RequestCase ?? Proto.GroupRequest.RequestOneofCase.Send}. Send OpenSession first.");
+            throw ApiErrors.InvalidArgument(
+                "NOT_OPENED",
+                $"the first request of a session must be OpenSession, but it was {first.Message?.RequestCase ?? Proto.GroupRequest.RequestOneofCase.Send}. Send OpenSession first.");
         if (Encoding.UTF8.GetByteCount(request.Open.Name) > ClientNameBytesMax)
-            throw ApiErrors.InvalidArgument("PROGRAM_NAME", $"the client name is longer than {ClientNameBytesMax} bytes. Use a shorter name.");
+            throw ApiErrors.InvalidArgument(
+                "PROGRAM_NAME", $"the client name is longer than {ClientNameBytesMax} bytes. Use a shorter name.");
         ClientName = Printable.Escape(request.Open.Name, ClientNameBytesMax);
         // A window of uint.MaxValue disables credits: the client relies on the stream's own flow control.
         if (request.Open.WindowBytes == uint.MaxValue) Volatile.Write(ref _windowBytes, long.MaxValue);
@@ -109,8 +121,12 @@ internal sealed partial class GroupSession
             case Proto.GroupRequest.RequestOneofCase.Credit: return GrantCreditAsync(request.Credit);
             case Proto.GroupRequest.RequestOneofCase.Join: return JoinAsync(request.Join, cancellationToken);
             case Proto.GroupRequest.RequestOneofCase.Leave: return LeaveAsync(request.Leave, cancellationToken);
-            case Proto.GroupRequest.RequestOneofCase.Open: return RejectAsync(0, "ALREADY_OPEN", "the session is already open. Send OpenSession only once.", cancellationToken);
-            default: return RejectAsync(0, "UNKNOWN_REQUEST", "this daemon does not support the request, because the client is newer than the daemon.", cancellationToken);
+            case Proto.GroupRequest.RequestOneofCase.Open:
+                return RejectAsync(0, "ALREADY_OPEN", "the session is already open. Send OpenSession only once.", cancellationToken);
+            default:
+                return RejectAsync(
+                    0, "UNKNOWN_REQUEST", "this daemon does not support the request, because the client is newer than the daemon.",
+                    cancellationToken);
         }
     }
 
@@ -120,7 +136,8 @@ internal sealed partial class GroupSession
         var credited = Math.Min(_creditedBytes + (long)Math.Min(credit.Bytes, long.MaxValue / 2), Volatile.Read(ref _sentBytes));
         var isReading = credited > _creditedBytes;
         Volatile.Write(ref _creditedBytes, credited);
-        if (isReading && Volatile.Read(ref _blockedSince) != 0) Volatile.Write(ref _blockedSince, _services.Time.GetTimestamp());   // The client is slow but not stalled, so restart the stall timer.
+        // The client is slow but not stalled, so restart the stall timer.
+        if (isReading && Volatile.Read(ref _blockedSince) != 0) Volatile.Write(ref _blockedSince, _services.Time.GetTimestamp());
         _signal.Raise();
         return ValueTask.CompletedTask;
     }
@@ -129,9 +146,14 @@ internal sealed partial class GroupSession
     {
         RemoveEndedSubscriptions();
         var status = GroupRequestStatus.Accepted;
-        if (GroupName.Validate(join.Group) is { } nameError) await RejectAsync(join.Handle, GroupRejection.InvalidNameCode, nameError, cancellationToken);
-        else if (_subscriptionsByHandle.TryGetValue(join.Handle, out var other)) await RejectAsync(join.Handle, GroupRejection.HandleInUseCode, GroupRejection.FormatHandleInUseMessage(join.Handle, other.GroupName), cancellationToken);
-        else if (_subscriptionsByHandle.Count >= GroupRejection.SessionGroupsMax) await RejectAsync(join.Handle, GroupRejection.GroupLimitCode, GroupRejection.GroupsLimitMessage, cancellationToken);
+        if (GroupName.Validate(join.Group) is { } nameError)
+            await RejectAsync(join.Handle, GroupRejection.InvalidNameCode, nameError, cancellationToken);
+        else if (_subscriptionsByHandle.TryGetValue(join.Handle, out var other))
+            await RejectAsync(
+                join.Handle, GroupRejection.HandleInUseCode, GroupRejection.FormatHandleInUseMessage(join.Handle, other.GroupName),
+                cancellationToken);
+        else if (_subscriptionsByHandle.Count >= GroupRejection.SessionGroupsMax)
+            await RejectAsync(join.Handle, GroupRejection.GroupLimitCode, GroupRejection.GroupsLimitMessage, cancellationToken);
         else
         {
             GroupSubscription subscription;
@@ -144,7 +166,8 @@ internal sealed partial class GroupSession
     // Registers the subscription and submits the join. Runs on the ring thread.
     private (GroupRequestStatus Status, GroupSubscription Subscription) Join(RingLoop loop, Proto.JoinGroup join)
     {
-        if (_services.Router.IsMemberOrJoining(Id, join.Group)) return (GroupRequestStatus.AlreadyJoined, null!);   // The caller ignores the subscription unless the join is accepted.
+        // The caller ignores the subscription unless the join is accepted.
+        if (_services.Router.IsMemberOrJoining(Id, join.Group)) return (GroupRequestStatus.AlreadyJoined, null!);
         var subscription = _services.Router.RegisterPendingJoin(Id, _reader, join.Group, join.Handle, join.WithoutOwn);
         var result = loop.Node.JoinGroup(loop.Now, Id, ClientPid, join.Group, loop);
         _services.Router.CompleteJoin(Id, subscription, result);
@@ -158,13 +181,16 @@ internal sealed partial class GroupSession
         {
             subscription.IsLeaving = true;
             _services.Host.WakeForSubmits();
-            await _receiptWindow.WaitUntilSubmitsProcessedAsync(cancellationToken);   // Messages sent before the leave must be ordered before it.
+            // Messages sent before the leave must be ordered before it.
+            await _receiptWindow.WaitUntilSubmitsProcessedAsync(cancellationToken);
             status = await _services.Host.InvokeAsync(loop => loop.Node.LeaveGroup(loop.Now, subscription.Slot, loop), cancellationToken);
         }
-        if (status != GroupRequestStatus.Accepted) await RejectAsync(leave.Handle, GroupRejection.GetErrorCode(status), GroupRejection.GetMessage(status), cancellationToken);
+        if (status != GroupRequestStatus.Accepted)
+            await RejectAsync(leave.Handle, GroupRejection.GetErrorCode(status), GroupRejection.GetMessage(status), cancellationToken);
     }
 
-    // Wakes the ring thread once per request. If the first message woke it, the thread would send that message alone instead of batching it with the rest.
+    // Wakes the ring thread once per request. If the first message woke it, the thread would send that message alone instead of batching it
+    // with the rest.
     private async ValueTask SendAsync(SendBatch send, CancellationToken cancellationToken)
     {
         using var batch = send;
@@ -173,17 +199,20 @@ internal sealed partial class GroupSession
         {
             while (send.TryReadNextPayload(out var payload))
             {
-                if (_receiptWindow.IsFull) _services.Host.WakeForSubmits();   // The window only drains once the ring thread processes the queued messages.
+                // The window only drains once the ring thread processes the queued messages.
+                if (_receiptWindow.IsFull) _services.Host.WakeForSubmits();
                 var tag = await _receiptWindow.ReserveAsync(cancellationToken, send.WithoutReceipts);
                 if (slot == 0) _receiptWindow.MarkRejected(tag, ReceiptTable.NotJoinedText, _services.MonotonicNowNs);
-                else if (payload.Length > _services.MessageBytesMax) _receiptWindow.MarkRejected(tag, _services.Receipts.TooLargeText, _services.MonotonicNowNs);
+                else if (payload.Length > _services.MessageBytesMax)
+                    _receiptWindow.MarkRejected(tag, _services.Receipts.TooLargeText, _services.MonotonicNowNs);
                 else
                 {
                     await _receiptWindow.WaitForByteBudgetAsync(_services.Host, tag, payload.Length, cancellationToken);
                     var following = send.TakeFollowingPayloads(_receiptWindow.FreeSlotCount, out var count);
                     _receiptWindow.Reserve(count, following.Length, send.WithoutReceipts);
                     var submission = new Submission(payload, send.Level, slot, send.AddSubmissionReference(_receiptWindow), tag, following);
-                    if (!_services.Host.TryEnqueueWithoutWake(submission)) await SubmitAsync(send, submission, 1 + count, cancellationToken);
+                    if (!_services.Host.TryEnqueueWithoutWake(submission))
+                        await SubmitAsync(send, submission, 1 + count, cancellationToken);
                 }
             }
         }
@@ -191,7 +220,10 @@ internal sealed partial class GroupSession
         {
             _services.Host.WakeForSubmits();
         }
-        if (slot == 0) await RejectAsync(send.GroupHandle, GroupRejection.GetErrorCode(GroupRequestStatus.NotJoined), GroupRejection.GetMessage(GroupRequestStatus.NotJoined), cancellationToken);
+        if (slot == 0)
+            await RejectAsync(
+                send.GroupHandle, GroupRejection.GetErrorCode(GroupRequestStatus.NotJoined),
+                GroupRejection.GetMessage(GroupRequestStatus.NotJoined), cancellationToken);
     }
 
     private async ValueTask SubmitAsync(SendBatch send, Submission submission, int messages, CancellationToken cancellationToken)
@@ -203,13 +235,16 @@ internal sealed partial class GroupSession
         catch (Exception stopped) when (stopped is RingStoppedException or OperationCanceledException)
         {
             send.CancelSubmission();
-            for (var message = 0U; message < messages; message++) _receiptWindow.MarkRejected(submission.Tag + message, ReceiptTable.NotSentText, _services.MonotonicNowNs);
+            for (var message = 0U; message < messages; message++)
+                _receiptWindow.MarkRejected(submission.Tag + message, ReceiptTable.NotSentText, _services.MonotonicNowNs);
             throw;
         }
     }
 
     private GroupSubscription? FindActiveSubscription(uint handle) =>
-        _subscriptionsByHandle.TryGetValue(handle, out var subscription) && subscription is { IsLeaving: false, HasEnded: false } ? subscription : null;
+        _subscriptionsByHandle.TryGetValue(handle, out var subscription) && subscription is { IsLeaving: false, HasEnded: false }
+            ? subscription
+            : null;
 
     private void RemoveEndedSubscriptions()
     {
@@ -223,7 +258,9 @@ internal sealed partial class GroupSession
     }
 
     private ValueTask RejectAsync(uint handle, string reason, string message, CancellationToken cancellationToken) =>
-        EnqueueNoticeAsync(new Proto.GroupEvent { Refused = new Proto.GroupRefused { Handle = handle, Reason = reason, Message = message } }, cancellationToken);
+        EnqueueNoticeAsync(
+            new Proto.GroupEvent { Refused = new Proto.GroupRefused { Handle = handle, Reason = reason, Message = message } },
+            cancellationToken);
 
     private async ValueTask EnqueueNoticeAsync(Proto.GroupEvent notice, CancellationToken cancellationToken)
     {

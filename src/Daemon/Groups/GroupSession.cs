@@ -9,27 +9,35 @@ using Proto = Membership.V1;
 
 namespace Membership.Daemon.Groups;
 
-/// <summary>One client's group session. Holds the state shared by the task that reads its requests and the task that writes its events.</summary>
+/// <summary>
+/// One client's group session. Holds the state shared by the task that reads its requests and the task that writes its events.
+/// </summary>
 /// <remarks>
-/// Every resource that a client can occupy is bounded: messages awaiting a receipt (<see cref="ReceiptWindow.Capacity"/>), unread replies (<see cref="PendingNoticesMax"/>) and event bytes sent without credit (its flow-control window). Events are stored once for all sessions in the <see cref="GroupEventLog"/>. A client that reads too slowly is disconnected, so it cannot exhaust the daemon's memory.
+/// Every resource that a client can occupy is bounded: messages awaiting a receipt (<see cref="ReceiptWindow.Capacity"/>), unread replies
+/// (<see cref="PendingNoticesMax"/>) and event bytes sent without credit (its flow-control window). Events are stored once for all sessions
+/// in the <see cref="GroupEventLog"/>. A client that reads too slowly is disconnected, so it cannot exhaust the daemon's memory.
 /// </remarks>
 internal sealed partial class GroupSession : IStallMonitoredStream, IDisposable
 {
     /// <summary>A client is disconnected if it reads nothing for this long while events are pending.</summary>
     public static readonly TimeSpan StallTimeout = TimeSpan.FromSeconds(4);
 
-    /// <summary>The maximum number of replies and rejections queued for the client. When the queue is full, the session stops reading the client's requests.</summary>
+    /// <summary>
+    /// The maximum number of replies and rejections queued for the client. When the queue is full, the session stops reading the client's
+    /// requests.
+    /// </summary>
     public const int PendingNoticesMax = 256;
 
     /// <summary>The default flow-control window: the event bytes that may be sent before the client must grant credit.</summary>
     public const long WindowBytesDefault = 4 * 1024 * 1024;
 
-    private readonly Channel<Proto.GroupEvent> _notices = Channel.CreateBounded<Proto.GroupEvent>(new BoundedChannelOptions(PendingNoticesMax)
-    {
-        SingleReader = true,
-        SingleWriter = true,
-        FullMode = BoundedChannelFullMode.Wait,
-    });
+    private readonly Channel<Proto.GroupEvent> _notices = Channel.CreateBounded<Proto.GroupEvent>(
+        new BoundedChannelOptions(PendingNoticesMax)
+        {
+            SingleReader = true,
+            SingleWriter = true,
+            FullMode = BoundedChannelFullMode.Wait,
+        });
 
     private readonly BatchSignal _signal = new();
     private readonly SlowClientDisconnectState _disconnect;
@@ -39,7 +47,8 @@ internal sealed partial class GroupSession : IStallMonitoredStream, IDisposable
     private readonly GroupResponseEncoder _encoder;
     private readonly UnixPeer? _client;
     private FastPathOffer? _fastPathOffer;
-    private volatile FastPathConnection<GroupSessionRequest>? _fastPath;   // Set once the client uses the fast path. All traffic then goes through it.
+    // Set once the client uses the fast path. All traffic then goes through it.
+    private volatile FastPathConnection<GroupSessionRequest>? _fastPath;
     private long _windowBytes = WindowBytesDefault;
     private long _sentBytes;
     private long _creditedBytes;
@@ -87,7 +96,12 @@ internal sealed partial class GroupSession : IStallMonitoredStream, IDisposable
     {
         var (writing, blocked) = (Volatile.Read(ref _writingSince), Volatile.Read(ref _blockedSince));
         if (HasStalled(writing)) _disconnect.Disconnect(SlowClientLog.FormatStallReason("did not read from its stream", StallTimeout));
-        else if (HasStalled(blocked)) _disconnect.Disconnect(SlowClientLog.FormatStallReason(string.Create(CultureInfo.InvariantCulture, $"granted no credit for its flow-control window of {Volatile.Read(ref _windowBytes)} bytes"), StallTimeout));
+        else if (HasStalled(blocked))
+            _disconnect.Disconnect(
+                SlowClientLog.FormatStallReason(
+                    string.Create(
+                        CultureInfo.InvariantCulture,
+                        $"granted no credit for its flow-control window of {Volatile.Read(ref _windowBytes)} bytes"), StallTimeout));
     }
 
     /// <summary>Writes replies, receipts and events until the session ends or the client is disconnected.</summary>
@@ -113,12 +127,14 @@ internal sealed partial class GroupSession : IStallMonitoredStream, IDisposable
             var isLast = FillResponse();
             if (!_encoder.IsEmpty)
             {
-                if (hasWritten && !Thread.CurrentThread.IsThreadPoolThread) await Task.Yield();   // The ring thread writes at most one response. Continue on the thread pool.
+                // The ring thread writes at most one response. Continue on the thread pool.
+                if (hasWritten && !Thread.CurrentThread.IsThreadPoolThread) await Task.Yield();
                 hasWritten = true;
                 Volatile.Write(ref _sentBytes, _sentBytes + _encoder.EventBytes);
                 Volatile.Write(ref _writingSince, _services.Time.GetTimestamp());
                 response.Bytes = _encoder.Response;
-                await (_fastPath?.WriteAsync(_encoder.LengthPrefixedResponse, cancellationToken) ?? stream.WriteAsync(response, cancellationToken));
+                await (_fastPath?.WriteAsync(_encoder.LengthPrefixedResponse, cancellationToken)
+                    ?? stream.WriteAsync(response, cancellationToken));
                 Volatile.Write(ref _writingSince, 0);
                 _encoder.Clear();
             }
@@ -143,8 +159,11 @@ internal sealed partial class GroupSession : IStallMonitoredStream, IDisposable
         if (DisconnectReason is { } reason)
         {
             var (resume, missed) = GroupResumeMessages.GetResumePoint(_services.Log, _reader);
-            var message = string.Create(CultureInfo.InvariantCulture, $"{reason} The session was removed from all its groups. {missed} {GroupResumeMessages.SessionRecoveryText}");
-            _encoder.Add(new Proto.GroupEvent { TNs = _services.MonotonicNowNs, Cut = new Proto.Cut { Resume = (ulong)resume, Reason = message } });
+            var message = string.Create(
+                CultureInfo.InvariantCulture,
+                $"{reason} The session was removed from all its groups. {missed} {GroupResumeMessages.SessionRecoveryText}");
+            _encoder.Add(
+                new Proto.GroupEvent { TNs = _services.MonotonicNowNs, Cut = new Proto.Cut { Resume = (ulong)resume, Reason = message } });
             return true;
         }
         return _encoder.IsEmpty && _receiptWindow.HasEnded;
@@ -160,7 +179,8 @@ internal sealed partial class GroupSession : IStallMonitoredStream, IDisposable
             if (found == LogReadResult.NoData) break;
             isBlocked = found == LogReadResult.Event && IsFlowControlWindowFull;
             if (isBlocked) _reader.Rewind(offset);
-            else if (found == LogReadResult.Overwritten || !_encoder.TryAdd(_reader, record, offset, subscription)) _disconnect.Disconnect(SlowClientLog.OverrunReason);
+            else if (found == LogReadResult.Overwritten || !_encoder.TryAdd(_reader, record, offset, subscription))
+                _disconnect.Disconnect(SlowClientLog.OverrunReason);
             else if (record.Prefix.Position == subscription.LastPosition) _reader.RemoveSubscription(subscription);
             if (DisconnectReason is not null) break;
         }
@@ -168,7 +188,8 @@ internal sealed partial class GroupSession : IStallMonitoredStream, IDisposable
         else if (_blockedSince == 0) Volatile.Write(ref _blockedSince, _services.Time.GetTimestamp());
     }
 
-    private bool IsFlowControlWindowFull => _sentBytes + _encoder.EventBytes - Volatile.Read(ref _creditedBytes) >= Volatile.Read(ref _windowBytes);
+    private bool IsFlowControlWindowFull =>
+        _sentBytes + _encoder.EventBytes - Volatile.Read(ref _creditedBytes) >= Volatile.Read(ref _windowBytes);
 
     private bool HasStalled(long since) => since != 0 && _services.Time.GetElapsedTime(since) >= StallTimeout;
 }

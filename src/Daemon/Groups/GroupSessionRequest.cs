@@ -8,7 +8,10 @@ using Proto = Membership.V1;
 namespace Membership.Daemon.Groups;
 
 /// <summary>A received group session request: either a parsed protobuf message, or a send whose payloads are still serialized.</summary>
-/// <remarks>If payloads were parsed into objects, a busy sender would cause most of the daemon's allocations, and every garbage collection pauses the ring.</remarks>
+/// <remarks>
+/// If payloads were parsed into objects, a busy sender would cause most of the daemon's allocations, and every garbage collection pauses
+/// the ring.
+/// </remarks>
 internal sealed class GroupSessionRequest
 {
     /// <summary>The gRPC marshaller for session requests. Supports only deserialization.</summary>
@@ -16,8 +19,12 @@ internal sealed class GroupSessionRequest
         static (_, _) => throw new NotSupportedException("session requests can only be deserialized"),
         static context => Parse(context.PayloadAsReadOnlySequence()));
 
-    /// <summary>The parser for requests on the local fast-path socket. Sends and credits are handled directly on the ring thread, without a thread switch.</summary>
-    public static readonly FastPathRequestFormat<GroupSessionRequest> FastPathParser = new(Parse, static request => request.SendBatch is not null || request.Message?.Credit is not null);
+    /// <summary>
+    /// The parser for requests on the local fast-path socket. Sends and credits are handled directly on the ring thread, without a thread
+    /// switch.
+    /// </summary>
+    public static readonly FastPathRequestFormat<GroupSessionRequest> FastPathParser =
+        new(Parse, static request => request.SendBatch is not null || request.Message?.Credit is not null);
 
     private static readonly MessageParser Parser = KnownFields.ParserOf(new Proto.GroupRequest());
 

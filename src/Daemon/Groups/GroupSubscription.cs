@@ -1,6 +1,8 @@
 namespace Membership.Daemon.Groups;
 
-/// <summary>One reader's subscription to one group over a range of log positions. Represents either a session's group membership or a watch.</summary>
+/// <summary>
+/// One reader's subscription to one group over a range of log positions. Represents either a session's group membership or a watch.
+/// </summary>
 internal sealed class GroupSubscription
 {
     private long _firstPosition = long.MaxValue;
@@ -32,7 +34,9 @@ internal sealed class GroupSubscription
     /// <summary>The slot number by which the node identifies this membership. Set when the join is accepted.</summary>
     public uint Slot { get; set; }
 
-    /// <summary>The log position of the subscription's first event, which for a member is its own join. Written by the ring thread.</summary>
+    /// <summary>
+    /// The log position of the subscription's first event, which for a member is its own join. Written by the ring thread.
+    /// </summary>
     public long FirstPosition
     {
         get => Volatile.Read(ref _firstPosition);

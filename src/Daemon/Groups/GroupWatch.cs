@@ -11,7 +11,10 @@ using Proto = Membership.V1;
 namespace Membership.Daemon.Groups;
 
 /// <summary>One client's watch of a group. Determines the start position and writes the group's events to the client.</summary>
-/// <remarks>Events are stored once for all clients in the <see cref="GroupEventLog"/>. A client that stops reading is disconnected and receives a position at which it can resume.</remarks>
+/// <remarks>
+/// Events are stored once for all clients in the <see cref="GroupEventLog"/>. A client that stops reading is disconnected and receives a
+/// position at which it can resume.
+/// </remarks>
 internal sealed class GroupWatch : IStallMonitoredStream
 {
     private readonly BatchSignal _signal = new();
@@ -49,7 +52,8 @@ internal sealed class GroupWatch : IStallMonitoredStream
     public void DisconnectIfStalled()
     {
         var writing = Volatile.Read(ref _writingSince);
-        if (writing != 0 && _services.Time.GetElapsedTime(writing) >= GroupSession.StallTimeout) _disconnect.Disconnect(SlowClientLog.FormatStallReason("did not read from its stream", GroupSession.StallTimeout));
+        if (writing != 0 && _services.Time.GetElapsedTime(writing) >= GroupSession.StallTimeout)
+            _disconnect.Disconnect(SlowClientLog.FormatStallReason("did not read from its stream", GroupSession.StallTimeout));
     }
 
     /// <summary>Registers the watch on the ring thread, which fixes its start position in the total order.</summary>
@@ -59,14 +63,19 @@ internal sealed class GroupWatch : IStallMonitoredStream
         var incarnationId = ViewProtoMapper.FormatIncarnationId(_services.IncarnationId);
         var startsNow = _request.AfterPosition == 0;
         var isOtherIncarnation = !startsNow && _request.Boot.Length > 0 && _request.Boot != incarnationId;
-        var start = await _services.Host.InvokeAsync(loop => Register(loop, isOtherIncarnation), CancellationToken.None).WithStoppedAsRpcError();   // Quick and not cancellable, so that a registered watch is always unregistered.
-        if (_subscription is null) throw GroupResumeMessages.CreateResumeError(_services.Log, _request, incarnationId, start.LastPosition, start.RecordedAfter);
+        // Quick and not cancellable, so that a registered watch is always unregistered.
+        var start = await _services.Host.InvokeAsync(loop => Register(loop, isOtherIncarnation), CancellationToken.None)
+            .WithStoppedAsRpcError();
+        if (_subscription is null)
+            throw GroupResumeMessages.CreateResumeError(_services.Log, _request, incarnationId, start.LastPosition, start.RecordedAfter);
         _encoder.WriteIncarnationId(_services.IncarnationId);
         if (!startsNow) return;
-        var currentMembership = new Proto.GroupMembership { Group = _request.Group, Members = { start.Members.Select(GroupProtoConverter.ToProtoMember) } };
+        var currentMembership =
+            new Proto.GroupMembership { Group = _request.Group, Members = { start.Members.Select(GroupProtoConverter.ToProtoMember) } };
         if (start.View is { } view) currentMembership.View = new Proto.View { Id = view.Id.ToString(), Number = view.Number };
         _subscription.IsGroupNameSent = true;
-        _encoder.Add(new Proto.GroupEvent { Position = (ulong)start.LastPosition, TNs = _services.MonotonicNowNs, Membership = currentMembership });
+        _encoder.Add(
+            new Proto.GroupEvent { Position = (ulong)start.LastPosition, TNs = _services.MonotonicNowNs, Membership = currentMembership });
     }
 
     /// <summary>Unregisters the watch. Called on the ring thread.</summary>
@@ -105,9 +114,12 @@ internal sealed class GroupWatch : IStallMonitoredStream
     {
         var (hub, node, after) = (_services.Router, loop.Node, _request.AfterPosition);
         if (after == 0) _subscription = hub.Watch(_reader, _request.Group);
-        else if (!isOtherIncarnation && after < (ulong)_services.Log.NextPosition) _subscription = hub.WatchAfterPosition(_reader, _request.Group, (long)after);
+        else if (!isOtherIncarnation && after < (ulong)_services.Log.NextPosition)
+            _subscription = hub.WatchAfterPosition(_reader, _request.Group, (long)after);
         if (_subscription is not null) node.WatchGroup(_request.Group);
-        return new StartState(_services.Log.NextPosition - 1, hub.GetRecordingStartPosition(_request.Group), node.Groups.MembersOf(_request.Group), node.View);
+        return new StartState(
+            _services.Log.NextPosition - 1, hub.GetRecordingStartPosition(_request.Group), node.Groups.MembersOf(_request.Group),
+            node.View);
     }
 
     // Fills the next response. Returns true if it is the watch's last response.
@@ -117,7 +129,8 @@ internal sealed class GroupWatch : IStallMonitoredStream
         if (DisconnectReason is not { } reason) return false;
         var (resume, missed) = GroupResumeMessages.GetResumePoint(_services.Log, _reader);
         var message = string.Create(CultureInfo.InvariantCulture, $"{reason} {missed} Restart the watch with after_position {resume}.");
-        _encoder.Add(new Proto.GroupEvent { TNs = _services.MonotonicNowNs, Cut = new Proto.Cut { Resume = (ulong)resume, Reason = message } });
+        _encoder.Add(
+            new Proto.GroupEvent { TNs = _services.MonotonicNowNs, Cut = new Proto.Cut { Resume = (ulong)resume, Reason = message } });
         return true;
     }
 

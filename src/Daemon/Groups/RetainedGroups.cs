@@ -2,8 +2,14 @@ using Membership.Daemon.Ring;
 
 namespace Membership.Daemon.Groups;
 
-/// <summary>Keeps recording a group for a while after a client was disconnected from it, so that the client can read the missed events when it reconnects.</summary>
-/// <remarks>Use only on the ring thread, except for <see cref="Any"/>. If more than <see cref="RetainedGroupsMax"/> groups are retained, the oldest is released first.</remarks>
+/// <summary>
+/// Keeps recording a group for a while after a client was disconnected from it, so that the client can read the missed events when it
+/// reconnects.
+/// </summary>
+/// <remarks>
+/// Use only on the ring thread, except for <see cref="Any"/>. If more than <see cref="RetainedGroupsMax"/> groups are retained, the oldest
+/// is released first.
+/// </remarks>
 internal sealed class RetainedGroups(GroupEventRouter router, TimeProvider time)
 {
     /// <summary>How long a group stays recorded after a client was disconnected from it.</summary>

@@ -9,14 +9,22 @@ using Proto = Membership.V1;
 
 namespace Membership.Daemon.Groups;
 
-/// <summary>Holds the payloads of one SendToGroup request in a pooled buffer, which is returned after the ring thread has consumed the last payload.</summary>
+/// <summary>
+/// Holds the payloads of one SendToGroup request in a pooled buffer, which is returned after the ring thread has consumed the last payload.
+/// </summary>
 /// <remarks>A single task extracts the payloads. The ring thread reports a result for each payload that was submitted to it.</remarks>
 internal sealed class SendBatch : ISubmitResultSink, IDisposable
 {
-    /// <summary>The largest buffer that is rented from the pool. Larger buffers are garbage-collected, because the pool would hold their memory permanently.</summary>
+    /// <summary>
+    /// The largest buffer that is rented from the pool. Larger buffers are garbage-collected, because the pool would hold their memory
+    /// permanently.
+    /// </summary>
     public const int RentedBytesMax = 1024 * 1024;
 
-    /// <summary>The maximum number of extra messages and bytes that share one entry of the ring thread's queue. The limits keep other clients from waiting long.</summary>
+    /// <summary>
+    /// The maximum number of extra messages and bytes that share one entry of the ring thread's queue. The limits keep other clients from
+    /// waiting long.
+    /// </summary>
     private const int ExtraMessagesPerEntryMax = 31, ExtraBytesPerEntryMax = 4096;
 
     private const byte SendTag = (Proto.GroupRequest.SendFieldNumber << 3) | 2;   // Protobuf wire type 2 (length-delimited).
@@ -38,7 +46,9 @@ internal sealed class SendBatch : ISubmitResultSink, IDisposable
     /// <summary>True if the client wants receipts only for messages that fail.</summary>
     public bool WithoutReceipts { get; private set; }
 
-    /// <summary>Parses a request that contains exactly one send with only known fields. Returns null for any other request and for malformed bytes.</summary>
+    /// <summary>
+    /// Parses a request that contains exactly one send with only known fields. Returns null for any other request and for malformed bytes.
+    /// </summary>
     public static SendBatch? TryParse(in ReadOnlySequence<byte> request)
     {
         if (request.IsEmpty || request.FirstSpan[0] != SendTag || request.Length > Array.MaxLength) return null;
@@ -53,11 +63,23 @@ internal sealed class SendBatch : ISubmitResultSink, IDisposable
     /// <summary>Creates a batch from a fully parsed send. This slow path handles requests with fields from a newer API version.</summary>
     public static SendBatch From(Proto.SendToGroup send)
     {
-        var known = new Proto.GroupRequest { Send = new Proto.SendToGroup { Handle = send.Handle, Level = send.Level, WithoutReceipts = send.WithoutReceipts, Payloads = { send.Payloads } } };
+        var known = new Proto.GroupRequest
+        {
+            Send = new Proto.SendToGroup
+            {
+                Handle = send.Handle,
+                Level = send.Level,
+                WithoutReceipts = send.WithoutReceipts,
+                Payloads = { send.Payloads },
+            },
+        };
         return TryParse(new ReadOnlySequence<byte>(known.ToByteArray()))!;   // Not null: the request was just built from known fields only.
     }
 
-    /// <summary>Returns the next payload. A submitted payload stays valid until the ring thread reports its result. Any other payload stays valid until <see cref="Dispose"/>.</summary>
+    /// <summary>
+    /// Returns the next payload. A submitted payload stays valid until the ring thread reports its result. Any other payload stays valid
+    /// until <see cref="Dispose"/>.
+    /// </summary>
     public bool TryReadNextPayload(out ReadOnlyMemory<byte> payload)
     {
         var fields = new WireReader(_buffer.AsSpan(_offset, _length - _offset));
@@ -72,7 +94,10 @@ internal sealed class SendBatch : ISubmitResultSink, IDisposable
         return false;
     }
 
-    /// <summary>Consumes up to <paramref name="max"/> of the next small payloads and returns them in the format of <see cref="Submission.FollowingPayloads"/>.</summary>
+    /// <summary>
+    /// Consumes up to <paramref name="max"/> of the next small payloads and returns them in the format of
+    /// <see cref="Submission.FollowingPayloads"/>.
+    /// </summary>
     public ReadOnlyMemory<byte> TakeFollowingPayloads(int max, out int count)
     {
         var start = _offset;
@@ -85,7 +110,9 @@ internal sealed class SendBatch : ISubmitResultSink, IDisposable
         return _buffer.AsMemory(start, _offset - start);
     }
 
-    /// <summary>Adds a buffer reference for a submission that is about to be queued. Returns a sink that forwards the results to the given window.</summary>
+    /// <summary>
+    /// Adds a buffer reference for a submission that is about to be queued. Returns a sink that forwards the results to the given window.
+    /// </summary>
     public ISubmitResultSink AddSubmissionReference(ReceiptWindow window)
     {
         _receiptWindow = window;
@@ -125,7 +152,9 @@ internal sealed class SendBatch : ISubmitResultSink, IDisposable
                 {
                     case Proto.SendToGroup.HandleFieldNumber when fields.IsNumber: GroupHandle = (uint)fields.Number; break;
                     case Proto.SendToGroup.PayloadsFieldNumber when fields.IsBytes: break;
-                    case Proto.SendToGroup.LevelFieldNumber when fields.IsNumber: Level = (int)fields.Number == (int)Proto.DeliveryLevel.Safe ? DeliveryLevel.Safe : DeliveryLevel.Agreed; break;
+                    case Proto.SendToGroup.LevelFieldNumber when fields.IsNumber:
+                        Level = (int)fields.Number == (int)Proto.DeliveryLevel.Safe ? DeliveryLevel.Safe : DeliveryLevel.Agreed;
+                        break;
                     case Proto.SendToGroup.WithoutReceiptsFieldNumber when fields.IsNumber: WithoutReceipts = fields.Number != 0; break;
                     default: return false;
                 }

@@ -20,13 +20,18 @@ internal static class ConfigurationChangeEntry
         var names = all.Select(static difference => difference.What).Distinct().ToList();
         var others = names.Count - ListedNamesMax;
         var reason = string.Join("; ", all.Select(ConfigurationDifferences.Format));
-        return new HistoryEntry(at, "files", $"configuration changed: {string.Join(", ", names.Take(ListedNamesMax))}{(others > 0 ? $" and {others} more" : "")}", [.. names.Select(GetSubject).Distinct()])
+        return new HistoryEntry(
+            at, "files",
+            $"configuration changed: {string.Join(", ", names.Take(ListedNamesMax))}{(others > 0 ? $" and {others} more" : "")}",
+            [.. names.Select(GetSubject).Distinct()])
         {
             Reason = reason.Length > ReasonLengthMax ? $"{reason[..ReasonLengthMax]}..." : reason,
             Id = id,
         };
     }
 
-    /// <summary>Extracts the node or resource name from a setting's path: "n4" from <c>nodes.n4.votes</c>, "web" from <c>resources.web</c>.</summary>
+    /// <summary>
+    /// Extracts the node or resource name from a setting's path: "n4" from <c>nodes.n4.votes</c>, "web" from <c>resources.web</c>.
+    /// </summary>
     private static string GetSubject(string settingPath) => settingPath.Split('.') is [_, var name, ..] ? name : settingPath;
 }

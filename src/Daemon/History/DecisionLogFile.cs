@@ -6,7 +6,9 @@ using Membership.Links;
 
 namespace Membership.Daemon.History;
 
-/// <summary>A replayable log of a node's decisions and their inputs. The file has one JSON object per line, and the first line is a header.</summary>
+/// <summary>
+/// A replayable log of a node's decisions and their inputs. The file has one JSON object per line, and the first line is a header.
+/// </summary>
 /// <param name="Header">The header, which identifies the node and its version.</param>
 /// <param name="Steps">All retained steps, with wall-clock times instead of the node's monotonic times.</param>
 internal sealed record DecisionLogFile(DecisionFileHeader Header, IReadOnlyList<DecisionStep> Steps)
@@ -22,7 +24,8 @@ internal sealed record DecisionLogFile(DecisionFileHeader Header, IReadOnlyList<
     /// <param name="isTruncated">True if the current view had more steps than the log retains.</param>
     /// <param name="now">The current time on the ring thread's clock.</param>
     /// <param name="time">The wall-clock time that corresponds to <paramref name="now"/>.</param>
-    public static DecisionLogFile Create(NodeId self, IReadOnlyList<DecisionStep> steps, bool isTruncated, Instant now, DateTimeOffset time) => new(
+    public static DecisionLogFile Create(
+        NodeId self, IReadOnlyList<DecisionStep> steps, bool isTruncated, Instant now, DateTimeOffset time) => new(
         new DecisionFileHeader(FormatVersion, self.Value, DaemonVersion.Text, time) { IsCut = isTruncated },
         [.. steps.Select(step => step with { At = ToInstant(time - (now - step.At)) })]);
 
@@ -34,7 +37,10 @@ internal sealed record DecisionLogFile(DecisionFileHeader Header, IReadOnlyList<
         stream.Write(EndOfLine);
         foreach (var step in Steps)
         {
-            stream.Write(JsonSerializer.SerializeToUtf8Bytes(new DecisionLine(ToWallClock(step.At), step.Input, step.Bytes.ToArray(), step.Decided), DecisionJson.Default.DecisionLine));
+            stream.Write(
+                JsonSerializer.SerializeToUtf8Bytes(
+                    new DecisionLine(ToWallClock(step.At), step.Input, step.Bytes.ToArray(), step.Decided),
+                    DecisionJson.Default.DecisionLine));
             stream.Write(EndOfLine);
         }
 
@@ -50,7 +56,8 @@ internal sealed record DecisionLogFile(DecisionFileHeader Header, IReadOnlyList<
             var lines = Encoding.UTF8.GetString(bytes).Split('\n', StringSplitOptions.RemoveEmptyEntries);
             var head = lines.Length > 0 ? JsonSerializer.Deserialize(lines[0], DecisionJson.Default.DecisionFileHeader) : null;
             if (head is null) throw new InvalidDataException("the file is empty");
-            if (head.Decisions != FormatVersion) throw new InvalidDataException($"the file has format {head.Decisions}, but this version reads only format {FormatVersion}");
+            if (head.Decisions != FormatVersion)
+                throw new InvalidDataException($"the file has format {head.Decisions}, but this version reads only format {FormatVersion}");
             return new DecisionLogFile(head, [.. lines.Skip(1).Select(static (line, index) => ReadStep(line, index + 2))]);
         }
         catch (JsonException exception)
@@ -86,10 +93,13 @@ internal sealed record DecisionFileHeader(int Decisions, ushort Node, string Ver
 }
 
 /// <summary>One step of a decision log. Every line after the header has this form.</summary>
-internal sealed record DecisionLine(DateTimeOffset At, DecisionInput Input, byte[] Bytes, IReadOnlyList<KeyValuePair<string, string>> Decided);
+internal sealed record DecisionLine(
+    DateTimeOffset At, DecisionInput Input, byte[] Bytes, IReadOnlyList<KeyValuePair<string, string>> Decided);
 
 /// <summary>The JSON serialization settings for decision logs.</summary>
-[JsonSourceGenerationOptions(PropertyNamingPolicy = JsonKnownNamingPolicy.SnakeCaseLower, UseStringEnumConverter = true, RespectNullableAnnotations = true, RespectRequiredConstructorParameters = true)]
+[JsonSourceGenerationOptions(
+    PropertyNamingPolicy = JsonKnownNamingPolicy.SnakeCaseLower, UseStringEnumConverter = true, RespectNullableAnnotations = true,
+    RespectRequiredConstructorParameters = true)]
 [JsonSerializable(typeof(DecisionFileHeader))]
 [JsonSerializable(typeof(DecisionLine))]
 internal sealed partial class DecisionJson : JsonSerializerContext;

@@ -4,7 +4,10 @@ using Membership.Links;
 
 namespace Membership.Daemon.History;
 
-/// <summary>Implements <c>membershipd --replay</c>, which checks that this version makes the same decisions as the version that wrote a decision log. It starts nothing and needs no cluster.</summary>
+/// <summary>
+/// Implements <c>membershipd --replay</c>, which checks that this version makes the same decisions as the version that wrote a decision
+/// log. It starts nothing and needs no cluster.
+/// </summary>
 internal static class DecisionReplayProgram
 {
     /// <summary>Replays a decision log and returns the exit code: 0 if all decisions match, 1 if one differs.</summary>
@@ -23,13 +26,15 @@ internal static class DecisionReplayProgram
         var difference = Replay(path, file);
         if (difference is null)
         {
-            output.WriteLine($"Replayed {Plural.Format(decisionCount, "decision")} of node {file.Header.Node} (version {file.Header.Version}) from {FormatTime(file.Steps[0].At)} to {FormatTime(file.Steps[^1].At)}. This version ({DaemonVersion.Text}) makes the same decisions.");
+            output.WriteLine(
+                $"Replayed {Plural.Format(decisionCount, "decision")} of node {file.Header.Node} (version {file.Header.Version}) from {FormatTime(file.Steps[0].At)} to {FormatTime(file.Steps[^1].At)}. This version ({DaemonVersion.Text}) makes the same decisions.");
             return ExitCode.Ok;
         }
 
         output.WriteLine($"{FormatTime(difference.At)}, line {difference.Step + 2}, after {difference.After}:");
         output.WriteLine($"  recorded decision for {difference.Name}: {difference.Was}");
-        output.WriteLine($"  this version ({DaemonVersion.Text}) decides: {difference.Is}{(difference.Reason.Length > 0 ? $": {difference.Reason}" : "")}");
+        output.WriteLine(
+            $"  this version ({DaemonVersion.Text}) decides: {difference.Is}{(difference.Reason.Length > 0 ? $": {difference.Reason}" : "")}");
         return ExitCode.ReplayMismatch;
     }
 
@@ -46,7 +51,8 @@ internal static class DecisionReplayProgram
         catch (Exception failure) when (failure is KeyNotFoundException or ArgumentException or InvalidOperationException)
         {
             // The decision logic relies on consistent steps, which a damaged file does not have.
-            throw new DaemonStartException(ExitCode.BadStateDirectory, $"{path}: the file is damaged, or it reproduces a defect of this version: {failure}");
+            throw new DaemonStartException(
+                ExitCode.BadStateDirectory, $"{path}: the file is damaged, or it reproduces a defect of this version: {failure}");
         }
     }
 
@@ -66,5 +72,6 @@ internal static class DecisionReplayProgram
         }
     }
 
-    private static string FormatTime(Instant at) => DecisionLogFile.ToWallClock(at).ToString("yyyy-MM-dd HH:mm:ss.fff 'UTC'", CultureInfo.InvariantCulture);
+    private static string FormatTime(Instant at) =>
+        DecisionLogFile.ToWallClock(at).ToString("yyyy-MM-dd HH:mm:ss.fff 'UTC'", CultureInfo.InvariantCulture);
 }

@@ -25,10 +25,24 @@ internal sealed record HistoryEntry(DateTimeOffset At, string Kind, string Text,
     /// <summary>For a resource event, the name of the new owner node, or null if the resource has no owner.</summary>
     public string? Owner { get; init; }
 
-    public HistoryEvent ToProto() => new() { UnixMs = At.ToUnixTimeMilliseconds(), Kind = Kind, Text = Text, Reason = Reason, About = { About }, SilentMs = SilentMs, Id = Id, Members = { Members ?? [] }, Owner = Owner ?? "" };
+    public HistoryEvent ToProto() =>
+        new()
+        {
+            UnixMs = At.ToUnixTimeMilliseconds(),
+            Kind = Kind,
+            Text = Text,
+            Reason = Reason,
+            About = { About },
+            SilentMs = SilentMs,
+            Id = Id,
+            Members = { Members ?? [] },
+            Owner = Owner ?? "",
+        };
 }
 
 /// <summary>The JSON serialization settings for the history file.</summary>
-[JsonSourceGenerationOptions(PropertyNamingPolicy = JsonKnownNamingPolicy.SnakeCaseLower, DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingDefault, RespectNullableAnnotations = true, RespectRequiredConstructorParameters = true)]
+[JsonSourceGenerationOptions(
+    PropertyNamingPolicy = JsonKnownNamingPolicy.SnakeCaseLower, DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingDefault,
+    RespectNullableAnnotations = true, RespectRequiredConstructorParameters = true)]
 [JsonSerializable(typeof(HistoryEntry))]
 internal sealed partial class HistoryEntryJson : JsonSerializerContext;

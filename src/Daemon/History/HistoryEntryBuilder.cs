@@ -10,13 +10,20 @@ using Membership.Totem;
 
 namespace Membership.Daemon.History;
 
-/// <summary>Turns ring events, resource states and configuration changes into history entries, keeping only those useful for later diagnosis. Not thread-safe.</summary>
+/// <summary>
+/// Turns ring events, resource states and configuration changes into history entries, keeping only those useful for later diagnosis. Not
+/// thread-safe.
+/// </summary>
 internal sealed class HistoryEntryBuilder
 {
-    /// <summary>The number of recorded fencing operations to remember. At this limit, operations that the cluster no longer tracks are dropped.</summary>
+    /// <summary>
+    /// The number of recorded fencing operations to remember. At this limit, operations that the cluster no longer tracks are dropped.
+    /// </summary>
     private const int FencingOperationsMax = 1024;
 
-    /// <summary>How long a link state must be stable before it is recorded. A link that goes down because its node failed gets no entry of its own.</summary>
+    /// <summary>
+    /// How long a link state must be stable before it is recorded. A link that goes down because its node failed gets no entry of its own.
+    /// </summary>
     private static readonly TimeSpan LinkSettleTime = TimeSpan.FromSeconds(3);
 
     private readonly HashSet<NodeId> _nodesThatLeftCleanly = [];
@@ -37,7 +44,14 @@ internal sealed class HistoryEntryBuilder
     public HistoryEntryBuilder(NodeId self, CurrentConfiguration current, IEnumerable<HistoryEntry> earlierEntries)
     {
         (_self, _currentConfiguration) = (self, current);
-        _resourceEntries = new ResourceHistoryEntryBuilder(current, WithNames, node => _members.Contains(node) ? null : _nodesThatLeftCleanly.Contains(node) ? ResourceHistoryEntryBuilder.DepartureKind.Left : ResourceHistoryEntryBuilder.DepartureKind.Lost, earlierEntries.Where(static each => each is { Kind: "resource", About.Count: > 0 }).GroupBy(static each => each.About[0]).ToDictionary(static each => each.Key, static each => each.Last().Id));
+        _resourceEntries = new ResourceHistoryEntryBuilder(
+            current, WithNames,
+            node => _members.Contains(node) ? null
+                : _nodesThatLeftCleanly.Contains(node) ? ResourceHistoryEntryBuilder.DepartureKind.Left
+                : ResourceHistoryEntryBuilder.DepartureKind.Lost,
+            earlierEntries.Where(static each => each is { Kind: "resource", About.Count: > 0 })
+                .GroupBy(static each => each.About[0])
+                .ToDictionary(static each => each.Key, static each => each.Last().Id));
     }
 
     /// <summary>Returns the history entries for a ring event.</summary>
@@ -47,9 +61,20 @@ internal sealed class HistoryEntryBuilder
         {
             case RingEvent.View { Value.IsTransitional: false } view: return CreateEntries(view.Value, at);
             case RingEvent.Quorum quorum when quorum.State.IsQuorate != _isQuorate && !quorum.State.IsSynchronizing:
-                var isFirst = _isQuorate is null && !quorum.State.IsQuorate;   // a node that has just started has no quorum yet, which is not worth an entry
+                // A node that has just started has no quorum yet, which is not worth an entry.
+                var isFirst = _isQuorate is null && !quorum.State.IsQuorate;
                 _isQuorate = quorum.State.IsQuorate;
-                return isFirst ? [] : [new HistoryEntry(at, quorum.State.IsQuorate ? "quorum" : "no-quorum", quorum.State.IsQuorate ? $"{NameOf(_self)} has quorum" : $"{NameOf(_self)} has no quorum and cannot run resources", [NameOf(_self)]) { Reason = quorum.State.Explanation.Format(_currentConfiguration.NameOf) }];
+                return isFirst
+                    ? []
+                    :
+                    [
+                        new HistoryEntry(
+                            at, quorum.State.IsQuorate ? "quorum" : "no-quorum",
+                            quorum.State.IsQuorate
+                                ? $"{NameOf(_self)} has quorum"
+                                : $"{NameOf(_self)} has no quorum and cannot run resources",
+                            [NameOf(_self)]) { Reason = quorum.State.Explanation.Format(_currentConfiguration.NameOf) },
+                    ];
             case RingEvent.FromNode { Fact: NodeLogEvent.Peer { Reason: PeerChangeReason.Left } left }:
                 _nodesThatLeftCleanly.Add(left.Node);
                 return [];
@@ -57,7 +82,11 @@ internal sealed class HistoryEntryBuilder
                 _pendingLinkChanges[(link.Node, link.LinkId)] = (link.State, at);
                 return [];
             case RingEvent.FromNode { Fact: NodeLogEvent.LocksFreed { Locks: var freed, Position: var place } }:
-                return [CreateLocksReleasedEntry(freed, string.Create(CultureInfo.InvariantCulture, $"{place.Era}.{place.Step} locks of {freed.Node}"), at)];
+                return
+                [
+                    CreateLocksReleasedEntry(
+                        freed, string.Create(CultureInfo.InvariantCulture, $"{place.Era}.{place.Step} locks of {freed.Node}"), at),
+                ];
             default: return [];
         }
     }
@@ -70,7 +99,10 @@ internal sealed class HistoryEntryBuilder
             _pendingLinkChanges.Remove(link);
             if (!_members.Contains(link.Node) || _recordedLinkStates.GetValueOrDefault(link, LinkState.Up) == state) continue;
             _recordedLinkStates[link] = state;
-            yield return new HistoryEntry(at, "link", $"link {link.Link} between {NameOf(_self)} and {NameOf(link.Node)} is {(state == LinkState.Up ? "up again" : "down")}", [NameOf(_self), NameOf(link.Node)]);
+            yield return new HistoryEntry(
+                at, "link",
+                $"link {link.Link} between {NameOf(_self)} and {NameOf(link.Node)} is {(state == LinkState.Up ? "up again" : "down")}",
+                [NameOf(_self), NameOf(link.Node)]);
         }
     }
 
@@ -81,21 +113,36 @@ internal sealed class HistoryEntryBuilder
         foreach (var entry in _resourceEntries.CreateEntries(state, at)) yield return entry;
         foreach (var machine in state.Machines)
         {
-            foreach (var operation in machine.Shots.Where(operation => _recordedFencingOperations.Add((machine.Node, operation.Era, operation.Step)) && _hasFencingBaseline))
-                yield return new HistoryEntry(at, "machine", $"{NameOf(machine.Node)} was fenced{(state.ConfirmedDown.Contains(machine.Node) ? "" : ", but the power-off is not confirmed")}", [NameOf(machine.Node)]) { Reason = WithNames(machine.Outcome), Id = string.Create(CultureInfo.InvariantCulture, $"{operation.Era}.{operation.Step} off") };
+            foreach (var operation in machine.Shots.Where(
+                operation => _recordedFencingOperations.Add((machine.Node, operation.Era, operation.Step)) && _hasFencingBaseline))
+                yield return new HistoryEntry(
+                    at, "machine",
+                    $"{NameOf(machine.Node)} was fenced{(state.ConfirmedDown.Contains(machine.Node) ? "" : ", but the power-off is not confirmed")}",
+                    [NameOf(machine.Node)])
+                    {
+                        Reason = WithNames(machine.Outcome),
+                        Id = string.Create(CultureInfo.InvariantCulture, $"{operation.Era}.{operation.Step} off"),
+                    };
         }
 
         _hasFencingBaseline = true;
         if (_recordedFencingOperations.Count < FencingOperationsMax) yield break;
-        _recordedFencingOperations.IntersectWith(state.Machines.SelectMany(static machine => machine.Shots.Select(operation => (machine.Node, operation.Era, operation.Step))));
+        _recordedFencingOperations.IntersectWith(
+            state.Machines.SelectMany(static machine => machine.Shots.Select(operation => (machine.Node, operation.Era, operation.Step))));
     }
 
-    /// <summary>Returns an entry if the active configuration has changed. Changes to the resources section are recorded separately.</summary>
+    /// <summary>
+    /// Returns an entry if the active configuration has changed. Changes to the resources section are recorded separately.
+    /// </summary>
     public IEnumerable<HistoryEntry> CreateEntries(ClusterConfiguration activeConfiguration, DateTimeOffset at)
     {
         var before = _activeConfiguration;
         _activeConfiguration = activeConfiguration;
-        if (before is not null && ConfigurationChangeEntry.Create(ConfigurationDifferences.Compare(before, activeConfiguration), at, $"files {activeConfiguration.Digest:x16}") is { } configurationEntry) yield return configurationEntry;
+        if (before is not null
+            && ConfigurationChangeEntry.Create(
+                ConfigurationDifferences.Compare(before, activeConfiguration), at, $"files {activeConfiguration.Digest:x16}")
+                    is { } configurationEntry)
+            yield return configurationEntry;
     }
 
     private HistoryEntry CreateLocksReleasedEntry(LocksFreedByDaemonFailure freed, string id, DateTimeOffset at)
@@ -103,20 +150,31 @@ internal sealed class HistoryEntryBuilder
         var (node, others) = (NameOf(freed.Node), freed.Count - freed.Names.Count);
         var names = string.Join(", ", freed.Names.Select(static name => Printable.Escape(name)));
         var lockNames = others == 0 ? names : freed.Names.Count == 0 ? $"{others} locks" : $"{names} and {others} more";
-        return new HistoryEntry(at, "lock", $"locks held by clients on {node} were released: {lockNames}", [node, .. freed.Names]) { Reason = $"{node} is lost, and its clients no longer use these locks", Id = id };
+        return new HistoryEntry(
+            at, "lock", $"locks held by clients on {node} were released: {lockNames}",
+            [node, .. freed.Names]) { Reason = $"{node} is lost, and its clients no longer use these locks", Id = id };
     }
 
     private IEnumerable<HistoryEntry> CreateEntries(View view, DateTimeOffset at)
     {
         List<NodeId> members = [.. view.Members.Select(static member => member.Node)];
-        var (lost, joined, isFirst) = (_members.Except(members).ToList(), members.Except(_members).Where(node => node != _self).ToList(), _members.Count == 0);
+        var (lost, joined, isFirst) =
+            (_members.Except(members).ToList(), members.Except(_members).Where(node => node != _self).ToList(), _members.Count == 0);
         _members = members;
         var id = view.Id.ToString() ?? "";
         List<string> names = [.. members.Select(NameOf)];
         foreach (var left in lost.GroupBy(_nodesThatLeftCleanly.Contains))
-            yield return new HistoryEntry(at, "view", $"{NameListFormatter.Join([.. left.Select(NameOf)])} {(left.Key ? "left the cluster" : left.Count() == 1 ? "is lost" : "are lost")}", [.. left.Select(NameOf)]) { Id = $"{id} {(left.Key ? "left" : "lost")}", Members = names };
+            yield return new HistoryEntry(
+                at, "view",
+                $"{NameListFormatter.Join([.. left.Select(NameOf)])} {(left.Key ? "left the cluster" : left.Count() == 1 ? "is lost" : "are lost")}",
+                [.. left.Select(NameOf)]) { Id = $"{id} {(left.Key ? "left" : "lost")}", Members = names };
         if (joined.Count > 0)
-            yield return new HistoryEntry(at, "view", isFirst ? $"{NameOf(_self)} joined the cluster with {NameListFormatter.Join([.. joined.Select(NameOf)])}" : $"{NameListFormatter.Join([.. joined.Select(NameOf)])} {(joined.Count == 1 ? "has" : "have")} joined the cluster", [.. joined.Select(NameOf)]) { Id = $"{id} come", Members = names };
+            yield return new HistoryEntry(
+                at, "view",
+                isFirst
+                    ? $"{NameOf(_self)} joined the cluster with {NameListFormatter.Join([.. joined.Select(NameOf)])}"
+                    : $"{NameListFormatter.Join([.. joined.Select(NameOf)])} {(joined.Count == 1 ? "has" : "have")} joined the cluster",
+                [.. joined.Select(NameOf)]) { Id = $"{id} come", Members = names };
         _nodesThatLeftCleanly.ExceptWith(joined);
     }
 

@@ -3,7 +3,10 @@ using System.Text.Json;
 
 namespace Membership.Daemon.History;
 
-/// <summary>Stores the event history in the state directory, one JSON object per line. When the current file is full, it replaces the single rotated file.</summary>
+/// <summary>
+/// Stores the event history in the state directory, one JSON object per line. When the current file is full, it replaces the single rotated
+/// file.
+/// </summary>
 /// <param name="directory">The state directory.</param>
 /// <param name="onDiskError">Called when a read or write fails. Events from a failed write are missing from the history.</param>
 internal sealed class HistoryFile(string directory, Action onDiskError)
@@ -31,8 +34,16 @@ internal sealed class HistoryFile(string directory, Action onDiskError)
         {
             try
             {
-                if (new FileInfo(CurrentPath) is { Exists: true } file && file.Length + bytes.Length > BytesMax) File.Move(CurrentPath, RotatedPath, overwrite: true);
-                using var stream = new FileStream(CurrentPath, new FileStreamOptions { Mode = FileMode.Append, Access = FileAccess.Write, UnixCreateMode = UnixFileMode.UserRead | UnixFileMode.UserWrite });
+                if (new FileInfo(CurrentPath) is { Exists: true } file && file.Length + bytes.Length > BytesMax)
+                    File.Move(CurrentPath, RotatedPath, overwrite: true);
+                using var stream = new FileStream(
+                    CurrentPath,
+                    new FileStreamOptions
+                    {
+                        Mode = FileMode.Append,
+                        Access = FileAccess.Write,
+                        UnixCreateMode = UnixFileMode.UserRead | UnixFileMode.UserWrite,
+                    });
                 stream.Write(bytes);
             }
             catch (Exception unwritable) when (unwritable is IOException or UnauthorizedAccessException)

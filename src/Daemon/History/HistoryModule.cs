@@ -14,7 +14,9 @@ namespace Membership.Daemon.History;
 /// <param name="file">The file that the recorder writes.</param>
 /// <param name="resources">The source of the resource states whose changes are recorded.</param>
 /// <param name="getDecisionLog">Fetches the log of recent decisions from the ring thread.</param>
-internal sealed class HistoryModule(HistoryRecorder recorder, HistoryFile file, ResourceHistory resources, Func<CancellationToken, Task<DecisionLogFile>> getDecisionLog) : HistoryService.HistoryServiceBase, IDaemonModule
+internal sealed class HistoryModule(
+    HistoryRecorder recorder, HistoryFile file, ResourceHistory resources, Func<CancellationToken, Task<DecisionLogFile>> getDecisionLog)
+    : HistoryService.HistoryServiceBase, IDaemonModule
 {
     /// <summary>The maximum number of events in one response.</summary>
     public const int EventsPerResponseMax = 10_000;
@@ -32,19 +34,31 @@ internal sealed class HistoryModule(HistoryRecorder recorder, HistoryFile file, 
         return Task.CompletedTask;
     }
 
-    public override Task<GetHistoryResponse> GetHistory(GetHistoryRequest request, ServerCallContext context) => Task.Run(() => ReadEvents(request), context.CancellationToken);
+    public override Task<GetHistoryResponse> GetHistory(GetHistoryRequest request, ServerCallContext context) =>
+        Task.Run(() => ReadEvents(request), context.CancellationToken);
 
     public override async Task<GetDecisionsResponse> GetDecisions(GetDecisionsRequest request, ServerCallContext context)
     {
         var log = await getDecisionLog(context.CancellationToken).WithStoppedAsRpcError();
-        return await Task.Run(() => new GetDecisionsResponse { File = ByteString.CopyFrom((request.WithoutText ? log with { Steps = DecisionNames.Hide(log.Steps) } : log).ToBytes()) }, context.CancellationToken);
+        return await Task.Run(
+            () => new GetDecisionsResponse
+            {
+                File = ByteString.CopyFrom((request.WithoutText ? log with { Steps = DecisionNames.Hide(log.Steps) } : log).ToBytes()),
+            },
+            context.CancellationToken);
     }
 
     /// <summary>Reads the events that match the request from disk.</summary>
     public GetHistoryResponse ReadEvents(GetHistoryRequest request)
     {
         var last = request.Last == 0 ? DefaultEventCount : (int)Math.Min(request.Last, EventsPerResponseMax);
-        var found = file.Read().Where(each => each.At.ToUnixTimeMilliseconds() is var at && at >= request.FromUnixMs && (request.ToUnixMs == 0 || at <= request.ToUnixMs) && (request.About.Length == 0 || each.About.Contains(request.About)));
-        return new GetHistoryResponse { Node = recorder.LocalNodeName, Events = { found.OrderBy(static each => each.At).TakeLast(last).Select(static each => each.ToProto()) } };
+        var found = file.Read().Where(each =>
+            each.At.ToUnixTimeMilliseconds() is var at && at >= request.FromUnixMs && (request.ToUnixMs == 0 || at <= request.ToUnixMs)
+            && (request.About.Length == 0 || each.About.Contains(request.About)));
+        return new GetHistoryResponse
+        {
+            Node = recorder.LocalNodeName,
+            Events = { found.OrderBy(static each => each.At).TakeLast(last).Select(static each => each.ToProto()) },
+        };
     }
 }

@@ -19,14 +19,18 @@ internal sealed class HistoryRecorder(NodeId self, CurrentConfiguration current,
     private static readonly TimeSpan FlushInterval = TimeSpan.FromSeconds(1);
 
     private readonly DateTimeOffset _startedAt = time.GetUtcNow();
-    private readonly Channel<(object What, DateTimeOffset At)> _pendingEvents = Channel.CreateBounded<(object What, DateTimeOffset At)>(new BoundedChannelOptions(4096) { SingleReader = true, FullMode = BoundedChannelFullMode.DropWrite });   // when the queue is full, new reports are dropped
+    // When the queue is full, new reports are dropped.
+    private readonly Channel<(object What, DateTimeOffset At)> _pendingEvents = Channel.CreateBounded<(object What, DateTimeOffset At)>(
+        new BoundedChannelOptions(4096) { SingleReader = true, FullMode = BoundedChannelFullMode.DropWrite });
 
     private volatile bool _isStopping;
 
     /// <summary>Queues a ring event if it is relevant to the history. Called on the ring thread; never blocks.</summary>
     public void RecordRingEvent(RingEvent ringEvent)
     {
-        if (ringEvent is RingEvent.View or RingEvent.Quorum or RingEvent.FromNode { Fact: Node.NodeLogEvent.Peer or Node.NodeLogEvent.Link or Node.NodeLogEvent.LocksFreed }) Enqueue(ringEvent);
+        if (ringEvent is RingEvent.View or RingEvent.Quorum
+            or RingEvent.FromNode { Fact: Node.NodeLogEvent.Peer or Node.NodeLogEvent.Link or Node.NodeLogEvent.LocksFreed })
+            Enqueue(ringEvent);
     }
 
     /// <summary>Reports the active configuration as this node knows it. May be called repeatedly with the same configuration.</summary>
@@ -35,7 +39,8 @@ internal sealed class HistoryRecorder(NodeId self, CurrentConfiguration current,
     /// <summary>Records a state-changing API call made by an operator or a client.</summary>
     public void RecordCommand(AuditedCall call)
     {
-        var text = MbrCommandFormatter.Describe(call, LocalNodeName, id => id <= ushort.MaxValue ? current.GetDisplayName(new NodeId((ushort)id)) : $"{id}");
+        var text = MbrCommandFormatter.Describe(
+            call, LocalNodeName, id => id <= ushort.MaxValue ? current.GetDisplayName(new NodeId((ushort)id)) : $"{id}");
         var reason = call.Error is null ? $"caller {call.Identity}" : $"caller {call.Identity}; failed with {call.Error}";
         Enqueue(new HistoryEntry(time.GetUtcNow(), "operator", text, [LocalNodeName]) { Reason = reason });
     }
@@ -66,7 +71,10 @@ internal sealed class HistoryRecorder(NodeId self, CurrentConfiguration current,
         }
 
         Flush(builder);
-        if (_isStopping) file.Append([new HistoryEntry(time.GetUtcNow(), DaemonStopEventKind, $"the daemon on {LocalNodeName} is stopping", [LocalNodeName])]);   // must be the last line: CreateDaemonStartEntry uses it to detect a clean shutdown
+        // Must be the last line: CreateDaemonStartEntry uses it to detect a clean shutdown.
+        if (_isStopping)
+            file.Append(
+                [new HistoryEntry(time.GetUtcNow(), DaemonStopEventKind, $"the daemon on {LocalNodeName} is stopping", [LocalNodeName])]);
     }
 
     private void Flush(HistoryEntryBuilder builder)
@@ -96,7 +104,9 @@ internal sealed class HistoryRecorder(NodeId self, CurrentConfiguration current,
     /// <summary>Creates the "daemon started" entry, which notes the gap in the history since the previous daemon's last entry.</summary>
     private HistoryEntry CreateDaemonStartEntry(HistoryEntry? last)
     {
-        var gap = last is null ? "" : $"this node has recorded no events since {last.At:yyyy-MM-dd HH:mm:ss} UTC{(last.Kind == DaemonStopEventKind ? "" : "; the previous daemon did not shut down cleanly")}";
+        var gap = last is null
+            ? ""
+            : $"this node has recorded no events since {last.At:yyyy-MM-dd HH:mm:ss} UTC{(last.Kind == DaemonStopEventKind ? "" : "; the previous daemon did not shut down cleanly")}";
         return new HistoryEntry(_startedAt, "start", $"the daemon on {LocalNodeName} started", [LocalNodeName]) { Reason = gap };
     }
 }

@@ -3,7 +3,9 @@ using Membership.V1;
 
 namespace Membership.Daemon.History;
 
-/// <summary>Describes a state-changing API call as the <c>mbr</c> command that makes it. A call through the SDK is shown the same way.</summary>
+/// <summary>
+/// Describes a state-changing API call as the <c>mbr</c> command that makes it. A call through the SDK is shown the same way.
+/// </summary>
 internal static class MbrCommandFormatter
 {
     private const int ArgumentLengthMax = 100;

@@ -3,10 +3,15 @@ using System.Diagnostics;
 
 namespace Membership.Daemon.Infrastructure;
 
-/// <summary>Starts a child process on a dedicated thread. Starting a process blocks until its executable is loaded, which may take forever on a hung disk.</summary>
+/// <summary>
+/// Starts a child process on a dedicated thread. Starting a process blocks until its executable is loaded, which may take forever on a hung
+/// disk.
+/// </summary>
 internal sealed class BackgroundProcessStarter
 {
-    /// <summary>The executables whose start is still blocked. They are not started again, because each attempt would block one more thread.</summary>
+    /// <summary>
+    /// The executables whose start is still blocked. They are not started again, because each attempt would block one more thread.
+    /// </summary>
     private static readonly ConcurrentDictionary<string, BackgroundProcessStarter> BlockedStarts = new(StringComparer.Ordinal);
 
     private readonly TaskCompletionSource<Process> _started = new(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -16,14 +21,19 @@ internal sealed class BackgroundProcessStarter
 
     private readonly Func<Process, bool> _start;
 
-    private BackgroundProcessStarter(ProcessStartInfo program, Func<Process, bool> start) => (_process, _file, _start) = (new Process { StartInfo = program }, program.FileName, start);
+    private BackgroundProcessStarter(ProcessStartInfo program, Func<Process, bool> start) =>
+        (_process, _file, _start) = (new Process { StartInfo = program }, program.FileName, start);
 
-    /// <summary>Starts the process and returns it. Returns null if the start was cancelled, or if an earlier start of the same executable still hangs. A process that starts after cancellation is killed.</summary>
+    /// <summary>
+    /// Starts the process and returns it. Returns null if the start was cancelled, or if an earlier start of the same executable still
+    /// hangs. A process that starts after cancellation is killed.
+    /// </summary>
     /// <param name="program">The executable and its arguments.</param>
     /// <param name="startProcess">Starts the process. May block indefinitely.</param>
     /// <param name="cancellationToken">Abandons the start.</param>
     /// <exception cref="System.ComponentModel.Win32Exception">The executable was not found, or permission to run it was denied.</exception>
-    public static async Task<Process?> StartProcessAsync(ProcessStartInfo program, Func<Process, bool> startProcess, CancellationToken cancellationToken)
+    public static async Task<Process?> StartProcessAsync(
+        ProcessStartInfo program, Func<Process, bool> startProcess, CancellationToken cancellationToken)
     {
         if (BlockedStarts.ContainsKey(program.FileName)) return null;
         var start = new BackgroundProcessStarter(program, startProcess);

@@ -26,7 +26,9 @@ internal static partial class BackgroundTaskSupervisor
             if (failure.IsFatal) stop.TrySetException(exception);
         });
 
-    /// <summary>Awaits a background loop without ever throwing. The first loop that fails stops the process; later failures are only logged.</summary>
+    /// <summary>
+    /// Awaits a background loop without ever throwing. The first loop that fails stops the process; later failures are only logged.
+    /// </summary>
     public static async Task SuperviseAsync(Task loop, TaskCompletionSource<string> stop)
     {
         try

@@ -102,12 +102,17 @@ internal sealed record CommandLine
 
     private static readonly string[] KnownOptions =
     [
-        "--config", "--node", "--state-dir", "--keeper-dir", "--socket", "--page", "--allow-fault-injection", "--log-format", "--log-level", "--accept-new-identity",
+        "--config", "--node", "--state-dir", "--keeper-dir", "--socket", "--page", "--allow-fault-injection", "--log-format", "--log-level",
+        "--accept-new-identity",
         "--version", "--help", "--check-config", "--effective", "--json", "--witness", "--replay",
     ];
 
     /// <summary>The options that cannot be combined with --witness.</summary>
-    private static readonly string[] NodeOnlyOptions = ["--node", "--keeper-dir", "--socket", "--page", "--allow-fault-injection", "--accept-new-identity", "--effective", "--json", "--replay"];
+    private static readonly string[] NodeOnlyOptions =
+    [
+        "--node", "--keeper-dir", "--socket", "--page", "--allow-fault-injection", "--accept-new-identity", "--effective", "--json",
+        "--replay",
+    ];
 
     /// <summary>Parses the arguments. <c>--option VALUE</c> and <c>--option=VALUE</c> are equivalent.</summary>
     /// <exception cref="DaemonStartException">Exit code 64. The message names the invalid argument and the expected form.</exception>
@@ -124,7 +129,8 @@ internal sealed record CommandLine
             string ReadValue()
             {
                 var value = inlineValue ?? (i + 1 < arguments.Count ? arguments[++i] : null);
-                if (string.IsNullOrEmpty(value) || inlineValue is null && value.StartsWith("--", StringComparison.Ordinal)) throw UsageError($"{name} needs a value");
+                if (string.IsNullOrEmpty(value) || inlineValue is null && value.StartsWith("--", StringComparison.Ordinal))
+                    throw UsageError($"{name} needs a value");
                 return value;
             }
             var optional = inlineValue ?? (i + 1 < arguments.Count && !arguments[i + 1].StartsWith('-') ? arguments[i + 1] : null);
@@ -154,7 +160,8 @@ internal sealed record CommandLine
                 default: throw UnknownOptionError(name);
             }
         }
-        if (!line.CheckConfig && (line.ShowEffectiveConfiguration || line.JsonOutput)) throw UsageError($"{(line.ShowEffectiveConfiguration ? "--effective" : "--json")} requires --check-config");
+        if (!line.CheckConfig && (line.ShowEffectiveConfiguration || line.JsonOutput))
+            throw UsageError($"{(line.ShowEffectiveConfiguration ? "--effective" : "--json")} requires --check-config");
         return line.RunAsWitness ? ApplyWitnessDefaults(line, seen) : line;
     }
 
@@ -169,7 +176,9 @@ internal sealed record CommandLine
         name is "--allow-fault-injection" or "--accept-new-identity" or "--version" or "--help" or "--effective" or "--json" or "--witness";
 
     private static IPEndPoint ParsePageEndpoint(string text) =>
-        NodeAddress.TryParseEndPoint(text, out var at) && at.Port != 0 ? at : throw UsageError($"--page {Printable.Quote(text)} is invalid; expected an address and port such as 127.0.0.1:7800");
+        NodeAddress.TryParseEndPoint(text, out var at) && at.Port != 0
+            ? at
+            : throw UsageError($"--page {Printable.Quote(text)} is invalid; expected an address and port such as 127.0.0.1:7800");
 
     private static LogFormat ParseLogFormat(string text) => text switch
     {

@@ -10,5 +10,6 @@ internal static class DaemonVersion
 
     /// <summary>The version number, such as 0.1.0.</summary>
     public static string Text { get; } =
-        typeof(DaemonVersion).Assembly.GetCustomAttribute<AssemblyInformationalVersionAttribute>()?.InformationalVersion.Split('+')[0] ?? "unknown";
+        typeof(DaemonVersion).Assembly.GetCustomAttribute<AssemblyInformationalVersionAttribute>()?.InformationalVersion.Split('+')[0]
+            ?? "unknown";
 }

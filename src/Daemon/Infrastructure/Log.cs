@@ -2,7 +2,10 @@ using Microsoft.Extensions.Logging;
 
 namespace Membership.Daemon.Infrastructure;
 
-/// <summary>The daemon's log messages. Event ids 1000 to 1099 cover the ring and its links, 2000 to 2099 quorum, and 6000 to 6099 the daemon itself. Ids are never reused; docs/operating/logs.md explains each one.</summary>
+/// <summary>
+/// The daemon's log messages. Event ids 1000 to 1099 cover the ring and its links, 2000 to 2099 quorum, and 6000 to 6099 the daemon itself.
+/// Ids are never reused; docs/operating/logs.md explains each one.
+/// </summary>
 internal static partial class Log
 {
     [LoggerMessage(EventId = 1000, Level = LogLevel.Information, Message = "node {Self}: {View}")]
@@ -43,7 +46,8 @@ internal static partial class Log
     [LoggerMessage(EventId = 1012, Level = LogLevel.Information, Message = "node {Self}: {What}")]
     public static partial void LinkUp(ILogger logger, string self, string what);
 
-    [LoggerMessage(EventId = 1013, Level = LogLevel.Warning, Message = "node {Self}: {What}; traffic uses the remaining links, if any. Check this link's cable, switch and firewall")]
+    [LoggerMessage(EventId = 1013, Level = LogLevel.Warning, Message =
+        "node {Self}: {What}; traffic uses the remaining links, if any. Check this link's cable, switch and firewall")]
     public static partial void LinkDown(ILogger logger, string self, string what);
 
     [LoggerMessage(EventId = 1014, Level = LogLevel.Error, Message =
@@ -65,7 +69,8 @@ internal static partial class Log
         "node {Self}: link {Link} got a socket buffer of {GotBytes} bytes instead of {AskedBytes}; bursts may be dropped and retransmitted. Raise the limit: sysctl -w net.core.rmem_max={AskedBytes} net.core.wmem_max={AskedBytes}")]
     public static partial void SmallSocketBuffer(ILogger logger, string self, string link, int gotBytes, int askedBytes);
 
-    [LoggerMessage(EventId = 1023, Level = LogLevel.Information, Message = "node {Self}: UDP segmentation offload is not available on link {Link} (errno {Errno}); the link works, but needs more system calls")]
+    [LoggerMessage(EventId = 1023, Level = LogLevel.Information, Message =
+        "node {Self}: UDP segmentation offload is not available on link {Link} (errno {Errno}); the link works, but needs more system calls")]
     public static partial void UdpSegmentationUnavailable(ILogger logger, string self, string link, int errno);
 
     [LoggerMessage(EventId = 1024, Level = LogLevel.Warning, Message =
@@ -78,7 +83,8 @@ internal static partial class Log
     [LoggerMessage(EventId = 1026, Level = LogLevel.Warning, Message = "node {Self}: frozen for {DurationMs} ms at a client's request")]
     public static partial void FrozenByFaultInjection(ILogger logger, string self, long durationMs);
 
-    [LoggerMessage(EventId = 1027, Level = LogLevel.Information, Message = "node {Self}: the ring thread runs with nice value {Nice}, a higher priority than the daemon's other threads")]
+    [LoggerMessage(EventId = 1027, Level = LogLevel.Information, Message =
+        "node {Self}: the ring thread runs with nice value {Nice}, a higher priority than the daemon's other threads")]
     public static partial void RingThreadPrioritySet(ILogger logger, string self, int nice);
 
     [LoggerMessage(EventId = 1028, Level = LogLevel.Warning, Message =
@@ -89,7 +95,8 @@ internal static partial class Log
         "node {Self}: {Input} kept the ring thread busy for {ProcessorMs} ms. This delays the token for all nodes, and after {LinkDownMs} ms they declare this node failed. Send smaller requests, or raise timing.link_down")]
     public static partial void RingThreadBusyTooLong(ILogger logger, string self, string input, long processorMs, long linkDownMs);
 
-    [LoggerMessage(EventId = 1098, Level = LogLevel.Warning, Message = "node {Self}: {Lost} log lines were suppressed because there were more than {Max} in one second")]
+    [LoggerMessage(EventId = 1098, Level = LogLevel.Warning, Message =
+        "node {Self}: {Lost} log lines were suppressed because there were more than {Max} in one second")]
     public static partial void LinesSuppressed(ILogger logger, string self, long lost, int max);
 
     [LoggerMessage(EventId = 1099, Level = LogLevel.Information, Message = "node {Self}: {What} (x {Count} in {Seconds} s)")]
@@ -97,9 +104,20 @@ internal static partial class Log
 
     [LoggerMessage(EventId = 6000, Level = LogLevel.Information, Message =
         "membershipd {Version} of cluster {Cluster} starting as node {Node} ({NodeId}), incarnation {Boot}, timing {Profile}, seed {Seed}, configuration {Config} (digest {Digest})")]
-    public static partial void Starting(ILogger logger, string version, string cluster, string node, int nodeId, string boot, string profile, int seed, string config, string digest);
+    public static partial void Starting(
+        ILogger logger,
+        string version,
+        string cluster,
+        string node,
+        int nodeId,
+        string boot,
+        string profile,
+        int seed,
+        string config,
+        string digest);
 
-    [LoggerMessage(EventId = 6001, Level = LogLevel.Information, Message = "ready after {ElapsedMs} ms: node {Node} is listening for clients at {Socket}")]
+    [LoggerMessage(EventId = 6001, Level = LogLevel.Information, Message =
+        "ready after {ElapsedMs} ms: node {Node} is listening for clients at {Socket}")]
     public static partial void Ready(ILogger logger, long elapsedMs, string node, string socket);
 
     [LoggerMessage(EventId = 6002, Level = LogLevel.Information, Message = "{Signal}: node {Node} is leaving the cluster")]
@@ -126,7 +144,8 @@ internal static partial class Log
     [LoggerMessage(EventId = 6010, Level = LogLevel.Warning, Message = "{Warning}")]
     public static partial void ConfigurationWarning(ILogger logger, string warning);
 
-    [LoggerMessage(EventId = 6011, Level = LogLevel.Information, Message = "reloaded keys from {File} (keys: {Count}); outgoing traffic is now encrypted with key {Active}")]
+    [LoggerMessage(EventId = 6011, Level = LogLevel.Information, Message =
+        "reloaded keys from {File} (keys: {Count}); outgoing traffic is now encrypted with key {Active}")]
     public static partial void KeysReloaded(ILogger logger, int count, string file, int active);
 
     [LoggerMessage(EventId = 2000, Level = LogLevel.Information, Message = "node {Self}: quorate: {Reason}")]
@@ -136,13 +155,16 @@ internal static partial class Log
         "node {Self}: not quorate: {Reason}; operations that need quorum are blocked on this node. Bring the missing nodes back (mbr quorum status lists them)")]
     public static partial void NotQuorate(ILogger logger, string self, string reason);
 
-    [LoggerMessage(EventId = 6012, Level = LogLevel.Error, Message = "SIGHUP: keys were not reloaded; the previous keys remain active: {Mistake}")]
+    [LoggerMessage(EventId = 6012, Level = LogLevel.Error, Message =
+        "SIGHUP: keys were not reloaded; the previous keys remain active: {Mistake}")]
     public static partial void KeysNotReloaded(ILogger logger, string mistake);
 
-    [LoggerMessage(EventId = 6060, Level = LogLevel.Information, Message = "node {Node}: a new cluster configuration is active; its nodes are {Nodes}")]
+    [LoggerMessage(EventId = 6060, Level = LogLevel.Information, Message =
+        "node {Node}: a new cluster configuration is active; its nodes are {Nodes}")]
     public static partial void ConfigurationActivated(ILogger logger, string node, string nodes);
 
-    [LoggerMessage(EventId = 6061, Level = LogLevel.Warning, Message = "node {Node}: the configuration files have not been applied: {Why}. See mbr config diff")]
+    [LoggerMessage(EventId = 6061, Level = LogLevel.Warning, Message =
+        "node {Node}: the configuration files have not been applied: {Why}. See mbr config diff")]
     public static partial void ConfigurationNotApplied(ILogger logger, string node, string why);
 
     [LoggerMessage(EventId = 6062, Level = LogLevel.Error, Message =
@@ -152,19 +174,23 @@ internal static partial class Log
     [LoggerMessage(EventId = 6063, Level = LogLevel.Information, Message = "reloaded configuration {File}: {Result}")]
     public static partial void ConfigurationReloaded(ILogger logger, string file, string result);
 
-    [LoggerMessage(EventId = 6064, Level = LogLevel.Warning, Message = "reloaded configuration {File}: these changes require a restart of this daemon: {What}")]
+    [LoggerMessage(EventId = 6064, Level = LogLevel.Warning, Message =
+        "reloaded configuration {File}: these changes require a restart of this daemon: {What}")]
     public static partial void ConfigurationNeedsRestart(ILogger logger, string file, string what);
 
-    [LoggerMessage(EventId = 6065, Level = LogLevel.Error, Message = "configuration reload failed; this node keeps its previous configuration: {Mistake}")]
+    [LoggerMessage(EventId = 6065, Level = LogLevel.Error, Message =
+        "configuration reload failed; this node keeps its previous configuration: {Mistake}")]
     public static partial void ConfigurationReloadFailed(ILogger logger, string mistake);
 
     [LoggerMessage(EventId = 6013, Level = LogLevel.Warning, Message = "state directory {Directory}: {Warning}")]
     public static partial void StateDirectoryWarning(ILogger logger, string directory, string warning);
 
-    [LoggerMessage(EventId = 6014, Level = LogLevel.Warning, Message = "clients may inject faults into this daemon (--allow-fault-injection). Never use this option in production")]
+    [LoggerMessage(EventId = 6014, Level = LogLevel.Warning, Message =
+        "clients may inject faults into this daemon (--allow-fault-injection). Never use this option in production")]
     public static partial void FaultInjectionAllowed(ILogger logger);
 
-    [LoggerMessage(EventId = 6018, Level = LogLevel.Warning, Message = "client {Who} was disconnected from {What}: {Why} {Then}. Find out why the client is not reading")]
+    [LoggerMessage(EventId = 6018, Level = LogLevel.Warning, Message =
+        "client {Who} was disconnected from {What}: {Why} {Then}. Find out why the client is not reading")]
     public static partial void ClientDisconnected(ILogger logger, string who, string what, string why, string then);
 
     [LoggerMessage(EventId = 6019, Level = LogLevel.Warning, Message = "client disconnected again: {What} (x {Count} in {Seconds} s)")]
@@ -174,7 +200,8 @@ internal static partial class Log
         "{Lost} client disconnections were not logged because there were more than {Max} in one second; membership_client_disconnects_total counts them")]
     public static partial void ClientDisconnectsSuppressed(ILogger logger, long lost, int max);
 
-    [LoggerMessage(EventId = 6040, Level = LogLevel.Information, Message = "serving metrics and health checks at {Page}metrics, livez, readyz and healthz")]
+    [LoggerMessage(EventId = 6040, Level = LogLevel.Information, Message =
+        "serving metrics and health checks at {Page}metrics, livez, readyz and healthz")]
     public static partial void HttpListening(ILogger logger, Uri page);
 
     [LoggerMessage(EventId = 6041, Level = LogLevel.Warning, Message =
@@ -184,9 +211,11 @@ internal static partial class Log
     [LoggerMessage(EventId = 6042, Level = LogLevel.Information, Message = "telemetry export to the collector {Collector} works again")]
     public static partial void CollectorReached(ILogger logger, Uri collector);
 
-    [LoggerMessage(EventId = 6016, Level = LogLevel.Error, Message = "cannot send {State} to the service manager: {Why}. NOTIFY_SOCKET is {Socket}")]
+    [LoggerMessage(EventId = 6016, Level = LogLevel.Error, Message =
+        "cannot send {State} to the service manager: {Why}. NOTIFY_SOCKET is {Socket}")]
     public static partial void SystemdNotifyFailed(ILogger logger, string state, string why, string socket);
 
-    [LoggerMessage(EventId = 6017, Level = LogLevel.Error, Message = "the ring thread has not responded for {AgeMs} ms, so no keep-alive is sent to the systemd watchdog. Check for high load, swapping or an attached debugger")]
+    [LoggerMessage(EventId = 6017, Level = LogLevel.Error, Message =
+        "the ring thread has not responded for {AgeMs} ms, so no keep-alive is sent to the systemd watchdog. Check for high load, swapping or an attached debugger")]
     public static partial void RingThreadUnresponsive(ILogger logger, long ageMs);
 }

@@ -1,6 +1,9 @@
 namespace Membership.Daemon.Infrastructure;
 
-/// <summary>Rate-limits log lines. A line that repeats within ten seconds is counted and summarized later, and at most ten lines per second are written.</summary>
+/// <summary>
+/// Rate-limits log lines. A line that repeats within ten seconds is counted and summarized later, and at most ten lines per second are
+/// written.
+/// </summary>
 /// <remarks>Not thread-safe: only one task may use an instance at a time.</remarks>
 internal sealed class LogRateLimiter(TimeProvider time)
 {

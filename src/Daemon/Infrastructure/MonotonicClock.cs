@@ -13,13 +13,17 @@ internal sealed class MonotonicClock
     /// <exception cref="PlatformNotSupportedException">The runtime's timestamps are not nanoseconds.</exception>
     public MonotonicClock()
     {
-        if (Stopwatch.Frequency != 1_000_000_000) throw new PlatformNotSupportedException($"timestamps tick at {Stopwatch.Frequency} Hz, not in nanoseconds");
+        if (Stopwatch.Frequency != 1_000_000_000)
+            throw new PlatformNotSupportedException($"timestamps tick at {Stopwatch.Frequency} Hz, not in nanoseconds");
         _origin = Stopwatch.GetTimestamp();
     }
 
     /// <summary>The current instant. May be read on any thread.</summary>
     public Instant Now => new(Stopwatch.GetTimestamp() - _origin);
 
-    /// <summary>Converts an instant to CLOCK_MONOTONIC nanoseconds. Event streams report this value as <c>t_ns</c>; it is comparable between daemons on the same host.</summary>
+    /// <summary>
+    /// Converts an instant to CLOCK_MONOTONIC nanoseconds. Event streams report this value as <c>t_ns</c>; it is comparable between daemons
+    /// on the same host.
+    /// </summary>
     public long ToMonotonicNanoseconds(Instant instant) => instant.Nanoseconds + _origin;
 }

@@ -2,7 +2,10 @@ using Membership.Requests;
 
 namespace Membership.Daemon.Infrastructure;
 
-/// <summary>Collects the waiters to wake at the end of a ring thread iteration. A few waiters with little work run inline, so that a single message reaches its client without a thread switch. The rest run on the thread pool. Used only on the ring thread.</summary>
+/// <summary>
+/// Collects the waiters to wake at the end of a ring thread iteration. A few waiters with little work run inline, so that a single message
+/// reaches its client without a thread switch. The rest run on the thread pool. Used only on the ring thread.
+/// </summary>
 internal sealed class WakeupBatch
 {
     /// <summary>The maximum number of waiters run inline per iteration. More would delay the token.</summary>

@@ -21,7 +21,9 @@ internal sealed class LockApi : Proto.LockService.LockServiceBase
     /// <summary>An upper bound on the size of a valid request: the maximum number of names, each of maximum length.</summary>
     public const int RequestBytesMax = LockOperation.BatchLocksMax * (LockOperation.NameBytesMax + 64);
 
-    /// <summary>How long to wait for a disconnected local client to exit. A dying process closes its sockets shortly before it terminates.</summary>
+    /// <summary>
+    /// How long to wait for a disconnected local client to exit. A dying process closes its sockets shortly before it terminates.
+    /// </summary>
     private static readonly TimeSpan ProcessExitTimeout = TimeSpan.FromMilliseconds(500);
     private static readonly TimeSpan ProcessPollInterval = TimeSpan.FromMilliseconds(2);
 
@@ -38,20 +40,27 @@ internal sealed class LockApi : Proto.LockService.LockServiceBase
     /// <param name="names">Issues and verifies session names.</param>
     /// <param name="time">The clock used while waiting for a client process to exit.</param>
     /// <param name="fastPaths">The fast-path sockets for local clients; null if they are not available.</param>
-    public LockApi(RingHost host, LockEventRouter router, LockSessionNameSigner names, TimeProvider time, IFastPathProvider? fastPaths = null)
+    public LockApi(
+        RingHost host, LockEventRouter router, LockSessionNameSigner names, TimeProvider time, IFastPathProvider? fastPaths = null)
     {
         (_host, _router, _sessionNames, _time, _fastPaths) = (host, router, names, time, fastPaths);
         _unary = new UnaryLockService(host, router, names, _clientLimiter, time);
     }
 
-    public override async Task Hold(IAsyncStreamReader<Proto.HoldRequest> requestStream, IServerStreamWriter<Proto.HoldResponse> responseStream, ServerCallContext context)
+    public override async Task Hold(
+        IAsyncStreamReader<Proto.HoldRequest> requestStream,
+        IServerStreamWriter<Proto.HoldResponse> responseStream,
+        ServerCallContext context)
     {
         using var open = _clientLimiter.AdmitStream();
         using var fastPath = _fastPaths?.CreateOffer(context.GetUnixPeer());
         var client = new StreamingLockClient();
         var id = await _host.InvokeAsync(loop => OpenSession(loop, client), CancellationToken.None).WithStoppedAsRpcError();
         var session = id.Number;
-        client.Send(new Proto.HoldResponse { Opened = new Proto.LockOpened { Session = _sessionNames.Issue(id), Lane = fastPath?.Ticket ?? ByteString.Empty } });
+        client.Send(new Proto.HoldResponse
+        {
+            Opened = new Proto.LockOpened { Session = _sessionNames.Issue(id), Lane = fastPath?.Ticket ?? ByteString.Empty },
+        });
         using var ends = CancellationTokenSource.CreateLinkedTokenSource(context.CancellationToken);
         var reading = ReadRequestsAsync(session, client, requestStream, fastPath, ends.Token).WithStoppedAsRpcError();
         var isClosedCleanly = false;
@@ -66,7 +75,8 @@ internal sealed class LockApi : Proto.LockService.LockServiceBase
         }
         catch (Exception failure) when (IsEndedByDaemon(failure, context))
         {
-            exitTimeout = TimeSpan.Zero;   // the client is not known to be exiting, and waiting would delay the error while its requests go unread
+            // The client is not known to be exiting, and waiting would delay the error while its requests go unread.
+            exitTimeout = TimeSpan.Zero;
             throw;
         }
         finally
@@ -75,7 +85,10 @@ internal sealed class LockApi : Proto.LockService.LockServiceBase
             await ends.CancelAsync();
             await ((Task)reading).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             if (isClosedCleanly || await WaitForProcessExitAsync(context.GetUnixPeer()?.ProcessId ?? 0, exitTimeout))
-                await _host.InvokeAsync(loop => loop.Node.CloseLocks(loop.Now, session, loop, isLost: !isClosedCleanly), CancellationToken.None).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);   // a stopped ring holds no locks
+                // A stopped ring holds no locks.
+                await _host
+                    .InvokeAsync(loop => loop.Node.CloseLocks(loop.Now, session, loop, isLost: !isClosedCleanly), CancellationToken.None)
+                    .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
     }
 
@@ -83,11 +96,13 @@ internal sealed class LockApi : Proto.LockService.LockServiceBase
     {
         var response = await _unary.TryLockAsync(request, context.CancellationToken);
         if (response.Granted is not null)
-            context.OnUnanswered(() => _unary.ReleaseUndeliveredAsync(response).LogOnFailure("releasing a lock whose grant was not delivered"));
+            context.OnUnanswered(
+                () => _unary.ReleaseUndeliveredAsync(response).LogOnFailure("releasing a lock whose grant was not delivered"));
         return response;
     }
 
-    public override Task<Proto.ExtendLocksResponse> ExtendLocks(Proto.ExtendLocksRequest request, ServerCallContext context) => _unary.ExtendLeaseAsync(request, context.CancellationToken);
+    public override Task<Proto.ExtendLocksResponse> ExtendLocks(Proto.ExtendLocksRequest request, ServerCallContext context) =>
+        _unary.ExtendLeaseAsync(request, context.CancellationToken);
 
     public override async Task<Proto.UnlockResponse> Unlock(Proto.UnlockRequest request, ServerCallContext context)
     {
@@ -100,12 +115,14 @@ internal sealed class LockApi : Proto.LockService.LockServiceBase
 
     public override async Task<Proto.RevokeLocksResponse> RevokeLocks(Proto.RevokeLocksRequest request, ServerCallContext context)
     {
-        var isAccepted = await _host.InvokeAsync(loop => RevokeClientLocks(loop, request), context.CancellationToken).WithStoppedAsRpcError();
+        var isAccepted = await _host.InvokeAsync(loop => RevokeClientLocks(loop, request), context.CancellationToken)
+            .WithStoppedAsRpcError();
         return isAccepted ? new Proto.RevokeLocksResponse() : throw LockErrors.TooManyRequestsInFlight();
     }
 
     /// <summary>
-    /// Returns true if the daemon ended the call, and false if the client may have disconnected. An internal error must reach the client before its lease expires, or the client just retries.
+    /// Returns true if the daemon ended the call, and false if the client may have disconnected. An internal error must reach the client
+    /// before its lease expires, or the client just retries.
     /// </summary>
     private static bool IsEndedByDaemon(Exception failure, ServerCallContext context) => failure switch
     {
@@ -116,8 +133,14 @@ internal sealed class LockApi : Proto.LockService.LockServiceBase
 
     private static bool RevokeClientLocks(RingLoop loop, Proto.RevokeLocksRequest request)
     {
-        var entry = loop.Node.Locks.Entries.FirstOrDefault(line => line.Session.Node.Value == request.Node && line.Session.Number == request.Session);
-        if (entry.Name is null) throw RichError.Of(StatusCode.NotFound, "LOCKS_NOT_FOUND", $"session {request.Session} on node {request.Node} does not hold or wait for any lock").ToException();
+        var entry = loop.Node.Locks.Entries.FirstOrDefault(
+            line => line.Session.Node.Value == request.Node && line.Session.Number == request.Session);
+        if (entry.Name is null)
+            throw RichError
+                .Of(
+                    StatusCode.NotFound, "LOCKS_NOT_FOUND",
+                    $"session {request.Session} on node {request.Node} does not hold or wait for any lock")
+                .ToException();
         return loop.Node.RevokeLocks(loop.Now, entry.Session, loop);
     }
 
@@ -128,7 +151,12 @@ internal sealed class LockApi : Proto.LockService.LockServiceBase
         return loop.Node.Locks.GetSessionId(session);
     }
 
-    private async Task ReadRequestsAsync(uint session, StreamingLockClient client, IAsyncStreamReader<Proto.HoldRequest> requests, FastPathOffer? offer, CancellationToken cancellationToken)
+    private async Task ReadRequestsAsync(
+        uint session,
+        StreamingLockClient client,
+        IAsyncStreamReader<Proto.HoldRequest> requests,
+        FastPathOffer? offer,
+        CancellationToken cancellationToken)
     {
         var inbox = new LockRequestQueue(_host, session, client);
         FastPathConnection<Proto.HoldRequest>? fastPath = null;
@@ -145,11 +173,13 @@ internal sealed class LockApi : Proto.LockService.LockServiceBase
         {
             var request = requests.Current;
             if (request.Resume is { } resume) await ResumeSessionAsync(session, client, resume);
-            else if (LockRequests.Validate(request) is { } error) client.RejectRequest(LockRequests.RequestNumberOf(request), Proto.LockRefusal.Invalid, error);
+            else if (LockRequests.Validate(request) is { } error)
+                client.RejectRequest(LockRequests.RequestNumberOf(request), Proto.LockRefusal.Invalid, error);
             else await inbox.AddAsync(request, cancellationToken);
         }
 
-        if (fastPath is { HasClientCompletedStream: false }) throw new RpcException(Status.DefaultCancelled);   // not a clean close: the client may still be using its locks
+        // Not a clean close: the client may still be using its locks.
+        if (fastPath is { HasClientCompletedStream: false }) throw new RpcException(Status.DefaultCancelled);
     }
 
     private async Task ResumeSessionAsync(uint session, StreamingLockClient client, Proto.LockResume resume)
@@ -164,7 +194,10 @@ internal sealed class LockApi : Proto.LockService.LockServiceBase
         }
     }
 
-    /// <summary>Returns true if a local client process exits within the timeout, so that its locks can be released at once. Any other client keeps its locks until its lease expires.</summary>
+    /// <summary>
+    /// Returns true if a local client process exits within the timeout, so that its locks can be released at once. Any other client keeps
+    /// its locks until its lease expires.
+    /// </summary>
     private async Task<bool> WaitForProcessExitAsync(int process, TimeSpan exitTimeout)
     {
         if (process == 0) return false;

@@ -11,8 +11,12 @@ internal static class LockErrors
     public static RpcException LocksLost(string reason) => RichError.Of(StatusCode.Aborted, "LOCKS_LOST", reason).ToException();
 
     /// <summary>Creates the error for a valid request that was rejected because too many are in flight. The client may retry.</summary>
-    public static RpcException TooManyRequestsInFlight() => RichError.Of(StatusCode.ResourceExhausted, "TOO_MANY_OPERATIONS", LockRequestHandler.TooManyInFlightMessage).ToException();
+    public static RpcException TooManyRequestsInFlight() =>
+        RichError.Of(StatusCode.ResourceExhausted, "TOO_MANY_OPERATIONS", LockRequestHandler.TooManyInFlightMessage).ToException();
 
     /// <summary>Creates the error for a session name that no daemon of this cluster issued.</summary>
-    public static RpcException UnknownSession() => RichError.Of(StatusCode.InvalidArgument, "LOCK_SESSION_UNKNOWN", "unknown session name: it was not issued by a daemon of this cluster").ToException();
+    public static RpcException UnknownSession() =>
+        RichError
+            .Of(StatusCode.InvalidArgument, "LOCK_SESSION_UNKNOWN", "unknown session name: it was not issued by a daemon of this cluster")
+            .ToException();
 }

@@ -27,7 +27,9 @@ internal sealed class LockEventRouter
         wakes.RaiseOrDefer(client.ResponsesReady);
     }
 
-    /// <summary>Notifies the clients that can migrate that this daemon is shutting down. Completes when all of them have left with their locks.</summary>
+    /// <summary>
+    /// Notifies the clients that can migrate that this daemon is shutting down. Completes when all of them have left with their locks.
+    /// </summary>
     public Task MigrateSessionsAsync()
     {
         var migrating = _clients.Values.Where(static client => client.CanMigrate).ToList();

@@ -11,10 +11,18 @@ namespace Membership.Daemon.Locks;
 /// <param name="router">Routes lock events from the ring thread to the sessions.</param>
 /// <param name="names">Issues and verifies session names.</param>
 /// <param name="fastPaths">The fast-path sockets for local clients; null if they are not available.</param>
-internal sealed class LockModule(DaemonContext node, LockEventRouter router, LockSessionNameSigner names, IFastPathProvider? fastPaths) : IDaemonModule
+internal sealed class LockModule(DaemonContext node, LockEventRouter router, LockSessionNameSigner names, IFastPathProvider? fastPaths)
+    : IDaemonModule
 {
-    public void MapServices(IEndpointRouteBuilder services) => services.MapGrpcService(new LockApi(node.Host, router, names, TimeProvider.System, fastPaths));
+    public void MapServices(IEndpointRouteBuilder services) =>
+        services.MapGrpcService(new LockApi(node.Host, router, names, TimeProvider.System, fastPaths));
 
-    /// <summary>Waits for clients to migrate to another node, for at most two leases: one to connect and one to complete the migration.</summary>
-    public Task HandOverAsync(bool isSigTerm) => Task.WhenAny(router.MigrateSessionsAsync(), Task.Delay(2 * ReplicationOptions.LeaseDurationFor(node.CurrentConfiguration.Value.Timing.LinkDownTimeout), TimeProvider.System));
+    /// <summary>
+    /// Waits for clients to migrate to another node, for at most two leases: one to connect and one to complete the migration.
+    /// </summary>
+    public Task HandOverAsync(bool isSigTerm) =>
+        Task.WhenAny(
+            router.MigrateSessionsAsync(),
+            Task.Delay(
+                2 * ReplicationOptions.LeaseDurationFor(node.CurrentConfiguration.Value.Timing.LinkDownTimeout), TimeProvider.System));
 }

@@ -6,7 +6,10 @@ using Membership.Links;
 
 namespace Membership.Daemon.Locks;
 
-/// <summary>Issues and verifies the cluster-wide names of lock sessions. Each name contains an HMAC derived from the cluster key, so a client cannot guess another client's session name.</summary>
+/// <summary>
+/// Issues and verifies the cluster-wide names of lock sessions. Each name contains an HMAC derived from the cluster key, so a client cannot
+/// guess another client's session name.
+/// </summary>
 /// <param name="keys">Returns the current cluster keys.</param>
 internal sealed class LockSessionNameSigner(Func<IReadOnlyList<ClusterKey>> keys)
 {
@@ -50,7 +53,8 @@ internal sealed class LockSessionNameSigner(Func<IReadOnlyList<ClusterKey>> keys
     private static void ComputeMac(ClusterKey key, ReadOnlySpan<byte> id, Span<byte> mac)
     {
         Span<byte> derivedKey = stackalloc byte[HMACSHA256.HashSizeInBytes], fullMac = stackalloc byte[HMACSHA256.HashSizeInBytes];
-        HKDF.DeriveKey(HashAlgorithmName.SHA256, key.Secret, derivedKey, [], MacPurposeLabel);   // a derived key keeps this use separate from link encryption
+        // A derived key keeps this use separate from link encryption.
+        HKDF.DeriveKey(HashAlgorithmName.SHA256, key.Secret, derivedKey, [], MacPurposeLabel);
         HMACSHA256.HashData(derivedKey, id, fullMac);
         fullMac[..MacBytes].CopyTo(mac);
     }

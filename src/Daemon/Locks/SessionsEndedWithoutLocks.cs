@@ -1,9 +1,14 @@
 namespace Membership.Daemon.Locks;
 
-/// <summary>Remembers the names of sessions that ended while holding no locks. Nothing was lost, so their clients may continue with the same name at this daemon.</summary>
+/// <summary>
+/// Remembers the names of sessions that ended while holding no locks. Nothing was lost, so their clients may continue with the same name at
+/// this daemon.
+/// </summary>
 internal sealed class SessionsEndedWithoutLocks
 {
-    /// <summary>The maximum number of names, about 20 MB. The oldest is evicted first, and its client is then notified that its session has ended.</summary>
+    /// <summary>
+    /// The maximum number of names, about 20 MB. The oldest is evicted first, and its client is then notified that its session has ended.
+    /// </summary>
     private const int NamesMax = 65536;
 
     private readonly Lock _gate = new();

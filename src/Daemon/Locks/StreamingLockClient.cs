@@ -15,13 +15,23 @@ internal sealed class StreamingLockClient : LockClientSession
 {
     private static readonly MessageParser Parser = KnownFields.ParserOf(new HoldRequest());
 
-    /// <summary>Parses requests from a fast-path socket. All requests except Resume are cheap to handle, because they are only queued for the ring thread.</summary>
-    public static readonly FastPathRequestFormat<HoldRequest> RequestFormat = new(static (in ReadOnlySequence<byte> bytes) => (HoldRequest)Parser.ParseFrom(bytes), static request => request.Resume is null);
+    /// <summary>
+    /// Parses requests from a fast-path socket. All requests except Resume are cheap to handle, because they are only queued for the ring
+    /// thread.
+    /// </summary>
+    public static readonly FastPathRequestFormat<HoldRequest> RequestFormat =
+        new(static (in ReadOnlySequence<byte> bytes) => (HoldRequest)Parser.ParseFrom(bytes), static request => request.Resume is null);
 
-    /// <summary>The maximum number of queued responses. A client that falls this far behind is disconnected, and loses its locks when its lease expires.</summary>
+    /// <summary>
+    /// The maximum number of queued responses. A client that falls this far behind is disconnected, and loses its locks when its lease
+    /// expires.
+    /// </summary>
     private const int QueuedResponsesMax = 65536;
 
-    /// <summary>The additional responses allowed for each lock of the session. One turn of the ring thread may both grant a lock and report a waiter.</summary>
+    /// <summary>
+    /// The additional responses allowed for each lock of the session. One turn of the ring thread may both grant a lock and report a
+    /// waiter.
+    /// </summary>
     private const int ExtraResponsesPerLock = 2;
 
     /// <summary>The maximum number of queued responses that the ring thread writes inline.</summary>
@@ -82,14 +92,16 @@ internal sealed class StreamingLockClient : LockClientSession
 
     protected override void OnEnd(string reason) => _hasEnded = true;
 
-    // Encodes as many responses as fit, each with a length prefix. Returns the memory instead of a length, because the buffer may have been replaced.
+    // Encodes as many responses as fit, each with a length prefix. Returns the memory instead of a length, because the buffer may have been
+    // replaced.
     private ReadOnlyMemory<byte> EncodeQueuedResponses()
     {
         var length = 0;
         while (length < WriteBytes && _responses.TryDequeue(out var response))
         {
             var size = response.CalculateSize();
-            if (_encodeBuffer.Length < length + LengthPrefixBytes + size) Array.Resize(ref _encodeBuffer, Math.Max(length + LengthPrefixBytes + size, 2 * _encodeBuffer.Length));
+            if (_encodeBuffer.Length < length + LengthPrefixBytes + size)
+                Array.Resize(ref _encodeBuffer, Math.Max(length + LengthPrefixBytes + size, 2 * _encodeBuffer.Length));
             BinaryPrimitives.WriteInt32LittleEndian(_encodeBuffer.AsSpan(length), size);
             response.WriteTo(_encodeBuffer.AsSpan(length + LengthPrefixBytes, size));
             length += LengthPrefixBytes + size;

@@ -39,10 +39,15 @@ internal sealed class UnaryLockClient(Action<UnaryLockClient> onEnd) : LockClien
     /// <summary>True if the client has released all its locks by closing the session. Accessed only on the ring thread.</summary>
     public bool IsClosed { get; set; }
 
-    /// <summary>The time until which the client may use its locks, based on its own last renewal. A waiting call does not prove that the client is not frozen. Accessed only on the ring thread.</summary>
+    /// <summary>
+    /// The time until which the client may use its locks, based on its own last renewal. A waiting call does not prove that the client is
+    /// not frozen. Accessed only on the ring thread.
+    /// </summary>
     public Instant LeaseExpiresAt { get; private set; }
 
-    /// <summary>The deadline for answering a waiting call if the client holds locks, so that the client still has time to renew them.</summary>
+    /// <summary>
+    /// The deadline for answering a waiting call if the client holds locks, so that the client still has time to renew them.
+    /// </summary>
     public Instant ResponseDeadline { get; private set; }
 
     /// <summary>Records a renewal of the client's lease.</summary>
@@ -52,7 +57,8 @@ internal sealed class UnaryLockClient(Action<UnaryLockClient> onEnd) : LockClien
     public bool HoldsAnyLock => Volatile.Read(ref _heldCount) > 0;
 
     /// <summary>Returns true if the client holds a lock other than the given one.</summary>
-    public bool HoldsOtherLockThan(ulong request) => Volatile.Read(ref _heldCount) > (_requests.TryGetValue(request, out var pending) && IsGranted(pending) ? 1 : 0);
+    public bool HoldsOtherLockThan(ulong request) =>
+        Volatile.Read(ref _heldCount) > (_requests.TryGetValue(request, out var pending) && IsGranted(pending) ? 1 : 0);
 
     /// <summary>Registers a new lock request. Returns its number and a task for its response.</summary>
     /// <param name="requestedNumber">The request number chosen by the client, or 0 to assign one.</param>
@@ -61,7 +67,10 @@ internal sealed class UnaryLockClient(Action<UnaryLockClient> onEnd) : LockClien
     {
         var response = new TaskCompletionSource<HoldResponse>(TaskCreationOptions.RunContinuationsAsynchronously);
         var request = requestedNumber;
-        if (requestedNumber > 0 && !_requests.TryAdd(requestedNumber, response)) throw RichError.Of(StatusCode.InvalidArgument, "LOCK_INVALID", $"this session already has a lock with request number {requestedNumber}").ToException();
+        if (requestedNumber > 0 && !_requests.TryAdd(requestedNumber, response))
+            throw RichError
+                .Of(StatusCode.InvalidArgument, "LOCK_INVALID", $"this session already has a lock with request number {requestedNumber}")
+                .ToException();
         while (requestedNumber == 0 && !_requests.TryAdd(request = Interlocked.Increment(ref _lastRequestNumber), response))
         {
             // The client has already used this number itself; try the next one.
@@ -71,7 +80,10 @@ internal sealed class UnaryLockClient(Action<UnaryLockClient> onEnd) : LockClien
         return (request, response.Task);
     }
 
-    /// <summary>Records the release of a held, waiting or future lock. A client that cancels a call may send the release before the request has arrived. Called on the ring thread.</summary>
+    /// <summary>
+    /// Records the release of a held, waiting or future lock. A client that cancels a call may send the release before the request has
+    /// arrived. Called on the ring thread.
+    /// </summary>
     public void RecordRelease(ulong request)
     {
         if (RemoveRequest(request) || !_earlyReleases.Add(request)) return;
@@ -79,7 +91,10 @@ internal sealed class UnaryLockClient(Action<UnaryLockClient> onEnd) : LockClien
         if (_earlyReleases.Count > EarlyReleasesMax) _earlyReleases.Remove(_earlyReleaseOrder.Dequeue());
     }
 
-    /// <summary>Returns true if this request number was released while the client held no such lock, so the request must not be submitted. Called on the ring thread.</summary>
+    /// <summary>
+    /// Returns true if this request number was released while the client held no such lock, so the request must not be submitted. Called on
+    /// the ring thread.
+    /// </summary>
     public bool WasReleasedEarly(ulong request) => _earlyReleases.Contains(request);
 
     /// <summary>Removes a request that was released or refused. Returns true if the client held the lock.</summary>
@@ -97,7 +112,8 @@ internal sealed class UnaryLockClient(Action<UnaryLockClient> onEnd) : LockClien
             case HoldResponse.MessageOneofCase.Granted:
                 // Locks taken over from another node have no pending request here.
                 if (response.Granted.Request > _lastRequestNumber) _lastRequestNumber = response.Granted.Request;
-                var given = _requests.GetOrAdd(response.Granted.Request, static _ => new TaskCompletionSource<HoldResponse>(TaskCreationOptions.RunContinuationsAsynchronously));
+                var given = _requests.GetOrAdd(response.Granted.Request, static _ =>
+                    new TaskCompletionSource<HoldResponse>(TaskCreationOptions.RunContinuationsAsynchronously));
                 if (given.TrySetResult(response)) Interlocked.Increment(ref _heldCount);
                 break;
             case HoldResponse.MessageOneofCase.Refused:
@@ -115,5 +131,6 @@ internal sealed class UnaryLockClient(Action<UnaryLockClient> onEnd) : LockClien
         onEnd(this);
     }
 
-    private static bool IsGranted(TaskCompletionSource<HoldResponse> pending) => pending.Task is { IsCompletedSuccessfully: true, Result.Granted: not null };
+    private static bool IsGranted(TaskCompletionSource<HoldResponse> pending) =>
+        pending.Task is { IsCompletedSuccessfully: true, Result.Granted: not null };
 }

@@ -9,13 +9,17 @@ using Proto = Membership.V1;
 
 namespace Membership.Daemon.Locks;
 
-/// <summary>Serves locks to clients that use unary calls instead of a stream. Their sessions live as long as they renew their leases, at this node or another one.</summary>
+/// <summary>
+/// Serves locks to clients that use unary calls instead of a stream. Their sessions live as long as they renew their leases, at this node
+/// or another one.
+/// </summary>
 /// <param name="host">The ring thread, which owns the lock manager.</param>
 /// <param name="router">Routes lock events to the sessions.</param>
 /// <param name="names">Issues and verifies session names.</param>
 /// <param name="clientGate">Limits the number of lock clients.</param>
 /// <param name="time">The clock for timeouts.</param>
-internal sealed class UnaryLockService(RingHost host, LockEventRouter router, LockSessionNameSigner names, StreamLimiter clientGate, TimeProvider time)
+internal sealed class UnaryLockService(
+    RingHost host, LockEventRouter router, LockSessionNameSigner names, StreamLimiter clientGate, TimeProvider time)
 {
     /// <summary>The interval at which the daemon renews a session on the client's behalf while a call waits for its lock.</summary>
     private static readonly TimeSpan RenewInterval = TimeSpan.FromMilliseconds(50);
@@ -28,22 +32,45 @@ internal sealed class UnaryLockService(RingHost host, LockEventRouter router, Lo
 
     public async Task<Proto.TryLockResponse> TryLockAsync(Proto.TryLockRequest request, CancellationToken cancellationToken)
     {
-        var acquire = new Proto.LockAcquire { Request = 1, Name = request.Name, Mode = request.Mode, Slots = request.Slots, NoWait = request.WaitMs == 0 };
-        if (LockRequests.Validate(new Proto.HoldRequest { Acquire = acquire }) is { } error) throw RichError.Of(StatusCode.InvalidArgument, "LOCK_INVALID", error).ToException();
+        var acquire = new Proto.LockAcquire
+        {
+            Request = 1,
+            Name = request.Name,
+            Mode = request.Mode,
+            Slots = request.Slots,
+            NoWait = request.WaitMs == 0,
+        };
+        if (LockRequests.Validate(new Proto.HoldRequest { Acquire = acquire }) is { } error)
+            throw RichError.Of(StatusCode.InvalidArgument, "LOCK_INVALID", error).ToException();
         var (client, response, began) = await SubmitAcquireAsync(request.Session, request.Request, acquire);
         try
         {
-            var outcome = await WaitForLockResponseAsync(client, acquire.Request, response, TimeSpan.FromMilliseconds(request.WaitMs), cancellationToken);
+            var outcome = await WaitForLockResponseAsync(
+                client, acquire.Request, response, TimeSpan.FromMilliseconds(request.WaitMs), cancellationToken);
             if (outcome?.Granted is { } granted)
             {
                 var (run, left) = await GetLeaseTimesAsync(client, acquire.Request, began, cancellationToken);
-                return new Proto.TryLockResponse { Session = client.Name, Request = acquire.Request, Granted = granted, RunMs = run, LeftMs = left };
+                return new Proto.TryLockResponse
+                {
+                    Session = client.Name,
+                    Request = acquire.Request,
+                    Granted = granted,
+                    RunMs = run,
+                    LeftMs = left,
+                };
             }
 
             if (outcome is null) await ReleaseAsync(client, acquire.Request);
             client.RemoveRequest(acquire.Request);
-            if (request.Session.Length == 0) await CloseSessionAsync(client, keepsName: true);   // a client that only polls must not leave sessions behind
-            var refused = outcome?.Refused ?? new Proto.LockRefused { Request = acquire.Request, Reason = Proto.LockRefusal.Busy, Message = DescribeLockUnavailable(client, request.WaitMs) };
+            // A client that only polls must not leave sessions behind.
+            if (request.Session.Length == 0) await CloseSessionAsync(client, keepsName: true);
+            var refused = outcome?.Refused
+                ?? new Proto.LockRefused
+                {
+                    Request = acquire.Request,
+                    Reason = Proto.LockRefusal.Busy,
+                    Message = DescribeLockUnavailable(client, request.WaitMs),
+                };
             return new Proto.TryLockResponse { Session = client.Name, Request = acquire.Request, Refused = refused };
         }
         catch (OperationCanceledException)
@@ -53,7 +80,9 @@ internal sealed class UnaryLockService(RingHost host, LockEventRouter router, Lo
         }
     }
 
-    /// <summary>Releases a lock whose grant could not be delivered, because the caller of <see cref="TryLockAsync"/> has disconnected.</summary>
+    /// <summary>
+    /// Releases a lock whose grant could not be delivered, because the caller of <see cref="TryLockAsync"/> has disconnected.
+    /// </summary>
     public async Task ReleaseUndeliveredAsync(Proto.TryLockResponse undelivered)
     {
         if (_sessions.TryGetValue(undelivered.Session, out var client)) await ReleaseAsync(client, undelivered.Request);
@@ -62,8 +91,12 @@ internal sealed class UnaryLockService(RingHost host, LockEventRouter router, Lo
     public async Task<Proto.ExtendLocksResponse> ExtendLeaseAsync(Proto.ExtendLocksRequest request, CancellationToken cancellationToken)
     {
         var client = await FindOrMigrateSessionAsync(request.Session);
-        var left = await host.InvokeAsync(loop => TryRenew(loop, client) ? client.LeaseExpiresAt - loop.Now : TimeSpan.Zero, cancellationToken).WithStoppedAsRpcError();
-        return left.TotalMilliseconds >= 1 ? new Proto.ExtendLocksResponse { Session = client.Name, RunMs = (uint)left.TotalMilliseconds } : throw LockErrors.LocksLost(client.EndReason ?? LocksLostMessage);
+        var left = await host
+            .InvokeAsync(loop => TryRenew(loop, client) ? client.LeaseExpiresAt - loop.Now : TimeSpan.Zero, cancellationToken)
+            .WithStoppedAsRpcError();
+        return left.TotalMilliseconds >= 1
+            ? new Proto.ExtendLocksResponse { Session = client.Name, RunMs = (uint)left.TotalMilliseconds }
+            : throw LockErrors.LocksLost(client.EndReason ?? LocksLostMessage);
     }
 
     public async Task UnlockAsync(Proto.UnlockRequest request)
@@ -73,8 +106,12 @@ internal sealed class UnaryLockService(RingHost host, LockEventRouter router, Lo
         else await CloseSessionAsync(client, keepsName: false);
     }
 
-    /// <summary>Renews the named session and submits the request to the total order. Opens a new session if none is named, or if the named one ended without holding locks.</summary>
-    private async Task<(UnaryLockClient Program, Task<Proto.HoldResponse> Response, Instant Began)> SubmitAcquireAsync(string session, ulong number, Proto.LockAcquire acquire)
+    /// <summary>
+    /// Renews the named session and submits the request to the total order. Opens a new session if none is named, or if the named one ended
+    /// without holding locks.
+    /// </summary>
+    private async Task<(UnaryLockClient Program, Task<Proto.HoldResponse> Response,
+        Instant Began)> SubmitAcquireAsync(string session, ulong number, Proto.LockAcquire acquire)
     {
         while (true)
         {
@@ -84,8 +121,11 @@ internal sealed class UnaryLockService(RingHost host, LockEventRouter router, Lo
                 loop =>
                 {
                     if (!TryRenew(loop, client)) return (Instant?)null;
-                    if (number > 0 && client.WasReleasedEarly(number)) client.RejectRequest(number, Proto.LockRefusal.Invalid, $"lock {number} was released before its request arrived");
-                    else LockRequestHandler.HandleRequest(loop.Node, loop.Now, loop, client.SessionNumber, client, new Proto.HoldRequest { Acquire = acquire });
+                    if (number > 0 && client.WasReleasedEarly(number))
+                        client.RejectRequest(number, Proto.LockRefusal.Invalid, $"lock {number} was released before its request arrived");
+                    else
+                        LockRequestHandler.HandleRequest(
+                            loop.Node, loop.Now, loop, client.SessionNumber, client, new Proto.HoldRequest { Acquire = acquire });
                     return loop.Now;
                 },
                 CancellationToken.None).WithStoppedAsRpcError();
@@ -104,25 +144,35 @@ internal sealed class UnaryLockService(RingHost host, LockEventRouter router, Lo
     }
 
     /// <summary>
-    /// Waits for the response to a lock request, and returns null on timeout. A try-lock has no timeout and is answered once it is known whether the lock is free.
-    /// A client without locks is renewed automatically while it waits. A client that holds other locks must renew them itself, because it may be frozen.
+    /// Waits for the response to a lock request, and returns null on timeout. A try-lock has no timeout and is answered once it is known
+    /// whether the lock is free. A client without locks is renewed automatically while it waits. A client that holds other locks must renew
+    /// them itself, because it may be frozen.
     /// </summary>
-    private async Task<Proto.HoldResponse?> WaitForLockResponseAsync(UnaryLockClient client, ulong request, Task<Proto.HoldResponse> response, TimeSpan limit, CancellationToken cancellationToken)
+    private async Task<Proto.HoldResponse?> WaitForLockResponseAsync(
+        UnaryLockClient client, ulong request, Task<Proto.HoldResponse> response, TimeSpan limit, CancellationToken cancellationToken)
     {
         for (var began = time.GetTimestamp(); !response.IsCompleted;)
         {
             if (limit > TimeSpan.Zero && time.GetElapsedTime(began) >= limit) return null;
             await ((Task)response).WaitAsync(RenewInterval, time, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             cancellationToken.ThrowIfCancellationRequested();
-            var mayWait = await host.InvokeAsync(loop => client.HoldsOtherLockThan(request) ? loop.Now < client.ResponseDeadline : TryRenew(loop, client), cancellationToken).WithStoppedAsRpcError();
+            var mayWait = await host
+                .InvokeAsync(
+                    loop => client.HoldsOtherLockThan(request) ? loop.Now < client.ResponseDeadline : TryRenew(loop, client),
+                    cancellationToken)
+                .WithStoppedAsRpcError();
             if (!mayWait && !response.IsCompleted && client.EndReason is null) return null;
         }
 
         return await response;
     }
 
-    /// <summary>Returns how long the client may use a newly granted lock, in milliseconds: counted from the arrival of its request, and counted from now.</summary>
-    private async Task<(uint Run, uint Left)> GetLeaseTimesAsync(UnaryLockClient client, ulong request, Instant began, CancellationToken cancellationToken)
+    /// <summary>
+    /// Returns how long the client may use a newly granted lock, in milliseconds: counted from the arrival of its request, and counted from
+    /// now.
+    /// </summary>
+    private async Task<(uint Run, uint Left)> GetLeaseTimesAsync(
+        UnaryLockClient client, ulong request, Instant began, CancellationToken cancellationToken)
     {
         var (run, left) = await host.InvokeAsync(
             loop =>
@@ -131,13 +181,21 @@ internal sealed class UnaryLockService(RingHost host, LockEventRouter router, Lo
                 return client.IsClosed ? default : (client.LeaseExpiresAt - began, client.LeaseExpiresAt - loop.Now);
             },
             cancellationToken).WithStoppedAsRpcError();
-        return client.EndReason is null && left.TotalMilliseconds >= 1 ? ((uint)run.TotalMilliseconds, (uint)left.TotalMilliseconds) : throw LockErrors.LocksLost(client.EndReason ?? (client.IsClosed ? "another call of this client has released all its locks" : LocksLostMessage));
+        return client.EndReason is null && left.TotalMilliseconds >= 1
+            ? ((uint)run.TotalMilliseconds, (uint)left.TotalMilliseconds)
+            : throw LockErrors.LocksLost(
+                client.EndReason ?? (client.IsClosed ? "another call of this client has released all its locks" : LocksLostMessage));
     }
 
     private static string DescribeLockUnavailable(UnaryLockClient client, uint waitMs) =>
-        client.HoldsAnyLock ? "the lock was not free, and the session did not renew its other locks while waiting (call ExtendLocks)" : $"the lock was not free within {waitMs} ms";
+        client.HoldsAnyLock
+            ? "the lock was not free, and the session did not renew its other locks while waiting (call ExtendLocks)"
+            : $"the lock was not free within {waitMs} ms";
 
-    /// <summary>Releases a lock and drops its request in one step on the ring thread. With two steps, a grant could arrive in between and be held without anyone knowing.</summary>
+    /// <summary>
+    /// Releases a lock and drops its request in one step on the ring thread. With two steps, a grant could arrive in between and be held
+    /// without anyone knowing.
+    /// </summary>
     private Task ReleaseAsync(UnaryLockClient client, ulong request) => host.InvokeAsync(
         loop =>
         {
@@ -153,7 +211,8 @@ internal sealed class UnaryLockService(RingHost host, LockEventRouter router, Lo
         var former = names.Verify(name) ?? throw LockErrors.UnknownSession();
         try
         {
-            return await _migrations.GetOrAdd(name, _ => new Lazy<Task<UnaryLockClient>>(() => MigrateSessionAsync(name, former))).Value;   // concurrent calls of one client share a single migration
+            // Concurrent calls of one client share a single migration.
+            return await _migrations.GetOrAdd(name, _ => new Lazy<Task<UnaryLockClient>>(() => MigrateSessionAsync(name, former))).Value;
         }
         finally
         {
@@ -166,14 +225,17 @@ internal sealed class UnaryLockService(RingHost host, LockEventRouter router, Lo
         if (_sessions.TryGetValue(name, out var known)) return known;   // another call has just migrated it
         if (_emptySessions.TryTake(name)) return RegisterFormerName(name, await OpenSessionAsync(name));
         var client = await OpenSessionAsync(name);
-        var isAccepted = await host.InvokeAsync(loop => loop.Node.ResumeLocks(loop.Now, client.SessionNumber, former, loop), CancellationToken.None).WithStoppedAsRpcError();
+        var isAccepted = await host
+            .InvokeAsync(loop => loop.Node.ResumeLocks(loop.Now, client.SessionNumber, former, loop), CancellationToken.None)
+            .WithStoppedAsRpcError();
         if (isAccepted)
         {
             await client.MigrationCompleted;
             await host.InvokeAsync(
                 loop =>
                 {
-                    foreach (var asked in loop.Node.ForgetAskedElsewhere(loop.Now, client.SessionNumber, loop)) client.RemoveRequest(asked);   // no call on this node is waiting for these requests
+                    // No call on this node is waiting for these requests.
+                    foreach (var asked in loop.Node.ForgetAskedElsewhere(loop.Now, client.SessionNumber, loop)) client.RemoveRequest(asked);
                 },
                 CancellationToken.None).WithStoppedAsRpcError();
         }
@@ -185,7 +247,10 @@ internal sealed class UnaryLockService(RingHost host, LockEventRouter router, Lo
             : LockErrors.TooManyRequestsInFlight();
     }
 
-    /// <summary>Makes a migrated session available to other calls under its former name. This must not happen before its locks are known, or those calls would wrongly assume that no lock was lost.</summary>
+    /// <summary>
+    /// Makes a migrated session available to other calls under its former name. This must not happen before its locks are known, or those
+    /// calls would wrongly assume that no lock was lost.
+    /// </summary>
     private UnaryLockClient RegisterFormerName(string formerName, UnaryLockClient client)
     {
         _sessions[formerName] = client;
@@ -224,7 +289,10 @@ internal sealed class UnaryLockService(RingHost host, LockEventRouter router, Lo
         else Unregister(client);
     }
 
-    /// <summary>Removes a session that has ended. Its name stays usable only if it held no locks, so that a returning client always learns of lost locks.</summary>
+    /// <summary>
+    /// Removes a session that has ended. Its name stays usable only if it held no locks, so that a returning client always learns of lost
+    /// locks.
+    /// </summary>
     private void RemoveEndedSession(UnaryLockClient client)
     {
         Unregister(client);

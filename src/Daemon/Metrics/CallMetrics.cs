@@ -5,7 +5,9 @@ using Membership.Links;
 namespace Membership.Daemon.Metrics;
 
 /// <summary>Counts and times gRPC calls by method and status code, and emits a trace span for each call. Thread-safe.</summary>
-/// <remarks>Label cardinality is bounded: only the server's own methods and the gRPC status codes occur, so a client cannot add labels.</remarks>
+/// <remarks>
+/// Label cardinality is bounded: only the server's own methods and the gRPC status codes occur, so a client cannot add labels.
+/// </remarks>
 internal sealed class CallMetrics(TimeProvider time)
 {
     private static readonly object StartTimestampKey = new();
@@ -54,7 +56,8 @@ internal sealed class CallMetrics(TimeProvider time)
         lock (_gate)
         {
             _activeCallsByMethod[method]--;
-            if (!_completedCallDurations.TryGetValue((method, statusName), out var durations)) _completedCallDurations[(method, statusName)] = durations = new DurationHistogram();
+            if (!_completedCallDurations.TryGetValue((method, statusName), out var durations))
+                _completedCallDurations[(method, statusName)] = durations = new DurationHistogram();
             durations.Add(elapsed);
         }
         CallSpans.EmitSpan(context, elapsed, status, time.GetUtcNow());
@@ -66,4 +69,6 @@ internal sealed class CallMetrics(TimeProvider time)
 /// <summary>A snapshot of the gRPC call statistics in <see cref="CallMetrics"/>.</summary>
 /// <param name="Completed">Durations of completed calls, by method and status code.</param>
 /// <param name="Active">The number of calls in progress, by method.</param>
-internal sealed record CallMetricsSnapshot(IReadOnlyList<(string Method, string Status, DurationHistogramSnapshot Durations)> Completed, IReadOnlyList<(string Method, int Count)> Active);
+internal sealed record CallMetricsSnapshot(
+    IReadOnlyList<(string Method, string Status, DurationHistogramSnapshot Durations)> Completed,
+    IReadOnlyList<(string Method, int Count)> Active);

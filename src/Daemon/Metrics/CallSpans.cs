@@ -3,9 +3,12 @@ using Grpc.Core;
 
 namespace Membership.Daemon.Metrics;
 
-/// <summary>Emits one trace span for each completed gRPC call, as a child of the client's span if the client sent a traceparent header. Thread-safe.</summary>
+/// <summary>
+/// Emits one trace span for each completed gRPC call, as a child of the client's span if the client sent a traceparent header. Thread-safe.
+/// </summary>
 /// <remarks>
-/// The span is created only after the call has ended, so no span is current while the call runs. The work that the daemon does for one call is shared with other calls and must not be attributed to it. Names and attributes follow the OpenTelemetry conventions for RPC servers.
+/// The span is created only after the call has ended, so no span is current while the call runs. The work that the daemon does for one call
+/// is shared with other calls and must not be attributed to it. Names and attributes follow the OpenTelemetry conventions for RPC servers.
 /// </remarks>
 internal static class CallSpans
 {
@@ -47,8 +50,11 @@ internal static class CallSpans
 
     // Follows the OpenTelemetry convention for servers: a status that the caller caused or requested is not a server error.
     private static bool IsServerError(StatusCode status) =>
-        status is StatusCode.Unknown or StatusCode.DeadlineExceeded or StatusCode.Unimplemented or StatusCode.Internal or StatusCode.Unavailable or StatusCode.DataLoss;
+        status is StatusCode.Unknown or StatusCode.DeadlineExceeded or StatusCode.Unimplemented or StatusCode.Internal
+            or StatusCode.Unavailable or StatusCode.DataLoss;
 
     private static ActivityContext ParseParentContext(Metadata headers) =>
-        ActivityContext.TryParse(headers.GetValue(ParentHeader), headers.GetValue(ParentStateHeader), isRemote: true, out var parent) ? parent : default;
+        ActivityContext.TryParse(headers.GetValue(ParentHeader), headers.GetValue(ParentStateHeader), isRemote: true, out var parent)
+            ? parent
+            : default;
 }

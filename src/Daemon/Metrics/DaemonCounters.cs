@@ -6,7 +6,10 @@ namespace Membership.Daemon.Metrics;
 /// <summary>Holds the daemon's counters that are updated outside the ring thread. Thread-safe.</summary>
 internal sealed class DaemonCounters(TimeProvider time)
 {
-    /// <summary>The maximum number of (method, role) pairs for which denied calls are counted separately. Further methods share one counter per role.</summary>
+    /// <summary>
+    /// The maximum number of (method, role) pairs for which denied calls are counted separately. Further methods share one counter per
+    /// role.
+    /// </summary>
     public const int DeniedLabelPairsMax = 256;
 
     private readonly ConcurrentDictionary<(string Rpc, string Role), long> _deniedCallCounts = new();
@@ -45,7 +48,8 @@ internal sealed class DaemonCounters(TimeProvider time)
     public DaemonCountersSnapshot TakeSnapshot(ClientStreamStats clients) => new(
         clients,
         [.. _deniedCallCounts.OrderBy(pair => pair.Key).Select(pair => (pair.Key.Rpc, pair.Key.Role, pair.Value))],
-        Interlocked.Read(ref _droppedAuditLineCount), Interlocked.Read(ref _diskErrorCount), ElapsedSince(ref _lastDiskErrorAt), Calls.TakeSnapshot());
+        Interlocked.Read(ref _droppedAuditLineCount), Interlocked.Read(ref _diskErrorCount), ElapsedSince(ref _lastDiskErrorAt),
+        Calls.TakeSnapshot());
 
     // A stored timestamp of 0 means "never", so a real timestamp is at least 1.
     private long Now => Math.Max(1, time.GetTimestamp());
@@ -71,7 +75,12 @@ internal readonly record struct DaemonGauges(ClientStreamStats Clients, TimeSpan
 /// <summary>Statistics about the client streams of this daemon.</summary>
 /// <param name="Connected">The number of open client streams.</param>
 /// <param name="QueuedBytes">Bytes of group events that have not been sent to sessions yet.</param>
-/// <param name="Closed">The number of streams that either end closed since the daemon started, excluding slow clients that the daemon disconnected.</param>
-/// <param name="DisconnectedAsSlow">The number of streams that the daemon disconnected since it started because the client did not read them.</param>
+/// <param name="Closed">
+/// The number of streams that either end closed since the daemon started, excluding slow clients that the daemon disconnected.
+/// </param>
+/// <param name="DisconnectedAsSlow">
+/// The number of streams that the daemon disconnected since it started because the client did not read them.
+/// </param>
 /// <param name="SinceSlowDisconnect">The time since a slow client was last disconnected, or null if none was.</param>
-internal readonly record struct ClientStreamStats(int Connected, long QueuedBytes, long Closed, long DisconnectedAsSlow, TimeSpan? SinceSlowDisconnect);
+internal readonly record struct ClientStreamStats(
+    int Connected, long QueuedBytes, long Closed, long DisconnectedAsSlow, TimeSpan? SinceSlowDisconnect);

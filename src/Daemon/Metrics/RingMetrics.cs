@@ -24,9 +24,14 @@ internal enum ViewChangeCause
     Config,
 }
 
-/// <summary>Collects the ring thread's metrics that the protocol core does not count itself. Use only on the ring thread. Does not allocate per message.</summary>
+/// <summary>
+/// Collects the ring thread's metrics that the protocol core does not count itself. Use only on the ring thread. Does not allocate per
+/// message.
+/// </summary>
 /// <param name="self">The id of the local node.</param>
-/// <param name="isKeeperResponding">Returns whether the local keeper (the privileged resource executor) responds, or null if this node has no keeper.</param>
+/// <param name="isKeeperResponding">
+/// Returns whether the local keeper (the privileged resource executor) responds, or null if this node has no keeper.
+/// </param>
 internal sealed class RingMetrics(NodeId self, Func<bool?>? isKeeperResponding = null)
 {
     /// <summary>The metrics about failover resources.</summary>
@@ -35,7 +40,10 @@ internal sealed class RingMetrics(NodeId self, Func<bool?>? isKeeperResponding =
     /// <summary>The inputs that recently took the most CPU time on the ring thread.</summary>
     public SlowestInputs Inputs { get; } = new();
 
-    /// <summary>The number of this node's in-flight messages whose acceptance time is kept. Delivery latency is not measured for older messages. Must be a power of two.</summary>
+    /// <summary>
+    /// The number of this node's in-flight messages whose acceptance time is kept. Delivery latency is not measured for older messages.
+    /// Must be a power of two.
+    /// </summary>
     public const int TimedMessagesMax = 16_384;
 
     /// <summary>The upper bound of the health score, which rises by one with each stall of the ring thread.</summary>
@@ -44,7 +52,9 @@ internal sealed class RingMetrics(NodeId self, Func<bool?>? isKeeperResponding =
     /// <summary>The health score drops by one after each interval of this length without a stall.</summary>
     private static readonly TimeSpan HealthScoreDecayInterval = TimeSpan.FromSeconds(30);
 
-    /// <summary>A node that drops out of the view within this time after announcing its departure counts as a graceful leave, not a crash.</summary>
+    /// <summary>
+    /// A node that drops out of the view within this time after announcing its departure counts as a graceful leave, not a crash.
+    /// </summary>
     private static readonly TimeSpan GracefulLeaveWindow = TimeSpan.FromSeconds(10);
 
     private readonly long[] _acceptedAt = new long[TimedMessagesMax];
@@ -83,7 +93,8 @@ internal sealed class RingMetrics(NodeId self, Func<bool?>? isKeeperResponding =
         _deliveredCountByLevel[level]++;
         if (!isOwn) return;
         _sentCountByLevel[level]++;
-        if (_lastAcceptedCounter - delivery.Counter < TimedMessagesMax) _deliveryLatencyByLevel[level].Add(now.Nanoseconds - _acceptedAt[delivery.Counter & (TimedMessagesMax - 1)]);
+        if (_lastAcceptedCounter - delivery.Counter < TimedMessagesMax)
+            _deliveryLatencyByLevel[level].Add(now.Nanoseconds - _acceptedAt[delivery.Counter & (TimedMessagesMax - 1)]);
     }
 
     /// <summary>Records one token visit, which lasts from the token's arrival until it is forwarded or held.</summary>
@@ -141,7 +152,8 @@ internal sealed class RingMetrics(NodeId self, Func<bool?>? isKeeperResponding =
         {
             var node = change.Joined[at].Node;
             var isFirstOfNode = at == 0 || change.Joined[at - 1].Node != node;   // Members are sorted by node id.
-            if (isFirstOfNode && CountMembersOnNode(node, change.Members) == CountMembersOnNode(node, change.Joined)) _groupCountByNode[node] = CountGroupsOnNode(node) + 1;
+            if (isFirstOfNode && CountMembersOnNode(node, change.Members) == CountMembersOnNode(node, change.Joined))
+                _groupCountByNode[node] = CountGroupsOnNode(node) + 1;
         }
         for (var at = 0; at < change.Left.Count; at++)
         {
@@ -161,10 +173,13 @@ internal sealed class RingMetrics(NodeId self, Func<bool?>? isKeeperResponding =
     /// <param name="now">The current time.</param>
     /// <param name="exportedGroups">The groups whose member counts are exported individually, by group name.</param>
     public RingMetricsSnapshot TakeSnapshot(Instant now, IReadOnlyList<string> exportedGroups) => new(
-        [.. _deliveredCountByLevel], [.. _sentCountByLevel], [.. _viewCountByCause], [_deliveryLatencyByLevel[0].TakeSnapshot(), _deliveryLatencyByLevel[1].TakeSnapshot()],
-        _tokenRotationDurations.TakeSnapshot(), _tokenVisitDurations.TakeSnapshot(), _viewChangeDurations.TakeSnapshot(), _stallDurations.TakeSnapshot(),
+        [.. _deliveredCountByLevel], [.. _sentCountByLevel], [.. _viewCountByCause],
+        [_deliveryLatencyByLevel[0].TakeSnapshot(), _deliveryLatencyByLevel[1].TakeSnapshot()],
+        _tokenRotationDurations.TakeSnapshot(), _tokenVisitDurations.TakeSnapshot(), _viewChangeDurations.TakeSnapshot(),
+        _stallDurations.TakeSnapshot(),
         GetTimeSinceLastStall(now), GetHealthScore(now), _backpressurePauseTime,
-        _memberCountByGroup.Count, _groupMemberCount, [.. exportedGroups.Select(group => (group, _memberCountByGroup.GetValueOrDefault(group)))], Inputs.GetPeakCpuTimes(now));
+        _memberCountByGroup.Count, _groupMemberCount,
+        [.. exportedGroups.Select(group => (group, _memberCountByGroup.GetValueOrDefault(group)))], Inputs.GetPeakCpuTimes(now));
 
     private static int CountMembersOnNode(NodeId node, IReadOnlyList<GroupMember> members)
     {
@@ -178,19 +193,25 @@ internal sealed class RingMetrics(NodeId self, Func<bool?>? isKeeperResponding =
 
     private int GetHealthScore(Instant now) => Math.Max(0, _healthScore - (int)((now - _healthScoreUpdatedAt) / HealthScoreDecayInterval));
 
-    // A lost node takes precedence over joining nodes. A single joiner counts as a join. Several nodes that join a multi-node view at once are taken to come from another ring, which counts as a merge.
+    // A lost node takes precedence over joining nodes. A single joiner counts as a join. Several nodes that join a multi-node view at once
+    // are taken to come from another ring, which counts as a merge.
     private ViewChangeCause ClassifyViewChange(View before, View view, Instant now)
     {
         var lost = before.Members.Where(member => !view.Members.Contains(member)).ToList();
-        if (lost.Count > 0) return lost.TrueForAll(member => HasAnnouncedLeave(member.Node, now)) ? ViewChangeCause.Leave : ViewChangeCause.Crash;
+        if (lost.Count > 0)
+            return lost.TrueForAll(member => HasAnnouncedLeave(member.Node, now)) ? ViewChangeCause.Leave : ViewChangeCause.Crash;
         if (view.Joined.Count == 0) return ViewChangeCause.Config;
         return view.Joined.Count > 1 && before.Members.Any(member => member.Node != self) ? ViewChangeCause.Merge : ViewChangeCause.Join;
     }
 
-    private bool HasAnnouncedLeave(NodeId node, Instant now) => _leaveAnnouncedAt.TryGetValue(node, out var at) && now - at < GracefulLeaveWindow;
+    private bool HasAnnouncedLeave(NodeId node, Instant now) =>
+        _leaveAnnouncedAt.TryGetValue(node, out var at) && now - at < GracefulLeaveWindow;
 }
 
-/// <summary>A snapshot of <see cref="RingMetrics"/>. The message lists are indexed by delivery level, and the view counts by <see cref="ViewChangeCause"/>.</summary>
+/// <summary>
+/// A snapshot of <see cref="RingMetrics"/>. The message lists are indexed by delivery level, and the view counts by
+/// <see cref="ViewChangeCause"/>.
+/// </summary>
 internal sealed record RingMetricsSnapshot(
     IReadOnlyList<long> Delivered,
     IReadOnlyList<long> Sent,

@@ -2,7 +2,10 @@ using Membership.Links;
 
 namespace Membership.Daemon.Metrics;
 
-/// <summary>Tracks the highest CPU time that the ring thread spent on each kind of input in the last two minutes. Reading does not reset the values, so several scrapers can share them.</summary>
+/// <summary>
+/// Tracks the highest CPU time that the ring thread spent on each kind of input in the last two minutes. Reading does not reset the values,
+/// so several scrapers can share them.
+/// </summary>
 /// <remarks>Use only on the ring thread.</remarks>
 internal sealed class SlowestInputs
 {
@@ -23,7 +26,13 @@ internal sealed class SlowestInputs
     public IReadOnlyList<(string Input, TimeSpan Processor)> GetPeakCpuTimes(Instant now)
     {
         RotateWindows(now);
-        return [.. _currentWindow.Concat(_previousWindow).GroupBy(static each => each.Key, StringComparer.Ordinal).Select(static all => (all.Key, all.Max(static each => each.Value))).OrderBy(static each => each.Key, StringComparer.Ordinal)];
+        return
+        [
+            .. _currentWindow.Concat(_previousWindow)
+                .GroupBy(static each => each.Key, StringComparer.Ordinal)
+                .Select(static all => (all.Key, all.Max(static each => each.Value)))
+                .OrderBy(static each => each.Key, StringComparer.Ordinal),
+        ];
     }
 
     private void RotateWindows(Instant now)

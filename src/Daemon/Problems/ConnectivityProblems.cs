@@ -3,7 +3,10 @@ using Membership.Links;
 
 namespace Membership.Daemon.Problems;
 
-/// <summary>Detects pairs of running nodes without two-way connectivity, which excludes one of them from the membership although it is healthy. All nodes blame the same node for receiving nothing.</summary>
+/// <summary>
+/// Detects pairs of running nodes without two-way connectivity, which excludes one of them from the membership although it is healthy. All
+/// nodes blame the same node for receiving nothing.
+/// </summary>
 internal static class ConnectivityProblems
 {
     /// <summary>The maximum number of pairs reported. More broken pairs than this have one common cause.</summary>
@@ -13,25 +16,40 @@ internal static class ConnectivityProblems
     public static IEnumerable<Problem> Detect(ProblemFacts facts)
     {
         if (facts.Ring is not { } ring || facts.Connectivity is not { } connectivity) return [];
-        return connectivity.DisconnectedPairs.OrderBy(pair => connectivity.ReceivesNothing(pair.Left) || connectivity.ReceivesNothing(pair.Right) ? 0 : 1).Take(ReportedPairsMax)
-            .Select(pair => connectivity.ReceivesNothing(pair.Left) ? CreateReceivesNothingProblem(ring, pair.Left) : connectivity.ReceivesNothing(pair.Right) ? CreateReceivesNothingProblem(ring, pair.Right) : CreateDisconnectedPairProblem(facts, ring, connectivity, pair.Left, pair.Right))
+        return connectivity.DisconnectedPairs
+            .OrderBy(pair => connectivity.ReceivesNothing(pair.Left) || connectivity.ReceivesNothing(pair.Right) ? 0 : 1)
+            .Take(ReportedPairsMax)
+            .Select(pair =>
+                connectivity.ReceivesNothing(pair.Left) ? CreateReceivesNothingProblem(ring, pair.Left)
+                    : connectivity.ReceivesNothing(pair.Right) ? CreateReceivesNothingProblem(ring, pair.Right)
+                    : CreateDisconnectedPairProblem(facts, ring, connectivity, pair.Left, pair.Right))
             .DistinctBy(static problem => problem.Id);
     }
 
     private static Problem CreateReceivesNothingProblem(RingSnapshot ring, int position)
     {
         var node = ring.Configuration.Nodes[position].Name;
-        return new Problem(ProblemKind.NodeReceivesNothing, node, $"{node} receives no packets from the other nodes, although they receive its packets. The likely cause is its own cable, switch or firewall.", $"Check the network and the firewall of {node}: nft list ruleset.");
+        return new Problem(
+            ProblemKind.NodeReceivesNothing, node,
+            $"{node} receives no packets from the other nodes, although they receive its packets. The likely cause is its own cable, switch or firewall.",
+            $"Check the network and the firewall of {node}: nft list ruleset.");
     }
 
-    private static Problem CreateDisconnectedPairProblem(ProblemFacts facts, RingSnapshot ring, ConnectivityMatrix connectivity, int left, int right)
+    private static Problem CreateDisconnectedPairProblem(
+        ProblemFacts facts, RingSnapshot ring, ConnectivityMatrix connectivity, int left, int right)
     {
         var (first, second) = (ring.Configuration.Nodes[left], ring.Configuration.Nodes[right]);
         var involvesLocalNode = first.Id == facts.Self.Id || second.Id == facts.Self.Id;
-        var commonPeerClause = connectivity.FindCommonPeer(left, right) is { } third ? $", although {ring.Configuration.Nodes[third].Name} can reach both" : "";
+        var commonPeerClause = connectivity.FindCommonPeer(left, right) is { } third
+            ? $", although {ring.Configuration.Nodes[third].Name} can reach both"
+            : "";
         var text = !involvesLocalNode ? $"{first.Name} and {second.Name} have no two-way connectivity{commonPeerClause}."
-            : DescribeLocalPair(ring, facts.Self.Name, first.Id == facts.Self.Id ? second.Name : first.Name, first.Id == facts.Self.Id ? second.Id : first.Id, commonPeerClause);
-        return new Problem(ProblemKind.NodePairDisconnected, NameListFormatter.FormatUnorderedPair(first.Name, second.Name), text, $"Check the firewalls of {first.Name} and {second.Name} and the network between them. Until this is fixed, only one of them can be a member.") { IsObservedLocally = involvesLocalNode };
+            : DescribeLocalPair(
+                ring, facts.Self.Name, first.Id == facts.Self.Id ? second.Name : first.Name,
+                first.Id == facts.Self.Id ? second.Id : first.Id, commonPeerClause);
+        return new Problem(
+            ProblemKind.NodePairDisconnected, NameListFormatter.FormatUnorderedPair(first.Name, second.Name), text,
+            $"Check the firewalls of {first.Name} and {second.Name} and the network between them. Until this is fixed, only one of them can be a member.") { IsObservedLocally = involvesLocalNode };
     }
 
     private static string DescribeLocalPair(RingSnapshot ring, string self, string peer, NodeId node, string commonPeerClause) =>

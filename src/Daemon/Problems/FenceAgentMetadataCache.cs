@@ -2,7 +2,10 @@ using Membership.Daemon.Configuration;
 
 namespace Membership.Daemon.Problems;
 
-/// <summary>Caches the metadata of the configured fence agents. The metadata is read in the background, so that status requests never wait for an agent.</summary>
+/// <summary>
+/// Caches the metadata of the configured fence agents. The metadata is read in the background, so that status requests never wait for an
+/// agent.
+/// </summary>
 /// <param name="queryAgent">Runs one agent to get its metadata, with a timeout.</param>
 /// <param name="time">The clock that determines when a cached result expires.</param>
 internal sealed class FenceAgentMetadataCache(Func<string, Task<FenceAgentQueryResult>> queryAgent, TimeProvider time)

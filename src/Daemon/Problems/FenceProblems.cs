@@ -12,20 +12,29 @@ internal static class FenceProblems
     public static IEnumerable<Problem> Detect(ProblemFacts facts)
     {
         if (DetectUnusableWatchdog(facts) is { } watchdog) yield return watchdog;
-        if (facts.Resources?.State is not { IsPrimary: true } state || facts.Quorum is not { ProtocolVersion: >= ProtocolFeatures.Fencing }) yield break;
+        if (facts.Resources?.State is not { IsPrimary: true } state || facts.Quorum is not { ProtocolVersion: >= ProtocolFeatures.Fencing })
+            yield break;
         if (DetectMissingFencing(facts, state) is { } missing) yield return missing;
         foreach (var machine in state.Machines)
         {
             var name = facts.NameOf(machine.Node);
             if (DetectUnresponsiveDevices(facts, machine, name) is { } device) yield return device;
             if (machine.Shots.Count >= MachineState.ShotsMax && !machine.IsWantedOff)
-                yield return new Problem(ProblemKind.FencingLimitReached, name, $"The cluster has fenced {name}, or tried to, {machine.Shots.Count} times within an hour. Automatic fencing of this node is suspended.", "Find out why the node fails each time it comes back, before you let it rejoin.") { SuggestedCommand = "mbr fence history" };
+                yield return new Problem(
+                    ProblemKind.FencingLimitReached, name,
+                    $"The cluster has fenced {name}, or tried to, {machine.Shots.Count} times within an hour. Automatic fencing of this node is suspended.",
+                    "Find out why the node fails each time it comes back, before you let it rejoin.")
+                    {
+                        SuggestedCommand = "mbr fence history",
+                    };
             if (DescribeFencingInProgress(facts, state, machine, name) is { } inProgress) yield return inProgress;
         }
     }
 
     /// <summary>Reports unresponsive fence devices before they are needed.</summary>
-    /// <remarks>A missing node is skipped unless it is being powered on: its BMC is often down too, and the resources that wait for it report that.</remarks>
+    /// <remarks>
+    /// A missing node is skipped unless it is being powered on: its BMC is often down too, and the resources that wait for it report that.
+    /// </remarks>
     private static Problem? DetectUnresponsiveDevices(ProblemFacts facts, MachineState machine, string name)
     {
         if (IsMissing(facts, machine.Node)) return machine.IsStarting ? DetectFaultyDevice(facts, machine, name) : null;
@@ -34,12 +43,16 @@ internal static class FenceProblems
         var first = facts.NameOf(unresponsive[0].Key);
         var others = NameListFormatter.Join([.. unresponsive.Select(means => facts.NameOf(means.Key))]);
         return new Problem(
-            ProblemKind.FenceDeviceFaulty, name, $"The fence devices of {name} do not respond to {others}: {facts.Formatter.ReplaceNodeIdsWithNames(unresponsive[0].Value.Reason).TrimEnd('.')}.",
+            ProblemKind.FenceDeviceFaulty, name,
+            $"The fence devices of {name} do not respond to {others}: {facts.Formatter.ReplaceNodeIdsWithNames(unresponsive[0].Value.Reason).TrimEnd('.')}.",
             $"Fix the fence device, then test it again. If {name} fails now, its exclusive resources stay blocked until an operator confirms that it is down.")
         { SuggestedCommand = $"mbr fence test {name}", NodeToRunCommandOn = first };
     }
 
-    /// <summary>Reports that one of a node's fence devices is faulty. Only the node that queried the devices knows this. A result from before a reload is ignored.</summary>
+    /// <summary>
+    /// Reports that one of a node's fence devices is faulty. Only the node that queried the devices knows this. A result from before a
+    /// reload is ignored.
+    /// </summary>
     private static Problem? DetectFaultyDevice(ProblemFacts facts, MachineState machine, string name)
     {
         var isCurrent = machine.Means.Any(means => means.Key == facts.Self.Id && means.Value.WasAsked);
@@ -48,31 +61,56 @@ internal static class FenceProblems
         var nextStep = machine.IsStarting
             ? $"Power may not be restored to {name}. Fix the device or switch it on, then test it again."
             : "Fix the device or switch it on, then test it again.";
-        return new(ProblemKind.FenceDeviceFaulty, name, text, nextStep) { SuggestedCommand = $"mbr fence test {name}", NodeToRunCommandOn = facts.Self.Name, IsObservedLocally = true };
+        return new(ProblemKind.FenceDeviceFaulty, name, text, nextStep)
+        {
+            SuggestedCommand = $"mbr fence test {name}",
+            NodeToRunCommandOn = facts.Self.Name,
+            IsObservedLocally = true,
+        };
     }
 
     private static Problem? DescribeFencingInProgress(ProblemFacts facts, FailoverState state, MachineState machine, string name)
     {
-        if (machine.Shooter is { } executor) return new Problem(ProblemKind.FencingInProgress, name, $"{facts.NameOf(executor)} is fencing {name}.", "Wait. Blocked resources start on other nodes as soon as it is powered off.");
+        if (machine.Shooter is { } executor)
+            return new Problem(
+                ProblemKind.FencingInProgress, name, $"{facts.NameOf(executor)} is fencing {name}.",
+                "Wait. Blocked resources start on other nodes as soon as it is powered off.");
         if (!IsMissing(facts, machine.Node))
         {
             return machine.IsWantedOff
-                ? new Problem(ProblemKind.FencingInProgress, name, $"An operator requested fencing of {name}. It will be powered off once its movable resources have moved away.", "Wait, or cancel the request.") { SuggestedCommand = $"mbr fence on {name}" }
+                ? new Problem(
+                    ProblemKind.FencingInProgress, name,
+                    $"An operator requested fencing of {name}. It will be powered off once its movable resources have moved away.",
+                    "Wait, or cancel the request.") { SuggestedCommand = $"mbr fence on {name}" }
                 : null;
         }
 
         if (!state.ConfirmedDown.Contains(machine.Node) || state.GoneForGood.Contains(machine.Node) || machine.IsStarting) return null;
         var initiator = machine.IsWantedOff ? "an operator" : machine is { Shots.Count: > 0, IsToComeBack: false } ? "the cluster" : null;
-        return initiator is null ? null : new Problem(ProblemKind.NodeFencedAndOff, name, $"{name} was fenced by {initiator} and stays powered off.", "Power it on again once it is repaired.") { SuggestedCommand = $"mbr fence on {name}" };
+        return initiator is null
+            ? null
+            : new Problem(
+                ProblemKind.NodeFencedAndOff, name, $"{name} was fenced by {initiator} and stays powered off.",
+                "Power it on again once it is repaired.") { SuggestedCommand = $"mbr fence on {name}" };
     }
 
-    /// <summary>Reports the nodes that may run exclusive resources but cannot be fenced. They share one problem, because one configuration change fixes all of them.</summary>
+    /// <summary>
+    /// Reports the nodes that may run exclusive resources but cannot be fenced. They share one problem, because one configuration change
+    /// fixes all of them.
+    /// </summary>
     private static Problem? DetectMissingFencing(ProblemFacts facts, FailoverState state)
     {
-        var exclusive = state.Resources.Where(resource => resource is { Spec.Exclusive: true, IsStopped: false } && facts.Configuration.Nodes.Count(node => MayRunOnNode(resource.Spec, node)) > 1).Select(static resource => resource.Spec).ToList();
+        var exclusive = state.Resources
+            .Where(resource =>
+                resource is { Spec.Exclusive: true, IsStopped: false }
+                && facts.Configuration.Nodes.Count(node => MayRunOnNode(resource.Spec, node)) > 1)
+            .Select(static resource => resource.Spec)
+            .ToList();
         var unprotectedNodes = facts.Configuration.Nodes
-            .Where(node => exclusive.Exists(spec => MayRunOnNode(spec, node)) && !IsMissing(facts, node.Id) && !state.WithoutKeeper.Contains(node.Id))
-            .Where(node => !state.Machines.Any(machine => machine.Node == node.Id && (machine.Means.Count > 0 || machine.Watchdog > TimeSpan.Zero)))
+            .Where(node =>
+                exclusive.Exists(spec => MayRunOnNode(spec, node)) && !IsMissing(facts, node.Id) && !state.WithoutKeeper.Contains(node.Id))
+            .Where(node =>
+                !state.Machines.Any(machine => machine.Node == node.Id && (machine.Means.Count > 0 || machine.Watchdog > TimeSpan.Zero)))
             .Where(node => node.FencingLevels.Count == 0 || !IsAlone(facts, node.Id))   // only other members report a node's devices
             .Select(static node => node.Name).ToList();
         if (unprotectedNodes.Count == 0) return null;
@@ -83,19 +121,25 @@ internal static class FenceProblems
             "Configure `fence` or `watchdog` for each of these nodes.");
     }
 
-    private static bool MayRunOnNode(ResourceSpec spec, NodeConfiguration node) => !node.IsNonVotingMember && (spec.Only.Count == 0 || spec.Only.Contains(node.Id));
+    private static bool MayRunOnNode(ResourceSpec spec, NodeConfiguration node) =>
+        !node.IsNonVotingMember && (spec.Only.Count == 0 || spec.Only.Contains(node.Id));
 
     private static bool IsAlone(ProblemFacts facts, NodeId node) =>
         facts.Quorum?.Members.All(member => member.Node == node || !member.IsPresent) ?? false;
 
-    private static bool IsMissing(ProblemFacts facts, NodeId node) => facts.Quorum?.Members.Any(member => member.Node == node && !member.IsPresent) ?? false;
+    private static bool IsMissing(ProblemFacts facts, NodeId node) =>
+        facts.Quorum?.Members.Any(member => member.Node == node && !member.IsPresent) ?? false;
 
     /// <summary>Reports a configured watchdog that the cluster cannot rely on for self-fencing.</summary>
     private static Problem? DetectUnusableWatchdog(ProblemFacts facts)
     {
         var self = facts.Self.Name;
-        return facts.Configuration.Find(facts.Self.Id)?.Watchdog is null || facts.Keeper is not { IsResponding: true, Watchdog: { WatchdogMs: 0 } watchdogStatus }
+        return facts.Configuration.Find(facts.Self.Id)?.Watchdog is null
+            || facts.Keeper is not { IsResponding: true, Watchdog: { WatchdogMs: 0 } watchdogStatus }
             ? null
-            : new Problem(ProblemKind.WatchdogUnusable, self, $"The watchdog of {self} cannot be used for self-fencing: {watchdogStatus.Reason.TrimEnd('.')}.", "Fix the watchdog, or configure a fence device under `fence`.") { IsObservedLocally = true };
+            : new Problem(
+                ProblemKind.WatchdogUnusable, self,
+                $"The watchdog of {self} cannot be used for self-fencing: {watchdogStatus.Reason.TrimEnd('.')}.",
+                "Fix the watchdog, or configure a fence device under `fence`.") { IsObservedLocally = true };
     }
 }

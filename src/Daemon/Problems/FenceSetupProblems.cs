@@ -6,7 +6,10 @@ namespace Membership.Daemon.Problems;
 /// <summary>Reports fence devices whose settings are unsafe or whose timeouts have proved too short.</summary>
 internal static class FenceSetupProblems
 {
-    /// <summary>Returns the fence device configuration problems. Measured power-off times come first, so that they replace an estimate for the same node.</summary>
+    /// <summary>
+    /// Returns the fence device configuration problems. Measured power-off times come first, so that they replace an estimate for the same
+    /// node.
+    /// </summary>
     public static IEnumerable<Problem> Detect(ProblemFacts facts) => [.. DetectSlowPowerOffs(facts), .. DetectUnsafeSettings(facts)];
 
     private static IEnumerable<Problem> DetectSlowPowerOffs(ProblemFacts facts)
@@ -23,9 +26,13 @@ internal static class FenceSetupProblems
         }
     }
 
-    /// <summary>Converts the findings of the fence configuration review to problems. Nodes with the same finding share one problem, named after the first node.</summary>
+    /// <summary>
+    /// Converts the findings of the fence configuration review to problems. Nodes with the same finding share one problem, named after the
+    /// first node.
+    /// </summary>
     private static IEnumerable<Problem> DetectUnsafeSettings(ProblemFacts facts) =>
-        from finding in FenceConfigurationReview.Review(facts.Configuration, facts.Host.FenceAgentMetadata, facts.Host.IsConfigReadableByOthers)
+        from finding in FenceConfigurationReview.Review(
+            facts.Configuration, facts.Host.FenceAgentMetadata, facts.Host.IsConfigReadableByOthers)
         group finding.Node.Name by (finding.Risk, finding.Text, finding.Remedy) into same
         let nodes = same.Distinct().ToList()
         let owner = nodes.Count == 1 ? nodes[0] : $"each of {NameListFormatter.Join(nodes)}"

@@ -2,13 +2,19 @@ using Membership.V1;
 
 namespace Membership.Daemon.Problems;
 
-/// <summary>The problems that operators have hidden temporarily. The latest entry for each problem wins, so all nodes converge regardless of delivery order. Not thread-safe.</summary>
+/// <summary>
+/// The problems that operators have hidden temporarily. The latest entry for each problem wins, so all nodes converge regardless of
+/// delivery order. Not thread-safe.
+/// </summary>
 internal sealed class HiddenProblems
 {
     /// <summary>The maximum number of entries. Beyond it, the entries that expire first are dropped.</summary>
     public const int EntriesMax = 256;
 
-    /// <summary>How long an expired entry is kept, in milliseconds. An entry that unhides a problem must outlive any redelivery of the entry that it overrides.</summary>
+    /// <summary>
+    /// How long an expired entry is kept, in milliseconds. An entry that unhides a problem must outlive any redelivery of the entry that it
+    /// overrides.
+    /// </summary>
     private static readonly long RetentionMs = (long)TimeSpan.FromDays(1).TotalMilliseconds;
 
     private readonly Dictionary<string, HiddenProblem> _entries = [];
@@ -16,7 +22,10 @@ internal sealed class HiddenProblems
     /// <summary>All retained entries, including recently expired ones that still override older entries.</summary>
     public IReadOnlyCollection<HiddenProblem> Entries => _entries.Values;
 
-    /// <summary>Applies a hide command given on this node. The entry gets a later timestamp than the known one, even if another node's clock is ahead.</summary>
+    /// <summary>
+    /// Applies a hide command given on this node. The entry gets a later timestamp than the known one, even if another node's clock is
+    /// ahead.
+    /// </summary>
     public void Hide(string id, TimeSpan duration, DateTimeOffset now)
     {
         var timestamp = Math.Max(now.ToUnixTimeMilliseconds(), _entries.TryGetValue(id, out var known) ? known.SaidUnixMs + 1 : 0);
@@ -28,17 +37,23 @@ internal sealed class HiddenProblems
     {
         if (_entries.TryGetValue(entry.Id, out var known) && known.SaidUnixMs >= entry.SaidUnixMs) return false;
         _entries[entry.Id] = entry;
-        if (_entries.Count > EntriesMax) _entries.Remove(_entries.Values.MinBy(static each => each.UntilUnixMs)!.Id);   // not null: the dictionary is not empty
+        // Not null: the dictionary is not empty.
+        if (_entries.Count > EntriesMax) _entries.Remove(_entries.Values.MinBy(static each => each.UntilUnixMs)!.Id);
         return true;
     }
 
     /// <summary>Returns how much longer a problem stays hidden, or zero if it is not hidden.</summary>
     public TimeSpan GetRemainingTime(string id, DateTimeOffset now) =>
-        _entries.TryGetValue(id, out var entry) && entry.UntilUnixMs > now.ToUnixTimeMilliseconds() ? TimeSpan.FromMilliseconds(entry.UntilUnixMs - now.ToUnixTimeMilliseconds()) : TimeSpan.Zero;
+        _entries.TryGetValue(id, out var entry) && entry.UntilUnixMs > now.ToUnixTimeMilliseconds()
+            ? TimeSpan.FromMilliseconds(entry.UntilUnixMs - now.ToUnixTimeMilliseconds())
+            : TimeSpan.Zero;
 
     /// <summary>Removes the entries that expired longer ago than the retention period.</summary>
     public void RemoveExpired(DateTimeOffset now)
     {
-        foreach (var expired in _entries.Values.Where(entry => Math.Max(entry.UntilUnixMs, entry.SaidUnixMs) + RetentionMs < now.ToUnixTimeMilliseconds()).ToList()) _entries.Remove(expired.Id);
+        foreach (var expired in _entries.Values
+            .Where(entry => Math.Max(entry.UntilUnixMs, entry.SaidUnixMs) + RetentionMs < now.ToUnixTimeMilliseconds())
+            .ToList())
+            _entries.Remove(expired.Id);
     }
 }

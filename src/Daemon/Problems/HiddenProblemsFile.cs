@@ -3,7 +3,10 @@ using Membership.V1;
 
 namespace Membership.Daemon.Problems;
 
-/// <summary>Stores the list of hidden problems in the state directory, so that it survives a restart of all daemons. Older daemon versions ignore the file.</summary>
+/// <summary>
+/// Stores the list of hidden problems in the state directory, so that it survives a restart of all daemons. Older daemon versions ignore
+/// the file.
+/// </summary>
 /// <param name="directory">The state directory.</param>
 /// <param name="onDiskError">Called when a write fails. The hidden problems then reappear after a restart of all daemons.</param>
 internal sealed class HiddenProblemsFile(string directory, Action onDiskError)
@@ -48,5 +51,8 @@ internal sealed class HiddenProblemsFile(string directory, Action onDiskError)
         }
     }
 
-    private static string Fingerprint(IEnumerable<HiddenProblem> entries) => string.Join('\n', entries.OrderBy(static entry => entry.Id, StringComparer.Ordinal).Select(static entry => $"{entry.Id} {entry.SaidUnixMs}"));
+    private static string Fingerprint(IEnumerable<HiddenProblem> entries) =>
+        string.Join(
+            '\n',
+            entries.OrderBy(static entry => entry.Id, StringComparer.Ordinal).Select(static entry => $"{entry.Id} {entry.SaidUnixMs}"));
 }

@@ -4,14 +4,18 @@ using Membership.Grpc.Tls;
 
 namespace Membership.Daemon.Problems;
 
-/// <summary>Polls local state that sends no notifications, such as the configuration file and the witness certificate, so that problems are found before they matter. Thread-safe.</summary>
+/// <summary>
+/// Polls local state that sends no notifications, such as the configuration file and the witness certificate, so that problems are found
+/// before they matter. Thread-safe.
+/// </summary>
 /// <param name="file">The path of the configuration file.</param>
 /// <param name="stateDirectory">The daemon's state directory.</param>
 /// <param name="time">The clock used to compute the remaining lifetime of certificates.</param>
 internal sealed class HostInspector(string file, string stateDirectory, TimeProvider time)
 {
     private readonly Lock _gate = new();
-    private readonly FenceAgentMetadataCache _agents = new(static agent => FenceAgentMetadataQuery.QueryAsync(agent, FenceAgentMetadataQuery.Timeout), time);
+    private readonly FenceAgentMetadataCache _agents =
+        new(static agent => FenceAgentMetadataQuery.QueryAsync(agent, FenceAgentMetadataQuery.Timeout), time);
     private (DateTime Written, long Length) _fileStamp;
     private ConfigurationResult? _parsedConfiguration;
     private string? _configurationText;
@@ -38,7 +42,9 @@ internal sealed class HostInspector(string file, string stateDirectory, TimeProv
         lock (_gate)
         {
             RereadConfigurationIfChanged();
-            return new HostFacts(stateDirectory, _parsedConfiguration is { Errors: [var first, ..] } ? first : null, _parsedConfiguration?.Configuration?.ResourcesDigest, GetWitnessCertificateTimeLeft(activeConfiguration))
+            return new HostFacts(
+                stateDirectory, _parsedConfiguration is { Errors: [var first, ..] } ? first : null,
+                _parsedConfiguration?.Configuration?.ResourcesDigest, GetWitnessCertificateTimeLeft(activeConfiguration))
             {
                 ConfigurationText = _configurationText,
                 IsConfigReadableByOthers = FenceConfigurationReview.IsReadableByOthers(file),
@@ -47,7 +53,10 @@ internal sealed class HostInspector(string file, string stateDirectory, TimeProv
         }
     }
 
-    /// <summary>Rereads the configuration file if it has changed. An error is reported for as long as the file contains it, even while someone is still editing.</summary>
+    /// <summary>
+    /// Rereads the configuration file if it has changed. An error is reported for as long as the file contains it, even while someone is
+    /// still editing.
+    /// </summary>
     private void RereadConfigurationIfChanged()
     {
         var fileInfo = new FileInfo(file);

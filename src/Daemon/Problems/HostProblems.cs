@@ -21,7 +21,8 @@ internal static class HostProblems
     public const long StateBytesNeeded = 256 * 1024;
 
     /// <summary>Returns the problems of this host, all marked as observed locally.</summary>
-    public static IEnumerable<Problem> Detect(ProblemFacts facts) => DetectAll(facts).Select(static problem => problem with { IsObservedLocally = true });
+    public static IEnumerable<Problem> Detect(ProblemFacts facts) =>
+        DetectAll(facts).Select(static problem => problem with { IsObservedLocally = true });
 
     private static IEnumerable<Problem> DetectAll(ProblemFacts facts)
     {
@@ -31,40 +32,80 @@ internal static class HostProblems
         {
             var freeSpaceAdvice = $"Free up space on the file system of {facts.Host.StateDirectory} on {self}";
             yield return free < StateBytesNeeded
-                ? new Problem(ProblemKind.DiskFull, self, $"The disk of {self} is full or read-only. {self} cannot write its state and will stop at the next cluster change.", $"{freeSpaceAdvice}. If it has free space, it is out of inodes or became read-only after an error.")
-                : new Problem(ProblemKind.DiskLow, self, string.Create(CultureInfo.InvariantCulture, $"The disk of {self} is almost full: {free / 1024 / 1024} MiB are free in the state directory. {self} will stop if it cannot write there."), $"{freeSpaceAdvice}.");
+                ? new Problem(
+                    ProblemKind.DiskFull, self,
+                    $"The disk of {self} is full or read-only. {self} cannot write its state and will stop at the next cluster change.",
+                    $"{freeSpaceAdvice}. If it has free space, it is out of inodes or became read-only after an error.")
+                : new Problem(
+                    ProblemKind.DiskLow, self,
+                    string.Create(
+                        CultureInfo.InvariantCulture,
+                        $"The disk of {self} is almost full: {free / 1024 / 1024} MiB are free in the state directory. {self} will stop if it cannot write there."),
+                    $"{freeSpaceAdvice}.");
         }
 
         if (process.StateFreeBytes is null)
-            yield return new Problem(ProblemKind.DiskFailing, self, $"The free space in the state directory of {self} cannot be determined.", $"Check {facts.Host.StateDirectory} on {self}.");
+            yield return new Problem(
+                ProblemKind.DiskFailing, self, $"The free space in the state directory of {self} cannot be determined.",
+                $"Check {facts.Host.StateDirectory} on {self}.");
         if (process.Clients.SinceDiskError < RecentIncidentWindow)
-            yield return new Problem(ProblemKind.DiskFailing, self, $"{self} failed to write to its state directory within the last minute. It will stop if the errors continue.", $"Check the disk that holds {facts.Host.StateDirectory} on {self} with df and dmesg.");
-        if (process.CertificateTimeToExpiry is { } left && DetectExpiringCertificate(self, self, "for remote clients", left) is { } certificate) yield return certificate;
-        if (facts.Host.WitnessCertificateLeft is { } witnessLeft && DetectExpiringCertificate(self, $"{self}-witness", "for the witness", witnessLeft) is { } forWitness) yield return forWitness;
+            yield return new Problem(
+                ProblemKind.DiskFailing, self,
+                $"{self} failed to write to its state directory within the last minute. It will stop if the errors continue.",
+                $"Check the disk that holds {facts.Host.StateDirectory} on {self} with df and dmesg.");
+        if (process.CertificateTimeToExpiry is { } left
+            && DetectExpiringCertificate(self, self, "for remote clients", left) is { } certificate)
+            yield return certificate;
+        if (facts.Host.WitnessCertificateLeft is { } witnessLeft
+            && DetectExpiringCertificate(self, $"{self}-witness", "for the witness", witnessLeft) is { } forWitness)
+            yield return forWitness;
         foreach (var problem in DetectConfigurationProblems(facts)) yield return problem;
         if (facts.Ring?.TimeSinceLastStall < RecentIncidentWindow)
-            yield return new Problem(ProblemKind.RingThreadStalls, self, $"The daemon on {self} stalled within the last minute because it got no CPU time.", $"Check for high load, swapping or a paused virtual machine on {self}.");
+            yield return new Problem(
+                ProblemKind.RingThreadStalls, self, $"The daemon on {self} stalled within the last minute because it got no CPU time.",
+                $"Check for high load, swapping or a paused virtual machine on {self}.");
         if (process.Clients.Streams.SinceSlowDisconnect < RecentIncidentWindow)
-            yield return new Problem(ProblemKind.ClientSlow, self, $"A client of {self} was disconnected within the last minute because it stopped reading.", $"Find the client in the log of {self} (event 6018).");
+            yield return new Problem(
+                ProblemKind.ClientSlow, self, $"A client of {self} was disconnected within the last minute because it stopped reading.",
+                $"Find the client in the log of {self} (event 6018).");
         if (facts.AllowsFaultInjection)
-            yield return new Problem(ProblemKind.FaultInjection, self, $"The daemon on {self} was started with --allow-fault-injection.", "In production, restart it without this flag.");
+            yield return new Problem(
+                ProblemKind.FaultInjection, self, $"The daemon on {self} was started with --allow-fault-injection.",
+                "In production, restart it without this flag.");
     }
 
     private static Problem? DetectExpiringCertificate(string self, string subject, string purpose, TimeSpan remaining)
     {
         if (remaining > ClientAccessModule.ExpiryWarningPeriod) return null;
-        var expiry = remaining <= TimeSpan.Zero ? "has expired" : remaining < TimeSpan.FromDays(1) ? "expires within a day" : string.Create(CultureInfo.InvariantCulture, $"expires in {(int)remaining.TotalDays} {((int)remaining.TotalDays == 1 ? "day" : "days")}");
-        return new Problem(ProblemKind.CertificateExpiring, subject, remaining <= ExpiryWarningThreshold ? ProblemLevel.Warning : ProblemLevel.Note, $"The certificate of {self} {purpose} {expiry}.", $"Issue a new certificate on the host that has your CA (mbr ca issue {self}) and install it on {self}.");
+        var expiry = remaining <= TimeSpan.Zero ? "has expired"
+            : remaining < TimeSpan.FromDays(1) ? "expires within a day"
+            : string.Create(
+                CultureInfo.InvariantCulture, $"expires in {(int)remaining.TotalDays} {((int)remaining.TotalDays == 1 ? "day" : "days")}");
+        return new Problem(
+            ProblemKind.CertificateExpiring, subject, remaining <= ExpiryWarningThreshold ? ProblemLevel.Warning : ProblemLevel.Note,
+            $"The certificate of {self} {purpose} {expiry}.",
+            $"Issue a new certificate on the host that has your CA (mbr ca issue {self}) and install it on {self}.");
     }
 
-    /// <summary>Creates the problem for settings that need a restart. Until then the daemon keeps its startup values, and its peers reach it at its old address.</summary>
+    /// <summary>
+    /// Creates the problem for settings that need a restart. Until then the daemon keeps its startup values, and its peers reach it at its
+    /// old address.
+    /// </summary>
     private static Problem CreateRestartNeededProblem(string self, IReadOnlyList<string> pendingSettings)
     {
         var clusterWideSettings = pendingSettings.Where(RestartScope.RequiresFullClusterRestart).ToList();
         var summary = $"{NameListFormatter.Join(pendingSettings)} in the configuration file of {self} {(pendingSettings.Count == 1 ? "takes" : "take")} effect only after a daemon restart";
         return clusterWideSettings.Count > 0
-            ? new Problem(ProblemKind.RestartNeeded, self, $"{summary}.", $"To apply {NameListFormatter.Join(clusterWideSettings)}, stop membershipd on all nodes, then start it on all nodes. Nodes with different values cannot communicate.")
-            : new Problem(ProblemKind.RestartNeeded, self, $"{summary}. Until then the daemon keeps its current settings.", $"Restart membershipd on {self}. Restart only one node at a time.") { SuggestedCommand = "systemctl restart membershipd", NodeToRunCommandOn = self };
+            ? new Problem(
+                ProblemKind.RestartNeeded, self, $"{summary}.",
+                $"To apply {NameListFormatter.Join(clusterWideSettings)}, stop membershipd on all nodes, then start it on all nodes. Nodes with different values cannot communicate.")
+            : new Problem(
+                ProblemKind.RestartNeeded, self, $"{summary}. Until then the daemon keeps its current settings.",
+                $"Restart membershipd on {self}. Restart only one node at a time.")
+                {
+                    SuggestedCommand = "systemctl restart membershipd",
+                    NodeToRunCommandOn = self,
+                };
     }
 
     private static IEnumerable<Problem> DetectConfigurationProblems(ProblemFacts facts)
@@ -74,11 +115,20 @@ internal static class HostProblems
         {
             var location = error.Line > 0 ? string.Create(CultureInfo.InvariantCulture, $" on line {error.Line}") : "";
             var text = error.Path.Length > 0 ? $"{error.Path} {error.Text}" : error.Text;
-            yield return new Problem(ProblemKind.ConfigurationFileError, self, $"The configuration file of {self} has an error{location}, so its daemon would fail to restart: {text.TrimEnd('.')}.", $"Fix {error.File} on {self}.") { SuggestedCommand = $"mbr config check {error.File}", NodeToRunCommandOn = self };
+            yield return new Problem(
+                ProblemKind.ConfigurationFileError, self,
+                $"The configuration file of {self} has an error{location}, so its daemon would fail to restart: {text.TrimEnd('.')}.",
+                $"Fix {error.File} on {self}.") { SuggestedCommand = $"mbr config check {error.File}", NodeToRunCommandOn = self };
         }
-        else if (facts.Resources?.State is { IsPrimary: true, Section: not 0 and var section } && facts.Host.ResourcesDigest is { } fileDigest && fileDigest != section) yield return KeeperProblems.CreateSectionMismatchProblem(self);
+        else if (facts.Resources?.State is { IsPrimary: true, Section: not 0 and var section }
+            && facts.Host.ResourcesDigest is { } fileDigest && fileDigest != section)
+            yield return KeeperProblems.CreateSectionMismatchProblem(self);
         else if (facts.IsReloadNeeded)
-            yield return new Problem(ProblemKind.ConfigurationNotApplied, self, $"The configuration file of {self} has changed, but its daemon has not reloaded it.", "Make the file identical on all nodes, then reload the configuration.") { SuggestedCommand = "mbr config reload" };
-        if (facts.SettingsAwaitingRestart.Count > 0 && facts.Ring is { PendingConfigurationReason.IsEmpty: true }) yield return CreateRestartNeededProblem(self, facts.SettingsAwaitingRestart);
+            yield return new Problem(
+                ProblemKind.ConfigurationNotApplied, self,
+                $"The configuration file of {self} has changed, but its daemon has not reloaded it.",
+                "Make the file identical on all nodes, then reload the configuration.") { SuggestedCommand = "mbr config reload" };
+        if (facts.SettingsAwaitingRestart.Count > 0 && facts.Ring is { PendingConfigurationReason.IsEmpty: true })
+            yield return CreateRestartNeededProblem(self, facts.SettingsAwaitingRestart);
     }
 }

@@ -8,7 +8,10 @@ internal static class KeeperProblems
 {
     private const string RestartCommand = "systemctl restart membership-keeper";
 
-    /// <summary>The silence after which a keeper counts as frozen. By then it has missed three responses to the periodic scan (see <see cref="Resources.UnmanagedResourceScanner"/>).</summary>
+    /// <summary>
+    /// The silence after which a keeper counts as frozen. By then it has missed three responses to the periodic scan (see
+    /// <see cref="Resources.UnmanagedResourceScanner"/>).
+    /// </summary>
     public static readonly TimeSpan FrozenAfter = TimeSpan.FromSeconds(32);
 
     /// <summary>Returns the problems with keepers, standby nodes and mismatched resources sections.</summary>
@@ -18,26 +21,57 @@ internal static class KeeperProblems
         if (facts.Resources?.State is { IsPrimary: true, Resources.Count: > 0 } state)
         {
             foreach (var node in state.WithoutKeeper.Select(facts.NameOf))
-                yield return new Problem(ProblemKind.KeeperMissing, node, $"The keeper on {node} is not responding. No service can start on or move to that node.", $"Start membership-keeper on {node}.") { SuggestedCommand = RestartCommand, NodeToRunCommandOn = node };
+                yield return new Problem(
+                    ProblemKind.KeeperMissing, node,
+                    $"The keeper on {node} is not responding. No service can start on or move to that node.",
+                    $"Start membership-keeper on {node}.") { SuggestedCommand = RestartCommand, NodeToRunCommandOn = node };
             foreach (var node in state.Standby.Where(node => facts.Configuration.Find(node) is not null).Select(facts.NameOf))
-                yield return new Problem(ProblemKind.Standby, node, $"{node} was put in standby by an operator and runs no services.", "Bring the node online to let it run services again.") { SuggestedCommand = $"mbr node online {node}" };
+                yield return new Problem(
+                    ProblemKind.Standby, node, $"{node} was put in standby by an operator and runs no services.",
+                    "Bring the node online to let it run services again.") { SuggestedCommand = $"mbr node online {node}" };
         }
 
         foreach (var problem in DetectResourcesSectionMismatch(facts)) yield return problem;
 
         if (facts.Keeper is { IsResponding: true, Version: var version } && version != DaemonVersion.Text)
-            yield return new Problem(ProblemKind.KeeperVersion, self, $"The keeper on {self} runs version {Printable.Quote(version ?? "before 0.1")}, but the daemon runs {DaemonVersion.Text}.", $"Restart membership-keeper on {self}. Its services keep running.") { SuggestedCommand = RestartCommand, NodeToRunCommandOn = self, IsObservedLocally = true };
+            yield return new Problem(
+                ProblemKind.KeeperVersion, self,
+                $"The keeper on {self} runs version {Printable.Quote(version ?? "before 0.1")}, but the daemon runs {DaemonVersion.Text}.",
+                $"Restart membership-keeper on {self}. Its services keep running.")
+                {
+                    SuggestedCommand = RestartCommand,
+                    NodeToRunCommandOn = self,
+                    IsObservedLocally = true,
+                };
         if (facts.Keeper is { Version: not null, TimeSinceLastMessage: { } silence } && silence > FrozenAfter)
-            yield return new Problem(ProblemKind.KeeperMissing, self, ProblemLevel.Critical, $"The keeper on {self} is frozen: it is connected but not responding, and its virtual IPs are unreachable.", $"Restart membership-keeper on {self}.") { SuggestedCommand = RestartCommand, NodeToRunCommandOn = self, IsObservedLocally = true };
+            yield return new Problem(
+                ProblemKind.KeeperMissing, self, ProblemLevel.Critical,
+                $"The keeper on {self} is frozen: it is connected but not responding, and its virtual IPs are unreachable.",
+                $"Restart membership-keeper on {self}.")
+                {
+                    SuggestedCommand = RestartCommand,
+                    NodeToRunCommandOn = self,
+                    IsObservedLocally = true,
+                };
         foreach (var finding in facts.Keeper?.ScanWarnings ?? []) yield return CreateScanWarningProblem(finding, self);
     }
 
-    /// <summary>Reports mismatched resources sections. A section becomes active only when all members have it, and no service runs until the first one is active.</summary>
+    /// <summary>
+    /// Reports mismatched resources sections. A section becomes active only when all members have it, and no service runs until the first
+    /// one is active.
+    /// </summary>
     private static IEnumerable<Problem> DetectResourcesSectionMismatch(ProblemFacts facts)
     {
         if (facts.Resources?.State is not { IsPrimary: true, Differing: { Count: > 0 } differing } state) return [];
         return state.Section > 0 ? differing.Select(node => CreateSectionMismatchProblem(facts.NameOf(node)))
-            : [CreateSectionMismatchProblem(facts.Configuration.ClusterName) with { Level = ProblemLevel.Critical, Text = $"No services are running, because the resources sections in the configuration files of {NameListFormatter.Join([.. differing.Select(facts.NameOf)])} differ." }];
+            :
+            [
+                CreateSectionMismatchProblem(facts.Configuration.ClusterName) with
+                {
+                    Level = ProblemLevel.Critical,
+                    Text = $"No services are running, because the resources sections in the configuration files of {NameListFormatter.Join([.. differing.Select(facts.NameOf)])} differ."
+                },
+            ];
     }
 
     /// <summary>Converts a keeper's finding about a service on its node to a problem. Each node reports its own findings.</summary>
@@ -45,14 +79,20 @@ internal static class KeeperProblems
     {
         var text = $"{finding.Name} on {self}: {finding.Text.TrimEnd('.')}.";
         return (finding.Kind == "claimed"
-            ? new Problem(ProblemKind.AddressConflict, finding.Name, text, "Some clients reach the wrong host. Find that host by its MAC address and remove the IP address from it.")
-            : new Problem(ProblemKind.ServiceStartsAutomatically, $"{finding.Name}:{self}", text, $"Disable its automatic start on {self}. Only the cluster should start this service."))
+            ? new Problem(
+                ProblemKind.AddressConflict, finding.Name, text,
+                "Some clients reach the wrong host. Find that host by its MAC address and remove the IP address from it.")
+            : new Problem(
+                ProblemKind.ServiceStartsAutomatically, $"{finding.Name}:{self}", text,
+                $"Disable its automatic start on {self}. Only the cluster should start this service."))
             with
         { SuggestedCommand = finding.Command, NodeToRunCommandOn = self, IsObservedLocally = true };
     }
 
     /// <summary>Creates the problem for a node whose configuration file has a different resources section from the active one.</summary>
     public static Problem CreateSectionMismatchProblem(string node) => new(
-        ProblemKind.ResourcesSectionMismatch, node, $"The resources section in the configuration file of {node} differs from the active configuration.", "Copy the correct file to all nodes, then reload the configuration.")
+        ProblemKind.ResourcesSectionMismatch, node,
+        $"The resources section in the configuration file of {node} differs from the active configuration.",
+        "Copy the correct file to all nodes, then reload the configuration.")
     { SuggestedCommand = "mbr config reload" };
 }

@@ -2,7 +2,9 @@ using Membership.Links;
 
 namespace Membership.Daemon.Problems;
 
-/// <summary>Detects faulty links from this node to peers that are still reachable over at least one link. Each node reports its own links.</summary>
+/// <summary>
+/// Detects faulty links from this node to peers that are still reachable over at least one link. Each node reports its own links.
+/// </summary>
 internal static class LinkProblems
 {
     /// <summary>The smallest UDP payload size, in bytes, that is not reported as a problem. Ethernet carries 1472 bytes.</summary>
@@ -17,14 +19,18 @@ internal static class LinkProblems
             foreach (var link in peer.Links)
             {
                 if (link.State != LinkState.Up) yield return CreateLinkDownProblem(facts.Self.Name, facts.NameOf(peer.Node), link);
-                else if (link.PathMtuBytes is > 0 and < HealthyDatagramBytesMin) yield return CreateLowMtuProblem(facts.Self.Name, facts.NameOf(peer.Node), link);
+                else if (link.PathMtuBytes is > 0 and < HealthyDatagramBytesMin)
+                    yield return CreateLowMtuProblem(facts.Self.Name, facts.NameOf(peer.Node), link);
             }
         }
     }
 
     private static Problem CreateLinkDownProblem(string self, string peer, LinkStatus link) => new(
-        ProblemKind.LinkDown, $"{link.Link}:{NameListFormatter.FormatUnorderedPair(self, peer)}", $"Link {link.Link} between {self} and {peer} is {DescribeLinkState(self, peer, link)}.",
-        link.State == LinkState.Down ? "Check the cable, the switch and the network interface. Redundancy is reduced: another link failure can partition these nodes." : "Check for a firewall rule or a wrong port. Redundancy is reduced: another link failure can partition these nodes.")
+        ProblemKind.LinkDown, $"{link.Link}:{NameListFormatter.FormatUnorderedPair(self, peer)}",
+        $"Link {link.Link} between {self} and {peer} is {DescribeLinkState(self, peer, link)}.",
+        link.State == LinkState.Down
+            ? "Check the cable, the switch and the network interface. Redundancy is reduced: another link failure can partition these nodes."
+            : "Check for a firewall rule or a wrong port. Redundancy is reduced: another link failure can partition these nodes.")
     { IsObservedLocally = true };
 
     private static string DescribeLinkState(string self, string peer, LinkStatus link) => link.State == LinkState.Down ? "down"
@@ -32,6 +38,8 @@ internal static class LinkProblems
         : $"one-way: {self} receives no packets from {peer}, but {peer} receives packets from {self}";
 
     private static Problem CreateLowMtuProblem(string self, string peer, LinkStatus link) => new(
-        ProblemKind.LinkLowMtu, $"{link.Link}:{NameListFormatter.FormatUnorderedPair(self, peer)}", $"Link {link.Link} between {self} and {peer} carries UDP packets of at most {link.PathMtuBytes} bytes.", "Check for a tunnel or a wrong MTU on the path.")
+        ProblemKind.LinkLowMtu, $"{link.Link}:{NameListFormatter.FormatUnorderedPair(self, peer)}",
+        $"Link {link.Link} between {self} and {peer} carries UDP packets of at most {link.PathMtuBytes} bytes.",
+        "Check for a tunnel or a wrong MTU on the path.")
     { IsObservedLocally = true };
 }

@@ -4,12 +4,15 @@ using Membership.V1;
 
 namespace Membership.Daemon.Problems;
 
-/// <summary>A member's parsed problem report. Its texts come from other hosts and from programs, so they are made printable and limited in length.</summary>
+/// <summary>
+/// A member's parsed problem report. Its texts come from other hosts and from programs, so they are made printable and limited in length.
+/// </summary>
 /// <param name="Problems">The problems that the member observes directly.</param>
 /// <param name="Hidden">The hidden problems that the member knows of.</param>
 /// <param name="ReceivedAt">The local monotonic timestamp at which the report arrived.</param>
 /// <param name="ClockOffset">How far the member's clock was ahead of the local clock, or null if the report has no time.</param>
-internal sealed record MemberProblemReport(IReadOnlyList<V1.Problem> Problems, IReadOnlyList<HiddenProblem> Hidden, long ReceivedAt, TimeSpan? ClockOffset)
+internal sealed record MemberProblemReport(
+    IReadOnlyList<V1.Problem> Problems, IReadOnlyList<HiddenProblem> Hidden, long ReceivedAt, TimeSpan? ClockOffset)
 {
     /// <summary>The maximum length of a message. Longer messages are truncated.</summary>
     public const int TextLengthMax = 600;
@@ -27,18 +30,33 @@ internal sealed record MemberProblemReport(IReadOnlyList<V1.Problem> Problems, I
         {
             var parsed = ProblemReport.Parser.ParseFrom(report);
             return new MemberProblemReport(
-                [.. parsed.Problems.Where(static problem => problem.Id.Length is > 0 and <= NameLengthMax).Take(ProblemRegistry.ReportedProblemsMax).Select(Sanitize)], [.. parsed.Hidden.Where(static entry => entry.Id.Length is > 0 and <= NameLengthMax).Take(HiddenProblems.EntriesMax)],
+                [
+                    .. parsed.Problems.Where(static problem => problem.Id.Length is > 0 and <= NameLengthMax)
+                        .Take(ProblemRegistry.ReportedProblemsMax)
+                        .Select(Sanitize),
+                ],
+                [.. parsed.Hidden.Where(static entry => entry.Id.Length is > 0 and <= NameLengthMax).Take(HiddenProblems.EntriesMax)],
                 at, parsed.UnixMs == 0 ? null : TimeSpan.FromMilliseconds(parsed.UnixMs - clock.ToUnixTimeMilliseconds()));
         }
         catch (InvalidProtocolBufferException)
         {
             var kind = ProblemKind.ReportUnreadable;
-            var problem = new V1.Problem { Id = $"{kind.Name}:{from.Value}", Level = kind.Levels[0], About = $"{from.Value}", Text = $"The problem report from node {from.Value} cannot be parsed.", Next = "Run mbr status on that node." };
+            var problem = new V1.Problem
+            {
+                Id = $"{kind.Name}:{from.Value}",
+                Level = kind.Levels[0],
+                About = $"{from.Value}",
+                Text = $"The problem report from node {from.Value} cannot be parsed.",
+                Next = "Run mbr status on that node.",
+            };
             return new MemberProblemReport([problem], [], at, null);
         }
     }
 
-    /// <summary>Makes a problem's texts safe to print on one terminal line. A command that this would alter is removed, because nobody should run it.</summary>
+    /// <summary>
+    /// Makes a problem's texts safe to print on one terminal line. A command that this would alter is removed, because nobody should run
+    /// it.
+    /// </summary>
     public static V1.Problem Sanitize(V1.Problem problem)
     {
         problem.Id = Printable.Escape(problem.Id, NameLengthMax);

@@ -7,12 +7,18 @@ using Membership.Quorum;
 namespace Membership.Daemon.Problems;
 
 /// <summary>Describes in one sentence what the next node failure would cost.</summary>
-/// <remarks>After each change, it simulates the loss of every member with the real quorum and placement logic, on a copy of the state. The ring thread only makes the copy.</remarks>
+/// <remarks>
+/// After each change, it simulates the loss of every member with the real quorum and placement logic, on a copy of the state. The ring
+/// thread only makes the copy.
+/// </remarks>
 /// <param name="host">Runs work on the ring thread.</param>
 /// <param name="time">The clock used to throttle recomputation.</param>
 internal sealed class NextFailureForecaster(RingHost host, TimeProvider time)
 {
-    /// <summary>After a slow computation, the next one waits this many times its duration. Otherwise 64 nodes that start 500 services would keep a CPU busy.</summary>
+    /// <summary>
+    /// After a slow computation, the next one waits this many times its duration. Otherwise 64 nodes that start 500 services would keep a
+    /// CPU busy.
+    /// </summary>
     private const int CooldownFactor = 20;
 
     /// <summary>The longest computation that a status request is expected to wait for.</summary>
@@ -27,27 +33,39 @@ internal sealed class NextFailureForecaster(RingHost host, TimeProvider time)
     private sealed record CachedForecast(QuorumState Quorum, ulong Revision, string FailingNodes, string WitnessGrantees, string Text);
 
     /// <summary>Returns the forecast for the given facts.</summary>
-    /// <remarks>If the computation would be slow or is already running, returns the previous forecast, or an empty string if the quorum state has changed since then.</remarks>
+    /// <remarks>
+    /// If the computation would be slow or is already running, returns the previous forecast, or an empty string if the quorum state has
+    /// changed since then.
+    /// </remarks>
     /// <param name="facts">The current state of the node and the cluster.</param>
     /// <param name="diskFullNodes">The names of the nodes that will stop at the next cluster change because their disks are full.</param>
     /// <param name="mayTakeLong">True if no client is waiting for the result.</param>
     /// <param name="cancellationToken">Cancels the wait for the ring thread.</param>
-    public async Task<string> GetForecastAsync(ProblemFacts facts, IReadOnlyCollection<string> diskFullNodes, bool mayTakeLong, CancellationToken cancellationToken)
+    public async Task<string> GetForecastAsync(
+        ProblemFacts facts, IReadOnlyCollection<string> diskFullNodes, bool mayTakeLong, CancellationToken cancellationToken)
     {
         var last = _cachedForecast;
         if (facts.Quorum is not { View: not null } quorum || !facts.IsFresh) return last?.Text ?? "";
         var fallback = last?.Quorum == quorum ? last.Text : "";
-        var failingNodes = quorum.View.Members.Select(static member => member.Node).Where(node => diskFullNodes.Contains(facts.NameOf(node))).ToList();
-        var now = new CachedForecast(quorum, facts.Resources?.Revision ?? 0, string.Join(' ', failingNodes), string.Join(' ', facts.Ring?.Quorum.WitnessGrantHolders ?? []), fallback);
+        var failingNodes = quorum.View.Members.Select(static member => member.Node)
+            .Where(node => diskFullNodes.Contains(facts.NameOf(node)))
+            .ToList();
+        var now = new CachedForecast(
+            quorum, facts.Resources?.Revision ?? 0, string.Join(' ', failingNodes),
+            string.Join(' ', facts.Ring?.Quorum.WitnessGrantHolders ?? []), fallback);
         if (Interlocked.Exchange(ref _isBusy, 1) == 1) return fallback;
         try
         {
-            var isCoolingDown = _lastDuration > InlineTimeLimit && (!mayTakeLong || time.GetElapsedTime(_finishedAt) < _lastDuration * CooldownFactor);
+            var isCoolingDown = _lastDuration > InlineTimeLimit
+                && (!mayTakeLong || time.GetElapsedTime(_finishedAt) < _lastDuration * CooldownFactor);
             if (now == last || isCoolingDown) return fallback;
-            var (quorumInput, forecast) = await host.QueryAsync(static ring => (ring.Node.QuorumInput, ring.Node.FailoverForecast), cancellationToken);
+            var (quorumInput, forecast) = await host.QueryAsync(
+                static ring => (ring.Node.QuorumInput, ring.Node.FailoverForecast), cancellationToken);
             var startedAt = Stopwatch.GetTimestamp();
-            var sentence = ComputeForecastText(quorum, quorumInput, forecast, facts.NameOf, facts.Configuration.Quorum.Witness is not null, failingNodes);
-            (_cachedForecast, _finishedAt, _lastDuration) = (now with { Text = sentence }, time.GetTimestamp(), Stopwatch.GetElapsedTime(startedAt));
+            var sentence = ComputeForecastText(
+                quorum, quorumInput, forecast, facts.NameOf, facts.Configuration.Quorum.Witness is not null, failingNodes);
+            (_cachedForecast, _finishedAt, _lastDuration) =
+                (now with { Text = sentence }, time.GetTimestamp(), Stopwatch.GetElapsedTime(startedAt));
             return sentence;
         }
         finally
@@ -63,14 +81,28 @@ internal sealed class NextFailureForecaster(RingHost host, TimeProvider time)
     /// <param name="nameOf">Returns the name of a node.</param>
     /// <param name="hasWitness">True if the cluster has a witness, whose failure is then simulated too.</param>
     /// <param name="failingNodes">The members that will stop at the next cluster change, whichever node fails.</param>
-    public static string ComputeForecastText(QuorumState quorum, QuorumInput quorumInput, Forecast? forecast, Func<NodeId, string> nameOf, bool hasWitness, IReadOnlyCollection<NodeId> failingNodes)
+    public static string ComputeForecastText(
+        QuorumState quorum,
+        QuorumInput quorumInput,
+        Forecast? forecast,
+        Func<NodeId, string> nameOf,
+        bool hasWitness,
+        IReadOnlyCollection<NodeId> failingNodes)
     {
         if (!quorum.IsQuorate) return "This partition is already inactive, so another failure would change nothing.";
         if (quorumInput.Present is [var only]) return $"{nameOf(only.Node)} is the only member. If it fails, all services stop.";
-        List<(string Who, string What)> losses = [.. quorumInput.Present.Select(node => (nameOf(node.Node), DescribeImpact(quorum, quorumInput, forecast, [node.Node, .. failingNodes])))];
-        if (hasWitness) losses.Add(("the witness", QuorumRule.Decide(quorumInput with { IsWitnessGranted = false }).IsQuorate ? "" : "quorum is lost"));
+        List<(string Who, string What)> losses =
+        [
+            .. quorumInput.Present.Select(
+                node => (nameOf(node.Node), DescribeImpact(quorum, quorumInput, forecast, [node.Node, .. failingNodes]))),
+        ];
+        if (hasWitness)
+            losses.Add(("the witness", QuorumRule.Decide(quorumInput with { IsWitnessGranted = false }).IsQuorate ? "" : "quorum is lost"));
         var impacts = losses.Where(static loss => loss.What.Length > 0).GroupBy(static loss => loss.What, static loss => loss.Who).ToList();
-        if (impacts.Count == 0) return hasWitness ? "The cluster tolerates the failure of any one node or the witness." : "The cluster tolerates the failure of any one node.";
+        if (impacts.Count == 0)
+            return hasWitness
+                ? "The cluster tolerates the failure of any one node or the witness."
+                : "The cluster tolerates the failure of any one node.";
         var text = string.Join("; ", impacts.Select(static loss => $"if {NameListFormatter.Join([.. loss], "or")} fails, {loss.Key}"));
         return $"{char.ToUpperInvariant(text[0])}{text[1..]}.";
     }
@@ -80,13 +112,24 @@ internal sealed class NextFailureForecaster(RingHost host, TimeProvider time)
         var decision = QuorumRule.Decide(quorumInput.WithoutMembers(lost));
         if (!decision.IsQuorate) return "quorum is lost";
         if (forecast is null || !forecast.Owners.Any(lost.Contains)) return "";
-        var after = quorum with { Votes = decision.Votes, Needed = decision.Needed, Expected = decision.Expected, Flags = decision.Flags, Members = [.. quorum.Members.Select(member => lost.Contains(member.Node) ? member with { IsPresent = false } : member)] };
+        var after = quorum with
+        {
+            Votes = decision.Votes,
+            Needed = decision.Needed,
+            Expected = decision.Expected,
+            Flags = decision.Flags,
+            Members = [.. quorum.Members.Select(member => lost.Contains(member.Node) ? member with { IsPresent = false } : member)],
+        };
         var services = forecast.Without(lost, after);
         const string Untested = "on fence devices that have not been tested yet";
         string[] parts =
         [
-            FormatClause(services.Where(static service => service.NeedsOperator), "is blocked until an operator acts", "are blocked until an operator acts"),
-            FormatClause(services.Where(static service => !service.NeedsOperator && !service.NeedsUntestedFencing), "has no node to run on", "have no node to run on"),
+            FormatClause(
+                services.Where(static service => service.NeedsOperator), "is blocked until an operator acts",
+                "are blocked until an operator acts"),
+            FormatClause(
+                services.Where(static service => !service.NeedsOperator && !service.NeedsUntestedFencing), "has no node to run on",
+                "have no node to run on"),
             FormatClause(services.Where(static service => service.NeedsUntestedFencing), $"depends {Untested}", $"depend {Untested}"),
         ];
         return string.Join(", and ", parts.Where(static part => part.Length > 0));

@@ -3,12 +3,18 @@ using Membership.Links;
 
 namespace Membership.Daemon.Problems;
 
-/// <summary>Detects missing nodes and the likely cause. A node that receives from no peer does not blame its peers, and a node that other members can still reach is not reported as lost.</summary>
+/// <summary>
+/// Detects missing nodes and the likely cause. A node that receives from no peer does not blame its peers, and a node that other members
+/// can still reach is not reported as lost.
+/// </summary>
 internal static class NodeProblems
 {
     private static readonly TimeSpan WrongKeyWindow = TimeSpan.FromSeconds(30);
 
-    /// <summary>The time after which an unreachable node with an intact tripwire (idle TCP connection) counts as frozen. A dead host's tripwire has broken by then.</summary>
+    /// <summary>
+    /// The time after which an unreachable node with an intact tripwire (idle TCP connection) counts as frozen. A dead host's tripwire has
+    /// broken by then.
+    /// </summary>
     private static readonly TimeSpan FrozenAfter = TimeSpan.FromSeconds(8);
 
     /// <summary>Returns the problems with nodes that are missing or excluded from the membership.</summary>
@@ -24,7 +30,9 @@ internal static class NodeProblems
             yield break;
         }
 
-        var unreachable = Enumerable.Range(0, nodes.Count).Where(position => IsUnreachableWithoutCause(ring, connectivity, wrongKeyNodes, position)).ToList();
+        var unreachable = Enumerable.Range(0, nodes.Count)
+            .Where(position => IsUnreachableWithoutCause(ring, connectivity, wrongKeyNodes, position))
+            .ToList();
         var isIsolated = others > 1 && unreachable.Count == others;
         if (isIsolated) yield return CreateIsolatedProblem(facts.Self.Name, [.. unreachable.Select(position => nodes[position].Name)]);
         for (var position = 0; position < nodes.Count; position++)
@@ -33,36 +41,53 @@ internal static class NodeProblems
             Problem? problem = null;
             if (ring.AbsenceReasons[position] == "twins") problem = CreateDuplicateNodeProblem(nodes[position].Name);
             else if (wrongKeyNodes.Contains(nodes[position].Id)) problem = CreateWrongKeyProblem(facts, nodes[position].Name);
-            else if (standing == NodeMembershipState.HeldOut && connectivity.DisconnectedPairs.Count == 0) problem = CreateNotAdmittedProblem(nodes[position].Name);   // otherwise the disconnected pairs are reported instead
-            else if (standing == NodeMembershipState.Unreachable && !connectivity.RunningNodes.Contains(position) && !isIsolated) problem = CreateNodeLostProblem(ring, position, unreachable.Count);
+            // Otherwise the disconnected pairs are reported instead.
+            else if (standing == NodeMembershipState.HeldOut && connectivity.DisconnectedPairs.Count == 0)
+                problem = CreateNotAdmittedProblem(nodes[position].Name);
+            else if (standing == NodeMembershipState.Unreachable && !connectivity.RunningNodes.Contains(position) && !isIsolated)
+                problem = CreateNodeLostProblem(ring, position, unreachable.Count);
             if (problem is not null) yield return problem with { Duration = ring.Now - since };
         }
     }
 
     /// <summary>Returns true if neither this node nor its peers can reach a node, and the cause is unknown.</summary>
-    private static bool IsUnreachableWithoutCause(RingSnapshot ring, ConnectivityMatrix connectivity, HashSet<NodeId> wrongKeyNodes, int position) =>
-        ring.NodeStates[position].NodeStates == NodeMembershipState.Unreachable && ring.AbsenceReasons[position].Length == 0 && !wrongKeyNodes.Contains(ring.Configuration.Nodes[position].Id) && !connectivity.RunningNodes.Contains(position);
+    private static bool IsUnreachableWithoutCause(
+        RingSnapshot ring, ConnectivityMatrix connectivity, HashSet<NodeId> wrongKeyNodes, int position) =>
+        ring.NodeStates[position].NodeStates == NodeMembershipState.Unreachable && ring.AbsenceReasons[position].Length == 0
+        && !wrongKeyNodes.Contains(ring.Configuration.Nodes[position].Id) && !connectivity.RunningNodes.Contains(position);
 
     /// <summary>Returns the non-members whose addresses recently sent packets that no known key decrypts.</summary>
     private static HashSet<NodeId> FindWrongKeyNodes(RingSnapshot ring) =>
-        [.. ring.Peers.Where(peer => peer.TimeSinceKeyMismatch < WrongKeyWindow && peer.State is not (PeerState.Reachable or PeerState.OneWay)).Select(static peer => peer.Node)];
+        [
+            .. ring.Peers
+                .Where(peer => peer.TimeSinceKeyMismatch < WrongKeyWindow && peer.State is not (PeerState.Reachable or PeerState.OneWay))
+                .Select(static peer => peer.Node),
+        ];
 
     private static Problem CreateIsolatedProblem(string self, IReadOnlyList<string> others) => new(
-        ProblemKind.NodeReceivesNothing, self, $"{self} cannot reach any other node ({NameListFormatter.Join(others)}). Either its own cable, switch or firewall is at fault, or those nodes are down.",
+        ProblemKind.NodeReceivesNothing, self,
+        $"{self} cannot reach any other node ({NameListFormatter.Join(others)}). Either its own cable, switch or firewall is at fault, or those nodes are down.",
         $"Check the network of {self} first.");
 
     private static Problem CreateDuplicateNodeProblem(string node) => new(
-        ProblemKind.DuplicateNodeId, node, $"Two hosts are alternately identifying themselves as {node}.", "Stop one of them. A cloned host needs its own name, id and addresses.");
+        ProblemKind.DuplicateNodeId, node, $"Two hosts are alternately identifying themselves as {node}.",
+        "Stop one of them. A cloned host needs its own name, id and addresses.");
 
     private static Problem CreateNotAdmittedProblem(string node) => new(
-        ProblemKind.NodeNotAdmitted, node, $"{node} is reachable but not a member. It is joining, or it is temporarily excluded because its links were flapping.", "Wait. If this persists, read that node's log.");
+        ProblemKind.NodeNotAdmitted, node,
+        $"{node} is reachable but not a member. It is joining, or it is temporarily excluded because its links were flapping.",
+        "Wait. If this persists, read that node's log.");
 
     private static Problem CreateWrongKeyProblem(ProblemFacts facts, string node) => new(
         ProblemKind.WrongKey, node, $"{node} uses a different cluster key from {facts.Self.Name}, so its packets cannot be decrypted.",
         $"Copy the key file ({facts.Configuration.KeyFile}) from another node to {node}, then restart its daemon.")
     { SuggestedCommand = "systemctl restart membershipd", NodeToRunCommandOn = node };
 
-    private static Problem CreateLocalWrongKeyProblem(ProblemFacts facts) => CreateWrongKeyProblem(facts, facts.Self.Name) with { Text = $"{facts.Self.Name} uses a different cluster key from the other nodes, so it cannot decrypt their packets." };
+    private static Problem CreateLocalWrongKeyProblem(ProblemFacts facts) =>
+        CreateWrongKeyProblem(facts, facts.Self.Name) with
+        {
+            Text = $"{facts.Self.Name} uses a different cluster key from the other nodes, so it cannot decrypt their packets.",
+        };
 
     private static Problem CreateNodeLostProblem(RingSnapshot ring, int position, int unreachableCount)
     {
@@ -70,23 +95,44 @@ internal static class NodeProblems
         switch (ring.AbsenceReasons[position])
         {
             case "left":
-                return new Problem(ProblemKind.NodeLost, node, $"{node} was stopped and left the cluster.", $"Start membershipd on {node}.") { SuggestedCommand = "systemctl start membershipd", NodeToRunCommandOn = node };
+                return new Problem(
+                    ProblemKind.NodeLost, node, $"{node} was stopped and left the cluster.",
+                    $"Start membershipd on {node}.") { SuggestedCommand = "systemctl start membershipd", NodeToRunCommandOn = node };
             case "ended":
-                return new Problem(ProblemKind.NodeLost, node, $"The daemon on {node} is not running: it was killed or has crashed.", $"Read the daemon's log on {node}, then start it.") { SuggestedCommand = "systemctl start membershipd", NodeToRunCommandOn = node };
+                return new Problem(
+                    ProblemKind.NodeLost, node, $"The daemon on {node} is not running: it was killed or has crashed.",
+                    $"Read the daemon's log on {node}, then start it.")
+                    {
+                        SuggestedCommand = "systemctl start membershipd",
+                        NodeToRunCommandOn = node,
+                    };
             case "configuration":
-                return new Problem(ProblemKind.NodeLost, node, $"{node} is running but cannot join: its configuration differs in settings that must match on all nodes.", $"Copy the configuration file from another node to {node}, then restart its daemon.") { SuggestedCommand = "mbr doctor", NodeToRunCommandOn = node };
+                return new Problem(
+                    ProblemKind.NodeLost, node,
+                    $"{node} is running but cannot join: its configuration differs in settings that must match on all nodes.",
+                    $"Copy the configuration file from another node to {node}, then restart its daemon.")
+                    {
+                        SuggestedCommand = "mbr doctor",
+                        NodeToRunCommandOn = node,
+                    };
             default:
-                if (ring.ConnectedTripwires.Contains(position) && ring.Now - ring.NodeStates[position].Since > FrozenAfter) return CreateFrozenProblem(node);
-                return new Problem(ProblemKind.NodeLost, node, $"{node} is unreachable: {DescribeLikelyCause(ring, unreachableCount)}.", $"Check the power of {node}, then its network cables. If the host is up, restart membershipd on it.");
+                if (ring.ConnectedTripwires.Contains(position) && ring.Now - ring.NodeStates[position].Since > FrozenAfter)
+                    return CreateFrozenProblem(node);
+                return new Problem(
+                    ProblemKind.NodeLost, node, $"{node} is unreachable: {DescribeLikelyCause(ring, unreachableCount)}.",
+                    $"Check the power of {node}, then its network cables. If the host is up, restart membershipd on it.");
         }
     }
 
     private static Problem CreateFrozenProblem(string node) => new(
-        ProblemKind.NodeFrozen, node, $"The host of {node} responds, but its daemon does not. The daemon is frozen, or a firewall is blocking its UDP packets.", $"Restart membershipd on {node}.")
+        ProblemKind.NodeFrozen, node,
+        $"The host of {node} responds, but its daemon does not. The daemon is frozen, or a firewall is blocking its UDP packets.",
+        $"Restart membershipd on {node}.")
     { SuggestedCommand = "systemctl restart membershipd", NodeToRunCommandOn = node, IsObservedLocally = true };
 
     /// <summary>Returns the likely cause of an unreachable node, based on how many nodes are missing.</summary>
-    private static string DescribeLikelyCause(RingSnapshot ring, int unreachableCount) => ring.NodeStates.Count == 2 ? "its daemon or host is down, or the link between the two nodes has failed"
-        : unreachableCount > 1 ? "probably a network partition, or the missing nodes are down"
-        : "probably the host is down or disconnected from the network";
+    private static string DescribeLikelyCause(RingSnapshot ring, int unreachableCount) =>
+        ring.NodeStates.Count == 2 ? "its daemon or host is down, or the link between the two nodes has failed"
+            : unreachableCount > 1 ? "probably a network partition, or the missing nodes are down"
+            : "probably the host is down or disconnected from the network";
 }

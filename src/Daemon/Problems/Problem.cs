@@ -31,6 +31,9 @@ internal sealed record Problem(ProblemKind Kind, string Subject, ProblemLevel Le
     /// <summary>The duration after which the problem becomes critical, or null if it never escalates.</summary>
     public TimeSpan? CriticalAfter { get; init; }
 
-    /// <summary>True if this node observes the problem directly. It then reports the problem to the other members, and its text takes precedence over that of nodes that only infer it.</summary>
+    /// <summary>
+    /// True if this node observes the problem directly. It then reports the problem to the other members, and its text takes precedence
+    /// over that of nodes that only infer it.
+    /// </summary>
     public bool IsObservedLocally { get; init; }
 }

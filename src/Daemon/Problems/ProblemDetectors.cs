@@ -18,5 +18,6 @@ internal static class ProblemDetectors
     ];
 
     /// <summary>Runs all detectors and returns their problems without duplicate ids.</summary>
-    public static IReadOnlyList<Problem> DetectAll(ProblemFacts facts) => [.. Detectors.SelectMany(detect => detect(facts)).DistinctBy(static problem => problem.Id)];
+    public static IReadOnlyList<Problem> DetectAll(ProblemFacts facts) =>
+        [.. Detectors.SelectMany(detect => detect(facts)).DistinctBy(static problem => problem.Id)];
 }

@@ -18,7 +18,14 @@ namespace Membership.Daemon.Problems;
 /// <param name="Process">Measurements of this process and its host.</param>
 /// <param name="Formatter">Formats quorum messages and replaces node ids in them with node names.</param>
 internal sealed record ProblemFacts(
-    ClusterConfiguration Configuration, NodeConfiguration Self, RingSnapshot? Ring, bool IsFresh, QuorumState? Quorum, ResourceSnapshot? Resources, ProcessMetricsSnapshot Process, QuorumProtoMapper Formatter)
+    ClusterConfiguration Configuration,
+    NodeConfiguration Self,
+    RingSnapshot? Ring,
+    bool IsFresh,
+    QuorumState? Quorum,
+    ResourceSnapshot? Resources,
+    ProcessMetricsSnapshot Process,
+    QuorumProtoMapper Formatter)
 {
     /// <summary>Facts about this host outside the daemon process, such as its configuration file.</summary>
     public HostFacts Host { get; init; } = HostFacts.Healthy;
@@ -35,7 +42,9 @@ internal sealed record ProblemFacts(
     /// <summary>How far each other member's clock is ahead of the local clock.</summary>
     public IReadOnlyDictionary<NodeId, TimeSpan> ClockOffsets { get; init; } = new Dictionary<NodeId, TimeSpan>();
 
-    /// <summary>By node name: the error, if some but not all of that node's fence devices failed to respond to this node's last query.</summary>
+    /// <summary>
+    /// By node name: the error, if some but not all of that node's fence devices failed to respond to this node's last query.
+    /// </summary>
     public IReadOnlyDictionary<string, string> UnresponsiveFenceDevices { get; init; } = new Dictionary<string, string>();
 
     /// <summary>By node name: how long its fence devices took when they last cut the power after this node's attempt had ended.</summary>
@@ -69,9 +78,14 @@ internal sealed record KeeperFacts(bool IsResponding, string? Version)
 /// <summary>The facts about this host that <see cref="HostInspector"/> collects.</summary>
 /// <param name="StateDirectory">The daemon's state directory.</param>
 /// <param name="ConfigurationError">The first error in the configuration file on disk, or null if the file is valid.</param>
-/// <param name="ResourcesDigest">The digest of the resources section in the configuration file on disk, or null if the file cannot be read.</param>
-/// <param name="WitnessCertificateLeft">The remaining lifetime of the certificate that authenticates this node to the witness, or null if there is none.</param>
-internal sealed record HostFacts(string StateDirectory, ConfigurationError? ConfigurationError, ulong? ResourcesDigest, TimeSpan? WitnessCertificateLeft)
+/// <param name="ResourcesDigest">
+/// The digest of the resources section in the configuration file on disk, or null if the file cannot be read.
+/// </param>
+/// <param name="WitnessCertificateLeft">
+/// The remaining lifetime of the certificate that authenticates this node to the witness, or null if there is none.
+/// </param>
+internal sealed record HostFacts(
+    string StateDirectory, ConfigurationError? ConfigurationError, ulong? ResourcesDigest, TimeSpan? WitnessCertificateLeft)
 {
     /// <summary>The effective configuration in the file on disk, as text, or null if the file cannot be read.</summary>
     public string? ConfigurationText { get; init; }
@@ -80,7 +94,8 @@ internal sealed record HostFacts(string StateDirectory, ConfigurationError? Conf
     public bool IsConfigReadableByOthers { get; init; }
 
     /// <summary>The metadata query results of the configured fence agents that have responded, by agent name.</summary>
-    public IReadOnlyDictionary<string, FenceAgentQueryResult> FenceAgentMetadata { get; init; } = new Dictionary<string, FenceAgentQueryResult>();
+    public IReadOnlyDictionary<string, FenceAgentQueryResult> FenceAgentMetadata { get; init; } =
+        new Dictionary<string, FenceAgentQueryResult>();
 
     /// <summary>The facts of a host that has no problems.</summary>
     public static HostFacts Healthy { get; } = new("", null, null, null);

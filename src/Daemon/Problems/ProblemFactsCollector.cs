@@ -19,11 +19,28 @@ namespace Membership.Daemon.Problems;
 /// <param name="reload">Provides the configuration file as it was last loaded.</param>
 /// <param name="allowsFaults">True if this daemon allows fault injection.</param>
 internal sealed class ProblemFactsCollector(
-    NodeConfiguration self, CurrentConfiguration configuration, RingSnapshotSource<RingSnapshot> status, QuorumHistory quorumStates, ResourceOutputRouter resources, Func<ProcessMetricsSnapshot> process, HostInspector hostInspector, QuorumProtoMapper formatter, ProblemRegistry registry, ConfigurationReloader reload, bool allowsFaults)
+    NodeConfiguration self,
+    CurrentConfiguration configuration,
+    RingSnapshotSource<RingSnapshot> status,
+    QuorumHistory quorumStates,
+    ResourceOutputRouter resources,
+    Func<ProcessMetricsSnapshot> process,
+    HostInspector hostInspector,
+    QuorumProtoMapper formatter,
+    ProblemRegistry registry,
+    ConfigurationReloader reload,
+    bool allowsFaults)
 {
     /// <summary>Returns a hash of local state, used to detect changes cheaply. Costs two system calls.</summary>
-    /// <remarks>The hash changes when the free space level changes, when the keeper connects, disconnects, freezes or has new findings, and when the configuration file is written or reloaded.</remarks>
-    public int GetLocalStateHash() => HashCode.Combine(hostInspector.FreeSpaceLevel, resources.IsKeeperResponding, resources.TimeSinceKeeperMessage > KeeperProblems.FrozenAfter, hostInspector.ConfigurationWriteTime, hostInspector.CompletedAgentQueries, reload.ReloadCount, resources.ScanWarnings.Aggregate(0, static (hash, remark) => HashCode.Combine(hash, remark.Name, remark.Kind)));
+    /// <remarks>
+    /// The hash changes when the free space level changes, when the keeper connects, disconnects, freezes or has new findings, and when the
+    /// configuration file is written or reloaded.
+    /// </remarks>
+    public int GetLocalStateHash() =>
+        HashCode.Combine(
+            hostInspector.FreeSpaceLevel, resources.IsKeeperResponding, resources.TimeSinceKeeperMessage > KeeperProblems.FrozenAfter,
+            hostInspector.ConfigurationWriteTime, hostInspector.CompletedAgentQueries, reload.ReloadCount,
+            resources.ScanWarnings.Aggregate(0, static (hash, remark) => HashCode.Combine(hash, remark.Name, remark.Kind)));
 
     /// <summary>Collects the current facts. Waits at most <see cref="RingSnapshotSource{T}.QueryTimeout"/> for the ring thread.</summary>
     public async Task<ProblemFacts> CollectAsync(CancellationToken cancellationToken)
@@ -31,13 +48,25 @@ internal sealed class ProblemFactsCollector(
         var (ring, isFresh) = await status.GetAsync(cancellationToken);
         var activeConfiguration = ring?.Configuration ?? configuration.Value;
         var hostFacts = hostInspector.CollectFacts(activeConfiguration);
-        return new ProblemFacts(activeConfiguration, self, ring, isFresh, quorumStates.Current?.State ?? ring?.Quorum, resources.StateHistory.Current, process(), formatter)
+        return new ProblemFacts(
+            activeConfiguration, self, ring, isFresh, quorumStates.Current?.State ?? ring?.Quorum, resources.StateHistory.Current,
+            process(), formatter)
         {
             Host = hostFacts,
             SettingsAwaitingRestart = reload.SettingsAwaitingRestart,
             IsReloadNeeded = hostFacts.ConfigurationText is { } text && text != EffectiveConfiguration.Format(reload.LastValidFile),
-            Keeper = resources.IsKeeperResponding is { } answers ? new KeeperFacts(answers, resources.KeeperVersion) { TimeSinceLastMessage = resources.TimeSinceKeeperMessage, ScanWarnings = resources.ScanWarnings, Watchdog = resources.WatchdogStatus } : null,
-            UnresponsiveFenceDevices = activeConfiguration.Nodes.Select(static node => node.Name).Where(name => resources.FencingClient.GetLastResult(name)?.UnresponsiveDevices is not null).ToDictionary(static name => name, name => resources.FencingClient.GetLastResult(name)!.UnresponsiveDevices!),   // not null: checked by the Where clause
+            Keeper = resources.IsKeeperResponding is { } answers
+                ? new KeeperFacts(answers, resources.KeeperVersion)
+                {
+                    TimeSinceLastMessage = resources.TimeSinceKeeperMessage,
+                    ScanWarnings = resources.ScanWarnings,
+                    Watchdog = resources.WatchdogStatus,
+                }
+                : null,
+            // Not null: checked by the Where clause.
+            UnresponsiveFenceDevices = activeConfiguration.Nodes.Select(static node => node.Name)
+                .Where(name => resources.FencingClient.GetLastResult(name)?.UnresponsiveDevices is not null)
+                .ToDictionary(static name => name, name => resources.FencingClient.GetLastResult(name)!.UnresponsiveDevices!),
             LatePowerOffs = resources.FencingClient.LatePowerOffs.DelaysByNode,
             ClockOffsets = registry.ClockOffsets,
             AllowsFaultInjection = allowsFaults,

@@ -2,7 +2,10 @@ using Membership.V1;
 
 namespace Membership.Daemon.Problems;
 
-/// <summary>A kind of problem. Operators, alerts and scripts depend on the names, so a name must never change. docs/operating/problems.md explains each kind.</summary>
+/// <summary>
+/// A kind of problem. Operators, alerts and scripts depend on the names, so a name must never change. docs/operating/problems.md explains
+/// each kind.
+/// </summary>
 /// <param name="Name">The public name: one or more lower-case words joined by hyphens.</param>
 /// <param name="Levels">The possible severity levels, with the default first.</param>
 internal sealed record ProblemKind(string Name, params ProblemLevel[] Levels)
@@ -76,10 +79,14 @@ internal sealed record ProblemKind(string Name, params ProblemLevel[] Levels)
     /// <summary>All problem kinds that this version defines.</summary>
     public static IReadOnlyList<ProblemKind> All { get; } =
     [
-        NoQuorum, RingStalled, RingForming, ResourceDown, ResourceUnknown, ResourceMoving, AddressConflict, ResourceFailures, ResourceStopped, ResourceOnHold, UnmanagedInstance, PossibleSplitBrain, ServiceStartsAutomatically,
-        FenceDeviceFaulty, FencingNotConfigured, FencingInProgress, FencingLimitReached, FenceTimeout, FenceUnsafe, FenceDeviceShared, FenceSecretExposed, FenceAfter,
+        NoQuorum, RingStalled, RingForming, ResourceDown, ResourceUnknown, ResourceMoving, AddressConflict, ResourceFailures,
+        ResourceStopped, ResourceOnHold, UnmanagedInstance, PossibleSplitBrain, ServiceStartsAutomatically,
+        FenceDeviceFaulty, FencingNotConfigured, FencingInProgress, FencingLimitReached, FenceTimeout, FenceUnsafe, FenceDeviceShared,
+        FenceSecretExposed, FenceAfter,
         NodeFencedAndOff, WatchdogUnusable,
-        NodeLost, NodeFrozen, NodeReceivesNothing, NodePairDisconnected, NodeNotAdmitted, DuplicateNodeId, WrongKey, Standby, KeeperMissing, KeeperVersion, NftToolMissing, LinkDown, LinkLowMtu, Witness,
-        DiskFull, DiskLow, DiskFailing, ConfigurationFileError, ConfigurationNotApplied, RestartNeeded, ResourcesSectionMismatch, CertificateExpiring, ClockSkew, UpgradeIncomplete, MixedVersions, RingThreadStalls, ClientSlow, FaultInjection, ReportUnreadable,
+        NodeLost, NodeFrozen, NodeReceivesNothing, NodePairDisconnected, NodeNotAdmitted, DuplicateNodeId, WrongKey, Standby, KeeperMissing,
+        KeeperVersion, NftToolMissing, LinkDown, LinkLowMtu, Witness,
+        DiskFull, DiskLow, DiskFailing, ConfigurationFileError, ConfigurationNotApplied, RestartNeeded, ResourcesSectionMismatch,
+        CertificateExpiring, ClockSkew, UpgradeIncomplete, MixedVersions, RingThreadStalls, ClientSlow, FaultInjection, ReportUnreadable,
     ];
 }

@@ -7,18 +7,30 @@ using Microsoft.AspNetCore.Routing;
 namespace Membership.Daemon.Problems;
 
 /// <summary>Keeps the problem list up to date and reports locally observed problems to the other members.</summary>
-/// <remarks>The detectors run within a second of a change, and otherwise only occasionally, so that an idle daemon uses almost no CPU.</remarks>
+/// <remarks>
+/// The detectors run within a second of a change, and otherwise only occasionally, so that an idle daemon uses almost no CPU.
+/// </remarks>
 /// <param name="host">Runs work on the ring thread.</param>
 /// <param name="registry">The problem list to update.</param>
 /// <param name="collectFacts">Collects the current facts.</param>
 /// <param name="time">The clock that schedules the checks.</param>
 /// <param name="file">Persists the hidden problems. If null, they are not persisted.</param>
-/// <param name="getLocalStateHash">Returns a hash of local state; a new value triggers an immediate evaluation. If null, local state is not polled.</param>
-internal sealed class ProblemMonitor(RingHost host, ProblemRegistry registry, Func<CancellationToken, Task<ProblemFacts>> collectFacts, TimeProvider time, HiddenProblemsFile? file = null, Func<int>? getLocalStateHash = null) : IDaemonModule
+/// <param name="getLocalStateHash">
+/// Returns a hash of local state; a new value triggers an immediate evaluation. If null, local state is not polled.
+/// </param>
+internal sealed class ProblemMonitor(
+    RingHost host,
+    ProblemRegistry registry,
+    Func<CancellationToken, Task<ProblemFacts>> collectFacts,
+    TimeProvider time,
+    HiddenProblemsFile? file = null,
+    Func<int>? getLocalStateHash = null) : IDaemonModule
 {
     private static readonly TimeSpan TickInterval = TimeSpan.FromSeconds(1);
 
-    /// <summary>The number of ticks between unconditional evaluations. They are needed because clocks and certificates send no change notifications.</summary>
+    /// <summary>
+    /// The number of ticks between unconditional evaluations. They are needed because clocks and certificates send no change notifications.
+    /// </summary>
     private const int TicksPerForcedEvaluation = 20;
 
     private readonly NextFailureForecaster _forecaster = new(host, time);
@@ -29,7 +41,9 @@ internal sealed class ProblemMonitor(RingHost host, ProblemRegistry registry, Fu
     {
         var facts = await collectFacts(cancellationToken);
         var problems = registry.RebuildProblemList(ProblemDetectors.DetectAll(facts));
-        return new StatusInputs(facts.Ring, facts.IsFresh, problems, await _forecaster.GetForecastAsync(facts, GetDiskFullNodes(problems), mayTakeLong: false, cancellationToken));
+        return new StatusInputs(
+            facts.Ring, facts.IsFresh, problems,
+            await _forecaster.GetForecastAsync(facts, GetDiskFullNodes(problems), mayTakeLong: false, cancellationToken));
     }
 
     void IDaemonModule.MapServices(IEndpointRouteBuilder services) => services.MapGrpcService(new ProblemApi(registry));
@@ -66,10 +80,13 @@ internal sealed class ProblemMonitor(RingHost host, ProblemRegistry registry, Fu
         var facts = await collectFacts(cancellationToken);
         var detected = ProblemDetectors.DetectAll(facts);
         var problems = registry.RebuildProblemList(detected);
-        if (registry.BuildReport(detected) is { } report && !await host.InvokeAsync(loop => loop.Node.Report(loop.Now, report, loop), cancellationToken)) registry.ScheduleReportRetry(retrySoon: facts.Quorum is { ProtocolVersion: >= ProtocolFeatures.ProblemReports });
+        if (registry.BuildReport(detected) is { } report
+            && !await host.InvokeAsync(loop => loop.Node.Report(loop.Now, report, loop), cancellationToken))
+            registry.ScheduleReportRetry(retrySoon: facts.Quorum is { ProtocolVersion: >= ProtocolFeatures.ProblemReports });
         file?.SaveIfChanged(registry.HiddenEntries);
         await _forecaster.GetForecastAsync(facts, GetDiskFullNodes(problems), mayTakeLong: true, cancellationToken);
     }
 
-    private static HashSet<string> GetDiskFullNodes(IEnumerable<V1.Problem> problems) => [.. problems.Where(ProblemKind.DiskFull.Matches).Select(static problem => problem.About)];
+    private static HashSet<string> GetDiskFullNodes(IEnumerable<V1.Problem> problems) =>
+        [.. problems.Where(ProblemKind.DiskFull.Matches).Select(static problem => problem.About)];
 }

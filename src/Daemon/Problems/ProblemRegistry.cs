@@ -5,7 +5,10 @@ using Membership.V1;
 
 namespace Membership.Daemon.Problems;
 
-/// <summary>The cluster-wide problem list. It merges locally detected problems with the other members' reports, and tracks how long each has lasted and which are hidden.</summary>
+/// <summary>
+/// The cluster-wide problem list. It merges locally detected problems with the other members' reports, and tracks how long each has lasted
+/// and which are hidden.
+/// </summary>
 /// <remarks>Thread-safe. The members that the ring thread calls never block.</remarks>
 /// <param name="self">The id of the local node.</param>
 /// <param name="time">The clock that measures how long problems have lasted.</param>
@@ -21,7 +24,8 @@ internal sealed class ProblemRegistry(NodeId self, TimeProvider time)
     private readonly HiddenProblems _hidden = new();
     private readonly Dictionary<string, long> _firstSeenAtById = [];   // by problem id: when this node first detected it
     private readonly Dictionary<NodeId, MemberProblemReport> _memberReports = [];
-    private readonly ConcurrentDictionary<NodeId, (byte[] Report, long At, DateTimeOffset Clock)> _unparsedReports = [];   // each member's latest report that has not been parsed yet
+    // Each member's latest report that has not been parsed yet.
+    private readonly ConcurrentDictionary<NodeId, (byte[] Report, long At, DateTimeOffset Clock)> _unparsedReports = [];
     private readonly long _startTimestamp = time.GetTimestamp();
     private IReadOnlyCollection<NodeId> _members = [];
     private IReadOnlyList<V1.Problem> _problems = [];   // copy-on-write: a published list is never modified
@@ -48,7 +52,9 @@ internal sealed class ProblemRegistry(NodeId self, TimeProvider time)
     {
         get
         {
-            lock (_gate) return _memberReports.Where(static reported => reported.Value.ClockOffset is not null).ToDictionary(static reported => reported.Key, static reported => reported.Value.ClockOffset!.Value);
+            lock (_gate)
+                return _memberReports.Where(static reported => reported.Value.ClockOffset is not null)
+                    .ToDictionary(static reported => reported.Key, static reported => reported.Value.ClockOffset!.Value);
         }
     }
 
@@ -65,7 +71,9 @@ internal sealed class ProblemRegistry(NodeId self, TimeProvider time)
     /// <summary>Returns true if a change was signalled since the last call, and resets the flag.</summary>
     public bool ConsumeChangeFlag() => Interlocked.Exchange(ref _hasChanged, false);
 
-    /// <summary>Sets the current members and schedules a new report, because joining nodes have not seen earlier ones. Called on the ring thread.</summary>
+    /// <summary>
+    /// Sets the current members and schedules a new report, because joining nodes have not seen earlier ones. Called on the ring thread.
+    /// </summary>
     public void SetMembers(IReadOnlyCollection<NodeId> members)
     {
         NotifyChanged();
@@ -89,7 +97,9 @@ internal sealed class ProblemRegistry(NodeId self, TimeProvider time)
         }
     }
 
-    /// <summary>Hides a problem for the given duration; a duration of zero shows it again. Returns null if there is no such problem.</summary>
+    /// <summary>
+    /// Hides a problem for the given duration; a duration of zero shows it again. Returns null if there is no such problem.
+    /// </summary>
     public V1.Problem? Hide(string id, TimeSpan duration)
     {
         lock (_gate)
@@ -111,38 +121,62 @@ internal sealed class ProblemRegistry(NodeId self, TimeProvider time)
         {
             ParsePendingReports();
             var now = time.GetUtcNow();
-            var all = detected.ToDictionary(static problem => problem.Id, problem => new ProblemCandidate(ToProto(problem), self, problem.IsObservedLocally));
+            var all = detected.ToDictionary(
+                static problem => problem.Id, problem => new ProblemCandidate(ToProto(problem), self, problem.IsObservedLocally));
             foreach (var (node, reported) in _memberReports)
             {
-                foreach (var problem in reported.Problems) MergeReportedProblem(all, node, problem, time.GetElapsedTime(reported.ReceivedAt));
+                foreach (var problem in reported.Problems)
+                    MergeReportedProblem(all, node, problem, time.GetElapsedTime(reported.ReceivedAt));
             }
 
             foreach (var resolved in _firstSeenAtById.Keys.Where(id => !all.ContainsKey(id)).ToList()) _firstSeenAtById.Remove(resolved);
             _hidden.RemoveExpired(now);
             foreach (var (id, candidate) in all) candidate.Problem.HiddenMs = (long)_hidden.GetRemainingTime(id, now).TotalMilliseconds;
             Volatile.Write(ref _problems, [.. all.Values.Select(static candidate => candidate.Problem)
-                .OrderBy(static problem => problem.HiddenMs > 0).ThenByDescending(static problem => problem.Level).ThenByDescending(static problem => problem.SinceMs).ThenBy(static problem => problem.Id, StringComparer.Ordinal)]);
+                .OrderBy(static problem => problem.HiddenMs > 0)
+                .ThenByDescending(static problem => problem.Level)
+                .ThenByDescending(static problem => problem.SinceMs)
+                .ThenBy(static problem => problem.Id, StringComparer.Ordinal)]);
             return _problems;
         }
     }
 
-    /// <summary>Builds the report for the other members, or returns null if they are up to date. A message in which only digits changed does not trigger a new report.</summary>
+    /// <summary>
+    /// Builds the report for the other members, or returns null if they are up to date. A message in which only digits changed does not
+    /// trigger a new report.
+    /// </summary>
     public byte[]? BuildReport(IEnumerable<Problem> detected)
     {
         lock (_gate)
         {
-            var localProblems = detected.Where(static problem => problem.IsObservedLocally).OrderByDescending(static problem => problem.Level).Take(ReportedProblemsMax).Select(ToProto).ToList();
-            var fingerprint = string.Join('\n', localProblems.Select(static problem => $"{problem.Id} {problem.Level} {string.Concat(problem.Text.Where(static each => !char.IsAsciiDigit(each)))}"));
+            var localProblems = detected.Where(static problem => problem.IsObservedLocally)
+                .OrderByDescending(static problem => problem.Level)
+                .Take(ReportedProblemsMax)
+                .Select(ToProto)
+                .ToList();
+            var fingerprint = string.Join(
+                '\n',
+                localProblems.Select(static problem =>
+                    $"{problem.Id} {problem.Level} {string.Concat(problem.Text.Where(static each => !char.IsAsciiDigit(each)))}"));
             var clock = time.GetUtcNow() - time.GetElapsedTime(_startTimestamp);   // constant unless the wall clock is adjusted
-            if (!Volatile.Read(ref _mustReport) && fingerprint == _lastReportFingerprint && (clock - _lastReportedClock).Duration() < ClockAdjustmentThreshold) return null;
+            if (!Volatile.Read(ref _mustReport) && fingerprint == _lastReportFingerprint
+                && (clock - _lastReportedClock).Duration() < ClockAdjustmentThreshold)
+                return null;
             Volatile.Write(ref _mustReport, false);
             (_lastReportFingerprint, _lastReportedClock) = (fingerprint, clock);
-            return new ProblemReport { Problems = { localProblems }, Hidden = { _hidden.Entries }, UnixMs = time.GetUtcNow().ToUnixTimeMilliseconds() }.ToByteArray();
+            return new ProblemReport
+            {
+                Problems = { localProblems },
+                Hidden = { _hidden.Entries },
+                UnixMs = time.GetUtcNow().ToUnixTimeMilliseconds(),
+            }.ToByteArray();
         }
     }
 
     /// <summary>Schedules another attempt after a report could not be sent.</summary>
-    /// <param name="retrySoon">True to retry promptly, because the ring is only re-forming. False if older members prevent reports, which may last for days.</param>
+    /// <param name="retrySoon">
+    /// True to retry promptly, because the ring is only re-forming. False if older members prevent reports, which may last for days.
+    /// </param>
     public void ScheduleReportRetry(bool retrySoon)
     {
         Volatile.Write(ref _mustReport, true);
@@ -161,7 +195,8 @@ internal sealed class ProblemRegistry(NodeId self, TimeProvider time)
         }
 
         var members = Volatile.Read(ref _members);
-        foreach (var departed in _memberReports.Keys.Where(node => members.Count > 0 && !members.Contains(node)).ToList()) _memberReports.Remove(departed);
+        foreach (var departed in _memberReports.Keys.Where(node => members.Count > 0 && !members.Contains(node)).ToList())
+            _memberReports.Remove(departed);
     }
 
     private V1.Problem ToProto(Problem problem)
@@ -183,7 +218,9 @@ internal sealed class ProblemRegistry(NodeId self, TimeProvider time)
     }
 
     /// <summary>Merges a reported problem into the list, so that all members show the same text for it.</summary>
-    /// <remarks>A direct observer's text wins over an inferred one. Among direct observers, the highest level wins, then the lowest node id.</remarks>
+    /// <remarks>
+    /// A direct observer's text wins over an inferred one. Among direct observers, the highest level wins, then the lowest node id.
+    /// </remarks>
     private static void MergeReportedProblem(Dictionary<string, ProblemCandidate> all, NodeId node, V1.Problem reported, TimeSpan age)
     {
         var problem = reported.Clone();
@@ -196,7 +233,8 @@ internal sealed class ProblemRegistry(NodeId self, TimeProvider time)
             return;
         }
 
-        var isBetter = !known.IsFirstHand || problem.Level > known.Problem.Level || (problem.Level == known.Problem.Level && node.CompareTo(known.Node) < 0);
+        var isBetter = !known.IsFirstHand || problem.Level > known.Problem.Level
+            || (problem.Level == known.Problem.Level && node.CompareTo(known.Node) < 0);
         var (winner, other) = isBetter ? (problem, known.Problem) : (known.Problem, problem);
         winner.SinceMs = Math.Max(winner.SinceMs, other.SinceMs);
         winner.ToldBy.Add(other.ToldBy);

@@ -5,7 +5,10 @@ using ResourceStatus = Membership.Failover.ResourceStatus;
 
 namespace Membership.Daemon.Problems;
 
-/// <summary>Detects resources that should be running but are not, and conditions that prevent their failover. Reports nothing without quorum, because the resource state is then unknown.</summary>
+/// <summary>
+/// Detects resources that should be running but are not, and conditions that prevent their failover. Reports nothing without quorum,
+/// because the resource state is then unknown.
+/// </summary>
 internal static class ResourceProblems
 {
     /// <summary>The duration after which a start or stop is as critical as an outage. Most take seconds.</summary>
@@ -13,15 +16,21 @@ internal static class ResourceProblems
 
     /// <summary>Returns the problems of all resources.</summary>
     public static IEnumerable<Problem> Detect(ProblemFacts facts) =>
-        facts.Resources?.State is { IsPrimary: true } state ? state.Resources.SelectMany(resource => DetectForResource(facts, resource)) : [];
+        facts.Resources?.State is { IsPrimary: true } state
+            ? state.Resources.SelectMany(resource => DetectForResource(facts, resource))
+            : [];
 
     private static IEnumerable<Problem> DetectForResource(ProblemFacts facts, ResourceStatus resource)
     {
         var name = resource.Spec.Name;
         if (resource.IsHandsOff)
-            yield return new Problem(ProblemKind.ResourceOnHold, name, $"{name} was put on hold by an operator. The cluster neither moves nor restarts it.", "Release the hold to let the cluster manage it again.") { SuggestedCommand = $"mbr resource release {name}" };
+            yield return new Problem(
+                ProblemKind.ResourceOnHold, name, $"{name} was put on hold by an operator. The cluster neither moves nor restarts it.",
+                "Release the hold to let the cluster manage it again.") { SuggestedCommand = $"mbr resource release {name}" };
         if (resource is { IsStopped: true, State: not (ResourceState.Stopping or ResourceState.Unknown) })
-            yield return new Problem(ProblemKind.ResourceStopped, name, $"{name} was stopped by an operator.", "Start it again when it is needed.") { SuggestedCommand = $"mbr resource start {name}" };
+            yield return new Problem(
+                ProblemKind.ResourceStopped, name, $"{name} was stopped by an operator.",
+                "Start it again when it is needed.") { SuggestedCommand = $"mbr resource start {name}" };
         else if (DetectStateProblem(facts, resource) is { } down)
             yield return down;
         if (resource.Failures.Count > 0 && resource.State != ResourceState.Failed) yield return CreatePastFailuresProblem(facts, resource);
@@ -40,40 +49,66 @@ internal static class ResourceProblems
             case ResourceState.Running or ResourceState.Stopped: return null;
             case ResourceState.Starting or ResourceState.Stopping:
                 var step = resource.State == ResourceState.Starting ? "started" : "stopped";
-                return new Problem(ProblemKind.ResourceMoving, name, ProblemLevel.Warning, $"{name} is being {step} on {owner}: {reason}.", "Wait. If this persists, read the keeper's log on that node.") { CriticalAfter = TransitionCriticalAfter };
+                return new Problem(
+                    ProblemKind.ResourceMoving, name, ProblemLevel.Warning, $"{name} is being {step} on {owner}: {reason}.",
+                    "Wait. If this persists, read the keeper's log on that node.") { CriticalAfter = TransitionCriticalAfter };
             case ResourceState.Failed: return CreateFailedProblem(facts, resource);
             case ResourceState.Blocked: return CreateBlockedProblem(facts, resource, reason);
-            default: return new Problem(ProblemKind.ResourceUnknown, name, $"The state of {name} on {owner} is unknown: {reason}.", $"Check {name} and membership-keeper on {owner}.");
+            default:
+                return new Problem(
+                    ProblemKind.ResourceUnknown, name, $"The state of {name} on {owner} is unknown: {reason}.",
+                    $"Check {name} and membership-keeper on {owner}.");
         }
     }
 
     private static Problem CreateFailedProblem(ProblemFacts facts, ResourceStatus resource)
     {
         var name = resource.Spec.Name;
-        return WithRetryCommand(facts, resource, new Problem(ProblemKind.ResourceDown, name, $"{name} is not running on any node. It {DescribeFailures(facts, resource)}.", $"{GetFailureAdvice(facts, resource)} Then clear the failures to retry immediately."));
+        return WithRetryCommand(
+            facts, resource,
+            new Problem(
+                ProblemKind.ResourceDown, name, $"{name} is not running on any node. It {DescribeFailures(facts, resource)}.",
+                $"{GetFailureAdvice(facts, resource)} Then clear the failures to retry immediately."));
     }
 
     private static Problem CreateBlockedProblem(ProblemFacts facts, ResourceStatus resource, string reason)
     {
         var name = resource.Spec.Name;
-        var problem = new Problem(ProblemKind.ResourceDown, name, $"{name} is blocked: {reason}.", resource.NeedsOperator ? $"Run `mbr why {name}` to see what prevents it from running on each node." : "The cluster will start it automatically.");
+        var problem = new Problem(
+            ProblemKind.ResourceDown, name, $"{name} is blocked: {reason}.",
+            resource.NeedsOperator
+                ? $"Run `mbr why {name}` to see what prevents it from running on each node."
+                : "The cluster will start it automatically.");
         if (resource.LostWith is not { } lost || !resource.NeedsOperator) return problem;
         var node = facts.NameOf(lost);
-        var canBeFenced = facts.Resources!.State.Machines.Any(machine => machine.Node == lost && (machine.Means.Count > 0 || machine.Watchdog > TimeSpan.Zero));   // not null: the resource came from this state
-        return problem with { NextStep = canBeFenced ? $"Check the host of {node} and power it off manually if it is on. Confirm that it is down only when you are certain." : $"Bring {node} back, or confirm that it is down. Confirm only when you are certain that its host is powered off.", SuggestedCommand = $"mbr node confirm-down {node}" };
+        // Not null: the resource came from this state.
+        var canBeFenced = facts.Resources!.State.Machines
+            .Any(machine => machine.Node == lost && (machine.Means.Count > 0 || machine.Watchdog > TimeSpan.Zero));
+        return problem with
+        {
+            NextStep = canBeFenced
+                ? $"Check the host of {node} and power it off manually if it is on. Confirm that it is down only when you are certain."
+                : $"Bring {node} back, or confirm that it is down. Confirm only when you are certain that its host is powered off.",
+            SuggestedCommand = $"mbr node confirm-down {node}",
+        };
     }
 
-    /// <summary>Reports a resource's earlier failures. A resource no longer starts on a node where it has exceeded its restart limit.</summary>
+    /// <summary>
+    /// Reports a resource's earlier failures. A resource no longer starts on a node where it has exceeded its restart limit.
+    /// </summary>
     private static Problem CreatePastFailuresProblem(ProblemFacts facts, ResourceStatus resource)
     {
         var name = resource.Spec.Name;
         var isOverRestartLimit = resource.Failures.Any(failure => failure.Value.Count > resource.Spec.Restarts);
         return WithRetryCommand(facts, resource, new Problem(
-            ProblemKind.ResourceFailures, name, isOverRestartLimit ? ProblemLevel.Warning : ProblemLevel.Note, $"{name} {DescribeFailures(facts, resource)}{(isOverRestartLimit ? ". It will not start again on a node where it has exceeded its restart limit" : "")}.",
+            ProblemKind.ResourceFailures, name, isOverRestartLimit ? ProblemLevel.Warning : ProblemLevel.Note,
+            $"{name} {DescribeFailures(facts, resource)}{(isOverRestartLimit ? ". It will not start again on a node where it has exceeded its restart limit" : "")}.",
             $"{GetFailureAdvice(facts, resource)} Then clear the failures."));
     }
 
-    /// <summary>Formats a clause such as "failed on n1 and n2. Last error on n2: ...". The node with the most failures comes last.</summary>
+    /// <summary>
+    /// Formats a clause such as "failed on n1 and n2. Last error on n2: ...". The node with the most failures comes last.
+    /// </summary>
     private static string DescribeFailures(ProblemFacts facts, ResourceStatus resource)
     {
         var failures = resource.Failures.OrderBy(static failure => failure.Value.Count).ToList();
@@ -83,7 +118,9 @@ internal static class ResourceProblems
     }
 
     private static Problem CreateUnmanagedInstanceProblem(ProblemFacts facts, ResourceStatus resource, string node) => new(
-        ProblemKind.UnmanagedInstance, resource.Spec.Name, $"{resource.Spec.Name} is also running on {node}, where the cluster did not start it.", $"Stop it on {node} and disable its automatic start there.")
+        ProblemKind.UnmanagedInstance, resource.Spec.Name,
+        $"{resource.Spec.Name} is also running on {node}, where the cluster did not start it.",
+        $"Stop it on {node} and disable its automatic start there.")
     {
         SuggestedCommand = FindSystemdUnit(resource) is { } unit ? $"systemctl disable --now {unit}" : "",
         NodeToRunCommandOn = node,
@@ -92,24 +129,41 @@ internal static class ResourceProblems
     private static Problem CreateSplitBrainProblem(ProblemFacts facts, string name, string owner)
     {
         var others = facts.Configuration.Nodes.Select(static node => node.Name).Where(node => node != owner).ToList();
-        return new Problem(ProblemKind.PossibleSplitBrain, name, $"Possible split brain: {name} may be running on both {owner} and {NameListFormatter.Join(others, "or")}. They cannot reach each other, and split: serve-both allows both to run it.", "Repair the network between them. When they reconnect, only one keeps the service.");
+        return new Problem(
+            ProblemKind.PossibleSplitBrain, name,
+            $"Possible split brain: {name} may be running on both {owner} and {NameListFormatter.Join(others, "or")}. They cannot reach each other, and split: serve-both allows both to run it.",
+            "Repair the network between them. When they reconnect, only one keeps the service.");
     }
 
-    /// <summary>Returns the advice for a failed resource. For a systemd unit it points to the journal, which holds the program's output.</summary>
+    /// <summary>
+    /// Returns the advice for a failed resource. For a systemd unit it points to the journal, which holds the program's output.
+    /// </summary>
     private static string GetFailureAdvice(ProblemFacts facts, ResourceStatus resource) =>
-        resource.Failures.Count > 0 && FindSystemdUnit(resource) is { } unit ? $"Find the cause in the journal on {FindNodeWithMostFailures(facts, resource)}: journalctl -n 20 -u {unit}." : "Fix the reported error.";
+        resource.Failures.Count > 0 && FindSystemdUnit(resource) is { } unit
+            ? $"Find the cause in the journal on {FindNodeWithMostFailures(facts, resource)}: journalctl -n 20 -u {unit}."
+            : "Fix the reported error.";
 
-    /// <summary>Adds the command that retries a failed resource. A masked systemd unit must first be unmasked on the node where it failed.</summary>
+    /// <summary>
+    /// Adds the command that retries a failed resource. A masked systemd unit must first be unmasked on the node where it failed.
+    /// </summary>
     private static Problem WithRetryCommand(ProblemFacts facts, ResourceStatus resource, Problem problem)
     {
-        var isMasked = resource.Failures.Count > 0 && resource.Failures.MaxBy(static failure => failure.Value.Count).Value.Reason.Contains("masked", StringComparison.Ordinal);
+        var isMasked = resource.Failures.Count > 0
+            && resource.Failures.MaxBy(static failure => failure.Value.Count).Value.Reason.Contains("masked", StringComparison.Ordinal);
         return isMasked && FindSystemdUnit(resource) is { } unit
-            ? problem with { NextStep = "Unmask the systemd unit, then clear the failures.", SuggestedCommand = $"systemctl unmask {unit} && mbr resource clear {resource.Spec.Name}", NodeToRunCommandOn = FindNodeWithMostFailures(facts, resource) }
+            ? problem with
+            {
+                NextStep = "Unmask the systemd unit, then clear the failures.",
+                SuggestedCommand = $"systemctl unmask {unit} && mbr resource clear {resource.Spec.Name}",
+                NodeToRunCommandOn = FindNodeWithMostFailures(facts, resource),
+            }
             : problem with { SuggestedCommand = $"mbr resource clear {resource.Spec.Name}" };
     }
 
-    private static string FindNodeWithMostFailures(ProblemFacts facts, ResourceStatus resource) => facts.NameOf(resource.Failures.MaxBy(static failure => failure.Value.Count).Key);
+    private static string FindNodeWithMostFailures(ProblemFacts facts, ResourceStatus resource) =>
+        facts.NameOf(resource.Failures.MaxBy(static failure => failure.Value.Count).Key);
 
     /// <summary>Returns the systemd unit of a resource, or null if the resource is not of type systemd.</summary>
-    private static string? FindSystemdUnit(ResourceStatus resource) => resource.Spec.Type == "systemd" ? JsonNode.Parse(resource.Spec.Settings)?["unit"]?.GetValue<string>() : null;
+    private static string? FindSystemdUnit(ResourceStatus resource) =>
+        resource.Spec.Type == "systemd" ? JsonNode.Parse(resource.Spec.Settings)?["unit"]?.GetValue<string>() : null;
 }

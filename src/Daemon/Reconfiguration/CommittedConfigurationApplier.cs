@@ -5,7 +5,10 @@ using Microsoft.Extensions.Logging;
 
 namespace Membership.Daemon.Reconfiguration;
 
-/// <summary>Applies the cluster's committed configuration (nodes, addresses, votes and timing) to this daemon. Only node-local settings come from the local file.</summary>
+/// <summary>
+/// Applies the cluster's committed configuration (nodes, addresses, votes and timing) to this daemon. Only node-local settings come from
+/// the local file.
+/// </summary>
 /// <param name="host">The ring thread.</param>
 /// <param name="start">The configuration file as it was when the daemon started.</param>
 /// <param name="self">The local node, with the addresses that it has bound.</param>
@@ -15,7 +18,14 @@ namespace Membership.Daemon.Reconfiguration;
 /// <param name="onApplied">Called with the active configuration after each check.</param>
 /// <param name="logger">Logs each change.</param>
 internal sealed class CommittedConfigurationApplier(
-    RingHost host, ClusterConfiguration start, NodeConfiguration self, CurrentConfiguration current, ConfigurationReloader reload, ConfigurationSignals signals, Action<ClusterConfiguration> onApplied, ILogger logger)
+    RingHost host,
+    ClusterConfiguration start,
+    NodeConfiguration self,
+    CurrentConfiguration current,
+    ConfigurationReloader reload,
+    ConfigurationSignals signals,
+    Action<ClusterConfiguration> onApplied,
+    ILogger logger)
 {
     private static readonly TimeSpan WaitWarningDelay = TimeSpan.FromSeconds(3);
 
@@ -24,18 +34,33 @@ internal sealed class CommittedConfigurationApplier(
     private NodeText _loggedWaitReason = NodeText.Empty;
     private VoterSet? _loggedActiveVoterSet;
 
-    /// <summary>Returns the configuration to start with. The committed configuration takes precedence over the file, but the file supplies any further nodes and addresses that this node needs to reach the cluster.</summary>
+    /// <summary>
+    /// Returns the configuration to start with. The committed configuration takes precedence over the file, but the file supplies any
+    /// further nodes and addresses that this node needs to reach the cluster.
+    /// </summary>
     /// <param name="file">This node's configuration file.</param>
     /// <param name="record">The persisted quorum record; null on the first start.</param>
     /// <param name="error">The reason that the committed configuration cannot be parsed; empty if it can.</param>
     public static ClusterConfiguration ResolveStartupConfiguration(ClusterConfiguration file, QuorumRecord? record, out string error)
     {
         error = "";
-        if (record?.Voting.VoterSet is not { ClusterConfigurationText.Length: > 0 } active || CanonicalConfigurationParser.Parse(file, active.ClusterConfigurationText, out error) is not { } committed) return file;
+        if (record?.Voting.VoterSet is not { ClusterConfigurationText.Length: > 0 } active
+            || CanonicalConfigurationParser.Parse(file, active.ClusterConfigurationText, out error) is not { } committed)
+            return file;
         var links = file.Nodes[0].Links.Count;
         var addresses = file.Nodes.ToDictionary(static node => node.Id, static node => node.Links);
-        return (committed with { Nodes = [.. committed.Nodes.Select(node => node with { Links = addresses.GetValueOrDefault(node.Id) ?? ResizeLinks(node.Links, links, node.Links) })] })
-            .WithNonVotingNodes(file.Nodes).WithNonVotingNodes(record.Pending.SelectMany(voting => NodesOf(file, voting.VoterSet)).Select(node => node with { Links = ResizeLinks(node.Links, links, node.Links) }));
+        return (committed with
+        {
+            Nodes =
+            [
+                .. committed.Nodes.Select(
+                    node => node with { Links = addresses.GetValueOrDefault(node.Id) ?? ResizeLinks(node.Links, links, node.Links) }),
+            ],
+        })
+            .WithNonVotingNodes(file.Nodes)
+            .WithNonVotingNodes(
+                record.Pending.SelectMany(voting => NodesOf(file, voting.VoterSet))
+                    .Select(node => node with { Links = ResizeLinks(node.Links, links, node.Links) }));
     }
 
     /// <summary>Applies configuration changes until cancelled or until the ring thread stops.</summary>
@@ -66,29 +91,45 @@ internal sealed class CommittedConfigurationApplier(
             return;
         }
 
-        NodeConfiguration[] known = [self, .. state.Upcoming.SelectMany(voterSet => NodesOf(local, voterSet)), .. reload.LastValidFile.Nodes];
+        NodeConfiguration[] known =
+            [self, .. state.Upcoming.SelectMany(voterSet => NodesOf(local, voterSet)), .. reload.LastValidFile.Nodes];
         await host.InvokeAsync(
             loop =>
             {
                 var wanted = loop.Node.RequiredNodes;
-                var next = KeepRestartOnlySettings(active.WithNonVotingNodes(known.Concat(current.Value.Nodes).Where(node => wanted.Contains(node.Id)))).WithFencingFrom(reload.LastValidFile);
+                var next = KeepRestartOnlySettings(
+                    active.WithNonVotingNodes(known.Concat(current.Value.Nodes).Where(node => wanted.Contains(node.Id))))
+                    .WithFencingFrom(reload.LastValidFile);
                 if (!IsSame(next, current.Value)) loop.Reconfigure(next, reload.Keys, current);
             },
             cancellationToken);
         onApplied(active);
     }
 
-    /// <summary>Keeps the running values of the settings that need a restart: message sizes, the link policy, this node's own addresses and the number of links.</summary>
+    /// <summary>
+    /// Keeps the running values of the settings that need a restart: message sizes, the link policy, this node's own addresses and the
+    /// number of links.
+    /// </summary>
     private ClusterConfiguration KeepRestartOnlySettings(ClusterConfiguration configuration) => configuration with
     {
         Ring = _runningConfiguration.Ring,
         LinkPolicy = _runningConfiguration.LinkPolicy,
         LinkPriorities = _runningConfiguration.LinkPriorities,
         DatagramBytesMax = _runningConfiguration.DatagramBytesMax,
-        Nodes = [.. configuration.Nodes.Select(node => node with { Links = node.Id == self.Id ? self.Links : ResizeLinks(node.Links, self.Links.Count, current.Value.Find(node.Id)?.Links ?? node.Links) })],
+        Nodes =
+        [
+            .. configuration.Nodes.Select(node =>
+                node with
+                {
+                    Links = node.Id == self.Id
+                        ? self.Links
+                        : ResizeLinks(node.Links, self.Links.Count, current.Value.Find(node.Id)?.Links ?? node.Links),
+                }),
+        ],
     };
 
-    private static IReadOnlyList<System.Net.IPEndPoint> ResizeLinks(IReadOnlyList<System.Net.IPEndPoint> links, int count, IReadOnlyList<System.Net.IPEndPoint> before) =>
+    private static IReadOnlyList<System.Net.IPEndPoint> ResizeLinks(
+        IReadOnlyList<System.Net.IPEndPoint> links, int count, IReadOnlyList<System.Net.IPEndPoint> before) =>
         links.Count == count ? links : [.. links.Concat(before.Skip(links.Count)).Concat(Enumerable.Repeat(links[^1], count)).Take(count)];
 
     private static IEnumerable<NodeConfiguration> NodesOf(ClusterConfiguration local, VoterSet? voterSet) =>
@@ -97,7 +138,8 @@ internal sealed class CommittedConfigurationApplier(
     private static bool IsSame(ClusterConfiguration left, ClusterConfiguration right) =>
         left.Digest == right.Digest && left.Nodes.Select(Describe).SequenceEqual(right.Nodes.Select(Describe));
 
-    private static string Describe(NodeConfiguration node) => $"{node.Id} {node.Name} {node.IsNonVotingMember} {string.Join(' ', node.Links)}";
+    private static string Describe(NodeConfiguration node) =>
+        $"{node.Id} {node.Name} {node.IsNonVotingMember} {string.Join(' ', node.Links)}";
 
     private void LogActiveChange(ClusterConfigurationState state)
     {
@@ -107,7 +149,10 @@ internal sealed class CommittedConfigurationApplier(
         _waitReason = state.WaitExplanation;
     }
 
-    /// <summary>Logs why the files have not taken effect, if that state persists. Nodes reload one after another, so every change passes through such a state briefly.</summary>
+    /// <summary>
+    /// Logs why the files have not taken effect, if that state persists. Nodes reload one after another, so every change passes through
+    /// such a state briefly.
+    /// </summary>
     private async Task LogWhyChangeIsPendingAsync(CancellationToken cancellationToken)
     {
         if (_waitReason.Equals(_loggedWaitReason)) return;

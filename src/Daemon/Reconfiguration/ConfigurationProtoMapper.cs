@@ -19,13 +19,19 @@ internal sealed class ConfigurationProtoMapper(CurrentConfiguration current, Vie
     /// <param name="resources">The state of the resources section, which is agreed on separately.</param>
     public Proto.GetConfigurationResponse ToProto(ClusterConfigurationState state, FailoverState resources)
     {
-        var active = CanonicalConfigurationParser.Parse(reload.LastValidFile, state.Active.ClusterConfigurationText, out _) ?? current.Value;
+        var active = CanonicalConfigurationParser.Parse(reload.LastValidFile, state.Active.ClusterConfigurationText, out _)
+            ?? current.Value;
         SortedSet<NodeId> members = [.. views.LastRegularView?.View.Members.Select(static member => member.Node) ?? []];
         var response = new Proto.GetConfigurationResponse { Digest = FormatDigest(active) };
         foreach (var node in active.Nodes.Select(static node => node.Id).Union(members).Order())
-            response.Files.Add(WithResources(ToNodeFile(node, members.Contains(node), state.Files.FirstOrDefault(file => file.Node == node), state.Active, active), resources));
-        response.Settled = state.WaitReason.Length == 0 && state.Upcoming.Count == 0 && response.Files.All(static file => file.State is Proto.NodeFileState.InForce or Proto.NodeFileState.Absent);
-        response.State = response.Settled ? "all configuration files match the active configuration" : DescribePendingChange(state, resources, response);
+            response.Files.Add(WithResources(
+                ToNodeFile(node, members.Contains(node), state.Files.FirstOrDefault(file => file.Node == node), state.Active, active),
+                resources));
+        response.Settled = state.WaitReason.Length == 0 && state.Upcoming.Count == 0
+            && response.Files.All(static file => file.State is Proto.NodeFileState.InForce or Proto.NodeFileState.Absent);
+        response.State = response.Settled
+            ? "all configuration files match the active configuration"
+            : DescribePendingChange(state, resources, response);
         return response;
     }
 
@@ -33,7 +39,12 @@ internal sealed class ConfigurationProtoMapper(CurrentConfiguration current, Vie
     {
         if (!resources.IsPrimary || !resources.Differing.Any(node => node.Value == file.Node)) return file;
         if (file.State == Proto.NodeFileState.InForce) file.State = Proto.NodeFileState.Differs;
-        file.Differences.Add(new Proto.ConfigurationDifference { What = "resources", Running = resources.Section == 0 ? "none, because the files differ" : "the active section", File = "a different section" });
+        file.Differences.Add(new Proto.ConfigurationDifference
+        {
+            What = "resources",
+            Running = resources.Section == 0 ? "none, because the files differ" : "the active section",
+            File = "a different section",
+        });
         return file;
     }
 
@@ -50,10 +61,13 @@ internal sealed class ConfigurationProtoMapper(CurrentConfiguration current, Vie
                 : $"the resources section of {names} differs from the active one; copy the correct file to each node, then run once: mbr config reload";
         }
 
-        return old.Length == 1 ? $"{old[0]} runs an older version that does not support configuration changes; upgrade it first" : $"{string.Join(", ", old)} run an older version that does not support configuration changes; upgrade them first";
+        return old.Length == 1
+            ? $"{old[0]} runs an older version that does not support configuration changes; upgrade it first"
+            : $"{string.Join(", ", old)} run an older version that does not support configuration changes; upgrade them first";
     }
 
-    private Proto.NodeFile ToNodeFile(NodeId node, bool isMember, MemberConfigurationFile? file, VoterSet active, ClusterConfiguration activeConfiguration)
+    private Proto.NodeFile ToNodeFile(
+        NodeId node, bool isMember, MemberConfigurationFile? file, VoterSet active, ClusterConfiguration activeConfiguration)
     {
         var result = new Proto.NodeFile { Node = node.Value, Name = current.GetDisplayName(node) };
         result.State = !isMember ? Proto.NodeFileState.Absent
@@ -63,11 +77,14 @@ internal sealed class ConfigurationProtoMapper(CurrentConfiguration current, Vie
             : Proto.NodeFileState.Differs;
         if (file is null) return result;
         result.Problem = file.Problem;
-        if (CanonicalConfigurationParser.Parse(reload.LastValidFile, file.File.ClusterConfigurationText, out _) is not { } memberConfiguration) return result;
+        if (CanonicalConfigurationParser.Parse(reload.LastValidFile, file.File.ClusterConfigurationText, out _)
+            is not { } memberConfiguration)
+            return result;
         result.Digest = FormatDigest(memberConfiguration);
         result.Differences.Add(ConfigurationDifferences.Compare(activeConfiguration, memberConfiguration));
         return result;
     }
 
-    private static string FormatDigest(ClusterConfiguration configuration) => configuration.Digest.ToString("x16", CultureInfo.InvariantCulture);
+    private static string FormatDigest(ClusterConfiguration configuration) =>
+        configuration.Digest.ToString("x16", CultureInfo.InvariantCulture);
 }

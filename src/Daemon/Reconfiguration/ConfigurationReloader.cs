@@ -11,9 +11,13 @@ namespace Membership.Daemon.Reconfiguration;
 /// <param name="InUse">The keys now in use. A concurrent reload may have replaced them since.</param>
 /// <param name="Installed">The keys that this reload installed; null if it left the keys unchanged.</param>
 /// <param name="LastValidFile">The parsed configuration file, or its errors.</param>
-internal sealed record ReloadOutcome(IReadOnlyList<ClusterKey> InUse, IReadOnlyList<ClusterKey>? Installed, ConfigurationResult LastValidFile);
+internal sealed record ReloadOutcome(
+    IReadOnlyList<ClusterKey> InUse, IReadOnlyList<ClusterKey>? Installed, ConfigurationResult LastValidFile);
 
-/// <summary>Reloads the configuration and key files and reports how they differ from the running settings. On request it installs the keys and roles, and announces the file's nodes, votes, quorum and timing settings to the cluster.</summary>
+/// <summary>
+/// Reloads the configuration and key files and reports how they differ from the running settings. On request it installs the keys and
+/// roles, and announces the file's nodes, votes, quorum and timing settings to the cluster.
+/// </summary>
 /// <param name="host">The ring thread, which receives the keys.</param>
 /// <param name="running">The configuration that the daemon started with.</param>
 /// <param name="node">The local node's name.</param>
@@ -21,7 +25,12 @@ internal sealed record ReloadOutcome(IReadOnlyList<ClusterKey> InUse, IReadOnlyL
 /// <param name="current">The cluster's active configuration.</param>
 /// <param name="applied">Applies the other settings that can change at run time.</param>
 internal sealed class ConfigurationReloader(
-    RingHost host, ClusterConfiguration running, string node, IReadOnlyList<ClusterKey> keys, CurrentConfiguration current, Action<ReloadOutcome>? applied = null)
+    RingHost host,
+    ClusterConfiguration running,
+    string node,
+    IReadOnlyList<ClusterKey> keys,
+    CurrentConfiguration current,
+    Action<ReloadOutcome>? applied = null)
 {
     private const int ErrorMessageLengthMax = 1000;   // the maximum length of one error message, in characters
 
@@ -38,7 +47,9 @@ internal sealed class ConfigurationReloader(
     /// <summary>The names of the changed settings that take effect only after this daemon restarts.</summary>
     public IReadOnlyList<string> SettingsAwaitingRestart =>
     [
-        .. ListDifferences(LastValidFile).Where(difference => difference.NeedsRestart && (difference.RestartOf.Length == 0 || difference.RestartOf == node)).Select(static difference => difference.What),
+        .. ListDifferences(LastValidFile)
+            .Where(difference => difference.NeedsRestart && (difference.RestartOf.Length == 0 || difference.RestartOf == node))
+            .Select(static difference => difference.What),
         .. running.Resources.Count == 0 && LastValidFile.Resources.Count > 0 ? ["resources"] : Array.Empty<string>(),
         .. !running.NeedsKeeper && LastValidFile.NeedsKeeper && LastValidFile.Resources.Count == 0 ? ["fence"] : Array.Empty<string>(),
     ];
@@ -49,7 +60,10 @@ internal sealed class ConfigurationReloader(
     /// <summary>The keys in use.</summary>
     public IReadOnlyList<ClusterKey> Keys => Volatile.Read(ref _keys);
 
-    /// <summary>Runs an operator's reload or dry run. Returns the errors, the differences and whether the files were applied. Nothing is applied if any file has an error.</summary>
+    /// <summary>
+    /// Runs an operator's reload or dry run. Returns the errors, the differences and whether the files were applied. Nothing is applied if
+    /// any file has an error.
+    /// </summary>
     /// <exception cref="RingStoppedException">The ring thread has stopped.</exception>
     public async Task<Proto.ReloadResponse> RunAsync(bool apply, CancellationToken cancellationToken)
     {
@@ -57,7 +71,8 @@ internal sealed class ConfigurationReloader(
         var keyFile = (file.Configuration ?? running).KeyFile;
         var keys = ReadKeys(keyFile, out var errors);
         response.Mistakes.Add(errors.Select(ToProtoError));
-        if (keys is not null && await CheckKeysStillInUseAsync(keyFile, keys, cancellationToken) is { } keyInUseError) response.Mistakes.Add(ToProtoError(keyInUseError));
+        if (keys is not null && await CheckKeysStillInUseAsync(keyFile, keys, cancellationToken) is { } keyInUseError)
+            response.Mistakes.Add(ToProtoError(keyInUseError));
         if (keys is not null && CompareKeys(Keys, keys) is { } difference)
         {
             difference.NeedsRestart = keyFile != running.KeyFile;
@@ -69,9 +84,13 @@ internal sealed class ConfigurationReloader(
         return response;
     }
 
-    /// <summary>Applies the files; every reload goes through here. Installs the keys and the roles, then announces the configuration file or its first error to the cluster,
-    /// so that <c>mbr config diff</c> on any node shows which node is holding up a change.</summary>
-    /// <param name="keys">The keys from a valid key file, or null to keep the current ones. They are installed even if the configuration file has errors.</param>
+    /// <summary>
+    /// Applies the files; every reload goes through here. Installs the keys and the roles, then announces the configuration file or its
+    /// first error to the cluster, so that <c>mbr config diff</c> on any node shows which node is holding up a change.
+    /// </summary>
+    /// <param name="keys">
+    /// The keys from a valid key file, or null to keep the current ones. They are installed even if the configuration file has errors.
+    /// </param>
     /// <param name="cancellationToken">Cancels the wait. The reload may then be partly applied.</param>
     /// <exception cref="RingStoppedException">The ring thread has stopped.</exception>
     public async Task<Proto.ReloadResponse> ApplyAsync(IReadOnlyList<ClusterKey>? keys, CancellationToken cancellationToken)
@@ -92,7 +111,8 @@ internal sealed class ConfigurationReloader(
                 if (file is not null)
                 {
                     current.Value = current.Value.WithFencingFrom(file);   // fence device settings need no agreement from other nodes
-                    loop.Node.OnPowerPlan(loop.Now, current.Value.CreateFencingPlan(running.FindNode(node)!.Id), loop);   // the daemon started as this node, so the node exists
+                    // The daemon started as this node, so the node exists.
+                    loop.Node.OnPowerPlan(loop.Now, current.Value.CreateFencingPlan(running.FindNode(node)!.Id), loop);
                 }
 
                 loop.Node.OnFileRead(loop.Now, file?.VoterSet, problem, file?.Resources, loop);
@@ -110,18 +130,26 @@ internal sealed class ConfigurationReloader(
         return list.HasNoErrors ? keys : null;
     }
 
-    /// <summary>Returns an error if the new keys omit one that a member still sends with. Without that key, this node would drop the member's packets.</summary>
-    private async Task<ConfigurationError?> CheckKeysStillInUseAsync(string file, IReadOnlyList<ClusterKey> next, CancellationToken cancellationToken)
+    /// <summary>
+    /// Returns an error if the new keys omit one that a member still sends with. Without that key, this node would drop the member's
+    /// packets.
+    /// </summary>
+    private async Task<ConfigurationError?> CheckKeysStillInUseAsync(
+        string file, IReadOnlyList<ClusterKey> next, CancellationToken cancellationToken)
     {
         var used = await host.InvokeAsync(static loop => loop.MemberKeyIds, cancellationToken);
-        var lost = used.Where(each => Keys.FirstOrDefault(key => key.Id == each.Key) is { } known && !next.Any(key => IsSame(key, known))).ToList();
+        var lost = used.Where(each => Keys.FirstOrDefault(key => key.Id == each.Key) is { } known && !next.Any(key => IsSame(key, known)))
+            .ToList();
         return lost.Count == 0 ? null : new ConfigurationError(file, 0, 0, "",
             $"does not contain key {lost[0].Key}, which is still in use by {string.Join(", ", lost.Where(each => each.Key == lost[0].Key).Select(each => current.NameOf(each.Node)))}. This node would drop those packets, so the keys were not changed. Keep the old key as accepted until all nodes have loaded the new key and use it.");
     }
 
-    private static bool IsSame(ClusterKey one, ClusterKey other) => one.Id == other.Id && CryptographicOperations.FixedTimeEquals(one.Secret, other.Secret);
+    private static bool IsSame(ClusterKey one, ClusterKey other) =>
+        one.Id == other.Id && CryptographicOperations.FixedTimeEquals(one.Secret, other.Secret);
 
-    /// <summary>Replaces the keys. Reloads can overlap, so <see cref="Keys"/> is updated together with the node, on the ring thread.</summary>
+    /// <summary>
+    /// Replaces the keys. Reloads can overlap, so <see cref="Keys"/> is updated together with the node, on the ring thread.
+    /// </summary>
     private Task ReplaceKeysAsync(IReadOnlyList<ClusterKey> keys, CancellationToken cancellationToken) => host.InvokeAsync(
         loop =>
         {
@@ -133,57 +161,92 @@ internal sealed class ConfigurationReloader(
     private async Task<(ConfigurationResult LastValidFile, Proto.ReloadResponse Response)> ReadAsync(CancellationToken cancellationToken)
     {
         var (resources, members, unknownNodes) = await host.InvokeAsync(
-            static loop => (loop.Node.Resources, loop.Node.View?.Members.Select(static member => member.Node).ToList() ?? [], loop.UnconfiguredNodes), cancellationToken);
-        var file = ConfigurationCheck.Reload(running.FilePath);   // read last, so that the later of two overlapping reloads announces the newer file
-        if (file.Configuration is { } read && (CheckNodeIdsUnchanged(read, members) ?? CheckWitnessChange(read, members)) is { } error) file = new ConfigurationResult(null, [error], file.Warnings);
+            static loop => (loop.Node.Resources, loop.Node.View?.Members.Select(static member => member.Node).ToList() ?? [],
+                loop.UnconfiguredNodes), cancellationToken);
+        // Read last, so that the later of two overlapping reloads announces the newer file.
+        var file = ConfigurationCheck.Reload(running.FilePath);
+        if (file.Configuration is { } read && (CheckNodeIdsUnchanged(read, members) ?? CheckWitnessChange(read, members)) is { } error)
+            file = new ConfigurationResult(null, [error], file.Warnings);
         var response = new Proto.ReloadResponse();
         response.Mistakes.Add(file.Errors.Select(ToProtoError));
         if (file.Configuration is { } configuration)
         {
             response.Differences.Add([.. ListDifferences(configuration), .. ListDifferences(configuration, resources)]);
-            response.Caution = QuorumImpact.WarnOfAbsentVoters(configuration, [.. current.Value.Nodes.Where(static each => !each.IsNonVotingMember).Select(static each => each.Id)], [.. members, .. unknownNodes]);
+            response.Caution = QuorumImpact.WarnOfAbsentVoters(
+                configuration, [.. current.Value.Nodes.Where(static each => !each.IsNonVotingMember).Select(static each => each.Id)],
+                [.. members, .. unknownNodes]);
         }
 
         return (file, response);
     }
 
-    /// <summary>Returns an error if the file changes the id of a running node. The node would be unknown under its old id, and its votes would be missing.</summary>
+    /// <summary>
+    /// Returns an error if the file changes the id of a running node. The node would be unknown under its old id, and its votes would be
+    /// missing.
+    /// </summary>
     private ConfigurationError? CheckNodeIdsUnchanged(ClusterConfiguration file, List<NodeId> members)
     {
-        var changed = file.Nodes.FirstOrDefault(each => current.Value.FindNode(each.Name) is { IsNonVotingMember: false } before && before.Id != each.Id && members.Contains(before.Id));
+        var changed = file.Nodes.FirstOrDefault(each =>
+            current.Value.FindNode(each.Name) is { IsNonVotingMember: false } before && before.Id != each.Id
+            && members.Contains(before.Id));
         return changed is null ? null : new ConfigurationError(file.FilePath, 0, 0, $"nodes.{changed.Name}.id",
-            $"is {changed.Id}, but {changed.Name} is running with id {current.Value.FindNode(changed.Name)!.Id}. Nothing was changed. Restore the old id. To change a node's id, first remove the node from the file, reload, and stop it.");   // the search above found this node
+            // The search above found this node.
+            $"is {changed.Id}, but {changed.Name} is running with id {current.Value.FindNode(changed.Name)!.Id}. Nothing was changed. Restore the old id. To change a node's id, first remove the node from the file, reload, and stop it.");
     }
 
     private ConfigurationError? CheckWitnessChange(ClusterConfiguration file, List<NodeId> members) =>
-        members.Count > 0 && QuorumImpact.CheckWitnessReplacement(file, current.Value, members) is { } reason ? new ConfigurationError(file.FilePath, 0, 0, "quorum.witness.address", reason) : null;
+        members.Count > 0 && QuorumImpact.CheckWitnessReplacement(file, current.Value, members) is { } reason
+            ? new ConfigurationError(file.FilePath, 0, 0, "quorum.witness.address", reason)
+            : null;
 
-    /// <summary>Lists the differences between a file and the running settings. Cluster-wide settings are compared with the active configuration, node-local ones with their startup values, and roles with the last reload.</summary>
+    /// <summary>
+    /// Lists the differences between a file and the running settings. Cluster-wide settings are compared with the active configuration,
+    /// node-local ones with their startup values, and roles with the last reload.
+    /// </summary>
     private IEnumerable<Proto.ConfigurationDifference> ListDifferences(ClusterConfiguration file)
     {
-        var now = current.Value with { Api = running.Api with { Roles = LastValidFile.Api.Roles }, Telemetry = running.Telemetry, KeyFile = running.KeyFile };
+        var now = current.Value with
+        {
+            Api = running.Api with { Roles = LastValidFile.Api.Roles },
+            Telemetry = running.Telemetry,
+            KeyFile = running.KeyFile,
+        };
         return ConfigurationDifferences.Compare(now, file).Select(static difference =>
         {
-            difference.NeedsRestart |= !(IsReloadable(difference.What) || difference.What.StartsWith("api.roles.", StringComparison.Ordinal));
+            difference.NeedsRestart |=
+                !(IsReloadable(difference.What) || difference.What.StartsWith("api.roles.", StringComparison.Ordinal));
             return difference;
         });
     }
 
-    /// <summary>Lists the differences in resources. They need a restart if the daemon started without resources, because it then has no keeper.</summary>
+    /// <summary>
+    /// Lists the differences in resources. They need a restart if the daemon started without resources, because it then has no keeper.
+    /// </summary>
     private IEnumerable<Proto.ConfigurationDifference> ListDifferences(ClusterConfiguration file, FailoverState resources)
     {
         if (resources.Section == file.ResourcesDigest) return [];
         var isKnown = resources.IsPrimary || resources.Section != 0;
-        return ConfigurationDifferences.Compare(file, isKnown ? [.. resources.Resources.Select(resource => WithLocalStopFailurePolicy(resource.Spec))] : LastValidFile.Resources, file.Resources).Select(difference =>
-        {
-            difference.NeedsRestart = running.Resources.Count == 0;
-            return difference;
-        });
+        return ConfigurationDifferences
+            .Compare(
+                file,
+                isKnown ? [.. resources.Resources.Select(resource => WithLocalStopFailurePolicy(resource.Spec))] : LastValidFile.Resources,
+                file.Resources)
+            .Select(difference =>
+            {
+                difference.NeedsRestart = running.Resources.Count == 0;
+                return difference;
+            });
     }
 
-    /// <summary>Fills in whether a failed stop triggers fencing. That setting is not replicated; each node takes it from its own file.</summary>
+    /// <summary>
+    /// Fills in whether a failed stop triggers fencing. That setting is not replicated; each node takes it from its own file.
+    /// </summary>
     private ResourceSpec WithLocalStopFailurePolicy(ResourceSpec spec) =>
-        spec with { FencesOnStopFailure = LastValidFile.Resources.FirstOrDefault(own => own.Name == spec.Name)?.FencesOnStopFailure ?? spec.Exclusive };
+        spec with
+        {
+            FencesOnStopFailure = LastValidFile.Resources.FirstOrDefault(own => own.Name == spec.Name)?.FencesOnStopFailure
+                ?? spec.Exclusive,
+        };
 
     /// <summary>Returns true if a setting takes effect without a restart, either by cluster-wide agreement or on each reload.</summary>
     private static bool IsReloadable(string setting) => setting.Split('.')[0] is "nodes" or "quorum" or "timing" or "fencing";
@@ -194,7 +257,9 @@ internal sealed class ConfigurationReloader(
         var (before, after) = (Describe(now), Describe(file));
         if (before != after) return new Proto.ConfigurationDifference { What = "keys", Running = before, File = after };
         var isSame = now.All(key => file.Any(other => IsSame(other, key)));
-        return isSame ? null : new Proto.ConfigurationDifference { What = "keys", Running = before, File = $"{after}, with different secrets" };
+        return isSame
+            ? null
+            : new Proto.ConfigurationDifference { What = "keys", Running = before, File = $"{after}, with different secrets" };
     }
 
     private static string Describe(IEnumerable<ClusterKey> keys) =>
@@ -204,6 +269,7 @@ internal sealed class ConfigurationReloader(
     {
         Line = (uint)error.Line,
         Column = (uint)error.Column,
-        Message = Printable.Escape(error.Path.Length == 0 ? $"{error.File}: {error.Text}" : $"{error.File}: {error.Path} {error.Text}", ErrorMessageLengthMax),
+        Message = Printable.Escape(
+            error.Path.Length == 0 ? $"{error.File}: {error.Text}" : $"{error.File}: {error.Path} {error.Text}", ErrorMessageLengthMax),
     };
 }

@@ -2,7 +2,9 @@ using System.Threading.Channels;
 
 namespace Membership.Daemon.Reconfiguration;
 
-/// <summary>Wakes the loops that reload and apply the configuration. Callable from any thread and never blocks. Repeated signals are coalesced.</summary>
+/// <summary>
+/// Wakes the loops that reload and apply the configuration. Callable from any thread and never blocks. Repeated signals are coalesced.
+/// </summary>
 internal sealed class ConfigurationSignals
 {
     private readonly Channel<bool> _reloadRequests = CreateCoalescingChannel();
@@ -19,5 +21,6 @@ internal sealed class ConfigurationSignals
 
     public void NotifyChanged() => _changes.Writer.TryWrite(true);
 
-    private static Channel<bool> CreateCoalescingChannel() => Channel.CreateBounded<bool>(new BoundedChannelOptions(1) { FullMode = BoundedChannelFullMode.DropWrite });
+    private static Channel<bool> CreateCoalescingChannel() =>
+        Channel.CreateBounded<bool>(new BoundedChannelOptions(1) { FullMode = BoundedChannelFullMode.DropWrite });
 }

@@ -26,7 +26,9 @@ internal sealed class ReloadLoop(ConfigurationSignals signals, ConfigurationRelo
         }
     }
 
-    /// <summary>Reads the key file independently of the configuration file, so that keys can be rotated while the configuration is being edited.</summary>
+    /// <summary>
+    /// Reads the key file independently of the configuration file, so that keys can be rotated while the configuration is being edited.
+    /// </summary>
     private IReadOnlyList<ClusterKey>? ReadKeys()
     {
         var keys = ConfigurationReloader.ReadKeys(reload.KeyFilePath, out var errors);
@@ -40,10 +42,17 @@ internal sealed class ReloadLoop(ConfigurationSignals signals, ConfigurationRelo
         if (response.Mistakes.Count > 0) return;
         var file = reload.LastValidFile.FilePath;
         var (restart, cluster) = (ListChangedSettings(response, needsRestart: true), ListChangedSettings(response, needsRestart: false));
-        Log.ConfigurationReloaded(logger, file, cluster.Length == 0 ? "it matches the active configuration" : $"it differs from the active configuration: {cluster}");
+        Log.ConfigurationReloaded(
+            logger, file,
+            cluster.Length == 0 ? "it matches the active configuration" : $"it differs from the active configuration: {cluster}");
         if (restart.Length > 0) Log.ConfigurationNeedsRestart(logger, file, restart);
     }
 
     private static string ListChangedSettings(V1.ReloadResponse response, bool needsRestart) =>
-        string.Join(", ", response.Differences.Where(difference => difference.NeedsRestart == needsRestart && !difference.What.StartsWith("api.roles.", StringComparison.Ordinal)).Select(static difference => difference.What));
+        string.Join(
+            ", ",
+            response.Differences
+                .Where(difference =>
+                    difference.NeedsRestart == needsRestart && !difference.What.StartsWith("api.roles.", StringComparison.Ordinal))
+                .Select(static difference => difference.What));
 }

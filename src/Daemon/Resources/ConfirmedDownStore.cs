@@ -6,11 +6,14 @@ using Membership.Links;
 
 namespace Membership.Daemon.Resources;
 
-/// <summary>Stores the nodes that operators have confirmed down, for the next daemon run on this host. Otherwise operators would have to confirm again after every daemon restart.</summary>
+/// <summary>
+/// Stores the nodes that operators have confirmed down, for the next daemon run on this host. Otherwise operators would have to confirm
+/// again after every daemon restart.
+/// </summary>
 /// <remarks>
-/// The store is a memory-mapped page, so it is updated in the same step that changes the confirmations and never waits for the disk.
-/// Its content is invalid after this host or container restarts: the other node may have been powered on meanwhile, and an operator there may have confirmed this node down.
-/// The page therefore records the kernel's boot id and the start time of PID 1.
+/// The store is a memory-mapped page, so it is updated in the same step that changes the confirmations and never waits for the disk. Its
+/// content is invalid after this host or container restarts: the other node may have been powered on meanwhile, and an operator there may
+/// have confirmed this node down. The page therefore records the kernel's boot id and the start time of PID 1.
 /// </remarks>
 internal sealed class ConfirmedDownStore : IDisposable
 {
@@ -34,7 +37,8 @@ internal sealed class ConfirmedDownStore : IDisposable
     {
         using (var file = new FileStream(path, FileMode.OpenOrCreate, FileAccess.ReadWrite, FileShare.ReadWrite))
         {
-            if (file.Length < PageBytes) file.Write(new byte[PageBytes]);   // allocates the disk space now, so that later writes cannot run out of it
+            // Allocates the disk space now, so that later writes cannot run out of it.
+            if (file.Length < PageBytes) file.Write(new byte[PageBytes]);
         }
 
         _file = MemoryMappedFile.CreateFromFile(path, FileMode.Open, null, PageBytes);
@@ -49,12 +53,15 @@ internal sealed class ConfirmedDownStore : IDisposable
     /// <summary>The confirmations that an earlier daemon run stored during the current boot of this host.</summary>
     public IReadOnlyList<Absence> RecoveredConfirmations { get; } = [];
 
-    /// <summary>Returns an id for the current boot: the kernel's boot id plus the start time of PID 1, which distinguishes container restarts.</summary>
+    /// <summary>
+    /// Returns an id for the current boot: the kernel's boot id plus the start time of PID 1, which distinguishes container restarts.
+    /// </summary>
     public static byte[] GetHostBootId()
     {
         var boot = Guid.Parse(File.ReadAllText("/proc/sys/kernel/random/boot_id")).ToByteArray();
         var status = File.ReadAllText("/proc/1/stat");
-        var started = ulong.Parse(status[(status.LastIndexOf(')') + 2)..].Split(' ')[19], CultureInfo.InvariantCulture);   // field 22; the process name before it may contain spaces
+        // Field 22; the process name before it may contain spaces.
+        var started = ulong.Parse(status[(status.LastIndexOf(')') + 2)..].Split(' ')[19], CultureInfo.InvariantCulture);
         return [.. boot, .. MemoryMarshal.AsBytes([started])];
     }
 
@@ -64,10 +71,13 @@ internal sealed class ConfirmedDownStore : IDisposable
         if (!confirmations.SequenceEqual(_confirmations)) Write([.. confirmations.Take(EntriesMax)]);
     }
 
-    /// <summary>Removes the confirmations of nodes that are present again, before those nodes can start anything. Called on the ring thread.</summary>
+    /// <summary>
+    /// Removes the confirmations of nodes that are present again, before those nodes can start anything. Called on the ring thread.
+    /// </summary>
     public void Remove(IReadOnlyCollection<NodeId> presentNodes)
     {
-        if (_confirmations.Exists(confirmation => presentNodes.Contains(confirmation.Node))) Write(_confirmations.FindAll(confirmation => !presentNodes.Contains(confirmation.Node)));
+        if (_confirmations.Exists(confirmation => presentNodes.Contains(confirmation.Node)))
+            Write(_confirmations.FindAll(confirmation => !presentNodes.Contains(confirmation.Node)));
     }
 
     public void Dispose()
@@ -80,11 +90,16 @@ internal sealed class ConfirmedDownStore : IDisposable
     {
         List<Absence> confirmations = [];
         var count = Math.Min(_page.ReadInt32(0), EntriesMax);
-        for (var i = 0; i < count; i++) confirmations.Add(new Absence(new NodeId((ushort)_page.ReadUInt64(EntriesOffset + (i * EntryBytes))), _page.ReadUInt64(EntriesOffset + (i * EntryBytes) + sizeof(ulong))));
+        for (var i = 0; i < count; i++)
+            confirmations.Add(new Absence(
+                new NodeId((ushort)_page.ReadUInt64(EntriesOffset + (i * EntryBytes))),
+                _page.ReadUInt64(EntriesOffset + (i * EntryBytes) + sizeof(ulong))));
         return confirmations;
     }
 
-    /// <summary>Writes the confirmations. The count is zeroed first and set last, so a process killed in between leaves an empty list.</summary>
+    /// <summary>
+    /// Writes the confirmations. The count is zeroed first and set last, so a process killed in between leaves an empty list.
+    /// </summary>
     private void Write(List<Absence> confirmations)
     {
         _page.Write(0, 0);

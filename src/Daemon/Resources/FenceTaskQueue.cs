@@ -10,17 +10,26 @@ namespace Membership.Daemon.Resources;
 /// <summary>Queues the node's fencing tasks for the keeper and returns their results to the node.</summary>
 internal sealed class FenceTaskQueue
 {
-    /// <summary>The queue capacity. There is at most one task per node. A task that does not fit is dropped without a result, and the node continues without it.</summary>
+    /// <summary>
+    /// The queue capacity. There is at most one task per node. A task that does not fit is dropped without a result, and the node continues
+    /// without it.
+    /// </summary>
     private const int Capacity = 1024;
 
-    private readonly Channel<FenceTask> _queue = Channel.CreateBounded<FenceTask>(new BoundedChannelOptions(Capacity) { SingleReader = true, SingleWriter = true });
+    private readonly Channel<FenceTask> _queue = Channel.CreateBounded<FenceTask>(
+        new BoundedChannelOptions(Capacity) { SingleReader = true, SingleWriter = true });
 
     /// <summary>Queues a fencing task. Called on the ring thread.</summary>
-    /// <param name="leaseLapseCount">The lapse count of the lease under which the task is issued, or null if the task needs no lease.</param>
-    public void Enqueue(PowerOrder order, long? leaseLapseCount) => _queue.Writer.TryWrite(new FenceTask(order, LeasePage.MonotonicNowNs + (order.Within.Ticks * TimeSpan.NanosecondsPerTick), leaseLapseCount));
+    /// <param name="leaseLapseCount">
+    /// The lapse count of the lease under which the task is issued, or null if the task needs no lease.
+    /// </param>
+    public void Enqueue(PowerOrder order, long? leaseLapseCount) =>
+        _queue.Writer.TryWrite(
+            new FenceTask(order, LeasePage.MonotonicNowNs + (order.Within.Ticks * TimeSpan.NanosecondsPerTick), leaseLapseCount));
 
     /// <summary>Executes queued tasks until cancelled or until the ring thread stops.</summary>
-    public async Task RunAsync(RingHost host, KeeperFencingClient fencingClient, CurrentConfiguration current, NodeId self, CancellationToken cancellationToken)
+    public async Task RunAsync(
+        RingHost host, KeeperFencingClient fencingClient, CurrentConfiguration current, NodeId self, CancellationToken cancellationToken)
     {
         List<Task> running = [];
         try
@@ -31,7 +40,8 @@ internal sealed class FenceTaskQueue
                 var done = await Task.WhenAny([next, .. running]);
                 await done;
                 if (running.Remove(done)) continue;
-                while (_queue.Reader.TryRead(out var fenceTask)) running.Add(ExecuteAsync(fenceTask, host, fencingClient, current, cancellationToken));
+                while (_queue.Reader.TryRead(out var fenceTask))
+                    running.Add(ExecuteAsync(fenceTask, host, fencingClient, current, cancellationToken));
                 next = WaitAsync(cancellationToken);
             }
         }
@@ -43,11 +53,18 @@ internal sealed class FenceTaskQueue
 
     private Task<bool> WaitAsync(CancellationToken cancellationToken) => _queue.Reader.WaitToReadAsync(cancellationToken).AsTask();
 
-    private static async Task ExecuteAsync(FenceTask fenceTask, RingHost host, KeeperFencingClient fencingClient, CurrentConfiguration current, CancellationToken cancellationToken)
+    private static async Task ExecuteAsync(
+        FenceTask fenceTask,
+        RingHost host,
+        KeeperFencingClient fencingClient,
+        CurrentConfiguration current,
+        CancellationToken cancellationToken)
     {
         var (order, deadline, leaseLapseCount) = fenceTask;
         var report = current.Value.Find(order.Node) is { } machine
-            ? await fencingClient.ExecuteAsync(KeeperFencingClient.CreateCommand(machine, ToKeeperAction(order.Deed), deadline, leaseLapseCount) with { Hurries = order.IsUrgent }, cancellationToken)
+            ? await fencingClient.ExecuteAsync(
+                KeeperFencingClient.CreateCommand(
+                    machine, ToKeeperAction(order.Deed), deadline, leaseLapseCount) with { Hurries = order.IsUrgent }, cancellationToken)
             : new FenceDeviceResult(PowerState.Unknown, "the target node is no longer in this node's configuration", null);
         await host.InvokeAsync(loop => loop.Node.OnPower(loop.Now, order.Number, report.Answer, report.Reason, loop), cancellationToken);
     }

@@ -9,7 +9,9 @@ namespace Membership.Daemon.Resources;
 /// <summary>The result of a request to a node's fence devices, as returned by the local keeper.</summary>
 /// <param name="State">The target's power state. It is also unknown if the keeper does not respond.</param>
 /// <param name="Reason">An explanation for the operator.</param>
-/// <param name="UnresponsiveDevices">A message that lists the devices that reported no power state, and why. Null if all devices responded or none was queried.</param>
+/// <param name="UnresponsiveDevices">
+/// A message that lists the devices that reported no power state, and why. Null if all devices responded or none was queried.
+/// </param>
 internal sealed record FenceDeviceResult(PowerState State, string Reason, string? UnresponsiveDevices)
 {
     /// <summary>The power state, converted to the type that the node's failover logic uses.</summary>
@@ -25,12 +27,17 @@ internal sealed record FenceDeviceResult(PowerState State, string Reason, string
 /// <param name="time">The clock for timeouts.</param>
 internal sealed class KeeperFencingClient(TimeProvider time)
 {
-    /// <summary>Extra time allowed for the keeper's response. The keeper enforces each command's deadline, so a longer silence means that it is frozen or gone.</summary>
+    /// <summary>
+    /// Extra time allowed for the keeper's response. The keeper enforces each command's deadline, so a longer silence means that it is
+    /// frozen or gone.
+    /// </summary>
     private static readonly TimeSpan ResponseMargin = TimeSpan.FromSeconds(2);
 
-    private readonly ConcurrentDictionary<ulong, TaskCompletionSource<FenceDeviceResult?>> _pending = [];   // the result is null if the connection was lost
+    // The result is null if the connection was lost.
+    private readonly ConcurrentDictionary<ulong, TaskCompletionSource<FenceDeviceResult?>> _pending = [];
     private readonly ConcurrentDictionary<string, FenceDeviceResult> _lastResults = [];   // the latest result, by node name
-    private readonly ConcurrentDictionary<string, long> _lastResponseAt = [];          // by node name: when its devices last reported a power state
+    // By node name: when its devices last reported a power state.
+    private readonly ConcurrentDictionary<string, long> _lastResponseAt = [];
     private Func<KeeperCommand, CancellationToken, ValueTask<bool>>? _sendToKeeper;
     private volatile string _unavailableReason = "the local keeper is not connected";
     private ulong _lastRequestNumber;
@@ -39,10 +46,13 @@ internal sealed class KeeperFencingClient(TimeProvider time)
     public LatePowerOffTracker LatePowerOffs { get; } = new(time);
 
     /// <summary>Called when a keeper has connected and identified itself.</summary>
-    /// <param name="send">Sends a command to the keeper and returns false if the connection is lost. Null if the keeper is too old to support fencing.</param>
+    /// <param name="send">
+    /// Sends a command to the keeper and returns false if the connection is lost. Null if the keeper is too old to support fencing.
+    /// </param>
     public void OnConnected(Func<KeeperCommand, CancellationToken, ValueTask<bool>>? send)
     {
-        if (send is null) _unavailableReason = "the local keeper is older than the daemon and does not support fence devices. Restart membership-keeper";
+        if (send is null)
+            _unavailableReason = "the local keeper is older than the daemon and does not support fence devices. Restart membership-keeper";
         Volatile.Write(ref _sendToKeeper, send);
     }
 
@@ -57,30 +67,42 @@ internal sealed class KeeperFencingClient(TimeProvider time)
     /// <summary>Completes the pending request that a keeper response belongs to.</summary>
     public void HandleResponse(KeeperEvent.FenceResult powered)
     {
-        if (_pending.TryGetValue(powered.Number, out var pending)) pending.TrySetResult(new FenceDeviceResult(powered.State, powered.Reason, powered.Silent));
+        if (_pending.TryGetValue(powered.Number, out var pending))
+            pending.TrySetResult(new FenceDeviceResult(powered.State, powered.Reason, powered.Silent));
     }
 
-    /// <summary>Returns the last result from a node's fence devices, or null if this node has not queried them or the keeper did not respond.</summary>
+    /// <summary>
+    /// Returns the last result from a node's fence devices, or null if this node has not queried them or the keeper did not respond.
+    /// </summary>
     public FenceDeviceResult? GetLastResult(string node) => _lastResults.GetValueOrDefault(node);
 
-    /// <summary>Returns the time since a node's fence devices last reported a power state to this node, or null if they never have.</summary>
+    /// <summary>
+    /// Returns the time since a node's fence devices last reported a power state to this node, or null if they never have.
+    /// </summary>
     public TimeSpan? GetTimeSinceResponse(string node) => _lastResponseAt.TryGetValue(node, out var at) ? time.GetElapsedTime(at) : null;
 
     /// <summary>Executes a fence device action on behalf of an operator. Such an action needs no lease.</summary>
     public Task<FenceDeviceResult> ExecuteAsync(NodeConfiguration target, PowerAction action, CancellationToken cancellationToken) =>
-        ExecuteAsync(CreateCommand(target, action, LeasePage.MonotonicNowNs + (target.MaxFencingTime.Ticks * TimeSpan.NanosecondsPerTick), null), cancellationToken);
+        ExecuteAsync(
+            CreateCommand(target, action, LeasePage.MonotonicNowNs + (target.MaxFencingTime.Ticks * TimeSpan.NanosecondsPerTick), null),
+            cancellationToken);
 
     /// <summary>Creates a keeper command for a node's fence devices. Its request number is assigned when it is sent.</summary>
     /// <param name="deadline">The command's deadline, on the clock of <see cref="LeasePage.MonotonicNowNs"/>.</param>
-    /// <param name="leaseLapseCount">The lapse count of the lease under which the cluster issues the command, or null if the command needs no lease.</param>
-    public static KeeperCommand.Fence CreateCommand(NodeConfiguration target, PowerAction action, long deadline, long? leaseLapseCount) => new(
-        0, target.Name, action, [.. target.FencingLevels.Select(static level => level.Select(ToKeeperDevice).ToList())], deadline, leaseLapseCount);
+    /// <param name="leaseLapseCount">
+    /// The lapse count of the lease under which the cluster issues the command, or null if the command needs no lease.
+    /// </param>
+    public static KeeperCommand.Fence CreateCommand(NodeConfiguration target, PowerAction action, long deadline, long? leaseLapseCount) =>
+        new(
+            0, target.Name, action, [.. target.FencingLevels.Select(static level => level.Select(ToKeeperDevice).ToList())], deadline,
+            leaseLapseCount);
 
     private static FenceDeviceSpec ToKeeperDevice(FenceDevice device)
     {
         var files = new Dictionary<string, string>(device.SecretFiles);
         if (device.SecretFile is { } file) files[device.SecretFileParameter] = file;
-        files.Remove(FenceAgents.PasswordParameter, out var password);   // the password has its own field, which older keepers also understand
+        // The password has its own field, which older keepers also understand.
+        files.Remove(FenceAgents.PasswordParameter, out var password);
         return new FenceDeviceSpec(device.Agent, device.Parameters, password, (long)device.OffWithin.TotalMilliseconds)
         {
             SecretFiles = files,
@@ -95,7 +117,8 @@ internal sealed class KeeperFencingClient(TimeProvider time)
     {
         var startedAt = time.GetTimestamp();
         var number = Interlocked.Increment(ref _lastRequestNumber);
-        var completion = _pending[number] = new TaskCompletionSource<FenceDeviceResult?>(TaskCreationOptions.RunContinuationsAsynchronously);
+        var completion =
+            _pending[number] = new TaskCompletionSource<FenceDeviceResult?>(TaskCreationOptions.RunContinuationsAsynchronously);
         try
         {
             // The request is registered before the connection is checked, so that losing the connection always ends the wait.
@@ -104,7 +127,9 @@ internal sealed class KeeperFencingClient(TimeProvider time)
             var sent = send(command with { Number = number }, cancellationToken).AsTask();
             if (!await sent.WaitAsync(ResponseMargin, time, cancellationToken)) return CreateUnknownResult(_unavailableReason);
             var remaining = TimeSpan.FromMicroseconds(Math.Max(0, command.Until - LeasePage.MonotonicNowNs) / 1000);
-            return await completion.Task.WaitAsync(remaining + ResponseMargin, time, cancellationToken) is { } report ? RecordResult(command, startedAt, report) : CreateUnknownResult("the connection to the local keeper was lost before it responded");
+            return await completion.Task.WaitAsync(remaining + ResponseMargin, time, cancellationToken) is { } report
+                ? RecordResult(command, startedAt, report)
+                : CreateUnknownResult("the connection to the local keeper was lost before it responded");
         }
         catch (TimeoutException)
         {

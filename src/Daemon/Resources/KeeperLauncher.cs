@@ -4,7 +4,9 @@ using Microsoft.Extensions.Logging;
 
 namespace Membership.Daemon.Resources;
 
-/// <summary>Starts a keeper process for a daemon that was started from a shell. Under a service manager, the keeper has its own unit instead.</summary>
+/// <summary>
+/// Starts a keeper process for a daemon that was started from a shell. Under a service manager, the keeper has its own unit instead.
+/// </summary>
 /// <param name="directory">The directory in which the keeper listens.</param>
 /// <param name="node">The name of the local node, used in log messages.</param>
 /// <param name="logger">Logs why the keeper could not be started.</param>
@@ -15,7 +17,9 @@ internal sealed class KeeperLauncher(string directory, string node, ILogger logg
     private Process? _keeper;
     private string? _lastError;
 
-    /// <summary>Starts a keeper unless the previously started one is still running. A keeper that finds another one already running exits by itself.</summary>
+    /// <summary>
+    /// Starts a keeper unless the previously started one is still running. A keeper that finds another one already running exits by itself.
+    /// </summary>
     public void StartIfNeeded()
     {
         if (_keeper is { HasExited: false }) return;
@@ -38,6 +42,8 @@ internal sealed class KeeperLauncher(string directory, string node, ILogger logg
     private static string FindExecutable()
     {
         var adjacentPath = Path.Combine(AppContext.BaseDirectory, ExecutableName);
-        return File.Exists(adjacentPath) ? adjacentPath : Path.GetFullPath(Path.Combine(AppContext.BaseDirectory, "..", ExecutableName, ExecutableName));
+        return File.Exists(adjacentPath)
+            ? adjacentPath
+            : Path.GetFullPath(Path.Combine(AppContext.BaseDirectory, "..", ExecutableName, ExecutableName));
     }
 }

@@ -3,14 +3,19 @@ using Membership.KeeperContract;
 
 namespace Membership.Daemon.Resources;
 
-/// <summary>Runs probe commands through the local keeper and waits for their results. A probe that the keeper does not answer has an unknown result.</summary>
+/// <summary>
+/// Runs probe commands through the local keeper and waits for their results. A probe that the keeper does not answer has an unknown result.
+/// </summary>
 /// <param name="time">The clock for timeouts.</param>
 internal sealed class KeeperProbeClient(TimeProvider time) : IDisposable
 {
     /// <summary>The maximum number of probes that run concurrently. Further probes wait.</summary>
     private const int ConcurrencyMax = 128;
 
-    /// <summary>Extra time allowed for the keeper's response. The keeper enforces each probe's timeout, so a longer silence means that it is frozen or gone.</summary>
+    /// <summary>
+    /// Extra time allowed for the keeper's response. The keeper enforces each probe's timeout, so a longer silence means that it is frozen
+    /// or gone.
+    /// </summary>
     private static readonly TimeSpan ResponseMargin = TimeSpan.FromSeconds(2);
 
     private readonly SemaphoreSlim _concurrencySlots = new(ConcurrencyMax);
@@ -26,7 +31,9 @@ internal sealed class KeeperProbeClient(TimeProvider time) : IDisposable
     public bool IsKeeperTooOldForProbes { get; private set; }
 
     /// <summary>Called when a keeper has connected and identified itself.</summary>
-    /// <param name="send">Sends a command to the keeper and returns false if the connection is lost. Null if the keeper is too old to support probes.</param>
+    /// <param name="send">
+    /// Sends a command to the keeper and returns false if the connection is lost. Null if the keeper is too old to support probes.
+    /// </param>
     public void OnConnected(Func<KeeperCommand, CancellationToken, ValueTask<bool>>? send)
     {
         IsKeeperTooOldForProbes = send is null;
@@ -59,7 +66,9 @@ internal sealed class KeeperProbeClient(TimeProvider time) : IDisposable
             // Sending needs a timeout too, because a frozen keeper accepts nothing once its socket buffer is full.
             if (Volatile.Read(ref _sendToKeeper) is not { } send) return null;
             var sent = send(new KeeperCommand.Probe(number, command, (long)timeout.TotalMilliseconds), cancellationToken).AsTask();
-            return await sent.WaitAsync(ResponseMargin, time, cancellationToken) ? await completion.Task.WaitAsync(timeout + ResponseMargin, time, cancellationToken) : null;
+            return await sent.WaitAsync(ResponseMargin, time, cancellationToken)
+                ? await completion.Task.WaitAsync(timeout + ResponseMargin, time, cancellationToken)
+                : null;
         }
         catch (TimeoutException)
         {

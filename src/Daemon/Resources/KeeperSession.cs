@@ -9,7 +9,10 @@ using Microsoft.Extensions.Logging;
 
 namespace Membership.Daemon.Resources;
 
-/// <summary>Maintains the connection to the local keeper. Forwards the node's commands to the keeper and the keeper's events to the node, and reconnects after a loss.</summary>
+/// <summary>
+/// Maintains the connection to the local keeper. Forwards the node's commands to the keeper and the keeper's events to the node, and
+/// reconnects after a loss.
+/// </summary>
 /// <param name="directory">The keeper's directory, which contains its socket.</param>
 /// <param name="node">The name of the local node.</param>
 /// <param name="self">The id of the local node.</param>
@@ -21,12 +24,24 @@ namespace Membership.Daemon.Resources;
 /// <param name="logger">Logs when the keeper connects and disconnects.</param>
 /// <param name="time">The clock that schedules reconnection attempts.</param>
 internal sealed class KeeperSession(
-    string directory, string node, NodeId self, string incarnationId, RingHost host, ResourceOutputRouter feed, Func<WatchdogConfiguration?> watchdog, KeeperLauncher? launcher, ILogger logger, TimeProvider time)
+    string directory,
+    string node,
+    NodeId self,
+    string incarnationId,
+    RingHost host,
+    ResourceOutputRouter feed,
+    Func<WatchdogConfiguration?> watchdog,
+    KeeperLauncher? launcher,
+    ILogger logger,
+    TimeProvider time)
 {
     private static readonly TimeSpan ReconnectDelay = TimeSpan.FromMilliseconds(100);
 
     /// <summary>The time within which a restarted keeper must reconnect and list its resources.</summary>
-    /// <remarks>After this time the keeper counts as unresponsive, even if it accepts connections, and the other members stop waiting for its report.</remarks>
+    /// <remarks>
+    /// After this time the keeper counts as unresponsive, even if it accepts connections, and the other members stop waiting for its
+    /// report.
+    /// </remarks>
     private static readonly TimeSpan UnresponsiveAfter = TimeSpan.FromSeconds(3);
 
     /// <summary>The longest time that this node waits for the keeper's first scan for unmanaged resources.</summary>
@@ -108,15 +123,22 @@ internal sealed class KeeperSession(
                     feed.FencingClient.OnConnected(first.Fences ? link.SendAsync : null);
                 }
 
-                if (events.Current is KeeperEvent.Leaving) work.Add(StopDaemonOnFailure(HandleKeeperShutdownAsync(link, ended.Token)));   // not awaited, so that keeper events are still processed meanwhile
+                // Not awaited, so that keeper events are still processed meanwhile.
+                if (events.Current is KeeperEvent.Leaving) work.Add(StopDaemonOnFailure(HandleKeeperShutdownAsync(link, ended.Token)));
                 else if (events.Current is KeeperEvent.ProbeResult probed) feed.ProbeClient.HandleResponse(probed);
                 else if (events.Current is KeeperEvent.FenceResult powered) feed.FencingClient.HandleResponse(powered);
                 else if (events.Current is KeeperEvent.ScanResult seen) await scanner.HandleResultAsync(seen, cancellationToken);
-                else if (events.Current is KeeperEvent.WatchdogStatus guarded) await watchdogController.HandleStatusAsync(guarded, cancellationToken);
+                else if (events.Current is KeeperEvent.WatchdogStatus guarded)
+                    await watchdogController.HandleStatusAsync(guarded, cancellationToken);
                 else if (events.Current is KeeperEvent.Inventory { Version: not null } holding)
                 {
-                    work.AddRange([StopDaemonOnFailure(scanner.RunAsync(ended.Token)), StopDaemonOnFailure(watchdogController.RunAsync(holding, ended.Token))]);
-                    work.Add(StopDaemonOnFailure(CompleteHandshakeAsync(holding, watchdogController, Task.WhenAll(scanner.FirstResult, watchdogController.FirstResponse), ended.Token)));
+                    work.AddRange(
+                        [
+                            StopDaemonOnFailure(scanner.RunAsync(ended.Token)),
+                            StopDaemonOnFailure(watchdogController.RunAsync(holding, ended.Token)),
+                        ]);
+                    work.Add(StopDaemonOnFailure(CompleteHandshakeAsync(
+                        holding, watchdogController, Task.WhenAll(scanner.FirstResult, watchdogController.FirstResponse), ended.Token)));
                 }
                 else await HandleEventAsync(events.Current, cancellationToken);
             }
@@ -125,19 +147,26 @@ internal sealed class KeeperSession(
             feed.FencingClient.OnDisconnected();
             await ended.CancelAsync();
             await Task.WhenAll(work);
-            await host.InvokeAsync(static loop => loop.Node.OnKeeperLost(), cancellationToken);   // must follow this connection's last event and precede the next connection's first command
+            // Must follow this connection's last event and precede the next connection's first command.
+            await host.InvokeAsync(static loop => loop.Node.OnKeeperLost(), cancellationToken);
             return handshakeCompleted;
         }
     }
 
-    /// <summary>Makes a failure of the task stop the daemon immediately. The task is otherwise awaited only when the connection ends, which may never happen.</summary>
+    /// <summary>
+    /// Makes a failure of the task stop the daemon immediately. The task is otherwise awaited only when the connection ends, which may
+    /// never happen.
+    /// </summary>
     private static Task StopDaemonOnFailure(Task work)
     {
         work.StopProcessOnFailure("the session with the keeper");
         return work;
     }
 
-    /// <summary>Returns true if a connection's first message arrives before the keeper counts as unresponsive. A frozen keeper accepts connections but sends nothing until it resumes.</summary>
+    /// <summary>
+    /// Returns true if a connection's first message arrives before the keeper counts as unresponsive. A frozen keeper accepts connections
+    /// but sends nothing until it resumes.
+    /// </summary>
     private async Task<bool> FirstMessageArrivesInTimeAsync(Task first, CancellationToken cancellationToken)
     {
         using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
@@ -147,7 +176,8 @@ internal sealed class KeeperSession(
         return arrivedInTime;
     }
 
-    private async Task ForwardCommandsAsync(KeeperConnection link, ChannelReader<KeeperCommand> commands, CancellationToken cancellationToken)
+    private async Task ForwardCommandsAsync(
+        KeeperConnection link, ChannelReader<KeeperCommand> commands, CancellationToken cancellationToken)
     {
         try
         {
@@ -155,7 +185,8 @@ internal sealed class KeeperSession(
             {
                 while (commands.TryRead(out var command))
                 {
-                    if (command is KeeperCommand.Announce && feed.KeeperVersion is null) continue;   // an older keeper does not support this command
+                    // An older keeper does not support this command.
+                    if (command is KeeperCommand.Announce && feed.KeeperVersion is null) continue;
                     if (!await link.SendAsync(ResourceEnvironment.AddTo(command, node), cancellationToken)) return;
                 }
             }
@@ -168,7 +199,10 @@ internal sealed class KeeperSession(
         }
     }
 
-    /// <summary>Handles a permanent keeper shutdown: stops its resources so that they start on other nodes. Resources that an operator put on hold are left as they are and not waited for.</summary>
+    /// <summary>
+    /// Handles a permanent keeper shutdown: stops its resources so that they start on other nodes. Resources that an operator put on hold
+    /// are left as they are and not waited for.
+    /// </summary>
     private async Task HandleKeeperShutdownAsync(KeeperConnection link, CancellationToken cancellationToken)
     {
         try
@@ -186,9 +220,12 @@ internal sealed class KeeperSession(
 
     /// <summary>Passes the keeper's initial resource list to the node.</summary>
     /// <remarks>
-    /// If the keeper holds nothing, as after a reboot, this first waits for the scan for unmanaged resources and for the watchdog to be armed, so that nothing starts elsewhere before those results are known. If the keeper holds resources, they are reported immediately, before their lease expires.
+    /// If the keeper holds nothing, as after a reboot, this first waits for the scan for unmanaged resources and for the watchdog to be
+    /// armed, so that nothing starts elsewhere before those results are known. If the keeper holds resources, they are reported
+    /// immediately, before their lease expires.
     /// </remarks>
-    private async Task CompleteHandshakeAsync(KeeperEvent.Inventory holding, KeeperWatchdogClient watchdogController, Task first, CancellationToken cancellationToken)
+    private async Task CompleteHandshakeAsync(
+        KeeperEvent.Inventory holding, KeeperWatchdogClient watchdogController, Task first, CancellationToken cancellationToken)
     {
         try
         {
@@ -213,10 +250,16 @@ internal sealed class KeeperSession(
                 return host.InvokeAsync(loop => loop.Node.OnResourceStarted(loop.Now, running.Name, running.Hold, loop), cancellationToken);
             case KeeperEvent.Stopped stopped:
                 if (stopped.Failed) KeeperSessionLog.ResourceFailed(logger, node, stopped.Name, stopped.Reason);
-                return host.InvokeAsync(loop => loop.Node.OnResourceEnded(loop.Now, CreateEndedOperation(stopped.Name, stopped.Hold, stopped.Failed, stopped.LeaseEnded, stopped.Reason), loop), cancellationToken);
+                return host.InvokeAsync(
+                    loop => loop.Node.OnResourceEnded(
+                        loop.Now, CreateEndedOperation(stopped.Name, stopped.Hold, stopped.Failed, stopped.LeaseEnded, stopped.Reason),
+                        loop), cancellationToken);
             case KeeperEvent.Troubled troubled:
                 KeeperSessionLog.ResourceUnhealthy(logger, node, troubled.Name, troubled.Reason);
-                return host.InvokeAsync(loop => loop.Node.OnResourceTroubled(loop.Now, new Operation.Troubled(troubled.Name, troubled.Hold, ToTrouble(troubled.Trouble), troubled.Reason), loop), cancellationToken);
+                return host.InvokeAsync(
+                    loop => loop.Node.OnResourceTroubled(
+                        loop.Now, new Operation.Troubled(troubled.Name, troubled.Hold, ToTrouble(troubled.Trouble), troubled.Reason), loop),
+                    cancellationToken);
             case KeeperEvent.PrerequisitesRestored possible:
                 return host.InvokeAsync(loop => loop.Node.OnResourcePossible(loop.Now, possible.Name, loop), cancellationToken);
             case KeeperEvent.Rejected rejected:
@@ -226,18 +269,29 @@ internal sealed class KeeperSession(
         }
     }
 
-    /// <summary>Reports the keeper's state to the node: first the resources that ended without the node's knowledge, then those still active. The node treats all others as lost.</summary>
+    /// <summary>
+    /// Reports the keeper's state to the node: first the resources that ended without the node's knowledge, then those still active. The
+    /// node treats all others as lost.
+    /// </summary>
     private void ReportKeeperState(RingLoop loop, KeeperEvent.Inventory holding)
     {
         loop.Node.OnWatchdog(loop.Now, TimeSpan.FromMilliseconds(holding.WatchdogMs), loop);
         foreach (var resource in holding.Resources.Where(resource => !IsActive(resource)))
-            loop.Node.OnResourceEnded(loop.Now, CreateEndedOperation(resource.Name, resource.Hold, resource.State == HeldState.Failed, resource.LeaseEnded, resource.Reason), loop);
-        var held = holding.Resources.Where(IsActive).Select(resource => new Failover.HeldResource(self, resource.Name, resource.Hold, resource.State == HeldState.Running) { IsExclusive = resource.Exclusive });
+            loop.Node.OnResourceEnded(
+                loop.Now,
+                CreateEndedOperation(
+                    resource.Name, resource.Hold, resource.State == HeldState.Failed, resource.LeaseEnded, resource.Reason), loop);
+        var held = holding.Resources.Where(IsActive)
+            .Select(resource =>
+                new Failover.HeldResource(
+                    self, resource.Name, resource.Hold, resource.State == HeldState.Running) { IsExclusive = resource.Exclusive });
         loop.Node.OnKeeper(loop.Now, [.. held, .. feed.Consumers?.HeldResources ?? []], loop);
-        foreach (var confirmation in feed.TakeRecoveredConfirmations()) loop.Node.Operate(loop.Now, new Operation.ConfirmAbsence(confirmation.Node, confirmation.Since, false), loop);
+        foreach (var confirmation in feed.TakeRecoveredConfirmations())
+            loop.Node.Operate(loop.Now, new Operation.ConfirmAbsence(confirmation.Node, confirmation.Since, false), loop);
     }
 
-    private static bool IsActive(HeldResourceStatus resource) => resource.State is HeldState.Starting or HeldState.Running or HeldState.Stopping;
+    private static bool IsActive(HeldResourceStatus resource) =>
+        resource.State is HeldState.Starting or HeldState.Running or HeldState.Stopping;
 
     private static Trouble ToTrouble(HeldResourceProblem trouble) => trouble switch
     {
@@ -247,5 +301,6 @@ internal sealed class KeeperSession(
         _ => Trouble.Unknown,
     };
 
-    private static Operation.Ended CreateEndedOperation(string name, ulong hold, bool hasFailed, bool leaseEnded, string reason) => new(name, hold, hasFailed, leaseEnded, reason);
+    private static Operation.Ended CreateEndedOperation(string name, ulong hold, bool hasFailed, bool leaseEnded, string reason) =>
+        new(name, hold, hasFailed, leaseEnded, reason);
 }

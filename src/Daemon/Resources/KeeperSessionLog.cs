@@ -5,13 +5,16 @@ namespace Membership.Daemon.Resources;
 /// <summary>The log messages about the local keeper.</summary>
 internal static partial class KeeperSessionLog
 {
-    [LoggerMessage(EventId = 5001, Level = LogLevel.Information, Message = "Node {Node}: connected to the keeper in {Directory}, which holds {Count} resources.")]
+    [LoggerMessage(EventId = 5001, Level = LogLevel.Information, Message =
+        "Node {Node}: connected to the keeper in {Directory}, which holds {Count} resources.")]
     public static partial void Connected(ILogger logger, string node, string directory, int count);
 
-    [LoggerMessage(EventId = 5002, Level = LogLevel.Warning, Message = "Node {Node}: lost the connection to the keeper in {Directory}. Its resources keep running while this node's lease is valid. Reconnecting.")]
+    [LoggerMessage(EventId = 5002, Level = LogLevel.Warning, Message =
+        "Node {Node}: lost the connection to the keeper in {Directory}. Its resources keep running while this node's lease is valid. Reconnecting.")]
     public static partial void ConnectionLost(ILogger logger, string node, string directory);
 
-    [LoggerMessage(EventId = 5003, Level = LogLevel.Error, Message = "Node {Node}: no keeper is responding in {Directory}. No resource can start on this node, and its resources cannot move until the keeper confirms that they have stopped. Start membership-keeper or read its log.")]
+    [LoggerMessage(EventId = 5003, Level = LogLevel.Error, Message =
+        "Node {Node}: no keeper is responding in {Directory}. No resource can start on this node, and its resources cannot move until the keeper confirms that they have stopped. Start membership-keeper or read its log.")]
     public static partial void Unresponsive(ILogger logger, string node, string directory);
 
     [LoggerMessage(EventId = 5004, Level = LogLevel.Warning, Message = "Node {Node}: resource {Resource} failed on this node: {Reason}")]
@@ -20,22 +23,28 @@ internal static partial class KeeperSessionLog
     [LoggerMessage(EventId = 5010, Level = LogLevel.Warning, Message = "Node {Node}: resource {Resource} is unhealthy: {Reason}")]
     public static partial void ResourceUnhealthy(ILogger logger, string node, string resource, string reason);
 
-    [LoggerMessage(EventId = 5005, Level = LogLevel.Error, Message = "Node {Node}: the keeper rejected a command that it did not understand: {Reason}. Run the same version of membershipd and membership-keeper.")]
+    [LoggerMessage(EventId = 5005, Level = LogLevel.Error, Message =
+        "Node {Node}: the keeper rejected a command that it did not understand: {Reason}. Run the same version of membershipd and membership-keeper.")]
     public static partial void CommandRejected(ILogger logger, string node, string reason);
 
-    [LoggerMessage(EventId = 5009, Level = LogLevel.Information, Message = "Node {Node}: the keeper is shutting down and will not restart. Its resources are being stopped and will start on other nodes. Run `systemctl start membership-keeper` to let this node run resources again.")]
+    [LoggerMessage(EventId = 5009, Level = LogLevel.Information, Message =
+        "Node {Node}: the keeper is shutting down and will not restart. Its resources are being stopped and will start on other nodes. Run `systemctl start membership-keeper` to let this node run resources again.")]
     public static partial void ShuttingDown(ILogger logger, string node);
 
-    [LoggerMessage(EventId = 5007, Level = LogLevel.Information, Message = "Node {Node}: resources keep running without a daemon for up to {Seconds} s, so that the restarted daemon can adopt them. After that, other nodes start the non-exclusive resources.")]
+    [LoggerMessage(EventId = 5007, Level = LogLevel.Information, Message =
+        "Node {Node}: resources keep running without a daemon for up to {Seconds} s, so that the restarted daemon can adopt them. After that, other nodes start the non-exclusive resources.")]
     public static partial void ResourcesKeptRunning(ILogger logger, string node, int seconds);
 
-    [LoggerMessage(EventId = 5008, Level = LogLevel.Information, Message = "Node {Node}: resources that an operator put on hold keep running here without a daemon. No other node will start them.")]
+    [LoggerMessage(EventId = 5008, Level = LogLevel.Information, Message =
+        "Node {Node}: resources that an operator put on hold keep running here without a daemon. No other node will start them.")]
     public static partial void HeldResourcesKeptRunning(ILogger logger, string node);
 
-    [LoggerMessage(EventId = 5011, Level = LogLevel.Information, Message = "Node {Node}: watchdog self-fencing is active, so other nodes can take over its exclusive resources without an operator if it is isolated: {Reason}.")]
+    [LoggerMessage(EventId = 5011, Level = LogLevel.Information, Message =
+        "Node {Node}: watchdog self-fencing is active, so other nodes can take over its exclusive resources without an operator if it is isolated: {Reason}.")]
     public static partial void WatchdogArmed(ILogger logger, string node, string reason);
 
-    [LoggerMessage(EventId = 5012, Level = LogLevel.Warning, Message = "Node {Node}: other nodes cannot rely on this node's watchdog for self-fencing: {Reason}.")]
+    [LoggerMessage(EventId = 5012, Level = LogLevel.Warning, Message =
+        "Node {Node}: other nodes cannot rely on this node's watchdog for self-fencing: {Reason}.")]
     public static partial void WatchdogUnusable(ILogger logger, string node, string reason);
 
     [LoggerMessage(EventId = 5006, Level = LogLevel.Error, Message = "Node {Node}: failed to start the keeper: {Reason}")]

@@ -5,14 +5,24 @@ using Microsoft.Extensions.Logging;
 
 namespace Membership.Daemon.Resources;
 
-/// <summary>Asks the keeper to arm this host's configured watchdog, and notifies the node when the watchdog can be relied on. An instance lasts for one keeper connection.</summary>
+/// <summary>
+/// Asks the keeper to arm this host's configured watchdog, and notifies the node when the watchdog can be relied on. An instance lasts for
+/// one keeper connection.
+/// </summary>
 /// <param name="node">The name of the local node.</param>
 /// <param name="link">The connection to the keeper.</param>
 /// <param name="host">Runs work on the ring thread, which announces the watchdog to the other members.</param>
 /// <param name="feed">Stores the keeper's watchdog status for status output.</param>
 /// <param name="getConfiguredWatchdog">Returns the watchdog settings from the active configuration, or null if there are none.</param>
 /// <param name="time">The clock that schedules the checks for changed settings.</param>
-internal sealed class KeeperWatchdogClient(string node, KeeperConnection link, RingHost host, ResourceOutputRouter feed, Func<WatchdogConfiguration?> getConfiguredWatchdog, ILogger logger, TimeProvider time)
+internal sealed class KeeperWatchdogClient(
+    string node,
+    KeeperConnection link,
+    RingHost host,
+    ResourceOutputRouter feed,
+    Func<WatchdogConfiguration?> getConfiguredWatchdog,
+    ILogger logger,
+    TimeProvider time)
 {
     private static readonly TimeSpan PollInterval = TimeSpan.FromSeconds(1);
 
@@ -22,8 +32,11 @@ internal sealed class KeeperWatchdogClient(string node, KeeperConnection link, R
     /// <summary>Completes when the keeper first reports the watchdog status.</summary>
     public Task FirstResponse => _firstResponse.Task;
 
-    /// <summary>Returns the keeper's initial report with the current watchdog timeout, because the watchdog may have been armed since that report.</summary>
-    public KeeperEvent.Inventory WithCurrentTimeout(KeeperEvent.Inventory holding) => holding with { WatchdogMs = Volatile.Read(ref _timeoutMs) };
+    /// <summary>
+    /// Returns the keeper's initial report with the current watchdog timeout, because the watchdog may have been armed since that report.
+    /// </summary>
+    public KeeperEvent.Inventory WithCurrentTimeout(KeeperEvent.Inventory holding) =>
+        holding with { WatchdogMs = Volatile.Read(ref _timeoutMs) };
 
     /// <summary>Handles the keeper's report that it has armed the watchdog, or why it has not.</summary>
     public async Task HandleStatusAsync(KeeperEvent.WatchdogStatus status, CancellationToken cancellationToken)
@@ -32,7 +45,8 @@ internal sealed class KeeperWatchdogClient(string node, KeeperConnection link, R
         feed.WatchdogStatus = status;
         if (status.WatchdogMs > 0) KeeperSessionLog.WatchdogArmed(logger, node, status.Reason);
         else if (getConfiguredWatchdog() is not null) KeeperSessionLog.WatchdogUnusable(logger, node, status.Reason);
-        await host.InvokeAsync(loop => loop.Node.OnWatchdog(loop.Now, TimeSpan.FromMilliseconds(status.WatchdogMs), loop), cancellationToken);
+        await host.InvokeAsync(
+            loop => loop.Node.OnWatchdog(loop.Now, TimeSpan.FromMilliseconds(status.WatchdogMs), loop), cancellationToken);
         _firstResponse.TrySetResult();
     }
 
@@ -49,7 +63,8 @@ internal sealed class KeeperWatchdogClient(string node, KeeperConnection link, R
 
         try
         {
-            for (var applied = await ApplyConfigurationAsync(null, cancellationToken); ; await Task.Delay(PollInterval, time, cancellationToken))
+            for (var applied = await ApplyConfigurationAsync(null, cancellationToken); ;
+                await Task.Delay(PollInterval, time, cancellationToken))
             {
                 if (getConfiguredWatchdog() != applied) applied = await ApplyConfigurationAsync(applied, cancellationToken);
             }

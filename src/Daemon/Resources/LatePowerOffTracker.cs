@@ -11,7 +11,9 @@ internal sealed class LatePowerOffTracker(TimeProvider time)
     private readonly Dictionary<string, Attempt> _unconfirmedAttempts = [];
     private readonly Dictionary<string, TimeSpan> _delaysByNode = [];
 
-    /// <summary>By node name: the time from the start of the attempt until the node was found powered off. A timely power-off removes the entry.</summary>
+    /// <summary>
+    /// By node name: the time from the start of the attempt until the node was found powered off. A timely power-off removes the entry.
+    /// </summary>
     public IReadOnlyDictionary<string, TimeSpan> DelaysByNode
     {
         get
@@ -29,7 +31,8 @@ internal sealed class LatePowerOffTracker(TimeProvider time)
         lock (_gate)
         {
             var node = command.Node;
-            if (_unconfirmedAttempts.TryGetValue(node, out var old) && time.GetElapsedTime(old.Sent) > ConfigurationLimits.PowerOffTimeoutMax)
+            if (_unconfirmedAttempts.TryGetValue(node, out var old)
+                && time.GetElapsedTime(old.Sent) > ConfigurationLimits.PowerOffTimeoutMax)
                 _unconfirmedAttempts.Remove(node);
             if (command.Action == PowerAction.On) _unconfirmedAttempts.Remove(node);
             else if (report.State == PowerState.Off) RecordPowerOff(command);

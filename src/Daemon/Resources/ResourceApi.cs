@@ -15,7 +15,9 @@ namespace Membership.Daemon.Resources;
 /// <param name="configuration">The active configuration, used to look up nodes.</param>
 /// <param name="feed">Provides the resource state from the ring thread.</param>
 /// <param name="mapper">Converts the resource state to API messages.</param>
-internal sealed class ResourceApi(ResourceOperationSubmitter operations, CurrentConfiguration configuration, ResourceOutputRouter feed, ResourceStateMapper mapper) : Proto.ResourceService.ResourceServiceBase
+internal sealed class ResourceApi(
+    ResourceOperationSubmitter operations, CurrentConfiguration configuration, ResourceOutputRouter feed, ResourceStateMapper mapper)
+    : Proto.ResourceService.ResourceServiceBase
 {
     /// <summary>The maximum number of concurrent watch streams.</summary>
     public const int WatchesMax = 1024;
@@ -31,7 +33,8 @@ internal sealed class ResourceApi(ResourceOperationSubmitter operations, Current
     public override Task<Proto.GetResourcesResponse> GetResources(Proto.GetResourcesRequest request, ServerCallContext context) =>
         Task.FromResult(new Proto.GetResourcesResponse { Table = mapper.ToProto(Current) });
 
-    public override async Task WatchResources(Proto.WatchResourcesRequest request, IServerStreamWriter<Proto.WatchResourcesResponse> responseStream, ServerCallContext context)
+    public override async Task WatchResources(
+        Proto.WatchResourcesRequest request, IServerStreamWriter<Proto.WatchResourcesResponse> responseStream, ServerCallContext context)
     {
         using var open = _watches.AdmitStream();
         while (true)
@@ -57,37 +60,63 @@ internal sealed class ResourceApi(ResourceOperationSubmitter operations, Current
         var node = request.Node == 0 ? default : FindNode(request.Node);
         FindResource(request.Name);
         var known = await operations.SubmitAsync(new Operation.Act(request.Name, action, node), null, context.CancellationToken);
-        return new Proto.ActOnResourceResponse { Resource = mapper.ToProto(FindResource(request.Name)), Era = known.State.Place.Era, Place = known.State.Place.Step };
+        return new Proto.ActOnResourceResponse
+        {
+            Resource = mapper.ToProto(FindResource(request.Name)),
+            Era = known.State.Place.Era,
+            Place = known.State.Place.Step,
+        };
     }
 
-    public override async Task<Proto.SetNodeStandbyResponse> SetNodeStandby(Proto.SetNodeStandbyRequest request, ServerCallContext context) =>
-        new() { Table = mapper.ToProto(await operations.SubmitAsync(new Operation.Standby(FindNode(request.Node), request.Standby), null, context.CancellationToken)) };
+    public override async Task<Proto.SetNodeStandbyResponse> SetNodeStandby(
+        Proto.SetNodeStandbyRequest request, ServerCallContext context) =>
+        new()
+        {
+            Table = mapper.ToProto(
+                await operations.SubmitAsync(
+                    new Operation.Standby(FindNode(request.Node), request.Standby), null, context.CancellationToken)),
+        };
 
-    public override async Task<Proto.ConfirmNodeDownResponse> ConfirmNodeDown(Proto.ConfirmNodeDownRequest request, ServerCallContext context)
+    public override async Task<Proto.ConfirmNodeDownResponse> ConfirmNodeDown(
+        Proto.ConfirmNodeDownRequest request, ServerCallContext context)
     {
         // A node that was removed from the configuration is accepted too, as long as the cluster is still waiting for it.
-        var node = Current.State.Awaited.Select(static absence => absence.Node).FirstOrDefault(awaited => awaited.Value == request.Node) is { Value: > 0 } missing ? missing : FindNode(request.Node);
-        var known = await operations.SubmitAsync(new Operation.ConfirmDown(node), "the node might be running again by the time quorum returns", context.CancellationToken);
+        var node = Current.State.Awaited.Select(static absence => absence.Node).FirstOrDefault(awaited => awaited.Value == request.Node)
+            is { Value: > 0 } missing
+            ? missing
+            : FindNode(request.Node);
+        var known = await operations.SubmitAsync(
+            new Operation.ConfirmDown(node), "the node might be running again by the time quorum returns", context.CancellationToken);
         if (!known.State.ConfirmedDown.Contains(node))
-            throw RichError.Of(StatusCode.FailedPrecondition, "NODE_PRESENT", $"node {NameOf(node)} cannot be confirmed down: it is a cluster member, or was one a moment ago. Use `mbr node standby {NameOf(node)}` to keep resources off it.").ToException();
+            throw RichError
+                .Of(
+                    StatusCode.FailedPrecondition, "NODE_PRESENT",
+                    $"node {NameOf(node)} cannot be confirmed down: it is a cluster member, or was one a moment ago. Use `mbr node standby {NameOf(node)}` to keep resources off it.")
+                .ToException();
         return new Proto.ConfirmNodeDownResponse { Table = mapper.ToProto(known) };
     }
 
     public override Task<Proto.ExplainResourceResponse> ExplainResource(Proto.ExplainResourceRequest request, ServerCallContext context) =>
         Task.FromResult(mapper.Explain(Current, FindResource(request.Name)));
 
-    public override async Task Serve(IAsyncStreamReader<Proto.ServeRequest> requestStream, IServerStreamWriter<Proto.ServeResponse> responseStream, ServerCallContext context)
+    public override async Task Serve(
+        IAsyncStreamReader<Proto.ServeRequest> requestStream,
+        IServerStreamWriter<Proto.ServeResponse> responseStream,
+        ServerCallContext context)
     {
         using var open = _consumerStreams.AdmitStream();
         var first = await requestStream.MoveNext(context.CancellationToken) ? requestStream.Current.Offer : null;
-        if (first is null) throw ApiErrors.InvalidArgument("NO_OFFER", "the first message of this call must be an offer that names the resource to serve.");
+        if (first is null)
+            throw ApiErrors.InvalidArgument(
+                "NO_OFFER", "the first message of this call must be an offer that names the resource to serve.");
         var consumers = GetConsumerHost(first.Name);
         using var callCancellation = CancellationTokenSource.CreateLinkedTokenSource(context.CancellationToken);
         var client = new ResourceServingClient(first.Name);
         var reading = ReadRequestsAsync(consumers, client, first, requestStream, callCancellation.Token);
         try
         {
-            await foreach (var response in client.Responses.ReadAllAsync(context.CancellationToken)) await responseStream.WriteAsync(response, context.CancellationToken);
+            await foreach (var response in client.Responses.ReadAllAsync(context.CancellationToken))
+                await responseStream.WriteAsync(response, context.CancellationToken);
         }
         finally
         {
@@ -97,7 +126,12 @@ internal sealed class ResourceApi(ResourceOperationSubmitter operations, Current
         }
     }
 
-    private static async Task ReadRequestsAsync(ConsumerResourceRunner consumers, ResourceServingClient client, Proto.ServeOffer offer, IAsyncStreamReader<Proto.ServeRequest> requests, CancellationToken cancellationToken)
+    private static async Task ReadRequestsAsync(
+        ConsumerResourceRunner consumers,
+        ResourceServingClient client,
+        Proto.ServeOffer offer,
+        IAsyncStreamReader<Proto.ServeRequest> requests,
+        CancellationToken cancellationToken)
     {
         try
         {
@@ -115,7 +149,8 @@ internal sealed class ResourceApi(ResourceOperationSubmitter operations, Current
         }
     }
 
-    private static void HandleRequest(ConsumerResourceTable table, ResourceServingClient client, Proto.ServeRequest request, LeaseClockReading time)
+    private static void HandleRequest(
+        ConsumerResourceTable table, ResourceServingClient client, Proto.ServeRequest request, LeaseClockReading time)
     {
         switch (request.MessageCase)
         {
@@ -126,20 +161,35 @@ internal sealed class ResourceApi(ResourceOperationSubmitter operations, Current
         }
     }
 
-    /// <summary>Checks that a resource is of type consumer and returns the host for such resources. The resource may be in the local configuration before the cluster has agreed on it.</summary>
+    /// <summary>
+    /// Checks that a resource is of type consumer and returns the host for such resources. The resource may be in the local configuration
+    /// before the cluster has agreed on it.
+    /// </summary>
     private ConsumerResourceRunner GetConsumerHost(string name)
     {
-        var type = Current.State.Resources.FirstOrDefault(resource => resource.Spec.Name == name)?.Spec.Type ?? configuration.Value.Resources.FirstOrDefault(resource => resource.Name == name)?.Type ?? FindResource(name).Spec.Type;
-        if (type != ResourceTypeNames.Consumer) throw ApiErrors.InvalidArgument("NO_CONSUMER", $"resource {name} is of type {type}, which the cluster starts itself. Clients can serve only resources of type {ResourceTypeNames.Consumer}.");
-        return feed.Consumers ?? throw RichError.Of(StatusCode.FailedPrecondition, "NO_RESOURCES_HERE", "this daemon was started with no resources in its configuration. Restart the daemon to serve resources.").ToException();
+        var type = Current.State.Resources.FirstOrDefault(resource => resource.Spec.Name == name)?.Spec.Type
+            ?? configuration.Value.Resources.FirstOrDefault(resource => resource.Name == name)?.Type ?? FindResource(name).Spec.Type;
+        if (type != ResourceTypeNames.Consumer)
+            throw ApiErrors.InvalidArgument(
+                "NO_CONSUMER",
+                $"resource {name} is of type {type}, which the cluster starts itself. Clients can serve only resources of type {ResourceTypeNames.Consumer}.");
+        return feed.Consumers
+            ?? throw RichError
+                .Of(
+                    StatusCode.FailedPrecondition, "NO_RESOURCES_HERE",
+                    "this daemon was started with no resources in its configuration. Restart the daemon to serve resources.")
+                .ToException();
     }
 
     private ResourceStatus FindResource(string name)
     {
         var resources = Current.State.Resources;
         if (resources.FirstOrDefault(resource => resource.Spec.Name == name) is { } found) return found;
-        var known = resources.Count == 0 ? "no resources are configured" : $"known resources: {string.Join(", ", resources.Select(resource => resource.Spec.Name))}";
-        throw RichError.Of(StatusCode.NotFound, "RESOURCE_NOT_FOUND", $"resource {name} not found; {known}.", ("resource", name)).ToException();
+        var known = resources.Count == 0
+            ? "no resources are configured"
+            : $"known resources: {string.Join(", ", resources.Select(resource => resource.Spec.Name))}";
+        throw RichError.Of(StatusCode.NotFound, "RESOURCE_NOT_FOUND", $"resource {name} not found; {known}.", ("resource", name))
+            .ToException();
     }
 
     private NodeId FindNode(uint number) => ApiErrors.FindNode(configuration.Value, number);

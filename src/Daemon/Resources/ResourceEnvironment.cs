@@ -12,13 +12,19 @@ internal static class ResourceEnvironment
     /// <summary>The environment variable that holds the resource name.</summary>
     public const string ResourceNameVariable = "MEMBERSHIP_RESOURCE";
 
-    private const string EnvironmentSettingKey = "environment";   // the key in the resource's settings, spelled as in the configuration file
+    // The key in the resource's settings, spelled as in the configuration file.
+    private const string EnvironmentSettingKey = "environment";
 
-    /// <summary>Returns the command with these variables added if it starts a program. They are not in the resource definition, because that must be identical on all nodes.</summary>
+    /// <summary>
+    /// Returns the command with these variables added if it starts a program. They are not in the resource definition, because that must be
+    /// identical on all nodes.
+    /// </summary>
     /// <remarks>A variable of the same name in the configuration takes precedence.</remarks>
     public static KeeperCommand AddTo(KeeperCommand command, string node)
     {
-        if (command is not KeeperCommand.Start { Type: "process" or "script" or "hook" } start || JsonNode.Parse(start.Settings) is not JsonObject settings) return command;
+        if (command is not KeeperCommand.Start { Type: "process" or "script" or "hook" } start
+            || JsonNode.Parse(start.Settings) is not JsonObject settings)
+            return command;
         if (settings[EnvironmentSettingKey] is not JsonObject variables) settings[EnvironmentSettingKey] = variables = [];
         if (!variables.ContainsKey(NodeNameVariable)) variables[NodeNameVariable] = node;
         if (!variables.ContainsKey(ResourceNameVariable)) variables[ResourceNameVariable] = start.Name;

@@ -6,10 +6,15 @@ namespace Membership.Daemon.Resources;
 /// <summary>A snapshot of the resource state.</summary>
 /// <param name="State">The resource state as this node knows it.</param>
 /// <param name="Revision">A local counter that increases with each change.</param>
-/// <param name="EarlierLeasesExpiredSince">The time since which all leases of nodes outside the view have been expired, in CLOCK_MONOTONIC nanoseconds. Zero if such a lease may still be valid.</param>
+/// <param name="EarlierLeasesExpiredSince">
+/// The time since which all leases of nodes outside the view have been expired, in CLOCK_MONOTONIC nanoseconds. Zero if such a lease may
+/// still be valid.
+/// </param>
 internal sealed record ResourceSnapshot(FailoverState State, ulong Revision, long EarlierLeasesExpiredSince) : IRevisioned
 {
-    /// <summary>For each absent node that the cluster is waiting for, the time at which this daemon began to wait, in CLOCK_MONOTONIC nanoseconds.</summary>
+    /// <summary>
+    /// For each absent node that the cluster is waiting for, the time at which this daemon began to wait, in CLOCK_MONOTONIC nanoseconds.
+    /// </summary>
     public IReadOnlyDictionary<Absence, long> MissingSince { get; init; } = new Dictionary<Absence, long>();
 }
 

@@ -11,9 +11,17 @@ namespace Membership.Daemon.Resources;
 /// <param name="feed">Provides the resource state from the ring thread.</param>
 /// <param name="operations">Submits operator commands to the cluster.</param>
 /// <param name="keeper">The session with the local keeper, or null if this node has no keeper.</param>
-internal sealed class ResourceModule(DaemonContext node, ClusterConfiguration startupConfiguration, ResourceOutputRouter feed, ResourceOperationSubmitter operations, KeeperSession? keeper) : IDaemonModule
+internal sealed class ResourceModule(
+    DaemonContext node,
+    ClusterConfiguration startupConfiguration,
+    ResourceOutputRouter feed,
+    ResourceOperationSubmitter operations,
+    KeeperSession? keeper) : IDaemonModule
 {
-    public void MapServices(IEndpointRouteBuilder services) => services.MapGrpcService(new ResourceApi(operations, node.CurrentConfiguration, feed, new ResourceStateMapper(node.CurrentConfiguration, node.QuorumFormatter, node.QuorumHistory)));
+    public void MapServices(IEndpointRouteBuilder services) =>
+        services.MapGrpcService(new ResourceApi(
+            operations, node.CurrentConfiguration, feed,
+            new ResourceStateMapper(node.CurrentConfiguration, node.QuorumFormatter, node.QuorumHistory)));
 
     public IEnumerable<Task> Start(CancellationToken cancellationToken) =>
     [
@@ -25,5 +33,11 @@ internal sealed class ResourceModule(DaemonContext node, ClusterConfiguration st
 
     public Task HandOverAsync(bool isSigTerm) => startupConfiguration.Resources.Count == 0
         ? Task.CompletedTask
-        : new ShutdownHandover(node.Identity.Self.Name, node.Host, feed, ResourceStopTimeEstimator.GetWorstCase(feed.StateHistory.Current is { State.Resources: { Count: > 0 } activeResources } ? [.. activeResources.Select(static resource => resource.Spec)] : startupConfiguration.Resources), node.CurrentConfiguration.Value.Quorum.Witness is not null, node.Logger).HandOverAsync(isSigTerm);
+        : new ShutdownHandover(
+            node.Identity.Self.Name, node.Host, feed,
+            ResourceStopTimeEstimator.GetWorstCase(
+                feed.StateHistory.Current is { State.Resources: { Count: > 0 } activeResources }
+                    ? [.. activeResources.Select(static resource => resource.Spec)]
+                    : startupConfiguration.Resources),
+            node.CurrentConfiguration.Value.Quorum.Witness is not null, node.Logger).HandOverAsync(isSigTerm);
 }

@@ -22,7 +22,10 @@ internal sealed class ResourceOperationSubmitter(RingHost host, ResourceOutputRo
 
     /// <summary>Submits an operation and returns the resource state right after it was applied.</summary>
     /// <param name="operation">The operation to submit.</param>
-    /// <param name="withdrawReason">The reason to withdraw the operation once the caller stops waiting. If null, the operation stays queued and may be applied when quorum returns.</param>
+    /// <param name="withdrawReason">
+    /// The reason to withdraw the operation once the caller stops waiting. If null, the operation stays queued and may be applied when
+    /// quorum returns.
+    /// </param>
     /// <param name="cancellationToken">Cancels the wait.</param>
     /// <exception cref="RpcException">The operation was not applied, or its outcome is unknown.</exception>
     public async Task<ResourceSnapshot> SubmitAsync(Operation operation, string? withdrawReason, CancellationToken cancellationToken)
@@ -43,7 +46,11 @@ internal sealed class ResourceOperationSubmitter(RingHost host, ResourceOutputRo
         {
             // The operation was valid when it was submitted, but may no longer be valid whenever quorum returns.
             await host.InvokeAsync(loop => loop.Node.CancelOperation(number), CancellationToken.None).WithStoppedAsRpcError();
-            throw RichError.Of(StatusCode.DeadlineExceeded, "OPERATION_UNKNOWN", $"the operation timed out after {OperationTimeout.TotalSeconds} s and was withdrawn, because {withdrawReason}. Retry when the cluster has quorum.").ToException();
+            throw RichError
+                .Of(
+                    StatusCode.DeadlineExceeded, "OPERATION_UNKNOWN",
+                    $"the operation timed out after {OperationTimeout.TotalSeconds} s and was withdrawn, because {withdrawReason}. Retry when the cluster has quorum.")
+                .ToException();
         }
         catch (TimeoutException)
         {
@@ -62,9 +69,14 @@ internal sealed class ResourceOperationSubmitter(RingHost host, ResourceOutputRo
     private (ulong Number, Task Done) Submit(RingLoop loop, Operation operation)
     {
         var next = loop.Node.Replication.NextOperationNumber;
-        var done = feed.PendingOperations.Register(next);   // register first: a single node applies the operation synchronously in the next line
+        // Register first: a single node applies the operation synchronously in the next line.
+        var done = feed.PendingOperations.Register(next);
         if (loop.Node.Operate(loop.Now, operation, loop) == next) return (next, done);
         feed.PendingOperations.Unregister(next);
-        throw RichError.Of(StatusCode.ResourceExhausted, "TOO_MANY_OPERATIONS", "too many operations from this node are in progress; retry when they have finished").ToException();
+        throw RichError
+            .Of(
+                StatusCode.ResourceExhausted, "TOO_MANY_OPERATIONS",
+                "too many operations from this node are in progress; retry when they have finished")
+            .ToException();
     }
 }

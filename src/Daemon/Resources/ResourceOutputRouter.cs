@@ -7,10 +7,16 @@ using Membership.KeeperContract;
 
 namespace Membership.Daemon.Resources;
 
-/// <summary>Distributes the ring thread's resource output: states to the API services, and commands and the lease to the keeper. Never blocks the ring thread.</summary>
+/// <summary>
+/// Distributes the ring thread's resource output: states to the API services, and commands and the lease to the keeper. Never blocks the
+/// ring thread.
+/// </summary>
 internal sealed class ResourceOutputRouter : IDisposable
 {
-    /// <summary>The capacity of the keeper's command queue, far above the number of resources. On overflow the daemon reconnects to the keeper and resynchronizes the full state.</summary>
+    /// <summary>
+    /// The capacity of the keeper's command queue, far above the number of resources. On overflow the daemon reconnects to the keeper and
+    /// resynchronizes the full state.
+    /// </summary>
     private const int CommandQueueCapacity = 4096;
 
     private readonly LeasePage? _lease;
@@ -24,14 +30,21 @@ internal sealed class ResourceOutputRouter : IDisposable
     private Channel<KeeperCommand> _commands = CreateCommandQueue();
 
     /// <param name="lease">The shared lease page that the keeper reads, or null if this node has no keeper.</param>
-    /// <param name="consumers">Does the keeper's job for resources that client applications serve. Null if this node cannot host them.</param>
-    /// <param name="confirmedDown">Stores confirm-down commands for the next daemon run. If null, operators must confirm again after a restart.</param>
-    public ResourceOutputRouter(LeasePage? lease, ConsumerResourceRunner? consumers = null, ConfirmedDownStore? confirmedDown = null) => (_lease, Consumers, ConfirmedDownStore) = (lease, consumers, confirmedDown);
+    /// <param name="consumers">
+    /// Does the keeper's job for resources that client applications serve. Null if this node cannot host them.
+    /// </param>
+    /// <param name="confirmedDown">
+    /// Stores confirm-down commands for the next daemon run. If null, operators must confirm again after a restart.
+    /// </param>
+    public ResourceOutputRouter(LeasePage? lease, ConsumerResourceRunner? consumers = null, ConfirmedDownStore? confirmedDown = null) =>
+        (_lease, Consumers, ConfirmedDownStore) = (lease, consumers, confirmedDown);
 
     /// <summary>The store of the nodes that operators have confirmed down.</summary>
     public ConfirmedDownStore? ConfirmedDownStore { get; private set; }
 
-    /// <summary>Receives the commands for resources of type consumer. If null, those commands go to the keeper, which rejects them.</summary>
+    /// <summary>
+    /// Receives the commands for resources of type consumer. If null, those commands go to the keeper, which rejects them.
+    /// </summary>
     public ConsumerResourceRunner? Consumers { get; }
 
     /// <summary>The most recent resource states.</summary>
@@ -55,10 +68,14 @@ internal sealed class ResourceOutputRouter : IDisposable
     /// <summary>The version that the local keeper reported, or null if it is too old to report one or has not responded yet.</summary>
     public string? KeeperVersion { get; private set; }
 
-    /// <summary>The conflicts with resources on this host that the keeper found in its last scan. The list is replaced, never modified.</summary>
+    /// <summary>
+    /// The conflicts with resources on this host that the keeper found in its last scan. The list is replaced, never modified.
+    /// </summary>
     public IReadOnlyList<ScanWarning> ScanWarnings { get; set; } = [];
 
-    /// <summary>The keeper's latest watchdog status, or null if it has reported none or is disconnected. The value is replaced, never modified.</summary>
+    /// <summary>
+    /// The keeper's latest watchdog status, or null if it has reported none or is disconnected. The value is replaced, never modified.
+    /// </summary>
     public KeeperEvent.WatchdogStatus? WatchdogStatus { get; set; }
 
     /// <summary>Records whether the keeper is responding, and its version.</summary>
@@ -69,13 +86,20 @@ internal sealed class ResourceOutputRouter : IDisposable
         Volatile.Write(ref _isKeeperResponding, isResponding);
     }
 
-    /// <summary>The time since the keeper's last message, or null if it is not connected. A scan is requested every ten seconds, so a longer silence reveals a frozen keeper.</summary>
-    public TimeSpan? TimeSinceKeeperMessage => Volatile.Read(ref _isKeeperResponding) ? TimeProvider.System.GetElapsedTime(Volatile.Read(ref _lastKeeperMessageAt)) : null;
+    /// <summary>
+    /// The time since the keeper's last message, or null if it is not connected. A scan is requested every ten seconds, so a longer silence
+    /// reveals a frozen keeper.
+    /// </summary>
+    public TimeSpan? TimeSinceKeeperMessage =>
+        Volatile.Read(ref _isKeeperResponding) ? TimeProvider.System.GetElapsedTime(Volatile.Read(ref _lastKeeperMessageAt)) : null;
 
     /// <summary>Records that a message from the keeper has just arrived.</summary>
     public void RecordKeeperMessage() => Volatile.Write(ref _lastKeeperMessageAt, TimeProvider.System.GetTimestamp());
 
-    /// <summary>Replaces the command queue with an empty one and returns its reader. Call this for each new connection, before the ring thread learns of the connection.</summary>
+    /// <summary>
+    /// Replaces the command queue with an empty one and returns its reader. Call this for each new connection, before the ring thread
+    /// learns of the connection.
+    /// </summary>
     public ChannelReader<KeeperCommand> ResetCommandQueue()
     {
         var next = CreateCommandQueue();
@@ -83,15 +107,23 @@ internal sealed class ResourceOutputRouter : IDisposable
         return next.Reader;
     }
 
-    /// <summary>Records the time until which this node may hold its resources, in CLOCK_MONOTONIC nanoseconds. Called on the ring thread.</summary>
+    /// <summary>
+    /// Records the time until which this node may hold its resources, in CLOCK_MONOTONIC nanoseconds. Called on the ring thread.
+    /// </summary>
     public void RecordLeaseRenewal(long until)
     {
         _leaseExpiry = until;
         if (_isExtendingLease && !_isLeaseFinal) _lease?.WriteDeadline(until);
     }
 
-    /// <summary>Starts passing lease renewals to the keeper. Called on the ring thread once all members know which resources the keeper and local clients hold.</summary>
-    /// <remarks>Until then, the previous daemon's lease is left to run out. A resource that the other members do not know of may be assigned to another node, so it must stop here.</remarks>
+    /// <summary>
+    /// Starts passing lease renewals to the keeper. Called on the ring thread once all members know which resources the keeper and local
+    /// clients hold.
+    /// </summary>
+    /// <remarks>
+    /// Until then, the previous daemon's lease is left to run out. A resource that the other members do not know of may be assigned to
+    /// another node, so it must stop here.
+    /// </remarks>
     public void StartExtendingLease()
     {
         if (_isExtendingLease || _isLeaseFinal) return;
@@ -100,7 +132,10 @@ internal sealed class ResourceOutputRouter : IDisposable
         Consumers?.AdoptRecoveredResources();
     }
 
-    /// <summary>Returns the previous daemon's confirm-down entries, but only on the first call and only if its lease is still valid. Called on the ring thread.</summary>
+    /// <summary>
+    /// Returns the previous daemon's confirm-down entries, but only on the first call and only if its lease is still valid. Called on the
+    /// ring thread.
+    /// </summary>
     public IReadOnlyList<Absence> TakeRecoveredConfirmations()
     {
         var isFirst = !_hasTakenConfirmations;
@@ -111,13 +146,20 @@ internal sealed class ResourceOutputRouter : IDisposable
     /// <summary>Waits until all local resources have stopped, except those that an operator put on hold.</summary>
     public async Task WaitUntilResourcesStoppedAsync(RingHost host, CancellationToken cancellationToken)
     {
-        for (var revision = StateHistory.LastRevision; !await host.QueryAsync(static ring => ring.Node.HasReleasedResources, cancellationToken); revision = StateHistory.LastRevision)
+        for (var revision = StateHistory.LastRevision;
+            !await host.QueryAsync(static ring => ring.Node.HasReleasedResources, cancellationToken); revision = StateHistory.LastRevision)
             await StateHistory.WaitForNewerRevisionAsync(revision, cancellationToken);
     }
 
-    /// <summary>Writes a final lease, so that the keeper's resources keep running after this daemon exits. Later renewals are ignored. Called on the ring thread.</summary>
+    /// <summary>
+    /// Writes a final lease, so that the keeper's resources keep running after this daemon exits. Later renewals are ignored. Called on the
+    /// ring thread.
+    /// </summary>
     /// <param name="until">The expiry of the final lease, in CLOCK_MONOTONIC nanoseconds.</param>
-    /// <param name="mayOthersAct">True if a node that was confirmed down could be powered on and gain quorum through a witness before the next daemon starts. The confirmations are then discarded, and the operator must confirm again.</param>
+    /// <param name="mayOthersAct">
+    /// True if a node that was confirmed down could be powered on and gain quorum through a witness before the next daemon starts. The
+    /// confirmations are then discarded, and the operator must confirm again.
+    /// </param>
     public void WriteFinalLease(long until, bool mayOthersAct)
     {
         if (mayOthersAct)
@@ -132,19 +174,34 @@ internal sealed class ResourceOutputRouter : IDisposable
     }
 
     /// <summary>Queues a command to start a resource. Called on the ring thread.</summary>
-    public void EnqueueResourceStart(ResourceSpec spec, ulong hold) => EnqueueCommand(new KeeperCommand.Start(spec.Name, hold, spec.Type, spec.Settings, (long)spec.StopTimeout.TotalMilliseconds, LeaseLapseCount, spec.Exclusive));
+    public void EnqueueResourceStart(ResourceSpec spec, ulong hold) =>
+        EnqueueCommand(new KeeperCommand.Start(
+            spec.Name, hold, spec.Type, spec.Settings, (long)spec.StopTimeout.TotalMilliseconds, LeaseLapseCount, spec.Exclusive));
 
-    /// <summary>The lapse count of the lease under which a command is issued. An expired lease adds one, because the page counts that lapse only at the next renewal.</summary>
-    private long? LeaseLapseCount => _lease is { } page ? page.ExpiryCount + (LeasePage.MonotonicNowNs >= page.ReadDeadline() ? 1 : 0) : null;
+    /// <summary>
+    /// The lapse count of the lease under which a command is issued. An expired lease adds one, because the page counts that lapse only at
+    /// the next renewal.
+    /// </summary>
+    private long? LeaseLapseCount =>
+        _lease is { } page ? page.ExpiryCount + (LeasePage.MonotonicNowNs >= page.ReadDeadline() ? 1 : 0) : null;
 
     /// <summary>Queues a command to stop a resource. Called on the ring thread.</summary>
-    public void EnqueueResourceStop(string name, ulong hold, TimeSpan? within) => EnqueueCommand(new KeeperCommand.Stop(name, hold, (long?)within?.TotalMilliseconds));
+    public void EnqueueResourceStop(string name, ulong hold, TimeSpan? within) =>
+        EnqueueCommand(new KeeperCommand.Stop(name, hold, (long?)within?.TotalMilliseconds));
 
-    /// <summary>Queues a fencing task. A status query needs no lease, so even a node that may not fence can send one. Called on the ring thread.</summary>
+    /// <summary>
+    /// Queues a fencing task. A status query needs no lease, so even a node that may not fence can send one. Called on the ring thread.
+    /// </summary>
     public void EnqueueFenceTask(PowerOrder order) => FenceTasks.Enqueue(order, order.Deed == PowerDeed.Ask ? null : LeaseLapseCount);
 
-    /// <summary>Asks the keeper to announce this node's virtual IPs once in each new era. Called on the ring thread, after the commands that follow from the state were queued.</summary>
-    /// <remarks>A node that was outside the previous view may have announced the same addresses, so network clients may still be sending to that node.</remarks>
+    /// <summary>
+    /// Asks the keeper to announce this node's virtual IPs once in each new era. Called on the ring thread, after the commands that follow
+    /// from the state were queued.
+    /// </summary>
+    /// <remarks>
+    /// A node that was outside the previous view may have announced the same addresses, so network clients may still be sending to that
+    /// node.
+    /// </remarks>
     public void AnnounceAddressesIfNewEra(FailoverState state)
     {
         if (_lease is null || !state.IsPrimary || state.Place.Era == _lastAnnouncedEra) return;

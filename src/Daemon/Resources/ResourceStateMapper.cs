@@ -19,30 +19,58 @@ internal sealed class ResourceStateMapper(CurrentConfiguration configuration, Qu
         return new Proto.ResourceTable
         {
             Resources = { state.Resources.Select(resource => ToProto(GetVisibleStatus(state, resource))) },
-            Nodes = { configuration.Value.Nodes.Select(node => ToProto(known, node.Id, node.Name)), GetRemovedNodes(known.State).Select(node => ToProto(known, node, configuration.GetDisplayName(node))) },
-            Quorate = state.IsPrimary || (state.Resources.Count == 0 && IsQuorate),   // without resources there is no state to synchronize, so quorum alone decides
+            Nodes =
+            {
+                configuration.Value.Nodes.Select(node => ToProto(known, node.Id, node.Name)),
+                GetRemovedNodes(known.State).Select(node => ToProto(known, node, configuration.GetDisplayName(node))),
+            },
+            // Without resources there is no state to synchronize, so quorum alone decides.
+            Quorate = state.IsPrimary || (state.Resources.Count == 0 && IsQuorate),
             Clear = state.IsClear,
-            ClearForMs = known.EarlierLeasesExpiredSince == 0 ? 0 : (Stopwatch.GetTimestamp() - known.EarlierLeasesExpiredSince) / 1_000_000,
+            ClearForMs = known.EarlierLeasesExpiredSince == 0
+                ? 0
+                : (Stopwatch.GetTimestamp() - known.EarlierLeasesExpiredSince) / 1_000_000,
             Era = state.Place.Era,
             Place = state.Place.Step,
         };
     }
 
     /// <summary>
-    /// Adjusts a resource's status to what this node can know. Without quorum, another partition may have taken the resource over. A local instance ends when the lease expires, and is shown as stopped once the keeper has confirmed that.
+    /// Adjusts a resource's status to what this node can know. Without quorum, another partition may have taken the resource over. A local
+    /// instance ends when the lease expires, and is shown as stopped once the keeper has confirmed that.
     /// </summary>
     private ResourceStatus GetVisibleStatus(FailoverState state, ResourceStatus resource)
     {
         if (state.IsPrimary || state.Here.Contains(resource.Spec.Name)) return resource;
-        if (IsQuorate) return resource with { State = ResourceState.Unknown, Wanted = null, Reason = $"{SynchronizingReason}{(resource.Owner is { } before ? $"; last known on node {before}" : "")}" };
+        if (IsQuorate)
+            return resource with
+            {
+                State = ResourceState.Unknown,
+                Wanted = null,
+                Reason = $"{SynchronizingReason}{(resource.Owner is { } before ? $"; last known on node {before}" : "")}",
+            };
         return resource.Owner is { } owner && owner == state.Self
-            ? resource with { State = ResourceState.Stopped, Owner = null, Wanted = null, Reason = $"stopped on node {owner} because this partition has no quorum; another partition may be running it" }
-            : resource with { State = ResourceState.Unknown, Wanted = null, Reason = $"state unknown because this partition has no quorum{(resource.Owner is { } last ? $"; last known on node {last}" : "")}" };
+            ? resource with
+            {
+                State = ResourceState.Stopped,
+                Owner = null,
+                Wanted = null,
+                Reason = $"stopped on node {owner} because this partition has no quorum; another partition may be running it",
+            }
+            : resource with
+            {
+                State = ResourceState.Unknown,
+                Wanted = null,
+                Reason = $"state unknown because this partition has no quorum{(resource.Owner is { } last ? $"; last known on node {last}" : "")}"
+            };
     }
 
     /// <summary>Returns the nodes that were removed from the configuration but are still awaited or confirmed down.</summary>
     private IEnumerable<NodeId> GetRemovedNodes(FailoverState state) =>
-        state.Awaited.Select(static absence => absence.Node).Union(state.ConfirmedDown).Where(node => configuration.Value.Nodes.All(configured => configured.Id != node)).Order();
+        state.Awaited.Select(static absence => absence.Node)
+            .Union(state.ConfirmedDown)
+            .Where(node => configuration.Value.Nodes.All(configured => configured.Id != node))
+            .Order();
 
     public Proto.ResourceStatus ToProto(ResourceStatus resource) => new()
     {
@@ -66,7 +94,16 @@ internal sealed class ResourceStateMapper(CurrentConfiguration configuration, Qu
         Stopped = resource.IsStopped,
         Held = resource.IsHandsOff,
         MovedTo = resource.MovedTo?.Value ?? 0u,
-        Failures = { resource.Failures.Select(failure => new Proto.ResourceFailures { Node = failure.Key.Value, Count = (uint)failure.Value.Count, Reason = names.ReplaceNodeIdsWithNames(failure.Value.Reason) }) },
+        Failures =
+        {
+            resource.Failures.Select(failure =>
+                new Proto.ResourceFailures
+                {
+                    Node = failure.Key.Value,
+                    Count = (uint)failure.Value.Count,
+                    Reason = names.ReplaceNodeIdsWithNames(failure.Value.Reason),
+                }),
+        },
         NeedsOperator = resource.NeedsOperator,
         Prefer = { resource.Spec.Prefer.Select(node => (uint)node.Value) },
         With = resource.Spec.With ?? "",
@@ -80,7 +117,12 @@ internal sealed class ResourceStateMapper(CurrentConfiguration configuration, Qu
         {
             Resource = ToProto(visible),
             Decision = names.ReplaceNodeIdsWithNames(visible.Reason),
-            Nodes = { configuration.Value.Nodes.Select(node => DescribeNodeChoice(known.State.IsPrimary, resource, node)).OrderByDescending(choice => choice.Chosen).ThenByDescending(choice => choice.Possible) },
+            Nodes =
+            {
+                configuration.Value.Nodes.Select(node => DescribeNodeChoice(known.State.IsPrimary, resource, node))
+                    .OrderByDescending(choice => choice.Chosen)
+                    .ThenByDescending(choice => choice.Possible),
+            },
             Changes = { ListPossibleChanges(known, resource).Select(names.ReplaceNodeIdsWithNames) },
         };
     }
@@ -98,8 +140,14 @@ internal sealed class ResourceStateMapper(CurrentConfiguration configuration, Qu
         MissingSinceUnixMs = GetMissingSince(known, node)?.ToUnixTimeMilliseconds() ?? 0,
     };
 
-    /// <summary>Returns the time since which a node must have been powered off or rebooted for an operator to confirm it down, or null if the node is not awaited.</summary>
-    /// <remarks>The local host has been running for that whole time. So if two nodes are partitioned from each other, only one of them can truthfully be confirmed down.</remarks>
+    /// <summary>
+    /// Returns the time since which a node must have been powered off or rebooted for an operator to confirm it down, or null if the node
+    /// is not awaited.
+    /// </summary>
+    /// <remarks>
+    /// The local host has been running for that whole time. So if two nodes are partitioned from each other, only one of them can
+    /// truthfully be confirmed down.
+    /// </remarks>
     private static DateTimeOffset? GetMissingSince(ResourceSnapshot known, NodeId node)
     {
         foreach (var (absence, since) in known.MissingSince)
@@ -112,15 +160,33 @@ internal sealed class ResourceStateMapper(CurrentConfiguration configuration, Qu
 
     private bool IsQuorate => quorumStates.Current?.State.IsQuorate ?? false;
 
-    private bool IsPresent(NodeId node) => quorumStates.Current?.State.Members.Any(member => member.Node == node && member.IsPresent) ?? false;
+    private bool IsPresent(NodeId node) =>
+        quorumStates.Current?.State.Members.Any(member => member.Node == node && member.IsPresent) ?? false;
 
     private Proto.NodeChoice DescribeNodeChoice(bool isDecided, ResourceStatus resource, NodeConfiguration node)
     {
-        if (!isDecided) return new Proto.NodeChoice { Node = node.Id.Value, Name = node.Name, Reason = IsQuorate ? SynchronizingReason : "this partition has no quorum and makes no placement decisions" };
-        var obstacle = resource.Obstacles.Where(obstacle => obstacle.Node == node.Id).Select(static obstacle => obstacle.Reason).FirstOrDefault();
+        if (!isDecided)
+            return new Proto.NodeChoice
+            {
+                Node = node.Id.Value,
+                Name = node.Name,
+                Reason = IsQuorate ? SynchronizingReason : "this partition has no quorum and makes no placement decisions",
+            };
+        var obstacle = resource.Obstacles.Where(obstacle => obstacle.Node == node.Id)
+            .Select(static obstacle => obstacle.Reason)
+            .FirstOrDefault();
         var isChosen = resource.Wanted == node.Id;
-        var reason = isChosen ? resource.Reason : !IsPresent(node.Id) ? $"node {node.Id} is not a member" : obstacle ?? $"node {node.Id} is eligible";
-        return new Proto.NodeChoice { Node = node.Id.Value, Name = node.Name, Chosen = isChosen, Possible = isChosen || (IsPresent(node.Id) && obstacle is null), Reason = names.ReplaceNodeIdsWithNames(reason) };
+        var reason = isChosen ? resource.Reason
+            : !IsPresent(node.Id) ? $"node {node.Id} is not a member"
+            : obstacle ?? $"node {node.Id} is eligible";
+        return new Proto.NodeChoice
+        {
+            Node = node.Id.Value,
+            Name = node.Name,
+            Chosen = isChosen,
+            Possible = isChosen || (IsPresent(node.Id) && obstacle is null),
+            Reason = names.ReplaceNodeIdsWithNames(reason),
+        };
     }
 
     private IEnumerable<string> ListPossibleChanges(ResourceSnapshot known, ResourceStatus resource)
@@ -128,15 +194,20 @@ internal sealed class ResourceStateMapper(CurrentConfiguration configuration, Qu
         var (state, name) = (known.State, resource.Spec.Name);
         if (resource.IsStopped) yield return $"`mbr resource start {name}` starts it again";
         if (resource.IsHandsOff) yield return $"`mbr resource release {name}` lets the cluster manage it again";
-        if (resource.MovedTo is { } moved) yield return $"the manual move to node {moved} is cancelled as soon as that node can no longer run it";
-        if (resource.Failures.Any(failure => failure.Value.Count > resource.Spec.Restarts)) yield return $"`mbr resource clear {name}` clears its failures and retries it";
+        if (resource.MovedTo is { } moved)
+            yield return $"the manual move to node {moved} is cancelled as soon as that node can no longer run it";
+        if (resource.Failures.Any(failure => failure.Value.Count > resource.Spec.Restarts))
+            yield return $"`mbr resource clear {name}` clears its failures and retries it";
         if (resource.LostWith is { } lost)
         {
-            var since = GetMissingSince(known, lost) is { } time ? string.Create(CultureInfo.InvariantCulture, $" since {time:yyyy-MM-dd HH:mm:ss} UTC") : "";
+            var since = GetMissingSince(known, lost) is { } time
+                ? string.Create(CultureInfo.InvariantCulture, $" since {time:yyyy-MM-dd HH:mm:ss} UTC")
+                : "";
             yield return $"if the host of node {lost} has been powered off or rebooted{since}, `mbr node confirm-down` for that node lets {name} start elsewhere";
         }
 
-        foreach (var node in state.Standby.Where(node => configuration.Value.Find(node) is not null)) yield return $"`mbr node online` for node {node} lets resources run there again";
+        foreach (var node in state.Standby.Where(node => configuration.Value.Find(node) is not null))
+            yield return $"`mbr node online` for node {node} lets resources run there again";
         foreach (var node in state.WithoutKeeper) yield return $"starting the keeper on node {node} would let resources run there";
     }
 }

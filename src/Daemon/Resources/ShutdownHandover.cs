@@ -5,19 +5,29 @@ using Microsoft.Extensions.Logging;
 
 namespace Membership.Daemon.Resources;
 
-/// <summary>Hands over this node's resources when the daemon shuts down. They either keep running for the next daemon run to adopt, or stop so that other nodes can start them.</summary>
+/// <summary>
+/// Hands over this node's resources when the daemon shuts down. They either keep running for the next daemon run to adopt, or stop so that
+/// other nodes can start them.
+/// </summary>
 /// <param name="node">The name of the local node.</param>
 /// <param name="host">Runs work on the ring thread.</param>
 /// <param name="feed">Writes the lease that the keeper reads.</param>
 /// <param name="stopTimeoutMax">The longest time that stopping all resources can take.</param>
 /// <param name="hasWitness">True if the cluster has a witness.</param>
 /// <param name="logger">Logs what happens to the resources.</param>
-internal sealed class ShutdownHandover(string node, RingHost host, ResourceOutputRouter feed, TimeSpan stopTimeoutMax, bool hasWitness, ILogger logger)
+internal sealed class ShutdownHandover(
+    string node, RingHost host, ResourceOutputRouter feed, TimeSpan stopTimeoutMax, bool hasWitness, ILogger logger)
 {
-    /// <summary>How long resources keep running during a systemd restart. The next daemon starts immediately, but this one may need time to finish responding to its clients.</summary>
+    /// <summary>
+    /// How long resources keep running during a systemd restart. The next daemon starts immediately, but this one may need time to finish
+    /// responding to its clients.
+    /// </summary>
     private static readonly TimeSpan RestartGracePeriod = TimeSpan.FromSeconds(30);
 
-    /// <summary>How long resources keep running when it is unknown whether the daemon will restart. It is shorter, so that other nodes take over sooner.</summary>
+    /// <summary>
+    /// How long resources keep running when it is unknown whether the daemon will restart. It is shorter, so that other nodes take over
+    /// sooner.
+    /// </summary>
     private static readonly TimeSpan UncertainRestartGracePeriod = TimeSpan.FromSeconds(10);
 
     /// <summary>The timeout for the other members to learn of the handover and write it to disk.</summary>
@@ -32,9 +42,14 @@ internal sealed class ShutdownHandover(string node, RingHost host, ResourceOutpu
     {
         try
         {
-            if (isSignal && await GetRestartGracePeriodAsync() is { } gracePeriod && await TryKeepResourcesRunningAsync(gracePeriod)) return;   // otherwise the resources are stopped
+            // Otherwise the resources are stopped.
+            if (isSignal && await GetRestartGracePeriodAsync() is { } gracePeriod && await TryKeepResourcesRunningAsync(gracePeriod))
+                return;
             await StopLocalResourcesAsync();
-            if (await host.QueryAsync(static ring => ring.Node is { HasReleasedResources: true, HoldsNoResources: false }, CancellationToken.None)) await TryKeepResourcesRunningAsync(null);   // resources that an operator put on hold keep running
+            // Resources that an operator put on hold keep running.
+            if (await host.QueryAsync(
+                static ring => ring.Node is { HasReleasedResources: true, HoldsNoResources: false }, CancellationToken.None))
+                await TryKeepResourcesRunningAsync(null);
         }
         catch (RingStoppedException)
         {
@@ -42,18 +57,27 @@ internal sealed class ShutdownHandover(string node, RingHost host, ResourceOutpu
         }
     }
 
-    /// <summary>Returns how long to wait for the next daemon run, or null if none is expected. When PID 1 of a container exits, everything in the container ends with it.</summary>
+    /// <summary>
+    /// Returns how long to wait for the next daemon run, or null if none is expected. When PID 1 of a container exits, everything in the
+    /// container ends with it.
+    /// </summary>
     private async Task<TimeSpan?> GetRestartGracePeriodAsync() => await UnitJobQuery.QueryAsync(RunCommandAsync) switch
     {
         UnitJob.Restart => RestartGracePeriod,
-        // Without a systemd unit, a restart is possible but not certain. Exclusive resources are not left running: they would be down until this node returns.
-        UnitJob.NoUnit when Environment.ProcessId != 1 && !await host.QueryAsync(static ring => ring.Node.HoldsExclusiveResource, CancellationToken.None) => UncertainRestartGracePeriod,
+        // Without a systemd unit, a restart is possible but not certain. Exclusive resources are not left running: they would be down until
+        // this node returns.
+        UnitJob.NoUnit
+            when Environment.ProcessId != 1
+                && !await host.QueryAsync(static ring => ring.Node.HoldsExclusiveResource, CancellationToken.None) =>
+            UncertainRestartGracePeriod,
         _ => null,
     };
 
     private static async Task<string?> RunCommandAsync(IReadOnlyList<string> command)
     {
-        using var process = Process.Start(new ProcessStartInfo(command[0], command.Skip(1)) { RedirectStandardOutput = true, RedirectStandardError = true })!;   // null only with UseShellExecute
+        // Null only with UseShellExecute.
+        using var process = Process.Start(
+            new ProcessStartInfo(command[0], command.Skip(1)) { RedirectStandardOutput = true, RedirectStandardError = true })!;
         using var limit = new CancellationTokenSource(UnitJobQuery.CommandTimeout);
         try
         {
@@ -80,7 +104,8 @@ internal sealed class ShutdownHandover(string node, RingHost host, ResourceOutpu
             while (true)
             {
                 var revision = feed.StateHistory.LastRevision;
-                // Check and extend the lease in one ring thread step. A view change in between could add members that do not know of the handover.
+                // Check and extend the lease in one ring thread step. A view change in between could add members that do not know of the
+                // handover.
                 if (await host.InvokeAsync(loop => TryExtendLease(loop, until), timeout.Token)) break;
                 await feed.StateHistory.WaitForNewerRevisionAsync(revision, timeout.Token);
             }

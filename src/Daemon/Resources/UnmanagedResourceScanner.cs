@@ -3,13 +3,17 @@ using Membership.KeeperContract;
 
 namespace Membership.Daemon.Resources;
 
-/// <summary>Asks the keeper to scan this host for resources that are running although the cluster did not start them. Scans when the keeper connects, in each new view and every ten seconds.</summary>
+/// <summary>
+/// Asks the keeper to scan this host for resources that are running although the cluster did not start them. Scans when the keeper
+/// connects, in each new view and every ten seconds.
+/// </summary>
 /// <param name="node">The name of the local node.</param>
 /// <param name="link">The connection to the keeper.</param>
 /// <param name="host">Runs work on the ring thread, which provides the resources to scan for.</param>
 /// <param name="feed">Signals new views.</param>
 /// <param name="time">The clock that schedules the scans.</param>
-internal sealed class UnmanagedResourceScanner(string node, KeeperConnection link, RingHost host, ResourceOutputRouter feed, TimeProvider time)
+internal sealed class UnmanagedResourceScanner(
+    string node, KeeperConnection link, RingHost host, ResourceOutputRouter feed, TimeProvider time)
 {
     private static readonly TimeSpan ScanInterval = TimeSpan.FromSeconds(10);
 
@@ -36,8 +40,11 @@ internal sealed class UnmanagedResourceScanner(string node, KeeperConnection lin
                 var era = feed.StateHistory.Current?.State.Place.Era;
                 foreach (var spec in await host.QueryAsync(static ring => ring.Node.ResourcesToScanFor, cancellationToken))
                 {
-                    var start = (KeeperCommand.Start)ResourceEnvironment.AddTo(new KeeperCommand.Start(spec.Name, 0, spec.Type, spec.Settings, 0), node);   // the resource's script may read these environment variables
-                    if (!await link.SendAsync(new KeeperCommand.AddScanTarget(start.Name, start.Type, start.Settings), cancellationToken)) return;
+                    // The resource's script may read these environment variables.
+                    var start = (KeeperCommand.Start)ResourceEnvironment.AddTo(
+                        new KeeperCommand.Start(spec.Name, 0, spec.Type, spec.Settings, 0), node);
+                    if (!await link.SendAsync(new KeeperCommand.AddScanTarget(start.Name, start.Type, start.Settings), cancellationToken))
+                        return;
                 }
 
                 if (!await link.SendAsync(new KeeperCommand.Scan(number), cancellationToken)) return;
@@ -54,8 +61,12 @@ internal sealed class UnmanagedResourceScanner(string node, KeeperConnection lin
     {
         using var interval = new CancellationTokenSource(ScanInterval, time);
         using var linked = CancellationTokenSource.CreateLinkedTokenSource(interval.Token, cancellationToken);
-        for (var revision = feed.StateHistory.LastRevision; !linked.IsCancellationRequested && feed.StateHistory.Current?.State.Place.Era == era; revision = feed.StateHistory.LastRevision)
-            await feed.StateHistory.WaitForNewerRevisionAsync(revision, linked.Token).AsTask().ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);   // cancellation here normally means that the scan interval has elapsed
+        for (var revision = feed.StateHistory.LastRevision;
+            !linked.IsCancellationRequested && feed.StateHistory.Current?.State.Place.Era == era; revision = feed.StateHistory.LastRevision)
+            // Cancellation here normally means that the scan interval has elapsed.
+            await feed.StateHistory.WaitForNewerRevisionAsync(revision, linked.Token)
+                .AsTask()
+                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         cancellationToken.ThrowIfCancellationRequested();
     }
 }

@@ -3,12 +3,15 @@ using Membership.Requests;
 
 namespace Membership.Daemon.Ring;
 
-/// <summary>A bounded channel of submissions that also limits their total payload size. Writers wait when either limit is reached.</summary>
+/// <summary>
+/// A bounded channel of submissions that also limits their total payload size. Writers wait when either limit is reached.
+/// </summary>
 internal sealed class ByteLimitedSubmitChannel : Channel<Submission>
 {
     /// <param name="inner">The underlying channel, which limits the number of submissions.</param>
     /// <param name="bytes">The limit on the total payload bytes.</param>
-    public ByteLimitedSubmitChannel(Channel<Submission> inner, ByteSemaphore bytes) => (Reader, Writer) = (new ReleasingReader(inner.Reader, bytes), new AcquiringWriter(inner.Writer, bytes));
+    public ByteLimitedSubmitChannel(Channel<Submission> inner, ByteSemaphore bytes) =>
+        (Reader, Writer) = (new ReleasingReader(inner.Reader, bytes), new AcquiringWriter(inner.Writer, bytes));
 
     private sealed class ReleasingReader(ChannelReader<Submission> inner, ByteSemaphore bytes) : ChannelReader<Submission>
     {
@@ -23,7 +26,8 @@ internal sealed class ByteLimitedSubmitChannel : Channel<Submission>
             return true;
         }
 
-        public override ValueTask<bool> WaitToReadAsync(CancellationToken cancellationToken = default) => inner.WaitToReadAsync(cancellationToken);
+        public override ValueTask<bool> WaitToReadAsync(CancellationToken cancellationToken = default) =>
+            inner.WaitToReadAsync(cancellationToken);
     }
 
     private sealed class AcquiringWriter(ChannelWriter<Submission> inner, ByteSemaphore bytes) : ChannelWriter<Submission>
@@ -50,7 +54,8 @@ internal sealed class ByteLimitedSubmitChannel : Channel<Submission>
             }
         }
 
-        public override ValueTask<bool> WaitToWriteAsync(CancellationToken cancellationToken = default) => inner.WaitToWriteAsync(cancellationToken);
+        public override ValueTask<bool> WaitToWriteAsync(CancellationToken cancellationToken = default) =>
+            inner.WaitToWriteAsync(cancellationToken);
 
         public override bool TryComplete(Exception? error = null) => inner.TryComplete(error);
     }
@@ -65,7 +70,10 @@ internal sealed class ByteSemaphore(long max)
     /// <summary>The number of bytes that are currently acquired.</summary>
     public long AcquiredBytes => Volatile.Read(ref _acquired);
 
-    /// <summary>Acquires all requested bytes if the limit has not been reached yet. The total may exceed the limit by less than one request, so a large message waits no longer than a small one.</summary>
+    /// <summary>
+    /// Acquires all requested bytes if the limit has not been reached yet. The total may exceed the limit by less than one request, so a
+    /// large message waits no longer than a small one.
+    /// </summary>
     public bool TryAcquire(int bytes)
     {
         if (bytes == 0) return true;

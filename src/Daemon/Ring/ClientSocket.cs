@@ -2,7 +2,10 @@ using System.Net.Sockets;
 
 namespace Membership.Daemon.Ring;
 
-/// <summary>A local client's non-blocking fast-path socket. Uses .NET's asynchronous I/O only when the send buffer is full, because from then on the runtime also wakes up for every arrival, in addition to the ring thread.</summary>
+/// <summary>
+/// A local client's non-blocking fast-path socket. Uses .NET's asynchronous I/O only when the send buffer is full, because from then on the
+/// runtime also wakes up for every arrival, in addition to the ring thread.
+/// </summary>
 internal sealed class ClientSocket : IClientConnection
 {
     /// <summary>The requested send buffer size, large enough that a few large messages need not wait. Most systems grant less.</summary>

@@ -7,7 +7,10 @@ namespace Membership.Daemon.Ring;
 /// <summary>The set of local client sockets that the ring thread polls directly.</summary>
 internal sealed class ClientSocketPoller : IDisposable
 {
-    /// <summary>The maximum number of clients served per ring loop iteration, so that clients never delay the token for long. The rest are served in the next iteration.</summary>
+    /// <summary>
+    /// The maximum number of clients served per ring loop iteration, so that clients never delay the token for long. The rest are served in
+    /// the next iteration.
+    /// </summary>
     private const int ClientsPerIteration = 16;
 
     private readonly Epoll _epoll = new(ClientsPerIteration);
@@ -27,7 +30,8 @@ internal sealed class ClientSocketPoller : IDisposable
             {
                 var descriptor = (int)socket.DangerousGetHandle();
                 _callbacks[descriptor] = client;
-                if (!_epoll.TryWatch(descriptor, Libc.EpollIn | Libc.EpollOneShot)) throw new InvalidOperationException($"epoll_ctl failed: {Libc.Describe(Libc.Errno)}");
+                if (!_epoll.TryWatch(descriptor, Libc.EpollIn | Libc.EpollOneShot))
+                    throw new InvalidOperationException($"epoll_ctl failed: {Libc.Describe(Libc.Errno)}");
             }
             finally
             {

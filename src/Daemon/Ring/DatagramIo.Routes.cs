@@ -2,21 +2,31 @@ using Membership.Links;
 
 namespace Membership.Daemon.Ring;
 
-/// <content>Handles nodes whose actual route differs from the configured one, because they or this node were started with a different configuration file.</content>
+/// <content>
+/// Handles nodes whose actual route differs from the configured one, because they or this node were started with a different configuration
+/// file.
+/// </content>
 internal sealed partial class DatagramIo
 {
-    /// <summary>The maximum number of datagrams per second that may arrive on an unexpected route and fail verification. Further ones are rejected without being decrypted, which bounds the cost of a flood.</summary>
+    /// <summary>
+    /// The maximum number of datagrams per second that may arrive on an unexpected route and fail verification. Further ones are rejected
+    /// without being decrypted, which bounds the cost of a flood.
+    /// </summary>
     private const int FailedRouteChecksPerSecondMax = 200;
 
     private readonly UnconfiguredNodes _unconfiguredNodes = new();
     private Instant _routeCheckWindowStart;
     private int _failedRouteChecks;
-    private (int Position, LinkId? Link, PeerRoute Route) _unverifiedSender;   // The unverified sender whose datagram is being processed. A null link means none.
+    // The unverified sender whose datagram is being processed. A null link means none.
+    private (int Position, LinkId? Link, PeerRoute Route) _unverifiedSender;
 
     /// <summary>The unconfigured nodes that recently sent handshakes. See <see cref="IRingTransport.UnconfiguredNodes"/>.</summary>
     public IReadOnlyList<NodeId> UnconfiguredNodes => _unconfiguredNodes.GetRecent(_now);
 
-    /// <summary>Dispatches a datagram that may have arrived on a new route, and updates the sender's route if the datagram is verified. This happens when two nodes were started with different configuration files.</summary>
+    /// <summary>
+    /// Dispatches a datagram that may have arrived on a new route, and updates the sender's route if the datagram is verified. This happens
+    /// when two nodes were started with different configuration files.
+    /// </summary>
     /// <param name="route">The route on which the datagram arrived.</param>
     /// <param name="owner">The position of the node that is currently known at the source address.</param>
     /// <param name="datagram">A single received datagram.</param>
@@ -24,7 +34,8 @@ internal sealed partial class DatagramIo
     private void DispatchWithRouteCheck(in PeerRoute route, int owner, ReadOnlySpan<byte> datagram, IDatagramHandler reader)
     {
         var hasHeader = CleartextHeader.TryRead(datagram, out var header);
-        if (!hasHeader || header.Link.Index >= _addressBooks.Length || !_addressBooks[0].TryGetPosition(header.Sender, out var position) || position == _selfPosition)
+        if (!hasHeader || header.Link.Index >= _addressBooks.Length || !_addressBooks[0].TryGetPosition(header.Sender, out var position)
+            || position == _selfPosition)
         {
             if (hasHeader && header.IsHandshake) _unconfiguredNodes.RecordHandshake(header.Sender, _now);
             reader.OnDatagram(route.Socket, owner, datagram);
@@ -37,7 +48,9 @@ internal sealed partial class DatagramIo
         else
         {
             _unverifiedSender = (position, header.Link, route);
-            if (reader.TryVerifyNewRoute(header.Link, position, header.IsHandshake && !IsConfiguredAddress(position, route.Address), datagram)) book.UpdateRoute(position, route);
+            if (reader.TryVerifyNewRoute(
+                header.Link, position, header.IsHandshake && !IsConfiguredAddress(position, route.Address), datagram))
+                book.UpdateRoute(position, route);
             else _failedRouteChecks++;
             _unverifiedSender = default;
         }
@@ -62,11 +75,15 @@ internal sealed partial class DatagramIo
     private void Send(LinkId link, NodeSet targets, ReadOnlySpan<byte> datagrams, int segmentBytes)
     {
         var book = _addressBooks[link.Index];
-        if (book.HasRouteOverrides || _unverifiedSender.Link is not null) targets = SendViaOtherRoutes(link, book, targets, datagrams, segmentBytes);
+        if (book.HasRouteOverrides || _unverifiedSender.Link is not null)
+            targets = SendViaOtherRoutes(link, book, targets, datagrams, segmentBytes);
         _sockets[link.Index].Transmit(targets, datagrams, segmentBytes);
     }
 
-    /// <summary>Sends to the targets that are reached through another link's socket, and returns the remaining targets. Handshakes are also sent to a node's configured address, and a handshake reply goes back to the source of the request.</summary>
+    /// <summary>
+    /// Sends to the targets that are reached through another link's socket, and returns the remaining targets. Handshakes are also sent to
+    /// a node's configured address, and a handshake reply goes back to the source of the request.
+    /// </summary>
     private NodeSet SendViaOtherRoutes(LinkId link, PeerAddressBook book, NodeSet targets, ReadOnlySpan<byte> datagrams, int segmentBytes)
     {
         var remaining = targets;
@@ -79,7 +96,9 @@ internal sealed partial class DatagramIo
                 remaining = remaining.Without(position);
             }
 
-            var other = _unverifiedSender.Link == link && _unverifiedSender.Position == position ? _unverifiedSender.Route : book.GetConfiguredRoute(position);
+            var other = _unverifiedSender.Link == link && _unverifiedSender.Position == position
+                ? _unverifiedSender.Route
+                : book.GetConfiguredRoute(position);
             if (other != route) SendHandshakes(other, datagrams, segmentBytes);
         }
 
@@ -91,7 +110,8 @@ internal sealed partial class DatagramIo
         for (; !datagrams.IsEmpty; datagrams = datagrams[Math.Min(segmentBytes, datagrams.Length)..])
         {
             var datagram = datagrams[..Math.Min(segmentBytes, datagrams.Length)];
-            if (CleartextHeader.TryRead(datagram, out var header) && header.IsHandshake) _sockets[route.Socket.Index].SendTo(route.Address, datagram, segmentBytes);
+            if (CleartextHeader.TryRead(datagram, out var header) && header.IsHandshake)
+                _sockets[route.Socket.Index].SendTo(route.Address, datagram, segmentBytes);
         }
     }
 }

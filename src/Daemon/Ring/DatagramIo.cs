@@ -6,7 +6,10 @@ namespace Membership.Daemon.Ring;
 /// <summary>Processes received datagrams on the ring thread. Each span points directly into the receive buffer.</summary>
 internal interface IDatagramHandler
 {
-    /// <summary>Processes one datagram. <paramref name="position"/> is the node table position of the node at the source address, or <see cref="PeerAddressBook.NoPeer"/>.</summary>
+    /// <summary>
+    /// Processes one datagram. <paramref name="position"/> is the node table position of the node at the source address, or
+    /// <see cref="PeerAddressBook.NoPeer"/>.
+    /// </summary>
     void OnDatagram(LinkId link, int position, ReadOnlySpan<byte> datagram);
 
     /// <summary>Returns true if the link to the node has been working in both directions until now.</summary>
@@ -15,7 +18,9 @@ internal interface IDatagramHandler
     /// <summary>Processes a datagram that claims to be from a node but arrived on a route other than that node's current one.</summary>
     /// <param name="link">The link that the datagram's header names.</param>
     /// <param name="position">The node table position of the claimed sender.</param>
-    /// <param name="isUnknownSender">True if the sender's incarnation is not known yet and the source address is not configured for that node.</param>
+    /// <param name="isUnknownSender">
+    /// True if the sender's incarnation is not known yet and the source address is not configured for that node.
+    /// </param>
     /// <param name="datagram">The datagram as it was received.</param>
     /// <returns>True if the datagram is authentic and fresh, which proves that the node is reachable on that route.</returns>
     bool TryVerifyNewRoute(LinkId link, int position, bool isUnknownSender, ReadOnlySpan<byte> datagram)
@@ -31,11 +36,18 @@ internal interface IDatagramHandler
     void OnHostEvent(RingHostEvent hostEvent);
 }
 
-/// <summary>Manages the UDP sockets of one node: binds them, receives and splits batches, sends, and applies injected packet loss.</summary>
-/// <remarks>After <see cref="Open"/>, use only on the ring thread. A link whose address cannot be bound is down and is retried. No other address is ever bound instead.</remarks>
+/// <summary>
+/// Manages the UDP sockets of one node: binds them, receives and splits batches, sends, and applies injected packet loss.
+/// </summary>
+/// <remarks>
+/// After <see cref="Open"/>, use only on the ring thread. A link whose address cannot be bound is down and is retried. No other address is
+/// ever bound instead.
+/// </remarks>
 internal sealed partial class DatagramIo : IDisposable
 {
-    /// <summary>The maximum number of receive calls per link in one loop iteration. The limit keeps heavy traffic from starving timers and commands.</summary>
+    /// <summary>
+    /// The maximum number of receive calls per link in one loop iteration. The limit keeps heavy traffic from starving timers and commands.
+    /// </summary>
     public const int BatchesPerIteration = 64;
 
     private readonly PeerAddressBook[] _addressBooks;
@@ -81,16 +93,21 @@ internal sealed partial class DatagramIo : IDisposable
     /// <summary>The time of the next bind retry, or <see cref="Instant.Never"/> if all links are bound.</summary>
     public Instant NextDeadline => _nextBindAt;
 
-    /// <summary>Binds as many links as possible. An address that is not assigned to this host yet is not fatal, because after a power failure servers start before their switches.</summary>
+    /// <summary>
+    /// Binds as many links as possible. An address that is not assigned to this host yet is not fatal, because after a power failure
+    /// servers start before their switches.
+    /// </summary>
     /// <exception cref="LinkBindException">No link can be bound, and no link is merely waiting for its address to be assigned.</exception>
     public void Open(Instant now, IDatagramHandler handler)
     {
         _now = now;
         BindUnboundLinks(now, handler);
         if (_sockets.Any(socket => socket.IsOpen) || _bindErrno.Contains(Libc.Eaddrnotavail)) return;
-        var causes = string.Join("; ", _sockets.Select((_, i) => $"link {new LinkId((byte)i)} {FormatLocalAddress(i)}: {Libc.Describe(_bindErrno[i])}"));
-        throw new LinkBindException($"Cannot bind any link address of this node: {causes}. The daemon is stopping. Check that this node's configured addresses "
-            + "are assigned to this host (ip address) and that no other daemon uses the ports (ss -lun).");
+        var causes = string.Join(
+            "; ", _sockets.Select((_, i) => $"link {new LinkId((byte)i)} {FormatLocalAddress(i)}: {Libc.Describe(_bindErrno[i])}"));
+        throw new LinkBindException(
+            $"Cannot bind any link address of this node: {causes}. The daemon is stopping. Check that this node's configured addresses "
+                + "are assigned to this host (ip address) and that no other daemon uses the ports (ss -lun).");
     }
 
     /// <summary>Applies a new set of nodes or addresses.</summary>
@@ -128,7 +145,8 @@ internal sealed partial class DatagramIo : IDisposable
             var returned = poll.GetReadyEvents(_pollIndexes[i]);
             if ((returned & Libc.PollErr) != 0)
             {
-                // Ignore errors on a link that was already down. Otherwise a firewall that rejects one link would speed up failure detection on the other links too.
+                // Ignore errors on a link that was already down. Otherwise a firewall that rejects one link would speed up failure
+                // detection on the other links too.
                 foreach (var position in _sockets[i].ReadPortUnreachableNodes())
                 {
                     if (handler.IsLinkUp(_sockets[i].Counters.Link, position)) unreachable = unreachable.With(position);
@@ -141,7 +159,10 @@ internal sealed partial class DatagramIo : IDisposable
         return unreachable;
     }
 
-    /// <summary>Drains every open socket, whether or not it was polled as ready. After a stall, queued datagrams must be processed before timeouts are evaluated.</summary>
+    /// <summary>
+    /// Drains every open socket, whether or not it was polled as ready. After a stall, queued datagrams must be processed before timeouts
+    /// are evaluated.
+    /// </summary>
     public void ReceivePending(IDatagramHandler handler)
     {
         for (var i = 0; i < _sockets.Length; i++)
@@ -150,7 +171,9 @@ internal sealed partial class DatagramIo : IDisposable
         }
     }
 
-    /// <summary>Sends datagrams of <paramref name="segmentBytes"/> bytes each (the last may be shorter) to each target on one link.</summary>
+    /// <summary>
+    /// Sends datagrams of <paramref name="segmentBytes"/> bytes each (the last may be shorter) to each target on one link.
+    /// </summary>
     public void Transmit(LinkId link, NodeSet targets, ReadOnlySpan<byte> datagrams, int segmentBytes)
     {
         if (_faults is { IsEmpty: false }) TransmitWithFaults(link, targets, datagrams, segmentBytes);
@@ -200,8 +223,10 @@ internal sealed partial class DatagramIo : IDisposable
             rest = rest[datagram.Length..];
             counters.DatagramsReceived++;
             if (position == PeerAddressBook.NoPeer) counters.UnknownSourceDatagrams++;
-            if (_faults is { IsEmpty: false } && _faults.ShouldDrop(counters.Link, position, FaultDirection.In)) counters.FaultInjectionDrops++;
-            else if (position == PeerAddressBook.NoPeer || book.HasRouteOverrides || !CleartextHeader.IsForLink(datagram, counters.Link)) DispatchWithRouteCheck(new PeerRoute(counters.Link, source), position, datagram, handler);
+            if (_faults is { IsEmpty: false } && _faults.ShouldDrop(counters.Link, position, FaultDirection.In))
+                counters.FaultInjectionDrops++;
+            else if (position == PeerAddressBook.NoPeer || book.HasRouteOverrides || !CleartextHeader.IsForLink(datagram, counters.Link))
+                DispatchWithRouteCheck(new PeerRoute(counters.Link, source), position, datagram, handler);
             else handler.OnDatagram(counters.Link, position, datagram);
         }
         while (!rest.IsEmpty && !_discarded);
@@ -235,12 +260,14 @@ internal sealed partial class DatagramIo : IDisposable
             {
                 if (_bindErrno[i] != 0) handler.OnHostEvent(new RingHostEvent.LinkBound(link, FormatLocalAddress(i)));
                 if (_sockets[i].GrantedReceiveBufferBytes < LinkSocket.BufferBytes)
-                    handler.OnHostEvent(new RingHostEvent.SmallSocketBuffer(link, LinkSocket.BufferBytes, _sockets[i].GrantedReceiveBufferBytes));
+                    handler.OnHostEvent(
+                        new RingHostEvent.SmallSocketBuffer(link, LinkSocket.BufferBytes, _sockets[i].GrantedReceiveBufferBytes));
             }
             else
             {
                 _nextBindAt = now + _bindRetryInterval;
-                if (errno != _bindErrno[i]) handler.OnHostEvent(new RingHostEvent.LinkNotBound(link, FormatLocalAddress(i), errno, Libc.Message(errno)));
+                if (errno != _bindErrno[i])
+                    handler.OnHostEvent(new RingHostEvent.LinkNotBound(link, FormatLocalAddress(i), errno, Libc.Message(errno)));
             }
 
             _bindErrno[i] = errno;

@@ -28,11 +28,16 @@ internal sealed unsafe class Epoll : IDisposable
     /// <summary>The epoll descriptor, which is readable while any watched descriptor is ready.</summary>
     public int Descriptor => (int)_handle.DangerousGetHandle();
 
-    /// <summary>Watches a descriptor for the given events, replacing any earlier event mask. Returns false and sets errno if the kernel refuses.</summary>
+    /// <summary>
+    /// Watches a descriptor for the given events, replacing any earlier event mask. Returns false and sets errno if the kernel refuses.
+    /// </summary>
     /// <exception cref="ObjectDisposedException">This instance has been disposed.</exception>
-    public bool TryWatch(int descriptor, uint events) => Control(Libc.EpollChange, descriptor, events) || Control(Libc.EpollAdd, descriptor, events);
+    public bool TryWatch(int descriptor, uint events) =>
+        Control(Libc.EpollChange, descriptor, events) || Control(Libc.EpollAdd, descriptor, events);
 
-    /// <summary>Stops watching a descriptor. Closing the descriptor is not enough, because a child process that is being started may hold a copy.</summary>
+    /// <summary>
+    /// Stops watching a descriptor. Closing the descriptor is not enough, because a child process that is being started may hold a copy.
+    /// </summary>
     public void Unwatch(int descriptor) => Control(Libc.EpollRemove, descriptor, 0);
 
     /// <summary>Returns the ready descriptors without blocking. The span is valid until the next poll.</summary>

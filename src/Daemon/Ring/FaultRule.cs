@@ -20,5 +20,8 @@ internal enum FaultDirection
 /// <param name="Peer">The peer to match, or null for all peers.</param>
 /// <param name="Link">The link to match, or null for all links.</param>
 /// <param name="Direction">The traffic direction to match.</param>
-/// <param name="Loss">The drop probability, from 0 to 1. Tripwire TCP connections are unaffected, because unplugging a cable does not close a connection either.</param>
+/// <param name="Loss">
+/// The drop probability, from 0 to 1. Tripwire TCP connections are unaffected, because unplugging a cable does not close a connection
+/// either.
+/// </param>
 internal sealed record FaultRule(NodeId? Peer, LinkId? Link, FaultDirection Direction, double Loss);

@@ -2,7 +2,9 @@ using Membership.Links;
 
 namespace Membership.Daemon.Ring;
 
-/// <summary>The ring thread's network transport: real sockets, or a scripted network in concurrency tests. Use only on the ring thread.</summary>
+/// <summary>
+/// The ring thread's network transport: real sockets, or a scripted network in concurrency tests. Use only on the ring thread.
+/// </summary>
 internal interface IRingTransport : IDisposable
 {
     /// <summary>The socket counters, indexed by link.</summary>
@@ -18,22 +20,32 @@ internal interface IRingTransport : IDisposable
     /// <exception cref="LinkBindException">No link can be bound.</exception>
     void Open(Instant now, IDatagramHandler handler);
 
-    /// <summary>Blocks until input arrives, the <paramref name="wakeDescriptor"/> descriptor is readable or the timeout expires. A null timeout waits indefinitely. Returns true if <paramref name="wakeDescriptor"/> is readable.</summary>
+    /// <summary>
+    /// Blocks until input arrives, the <paramref name="wakeDescriptor"/> descriptor is readable or the timeout expires. A null timeout
+    /// waits indefinitely. Returns true if <paramref name="wakeDescriptor"/> is readable.
+    /// </summary>
     bool Wait(int wakeDescriptor, long? nanoseconds);
 
     /// <summary>Sleeps for the given time, even if input arrives.</summary>
     void Pause(TimeSpan time);
 
-    /// <summary>Dispatches the datagrams that the last wait detected. Returns the nodes for which ICMP reported an unreachable port.</summary>
+    /// <summary>
+    /// Dispatches the datagrams that the last wait detected. Returns the nodes for which ICMP reported an unreachable port.
+    /// </summary>
     NodeSet Receive(IDatagramHandler handler);
 
-    /// <summary>Dispatches all queued datagrams without a preceding wait. After a stall, queued datagrams must be processed before timeouts are evaluated.</summary>
+    /// <summary>
+    /// Dispatches all queued datagrams without a preceding wait. After a stall, queued datagrams must be processed before timeouts are
+    /// evaluated.
+    /// </summary>
     void ReceivePending(IDatagramHandler handler);
 
     /// <summary>Returns the nodes whose tripwire connection the last wait found closed.</summary>
     NodeSet CollectClosedTripwires(Instant now);
 
-    /// <summary>Sends datagrams of <paramref name="segmentBytes"/> bytes each (the last may be shorter) to each target on one link.</summary>
+    /// <summary>
+    /// Sends datagrams of <paramref name="segmentBytes"/> bytes each (the last may be shorter) to each target on one link.
+    /// </summary>
     void Transmit(LinkId link, NodeSet targets, ReadOnlySpan<byte> datagrams, int segmentBytes);
 
     /// <summary>Discards all received datagrams that have not been dispatched yet.</summary>
@@ -42,10 +54,15 @@ internal interface IRingTransport : IDisposable
     /// <summary>Sets the ring neighbours to which tripwire connections are maintained.</summary>
     void SetNeighbours(Instant now, NodeSet neighbours);
 
-    /// <summary>The nodes that send handshakes to this node but are not in its configuration. They are running and waiting to join.</summary>
+    /// <summary>
+    /// The nodes that send handshakes to this node but are not in its configuration. They are running and waiting to join.
+    /// </summary>
     IReadOnlyList<NodeId> UnconfiguredNodes => [];
 
-    /// <summary>Applies a new set of nodes or addresses. From now on, positions refer to <paramref name="nodes"/>. Local addresses and sockets are kept, as are the tripwires to remaining nodes.</summary>
+    /// <summary>
+    /// Applies a new set of nodes or addresses. From now on, positions refer to <paramref name="nodes"/>. Local addresses and sockets are
+    /// kept, as are the tripwires to remaining nodes.
+    /// </summary>
     void Reconfigure(Instant now, NodeTable nodes, IReadOnlyList<RingPeer> peers);
 
     /// <summary>The local client sockets that the ring thread polls directly, or null if this transport has none.</summary>

@@ -3,9 +3,14 @@ using Membership.Linux;
 
 namespace Membership.Daemon.Ring;
 
-/// <summary>Measures the CPU time of each input to the node. Slow inputs matter because they delay the token and can make this node look dead to its peers.</summary>
+/// <summary>
+/// Measures the CPU time of each input to the node. Slow inputs matter because they delay the token and can make this node look dead to its
+/// peers.
+/// </summary>
 /// <remarks>
-/// Use only on the ring thread. Reading the thread's CPU clock requires a system call. It is therefore read at most once per <see cref="Precision"/>, and again after any input that was slow according to the cheap monotonic clock. Time during which the thread was not scheduled is not counted.
+/// Use only on the ring thread. Reading the thread's CPU clock requires a system call. It is therefore read at most once per
+/// <see cref="Precision"/>, and again after any input that was slow according to the cheap monotonic clock. Time during which the thread
+/// was not scheduled is not counted.
 /// </remarks>
 internal sealed class InputCpuMeter
 {

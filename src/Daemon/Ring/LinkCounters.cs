@@ -29,13 +29,17 @@ internal sealed class LinkCounters(LinkId link)
     /// <summary>The number of send system calls that sent data.</summary>
     public long SendCalls { get; internal set; }
 
-    /// <summary>The number of datagrams dropped because the kernel had no buffer space (EAGAIN, ENOBUFS). This is treated like congestion loss.</summary>
+    /// <summary>
+    /// The number of datagrams dropped because the kernel had no buffer space (EAGAIN, ENOBUFS). This is treated like congestion loss.
+    /// </summary>
     public long SendBufferFullDrops { get; internal set; }
 
     /// <summary>The number of datagrams that exceeded the interface MTU or the known path MTU (EMSGSIZE).</summary>
     public long SendTooLongDrops { get; internal set; }
 
-    /// <summary>The number of datagrams not sent because there was no route to the peer (ENETUNREACH, EHOSTUNREACH, ENETDOWN, EADDRNOTAVAIL).</summary>
+    /// <summary>
+    /// The number of datagrams not sent because there was no route to the peer (ENETUNREACH, EHOSTUNREACH, ENETDOWN, EADDRNOTAVAIL).
+    /// </summary>
     public long SendUnreachableDrops { get; internal set; }
 
     /// <summary>The number of datagrams that the kernel rejected for any other reason, including EPERM from a firewall.</summary>

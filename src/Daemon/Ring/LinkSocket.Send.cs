@@ -7,7 +7,9 @@ namespace Membership.Daemon.Ring;
 /// <summary>The send path of a link socket. Sends many datagrams to many peers with as few system calls as possible.</summary>
 internal sealed unsafe partial class LinkSocket
 {
-    /// <summary>The maximum number of datagrams in one segmented (GSO) message. Every kernel that has UDP_MAX_SEGMENTS allows this many.</summary>
+    /// <summary>
+    /// The maximum number of datagrams in one segmented (GSO) message. Every kernel that has UDP_MAX_SEGMENTS allows this many.
+    /// </summary>
     public const int SegmentsMax = 64;
 
     /// <summary>The maximum size of one segmented message. It stays below 65535 bytes minus the IPv4 or IPv6 headers.</summary>
@@ -23,7 +25,10 @@ internal sealed unsafe partial class LinkSocket
     private byte* _segmentControl;
     private int _queuedMessageCount;
 
-    /// <summary>Sends datagrams of <paramref name="segmentBytes"/> bytes each (the last may be shorter) to each target. Datagrams that the kernel rejects are dropped and counted.</summary>
+    /// <summary>
+    /// Sends datagrams of <paramref name="segmentBytes"/> bytes each (the last may be shorter) to each target. Datagrams that the kernel
+    /// rejects are dropped and counted.
+    /// </summary>
     public void Transmit(NodeSet targets, ReadOnlySpan<byte> datagrams, int segmentBytes)
     {
         if (!IsOpen || datagrams.IsEmpty) return;
@@ -40,7 +45,9 @@ internal sealed unsafe partial class LinkSocket
                 {
                     if (position == _selfPosition) continue;
                     if (_queuedMessageCount == MessagesPerSendCallMax) Flush(segmentBytes);
-                    QueueMessage(_addressBook.GetNativeAddress(position), _addressBook[position].SockaddrBytes, start + offset, length, segmentBytes);
+                    QueueMessage(
+                        _addressBook.GetNativeAddress(position), _addressBook[position].SockaddrBytes, start + offset, length,
+                        segmentBytes);
                 }
             }
 
@@ -123,7 +130,8 @@ internal sealed unsafe partial class LinkSocket
             }
 
             isRetry = false;
-            if (errno is Libc.Eio or Libc.Einval or Libc.Emsgsize && _vectors[head].Length > (nuint)segmentBytes) SendIndividually(head, segmentBytes, errno);
+            if (errno is Libc.Eio or Libc.Einval or Libc.Emsgsize && _vectors[head].Length > (nuint)segmentBytes)
+                SendIndividually(head, segmentBytes, errno);
             else CountSendFailure(errno, CountSegments(head, segmentBytes));
             head++;
         }
@@ -131,7 +139,10 @@ internal sealed unsafe partial class LinkSocket
         _queuedMessageCount = 0;
     }
 
-    /// <summary>Sends each datagram of a rejected segmented message individually. Some interfaces do not support segmentation, and one oversized datagram fails the whole message.</summary>
+    /// <summary>
+    /// Sends each datagram of a rejected segmented message individually. Some interfaces do not support segmentation, and one oversized
+    /// datagram fails the whole message.
+    /// </summary>
     private void SendIndividually(int message, int segmentBytes, int reason)
     {
         ref var header = ref _headers[message].Header;
@@ -156,7 +167,10 @@ internal sealed unsafe partial class LinkSocket
         }
     }
 
-    /// <summary>Disables segmentation offload. Called when a full-size datagram succeeds alone but failed in a segmented message, which rules out its size as the cause.</summary>
+    /// <summary>
+    /// Disables segmentation offload. Called when a full-size datagram succeeds alone but failed in a segmented message, which rules out
+    /// its size as the cause.
+    /// </summary>
     private void DisableSegmentation(int errno)
     {
         HasSegmentationOffload = false;
@@ -178,7 +192,9 @@ internal sealed unsafe partial class LinkSocket
         {
             case Libc.Eagain or Libc.Enobufs: Counters.SendBufferFullDrops += datagrams; break;
             case Libc.Emsgsize: Counters.SendTooLongDrops += datagrams; break;
-            case Libc.Enetunreach or Libc.Ehostunreach or Libc.Ehostdown or Libc.Enetdown or Libc.Eaddrnotavail: Counters.SendUnreachableDrops += datagrams; break;
+            case Libc.Enetunreach or Libc.Ehostunreach or Libc.Ehostdown or Libc.Enetdown or Libc.Eaddrnotavail:
+                Counters.SendUnreachableDrops += datagrams;
+                break;
             default: Counters.SendOtherErrorDrops += datagrams; break;
         }
     }

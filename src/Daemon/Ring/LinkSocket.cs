@@ -8,10 +8,14 @@ namespace Membership.Daemon.Ring;
 /// <remarks>Use only on the ring thread. Once the socket is open, no method blocks or allocates.</remarks>
 internal sealed unsafe partial class LinkSocket : IDisposable
 {
-    /// <summary>The requested size of the send and receive buffers, in bytes. It holds about 20 ms of traffic on a 10 Gbit/s link.</summary>
+    /// <summary>
+    /// The requested size of the send and receive buffers, in bytes. It holds about 20 ms of traffic on a 10 Gbit/s link.
+    /// </summary>
     public const int BufferBytes = 8 * 1024 * 1024;
 
-    /// <summary>The SO_PRIORITY value for the queueing discipline. 6 (interactive) is the highest that an unprivileged process may set.</summary>
+    /// <summary>
+    /// The SO_PRIORITY value for the queueing discipline. 6 (interactive) is the highest that an unprivileged process may set.
+    /// </summary>
     private const int Priority = 6;
 
     /// <summary>The IP type-of-service value for low delay.</summary>
@@ -74,7 +78,10 @@ internal sealed unsafe partial class LinkSocket : IDisposable
         return 0;
     }
 
-    /// <summary>Receives one batch and returns the number of messages, or 0 if none is queued. Skips a pending socket error caused by an earlier datagram.</summary>
+    /// <summary>
+    /// Receives one batch and returns the number of messages, or 0 if none is queued. Skips a pending socket error caused by an earlier
+    /// datagram.
+    /// </summary>
     public int Receive(ReceiveBuffers buffers)
     {
         for (var attempt = 0; ; attempt++)
@@ -105,18 +112,28 @@ internal sealed unsafe partial class LinkSocket : IDisposable
         }
     }
 
-    /// <summary>Reads the ICMP errors and returns the nodes whose port is unreachable. This suggests, but does not prove, that their daemon has exited.</summary>
+    /// <summary>
+    /// Reads the ICMP errors and returns the nodes whose port is unreachable. This suggests, but does not prove, that their daemon has
+    /// exited.
+    /// </summary>
     public NodeSet ReadPortUnreachableNodes()
     {
         var unreachable = NodeSet.Empty;
         var name = stackalloc byte[Libc.AddressBytes];
         for (var read = 0; read < ErrorsPerIteration; read++)
         {
-            var header = new Libc.MessageHeader { Name = name, NameLength = Libc.AddressBytes, Control = _errorControl, ControlLength = ErrorControlBytes };
+            var header = new Libc.MessageHeader
+            {
+                Name = name,
+                NameLength = Libc.AddressBytes,
+                Control = _errorControl,
+                ControlLength = ErrorControlBytes,
+            };
             if (Libc.Receive(_descriptor, &header, Libc.MsgErrQueue | Libc.MsgDontWait) < 0) break;
             if (ReadExtendedErrno(header) != Libc.Econnrefused) continue;
             Counters.PortUnreachableErrors++;
-            if (!SocketEndpoint.TryRead(new ReadOnlySpan<byte>(name, (int)Math.Min(header.NameLength, Libc.AddressBytes)), out var target)) continue;
+            if (!SocketEndpoint.TryRead(new ReadOnlySpan<byte>(name, (int)Math.Min(header.NameLength, Libc.AddressBytes)), out var target))
+                continue;
             var position = _addressBook.FindPeer(target);
             if (position != PeerAddressBook.NoPeer && position != _selfPosition) unreachable = unreachable.With(position);
         }
@@ -158,9 +175,12 @@ internal sealed unsafe partial class LinkSocket : IDisposable
     /// <summary>Sets the socket options on a best-effort basis. The socket still works if the kernel rejects any of them.</summary>
     private void SetSocketOptions(int descriptor, bool isV6)
     {
-        if (!Libc.TrySetSocketOption(descriptor, Libc.SolSocket, Libc.SoRcvBufForce, BufferBytes)) Libc.TrySetSocketOption(descriptor, Libc.SolSocket, Libc.SoRcvBuf, BufferBytes);
-        if (!Libc.TrySetSocketOption(descriptor, Libc.SolSocket, Libc.SoSndBufForce, BufferBytes)) Libc.TrySetSocketOption(descriptor, Libc.SolSocket, Libc.SoSndBuf, BufferBytes);
-        GrantedReceiveBufferBytes = Libc.GetSocketOption(descriptor, Libc.SolSocket, Libc.SoRcvBuf) / 2; // The kernel reports twice the requested size.
+        if (!Libc.TrySetSocketOption(descriptor, Libc.SolSocket, Libc.SoRcvBufForce, BufferBytes))
+            Libc.TrySetSocketOption(descriptor, Libc.SolSocket, Libc.SoRcvBuf, BufferBytes);
+        if (!Libc.TrySetSocketOption(descriptor, Libc.SolSocket, Libc.SoSndBufForce, BufferBytes))
+            Libc.TrySetSocketOption(descriptor, Libc.SolSocket, Libc.SoSndBuf, BufferBytes);
+        // The kernel reports twice the requested size.
+        GrantedReceiveBufferBytes = Libc.GetSocketOption(descriptor, Libc.SolSocket, Libc.SoRcvBuf) / 2;
         if (isV6)
         {
             Libc.TrySetSocketOption(descriptor, Libc.SolIpv6, Libc.Ipv6V6Only, 1);
@@ -175,7 +195,8 @@ internal sealed unsafe partial class LinkSocket : IDisposable
             Libc.TrySetSocketOption(descriptor, Libc.SolIp, Libc.IpTos, LowDelayTypeOfService);
         }
 
-        Libc.TrySetSocketOption(descriptor, Libc.SolSocket, Libc.SoPriority, Priority); // Must follow the type of service, which also sets the priority.
+        // Must follow the type of service, which also sets the priority.
+        Libc.TrySetSocketOption(descriptor, Libc.SolSocket, Libc.SoPriority, Priority);
         Libc.TrySetSocketOption(descriptor, Libc.SolUdp, Libc.UdpGro, 1);
         HasSegmentationOffload = Libc.TrySetSocketOption(descriptor, Libc.SolUdp, Libc.UdpSegment, 0);
         SegmentationErrno = 0;

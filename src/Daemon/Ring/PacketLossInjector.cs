@@ -2,7 +2,9 @@ using Membership.Links;
 
 namespace Membership.Daemon.Ring;
 
-/// <summary>Simulates packet loss between the ring loop and the sockets. Exists only in a daemon started with --allow-fault-injection.</summary>
+/// <summary>
+/// Simulates packet loss between the ring loop and the sockets. Exists only in a daemon started with --allow-fault-injection.
+/// </summary>
 /// <remarks>Use only on the ring thread. If several rules match a datagram, each rule can drop it independently.</remarks>
 internal sealed class PacketLossInjector(NodeTable nodes, int seed)
 {
@@ -21,13 +23,17 @@ internal sealed class PacketLossInjector(NodeTable nodes, int seed)
         _rules.Clear();
         foreach (var rule in rules)
         {
-            var peers = rule.Peer is not { } peer ? _nodes.All : _nodes.TryGetPosition(peer, out var position) ? NodeSet.FromPosition(position) : NodeSet.Empty;
+            var peers = rule.Peer is not { } peer ? _nodes.All
+                : _nodes.TryGetPosition(peer, out var position) ? NodeSet.FromPosition(position)
+                : NodeSet.Empty;
             var links = rule.Link is { } link ? (byte)(1 << link.Index) : byte.MaxValue;
             _rules.Add((peers, links, rule.Direction, rule.Loss));
         }
     }
 
-    /// <summary>Reapplies the rules to a new node table. A rule for a node that is not in the table matches nothing until that node is added.</summary>
+    /// <summary>
+    /// Reapplies the rules to a new node table. A rule for a node that is not in the table matches nothing until that node is added.
+    /// </summary>
     public void Reconfigure(NodeTable nodes)
     {
         _nodes = nodes;
@@ -40,7 +46,9 @@ internal sealed class PacketLossInjector(NodeTable nodes, int seed)
         if (position == PeerAddressBook.NoPeer) return false;
         foreach (var (peers, links, ruleDirection, loss) in _rules)
         {
-            if ((ruleDirection & direction) != 0 && (links >> link.Index & 1) != 0 && peers.Contains(position) && _random.NextDouble() < loss) return true;
+            if ((ruleDirection & direction) != 0 && (links >> link.Index & 1) != 0 && peers.Contains(position)
+                && _random.NextDouble() < loss)
+                return true;
         }
 
         return false;

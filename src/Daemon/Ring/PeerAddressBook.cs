@@ -6,7 +6,11 @@ using Membership.Linux;
 namespace Membership.Daemon.Ring;
 
 /// <summary>Maps each node to its route on one link, and source addresses back to nodes. Lookups do not allocate.</summary>
-/// <remarks>A running node is contacted at the address from which it was last heard, even if the configuration has changed, because its daemon applies new addresses only when it restarts. The two ends may even use different link ids for the same path while one of them still runs with the old link configuration.</remarks>
+/// <remarks>
+/// A running node is contacted at the address from which it was last heard, even if the configuration has changed, because its daemon
+/// applies new addresses only when it restarts. The two ends may even use different link ids for the same path while one of them still runs
+/// with the old link configuration.
+/// </remarks>
 internal sealed unsafe class PeerAddressBook : IDisposable
 {
     /// <summary>The position returned when an address belongs to no peer or, in a lookup that ignores the port, to several peers.</summary>
@@ -27,12 +31,15 @@ internal sealed unsafe class PeerAddressBook : IDisposable
         Reconfigure(nodes, peers);
     }
 
-    /// <summary>Applies a new set of nodes and addresses. A node that was already known keeps its route until it is heard from another address.</summary>
+    /// <summary>
+    /// Applies a new set of nodes and addresses. A node that was already known keeps its route until it is heard from another address.
+    /// </summary>
     public void Reconfigure(NodeTable nodes, IReadOnlyList<RingPeer> peers)
     {
         var (oldNodes, oldRoutes) = (_nodes, _routes);
         (_nodes, _configuredRoutes) = (nodes, new PeerRoute[nodes.Count]);
-        foreach (var peer in peers) _configuredRoutes[nodes.GetPosition(peer.Node)] = new PeerRoute(_link, SocketEndpoint.From(peer.Links[_link.Index]));
+        foreach (var peer in peers)
+            _configuredRoutes[nodes.GetPosition(peer.Node)] = new PeerRoute(_link, SocketEndpoint.From(peer.Links[_link.Index]));
         _routes = [.. _configuredRoutes];
         for (var old = 0; old < oldRoutes.Length; old++)
         {
@@ -54,7 +61,9 @@ internal sealed unsafe class PeerAddressBook : IDisposable
     /// <summary>Returns the configured route to the node at a node table position.</summary>
     public PeerRoute GetConfiguredRoute(int position) => _configuredRoutes[position];
 
-    /// <summary>Returns a pointer to the native sockaddr of the node at a node table position. Valid until this object is disposed.</summary>
+    /// <summary>
+    /// Returns a pointer to the native sockaddr of the node at a node table position. Valid until this object is disposed.
+    /// </summary>
     public void* GetNativeAddress(int position) => _nativeAddresses + (position * Libc.AddressBytes);
 
     /// <summary>Finds a node's position in the node table. Returns false if the node is unknown.</summary>
@@ -70,7 +79,10 @@ internal sealed unsafe class PeerAddressBook : IDisposable
         }
     }
 
-    /// <summary>Finds the node with this IP address, ignoring the port (as needed for an incoming TCP connection). Returns false if no node has it. Sets the position to <see cref="NoPeer"/> if several nodes share it.</summary>
+    /// <summary>
+    /// Finds the node with this IP address, ignoring the port (as needed for an incoming TCP connection). Returns false if no node has it.
+    /// Sets the position to <see cref="NoPeer"/> if several nodes share it.
+    /// </summary>
     public bool TryFindPeerByHost(in SocketEndpoint source, out int position)
     {
         position = NoPeer;
@@ -86,7 +98,10 @@ internal sealed unsafe class PeerAddressBook : IDisposable
         return owners > 0;
     }
 
-    /// <summary>Switches a node to a route on which it has authenticated itself. Any other node that used that address reverts to its configured route.</summary>
+    /// <summary>
+    /// Switches a node to a route on which it has authenticated itself. Any other node that used that address reverts to its configured
+    /// route.
+    /// </summary>
     public void UpdateRoute(int position, in PeerRoute route)
     {
         for (var other = 0; other < _routes.Length; other++)

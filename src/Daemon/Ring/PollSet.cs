@@ -3,7 +3,10 @@ using Membership.Linux;
 
 namespace Membership.Daemon.Ring;
 
-/// <summary>The descriptors that one ring loop iteration polls. The set is rebuilt in every iteration, which is cheap and avoids keeping it in sync with the sockets.</summary>
+/// <summary>
+/// The descriptors that one ring loop iteration polls. The set is rebuilt in every iteration, which is cheap and avoids keeping it in sync
+/// with the sockets.
+/// </summary>
 internal sealed unsafe class PollSet(int capacity) : IDisposable
 {
     private readonly Libc.PollEntry* _entries = (Libc.PollEntry*)NativeMemory.AllocZeroed((nuint)(capacity * sizeof(Libc.PollEntry)));
@@ -23,7 +26,10 @@ internal sealed unsafe class PollSet(int capacity) : IDisposable
     /// <summary>Returns the events (revents) that the last wait reported for an entry, or 0 if there were none.</summary>
     public short GetReadyEvents(int index) => _entries[index].ReturnedEvents;
 
-    /// <summary>Blocks until a descriptor is ready or the timeout expires. A null timeout waits indefinitely. Returns early if interrupted by a signal.</summary>
+    /// <summary>
+    /// Blocks until a descriptor is ready or the timeout expires. A null timeout waits indefinitely. Returns early if interrupted by a
+    /// signal.
+    /// </summary>
     public void Wait(long? nanoseconds)
     {
         int ready;

@@ -3,10 +3,14 @@ using Membership.Linux;
 
 namespace Membership.Daemon.Ring;
 
-/// <summary>Native memory for one batch of received datagrams. All links of a node share it, because only one link is read at a time.</summary>
+/// <summary>
+/// Native memory for one batch of received datagrams. All links of a node share it, because only one link is read at a time.
+/// </summary>
 internal sealed unsafe class ReceiveBuffers : IDisposable
 {
-    /// <summary>The maximum number of messages per recvmmsg call. Each message can hold up to 64 KiB of datagrams that the kernel coalesced.</summary>
+    /// <summary>
+    /// The maximum number of messages per recvmmsg call. Each message can hold up to 64 KiB of datagrams that the kernel coalesced.
+    /// </summary>
     public const int Capacity = 16;
 
     /// <summary>The buffer size for one message, which exceeds the largest possible UDP payload.</summary>
@@ -38,7 +42,10 @@ internal sealed unsafe class ReceiveBuffers : IDisposable
         }
     }
 
-    /// <summary>Receives the queued messages without blocking and returns their count. A negative result means that nothing was received, with the reason in errno.</summary>
+    /// <summary>
+    /// Receives the queued messages without blocking and returns their count. A negative result means that nothing was received, with the
+    /// reason in errno.
+    /// </summary>
     public int Receive(int descriptor)
     {
         for (var i = 0; i < Capacity; i++)
@@ -51,7 +58,10 @@ internal sealed unsafe class ReceiveBuffers : IDisposable
         return Libc.ReceiveBatch(descriptor, _headers, Capacity, Libc.MsgDontWait, null);
     }
 
-    /// <summary>Returns the bytes of one received message, which is a single datagram or several datagrams of <see cref="GetSegmentSize"/> bytes each.</summary>
+    /// <summary>
+    /// Returns the bytes of one received message, which is a single datagram or several datagrams of <see cref="GetSegmentSize"/> bytes
+    /// each.
+    /// </summary>
     public ReadOnlySpan<byte> GetMessageBytes(int message) => new(_memory + (message * MessageBytes), (int)_headers[message].Length);
 
     /// <summary>Returns true if the message did not fit into its buffer and is therefore unusable.</summary>
@@ -59,9 +69,15 @@ internal sealed unsafe class ReceiveBuffers : IDisposable
 
     /// <summary>Reads the source address of a message. Returns false if it is not an IPv4 or IPv6 address.</summary>
     public bool TryGetSource(int message, out SocketEndpoint source) =>
-        SocketEndpoint.TryRead(new ReadOnlySpan<byte>(_sourceAddresses + (message * SourceAddressBytes), (int)Math.Min(_headers[message].Header.NameLength, SourceAddressBytes)), out source);
+        SocketEndpoint.TryRead(
+            new ReadOnlySpan<byte>(
+                _sourceAddresses + (message * SourceAddressBytes), (int)Math.Min(_headers[message].Header.NameLength, SourceAddressBytes)),
+            out source);
 
-    /// <summary>Returns the size of each datagram in a message (the last may be shorter). This is the size that UDP_GRO reported, or else the size of the whole message.</summary>
+    /// <summary>
+    /// Returns the size of each datagram in a message (the last may be shorter). This is the size that UDP_GRO reported, or else the size
+    /// of the whole message.
+    /// </summary>
     public int GetSegmentSize(int message)
     {
         ref var header = ref _headers[message].Header;

@@ -8,8 +8,13 @@ using Membership.Replication;
 namespace Membership.Daemon.Ring;
 
 /// <summary>The reason why the ring thread stopped.</summary>
-/// <param name="Code">The exit code: 0 after a graceful leave, 70 for an internal error (a violated invariant or an unexpected exception), 74 if the state directory cannot be written.</param>
-/// <param name="Message">The message for the operator. It states what happened, which node is affected, how the daemon reacted and what to do next.</param>
+/// <param name="Code">
+/// The exit code: 0 after a graceful leave, 70 for an internal error (a violated invariant or an unexpected exception), 74 if the state
+/// directory cannot be written.
+/// </param>
+/// <param name="Message">
+/// The message for the operator. It states what happened, which node is affected, how the daemon reacted and what to do next.
+/// </param>
 internal sealed record RingThreadExit(int Code, string Message);
 
 /// <summary>The state that a query can read on the ring thread. Copy the values that you need, and do not keep references.</summary>
@@ -18,9 +23,12 @@ internal sealed record RingThreadExit(int Code, string Message);
 /// <param name="LinkCounters">The socket counters, indexed by link.</param>
 /// <param name="Tripwires">The nodes with an established tripwire connection.</param>
 /// <param name="Iterations">The number of ring loop iterations since the start.</param>
-internal readonly record struct RingQueryContext(MembershipNode Node, Instant Now, IReadOnlyList<LinkCounters> LinkCounters, NodeSet Tripwires, long Iterations);
+internal readonly record struct RingQueryContext(
+    MembershipNode Node, Instant Now, IReadOnlyList<LinkCounters> LinkCounters, NodeSet Tripwires, long Iterations);
 
-/// <summary>Runs a node on one dedicated thread, the ring thread. Feeds the node datagrams, timer ticks and commands, and executes its effects.</summary>
+/// <summary>
+/// Runs a node on one dedicated thread, the ring thread. Feeds the node datagrams, timer ticks and commands, and executes its effects.
+/// </summary>
 /// <remarks>All public members are thread-safe. Callbacks run on the ring thread and must not block.</remarks>
 internal sealed class RingHost : IPersistenceResultSink, IAsyncDisposable
 {
@@ -32,7 +40,13 @@ internal sealed class RingHost : IPersistenceResultSink, IAsyncDisposable
     private readonly RingThreadMailbox _mailbox;
     private readonly RingLoop _loop;
 
-    private RingHost(RingHostOptions options, NodeStartOptions start, ICipherSuite ciphers, IRingObserver observer, INodeStateStore reservations, IRingTransport? transport)
+    private RingHost(
+        RingHostOptions options,
+        NodeStartOptions start,
+        ICipherSuite ciphers,
+        IRingObserver observer,
+        INodeStateStore reservations,
+        IRingTransport? transport)
     {
         _options = options;
         _mailbox = new RingThreadMailbox(options.SubmitQueueCapacity);
@@ -45,22 +59,30 @@ internal sealed class RingHost : IPersistenceResultSink, IAsyncDisposable
     /// <summary>The local client sockets that the ring thread polls directly, or null if the transport has none.</summary>
     public ClientSocketPoller? Clients => _loop.Clients;
 
-    /// <summary>Completes when the ring thread has stopped for any reason, and never faults. The daemon exits with the result's code.</summary>
+    /// <summary>
+    /// Completes when the ring thread has stopped for any reason, and never faults. The daemon exits with the result's code.
+    /// </summary>
     public Task<RingThreadExit> Completion => _completion.Task;
 
-    /// <summary>An upper bound on the ring sequence numbers that the node has used. Valid once <see cref="Completion"/> has completed.</summary>
+    /// <summary>
+    /// An upper bound on the ring sequence numbers that the node has used. Valid once <see cref="Completion"/> has completed.
+    /// </summary>
     public ulong HighestUsedRingSequence { get; private set; }
 
     /// <summary>Binds the links, creates the node and starts the ring thread.</summary>
     /// <exception cref="LinkBindException">No link can be bound (exit code 74). The message lists each address with its errno.</exception>
-    public static RingHost Start(RingHostOptions options, NodeStartOptions start, ICipherSuite ciphers, IRingObserver observer, INodeStateStore reservations)
+    public static RingHost Start(
+        RingHostOptions options, NodeStartOptions start, ICipherSuite ciphers, IRingObserver observer, INodeStateStore reservations)
     {
         var host = CreateWithoutThread(options, start, ciphers, observer, reservations);
         new Thread(host.Run) { Name = "ring", IsBackground = true }.Start();
         return host;
     }
 
-    /// <summary>Creates a host like <see cref="Start"/>, but without starting a thread. The caller must call <see cref="Run"/> on a thread of its own.</summary>
+    /// <summary>
+    /// Creates a host like <see cref="Start"/>, but without starting a thread. The caller must call <see cref="Run"/> on a thread of its
+    /// own.
+    /// </summary>
     /// <param name="options">The addresses and limits of the ring thread.</param>
     /// <param name="start">The initial configuration and state of the node.</param>
     /// <param name="ciphers">Encrypts and authenticates datagrams.</param>
@@ -68,7 +90,13 @@ internal sealed class RingHost : IPersistenceResultSink, IAsyncDisposable
     /// <param name="reservations">Writes the node's durable state to disk.</param>
     /// <param name="transport">A transport to use instead of real sockets, or null.</param>
     /// <exception cref="LinkBindException">No link can be bound.</exception>
-    public static RingHost CreateWithoutThread(RingHostOptions options, NodeStartOptions start, ICipherSuite ciphers, IRingObserver observer, INodeStateStore reservations, IRingTransport? transport = null)
+    public static RingHost CreateWithoutThread(
+        RingHostOptions options,
+        NodeStartOptions start,
+        ICipherSuite ciphers,
+        IRingObserver observer,
+        INodeStateStore reservations,
+        IRingTransport? transport = null)
     {
         var host = new RingHost(options, start, ciphers, observer, reservations, transport);
         try
@@ -84,14 +112,20 @@ internal sealed class RingHost : IPersistenceResultSink, IAsyncDisposable
         return host;
     }
 
-    /// <summary>Queues a message without waking the ring thread, so that a batch needs only one wake-up. Returns false if the queue is full or the thread has stopped. The payload must not change until the sink is called.</summary>
+    /// <summary>
+    /// Queues a message without waking the ring thread, so that a batch needs only one wake-up. Returns false if the queue is full or the
+    /// thread has stopped. The payload must not change until the sink is called.
+    /// </summary>
     /// <remarks>Call <see cref="WakeForSubmits"/> afterwards, and before waiting for any of the queued messages.</remarks>
     public bool TryEnqueueWithoutWake(in Submission submission) => _mailbox.SubmissionQueue.Writer.TryWrite(submission);
 
     /// <summary>Wakes the ring thread to process the queued messages.</summary>
     public void WakeForSubmits() => _mailbox.WakeForSubmit();
 
-    /// <summary>Queues a message and wakes the ring thread. Returns false if the queue is full or the thread has stopped. The payload must not change until the sink is called.</summary>
+    /// <summary>
+    /// Queues a message and wakes the ring thread. Returns false if the queue is full or the thread has stopped. The payload must not
+    /// change until the sink is called.
+    /// </summary>
     public bool TrySubmit(in Submission submission)
     {
         if (!TryEnqueueWithoutWake(submission)) return false;
@@ -99,15 +133,21 @@ internal sealed class RingHost : IPersistenceResultSink, IAsyncDisposable
         return true;
     }
 
-    /// <summary>Queues a message for the ring thread, waiting while the queue is full. If the wait is cancelled, the message is not queued.</summary>
+    /// <summary>
+    /// Queues a message for the ring thread, waiting while the queue is full. If the wait is cancelled, the message is not queued.
+    /// </summary>
     /// <exception cref="RingStoppedException">The ring thread has stopped.</exception>
     public ValueTask SubmitAsync(in Submission submission, CancellationToken cancellationToken) =>
         TrySubmit(submission) ? ValueTask.CompletedTask : WaitAndSubmitAsync(submission, cancellationToken);
 
-    /// <summary>The queued payload bytes that the ring thread has not consumed yet. See <see cref="RingThreadMailbox.SubmitBytesMax"/>.</summary>
+    /// <summary>
+    /// The queued payload bytes that the ring thread has not consumed yet. See <see cref="RingThreadMailbox.SubmitBytesMax"/>.
+    /// </summary>
     public long QueuedBytes => _mailbox.QueuedSubmissionBytes;
 
-    /// <summary>Leaves the cluster gracefully, after which <see cref="Completion"/> completes with code 0. Repeated calls have no effect.</summary>
+    /// <summary>
+    /// Leaves the cluster gracefully, after which <see cref="Completion"/> completes with code 0. Repeated calls have no effect.
+    /// </summary>
     public void Leave() => _mailbox.RequestLeave();
 
     /// <summary>Runs <paramref name="read"/> on the ring thread and returns its result. Use it to read status and counters.</summary>
@@ -115,7 +155,10 @@ internal sealed class RingHost : IPersistenceResultSink, IAsyncDisposable
     public Task<T> QueryAsync<T>(Func<RingQueryContext, T> read, CancellationToken cancellationToken) =>
         InvokeAsync(loop => read(loop.QueryContext), cancellationToken);
 
-    /// <summary>Runs <paramref name="action"/> on the ring thread and returns its result. Cancellation only ends the wait, so the function may still run.</summary>
+    /// <summary>
+    /// Runs <paramref name="action"/> on the ring thread and returns its result. Cancellation only ends the wait, so the function may still
+    /// run.
+    /// </summary>
     /// <exception cref="RingStoppedException">The ring thread has stopped.</exception>
     public async Task<T> InvokeAsync<T>(Func<RingLoop, T> action, CancellationToken cancellationToken)
     {
@@ -140,7 +183,9 @@ internal sealed class RingHost : IPersistenceResultSink, IAsyncDisposable
         _mailbox.Wake();
     }
 
-    /// <summary>Runs an action on the ring thread and waits for it to finish. Cancellation only ends the wait, so the action may still run.</summary>
+    /// <summary>
+    /// Runs an action on the ring thread and waits for it to finish. Cancellation only ends the wait, so the action may still run.
+    /// </summary>
     /// <exception cref="RingStoppedException">The ring thread has stopped.</exception>
     public Task InvokeAsync(Action<RingLoop> action, CancellationToken cancellationToken) => InvokeAsync(
         loop =>
@@ -150,9 +195,13 @@ internal sealed class RingHost : IPersistenceResultSink, IAsyncDisposable
         },
         cancellationToken);
 
-    /// <summary>Passes the witness's latest response to the node. Cancellation only ends the wait, so the node may still receive the response.</summary>
+    /// <summary>
+    /// Passes the witness's latest response to the node. Cancellation only ends the wait, so the node may still receive the response.
+    /// </summary>
     /// <param name="response">The response, passed again on every renewal. Null if there is no longer a valid response.</param>
-    /// <param name="grantExpiry">The expiry of the vote grant on the <see cref="SuspendAwareClock"/>. The ring thread enforces it even if the caller hangs or fails.</param>
+    /// <param name="grantExpiry">
+    /// The expiry of the vote grant on the <see cref="SuspendAwareClock"/>. The ring thread enforces it even if the caller hangs or fails.
+    /// </param>
     /// <param name="cancellationToken">Cancels the wait.</param>
     /// <exception cref="RingStoppedException">The ring thread has stopped.</exception>
     public Task ReportWitnessResponseAsync(WitnessResponse? response, Instant grantExpiry, CancellationToken cancellationToken) =>
@@ -160,13 +209,16 @@ internal sealed class RingHost : IPersistenceResultSink, IAsyncDisposable
 
     /// <summary>Replaces all fault injection rules.</summary>
     /// <exception cref="InvalidOperationException">The daemon was started without --allow-fault-injection.</exception>
-    /// <exception cref="ArgumentException">A rule names a node that is not configured, or its loss probability is not between 0 and 1.</exception>
+    /// <exception cref="ArgumentException">
+    /// A rule names a node that is not configured, or its loss probability is not between 0 and 1.
+    /// </exception>
     public Task SetFaults(IReadOnlyList<FaultRule> rules, CancellationToken cancellationToken)
     {
         ThrowIfFaultInjectionDisabled();
         foreach (var rule in rules)
         {
-            if (!(rule.Loss is >= 0 and <= 1)) throw new ArgumentException($"the loss probability must be between 0 and 1, but is {rule.Loss}", nameof(rules));
+            if (!(rule.Loss is >= 0 and <= 1))
+                throw new ArgumentException($"the loss probability must be between 0 and 1, but is {rule.Loss}", nameof(rules));
         }
 
         return InvokeAsync(loop => loop.SetFaults([.. rules]), cancellationToken);
@@ -191,7 +243,9 @@ internal sealed class RingHost : IPersistenceResultSink, IAsyncDisposable
 
     void IPersistenceResultSink.ReservationFailed(string message) => _mailbox.NotifyReservationFailed(message);
 
-    /// <summary>Stops the ring thread without leaving the cluster gracefully, as tests do. The sockets close, so peers see a process crash.</summary>
+    /// <summary>
+    /// Stops the ring thread without leaving the cluster gracefully, as tests do. The sockets close, so peers see a process crash.
+    /// </summary>
     public async ValueTask DisposeAsync()
     {
         _mailbox.RequestStop();

@@ -11,7 +11,9 @@ internal sealed record RingPeer(NodeId Node, IReadOnlyList<IPEndPoint> Links);
 /// <summary>The immutable settings of the ring thread.</summary>
 internal sealed record RingHostOptions
 {
-    /// <summary>All nodes that are configured at startup, including the local node, with their addresses. Every node has the same number of links.</summary>
+    /// <summary>
+    /// All nodes that are configured at startup, including the local node, with their addresses. Every node has the same number of links.
+    /// </summary>
     public required IReadOnlyList<RingPeer> Peers { get; init; }
 
     /// <summary>The id of the local node.</summary>
@@ -23,16 +25,23 @@ internal sealed record RingHostOptions
     /// <summary>The interval between attempts to bind a link that failed to bind.</summary>
     public TimeSpan BindRetryInterval { get; init; } = TimeSpan.FromSeconds(1);
 
-    /// <summary>Enables <see cref="RingHost.SetFaults"/> and <see cref="RingHost.Freeze"/>. True only with --allow-fault-injection.</summary>
+    /// <summary>
+    /// Enables <see cref="RingHost.SetFaults"/> and <see cref="RingHost.Freeze"/>. True only with --allow-fault-injection.
+    /// </summary>
     public bool AllowFaultInjection { get; init; }
 
     /// <summary>The random seed for injected packet loss.</summary>
     public int FaultSeed { get; init; }
 
-    /// <summary>The capacity of the ring thread's submission queue. When it is full, <see cref="RingHost.TrySubmit"/> fails and <see cref="RingHost.SubmitAsync"/> waits.</summary>
+    /// <summary>
+    /// The capacity of the ring thread's submission queue. When it is full, <see cref="RingHost.TrySubmit"/> fails and
+    /// <see cref="RingHost.SubmitAsync"/> waits.
+    /// </summary>
     public int SubmitQueueCapacity { get; init; } = 4096;
 
-    /// <summary>The maximum number of client messages processed per loop iteration, so that they never delay incoming datagrams for long.</summary>
+    /// <summary>
+    /// The maximum number of client messages processed per loop iteration, so that they never delay incoming datagrams for long.
+    /// </summary>
     public int SubmitsPerIteration { get; init; } = 512;
 
     /// <summary>The limit on the client payload bytes processed per loop iteration.</summary>

@@ -5,8 +5,9 @@ using Membership.Quorum;
 namespace Membership.Daemon.Ring;
 
 /// <content>
-/// The steps that surround every input to the node. Before an input, an expired witness grant is revoked. The node cannot do that itself, because its clock stops while the host is suspended and the witness's clock does not.
-/// After an input, its CPU time is recorded. Only this thread forwards the token, so a slow input delays the whole ring.
+/// The steps that surround every input to the node. Before an input, an expired witness grant is revoked. The node cannot do that itself,
+/// because its clock stops while the host is suspended and the witness's clock does not. After an input, its CPU time is recorded. Only
+/// this thread forwards the token, so a slow input delays the whole ring.
 /// </content>
 internal sealed partial class RingLoop
 {
@@ -19,13 +20,15 @@ internal sealed partial class RingLoop
     {
         var isGranted = response is { IsGranted: true };
         _witnessGrantExpiry = isGranted ? grantExpiry : Instant.Never;
-        _node.OnWitness(_now, isGranted ? response! with { ExpiresAt = _now + (grantExpiry - SuspendAwareClock.Now) } : response, this);   // A grant implies a non-null response.
+        // A grant implies a non-null response.
+        _node.OnWitness(_now, isGranted ? response! with { ExpiresAt = _now + (grantExpiry - SuspendAwareClock.Now) } : response, this);
     }
 
     private void BeginNodeInput()
     {
         _now = _clock.Now;
-        if (_witnessGrantExpiry != Instant.Never && SuspendAwareClock.Now >= _witnessGrantExpiry) ReportWitnessResponse(null, Instant.Never);
+        if (_witnessGrantExpiry != Instant.Never && SuspendAwareClock.Now >= _witnessGrantExpiry)
+            ReportWitnessResponse(null, Instant.Never);
         _inputCpuMeter.Begin(_now);
     }
 
@@ -40,7 +43,8 @@ internal sealed partial class RingLoop
     /// <summary>Finishes measuring a command. A command that gave the node no input is recorded as a query.</summary>
     private void EndCommand()
     {
-        if (_inputCpuMeter.End(_clock.Now) is { } cpuTime) ReportInputCpuTime(_node.LastInput.At == _now ? NodeEventFormatter.Format(_node.LastInput) : "query", cpuTime);
+        if (_inputCpuMeter.End(_clock.Now) is { } cpuTime)
+            ReportInputCpuTime(_node.LastInput.At == _now ? NodeEventFormatter.Format(_node.LastInput) : "query", cpuTime);
     }
 
     private void ReportInputCpuTime(string input, TimeSpan cpuTime)

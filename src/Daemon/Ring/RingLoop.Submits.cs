@@ -7,13 +7,17 @@ namespace Membership.Daemon.Ring;
 /// <content>Passes queued client messages to the node.</content>
 internal sealed partial class RingLoop
 {
-    /// <summary>Submits queued messages to the node, up to the count and byte limits of one iteration. If a limit is reached or the node's send queue is full, the rest of the current submission is held and later ones stay in the channel.</summary>
+    /// <summary>
+    /// Submits queued messages to the node, up to the count and byte limits of one iteration. If a limit is reached or the node's send
+    /// queue is full, the rest of the current submission is held and later ones stay in the channel.
+    /// </summary>
     private void ProcessSubmissions()
     {
         BeginNodeInput();
         var submits = 0;
         var bytes = 0;
-        while (submits < _options.SubmitsPerIteration && bytes < _options.SubmitBytesPerIteration && (_hasHeldSubmission || _mailbox.SubmissionQueue.Reader.TryRead(out _heldSubmission)))
+        while (submits < _options.SubmitsPerIteration && bytes < _options.SubmitBytesPerIteration
+            && (_hasHeldSubmission || _mailbox.SubmissionQueue.Reader.TryRead(out _heldSubmission)))
         {
             _hasHeldSubmission = true;
             var result = Submit(_heldSubmission);
@@ -32,7 +36,8 @@ internal sealed partial class RingLoop
             EndNodeInput();
         }
 
-        _hasMoreWork = _hasHeldSubmission ? submits > 0 : _mailbox.SubmissionQueue.Reader.Count > 0;   // Sending may have freed queue space, and on a single-node ring no token arrives to trigger a retry.
+        // Sending may have freed queue space, and on a single-node ring no token arrives to trigger a retry.
+        _hasMoreWork = _hasHeldSubmission ? submits > 0 : _mailbox.SubmissionQueue.Reader.Count > 0;
     }
 
     private SendResult Submit(in Submission message)

@@ -3,7 +3,10 @@ using Membership.Linux;
 
 namespace Membership.Daemon.Ring;
 
-/// <summary>The real network transport of a node. Polls its UDP sockets, tripwires and local client sockets together. After <see cref="Open"/>, use only on the ring thread.</summary>
+/// <summary>
+/// The real network transport of a node. Polls its UDP sockets, tripwires and local client sockets together. After <see cref="Open"/>, use
+/// only on the ring thread.
+/// </summary>
 internal sealed class RingSockets : IRingTransport
 {
     private readonly DatagramIo _io;
@@ -20,7 +23,8 @@ internal sealed class RingSockets : IRingTransport
         _nodes = nodes;
         _self = options.Peers.First(peer => peer.Node == options.Self);
         _io = new DatagramIo(nodes, options, faults);
-        _tripwires = new Tripwires(_io.AddressBooks, nodes.GetPosition(options.Self), nodes.Count, options.TripwireRetryInterval, options.BindRetryInterval);
+        _tripwires = new Tripwires(
+            _io.AddressBooks, nodes.GetPosition(options.Self), nodes.Count, options.TripwireRetryInterval, options.BindRetryInterval);
         _poll = new PollSet(3 + _io.AddressBooks.Count);
     }
 
@@ -64,9 +68,11 @@ internal sealed class RingSockets : IRingTransport
 
     public void ReceivePending(IDatagramHandler handler) => _io.ReceivePending(handler);
 
-    public NodeSet CollectClosedTripwires(Instant now) => _poll.GetReadyEvents(_tripwiresPollIndex) != 0 ? _tripwires.CollectDisconnectedNodes(now) : NodeSet.Empty;
+    public NodeSet CollectClosedTripwires(Instant now) =>
+        _poll.GetReadyEvents(_tripwiresPollIndex) != 0 ? _tripwires.CollectDisconnectedNodes(now) : NodeSet.Empty;
 
-    public void Transmit(LinkId link, NodeSet targets, ReadOnlySpan<byte> datagrams, int segmentBytes) => _io.Transmit(link, targets, datagrams, segmentBytes);
+    public void Transmit(LinkId link, NodeSet targets, ReadOnlySpan<byte> datagrams, int segmentBytes) =>
+        _io.Transmit(link, targets, datagrams, segmentBytes);
 
     public void Discard() => _io.DiscardQueuedDatagrams();
 

@@ -17,11 +17,18 @@ internal abstract class RingCommand
     public abstract void Abandon(RingStoppedException reason);
 }
 
-/// <summary>The queues through which other threads pass work to the ring thread, and the eventfd that wakes it. Posting needs no system call while the ring thread is busy.</summary>
+/// <summary>
+/// The queues through which other threads pass work to the ring thread, and the eventfd that wakes it. Posting needs no system call while
+/// the ring thread is busy.
+/// </summary>
 /// <remarks>
-/// Submissions are limited by the configured capacity and by <see cref="SubmitBytesMax"/>; when that queue is full, writers fail or wait. Commands are limited by <see cref="CommandCapacity"/>; when that queue is full, writers wait. Signals that must never be lost or delayed (a completed disk write, leave, stop) have dedicated fields.
+/// Submissions are limited by the configured capacity and by <see cref="SubmitBytesMax"/>; when that queue is full, writers fail or wait.
+/// Commands are limited by <see cref="CommandCapacity"/>; when that queue is full, writers wait. Signals that must never be lost or delayed
+/// (a completed disk write, leave, stop) have dedicated fields.
 /// </remarks>
-[SuppressMessage("Design", "CA1001", Justification = "The eventfd must stay open while any thread can still write to it, because its number could be reused. It closes with the last reference.")]
+[SuppressMessage(
+    "Design", "CA1001",
+    Justification = "The eventfd must stay open while any thread can still write to it, because its number could be reused. It closes with the last reference.")]
 internal sealed unsafe class RingThreadMailbox
 {
     /// <summary>The maximum number of commands (such as queries and fault injection) queued for the ring thread.</summary>
@@ -119,7 +126,10 @@ internal sealed unsafe class RingThreadMailbox
         WakeForUrgent();
     }
 
-    /// <summary>Called by the ring thread before it checks the urgent signals (disk writes, leave, stop). A signal set after this call prevents or interrupts the next wait.</summary>
+    /// <summary>
+    /// Called by the ring thread before it checks the urgent signals (disk writes, leave, stop). A signal set after this call prevents or
+    /// interrupts the next wait.
+    /// </summary>
     public void AcknowledgeUrgentSignals() => _urgentSignalsSeen = Volatile.Read(ref _urgentSignalCount);
 
     /// <summary>Returns the ring sequence reservation that became durable since the last call, if any. Called on the ring thread.</summary>
@@ -132,19 +142,28 @@ internal sealed unsafe class RingThreadMailbox
     }
 
     /// <summary>Returns the newest quorum record that became durable since the last call, or null. Called on the ring thread.</summary>
-    public QuorumRecord? TryTakePersistedQuorum() => Volatile.Read(ref _persistedQuorum) is null ? null : Interlocked.Exchange(ref _persistedQuorum, null);
+    public QuorumRecord? TryTakePersistedQuorum() =>
+        Volatile.Read(ref _persistedQuorum) is null ? null : Interlocked.Exchange(ref _persistedQuorum, null);
 
-    /// <summary>Returns the newest record of the replicated tables that became durable since the last call, or null. Called on the ring thread.</summary>
-    public PersistedTableState? TryTakePersistedTables() => Volatile.Read(ref _persistedTables) is null ? null : Interlocked.Exchange(ref _persistedTables, null);
+    /// <summary>
+    /// Returns the newest record of the replicated tables that became durable since the last call, or null. Called on the ring thread.
+    /// </summary>
+    public PersistedTableState? TryTakePersistedTables() =>
+        Volatile.Read(ref _persistedTables) is null ? null : Interlocked.Exchange(ref _persistedTables, null);
 
     /// <summary>Blocks the ring thread to simulate a stalled host. Returns true, possibly early, if a stop was requested.</summary>
     public bool BlockForInjectedFreeze(TimeSpan duration) => _stop.Wait(duration);
 
-    /// <summary>Announces that the ring thread is about to wait, so that posting threads will wake it. Returns false if work is already pending.</summary>
-    /// <param name="wantsSubmits">False while the node's send queue is full. New messages then stay in the channel and do not wake the thread.</param>
+    /// <summary>
+    /// Announces that the ring thread is about to wait, so that posting threads will wake it. Returns false if work is already pending.
+    /// </summary>
+    /// <param name="wantsSubmits">
+    /// False while the node's send queue is full. New messages then stay in the channel and do not wake the thread.
+    /// </param>
     public bool TryBeginWait(bool wantsSubmits)
     {
-        // This thread writes the state and then checks the queues. Posting threads enqueue and then check the state. At least one of them sees the other's write, so no wake-up is lost.
+        // This thread writes the state and then checks the queues. Posting threads enqueue and then check the state. At least one of them
+        // sees the other's write, so no wake-up is lost.
         Interlocked.Exchange(ref _ringThreadWaitState, wantsSubmits ? WaitsForAll : WaitsForCommands);
         var isEmpty = Commands.Reader.Count == 0 && (!wantsSubmits || SubmissionQueue.Reader.Count == 0)
             && Volatile.Read(ref _urgentSignalCount) == _urgentSignalsSeen;
@@ -166,14 +185,17 @@ internal sealed unsafe class RingThreadMailbox
     public void Wake()
     {
         Interlocked.MemoryBarrier();
-        if (Volatile.Read(ref _ringThreadWaitState) != Busy && Interlocked.Exchange(ref _ringThreadWaitState, Busy) != Busy) SignalEventFd();
+        if (Volatile.Read(ref _ringThreadWaitState) != Busy && Interlocked.Exchange(ref _ringThreadWaitState, Busy) != Busy)
+            SignalEventFd();
     }
 
     /// <summary>Wakes the ring loop if it is waiting and can accept client messages.</summary>
     public void WakeForSubmit()
     {
         Interlocked.MemoryBarrier();
-        if (Volatile.Read(ref _ringThreadWaitState) == WaitsForAll && Interlocked.CompareExchange(ref _ringThreadWaitState, Busy, WaitsForAll) == WaitsForAll) SignalEventFd();
+        if (Volatile.Read(ref _ringThreadWaitState) == WaitsForAll
+            && Interlocked.CompareExchange(ref _ringThreadWaitState, Busy, WaitsForAll) == WaitsForAll)
+            SignalEventFd();
     }
 
     /// <summary>Rejects further work and fails everything that is still queued. Called by the ring thread as it exits.</summary>

@@ -50,7 +50,8 @@ internal readonly record struct SocketEndpoint(UInt128 Address, ushort Port, boo
         }
 
         if (family != Libc.AfInet6 || sockaddr.Length < Libc.AddressBytes) return false;
-        address = new SocketEndpoint(BinaryPrimitives.ReadUInt128BigEndian(sockaddr[8..]), port, true, BitConverter.ToUInt32(sockaddr[24..]));
+        address =
+            new SocketEndpoint(BinaryPrimitives.ReadUInt128BigEndian(sockaddr[8..]), port, true, BitConverter.ToUInt32(sockaddr[24..]));
         return true;
     }
 

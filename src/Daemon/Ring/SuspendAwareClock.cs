@@ -3,7 +3,9 @@ using Membership.Linux;
 
 namespace Membership.Daemon.Ring;
 
-/// <summary>Reads CLOCK_BOOTTIME, a monotonic clock that keeps running while the host is suspended, so that leases also expire during suspend.</summary>
+/// <summary>
+/// Reads CLOCK_BOOTTIME, a monotonic clock that keeps running while the host is suspended, so that leases also expire during suspend.
+/// </summary>
 internal static unsafe class SuspendAwareClock
 {
     private const int ClockBootTime = 7; // Value from time.h.
@@ -14,7 +16,8 @@ internal static unsafe class SuspendAwareClock
         get
         {
             Libc.TimeSpec time;
-            if (Libc.ClockGetTime(ClockBootTime, &time) != 0) throw new PlatformNotSupportedException($"CLOCK_BOOTTIME cannot be read: errno {Libc.Errno}");
+            if (Libc.ClockGetTime(ClockBootTime, &time) != 0)
+                throw new PlatformNotSupportedException($"CLOCK_BOOTTIME cannot be read: errno {Libc.Errno}");
             return new Instant((time.Seconds * 1_000_000_000) + time.Nanoseconds);
         }
     }

@@ -5,12 +5,14 @@ using Membership.Linux;
 namespace Membership.Daemon.Ring;
 
 /// <summary>
-/// Maintains tripwires: idle TCP connections to the ring neighbours, on the same port numbers as the links. They carry no data and exist only to detect crashes. When a process dies, its kernel closes the connections, and the neighbours notice within a millisecond.
+/// Maintains tripwires: idle TCP connections to the ring neighbours, on the same port numbers as the links. They carry no data and exist
+/// only to detect crashes. When a process dies, its kernel closes the connections, and the neighbours notice within a millisecond.
 /// </summary>
 /// <remarks>
-/// Use only on the ring thread. All descriptors share one epoll instance, which the ring loop polls. A closed connection is only a hint and never proof of a failure, because anyone can forge a TCP reset.
-/// Connections to former neighbours stay open, because closing them would look like a crash to a healthy peer.
-/// Each configured node has at most one outgoing and one accepted connection, in arrays sized for the largest cluster. A newly accepted connection replaces the node's older one. Connections from other sources are closed immediately.
+/// Use only on the ring thread. All descriptors share one epoll instance, which the ring loop polls. A closed connection is only a hint and
+/// never proof of a failure, because anyone can forge a TCP reset. Connections to former neighbours stay open, because closing them would
+/// look like a crash to a healthy peer. Each configured node has at most one outgoing and one accepted connection, in arrays sized for the
+/// largest cluster. A newly accepted connection replaces the node's older one. Connections from other sources are closed immediately.
 /// </remarks>
 internal sealed unsafe class Tripwires : IDisposable
 {
@@ -18,7 +20,10 @@ internal sealed unsafe class Tripwires : IDisposable
 
     private const uint DisconnectEvents = Libc.EpollIn | Libc.EpollRdHup;
 
-    /// <summary>The idle time before the first TCP keepalive probe. With three unanswered probes one second apart, a connection to a dead host closes after 7 s.</summary>
+    /// <summary>
+    /// The idle time before the first TCP keepalive probe. With three unanswered probes one second apart, a connection to a dead host
+    /// closes after 7 s.
+    /// </summary>
     private const int KeepAliveIdleSeconds = 4;
 
     private const int KeepAliveProbeCount = 3;
@@ -69,7 +74,8 @@ internal sealed unsafe class Tripwires : IDisposable
             for (var i = 0; i < _nodeCount; i++)
             {
                 if (_outgoing[i].Stage is Stage.ConnectedNodes) established = established.With(i);
-                if (_accepted[i].Descriptor >= 0 && _accepted[i].PeerPosition != PeerAddressBook.NoPeer) established = established.With(_accepted[i].PeerPosition);
+                if (_accepted[i].Descriptor >= 0 && _accepted[i].PeerPosition != PeerAddressBook.NoPeer)
+                    established = established.With(_accepted[i].PeerPosition);
             }
 
             return established;
@@ -84,7 +90,8 @@ internal sealed unsafe class Tripwires : IDisposable
             var next = _nextListenAt < _nextAcceptAt ? _nextListenAt : _nextAcceptAt;
             foreach (var position in _neighbours)
             {
-                if (_outgoing[position].Stage is not Stage.ConnectedNodes && _outgoing[position].NextAttemptAt < next) next = _outgoing[position].NextAttemptAt;
+                if (_outgoing[position].Stage is not Stage.ConnectedNodes && _outgoing[position].NextAttemptAt < next)
+                    next = _outgoing[position].NextAttemptAt;
             }
 
             return next;
@@ -98,7 +105,10 @@ internal sealed unsafe class Tripwires : IDisposable
         _neighbours = neighbours.Without(_selfPosition);
     }
 
-    /// <summary>Applies a new node table. Keeps the connections to remaining nodes, even if their addresses changed, and closes those to removed nodes.</summary>
+    /// <summary>
+    /// Applies a new node table. Keeps the connections to remaining nodes, even if their addresses changed, and closes those to removed
+    /// nodes.
+    /// </summary>
     public void Reconfigure(NodeTable oldNodes, NodeTable nodes)
     {
         var (outgoing, accepted) = (_outgoing, _accepted);
@@ -117,7 +127,10 @@ internal sealed unsafe class Tripwires : IDisposable
         }
 
         (_neighbours, _selfPosition, _nodeCount) = (neighbours, nodes.GetPosition(oldNodes[_selfPosition]), nodes.Count);
-        foreach (var connection in accepted.Where(static connection => connection.Descriptor >= 0).OrderByDescending(static connection => connection.PeerPosition)) KeepAcceptedConnection(connection, oldNodes, nodes);   // Connections from unidentified peers get the remaining slots.
+        // Connections from unidentified peers get the remaining slots.
+        foreach (var connection in accepted.Where(static connection => connection.Descriptor >= 0)
+            .OrderByDescending(static connection => connection.PeerPosition))
+            KeepAcceptedConnection(connection, oldNodes, nodes);
     }
 
     /// <summary>Retries the listeners and outgoing connections that are due.</summary>
@@ -182,7 +195,9 @@ internal sealed unsafe class Tripwires : IDisposable
         _epoll.Dispose();
     }
 
-    /// <summary>Opens the listeners that are not open yet. A failure is retried later, and is reported again only when the errno changes.</summary>
+    /// <summary>
+    /// Opens the listeners that are not open yet. A failure is retried later, and is reported again only when the errno changes.
+    /// </summary>
     public void Listen(Instant now, IDatagramHandler handler)
     {
         _nextListenAt = Instant.Never;
@@ -193,7 +208,8 @@ internal sealed unsafe class Tripwires : IDisposable
             var errno = TryListen(_addressBooks[link], out listener.Descriptor);
             if (errno != 0) _nextListenAt = now + _bindRetryInterval;
             if (errno != 0 && errno != listener.Errno)
-                handler.OnHostEvent(new RingHostEvent.TripwireListenFailed(new LinkId((byte)link), _addressBooks[link][_selfPosition].ToString(), errno));
+                handler.OnHostEvent(
+                    new RingHostEvent.TripwireListenFailed(new LinkId((byte)link), _addressBooks[link][_selfPosition].ToString(), errno));
             listener.Errno = errno;
         }
 
@@ -223,7 +239,9 @@ internal sealed unsafe class Tripwires : IDisposable
         if (descriptor < 0) return Libc.Errno;
         Libc.TrySetSocketOption(descriptor, Libc.SolSocket, Libc.SoReuseAddr, 1);
         if (book[_selfPosition].IsV6) Libc.TrySetSocketOption(descriptor, Libc.SolIpv6, Libc.Ipv6V6Only, 1);
-        if (Libc.Bind(descriptor, book.GetNativeAddress(_selfPosition), (uint)book[_selfPosition].SockaddrBytes) == 0 && Libc.Listen(descriptor, ListenBacklog) == 0) return 0;
+        if (Libc.Bind(descriptor, book.GetNativeAddress(_selfPosition), (uint)book[_selfPosition].SockaddrBytes) == 0
+            && Libc.Listen(descriptor, ListenBacklog) == 0)
+            return 0;
         var errno = Libc.Errno;
         Close(ref descriptor);
         return errno;
@@ -240,7 +258,8 @@ internal sealed unsafe class Tripwires : IDisposable
             {
                 if (Libc.Errno == Libc.Eagain) return;
 
-                // After an error such as running out of descriptors, the connection stays in the backlog and the listener stays ready. Polling it now would busy-loop.
+                // After an error such as running out of descriptors, the connection stays in the backlog and the listener stays ready.
+                // Polling it now would busy-loop.
                 _epoll.Unwatch(_listeners[link].Descriptor);
                 _nextAcceptAt = now + _reconnectInterval;
                 return;
@@ -264,14 +283,18 @@ internal sealed unsafe class Tripwires : IDisposable
     private void KeepAcceptedConnection(AcceptedConnection connection, NodeTable oldNodes, NodeTable nodes)
     {
         var peerPosition = PeerAddressBook.NoPeer;
-        var isRemoved = connection.PeerPosition != PeerAddressBook.NoPeer && !nodes.TryGetPosition(oldNodes[connection.PeerPosition], out peerPosition);
+        var isRemoved = connection.PeerPosition != PeerAddressBook.NoPeer
+            && !nodes.TryGetPosition(oldNodes[connection.PeerPosition], out peerPosition);
         var slot = isRemoved ? PeerAddressBook.NoPeer : FindSlot(peerPosition);
         connection.PeerPosition = peerPosition;
         if (slot == PeerAddressBook.NoPeer) Close(ref connection.Descriptor);
         else _accepted[slot] = connection;
     }
 
-    /// <summary>Returns the slot for an accepted connection. An identified peer uses its node table position. If several nodes share an IP address, the peer is unknown and any free slot is used; the connection is then kept only so that the peer can detect a crash of this node.</summary>
+    /// <summary>
+    /// Returns the slot for an accepted connection. An identified peer uses its node table position. If several nodes share an IP address,
+    /// the peer is unknown and any free slot is used; the connection is then kept only so that the peer can detect a crash of this node.
+    /// </summary>
     private int FindSlot(int peerPosition)
     {
         if (peerPosition == _selfPosition) return PeerAddressBook.NoPeer;
@@ -284,7 +307,9 @@ internal sealed unsafe class Tripwires : IDisposable
         return PeerAddressBook.NoPeer;
     }
 
-    /// <summary>Starts connecting to a peer, rotating through the links. An attempt that has not succeeded by the next retry is abandoned.</summary>
+    /// <summary>
+    /// Starts connecting to a peer, rotating through the links. An attempt that has not succeeded by the next retry is abandoned.
+    /// </summary>
     private void Connect(Instant now, int position)
     {
         ref var connection = ref _outgoing[position];
@@ -298,7 +323,9 @@ internal sealed unsafe class Tripwires : IDisposable
         var localAddress = stackalloc byte[Libc.AddressBytes];
         (book[_selfPosition] with { Port = 0 }).Write(new Span<byte>(localAddress, Libc.AddressBytes));
         var isBound = Libc.Bind(connection.Descriptor, localAddress, (uint)book[_selfPosition].SockaddrBytes) == 0;
-        var hasBegun = isBound && (Libc.Connect(connection.Descriptor, book.GetNativeAddress(position), (uint)book[position].SockaddrBytes) == 0 || Libc.Errno == Libc.Einprogress);
+        var hasBegun = isBound
+            && (Libc.Connect(connection.Descriptor, book.GetNativeAddress(position), (uint)book[position].SockaddrBytes) == 0
+                || Libc.Errno == Libc.Einprogress);
         if (!hasBegun || !_epoll.TryWatch(connection.Descriptor, Libc.EpollOut))
         {
             Close(ref connection.Descriptor);
@@ -309,7 +336,10 @@ internal sealed unsafe class Tripwires : IDisposable
         connection.Stage = Stage.Connecting;
     }
 
-    /// <summary>Enables TCP keepalive, so that a connection to a powered-off host closes. A connection that stays open while the node is silent then indicates a frozen process.</summary>
+    /// <summary>
+    /// Enables TCP keepalive, so that a connection to a powered-off host closes. A connection that stays open while the node is silent then
+    /// indicates a frozen process.
+    /// </summary>
     private static void EnableKeepAlive(int descriptor)
     {
         Libc.TrySetSocketOption(descriptor, Libc.SolSocket, Libc.SoKeepAlive, 1);
@@ -321,7 +351,8 @@ internal sealed unsafe class Tripwires : IDisposable
     private void FinishConnecting(int position)
     {
         ref var connection = ref _outgoing[position];
-        if (Libc.GetSocketOption(connection.Descriptor, Libc.SolSocket, Libc.SoError) == 0 && _epoll.TryWatch(connection.Descriptor, DisconnectEvents))
+        if (Libc.GetSocketOption(connection.Descriptor, Libc.SolSocket, Libc.SoError) == 0
+            && _epoll.TryWatch(connection.Descriptor, DisconnectEvents))
         {
             connection.Stage = Stage.ConnectedNodes;
             return;
@@ -331,9 +362,11 @@ internal sealed unsafe class Tripwires : IDisposable
         connection.Stage = Stage.Idle;
     }
 
-    private static OutgoingConnection[] CreateOutgoingSlots() => [.. Enumerable.Repeat(new OutgoingConnection { Descriptor = -1 }, NodeTable.NodesMax)];
+    private static OutgoingConnection[] CreateOutgoingSlots() =>
+        [.. Enumerable.Repeat(new OutgoingConnection { Descriptor = -1 }, NodeTable.NodesMax)];
 
-    private static AcceptedConnection[] CreateAcceptedSlots() => [.. Enumerable.Repeat(new AcceptedConnection { Descriptor = -1 }, NodeTable.NodesMax)];
+    private static AcceptedConnection[] CreateAcceptedSlots() =>
+        [.. Enumerable.Repeat(new AcceptedConnection { Descriptor = -1 }, NodeTable.NodesMax)];
 
     private static int CreateTcpSocket(int family) => Libc.Socket(family, Libc.SockStream | Libc.SockNonblockCloexec, 0);
 

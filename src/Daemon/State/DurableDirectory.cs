@@ -66,8 +66,12 @@ internal sealed class DurableDirectory : IDisposable
     public void Write(string name, ReadOnlySpan<byte> bytes)
     {
         var temporary = $"{Path}/{_temporaryName}";
-        if (FileCalls.UnlinkAt(_directoryDescriptor, _temporaryName, 0) != 0 && Libc.Errno != Libc.Enoent) throw CreateError("remove", temporary);
-        var file = FileCalls.OpenAt(_directoryDescriptor, _temporaryName, FileCalls.WriteOnly | FileCalls.CreateFlag | FileCalls.ExclusiveFlag | FileCalls.NoFollow | FileCalls.CloseOnExec, FileCalls.OwnerOnlyFileMode);
+        if (FileCalls.UnlinkAt(_directoryDescriptor, _temporaryName, 0) != 0 && Libc.Errno != Libc.Enoent)
+            throw CreateError("remove", temporary);
+        var file = FileCalls.OpenAt(
+            _directoryDescriptor, _temporaryName,
+            FileCalls.WriteOnly | FileCalls.CreateFlag | FileCalls.ExclusiveFlag | FileCalls.NoFollow | FileCalls.CloseOnExec,
+            FileCalls.OwnerOnlyFileMode);
         if (file < 0) throw CreateError("create", temporary);
         var errno = FileCalls.TryWrite(file, bytes) && FileCalls.Sync(file) == 0 ? 0 : Libc.Errno;
         if (Libc.Close(file) != 0 && errno == 0) errno = Libc.Errno;
@@ -77,14 +81,16 @@ internal sealed class DurableDirectory : IDisposable
             throw CreateError("write", temporary, errno);
         }
 
-        if (FileCalls.RenameAt(_directoryDescriptor, _temporaryName, _directoryDescriptor, name) != 0) throw CreateError("rename to", $"{Path}/{name}");
+        if (FileCalls.RenameAt(_directoryDescriptor, _temporaryName, _directoryDescriptor, name) != 0)
+            throw CreateError("rename to", $"{Path}/{name}");
         if (FileCalls.Sync(_directoryDescriptor) != 0) throw CreateError("sync", Path);
     }
 
     /// <summary>Renames a corrupt file to NAME.unreadable, so that it is kept but no longer used.</summary>
     public void QuarantineCorruptFile(string name)
     {
-        if (FileCalls.RenameAt(_directoryDescriptor, name, _directoryDescriptor, $"{name}.unreadable") != 0 && Libc.Errno != Libc.Enoent) throw CreateError("rename", $"{Path}/{name}");
+        if (FileCalls.RenameAt(_directoryDescriptor, name, _directoryDescriptor, $"{name}.unreadable") != 0 && Libc.Errno != Libc.Enoent)
+            throw CreateError("rename", $"{Path}/{name}");
     }
 
     /// <summary>Releases the lock.</summary>
@@ -92,7 +98,8 @@ internal sealed class DurableDirectory : IDisposable
     {
         if (_lockDescriptor >= 0)
         {
-            _ = FileCalls.Lock(_lockDescriptor, FileCalls.Unlock);   // unlock explicitly, because a forked child shares the descriptor until it calls exec
+            // Unlock explicitly, because a forked child shares the descriptor until it calls exec.
+            _ = FileCalls.Lock(_lockDescriptor, FileCalls.Unlock);
             _ = Libc.Close(_lockDescriptor);
         }
 
@@ -106,13 +113,16 @@ internal sealed class DurableDirectory : IDisposable
         var parent = System.IO.Path.GetDirectoryName(path);
         if (errno != Libc.Enoent || string.IsNullOrEmpty(parent)) throw CreateError("create the state directory", path, errno);
         Create(parent);
-        if (FileCalls.MakeDirectory(path, FileCalls.OwnerOnlyDirectoryMode) != 0 && Libc.Errno != Libc.Eexist) throw CreateError("create the state directory", path);
+        if (FileCalls.MakeDirectory(path, FileCalls.OwnerOnlyDirectoryMode) != 0 && Libc.Errno != Libc.Eexist)
+            throw CreateError("create the state directory", path);
     }
 
     private bool TryLock(out string owner)
     {
         owner = "";
-        _lockDescriptor = FileCalls.OpenAt(_directoryDescriptor, LockName, FileCalls.ReadWrite | FileCalls.CreateFlag | FileCalls.NoFollow | FileCalls.CloseOnExec, FileCalls.OwnerOnlyFileMode);
+        _lockDescriptor = FileCalls.OpenAt(
+            _directoryDescriptor, LockName, FileCalls.ReadWrite | FileCalls.CreateFlag | FileCalls.NoFollow | FileCalls.CloseOnExec,
+            FileCalls.OwnerOnlyFileMode);
         if (_lockDescriptor < 0) throw CreateError("open the lock file", $"{Path}/{LockName}");
         if (FileCalls.Lock(_lockDescriptor, FileCalls.LockExclusive | FileCalls.LockNonblocking) != 0)
         {
@@ -122,10 +132,13 @@ internal sealed class DurableDirectory : IDisposable
         }
 
         var text = Encoding.ASCII.GetBytes(string.Create(CultureInfo.InvariantCulture, $"{Environment.ProcessId}\n"));
-        return FileCalls.Truncate(_lockDescriptor, 0) == 0 && FileCalls.TryWrite(_lockDescriptor, text) ? true : throw CreateError("write the lock file", $"{Path}/{LockName}");
+        return FileCalls.Truncate(_lockDescriptor, 0) == 0 && FileCalls.TryWrite(_lockDescriptor, text)
+            ? true
+            : throw CreateError("write the lock file", $"{Path}/{LockName}");
     }
 
     private StateDirectoryException CreateError(string action, string path) => CreateError(action, path, Libc.Errno);
 
-    private StateDirectoryException CreateError(string action, string path, int errno) => new(ExitCode.InputOutput, $"cannot {action} {path}: {Libc.Describe(errno)}. {_failureConsequenceText}");
+    private StateDirectoryException CreateError(string action, string path, int errno) =>
+        new(ExitCode.InputOutput, $"cannot {action} {path}: {Libc.Describe(errno)}. {_failureConsequenceText}");
 }

@@ -6,13 +6,18 @@ namespace Membership.Daemon.State;
 /// <summary>Persists ring sequence reservations, the quorum record and the replicated tables, without ever blocking the caller.</summary>
 internal interface INodeStateStore
 {
-    /// <summary>Persists a reservation of ring sequence numbers up to <paramref name="upTo"/>, then notifies the sink. At most one request may be in progress.</summary>
+    /// <summary>
+    /// Persists a reservation of ring sequence numbers up to <paramref name="upTo"/>, then notifies the sink. At most one request may be in
+    /// progress.
+    /// </summary>
     void Request(ulong upTo, IPersistenceResultSink sink);
 
     /// <summary>Persists the quorum record, then notifies the sink. If several records are queued, only the newest is written.</summary>
     void Persist(QuorumRecord record, IPersistenceResultSink sink);
 
-    /// <summary>Persists the record of the replicated tables, then notifies the sink. If several records are queued, only the newest is written.</summary>
+    /// <summary>
+    /// Persists the record of the replicated tables, then notifies the sink. If several records are queued, only the newest is written.
+    /// </summary>
     void Persist(PersistedTableState record, IPersistenceResultSink sink);
 }
 

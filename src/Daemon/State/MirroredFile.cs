@@ -1,6 +1,8 @@
 namespace Membership.Daemon.State;
 
-/// <summary>Stores one value in two copies, NAME.0 and NAME.1. Both are written in turn, so losing either file loses no completed write.</summary>
+/// <summary>
+/// Stores one value in two copies, NAME.0 and NAME.1. Both are written in turn, so losing either file loses no completed write.
+/// </summary>
 internal sealed class MirroredFile<T>(DurableDirectory directory, string name, StateFileFormat<T> format)
     where T : class
 {
@@ -17,8 +19,12 @@ internal sealed class MirroredFile<T>(DurableDirectory directory, string name, S
     /// <summary>True if both files were present and valid at the last read.</summary>
     public bool AreBothValid => _missingFileNames.Count + UnreadableFileNames.Count == 0;
 
-    /// <summary>The name of a corrupt or missing file whose other copy was valid; otherwise null. A file that is missing because the very first write was interrupted does not count.</summary>
-    public string? LostCopyName => _generation == 0 ? null : UnreadableFileNames.Concat(_generation > 1 ? _missingFileNames : []).FirstOrDefault();
+    /// <summary>
+    /// The name of a corrupt or missing file whose other copy was valid; otherwise null. A file that is missing because the very first
+    /// write was interrupted does not count.
+    /// </summary>
+    public string? LostCopyName =>
+        _generation == 0 ? null : UnreadableFileNames.Concat(_generation > 1 ? _missingFileNames : []).FirstOrDefault();
 
     /// <summary>Returns the content with the higher generation, or null if neither file is valid.</summary>
     /// <exception cref="StateDirectoryException">A file exists but cannot be read (exit code 74).</exception>

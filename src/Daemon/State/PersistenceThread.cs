@@ -5,7 +5,10 @@ namespace Membership.Daemon.State;
 /// <summary>Performs disk writes in order on a dedicated thread, so that they never block the ring thread.</summary>
 internal sealed class PersistenceThread : IDisposable
 {
-    /// <summary>The maximum number of queued writes. The ring queues at most one reservation and one record of each kind, so a full queue indicates a bug.</summary>
+    /// <summary>
+    /// The maximum number of queued writes. The ring queues at most one reservation and one record of each kind, so a full queue indicates
+    /// a bug.
+    /// </summary>
     private const int Capacity = 8;
 
     private readonly BlockingCollection<(Action Write, IPersistenceResultSink Sink)> _requests = new(Capacity);

@@ -8,10 +8,12 @@ namespace Membership.Daemon.State;
 /// <summary>Records that ring sequence numbers up to <paramref name="UpTo"/> may have been used.</summary>
 internal sealed record RingSequenceReservation(ulong UpTo);
 
-/// <summary>A node's exclusively locked state directory. It holds the ring sequence reservation, the quorum record and the replicated tables.</summary>
+/// <summary>
+/// A node's exclusively locked state directory. It holds the ring sequence reservation, the quorum record and the replicated tables.
+/// </summary>
 /// <remarks>
-/// See docs/operating/state-directory.md for the format and for recovery. Each reservation is written to both copies in turn before it is confirmed.
-/// Losing one file therefore never loses a confirmed number, however far the number jumped.
+/// See docs/operating/state-directory.md for the format and for recovery. Each reservation is written to both copies in turn before it is
+/// confirmed. Losing one file therefore never loses a confirmed number, however far the number jumped.
 /// </remarks>
 internal sealed class StateDirectory : INodeStateStore, IDisposable
 {
@@ -23,13 +25,18 @@ internal sealed class StateDirectory : INodeStateStore, IDisposable
 
     /// <summary>The format of the reservation file. Its content is the sequence number, 64-bit little-endian.</summary>
     public static readonly StateFileFormat<RingSequenceReservation> ReservationFileFormat = new(
-        "MBRRING1", reservation => BitConverter.GetBytes(reservation.UpTo), bytes => bytes.Length == 8 ? new RingSequenceReservation(BinaryPrimitives.ReadUInt64LittleEndian(bytes)) : null);
+        "MBRRING1", reservation => BitConverter.GetBytes(reservation.UpTo),
+        bytes => bytes.Length == 8 ? new RingSequenceReservation(BinaryPrimitives.ReadUInt64LittleEndian(bytes)) : null);
 
     /// <summary>The format of the quorum file. See docs/protocol/wire.md, "Quorum".</summary>
-    public static readonly StateFileFormat<QuorumRecord> QuorumFileFormat = new("MBRQUOR1", record => record.Encode(), QuorumRecord.Decode) { BytesMax = 4 * 1024 * 1024 };
+    public static readonly StateFileFormat<QuorumRecord> QuorumFileFormat =
+        new("MBRQUOR1", record => record.Encode(), QuorumRecord.Decode) { BytesMax = 4 * 1024 * 1024 };
 
-    /// <summary>The format of the tables file, large enough for 500 resources with long commands. See docs/protocol/wire.md, "Replicated tables".</summary>
-    public static readonly StateFileFormat<PersistedTableState> TablesFileFormat = new("MBRTABL1", record => record.Encode(), PersistedTableState.Decode) { BytesMax = 16 * 1024 * 1024 };
+    /// <summary>
+    /// The format of the tables file, large enough for 500 resources with long commands. See docs/protocol/wire.md, "Replicated tables".
+    /// </summary>
+    public static readonly StateFileFormat<PersistedTableState> TablesFileFormat =
+        new("MBRTABL1", record => record.Encode(), PersistedTableState.Decode) { BytesMax = 16 * 1024 * 1024 };
 
     private readonly DurableDirectory _directory;
     private readonly MirroredFile<RingSequenceReservation> _reservations;
@@ -52,16 +59,21 @@ internal sealed class StateDirectory : INodeStateStore, IDisposable
         _tables = new MirroredFile<PersistedTableState>(directory, "tables", TablesFileFormat);
         if ((File.GetUnixFileMode(directory.Path) & UnixFileMode.OtherWrite) != 0)
         {
-            throw new StateDirectoryException(ExitCode.BadStateDirectory, $"{directory.Path}: the state directory is world-writable, so any user could roll back the ring sequence numbers. "
-                + $"The daemon does not start. Fix: chmod 700 {directory.Path}");
+            throw new StateDirectoryException(
+                ExitCode.BadStateDirectory,
+                $"{directory.Path}: the state directory is world-writable, so any user could roll back the ring sequence numbers. "
+                    + $"The daemon does not start. Fix: chmod 700 {directory.Path}");
         }
 
         RingSequence = LoadRingSequence(acceptNewIdentity, time);
-        PersistReservation(RingSequence);   // repairs both files or fails the start; more is reserved only when a ring forms, so a crash loop uses up no numbers
+        // Repairs both files or fails the start; more is reserved only when a ring forms, so a crash loop uses up no numbers.
+        PersistReservation(RingSequence);
         QuorumRecord = LoadQuorumRecord(acceptNewIdentity);
         Tables = LoadTables(acceptNewIdentity);
         _thread = new PersistenceThread(_onWriteFailed);
-        (_quorumRecordWriter, _tableWriter) = (new LatestRecordWriter<QuorumRecord>(_thread, _quorumRecordFiles), new LatestRecordWriter<PersistedTableState>(_thread, _tables));
+        (_quorumRecordWriter, _tableWriter) =
+            (new LatestRecordWriter<QuorumRecord>(_thread, _quorumRecordFiles),
+                new LatestRecordWriter<PersistedTableState>(_thread, _tables));
     }
 
     /// <summary>The highest ring sequence number that an earlier run may have used, for <c>NodeStartOptions.RingSequence</c>.</summary>
@@ -78,13 +90,18 @@ internal sealed class StateDirectory : INodeStateStore, IDisposable
 
     /// <summary>Creates (mode 0700) or opens the directory, locks it and loads the newest state.</summary>
     /// <param name="onWriteFailed">Called for each failed write, usually on the persistence thread. Must not throw or block.</param>
-    /// <exception cref="StateDirectoryException">The directory is locked by another daemon or unreadable (exit code 65), or not writable (74). The message gives the path, the cause and the fix.</exception>
+    /// <exception cref="StateDirectoryException">
+    /// The directory is locked by another daemon or unreadable (exit code 65), or not writable (74). The message gives the path, the cause
+    /// and the fix.
+    /// </exception>
     public static StateDirectory Open(string path, bool acceptNewIdentity, TimeProvider? time = null, Action? onWriteFailed = null)
     {
         path = Path.TrimEndingDirectorySeparator(Path.GetFullPath(path));
         var directory = DurableDirectory.Open(path, "ring.new", FailureConsequenceText, out var owner)
-            ?? throw new StateDirectoryException(ExitCode.BadStateDirectory, $"{path}: the state directory is in use by another membershipd (process {owner}). This daemon does not start. "
-                + "Fix: stop the other daemon, or give each daemon its own --state-dir.");
+            ?? throw new StateDirectoryException(
+                ExitCode.BadStateDirectory,
+                $"{path}: the state directory is in use by another membershipd (process {owner}). This daemon does not start. "
+                    + "Fix: stop the other daemon, or give each daemon its own --state-dir.");
         try
         {
             return new StateDirectory(directory, acceptNewIdentity, time ?? TimeProvider.System, onWriteFailed ?? (static () => { }));
@@ -102,7 +119,10 @@ internal sealed class StateDirectory : INodeStateStore, IDisposable
 
     public void Persist(PersistedTableState record, IPersistenceResultSink sink) => _tableWriter.Write(record, sink.TablesPersisted, sink);
 
-    /// <summary>Returns the unused part of the reservation after the ring has stopped; the next run continues after <paramref name="used"/>. This keeps restarts from pushing the sequence ahead of the clock, which seeds it if the directory is lost.</summary>
+    /// <summary>
+    /// Returns the unused part of the reservation after the ring has stopped; the next run continues after <paramref name="used"/>. This
+    /// keeps restarts from pushing the sequence ahead of the clock, which seeds it if the directory is lost.
+    /// </summary>
     public void ReleaseUnusedSequences(ulong used) => _highestUsedSequence = used;
 
     /// <summary>Completes pending writes, stops the persistence thread and releases the lock.</summary>
@@ -116,11 +136,14 @@ internal sealed class StateDirectory : INodeStateStore, IDisposable
     }
 
     /// <summary>
-    /// Returns the first ring sequence number of an empty directory: the seconds since 2020. Fencing tokens derive from ring sequence numbers, and external stores remember them even if all nodes lose their state.
-    /// Returns 0 if the clock is before 2020, or so far ahead that no higher token would fit.
+    /// Returns the first ring sequence number of an empty directory: the seconds since 2020. Fencing tokens derive from ring sequence
+    /// numbers, and external stores remember them even if all nodes lose their state. Returns 0 if the clock is before 2020, or so far
+    /// ahead that no higher token would fit.
     /// </summary>
     private static ulong ComputeInitialRingSequence(TimeProvider time) =>
-        time.GetUtcNow() - new DateTimeOffset(2020, 1, 1, 0, 0, 0, TimeSpan.Zero) is { TotalSeconds: > 0 and < 1L << 31 } since ? (ulong)since.TotalSeconds : 0;
+        time.GetUtcNow() - new DateTimeOffset(2020, 1, 1, 0, 0, 0, TimeSpan.Zero) is { TotalSeconds: > 0 and < 1L << 31 } since
+            ? (ulong)since.TotalSeconds
+            : 0;
 
     private ulong LoadRingSequence(bool acceptNewIdentity, TimeProvider time)
     {
@@ -140,13 +163,16 @@ internal sealed class StateDirectory : INodeStateStore, IDisposable
     private QuorumRecord? LoadQuorumRecord(bool acceptNewIdentity)
     {
         var newest = Load(
-            _quorumRecordFiles, acceptNewIdentity, "the voting configuration that this node agreed to is unknown", "it could help form a second quorate partition (split brain)",
+            _quorumRecordFiles, acceptNewIdentity, "the voting configuration that this node agreed to is unknown",
+            "it could help form a second quorate partition (split brain)",
             "both quorum files were unreadable; starting without them as requested (--accept-new-identity). They are kept as *.unreadable.");
         WarnIfCopyLost(_quorumRecordFiles);
         if (newest?.Voting.ProtocolVersion > ProtocolVersions.Newest)
         {
-            throw new StateDirectoryException(ExitCode.BadStateDirectory, $"{_directory.Path}: the cluster uses protocol version {newest.Voting.ProtocolVersion}, but this release supports only versions up to {ProtocolVersions.Newest}. "
-                + "The daemon does not start, because it could not take part in the cluster. Fix: reinstall the newer release.");
+            throw new StateDirectoryException(
+                ExitCode.BadStateDirectory,
+                $"{_directory.Path}: the cluster uses protocol version {newest.Voting.ProtocolVersion}, but this release supports only versions up to {ProtocolVersions.Newest}. "
+                    + "The daemon does not start, because it could not take part in the cluster. Fix: reinstall the newer release.");
         }
 
         return newest;
@@ -155,7 +181,8 @@ internal sealed class StateDirectory : INodeStateStore, IDisposable
     private PersistedTableState? LoadTables(bool acceptNewIdentity)
     {
         var newest = Load(
-            _tables, acceptNewIdentity, "earlier operator commands for resources are unknown", "it could start a resource that an operator stopped",
+            _tables, acceptNewIdentity, "earlier operator commands for resources are unknown",
+            "it could start a resource that an operator stopped",
             "both resource state files were unreadable; starting without them as requested (--accept-new-identity). They are kept as *.unreadable.");
         WarnIfCopyLost(_tables);
         return newest;
@@ -168,7 +195,10 @@ internal sealed class StateDirectory : INodeStateStore, IDisposable
         AddWarning($"{_directory.Path}: one of {files.Name}.0 and {files.Name}.1 was missing or unreadable. The other copy is used. If this happens again, check the disk.");
     }
 
-    /// <summary>Loads the newer of the two copies. Returns null on the first start, or if neither is readable and the operator passed --accept-new-identity.</summary>
+    /// <summary>
+    /// Loads the newer of the two copies. Returns null on the first start, or if neither is readable and the operator passed
+    /// --accept-new-identity.
+    /// </summary>
     private T? Load<T>(MirroredFile<T> files, bool acceptNewIdentity, string unknown, string danger, string acceptedWarning)
         where T : class
     {
@@ -176,9 +206,10 @@ internal sealed class StateDirectory : INodeStateStore, IDisposable
         if (files.UnreadableFileNames.Count == 0) return null;
         if (!acceptNewIdentity)
         {
-            throw new StateDirectoryException(ExitCode.BadStateDirectory, $"{_directory.Path}: neither {files.Name}.0 nor {files.Name}.1 is readable, so {unknown}. "
-                + $"The daemon does not start, because {danger}. Fix: make the files readable again. If their content is lost, start once with "
-                + "--accept-new-identity (the files are then kept as *.unreadable).");
+            throw new StateDirectoryException(
+                ExitCode.BadStateDirectory, $"{_directory.Path}: neither {files.Name}.0 nor {files.Name}.1 is readable, so {unknown}. "
+                    + $"The daemon does not start, because {danger}. Fix: make the files readable again. If their content is lost, start once with "
+                    + "--accept-new-identity (the files are then kept as *.unreadable).");
         }
 
         files.Quarantine();

@@ -5,7 +5,10 @@ using System.Text;
 
 namespace Membership.Daemon.State;
 
-/// <summary>The format of a state file: an 8-byte magic string, a 64-bit little-endian generation, the content, and the SHA-256 of all preceding bytes.</summary>
+/// <summary>
+/// The format of a state file: an 8-byte magic string, a 64-bit little-endian generation, the content, and the SHA-256 of all preceding
+/// bytes.
+/// </summary>
 /// <param name="magic">The eight ASCII characters that identify the file type.</param>
 /// <param name="write">Serializes the content.</param>
 /// <param name="read">Parses the content; returns null if it is malformed.</param>

@@ -4,24 +4,36 @@ using System.Runtime.InteropServices;
 
 namespace Membership.Daemon.Streams;
 
-/// <summary>A circular buffer of records with one writer and any number of independent readers. The base class of the delivery log and the group log.</summary>
+/// <summary>
+/// A circular buffer of records with one writer and any number of independent readers. The base class of the delivery log and the group
+/// log.
+/// </summary>
 /// <remarks>
-/// The writer never waits for a reader and does not allocate for small records. Before it overwrites data, it raises the floor (<c>_floor</c>), the lowest valid offset. A reader reads first and checks the floor afterwards, as with a seqlock: data from below the floor may be torn and is discarded.
-/// Payloads larger than <see cref="InlineBytesMax"/> are stored outside the buffer, up to a total limit. Each record starts with a <see cref="RecordPrefix"/>. If a record does not fit before the end of the buffer, a negative length there marks the wraparound.
-/// A sparse index maps positions to offsets, so that a disconnected reader can resume.
+/// The writer never waits for a reader and does not allocate for small records. Before it overwrites data, it raises the floor
+/// (<c>_floor</c>), the lowest valid offset. A reader reads first and checks the floor afterwards, as with a seqlock: data from below the
+/// floor may be torn and is discarded. Payloads larger than <see cref="InlineBytesMax"/> are stored outside the buffer, up to a total
+/// limit. Each record starts with a <see cref="RecordPrefix"/>. If a record does not fit before the end of the buffer, a negative length
+/// there marks the wraparound. A sparse index maps positions to offsets, so that a disconnected reader can resume.
 /// </remarks>
 internal abstract class CircularRecordLog
 {
-    /// <summary>The default buffer size. It holds more than 110,000 messages of 64 bytes, or 0.1 s of 1 KiB messages at full throughput.</summary>
+    /// <summary>
+    /// The default buffer size. It holds more than 110,000 messages of 64 bytes, or 0.1 s of 1 KiB messages at full throughput.
+    /// </summary>
     public const int DefaultBytes = 16 * 1024 * 1024;
 
-    /// <summary>The limit on the total size of payloads stored outside the buffer. Evicting the oldest one also invalidates all earlier records.</summary>
+    /// <summary>
+    /// The limit on the total size of payloads stored outside the buffer. Evicting the oldest one also invalidates all earlier records.
+    /// </summary>
     public const long LargePayloadTotalBytesMax = 48L * 1024 * 1024;
 
     /// <summary>The largest payload that is stored inside the circular buffer. Larger payloads get their own arrays.</summary>
     public const int InlineBytesMax = 16 * 1024;
 
-    /// <summary>The largest external payload array that is reused for a later payload of the same length. Reuse avoids garbage collections, which pause the ring.</summary>
+    /// <summary>
+    /// The largest external payload array that is reused for a later payload of the same length. Reuse avoids garbage collections, which
+    /// pause the ring.
+    /// </summary>
     public const int ReusablePayloadBytesMax = 128 * 1024;
 
     // The index, which maps positions to offsets, has one entry per this many records.
@@ -83,9 +95,16 @@ internal abstract class CircularRecordLog
     /// <summary>The offset at which the next record will be written. For the writer only.</summary>
     protected long WriteOffset => _writeOffset;
 
-    /// <summary>Returns the data written before an offset (or in total, for <see cref="long.MaxValue"/>) as a multiple of the log's capacity. Data that lags by 1 or more is overwritten. For the writer only.</summary>
-    /// <remarks>The buffer and the external payload store fill up independently. Adding their fill levels overestimates, which is the safe direction.</remarks>
-    internal double GetBytesWrittenInCapacities(long offset) => Math.Min(offset, _writeOffset) / (double)_buffer.Length + LargeBytesBefore(offset) / (double)LargePayloadTotalBytesMax;
+    /// <summary>
+    /// Returns the data written before an offset (or in total, for <see cref="long.MaxValue"/>) as a multiple of the log's capacity. Data
+    /// that lags by 1 or more is overwritten. For the writer only.
+    /// </summary>
+    /// <remarks>
+    /// The buffer and the external payload store fill up independently. Adding their fill levels overestimates, which is the safe
+    /// direction.
+    /// </remarks>
+    internal double GetBytesWrittenInCapacities(long offset) =>
+        Math.Min(offset, _writeOffset) / (double)_buffer.Length + LargeBytesBefore(offset) / (double)LargePayloadTotalBytesMax;
 
     /// <summary>Marks the log as complete. Call it on the writer thread, or on any thread after the writer has stopped.</summary>
     protected void MarkEnded() => Volatile.Write(ref _ended, true);
@@ -111,7 +130,8 @@ internal abstract class CircularRecordLog
             at = next;
             var bytes = MemoryMarshal.Read<int>(Slice(at, sizeof(int)));
             var header = Slice(at, _headerBytes);
-            if (bytes > 0 && header.Length == _headerBytes) record = MemoryMarshal.Read<T>(header);   // The span is shorter only at the end of the buffer.
+            // The span is shorter only at the end of the buffer.
+            if (bytes > 0 && header.Length == _headerBytes) record = MemoryMarshal.Read<T>(header);
             if (!IsIntact(at)) return LogReadResult.Overwritten;
             next += Math.Abs(bytes);
             if (bytes > 0) return LogReadResult.Event;   // A negative length is the wraparound marker, so keep reading.
@@ -119,7 +139,10 @@ internal abstract class CircularRecordLog
         return LogReadResult.NoData;
     }
 
-    /// <summary>Returns a record's payload without copying it, or false if it has been evicted. The caller must copy the data and then validate it with <see cref="IsIntact(long, RecordPrefix)"/> before trusting it.</summary>
+    /// <summary>
+    /// Returns a record's payload without copying it, or false if it has been evicted. The caller must copy the data and then validate it
+    /// with <see cref="IsIntact(long, RecordPrefix)"/> before trusting it.
+    /// </summary>
     internal bool TryGetPayload(long at, RecordPrefix record, out ReadOnlySpan<byte> payload)
     {
         payload = Slice(at + _headerBytes, record.IsLarge ? sizeof(int) : record.Size);
@@ -130,7 +153,10 @@ internal abstract class CircularRecordLog
         return large?.Position == record.Position;
     }
 
-    /// <summary>Returns true if the payload was not overwritten while the caller was reading it. Payloads larger than <see cref="ReusablePayloadBytesMax"/> are never overwritten.</summary>
+    /// <summary>
+    /// Returns true if the payload was not overwritten while the caller was reading it. Payloads larger than
+    /// <see cref="ReusablePayloadBytesMax"/> are never overwritten.
+    /// </summary>
     internal bool IsIntact(long at, RecordPrefix record) => record.Size > ReusablePayloadBytesMax || IsIntact(at);
 
     /// <summary>Returns true if none of the data read so far from this offset onward has been overwritten.</summary>
@@ -146,7 +172,9 @@ internal abstract class CircularRecordLog
         return _buffer.AsSpan(at, Math.Min(bytes, _buffer.Length - at));
     }
 
-    /// <summary>Returns the lowest position after which a reader can resume, because all later records are still stored and indexed.</summary>
+    /// <summary>
+    /// Returns the lowest position after which a reader can resume, because all later records are still stored and indexed.
+    /// </summary>
     public virtual long GetOldestResumablePosition()
     {
         var floor = LowestValidOffset;
@@ -159,11 +187,16 @@ internal abstract class CircularRecordLog
         return oldest == long.MaxValue ? LastPosition : oldest - 1;
     }
 
-    /// <summary>Returns the offset of an intact record at or before the given position, from which a scan finds that position and all later ones. Returns null if there is none.</summary>
+    /// <summary>
+    /// Returns the offset of an intact record at or before the given position, from which a scan finds that position and all later ones.
+    /// Returns null if there is none.
+    /// </summary>
     protected long? FindOffset(long position)
     {
         var entry = ReadIndex(GetIndexSlot(position));
-        return entry.Position > 0 && GetStride(entry.Position) == GetStride(position) && entry.Offset >= LowestValidOffset ? entry.Offset : null;
+        return entry.Position > 0 && GetStride(entry.Position) == GetStride(position) && entry.Offset >= LowestValidOffset
+            ? entry.Offset
+            : null;
     }
 
     /// <summary>Consumes a position without writing a record for it. For the writer only.</summary>
@@ -173,7 +206,10 @@ internal abstract class CircularRecordLog
         return _nextPosition++;
     }
 
-    /// <summary>Appends a record with its payload and returns its header. The caller must fill in the header fields after the prefix. For the writer only.</summary>
+    /// <summary>
+    /// Appends a record with its payload and returns its header. The caller must fill in the header fields after the prefix. For the writer
+    /// only.
+    /// </summary>
     /// <param name="payload">The payload, which is copied into the log.</param>
     /// <param name="at">Receives the record's offset.</param>
     protected ref T Add<T>(ReadOnlySpan<byte> payload, out long at)
@@ -218,7 +254,9 @@ internal abstract class CircularRecordLog
         {
             ref var slot = ref _largePayloads[_largeFirst % _largePayloads.Length];
             var oldest = slot!;   // Every slot from _largeFirst up to _largeNext is occupied.
-            if (oldest.Offset >= _lowestValidOffset && _largeBytes + payload.Length <= LargePayloadTotalBytesMax && _largeNext - _largeFirst < _largePayloads.Length) break;
+            if (oldest.Offset >= _lowestValidOffset && _largeBytes + payload.Length <= LargePayloadTotalBytesMax
+                && _largeNext - _largeFirst < _largePayloads.Length)
+                break;
             if (oldest.Offset >= _lowestValidOffset) Volatile.Write(ref _lowestValidOffset, oldest.Offset + 1);
             _largeBytes -= oldest.Bytes.Length;
             Volatile.Write(ref slot, null);
@@ -240,7 +278,8 @@ internal abstract class CircularRecordLog
         if (GetStride(_nextPosition) != _lastIndexedStride) WriteIndex(_nextPosition, offset);
     }
 
-    // An entry has two fields, so it cannot be written atomically. Its position is cleared first and set last, which lets a reader detect and ignore a half-written entry.
+    // An entry has two fields, so it cannot be written atomically. Its position is cleared first and set last, which lets a reader detect
+    // and ignore a half-written entry.
     private void WriteIndex(long position, long offset)
     {
         ref var entry = ref _index[GetIndexSlot(position)];
@@ -269,14 +308,16 @@ internal abstract class CircularRecordLog
         Interlocked.MemoryBarrier();   // Readers must see the new floor before any data below it changes.
     }
 
-    // Returns the cumulative bytes of external payloads written before an offset. Offsets older than the oldest retained payload count as that payload's offset.
+    // Returns the cumulative bytes of external payloads written before an offset. Offsets older than the oldest retained payload count as
+    // that payload's offset.
     private long LargeBytesBefore(long offset)
     {
         var (low, high) = (_largeFirst, _largeNext);
         while (low < high)
         {
             var middle = low + (high - low) / 2;
-            if (_largePayloads[middle % _largePayloads.Length]!.Offset < offset) low = middle + 1;   // Every slot from _largeFirst up to _largeNext is occupied.
+            // Every slot from _largeFirst up to _largeNext is occupied.
+            if (_largePayloads[middle % _largePayloads.Length]!.Offset < offset) low = middle + 1;
             else high = middle;
         }
         return low == _largeNext ? _largeWritten : _largePayloads[low % _largePayloads.Length]!.CumulativeBytesBefore;
@@ -299,7 +340,9 @@ internal abstract class CircularRecordLog
 [StructLayout(LayoutKind.Sequential, Pack = 8)]
 internal struct RecordPrefix
 {
-    /// <summary>The total size of header and payload, rounded up to a multiple of 8. A negative value marks that many bytes to skip.</summary>
+    /// <summary>
+    /// The total size of header and payload, rounded up to a multiple of 8. A negative value marks that many bytes to skip.
+    /// </summary>
     public int RecordBytes;
 
     /// <summary>The payload size in bytes.</summary>
@@ -308,7 +351,9 @@ internal struct RecordPrefix
     /// <summary>The record's position in the log, starting at 1.</summary>
     public long Position;
 
-    /// <summary>True if the payload is stored outside the buffer. The header is then followed by the payload's 4-byte slot number instead.</summary>
+    /// <summary>
+    /// True if the payload is stored outside the buffer. The header is then followed by the payload's 4-byte slot number instead.
+    /// </summary>
     public readonly bool IsLarge => Size > CircularRecordLog.InlineBytesMax;
 }
 

@@ -20,22 +20,28 @@ internal sealed class EncodedResponse
     public ReadOnlyMemory<byte> Bytes { get; set; }
 }
 
-/// <summary>A gRPC service binder that forwards every method to another binder. A subclass overrides it to replace individual methods.</summary>
+/// <summary>
+/// A gRPC service binder that forwards every method to another binder. A subclass overrides it to replace individual methods.
+/// </summary>
 internal abstract class ForwardingBinder(ServiceBinderBase inner) : ServiceBinderBase
 {
     /// <summary>The binder to which methods are forwarded.</summary>
     protected ServiceBinderBase Inner { get; } = inner;
 
-    public override void AddMethod<TRequest, TResponse>(Method<TRequest, TResponse> method, UnaryServerMethod<TRequest, TResponse>? handler) =>
+    public override void AddMethod<TRequest, TResponse>(
+        Method<TRequest, TResponse> method, UnaryServerMethod<TRequest, TResponse>? handler) =>
         Inner.AddMethod(method, handler);
 
-    public override void AddMethod<TRequest, TResponse>(Method<TRequest, TResponse> method, ClientStreamingServerMethod<TRequest, TResponse>? handler) =>
+    public override void AddMethod<TRequest, TResponse>(
+        Method<TRequest, TResponse> method, ClientStreamingServerMethod<TRequest, TResponse>? handler) =>
         Inner.AddMethod(method, handler);
 
-    public override void AddMethod<TRequest, TResponse>(Method<TRequest, TResponse> method, DuplexStreamingServerMethod<TRequest, TResponse>? handler) =>
+    public override void AddMethod<TRequest, TResponse>(
+        Method<TRequest, TResponse> method, DuplexStreamingServerMethod<TRequest, TResponse>? handler) =>
         Inner.AddMethod(method, handler);
 
-    public override void AddMethod<TRequest, TResponse>(Method<TRequest, TResponse> method, ServerStreamingServerMethod<TRequest, TResponse>? handler) =>
+    public override void AddMethod<TRequest, TResponse>(
+        Method<TRequest, TResponse> method, ServerStreamingServerMethod<TRequest, TResponse>? handler) =>
         Inner.AddMethod(method, handler);
 
     /// <summary>Returns a copy of a method definition whose responses are pre-serialized bytes.</summary>

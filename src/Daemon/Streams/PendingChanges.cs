@@ -9,7 +9,9 @@ internal sealed class PendingChanges
     private readonly ConcurrentDictionary<ulong, TaskCompletionSource<NodeText?>> _waiting = new();
     private ulong _lastTag;
 
-    /// <summary>Registers a change under a new tag. The returned task yields null if the change took effect, and the error message otherwise.</summary>
+    /// <summary>
+    /// Registers a change under a new tag. The returned task yields null if the change took effect, and the error message otherwise.
+    /// </summary>
     public (ulong Tag, Task<NodeText?> Done) Register()
     {
         var tag = Interlocked.Increment(ref _lastTag);

@@ -2,7 +2,10 @@ using Proto = Membership.V1;
 
 namespace Membership.Daemon.Streams;
 
-/// <summary>Serializes receipts directly into the wire format of a MulticastResponse (membership.proto). Each stream needs its own encoder. Not thread-safe.</summary>
+/// <summary>
+/// Serializes receipts directly into the wire format of a MulticastResponse (membership.proto). Each stream needs its own encoder. Not
+/// thread-safe.
+/// </summary>
 internal sealed class ReceiptEncoder() : ResponseEncoder(InitialBytes)
 {
     private const int InitialBytes = 4096;   // Start small, because most streams have few messages in flight.

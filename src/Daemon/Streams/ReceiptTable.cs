@@ -5,13 +5,18 @@ using Membership.Totem;
 
 namespace Membership.Daemon.Streams;
 
-/// <summary>Maps each in-flight message of this node, by its counter, to the stream that awaits its receipt. Use only on the ring thread, except for <see cref="FailAllReceipts"/> after that thread has stopped.</summary>
+/// <summary>
+/// Maps each in-flight message of this node, by its counter, to the stream that awaits its receipt. Use only on the ring thread, except for
+/// <see cref="FailAllReceipts"/> after that thread has stopped.
+/// </summary>
 internal sealed class ReceiptTable
 {
     /// <summary>The failure text for a message that had no sequence number yet when its node left the cluster.</summary>
     public const string NeverOrderedText = "not sent: this node left the cluster before the message was ordered, so no node received it";
 
-    /// <summary>The failure text for a message that had a sequence number but was not delivered locally before its node left the cluster.</summary>
+    /// <summary>
+    /// The failure text for a message that had a sequence number but was not delivered locally before its node left the cluster.
+    /// </summary>
     public const string OrderedButUndeliveredText =
         "outcome unknown: the message was ordered, but the daemon left the cluster before delivering it locally; other members may have delivered it";
 
@@ -26,7 +31,8 @@ internal sealed class ReceiptTable
     public const string NotJoinedText = "not sent: the session is not a member of the group, or is leaving it";
 
     /// <summary>The failure text for a message that was ordered after its sender's group membership had ended.</summary>
-    public const string SenderLeftGroupText = "not delivered to any member: the sender's group membership ended before the message was ordered";
+    public const string SenderLeftGroupText =
+        "not delivered to any member: the sender's group membership ended before the message was ordered";
 
     private const int InitialEntries = 4096;
 
@@ -38,7 +44,9 @@ internal sealed class ReceiptTable
 
     /// <param name="messageBytesMax">The maximum message size, which is quoted in the failure text for oversized messages.</param>
     public ReceiptTable(int messageBytesMax) =>
-        TooLargeText = string.Create(CultureInfo.InvariantCulture, $"not sent: the message exceeds the limit of {messageBytesMax} bytes (ring.message_max in the configuration)");
+        TooLargeText = string.Create(
+            CultureInfo.InvariantCulture,
+            $"not sent: the message exceeds the limit of {messageBytesMax} bytes (ring.message_max in the configuration)");
 
     /// <summary>The failure text for a message that exceeds the size limit.</summary>
     public string TooLargeText { get; }
@@ -79,7 +87,8 @@ internal sealed class ReceiptTable
             MarkForWake(entry.Window);
             entry = default;
         }
-        else if (delivery.Counter > _lastRegisteredCounter) _earlyDeliveries[delivery.Counter] = (delivery, time);   // The message was delivered during its submit call, before it could be registered.
+        // The message was delivered during its submit call, before it could be registered.
+        else if (delivery.Counter > _lastRegisteredCounter) _earlyDeliveries[delivery.Counter] = (delivery, time);
     }
 
     /// <summary>Fails the receipt of a local message that was never ordered and will not be delivered.</summary>
@@ -118,7 +127,10 @@ internal sealed class ReceiptTable
         _earlyDeliveries.Clear();   // Every message submitted in this batch has been registered by now.
     }
 
-    /// <summary>Fails the remaining receipts as in doubt after this node has left the cluster. Unordered messages have already been failed, so the remaining ones were ordered but will not be delivered here.</summary>
+    /// <summary>
+    /// Fails the remaining receipts as in doubt after this node has left the cluster. Unordered messages have already been failed, so the
+    /// remaining ones were ordered but will not be delivered here.
+    /// </summary>
     public void OnNodeLeft(long time) => FailAllReceipts(OrderedButUndeliveredText, time);
 
     /// <summary>Fails all pending receipts. Call it on the ring thread, or after that thread has stopped.</summary>

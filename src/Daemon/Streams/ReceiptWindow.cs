@@ -9,12 +9,16 @@ namespace Membership.Daemon.Streams;
 /// <summary>The result of sending one message, from which its receipt is built.</summary>
 /// <param name="Counter">The message's number in this daemon's message counter, or 0 if it never reached the ring.</param>
 /// <param name="Failure">The reason for the failure, or null if the message was delivered.</param>
-/// <param name="Ring">The ring that ordered the message. With <paramref name="Seq"/> and <paramref name="Index"/>, it gives the position in the total order. Set only for delivered messages.</param>
+/// <param name="Ring">
+/// The ring that ordered the message. With <paramref name="Seq"/> and <paramref name="Index"/>, it gives the position in the total order.
+/// Set only for delivered messages.
+/// </param>
 /// <param name="Seq">The sequence number of the frame that carried the message.</param>
 /// <param name="Index">The index of the message within its frame.</param>
 /// <param name="Time">The time of the delivery or failure, in CLOCK_MONOTONIC nanoseconds.</param>
 /// <param name="ReceiptOnFailureOnly">True if the sender wants a receipt only on failure.</param>
-internal readonly record struct SendOutcome(ulong Counter, string? Failure, RingId Ring, ulong Seq, int Index, long Time, bool ReceiptOnFailureOnly)
+internal readonly record struct SendOutcome(
+    ulong Counter, string? Failure, RingId Ring, ulong Seq, int Index, long Time, bool ReceiptOnFailureOnly)
 {
     /// <summary>True if the message was not delivered on this node but other nodes may have delivered it.</summary>
     public bool IsInDoubt => Failure is ReceiptTable.OrderedButUndeliveredText or ReceiptTable.OutcomeUnknownText;
@@ -22,8 +26,9 @@ internal readonly record struct SendOutcome(ulong Counter, string? Failure, Ring
 
 /// <summary>A sliding window of one stream's messages that are awaiting a receipt, in submission order.</summary>
 /// <remarks>
-/// Three parties use the window. The request reader task reserves slots and submits messages, the ring thread fills in the results, and the response writer task drains the slots in order.
-/// A full window blocks the request reader and therefore the client. Slots are allocated in blocks that exist only while in use, so an idle stream needs almost no memory.
+/// Three parties use the window. The request reader task reserves slots and submits messages, the ring thread fills in the results, and the
+/// response writer task drains the slots in order. A full window blocks the request reader and therefore the client. Slots are allocated in
+/// blocks that exist only while in use, so an idle stream needs almost no memory.
 /// </remarks>
 internal sealed class ReceiptWindow(ReceiptTable table, BatchSignal resultsAvailable) : ISubmitResultSink
 {
@@ -81,7 +86,10 @@ internal sealed class ReceiptWindow(ReceiptTable table, BatchSignal resultsAvail
         return (ulong)_reservedCount - 1;
     }
 
-    /// <summary>Reserves slots for small messages that are submitted together with the previous message. The count must not exceed <see cref="FreeSlotCount"/>. For the request reader task only.</summary>
+    /// <summary>
+    /// Reserves slots for small messages that are submitted together with the previous message. The count must not exceed
+    /// <see cref="FreeSlotCount"/>. For the request reader task only.
+    /// </summary>
     public void Reserve(int count, int bytes, bool receiptOnFailureOnly)
     {
         for (var slot = (ulong)_reservedCount; slot < (ulong)(_reservedCount + count); slot++)
@@ -101,7 +109,10 @@ internal sealed class ReceiptWindow(ReceiptTable table, BatchSignal resultsAvail
         resultsAvailable.Raise();
     }
 
-    /// <summary>Waits until the ring thread has accepted or rejected every submitted message, so that a later request is ordered after them. For the request reader task only.</summary>
+    /// <summary>
+    /// Waits until the ring thread has accepted or rejected every submitted message, so that a later request is ordered after them. For the
+    /// request reader task only.
+    /// </summary>
     /// <param name="cancellationToken">Cancels the wait.</param>
     /// <param name="unsubmittedCount">The number of most recently reserved slots whose messages have not been submitted yet.</param>
     public async ValueTask WaitUntilSubmitsProcessedAsync(CancellationToken cancellationToken, int unsubmittedCount = 0)
@@ -114,8 +125,13 @@ internal sealed class ReceiptWindow(ReceiptTable table, BatchSignal resultsAvail
         }
     }
 
-    /// <summary>Waits until the stream's byte limit allows the message in the most recently reserved slot to be submitted. For the request reader task only.</summary>
-    /// <remarks>The queue is limited in bytes as well as in messages, because a few thousand large messages could exhaust the host's memory.</remarks>
+    /// <summary>
+    /// Waits until the stream's byte limit allows the message in the most recently reserved slot to be submitted. For the request reader
+    /// task only.
+    /// </summary>
+    /// <remarks>
+    /// The queue is limited in bytes as well as in messages, because a few thousand large messages could exhaust the host's memory.
+    /// </remarks>
     /// <param name="host">The ring host, which is woken to process the queued messages before this method waits for them.</param>
     /// <param name="tag">The message's slot. It is failed if the wait is cancelled.</param>
     /// <param name="bytes">The payload size of the message.</param>
@@ -127,11 +143,13 @@ internal sealed class ReceiptWindow(ReceiptTable table, BatchSignal resultsAvail
             host.WakeForSubmits();
             try
             {
-                await WaitUntilSubmitsProcessedAsync(cancellationToken, unsubmittedCount: 1);   // This message has a slot but has not been submitted yet.
+                // This message has a slot but has not been submitted yet.
+                await WaitUntilSubmitsProcessedAsync(cancellationToken, unsubmittedCount: 1);
             }
             catch (OperationCanceledException)
             {
-                MarkRejected(tag, ReceiptTable.NotSentText, host.Clock.ToMonotonicNanoseconds(host.Clock.Now));   // A slot without a result would keep the stream open forever.
+                // A slot without a result would keep the stream open forever.
+                MarkRejected(tag, ReceiptTable.NotSentText, host.Clock.ToMonotonicNanoseconds(host.Clock.Now));
                 throw;
             }
             _queuedBytes = 0;
@@ -178,7 +196,10 @@ internal sealed class ReceiptWindow(ReceiptTable table, BatchSignal resultsAvail
         Volatile.Write(ref slot.State, Delivered);
     }
 
-    /// <summary>Records that a message will not be delivered on this node. Call it on the ring thread, or on any thread after the ring thread has stopped.</summary>
+    /// <summary>
+    /// Records that a message will not be delivered on this node. Call it on the ring thread, or on any thread after the ring thread has
+    /// stopped.
+    /// </summary>
     public void MarkFailed(ulong tag, ulong counter, string failure, long time)
     {
         ref var slot = ref GetSlot(tag);
@@ -188,7 +209,10 @@ internal sealed class ReceiptWindow(ReceiptTable table, BatchSignal resultsAvail
         Volatile.Write(ref slot.State, Failed);
     }
 
-    /// <summary>Dequeues the result of the oldest message, if it is available. Call <see cref="ReleaseDequeued"/> after a series of calls. For the response writer task only.</summary>
+    /// <summary>
+    /// Dequeues the result of the oldest message, if it is available. Call <see cref="ReleaseDequeued"/> after a series of calls. For the
+    /// response writer task only.
+    /// </summary>
     public bool TryDequeue(out SendOutcome outcome)
     {
         outcome = default;
@@ -203,7 +227,10 @@ internal sealed class ReceiptWindow(ReceiptTable table, BatchSignal resultsAvail
         return true;
     }
 
-    /// <summary>Dequeues the messages that were delivered directly after the given one in the same frame, and returns their count. For the response writer task only.</summary>
+    /// <summary>
+    /// Dequeues the messages that were delivered directly after the given one in the same frame, and returns their count. For the response
+    /// writer task only.
+    /// </summary>
     public int DequeueRestOfFrame(in SendOutcome first)
     {
         var count = 0;
@@ -211,7 +238,8 @@ internal sealed class ReceiptWindow(ReceiptTable table, BatchSignal resultsAvail
         {
             ref var slot = ref GetSlot((ulong)_dequeuedCount);
             // Counter and time need no comparison: the messages of a frame have consecutive counters and one delivery time.
-            var follows = Volatile.Read(ref slot.State) == Delivered && !slot.ReceiptOnFailureOnly && slot.Index == first.Index + count + 1 && slot.Seq == first.Seq && slot.Ring == first.Ring;
+            var follows = Volatile.Read(ref slot.State) == Delivered && !slot.ReceiptOnFailureOnly && slot.Index == first.Index + count + 1
+                && slot.Seq == first.Seq && slot.Ring == first.Ring;
             if (!follows) break;
             ClearSlot(ref slot);
         }
@@ -226,7 +254,10 @@ internal sealed class ReceiptWindow(ReceiptTable table, BatchSignal resultsAvail
         _slotsFreed.Raise();
     }
 
-    /// <summary>Waits until <see cref="TryDequeue"/> has a result. Returns false once all slots have been drained and no more will be reserved. For the response writer task only.</summary>
+    /// <summary>
+    /// Waits until <see cref="TryDequeue"/> has a result. Returns false once all slots have been drained and no more will be reserved. For
+    /// the response writer task only.
+    /// </summary>
     public async ValueTask<bool> WaitForResultAsync(CancellationToken cancellationToken)
     {
         while (true)
@@ -238,11 +269,13 @@ internal sealed class ReceiptWindow(ReceiptTable table, BatchSignal resultsAvail
         }
     }
 
-    private bool HasNext => _dequeuedCount < Volatile.Read(ref _reservedCount) && Volatile.Read(ref GetSlot((ulong)_dequeuedCount).State) != Waiting;
+    private bool HasNext =>
+        _dequeuedCount < Volatile.Read(ref _reservedCount) && Volatile.Read(ref GetSlot((ulong)_dequeuedCount).State) != Waiting;
 
     private static int GetBlockIndex(ulong tag) => (int)(tag / SlotsPerBlock % BlockCount);
 
-    private ref Slot GetSlot(ulong tag) => ref Volatile.Read(ref _blocks[GetBlockIndex(tag)])![tag % SlotsPerBlock];   // A reserved slot always has an allocated block.
+    // A reserved slot always has an allocated block.
+    private ref Slot GetSlot(ulong tag) => ref Volatile.Read(ref _blocks[GetBlockIndex(tag)])![tag % SlotsPerBlock];
 
     private void ClearSlot(ref Slot slot)
     {

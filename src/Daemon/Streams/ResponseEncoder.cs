@@ -9,7 +9,10 @@ using Proto = Membership.V1;
 
 namespace Membership.Daemon.Streams;
 
-/// <summary>Writes a response field by field in the protobuf wire format, because allocating a message object for each event would cost more than processing the event.</summary>
+/// <summary>
+/// Writes a response field by field in the protobuf wire format, because allocating a message object for each event would cost more than
+/// processing the event.
+/// </summary>
 /// <remarks>Supports only field numbers below 16, so that every tag fits into one byte. Not thread-safe.</remarks>
 internal abstract class ResponseEncoder
 {
@@ -64,7 +67,8 @@ internal abstract class ResponseEncoder
     public virtual void Clear()
     {
         (Length, _eventCount) = (LengthPrefixBytes, 0);
-        if (_buffer.Length > 4 * FullResponseBytes) _buffer = new byte[FullResponseBytes + SpareBytes];   // Do not keep an oversized buffer because of one large message.
+        // Do not keep an oversized buffer because of one large message.
+        if (_buffer.Length > 4 * FullResponseBytes) _buffer = new byte[FullResponseBytes + SpareBytes];
     }
 
     /// <summary>Increments the number of events in the response.</summary>
@@ -150,7 +154,10 @@ internal abstract class ResponseEncoder
         return new OpenMessageOffsets(lengthAt, Length);
     }
 
-    /// <summary>Finishes an embedded message, fills in its length prefix and returns the length. If the prefix needs more bytes than were reserved, which is rare, the body is moved. The encoding must match protobuf's exactly, because clients use those sizes for flow control.</summary>
+    /// <summary>
+    /// Finishes an embedded message, fills in its length prefix and returns the length. If the prefix needs more bytes than were reserved,
+    /// which is rare, the body is moved. The encoding must match protobuf's exactly, because clients use those sizes for flow control.
+    /// </summary>
     protected int EndMessage(OpenMessageOffsets message)
     {
         var (at, length) = (message.LengthOffset, Length - message.BodyOffset);

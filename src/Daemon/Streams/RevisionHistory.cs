@@ -9,7 +9,9 @@ internal interface IRevisioned
     ulong Revision { get; }
 }
 
-/// <summary>A bounded history of the most recent entries, indexed by revision. Written by the ring thread and readable on any thread.</summary>
+/// <summary>
+/// A bounded history of the most recent entries, indexed by revision. Written by the ring thread and readable on any thread.
+/// </summary>
 internal abstract class RevisionHistory<T>
     where T : class, IRevisioned
 {

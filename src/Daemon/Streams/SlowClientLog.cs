@@ -3,8 +3,13 @@ using Microsoft.Extensions.Logging;
 
 namespace Membership.Daemon.Streams;
 
-/// <summary>Logs each client that is disconnected for reading too slowly, and remembers when that last happened. Shared by all services. Thread-safe.</summary>
-/// <remarks>Repeated lines are collapsed (see <see cref="LogRateLimiter"/>), so a client that keeps reconnecting cannot flood the log.</remarks>
+/// <summary>
+/// Logs each client that is disconnected for reading too slowly, and remembers when that last happened. Shared by all services.
+/// Thread-safe.
+/// </summary>
+/// <remarks>
+/// Repeated lines are collapsed (see <see cref="LogRateLimiter"/>), so a client that keeps reconnecting cannot flood the log.
+/// </remarks>
 internal sealed class SlowClientLog(ILogger logger, TimeProvider time) : IDaemonModule
 {
     /// <summary>The maximum number of a client's groups that a log line names. Further groups are only counted.</summary>
@@ -16,7 +21,8 @@ internal sealed class SlowClientLog(ILogger logger, TimeProvider time) : IDaemon
     /// <summary>Formats the disconnect reason for a client that has stopped reading.</summary>
     /// <param name="behaviour">A verb phrase that describes the client's behaviour, such as <c>did not read</c>.</param>
     /// <param name="time">How long the client was stalled.</param>
-    public static string FormatStallReason(string behaviour, TimeSpan time) => string.Create(CultureInfo.InvariantCulture, $"the client {behaviour} for {time.TotalSeconds} s while events were pending.");
+    public static string FormatStallReason(string behaviour, TimeSpan time) =>
+        string.Create(CultureInfo.InvariantCulture, $"the client {behaviour} for {time.TotalSeconds} s while events were pending.");
 
     private static readonly TimeSpan FlushInterval = TimeSpan.FromSeconds(1);
 
@@ -45,7 +51,8 @@ internal sealed class SlowClientLog(ILogger logger, TimeProvider time) : IDaemon
         lock (_gate)
         {
             _lastDisconnectAt = time.GetTimestamp();
-            if (_rateLimiter.ShouldLog($"{client} from {streamDescription}")) Log.ClientDisconnected(logger, client, streamDescription, reason, nextStep);
+            if (_rateLimiter.ShouldLog($"{client} from {streamDescription}"))
+                Log.ClientDisconnected(logger, client, streamDescription, reason, nextStep);
         }
     }
 
@@ -53,7 +60,8 @@ internal sealed class SlowClientLog(ILogger logger, TimeProvider time) : IDaemon
     public static string FormatGroupList(IReadOnlyCollection<string> groups)
     {
         if (groups.Count == 0) return "no group";
-        var named = string.Join(", ", groups.Order(StringComparer.Ordinal).Take(LoggedGroupNamesMax).Select(static group => Text.Printable.Escape(group)));
+        var named = string.Join(
+            ", ", groups.Order(StringComparer.Ordinal).Take(LoggedGroupNamesMax).Select(static group => Text.Printable.Escape(group)));
         return groups.Count <= LoggedGroupNamesMax ? named : $"{named} and {groups.Count - LoggedGroupNamesMax} more";
     }
 

@@ -22,8 +22,12 @@ internal sealed class StreamLimiter(int max, string usageDescription)
     /// <summary>The number of streams that were disconnected for slowness since the daemon started.</summary>
     public long DisconnectedAsSlowCount => Volatile.Read(ref _disconnectedAsSlowCount);
 
-    /// <summary>Admits a stream and counts it as open until the result is disposed. It then counts as either closed or disconnected for slowness.</summary>
-    /// <exception cref="RpcException">RESOURCE_EXHAUSTED if the limit is reached, or UNAVAILABLE if new streams are no longer accepted.</exception>
+    /// <summary>
+    /// Admits a stream and counts it as open until the result is disposed. It then counts as either closed or disconnected for slowness.
+    /// </summary>
+    /// <exception cref="RpcException">
+    /// RESOURCE_EXHAUSTED if the limit is reached, or UNAVAILABLE if new streams are no longer accepted.
+    /// </exception>
     public OpenStream AdmitStream()
     {
         var count = Interlocked.Increment(ref _count);
@@ -32,22 +36,30 @@ internal sealed class StreamLimiter(int max, string usageDescription)
         ReleaseStreamSlot();
         if (closeReason is not null) throw ApiErrors.NodeLeaving(closeReason);
         var limit = max.ToString(CultureInfo.InvariantCulture);
-        throw RichError.Of(StatusCode.ResourceExhausted, "STREAMS_LIMIT", $"too many open streams: {usageDescription} {limit} streams, which is the limit. Close one of them and try again.", ("limit", limit)).ToException();
+        throw RichError
+            .Of(
+                StatusCode.ResourceExhausted, "STREAMS_LIMIT",
+                $"too many open streams: {usageDescription} {limit} streams, which is the limit. Close one of them and try again.",
+                ("limit", limit))
+            .ToException();
     }
 
     /// <summary>Rejects all new streams. The returned task completes when the last open stream has ended.</summary>
     /// <param name="reason">The error message for clients that try to open a stream afterwards.</param>
     public Task CloseAndDrainAsync(string reason)
     {
-        Interlocked.Exchange(ref _closeReason, reason);   // Written before the count is read. Enter does the reverse, so at least one of them sees the other.
+        // Written before the count is read. Enter does the reverse, so at least one of them sees the other.
+        Interlocked.Exchange(ref _closeReason, reason);
         if (OpenCount == 0) _drained.TrySetResult();
         return _drained.Task;
     }
 
     private void ReleaseStreamSlot()
     {
-        // Check the count again after seeing the closed flag, because another stream may have been admitted between the decrement and the close.
-        if (Interlocked.Decrement(ref _count) == 0 && Volatile.Read(ref _closeReason) is not null && OpenCount == 0) _drained.TrySetResult();
+        // Check the count again after seeing the closed flag, because another stream may have been admitted between the decrement and the
+        // close.
+        if (Interlocked.Decrement(ref _count) == 0 && Volatile.Read(ref _closeReason) is not null && OpenCount == 0)
+            _drained.TrySetResult();
     }
 
     /// <summary>The registration of one admitted stream.</summary>
@@ -56,7 +68,10 @@ internal sealed class StreamLimiter(int max, string usageDescription)
         private int _isDisposed;
         private bool _isDisconnectedAsSlow;
 
-        /// <summary>Marks the stream so that it counts as disconnected for slowness when it ends. Must be called by the task that disposes the stream.</summary>
+        /// <summary>
+        /// Marks the stream so that it counts as disconnected for slowness when it ends. Must be called by the task that disposes the
+        /// stream.
+        /// </summary>
         public void MarkDisconnectedAsSlow() => _isDisconnectedAsSlow = true;
 
         /// <summary>Records that the stream has ended and frees its slot.</summary>

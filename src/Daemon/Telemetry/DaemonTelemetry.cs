@@ -19,7 +19,8 @@ internal sealed class DaemonTelemetry : IDaemonModule, IAsyncDisposable
     private readonly TelemetryHttpServer? _httpServer;
     private bool _isCollectorReachable = true;
 
-    private DaemonTelemetry(DaemonIdentity identity, TelemetrySource source, MonotonicClock clock, TelemetryHttpServer? page, ILogger logger)
+    private DaemonTelemetry(
+        DaemonIdentity identity, TelemetrySource source, MonotonicClock clock, TelemetryHttpServer? page, ILogger logger)
     {
         _settings = identity.Configuration.Value.Telemetry;
         Source = source;
@@ -45,7 +46,13 @@ internal sealed class DaemonTelemetry : IDaemonModule, IAsyncDisposable
     /// <param name="page">The listen address of the HTTP endpoint, or null to disable it.</param>
     /// <param name="fallback">Handles the other paths of the HTTP endpoint, and returns false for a path that it does not serve.</param>
     /// <exception cref="DaemonStartException">The daemon cannot listen on the HTTP address.</exception>
-    public static async Task<DaemonTelemetry> StartAsync(DaemonIdentity identity, TelemetrySource source, MonotonicClock clock, IPEndPoint? page, ILoggerFactory loggers, Func<HttpContext, Task<bool>>? fallback = null)
+    public static async Task<DaemonTelemetry> StartAsync(
+        DaemonIdentity identity,
+        TelemetrySource source,
+        MonotonicClock clock,
+        IPEndPoint? page,
+        ILoggerFactory loggers,
+        Func<HttpContext, Task<bool>>? fallback = null)
     {
         var logger = loggers.CreateLogger("membershipd");
         if (page is null) return new DaemonTelemetry(identity, source, clock, null, logger);
@@ -56,7 +63,9 @@ internal sealed class DaemonTelemetry : IDaemonModule, IAsyncDisposable
         }
         catch (Exception error) when (error is IOException or System.Net.Sockets.SocketException)
         {
-            throw new DaemonStartException(ExitCode.InputOutput, $"{page}: cannot listen on this address for the web page and metrics: {error.Message} Choose another address with --page HOST:PORT.");
+            throw new DaemonStartException(
+                ExitCode.InputOutput,
+                $"{page}: cannot listen on this address for the web page and metrics: {error.Message} Choose another address with --page HOST:PORT.");
         }
     }
 
@@ -66,7 +75,8 @@ internal sealed class DaemonTelemetry : IDaemonModule, IAsyncDisposable
     public void MapServices(IEndpointRouteBuilder services) => services.MapGrpcService(new HealthApi(Source, TimeProvider.System));
 
     /// <summary>Starts the background tasks that feed the OTLP collector. Does nothing if no collector is configured.</summary>
-    public IEnumerable<Task> Start(CancellationToken cancellationToken) => [_export is null ? Task.CompletedTask : RefreshAsync(cancellationToken), _spans?.RunAsync(cancellationToken) ?? Task.CompletedTask];
+    public IEnumerable<Task> Start(CancellationToken cancellationToken) =>
+        [_export is null ? Task.CompletedTask : RefreshAsync(cancellationToken), _spans?.RunAsync(cancellationToken) ?? Task.CompletedTask];
 
     public async ValueTask DisposeAsync()
     {

@@ -2,10 +2,15 @@ using Membership.Failover;
 
 namespace Membership.Daemon.Telemetry;
 
-/// <summary>Produces the samples of the fencing metrics. As with the resource metrics, a node outside the primary (quorate) partition exports none.</summary>
+/// <summary>
+/// Produces the samples of the fencing metrics. As with the resource metrics, a node outside the primary (quorate) partition exports none.
+/// </summary>
 internal static class FencingSamples
 {
-    /// <summary>Returns, for each node, whether its fence devices respond to the local node. Devices that have not been probed yet produce no sample.</summary>
+    /// <summary>
+    /// Returns, for each node, whether its fence devices respond to the local node. Devices that have not been probed yet produce no
+    /// sample.
+    /// </summary>
     public static IEnumerable<Sample> DeviceReachability(TelemetrySnapshot s) =>
         from machine in GetMachinesIfPrimary(s)
         from capability in machine.Means
@@ -14,15 +19,21 @@ internal static class FencingSamples
 
     /// <summary>Returns the number of times that each node was fenced.</summary>
     public static IEnumerable<Sample> FencingCounts(TelemetrySnapshot s) => s.Ring.Resources.State.IsPrimary
-        ? s.Configuration.Nodes.Where(static node => !node.IsNonVotingMember).Select(node => Sample.Create(GetMachinesIfPrimary(s).FirstOrDefault(machine => machine.Node == node.Id)?.Shots.Count ?? 0, new Label("machine", node.Name)))
+        ? s.Configuration.Nodes.Where(static node => !node.IsNonVotingMember)
+            .Select(node =>
+                Sample.Create(
+                    GetMachinesIfPrimary(s).FirstOrDefault(machine => machine.Node == node.Id)?.Shots.Count ?? 0,
+                    new Label("machine", node.Name)))
         : [];
 
     /// <summary>Returns the local watchdog timeout, if a watchdog is configured for this node.</summary>
-    public static IEnumerable<Sample> WatchdogTimeout(TelemetrySnapshot s) => s.Configuration.Find(s.Identity.Self.Id)?.Watchdog is null || s.Ring.Resources.State is not { IsPrimary: true } state
-        ? []
-        : [Sample.Create(state.Machines.FirstOrDefault(machine => machine.Node == s.Identity.Self.Id)?.Watchdog.TotalSeconds ?? 0)];
+    public static IEnumerable<Sample> WatchdogTimeout(TelemetrySnapshot s) =>
+        s.Configuration.Find(s.Identity.Self.Id)?.Watchdog is null || s.Ring.Resources.State is not { IsPrimary: true } state
+            ? []
+            : [Sample.Create(state.Machines.FirstOrDefault(machine => machine.Node == s.Identity.Self.Id)?.Watchdog.TotalSeconds ?? 0)];
 
-    private static IReadOnlyList<MachineState> GetMachinesIfPrimary(TelemetrySnapshot s) => s.Ring.Resources.State is { IsPrimary: true } state ? state.Machines : [];
+    private static IReadOnlyList<MachineState> GetMachinesIfPrimary(TelemetrySnapshot s) =>
+        s.Ring.Resources.State is { IsPrimary: true } state ? state.Machines : [];
 
     private static Label MachineLabel(TelemetrySnapshot s, MachineState machine) => new("machine", s.Configuration.NameOf(machine.Node));
 }

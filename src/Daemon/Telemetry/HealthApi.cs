@@ -6,7 +6,10 @@ using Membership.Grpc.Errors;
 
 namespace Membership.Daemon.Telemetry;
 
-/// <summary>Implements grpc.health.v1.Health with the same check names as the HTTP endpoint: livez, readyz and each named check. The empty name and gRPC service names map to readyz.</summary>
+/// <summary>
+/// Implements grpc.health.v1.Health with the same check names as the HTTP endpoint: livez, readyz and each named check. The empty name and
+/// gRPC service names map to readyz.
+/// </summary>
 /// <remarks>Health is evaluated on request, and once per second during a watch. It costs nothing while no client asks.</remarks>
 internal sealed class HealthApi(TelemetrySource source, TimeProvider time) : Health.HealthBase
 {
@@ -25,17 +28,24 @@ internal sealed class HealthApi(TelemetrySource source, TimeProvider time) : Hea
     {
         var status = await EvaluateAsync(request.Service, context.CancellationToken);
         return status == HealthCheckResponse.Types.ServingStatus.ServiceUnknown
-            ? throw RichError.Of(StatusCode.NotFound, "UNKNOWN_CHECK", $"health check {Text.Printable.Quote(request.Service)} not found. The available checks are {string.Join(", ", HealthChecks.Names)}.").ToException()
+            ? throw RichError
+                .Of(
+                    StatusCode.NotFound, "UNKNOWN_CHECK",
+                    $"health check {Text.Printable.Quote(request.Service)} not found. The available checks are {string.Join(", ", HealthChecks.Names)}.")
+                .ToException()
             : new HealthCheckResponse { Status = status };
     }
 
-    public override async Task Watch(HealthCheckRequest request, IServerStreamWriter<HealthCheckResponse> responseStream, ServerCallContext context)
+    public override async Task Watch(
+        HealthCheckRequest request, IServerStreamWriter<HealthCheckResponse> responseStream, ServerCallContext context)
     {
         using var open = _watches.AdmitStream();
         if (!IsKnownCheckName(request.Service))
         {
-            // The gRPC health protocol requires the call to stay open. No update follows, because the set of checks is fixed while the daemon runs.
-            await responseStream.WriteAsync(new HealthCheckResponse { Status = HealthCheckResponse.Types.ServingStatus.ServiceUnknown }, context.CancellationToken);
+            // The gRPC health protocol requires the call to stay open. No update follows, because the set of checks is fixed while the
+            // daemon runs.
+            await responseStream.WriteAsync(
+                new HealthCheckResponse { Status = HealthCheckResponse.Types.ServingStatus.ServiceUnknown }, context.CancellationToken);
             await Task.Delay(Timeout.InfiniteTimeSpan, time, context.CancellationToken);
         }
         HealthCheckResponse.Types.ServingStatus? lastSent = null;
@@ -49,7 +59,8 @@ internal sealed class HealthApi(TelemetrySource source, TimeProvider time) : Hea
         while (await timer.WaitForNextTickAsync(context.CancellationToken));
     }
 
-    private static readonly HashSet<string> Services = [.. MethodAccessTable.GetDeclaredServices().Select(static service => service.FullName)];
+    private static readonly HashSet<string> Services =
+        [.. MethodAccessTable.GetDeclaredServices().Select(static service => service.FullName)];
 
     private static bool IsKnownCheckName(string name) => name.Length == 0 || HealthChecks.Names.Contains(name) || Services.Contains(name);
 

@@ -4,12 +4,16 @@ using Membership.Daemon.Configuration;
 
 namespace Membership.Daemon.Telemetry;
 
-/// <summary>The allow list of <c>Host</c> headers for which the web page shows details. It protects against DNS rebinding attacks from other web sites.</summary>
+/// <summary>
+/// The allow list of <c>Host</c> headers for which the web page shows details. It protects against DNS rebinding attacks from other web
+/// sites.
+/// </summary>
 /// <param name="current">The active configuration, which provides the node names.</param>
 /// <param name="hostName">This host's name, short or fully qualified.</param>
 /// <param name="resolve">Returns the canonical name of a host, as <c>hostname --fqdn</c> does.</param>
 /// <param name="time">The clock that expires the cached canonical name.</param>
-internal sealed class HostHeaderAllowList(CurrentConfiguration current, string hostName, Func<string, Task<string>> resolve, TimeProvider time)
+internal sealed class HostHeaderAllowList(
+    CurrentConfiguration current, string hostName, Func<string, Task<string>> resolve, TimeProvider time)
 {
     private static readonly TimeSpan LookupLifetime = TimeSpan.FromMinutes(1);
 
@@ -22,7 +26,9 @@ internal sealed class HostHeaderAllowList(CurrentConfiguration current, string h
     public static HostHeaderAllowList Create(CurrentConfiguration current) =>
         new(current, Dns.GetHostName(), static async name => (await Dns.GetHostEntryAsync(name)).HostName, TimeProvider.System);
 
-    /// <summary>Returns true for an IP address, <c>localhost</c>, a node name, one of this host's own names or a name in <c>api.page_hosts</c>.</summary>
+    /// <summary>
+    /// Returns true for an IP address, <c>localhost</c>, a node name, one of this host's own names or a name in <c>api.page_hosts</c>.
+    /// </summary>
     /// <param name="host">The value of the Host header without the port.</param>
     /// <param name="cancellationToken">Cancels the wait for the resolver.</param>
     public async Task<bool> AllowsAsync(string host, CancellationToken cancellationToken)

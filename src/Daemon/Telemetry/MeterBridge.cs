@@ -4,10 +4,14 @@ using Membership.Links;
 
 namespace Membership.Daemon.Telemetry;
 
-/// <summary>Publishes the metric table as instruments of one .NET meter. The instruments read the most recent snapshot, so the listener must make sure that snapshots are taken.</summary>
+/// <summary>
+/// Publishes the metric table as instruments of one .NET meter. The instruments read the most recent snapshot, so the listener must make
+/// sure that snapshots are taken.
+/// </summary>
 internal sealed class MeterBridge : IDisposable
 {
-    private static readonly double[] BucketBoundaries = [.. DurationHistogram.BucketUpperBoundsNs.ToArray().Select(static edge => edge / 1e9)];
+    private static readonly double[] BucketBoundaries =
+        [.. DurationHistogram.BucketUpperBoundsNs.ToArray().Select(static edge => edge / 1e9)];
 
     private readonly Meter _meter = new(DaemonVersion.Product, DaemonVersion.Text);
     private readonly TelemetrySource _source;
@@ -46,20 +50,26 @@ internal sealed class MeterBridge : IDisposable
                 break;
             case MetricKind.Histogram:
                 _histograms.Add(new HistogramRecorder(metric, _meter.CreateHistogram(
-                    metric.Name, unit, metric.Help, tags: null, new InstrumentAdvice<double> { HistogramBucketBoundaries = BucketBoundaries })));
+                    metric.Name, unit, metric.Help, tags: null,
+                    new InstrumentAdvice<double> { HistogramBucketBoundaries = BucketBoundaries })));
                 break;
         }
     }
 
     private IEnumerable<Measurement<T>> Observe<T>(MetricDefinition metric)
         where T : struct, INumber<T> =>
-        _source.LastSnapshot is { } snapshot ? metric.Read(snapshot).Select(static sample => new Measurement<T>(T.CreateTruncating(sample.Value), ToTags(sample))) : [];
+        _source.LastSnapshot is { } snapshot
+            ? metric.Read(snapshot).Select(static sample => new Measurement<T>(T.CreateTruncating(sample.Value), ToTags(sample)))
+            : [];
 
     private static KeyValuePair<string, object?>[] ToTags(Sample sample) =>
         [.. sample.Labels.Select(static label => new KeyValuePair<string, object?>(label.Name, label.Value))];
 
     /// <summary>Copies new measurements from one of the ring thread's histograms into a standard .NET histogram.</summary>
-    /// <remarks>The new durations in each bucket are recorded as their mean, which falls into the same bucket. Counts, buckets and sums therefore stay exact.</remarks>
+    /// <remarks>
+    /// The new durations in each bucket are recorded as their mean, which falls into the same bucket. Counts, buckets and sums therefore
+    /// stay exact.
+    /// </remarks>
     private sealed class HistogramRecorder(MetricDefinition metric, Histogram<double> instrument)
     {
         private readonly Dictionary<string, DurationHistogramSnapshot> _recorded = new(StringComparer.Ordinal);
@@ -75,7 +85,8 @@ internal sealed class MeterBridge : IDisposable
             }
         }
 
-        private void RecordNewMeasurements(DurationHistogramSnapshot durations, DurationHistogramSnapshot before, KeyValuePair<string, object?>[] tags)
+        private void RecordNewMeasurements(
+            DurationHistogramSnapshot durations, DurationHistogramSnapshot before, KeyValuePair<string, object?>[] tags)
         {
             for (var bucket = 0; bucket < durations.BucketCounts.Count; bucket++)
             {

@@ -34,15 +34,20 @@ internal sealed record Sample(double Value, DurationHistogramSnapshot? Durations
     public static Sample Create(DurationHistogramSnapshot durations, params Label[] labels) => new(0, durations, labels);
 }
 
-/// <summary>The definition of a metric. The Prometheus endpoint, the OTLP export and the documentation all use this one definition.</summary>
+/// <summary>
+/// The definition of a metric. The Prometheus endpoint, the OTLP export and the documentation all use this one definition.
+/// </summary>
 /// <param name="Name">The name in OpenTelemetry style, with dots and without a unit suffix.</param>
 /// <param name="Kind">The instrument type.</param>
 /// <param name="Unit">The unit in UCUM notation, such as <c>s</c>, <c>By</c> or <c>{message}</c>. May be empty.</param>
 /// <param name="Help">A short description, exported as the metric's help text.</param>
 /// <param name="Read">Returns the metric's samples from a snapshot. The result may be empty.</param>
-internal sealed record MetricDefinition(string Name, MetricKind Kind, string Unit, string Help, Func<TelemetrySnapshot, IEnumerable<Sample>> Read)
+internal sealed record MetricDefinition(
+    string Name, MetricKind Kind, string Unit, string Help, Func<TelemetrySnapshot, IEnumerable<Sample>> Read)
 {
-    /// <summary>An explicit Prometheus name, for cases where the derived name would be one that Prometheus reserves. Null to use the derived name.</summary>
+    /// <summary>
+    /// An explicit Prometheus name, for cases where the derived name would be one that Prometheus reserves. Null to use the derived name.
+    /// </summary>
     public string? PrometheusName { get; init; }
 
     /// <summary>True if the .NET runtime's own meter also provides this metric. The OTLP export then uses the runtime's version.</summary>

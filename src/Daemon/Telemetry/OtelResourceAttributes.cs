@@ -13,7 +13,9 @@ internal static class OtelResourceAttributes
     [
         new("service.name", ServiceName),
         new("service.version", DaemonVersion.Text),
-        new("service.instance.id", $"{identity.Configuration.Value.ClusterName}/{identity.Self.Name}/{ViewProtoMapper.FormatIncarnationId(identity.Incarnation.ShortId)}"),
+        new(
+            "service.instance.id",
+            $"{identity.Configuration.Value.ClusterName}/{identity.Self.Name}/{ViewProtoMapper.FormatIncarnationId(identity.Incarnation.ShortId)}"),
         new("membership.cluster.name", identity.Configuration.Value.ClusterName),
         new("membership.node.name", identity.Self.Name),
     ];

@@ -8,7 +8,9 @@ using OpenTelemetry.Trace;
 
 namespace Membership.Daemon.Telemetry;
 
-/// <summary>Exports metrics and trace spans to an OTLP collector. This is the only class that depends on the OpenTelemetry packages.</summary>
+/// <summary>
+/// Exports metrics and trace spans to an OTLP collector. This is the only class that depends on the OpenTelemetry packages.
+/// </summary>
 /// <remarks>If the collector is unreachable, measurements are lost, but the rest of the daemon is unaffected.</remarks>
 internal sealed class OtlpExport : IDisposable
 {
@@ -24,12 +26,16 @@ internal sealed class OtlpExport : IDisposable
     public OtlpExport(TelemetryConfiguration settings, DaemonIdentity identity, Action<bool> onExported)
     {
         var collector = settings.Otlp ?? throw new ArgumentException("no collector is configured", nameof(settings));
-        var resource = ResourceBuilder.CreateEmpty().AddEnvironmentVariableDetector().AddAttributes(OtelResourceAttributes.Create(identity).Select(static pair => new KeyValuePair<string, object>(pair.Key, pair.Value)));
+        var resource = ResourceBuilder.CreateEmpty()
+            .AddEnvironmentVariableDetector()
+            .AddAttributes(
+                OtelResourceAttributes.Create(identity).Select(static pair => new KeyValuePair<string, object>(pair.Key, pair.Value)));
         _metrics = Sdk.CreateMeterProviderBuilder()
             .SetResourceBuilder(resource)
             .AddMeter(DaemonVersion.Product, "System.Runtime")
             .AddReader(new PeriodicExportingMetricReader(
-                new ResultReportingExporter(Configure(new OtlpExporterOptions(), collector, settings.Protocol, "v1/metrics"), onExported), (int)settings.Interval.TotalMilliseconds, ExportTimeoutMilliseconds))
+                new ResultReportingExporter(Configure(new OtlpExporterOptions(), collector, settings.Protocol, "v1/metrics"), onExported),
+                (int)settings.Interval.TotalMilliseconds, ExportTimeoutMilliseconds))
             .Build();
         if (!settings.Traces) return;
         _traces = Sdk.CreateTracerProviderBuilder()
@@ -54,7 +60,9 @@ internal sealed class OtlpExport : IDisposable
         return exporter;
     }
 
-    /// <summary>Reports the result of each export to a callback, because the OpenTelemetry package reports failures only to its own EventSource.</summary>
+    /// <summary>
+    /// Reports the result of each export to a callback, because the OpenTelemetry package reports failures only to its own EventSource.
+    /// </summary>
     private sealed class ResultReportingExporter(OtlpExporterOptions options, Action<bool> onExported) : OtlpMetricExporter(options)
     {
         public override ExportResult Export(in Batch<OpenTelemetry.Metrics.Metric> metrics)

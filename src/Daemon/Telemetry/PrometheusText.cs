@@ -18,7 +18,9 @@ internal static class PrometheusText
         return text.ToString();
     }
 
-    /// <summary>Returns a metric's Prometheus name. Dots become underscores, and the unit suffix and, for counters, <c>_total</c> are appended.</summary>
+    /// <summary>
+    /// Returns a metric's Prometheus name. Dots become underscores, and the unit suffix and, for counters, <c>_total</c> are appended.
+    /// </summary>
     public static string GetPrometheusName(MetricDefinition metric)
     {
         if (metric.PrometheusName is { } explicitName) return explicitName;
@@ -33,7 +35,9 @@ internal static class PrometheusText
 
     /// <summary>Escapes a label value for use between quotes.</summary>
     public static string Escape(string value) =>
-        value.Replace("\\", "\\\\", StringComparison.Ordinal).Replace("\"", "\\\"", StringComparison.Ordinal).Replace("\n", "\\n", StringComparison.Ordinal);
+        value.Replace("\\", "\\\\", StringComparison.Ordinal)
+            .Replace("\"", "\\\"", StringComparison.Ordinal)
+            .Replace("\n", "\\n", StringComparison.Ordinal);
 
     private static void Write(StringBuilder text, MetricDefinition metric, IEnumerable<Sample> samples)
     {
@@ -43,7 +47,8 @@ internal static class PrometheusText
         {
             if (isFirst)
             {
-                text.Append(CultureInfo.InvariantCulture, $"# HELP {name} {EscapeHelp(metric.Help)}\n# TYPE {name} {GetTypeName(metric.Kind)}\n");
+                text.Append(
+                    CultureInfo.InvariantCulture, $"# HELP {name} {EscapeHelp(metric.Help)}\n# TYPE {name} {GetTypeName(metric.Kind)}\n");
                 isFirst = false;
             }
             if (sample.Durations is { } durations) Write(text, name, sample.Labels, durations);
@@ -64,7 +69,9 @@ internal static class PrometheusText
     }
 
     private static string FormatUpperBound(int bucket) =>
-        bucket < DurationHistogram.BucketUpperBoundsNs.Length ? (DurationHistogram.BucketUpperBoundsNs[bucket] / 1e9).ToString("0.#####", CultureInfo.InvariantCulture) : "+Inf";
+        bucket < DurationHistogram.BucketUpperBoundsNs.Length
+            ? (DurationHistogram.BucketUpperBoundsNs[bucket] / 1e9).ToString("0.#####", CultureInfo.InvariantCulture)
+            : "+Inf";
 
     private static void WriteLine(StringBuilder text, string name, Label[] labels, string? upperBound, double value)
     {
@@ -80,7 +87,8 @@ internal static class PrometheusText
         text.Append(CultureInfo.InvariantCulture, $" {value:R}\n");
     }
 
-    private static string EscapeHelp(string help) => help.Replace("\\", "\\\\", StringComparison.Ordinal).Replace("\n", "\\n", StringComparison.Ordinal);
+    private static string EscapeHelp(string help) =>
+        help.Replace("\\", "\\\\", StringComparison.Ordinal).Replace("\n", "\\n", StringComparison.Ordinal);
 
     private static string GetTypeName(MetricKind kind) => kind switch
     {

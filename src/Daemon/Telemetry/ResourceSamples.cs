@@ -3,10 +3,14 @@ using Membership.Failover;
 
 namespace Membership.Daemon.Telemetry;
 
-/// <summary>Produces the samples of the resource metrics. A node outside the primary (quorate) partition exports none, because its stale values would mask the current values from other nodes.</summary>
+/// <summary>
+/// Produces the samples of the resource metrics. A node outside the primary (quorate) partition exports none, because its stale values
+/// would mask the current values from other nodes.
+/// </summary>
 internal static class ResourceSamples
 {
-    private static readonly IReadOnlyList<(string Word, ResourceState State)> StateLabels = [.. Enum.GetValues<ResourceState>().Select(static state => (JsonNamingPolicy.SnakeCaseLower.ConvertName(state.ToString()), state))];
+    private static readonly IReadOnlyList<(string Word, ResourceState State)> StateLabels =
+        [.. Enum.GetValues<ResourceState>().Select(static state => (JsonNamingPolicy.SnakeCaseLower.ConvertName(state.ToString()), state))];
 
     /// <summary>Returns one sample per resource and state, with the value 1 for the current state and 0 for the others.</summary>
     public static IEnumerable<Sample> StateSamples(TelemetrySnapshot s) =>
@@ -14,26 +18,38 @@ internal static class ResourceSamples
         from state in StateLabels
         select Sample.Create(resource.State == state.State ? 1 : 0, ResourceLabel(resource), new Label("state", state.Word));
 
-    /// <summary>Returns a sample with the value 1 for each resource's owner node. There is at most one sample per resource, regardless of the cluster size.</summary>
+    /// <summary>
+    /// Returns a sample with the value 1 for each resource's owner node. There is at most one sample per resource, regardless of the
+    /// cluster size.
+    /// </summary>
     public static IEnumerable<Sample> OwnerSamples(TelemetrySnapshot s) =>
-        ResourcesIfPrimary(s).SelectMany(resource => resource.Owner is { } owner ? new[] { Sample.Create(1, ResourceLabel(resource), new Label("node", s.Configuration.NameOf(owner))) } : []);
+        ResourcesIfPrimary(s).SelectMany(resource =>
+            resource.Owner is { } owner
+                ? new[] { Sample.Create(1, ResourceLabel(resource), new Label("node", s.Configuration.NameOf(owner))) }
+                : []);
 
     /// <summary>Returns the failure count of each resource, summed over all nodes.</summary>
     public static IEnumerable<Sample> FailureSamples(TelemetrySnapshot s) =>
-        ResourcesIfPrimary(s).Select(static resource => Sample.Create(resource.Failures.Sum(static failure => failure.Value.Count), ResourceLabel(resource)));
+        ResourcesIfPrimary(s).Select(
+            static resource => Sample.Create(resource.Failures.Sum(static failure => failure.Value.Count), ResourceLabel(resource)));
 
     /// <summary>Returns how long each resource has been on its current owner node.</summary>
     public static IEnumerable<Sample> OwnerAgeSamples(TelemetrySnapshot s) =>
-        s.Ring.Resources.State.IsPrimary ? s.Ring.Resources.SinceOwnerChanged.Select(static owner => Sample.Create(owner.Since.TotalSeconds, new Label("resource", owner.Resource))) : [];
+        s.Ring.Resources.State.IsPrimary
+            ? s.Ring.Resources.SinceOwnerChanged
+                .Select(static owner => Sample.Create(owner.Since.TotalSeconds, new Label("resource", owner.Resource)))
+            : [];
 
     /// <summary>Returns whether the resources section of this node's configuration file differs from the active one.</summary>
     public static Sample[] ConfigurationDiffersSamples(TelemetrySnapshot s) =>
         s.Ring.Resources.State is { IsPrimary: true } state ? [Sample.Create(state.Differing.Contains(s.Identity.Self.Id) ? 1 : 0)] : [];
 
     /// <summary>Returns whether the local keeper responds.</summary>
-    public static Sample[] KeeperSamples(TelemetrySnapshot s) => s.Ring.Resources.IsKeeperResponding is { } isResponding ? [Sample.Create(isResponding ? 1 : 0)] : [];
+    public static Sample[] KeeperSamples(TelemetrySnapshot s) =>
+        s.Ring.Resources.IsKeeperResponding is { } isResponding ? [Sample.Create(isResponding ? 1 : 0)] : [];
 
-    private static IReadOnlyList<ResourceStatus> ResourcesIfPrimary(TelemetrySnapshot s) => s.Ring.Resources.State is { IsPrimary: true } state ? state.Resources : [];
+    private static IReadOnlyList<ResourceStatus> ResourcesIfPrimary(TelemetrySnapshot s) =>
+        s.Ring.Resources.State is { IsPrimary: true } state ? state.Resources : [];
 
     private static Label ResourceLabel(ResourceStatus resource) => new("resource", resource.Spec.Name);
 }

@@ -14,8 +14,13 @@ using Microsoft.Extensions.Logging;
 
 namespace Membership.Daemon.Telemetry;
 
-/// <summary>The daemon's read-only HTTP endpoint. Serves /metrics, /livez, /readyz and /healthz, which expose no names from application data, plus the paths that a fallback handler serves.</summary>
-/// <remarks>There is no authentication, so anyone who can reach the address can read it. Bind it to loopback or a management network.</remarks>
+/// <summary>
+/// The daemon's read-only HTTP endpoint. Serves /metrics, /livez, /readyz and /healthz, which expose no names from application data, plus
+/// the paths that a fallback handler serves.
+/// </summary>
+/// <remarks>
+/// There is no authentication, so anyone who can reach the address can read it. Bind it to loopback or a management network.
+/// </remarks>
 internal sealed class TelemetryHttpServer : IAsyncDisposable
 {
     private static readonly TimeSpan KeepAliveTimeout = TimeSpan.FromSeconds(75);   // Longer than the usual scrape interval.
@@ -25,7 +30,8 @@ internal sealed class TelemetryHttpServer : IAsyncDisposable
     private readonly bool _showsReasons;
     private readonly Func<HttpContext, Task<bool>>? _fallback;
 
-    private TelemetryHttpServer(WebApplication app, IPEndPoint address, CurrentConfiguration current, Func<HttpContext, Task<bool>>? fallback)
+    private TelemetryHttpServer(
+        WebApplication app, IPEndPoint address, CurrentConfiguration current, Func<HttpContext, Task<bool>>? fallback)
     {
         _fallback = fallback;
         _app = app;
@@ -40,7 +46,11 @@ internal sealed class TelemetryHttpServer : IAsyncDisposable
     /// <summary>Starts the HTTP server on the given address.</summary>
     /// <exception cref="IOException">The address is in use or is not assigned to this host.</exception>
     public static async Task<TelemetryHttpServer> StartAsync(
-        IPEndPoint address, TelemetrySource source, CurrentConfiguration current, ILoggerFactory loggers, Func<HttpContext, Task<bool>>? fallback = null)
+        IPEndPoint address,
+        TelemetrySource source,
+        CurrentConfiguration current,
+        ILoggerFactory loggers,
+        Func<HttpContext, Task<bool>>? fallback = null)
     {
         var builder = WebApplication.CreateEmptyBuilder(new WebApplicationOptions());
         builder.Services.AddSingleton(loggers);
@@ -90,7 +100,9 @@ internal sealed class TelemetryHttpServer : IAsyncDisposable
         var path = context.Request.Path.Value;
         if (path is not ("/metrics" or "/livez" or "/readyz" or "/healthz"))
         {
-            if (_fallback is null || !await _fallback(context)) await WriteAsync(context, StatusCodes.Status404NotFound, "not found; the available paths are /metrics, /livez, /readyz and /healthz\n");
+            if (_fallback is null || !await _fallback(context))
+                await WriteAsync(
+                    context, StatusCodes.Status404NotFound, "not found; the available paths are /metrics, /livez, /readyz and /healthz\n");
             return;
         }
         if (!HttpMethods.IsGet(context.Request.Method) && !HttpMethods.IsHead(context.Request.Method))
@@ -111,14 +123,16 @@ internal sealed class TelemetryHttpServer : IAsyncDisposable
         });
     }
 
-    private static Task HandleReadinessAsync(HttpContext context, TelemetrySnapshot? snapshot) => context.Request.Query["quorum"].ToString() switch
-    {
-        "" => WriteAsync(context, HealthChecks.CheckReadiness(snapshot, requiresQuorum: false)),
-        "required" => WriteAsync(context, HealthChecks.CheckReadiness(snapshot, requiresQuorum: true)),
-        _ => WriteAsync(context, StatusCodes.Status400BadRequest, "the only valid value of the quorum parameter is \"required\"\n"),
-    };
+    private static Task HandleReadinessAsync(HttpContext context, TelemetrySnapshot? snapshot) =>
+        context.Request.Query["quorum"].ToString() switch
+        {
+            "" => WriteAsync(context, HealthChecks.CheckReadiness(snapshot, requiresQuorum: false)),
+            "required" => WriteAsync(context, HealthChecks.CheckReadiness(snapshot, requiresQuorum: true)),
+            _ => WriteAsync(context, StatusCodes.Status400BadRequest, "the only valid value of the quorum parameter is \"required\"\n"),
+        };
 
-    // Health probes send arbitrary Host headers, so the header never affects the status code. For a host name that is not allowed, the details are omitted.
+    // Health probes send arbitrary Host headers, so the header never affects the status code. For a host name that is not allowed, the
+    // details are omitted.
     private async Task HandleHealthAsync(HttpContext context, TelemetrySnapshot? snapshot)
     {
         var checks = HealthChecks.EvaluateAll(snapshot, _showsReasons);
@@ -140,7 +154,8 @@ internal sealed class TelemetryHttpServer : IAsyncDisposable
     }
 
     private static Task WriteAsync(HttpContext context, HealthCheckOutcome check) => WriteAsync(
-        context, check.IsHealthy ? StatusCodes.Status200OK : StatusCodes.Status503ServiceUnavailable, $"{(check.IsHealthy ? "ok" : "failed")}: {check.Detail}\n");
+        context, check.IsHealthy ? StatusCodes.Status200OK : StatusCodes.Status503ServiceUnavailable,
+        $"{(check.IsHealthy ? "ok" : "failed")}: {check.Detail}\n");
 
     private static async Task WriteAsync(HttpContext context, int status, string text, string type = "text/plain; charset=utf-8")
     {

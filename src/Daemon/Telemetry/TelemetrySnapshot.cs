@@ -11,7 +11,9 @@ namespace Membership.Daemon.Telemetry;
 /// <summary>A snapshot of all the data that metrics and health checks read.</summary>
 /// <param name="Identity">The identity of this daemon.</param>
 /// <param name="Ring">The most recent sample from the ring thread.</param>
-/// <param name="IsFresh">False if the ring thread did not respond in time. <paramref name="Ring"/> then holds the last known values.</param>
+/// <param name="IsFresh">
+/// False if the ring thread did not respond in time. <paramref name="Ring"/> then holds the last known values.
+/// </param>
 /// <param name="Process">The process-level measurements.</param>
 internal sealed record TelemetrySnapshot(DaemonIdentity Identity, RingTelemetrySnapshot Ring, bool IsFresh, ProcessMetricsSnapshot Process)
 {
@@ -42,7 +44,12 @@ internal sealed record RingTelemetrySnapshot(
     ResourceMetricsSnapshot Resources)
 {
     /// <summary>Copies the current values. Call only on the ring thread.</summary>
-    public static RingTelemetrySnapshot Capture(RingQueryContext ring, NodeStateTracker states, ClusterConfiguration configuration, RingMetrics metrics, IReadOnlyList<string> exportedGroups) => new(
+    public static RingTelemetrySnapshot Capture(
+        RingQueryContext ring,
+        NodeStateTracker states,
+        ClusterConfiguration configuration,
+        RingMetrics metrics,
+        IReadOnlyList<string> exportedGroups) => new(
         configuration,
         ring.Now,
         ring.Node.RingState,

@@ -5,7 +5,11 @@ using Membership.Daemon.Views;
 namespace Membership.Daemon.Telemetry;
 
 /// <summary>Produces telemetry snapshots by querying the ring thread with a short timeout.</summary>
-internal sealed class TelemetrySource(DaemonIdentity identity, RingSnapshotSource<RingTelemetrySnapshot> ring, Func<ProcessMetricsSnapshot> process, Func<CancellationToken, Task<IReadOnlyList<V1.Problem>>> getProblems)
+internal sealed class TelemetrySource(
+    DaemonIdentity identity,
+    RingSnapshotSource<RingTelemetrySnapshot> ring,
+    Func<ProcessMetricsSnapshot> process,
+    Func<CancellationToken, Task<IReadOnlyList<V1.Problem>>> getProblems)
 {
     private TelemetrySnapshot? _last;
 
@@ -15,7 +19,8 @@ internal sealed class TelemetrySource(DaemonIdentity identity, RingSnapshotSourc
     /// <summary>Takes a snapshot. Returns null if the ring thread has never responded, or stopped before its first response.</summary>
     public async Task<TelemetrySnapshot?> TakeSnapshotAsync(CancellationToken cancellationToken)
     {
-        var problemsTask = GetProblemsAsync(cancellationToken);   // Run both queries concurrently, because each may wait for the ring thread.
+        // Run both queries concurrently, because each may wait for the ring thread.
+        var problemsTask = GetProblemsAsync(cancellationToken);
         var (sample, isFresh) = await QueryRingAsync(cancellationToken);
         var problems = await problemsTask;
         if (sample is null) return null;

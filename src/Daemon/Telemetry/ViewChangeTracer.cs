@@ -29,7 +29,8 @@ internal sealed class ViewChangeTracer(MonotonicClock clock, TimeProvider time)
     /// <summary>Queues a ring event if it belongs to a view change. Called on the ring thread and never blocks.</summary>
     public void EnqueueRingEvent(RingEvent ringEvent)
     {
-        if (ringEvent is RingEvent.View { Value.IsTransitional: false } or RingEvent.FromNode { Fact: NodeLogEvent.Ring { Event: TotemLogEvent.Gathering or TotemLogEvent.StateChanged } })
+        if (ringEvent is RingEvent.View { Value.IsTransitional: false }
+            or RingEvent.FromNode { Fact: NodeLogEvent.Ring { Event: TotemLogEvent.Gathering or TotemLogEvent.StateChanged } })
             _events.Writer.TryWrite(ringEvent);
     }
 
@@ -57,7 +58,10 @@ internal sealed class ViewChangeTracer(MonotonicClock clock, TimeProvider time)
                 _viewChangeStartedAt ??= ringEvent.Now;
                 AddPhase("gather", ringEvent.Now, new("membership.gather.reason", gathering.Reason.ToString()));
                 break;
-            case RingEvent.FromNode { Fact: NodeLogEvent.Ring { Event: TotemLogEvent.StateChanged { To: TotemState.Commit or TotemState.Recovery } changed } }:
+            case RingEvent.FromNode
+            {
+                Fact: NodeLogEvent.Ring { Event: TotemLogEvent.StateChanged { To: TotemState.Commit or TotemState.Recovery } changed }
+            }:
                 AddPhase(changed.To.ToString().ToLowerInvariant(), ringEvent.Now, new("membership.ring.id", changed.Ring.ToString()));
                 break;
             case RingEvent.View installed:
@@ -79,7 +83,8 @@ internal sealed class ViewChangeTracer(MonotonicClock clock, TimeProvider time)
             {
                 span.SetStartTime(ToWallClock(_viewChangeStartedAt ?? installed.Now).UtcDateTime);
                 span.SetTag("membership.view.id", installed.Value.Id.ToString());
-                span.SetTag("membership.view.members", string.Join(',', installed.Value.Members.Select(static member => member.Node.Value)));
+                span.SetTag(
+                    "membership.view.members", string.Join(',', installed.Value.Members.Select(static member => member.Node.Value)));
                 span.Start();
                 foreach (var phase in _phases) span.AddEvent(phase);
                 span.SetEndTime(ToWallClock(installed.Now).UtcDateTime);

@@ -14,7 +14,14 @@ namespace Membership.Daemon.Views;
 /// <param name="Counters">The counters that are updated outside the ring thread.</param>
 /// <param name="StateDirectory">The directory in which this node persists state across restarts.</param>
 /// <param name="Logger">The daemon's logger.</param>
-internal sealed record DaemonContext(RingHost Host, DaemonIdentity Identity, QuorumHistory QuorumHistory, QuorumProtoMapper QuorumFormatter, DaemonCounters Counters, string StateDirectory, ILogger Logger)
+internal sealed record DaemonContext(
+    RingHost Host,
+    DaemonIdentity Identity,
+    QuorumHistory QuorumHistory,
+    QuorumProtoMapper QuorumFormatter,
+    DaemonCounters Counters,
+    string StateDirectory,
+    ILogger Logger)
 {
     /// <summary>The id of the local node.</summary>
     public NodeId LocalNodeId => Identity.Self.Id;

@@ -5,13 +5,17 @@ using Membership.Totem;
 
 namespace Membership.Daemon.Views;
 
-/// <summary>Stores this daemon's recent messages and views in total order. The ring thread writes each record once, and any number of subscribers read independently.</summary>
+/// <summary>
+/// Stores this daemon's recent messages and views in total order. The ring thread writes each record once, and any number of subscribers
+/// read independently.
+/// </summary>
 /// <remarks>The records are in a <see cref="CircularRecordLog"/>. Unlike in the group log, every reader reads every record.</remarks>
 /// <param name="bytes">The size of the circular buffer. Must be a power of two and at least 256 KiB.</param>
 internal sealed class DeliveryLog(int bytes = CircularRecordLog.DefaultBytes) : CircularRecordLog(bytes, Unsafe.SizeOf<DeliveryRecord>())
 {
     private readonly BatchSignal _signal = new();
-    private long _positionBeingPublished;   // Written before the published offset, and the last position after it. If the two positions match, the offset belongs to them.
+    // Written before the published offset, and the last position after it. If the two positions match, the offset belongs to them.
+    private long _positionBeingPublished;
 
     /// <summary>Appends a message, which becomes visible to readers after <see cref="Publish"/>. Call only on the ring thread.</summary>
     public void Append(in Delivery delivery, ReadOnlySpan<byte> payload, long time)
@@ -46,7 +50,10 @@ internal sealed class DeliveryLog(int bytes = CircularRecordLog.DefaultBytes) : 
         _signal.Raise();
     }
 
-    /// <summary>Marks the log as complete, so that readers stop after the last published record. Call it on the ring thread, or on any thread after the ring thread has stopped.</summary>
+    /// <summary>
+    /// Marks the log as complete, so that readers stop after the last published record. Call it on the ring thread, or on any thread after
+    /// the ring thread has stopped.
+    /// </summary>
     public void MarkComplete()
     {
         MarkEnded();
@@ -68,7 +75,10 @@ internal sealed class DeliveryLog(int bytes = CircularRecordLog.DefaultBytes) : 
         }
     }
 
-    /// <summary>Creates a reader for the records after <paramref name="position"/>, or returns null if that position is unavailable. Also returns the oldest resumable position.</summary>
+    /// <summary>
+    /// Creates a reader for the records after <paramref name="position"/>, or returns null if that position is unavailable. Also returns
+    /// the oldest resumable position.
+    /// </summary>
     public DeliveryReader? TryCreateReaderAfter(long position, out long oldest)
     {
         oldest = GetOldestResumablePosition();

@@ -39,7 +39,9 @@ internal struct DeliveryRecord
     /// <summary>The index of the message within its frame.</summary>
     public int IndexInFrame;
 
-    /// <summary>True if the record is a view instead of a message. <see cref="CounterOrViewRevision"/> then holds the view's revision.</summary>
+    /// <summary>
+    /// True if the record is a view instead of a message. <see cref="CounterOrViewRevision"/> then holds the view's revision.
+    /// </summary>
     public bool IsView;
 
     /// <summary>The delivery guarantee that the sender requested (agreed or safe).</summary>

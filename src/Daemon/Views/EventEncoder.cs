@@ -7,8 +7,14 @@ using Proto = Membership.V1;
 
 namespace Membership.Daemon.Views;
 
-/// <summary>Serializes events directly into the wire format of a SubscribeResponse (membership.proto), because allocating a message object for each delivery would cost more than the delivery itself.</summary>
-/// <remarks>Each stream needs its own encoder, because the encoder remembers which ring id and sender incarnations it has sent to the client. Not thread-safe.</remarks>
+/// <summary>
+/// Serializes events directly into the wire format of a SubscribeResponse (membership.proto), because allocating a message object for each
+/// delivery would cost more than the delivery itself.
+/// </summary>
+/// <remarks>
+/// Each stream needs its own encoder, because the encoder remembers which ring id and sender incarnations it has sent to the client. Not
+/// thread-safe.
+/// </remarks>
 internal sealed class EventEncoder(bool headersOnly) : ResponseEncoder
 {
     private const int HashBytes = 8;
@@ -43,7 +49,9 @@ internal sealed class EventEncoder(bool headersOnly) : ResponseEncoder
         WriteVarint(Proto.RingMessage.SenderFieldNumber, record.Sender);
         if (includeIncarnation) WriteIncarnationId(Proto.RingMessage.BootFieldNumber, record.SenderIncarnation);
         WriteVarint(Proto.RingMessage.CounterFieldNumber, record.CounterOrViewRevision);
-        WriteVarint(Proto.RingMessage.LevelFieldNumber, (ulong)(record.Level == (byte)DeliveryLevel.Safe ? Proto.DeliveryLevel.Safe : Proto.DeliveryLevel.Agreed));
+        WriteVarint(
+            Proto.RingMessage.LevelFieldNumber,
+            (ulong)(record.Level == (byte)DeliveryLevel.Safe ? Proto.DeliveryLevel.Safe : Proto.DeliveryLevel.Agreed));
         if (!headersOnly && payload.Length > 0) WriteBytes(Proto.RingMessage.PayloadFieldNumber, payload);
         WriteVarint(Proto.RingMessage.SizeFieldNumber, (uint)record.PayloadBytes);
         if (headersOnly) WriteBytes(Proto.RingMessage.Sha256FieldNumber, hash[..HashBytes]);

@@ -13,9 +13,12 @@ using Proto = Membership.V1;
 
 namespace Membership.Daemon.Views;
 
-/// <summary>Implements MembershipService (proto/membership/v1/membership.proto): status, views and totally ordered multicast directly on the ring.</summary>
+/// <summary>
+/// Implements MembershipService (proto/membership/v1/membership.proto): status, views and totally ordered multicast directly on the ring.
+/// </summary>
 /// <remarks>
-/// The server ends all streams with UNAVAILABLE when the daemon stops. Multicast streams end on their own before that, after their last receipt.
+/// The server ends all streams with UNAVAILABLE when the daemon stops. Multicast streams end on their own before that, after their last
+/// receipt.
 /// </remarks>
 [BindServiceMethod(typeof(MembershipApiBinding), nameof(MembershipApiBinding.BindService))]
 internal sealed class MembershipApi(
@@ -42,11 +45,17 @@ internal sealed class MembershipApi(
     private readonly StreamLimiter _multicasts = new(MulticastStreamsMax, "messages are sent by");
     private readonly StreamLimiter _watches = new(WatchStreamsMax, "views and messages are watched by");
 
-    /// <summary>Rejects new Multicast calls and completes when all open ones have written their last receipt. Call it after <c>leaving</c> is cancelled and the ring thread has stopped.</summary>
+    /// <summary>
+    /// Rejects new Multicast calls and completes when all open ones have written their last receipt. Call it after <c>leaving</c> is
+    /// cancelled and the ring thread has stopped.
+    /// </summary>
     public Task DrainMulticastsAsync() => _multicasts.CloseAndDrainAsync(ApiErrors.LeavingMessage);
 
     /// <summary>Statistics about this service's streams, for telemetry.</summary>
-    public ClientStreamStats StreamStats => new(_multicasts.OpenCount + _watches.OpenCount, 0, _multicasts.ClosedCount + _watches.ClosedCount, _multicasts.DisconnectedAsSlowCount + _watches.DisconnectedAsSlowCount, slowClients.TimeSinceLastDisconnect);
+    public ClientStreamStats StreamStats =>
+        new(
+            _multicasts.OpenCount + _watches.OpenCount, 0, _multicasts.ClosedCount + _watches.ClosedCount,
+            _multicasts.DisconnectedAsSlowCount + _watches.DisconnectedAsSlowCount, slowClients.TimeSinceLastDisconnect);
 
     /// <summary>The number of open Multicast calls.</summary>
     public int MulticastCount => _multicasts.OpenCount;
@@ -57,14 +66,16 @@ internal sealed class MembershipApi(
 
     int IDaemonModule.OpenCallCount => MulticastCount;
 
-    public override Task<Proto.GetStatusResponse> GetStatus(Proto.GetStatusRequest request, ServerCallContext context) => BuildStatusAsync(context.CancellationToken).WithStoppedAsRpcError();
+    public override Task<Proto.GetStatusResponse> GetStatus(Proto.GetStatusRequest request, ServerCallContext context) =>
+        BuildStatusAsync(context.CancellationToken).WithStoppedAsRpcError();
 
     /// <summary>Returns the current status of the cluster as this node sees it.</summary>
     /// <exception cref="RingStoppedException">The ring thread has stopped.</exception>
     public async Task<Proto.GetStatusResponse> BuildStatusAsync(CancellationToken cancellationToken)
     {
         var (ring, isFresh, problems, nextFailure) = await getStatusInputs(cancellationToken);
-        var response = statusBuilder.Build(ring, isFresh, quorumHistory.Current, problems, host.Clock.Now, host.Clock.ToMonotonicNanoseconds(host.Clock.Now));
+        var response = statusBuilder.Build(
+            ring, isFresh, quorumHistory.Current, problems, host.Clock.Now, host.Clock.ToMonotonicNanoseconds(host.Clock.Now));
         response.NextFailure = nextFailure;
         response.Counters["watch_streams"] = _watches.OpenCount;
         response.Counters["multicast_streams"] = _multicasts.OpenCount;
@@ -73,16 +84,20 @@ internal sealed class MembershipApi(
         return response;
     }
 
-    public override async Task WatchViews(Proto.WatchViewsRequest request, IServerStreamWriter<Proto.WatchViewsResponse> responseStream, ServerCallContext context)
+    public override async Task WatchViews(
+        Proto.WatchViewsRequest request, IServerStreamWriter<Proto.WatchViewsResponse> responseStream, ServerCallContext context)
     {
         using var open = _watches.AdmitStream();
         var after = RevisionWatch.GetStartRevision(request.AfterRevision, request.Boot, _incarnationId, views, "views");
         await foreach (var view in RevisionWatch.WatchAsync(after, views, "views", context.CancellationToken))
-            await responseStream.WriteAsync(new Proto.WatchViewsResponse { View = view is null ? null : protoViews.ToProto(view), Boot = _incarnationId }, context.CancellationToken);
+            await responseStream.WriteAsync(
+                new Proto.WatchViewsResponse { View = view is null ? null : protoViews.ToProto(view), Boot = _incarnationId },
+                context.CancellationToken);
     }
 
     /// <summary>Handles the Subscribe RPC with pre-serialized responses (see <see cref="EventEncoder"/>).</summary>
-    public async Task Subscribe(Proto.SubscribeRequest request, IServerStreamWriter<EncodedResponse> responseStream, ServerCallContext context)
+    public async Task Subscribe(
+        Proto.SubscribeRequest request, IServerStreamWriter<EncodedResponse> responseStream, ServerCallContext context)
     {
         using var open = _watches.AdmitStream();
         var cancellationToken = context.CancellationToken;
@@ -95,8 +110,14 @@ internal sealed class MembershipApi(
         for (var isFirst = true; ; isFirst = false)
         {
             var isTooSlow = !isAfterRestart && FillResponse(encoder, reader, request.ViewsOnly);
-            if (isTooSlow) slowClients.RecordDisconnect(open, ApiCaller.From(context).Identity, "its subscription to the ring's messages", SlowClientLog.OverrunReason, "The client can skip the lost events and continue from the resume position that it was sent");
-            if (isAfterRestart || isTooSlow) encoder.AddDisconnect(reader.Position, host.Clock.ToMonotonicNanoseconds(host.Clock.Now), isAfterRestart ? CreateRestartDisconnectEvent() : CreateOverrunDisconnectEvent(log.GetOldestResumablePosition()));
+            if (isTooSlow)
+                slowClients.RecordDisconnect(
+                    open, ApiCaller.From(context).Identity, "its subscription to the ring's messages", SlowClientLog.OverrunReason,
+                    "The client can skip the lost events and continue from the resume position that it was sent");
+            if (isAfterRestart || isTooSlow)
+                encoder.AddDisconnect(
+                    reader.Position, host.Clock.ToMonotonicNanoseconds(host.Clock.Now),
+                    isAfterRestart ? CreateRestartDisconnectEvent() : CreateOverrunDisconnectEvent(log.GetOldestResumablePosition()));
             if (isFirst || !encoder.IsEmpty)
             {
                 response.Bytes = encoder.Response;
@@ -104,12 +125,16 @@ internal sealed class MembershipApi(
                 encoder.Clear();
             }
             if (isAfterRestart || isTooSlow) return;
-            if (!await reader.WaitAsync(cancellationToken)) throw ApiErrors.DaemonStopped("the daemon has left the cluster and is shutting down");
+            if (!await reader.WaitAsync(cancellationToken))
+                throw ApiErrors.DaemonStopped("the daemon has left the cluster and is shutting down");
         }
     }
 
     /// <summary>Handles the Multicast RPC with pre-serialized responses.</summary>
-    public async Task Multicast(IAsyncStreamReader<Proto.MulticastRequest> requestStream, IServerStreamWriter<EncodedResponse> responseStream, ServerCallContext context)
+    public async Task Multicast(
+        IAsyncStreamReader<Proto.MulticastRequest> requestStream,
+        IServerStreamWriter<EncodedResponse> responseStream,
+        ServerCallContext context)
     {
         using var open = _multicasts.AdmitStream();
         using var abandoned = CancellationTokenSource.CreateLinkedTokenSource(context.CancellationToken, leaving);
@@ -138,12 +163,16 @@ internal sealed class MembershipApi(
     }
 
     private static Proto.Cut CreateRestartDisconnectEvent() =>
-        new() { Reason = "the daemon was restarted, so its positions were reset and the events in between are unknown. Start again from the current view." };
+        new()
+        {
+            Reason = "the daemon was restarted, so its positions were reset and the events in between are unknown. Start again from the current view."
+        };
 
     private static Proto.Cut CreateOverrunDisconnectEvent(long resume) =>
         new() { Resume = (ulong)resume, Reason = $"{SlowClientLog.OverrunReason} Events after position {resume} are still available." };
 
-    private async Task SubmitAllAsync(IAsyncStreamReader<Proto.MulticastRequest> requests, ReceiptWindow window, CancellationToken cancellationToken)
+    private async Task SubmitAllAsync(
+        IAsyncStreamReader<Proto.MulticastRequest> requests, ReceiptWindow window, CancellationToken cancellationToken)
     {
         try
         {
@@ -154,7 +183,8 @@ internal sealed class MembershipApi(
         }
         catch (OperationCanceledException) when (leaving.IsCancellationRequested)
         {
-            throw ApiErrors.NodeLeaving(ApiErrors.LeavingMessage);   // The client gets this error after the receipts of all accepted messages.
+            // The client gets this error after the receipts of all accepted messages.
+            throw ApiErrors.NodeLeaving(ApiErrors.LeavingMessage);
         }
         finally
         {
@@ -162,7 +192,8 @@ internal sealed class MembershipApi(
         }
     }
 
-    // Wakes the ring thread once per request. If the first message woke it, the thread would send that message alone instead of batching it with the rest.
+    // Wakes the ring thread once per request. If the first message woke it, the thread would send that message alone instead of batching it
+    // with the rest.
     private async ValueTask SubmitAsync(Proto.MulticastRequest request, ReceiptWindow window, CancellationToken cancellationToken)
     {
         var level = request.Level == Proto.DeliveryLevel.Safe ? DeliveryLevel.Safe : DeliveryLevel.Agreed;
@@ -172,11 +203,13 @@ internal sealed class MembershipApi(
             {
                 if (window.IsFull) host.WakeForSubmits();   // The window only drains once the ring thread processes the queued messages.
                 var tag = await window.ReserveAsync(cancellationToken);
-                if (payload.Length > messageBytesMax) window.MarkRejected(tag, receipts.TooLargeText, host.Clock.ToMonotonicNanoseconds(host.Clock.Now));
+                if (payload.Length > messageBytesMax)
+                    window.MarkRejected(tag, receipts.TooLargeText, host.Clock.ToMonotonicNanoseconds(host.Clock.Now));
                 else
                 {
                     await window.WaitForByteBudgetAsync(host, tag, payload.Length, cancellationToken);
-                    if (!host.TryEnqueueWithoutWake(new Submission(payload.Memory, level, Slot: 0, window, tag))) await SubmitAsync(payload.Memory, level, window, tag, cancellationToken);
+                    if (!host.TryEnqueueWithoutWake(new Submission(payload.Memory, level, Slot: 0, window, tag)))
+                        await SubmitAsync(payload.Memory, level, window, tag, cancellationToken);
                 }
             }
         }
@@ -186,7 +219,8 @@ internal sealed class MembershipApi(
         }
     }
 
-    private async ValueTask SubmitAsync(ReadOnlyMemory<byte> payload, DeliveryLevel level, ReceiptWindow window, ulong tag, CancellationToken cancellationToken)
+    private async ValueTask SubmitAsync(
+        ReadOnlyMemory<byte> payload, DeliveryLevel level, ReceiptWindow window, ulong tag, CancellationToken cancellationToken)
     {
         try
         {
@@ -208,7 +242,8 @@ internal sealed class MembershipApi(
         if (after == 0)
         {
             var reader = log.CreateReaderFromNow();
-            if (views.FindAtPosition(reader.Position) is { } current) encoder.AddView(reader.Position, current.Time, protoViews.ToProto(current));
+            if (views.FindAtPosition(reader.Position) is { } current)
+                encoder.AddView(reader.Position, current.Time, protoViews.ToProto(current));
             return reader;
         }
         if (after > (ulong)log.LastPosition)

@@ -4,7 +4,9 @@ using Proto = Membership.V1;
 
 namespace Membership.Daemon.Views;
 
-/// <summary>Binds <see cref="MembershipApi"/> like the generated gRPC code, except that the message streams use pre-serialized responses.</summary>
+/// <summary>
+/// Binds <see cref="MembershipApi"/> like the generated gRPC code, except that the message streams use pre-serialized responses.
+/// </summary>
 internal static class MembershipApiBinding
 {
     /// <summary>Registers the service methods. gRPC finds this method by name through <see cref="BindServiceMethodAttribute"/>.</summary>
@@ -13,17 +15,23 @@ internal static class MembershipApiBinding
 
     private sealed class EncodedStreamBinder(ServiceBinderBase inner, MembershipApi? service) : ForwardingBinder(inner)
     {
-        public override void AddMethod<TRequest, TResponse>(Method<TRequest, TResponse> method, ServerStreamingServerMethod<TRequest, TResponse>? handler)
+        public override void AddMethod<TRequest, TResponse>(
+            Method<TRequest, TResponse> method, ServerStreamingServerMethod<TRequest, TResponse>? handler)
         {
             if (method is Method<Proto.SubscribeRequest, Proto.SubscribeResponse> subscribe)
-                Inner.AddMethod(WithEncodedResponses(subscribe), service is null ? null : new ServerStreamingServerMethod<Proto.SubscribeRequest, EncodedResponse>(service.Subscribe));
+                Inner.AddMethod(
+                    WithEncodedResponses(subscribe),
+                    service is null ? null : new ServerStreamingServerMethod<Proto.SubscribeRequest, EncodedResponse>(service.Subscribe));
             else base.AddMethod(method, handler);
         }
 
-        public override void AddMethod<TRequest, TResponse>(Method<TRequest, TResponse> method, DuplexStreamingServerMethod<TRequest, TResponse>? handler)
+        public override void AddMethod<TRequest, TResponse>(
+            Method<TRequest, TResponse> method, DuplexStreamingServerMethod<TRequest, TResponse>? handler)
         {
             if (method is Method<Proto.MulticastRequest, Proto.MulticastResponse> multicast)
-                Inner.AddMethod(WithEncodedResponses(multicast), service is null ? null : new DuplexStreamingServerMethod<Proto.MulticastRequest, EncodedResponse>(service.Multicast));
+                Inner.AddMethod(
+                    WithEncodedResponses(multicast),
+                    service is null ? null : new DuplexStreamingServerMethod<Proto.MulticastRequest, EncodedResponse>(service.Multicast));
             else base.AddMethod(method, handler);
         }
     }

@@ -6,11 +6,14 @@ namespace Membership.Daemon.Views;
 /// <summary>Tracks the state that the status output shows for each node, and when that state began. Use only on the ring thread.</summary>
 internal sealed class NodeStateTracker(NodeId self)
 {
-    /// <summary>How long a duplicate node id is reported after it was last detected. Two hosts with the same id are detected when they alternate.</summary>
+    /// <summary>
+    /// How long a duplicate node id is reported after it was last detected. Two hosts with the same id are detected when they alternate.
+    /// </summary>
     private static readonly TimeSpan DuplicateIdReportPeriod = TimeSpan.FromMinutes(10);
 
     private readonly Dictionary<NodeId, PeerState> _peers = [];
-    private readonly Dictionary<NodeId, (NodeMembershipState Standing, Instant Since)> _states = new() { [self] = (NodeMembershipState.HeldOut, default) };
+    private readonly Dictionary<NodeId, (NodeMembershipState Standing, Instant Since)> _states =
+        new() { [self] = (NodeMembershipState.HeldOut, default) };
     private readonly Dictionary<NodeId, string> _absenceReasons = [];
     private readonly Dictionary<NodeId, Instant> _duplicateIdSeenAt = [];
     private HashSet<NodeId> _members = [];
@@ -39,9 +42,13 @@ internal sealed class NodeStateTracker(NodeId self)
     /// <summary>Records that a node was rejected because it is incompatible with this node.</summary>
     public void OnIncompatible(NodeId node) => _absenceReasons[node] = "configuration";
 
-    /// <summary>Returns the API code that explains why a node is unreachable or only intermittently reachable, or an empty string if the reason is unknown.</summary>
-    public string GetAbsenceReason(NodeId node, Instant now) => _duplicateIdSeenAt.TryGetValue(node, out var seenAt) && now - seenAt < DuplicateIdReportPeriod ? "twins"
-        : this[node].Standing == NodeMembershipState.Unreachable ? _absenceReasons.GetValueOrDefault(node, "") : "";
+    /// <summary>
+    /// Returns the API code that explains why a node is unreachable or only intermittently reachable, or an empty string if the reason is
+    /// unknown.
+    /// </summary>
+    public string GetAbsenceReason(NodeId node, Instant now) =>
+        _duplicateIdSeenAt.TryGetValue(node, out var seenAt) && now - seenAt < DuplicateIdReportPeriod ? "twins"
+            : this[node].Standing == NodeMembershipState.Unreachable ? _absenceReasons.GetValueOrDefault(node, "") : "";
 
     /// <summary>The state of a node and the time at which it entered that state.</summary>
     public (NodeMembershipState Standing, Instant Since) this[NodeId node] => _states.GetValueOrDefault(node);
@@ -66,7 +73,9 @@ internal enum NodeMembershipState
     /// <summary>Nothing is received from the node.</summary>
     Unreachable,
 
-    /// <summary>The node is reachable but not in the view, because it is joining, is being excluded or cannot be heard by all members.</summary>
+    /// <summary>
+    /// The node is reachable but not in the view, because it is joining, is being excluded or cannot be heard by all members.
+    /// </summary>
     HeldOut,
 
     /// <summary>The node is a member of the current regular view.</summary>

@@ -10,7 +10,10 @@ namespace Membership.Daemon.Views;
 /// <param name="Time">The time of the change, in CLOCK_MONOTONIC nanoseconds.</param>
 internal sealed record QuorumHistoryEntry(QuorumState State, InstalledView? View, ulong Revision, long Time) : IRevisioned
 {
-    /// <summary>The CLOCK_MONOTONIC time, in nanoseconds, at which the ring clock was zero. Add it to the quorum state's times to get absolute times.</summary>
+    /// <summary>
+    /// The CLOCK_MONOTONIC time, in nanoseconds, at which the ring clock was zero. Add it to the quorum state's times to get absolute
+    /// times.
+    /// </summary>
     public long ClockOrigin { get; init; }
 }
 
@@ -20,10 +23,13 @@ internal sealed class QuorumHistory(ViewHistory views) : RevisionHistory<QuorumH
     /// <summary>Appends a quorum state. Its view must already be in the view history. Call only on the ring thread.</summary>
     /// <param name="state">The new quorum state.</param>
     /// <param name="time">The time of the change, in CLOCK_MONOTONIC nanoseconds.</param>
-    /// <param name="clockOrigin">The CLOCK_MONOTONIC time at which the ring clock was zero. See <see cref="QuorumHistoryEntry.ClockOrigin"/>.</param>
+    /// <param name="clockOrigin">
+    /// The CLOCK_MONOTONIC time at which the ring clock was zero. See <see cref="QuorumHistoryEntry.ClockOrigin"/>.
+    /// </param>
     public void Add(QuorumState state, long time, long clockOrigin)
     {
         var view = views.LastRegularView;
-        Append(new QuorumHistoryEntry(state, view is not null && view.View.Id == state.View?.Id ? view : null, NextRevision, time) { ClockOrigin = clockOrigin });
+        Append(new QuorumHistoryEntry(
+            state, view is not null && view.View.Id == state.View?.Id ? view : null, NextRevision, time) { ClockOrigin = clockOrigin });
     }
 }

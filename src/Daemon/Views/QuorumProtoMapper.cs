@@ -10,7 +10,8 @@ namespace Membership.Daemon.Views;
 /// <param name="configuration">The active configuration, which provides the node names.</param>
 /// <param name="protoViews">Converts views to protobuf messages.</param>
 /// <param name="witness">Returns the state of the witness connection. If null, only the configured witness settings are shown.</param>
-internal sealed class QuorumProtoMapper(CurrentConfiguration configuration, ViewProtoMapper protoViews, Func<Proto.WitnessState?>? witness = null)
+internal sealed class QuorumProtoMapper(
+    CurrentConfiguration configuration, ViewProtoMapper protoViews, Func<Proto.WitnessState?>? witness = null)
 {
     /// <summary>Converts one quorum state to its protobuf message.</summary>
     public Proto.Quorum ToProto(QuorumHistoryEntry entry)
@@ -56,7 +57,9 @@ internal sealed class QuorumProtoMapper(CurrentConfiguration configuration, View
 
     private const long NanosecondsPerMillisecond = 1_000_000;
 
-    /// <summary>Formats the quorum reason with node names. Appends the operator command for cases that only an operator can resolve.</summary>
+    /// <summary>
+    /// Formats the quorum reason with node names. Appends the operator command for cases that only an operator can resolve.
+    /// </summary>
     public string FormatReason(QuorumState state)
     {
         var reason = Format(state.Explanation);
@@ -67,41 +70,59 @@ internal sealed class QuorumProtoMapper(CurrentConfiguration configuration, View
     /// <summary>Formats a message of the quorum core with node names, as one bounded line.</summary>
     public string Format(NodeText message) => SingleLineText.Sanitize(message.Format(configuration.NameOf), TextLengthMax);
 
-    /// <summary>Replaces node ids with names in a sentence of the resource table. Also reduces it to one bounded line, because it may quote program output from any node.</summary>
-    public string ReplaceNodeIdsWithNames(string text) => SingleLineText.Sanitize(ReplicatedText.ReplaceNodeIdsWithNames(text, configuration.NameOf), TextLengthMax);
+    /// <summary>
+    /// Replaces node ids with names in a sentence of the resource table. Also reduces it to one bounded line, because it may quote program
+    /// output from any node.
+    /// </summary>
+    public string ReplaceNodeIdsWithNames(string text) =>
+        SingleLineText.Sanitize(ReplicatedText.ReplaceNodeIdsWithNames(text, configuration.NameOf), TextLengthMax);
 
-    /// <summary>The maximum length of a message in characters. It is large because a reason can list every node with that node's own error text.</summary>
+    /// <summary>
+    /// The maximum length of a message in characters. It is large because a reason can list every node with that node's own error text.
+    /// </summary>
     private const int TextLengthMax = 8000;
 
     /// <summary>True if this node is connected to the witness.</summary>
     public bool IsWitnessConnected => witness?.Invoke()?.Connected ?? false;
 
-    /// <summary>Explains why the witness would not help this node keep quorum if other nodes failed. Returns an empty string if it would help or if no witness is configured.</summary>
+    /// <summary>
+    /// Explains why the witness would not help this node keep quorum if other nodes failed. Returns an empty string if it would help or if
+    /// no witness is configured.
+    /// </summary>
     /// <param name="localNode">How the message refers to the local node.</param>
     public string DescribeWitnessProblem(QuorumState state, string localNode = "this node")
     {
-        if (configuration.Value.Quorum.Witness is not { } settings || GetWitnessState(settings, state) is not { } witnessState || witnessState is { Connected: true, Granted: true }) return "";
+        if (configuration.Value.Quorum.Witness is not { } settings || GetWitnessState(settings, state) is not { } witnessState
+            || witnessState is { Connected: true, Granted: true })
+            return "";
         var problem = witnessState.Connected ? "grants no votes to this partition" : $"does not respond to {localNode}";
         var detail = witnessState.Reason.Length > 0 ? $" ({witnessState.Reason.TrimEnd('.')})" : "";
         return $"the witness {witnessState.Address} {problem}{detail}{(state.IsQuorate ? "; the next failure may cost this partition its quorum" : "")}";
     }
 
-    /// <summary>Describes the nodes that are too old to participate, or that keep the cluster on an older protocol version. Returns an empty string if the newest version is active or nothing is known yet.</summary>
+    /// <summary>
+    /// Describes the nodes that are too old to participate, or that keep the cluster on an older protocol version. Returns an empty string
+    /// if the newest version is active or nothing is known yet.
+    /// </summary>
     public string DescribePendingUpgrade(QuorumState state)
     {
         if (state.OutdatedMembers.Count > 0)
         {
             var (run, be, them) = state.OutdatedMembers.Count == 1 ? ("runs", "is", "it") : ("run", "are", "them");
-            return Format($"{NodeText.FromNodeList([.. state.OutdatedMembers])} {run} an older version than the other nodes and {be} excluded from the cluster's decisions: upgrade {them}");
+            return Format(
+                $"{NodeText.FromNodeList([.. state.OutdatedMembers])} {run} an older version than the other nodes and {be} excluded from the cluster's decisions: upgrade {them}");
         }
 
         if (state.NodesBlockingUpgrade.Count == 0) return DescribeOutdatedWitness(state);
-        var older = state.NodesBlockingUpgrade.Where(node => state.View!.Members.Any(member => member.Node == node)).ToList();   // The view is not null while nodes are awaited.
+        // The view is not null while nodes are awaited.
+        var older = state.NodesBlockingUpgrade.Where(node => state.View!.Members.Any(member => member.Node == node)).ToList();
         var absent = state.NodesBlockingUpgrade.Except(older).ToList();
         List<NodeText> parts = [];
-        if (older.Count > 0) parts.Add($"{NodeText.FromNodeList(older)} {(older.Count == 1 ? "runs" : "run")} an older version: upgrade {(older.Count == 1 ? "it" : "them")}");
+        if (older.Count > 0)
+            parts.Add($"{NodeText.FromNodeList(older)} {(older.Count == 1 ? "runs" : "run")} an older version: upgrade {(older.Count == 1 ? "it" : "them")}");
         if (absent.Count > 0) parts.Add($"{NodeText.FromNodeList(absent)} {(absent.Count == 1 ? "has" : "have")} to join the cluster once");
-        return Format($"the cluster uses an older protocol version until every node supports the newer one; {NodeText.Join(", and ", parts)}");
+        return Format(
+            $"the cluster uses an older protocol version until every node supports the newer one; {NodeText.Join(", and ", parts)}");
     }
 
     private string DescribeOutdatedWitness(QuorumState state) =>
@@ -117,7 +138,13 @@ internal sealed class QuorumProtoMapper(CurrentConfiguration configuration, View
     };
 
     private Proto.QuorumMember ToProtoMember(QuorumMember member) =>
-        new() { Node = member.Node.Value, Name = configuration.NameOf(member.Node) ?? "", Votes = member.Votes, Present = member.IsPresent };
+        new()
+        {
+            Node = member.Node.Value,
+            Name = configuration.NameOf(member.Node) ?? "",
+            Votes = member.Votes,
+            Present = member.IsPresent,
+        };
 
     private Proto.WitnessState GetWitnessState(WitnessConfiguration settings, QuorumState state)
     {

@@ -14,7 +14,8 @@ internal static partial class ReplicatedText
     /// <param name="nameOf">Returns a node's name, or null to keep the id.</param>
     public static string ReplaceNodeIdsWithNames(string sentence, Func<NodeId, string?> nameOf)
     {
-        return NodeListRegex().Replace(sentence, nodes => nodes.Groups["word"].Value + NumberRegex().Replace(nodes.Groups["ids"].Value, Name));
+        return NodeListRegex()
+            .Replace(sentence, nodes => nodes.Groups["word"].Value + NumberRegex().Replace(nodes.Groups["ids"].Value, Name));
 
         string Name(Match number) => ushort.TryParse(number.Value, out var id) && nameOf(new NodeId(id)) is { } name ? name : number.Value;
     }

@@ -10,7 +10,10 @@ using Microsoft.Extensions.Logging;
 namespace Membership.Daemon.Views;
 
 /// <summary>Logs ring events on a separate task, so that the ring thread never blocks on a terminal or disk.</summary>
-/// <remarks>A packet flood cannot flood the log: repeated lines are collapsed, and lines that peers or unknown senders can trigger are rate-limited (<see cref="LogRateLimiter"/>).</remarks>
+/// <remarks>
+/// A packet flood cannot flood the log: repeated lines are collapsed, and lines that peers or unknown senders can trigger are rate-limited
+/// (<see cref="LogRateLimiter"/>).
+/// </remarks>
 internal sealed class RingEventLogger(ILogger logger, string self, CurrentConfiguration configuration, TimeProvider time)
 {
     /// <summary>The maximum number of events queued for logging. Further events are dropped and counted.</summary>
@@ -19,17 +22,20 @@ internal sealed class RingEventLogger(ILogger logger, string self, CurrentConfig
     private static readonly TimeSpan FlushInterval = TimeSpan.FromSeconds(1);
 
     private readonly LogRateLimiter _rateLimiter = new(time);
-    private readonly Channel<(RingEvent Event, NodeTable Nodes)> _events = Channel.CreateBounded<(RingEvent Event, NodeTable Nodes)>(new BoundedChannelOptions(QueuedEventsMax)
-    {
-        SingleReader = true,
-        AllowSynchronousContinuations = false,
-        FullMode = BoundedChannelFullMode.Wait,   // Makes TryWrite fail when the queue is full, so that the drop is counted.
-    });
+    private readonly Channel<(RingEvent Event, NodeTable Nodes)> _events = Channel.CreateBounded<(RingEvent Event, NodeTable Nodes)>(
+        new BoundedChannelOptions(QueuedEventsMax)
+        {
+            SingleReader = true,
+            AllowSynchronousContinuations = false,
+            FullMode = BoundedChannelFullMode.Wait,   // Makes TryWrite fail when the queue is full, so that the drop is counted.
+        });
     private readonly Dictionary<(NodeId, LinkId), (NodeLogEvent Fact, NodeTable Nodes, long Since)> _pendingOneWayLinks = [];
     private long _droppedEvents;
     private bool? _isQuorate;
 
-    /// <summary>Queues an event together with the node table to which its positions refer. Called on the ring thread and never blocks.</summary>
+    /// <summary>
+    /// Queues an event together with the node table to which its positions refer. Called on the ring thread and never blocks.
+    /// </summary>
     public void Enqueue(RingEvent ringEvent)
     {
         if (!_events.Writer.TryWrite((ringEvent, configuration.Value.NodeTable))) Interlocked.Increment(ref _droppedEvents);
@@ -128,7 +134,8 @@ internal sealed class RingEventLogger(ILogger logger, string self, CurrentConfig
         NodeLogEvent.Ring { Event: TotemLogEvent.LocalNodeStalled } => Log.ProcessStalled,
         NodeLogEvent.Ring { Event: TotemLogEvent.FailedToReceive } => Log.FailedToReceive,
         NodeLogEvent.Peer { Reason: PeerChangeReason.Returned } => Log.DuplicateNode,
-        NodeLogEvent.Peer { State: PeerState.Reachable } or NodeLogEvent.Peer { Reason: PeerChangeReason.Left or PeerChangeReason.Restarted } => Log.PeerUp,
+        NodeLogEvent.Peer { State: PeerState.Reachable }
+            or NodeLogEvent.Peer { Reason: PeerChangeReason.Left or PeerChangeReason.Restarted } => Log.PeerUp,
         NodeLogEvent.Peer { State: PeerState.OneWay, Reason: PeerChangeReason.Handshake } => Log.RingStep,
         NodeLogEvent.Peer => Log.PeerDown,
         NodeLogEvent.Link { State: LinkState.Up } => Log.LinkUp,
@@ -143,12 +150,16 @@ internal sealed class RingEventLogger(ILogger logger, string self, CurrentConfig
         {
             case RingHostEvent.LinkNotBound f: Log.LinkNotBound(logger, self, f.Link.ToString(), f.Address, f.ErrorText, f.Errno); break;
             case RingHostEvent.LinkBound f: Log.LinkBound(logger, self, f.Link.ToString(), f.Address); break;
-            case RingHostEvent.SmallSocketBuffer f: Log.SmallSocketBuffer(logger, self, f.Link.ToString(), f.GrantedBytes, f.RequestedBytes); break;
+            case RingHostEvent.SmallSocketBuffer f:
+                Log.SmallSocketBuffer(logger, self, f.Link.ToString(), f.GrantedBytes, f.RequestedBytes);
+                break;
             case RingHostEvent.SegmentationDisabled f: Log.UdpSegmentationUnavailable(logger, self, f.Link.ToString(), f.Errno); break;
             case RingHostEvent.TripwireListenFailed f: Log.TripwiresUnavailable(logger, self, f.Link.ToString(), f.Address, f.Errno); break;
             case RingHostEvent.Priority { Errno: 0 } f: Log.RingThreadPrioritySet(logger, self, f.Nice); break;
             case RingHostEvent.Priority f: Log.RingThreadPriorityNotSet(logger, self, f.Nice, f.Errno); break;
-            case RingHostEvent.FaultsInjected f: Log.FaultsInjected(logger, self, f.Rules.Count == 0 ? "none" : string.Join("; ", f.Rules.Select(FormatRule))); break;
+            case RingHostEvent.FaultsInjected f:
+                Log.FaultsInjected(logger, self, f.Rules.Count == 0 ? "none" : string.Join("; ", f.Rules.Select(FormatRule)));
+                break;
             case RingHostEvent.SlowInput f: Write(f); break;
             case RingHostEvent.Frozen f: Log.FrozenByFaultInjection(logger, self, (long)f.Duration.TotalMilliseconds); break;
         }

@@ -8,7 +8,9 @@ using Membership.Totem;
 namespace Membership.Daemon.Views;
 
 /// <summary>The ring state that the status output needs, copied on the ring thread in one step.</summary>
-/// <param name="Configuration">The configuration that was active at the time. Node sets and per-node lists are indexed by positions in its node table.</param>
+/// <param name="Configuration">
+/// The configuration that was active at the time. Node sets and per-node lists are indexed by positions in its node table.
+/// </param>
 internal sealed record RingSnapshot(
     ClusterConfiguration Configuration,
     Instant Now,
@@ -35,7 +37,8 @@ internal sealed record RingSnapshot(
     /// <param name="states">The membership state of each node.</param>
     /// <param name="metrics">Provides the number of groups in which each node has members.</param>
     /// <param name="configuration">The configuration that is active on the ring thread.</param>
-    public static RingSnapshot Capture(RingQueryContext ring, NodeStateTracker states, RingMetrics metrics, ClusterConfiguration configuration) => new(
+    public static RingSnapshot Capture(
+        RingQueryContext ring, NodeStateTracker states, RingMetrics metrics, ClusterConfiguration configuration) => new(
         configuration,
         ring.Now,
         ring.Node.RingState,

@@ -10,7 +10,8 @@ namespace Membership.Daemon.Views;
 /// <param name="Self">The local node as configured at startup. Its name and id do not change while the daemon runs.</param>
 /// <param name="Incarnation">The incarnation id, which identifies this run of the daemon.</param>
 /// <param name="AllowFaultInjection">True if the daemon was started with --allow-fault-injection.</param>
-internal sealed record DaemonIdentity(CurrentConfiguration Configuration, NodeConfiguration Self, IncarnationId Incarnation, bool AllowFaultInjection);
+internal sealed record DaemonIdentity(
+    CurrentConfiguration Configuration, NodeConfiguration Self, IncarnationId Incarnation, bool AllowFaultInjection);
 
 /// <summary>The data from which a status response is built.</summary>
 /// <param name="Ring">The most recent snapshot from the ring thread, or null if that thread has never responded.</param>
@@ -31,7 +32,13 @@ internal sealed class StatusResponseBuilder(DaemonIdentity identity, ViewProtoMa
     /// <param name="problems">All current problems.</param>
     /// <param name="now">The current time on the ring clock.</param>
     /// <param name="monotonicNanoseconds">The current time in CLOCK_MONOTONIC nanoseconds.</param>
-    public Proto.GetStatusResponse Build(RingSnapshot? snapshot, bool isFresh, QuorumHistoryEntry? quorumEntry, IReadOnlyList<Proto.Problem> problems, Instant now, long monotonicNanoseconds)
+    public Proto.GetStatusResponse Build(
+        RingSnapshot? snapshot,
+        bool isFresh,
+        QuorumHistoryEntry? quorumEntry,
+        IReadOnlyList<Proto.Problem> problems,
+        Instant now,
+        long monotonicNanoseconds)
     {
         var view = quorumEntry?.View;
         var quorum = quorumEntry?.State ?? snapshot?.Quorum;
@@ -64,7 +71,9 @@ internal sealed class StatusResponseBuilder(DaemonIdentity identity, ViewProtoMa
         {
             var node = configuration.Nodes[position];
             var isMember = view?.View.Members.Any(member => member.Node == node.Id) ?? false;
-            var status = BuildNodeStatus(node, snapshot?.NodeStates[position] ?? (isMember ? NodeMembershipState.Member : NodeMembershipState.Unreachable, default), quorum, now);
+            var status = BuildNodeStatus(
+                node, snapshot?.NodeStates[position] ?? (isMember ? NodeMembershipState.Member : NodeMembershipState.Unreachable, default),
+                quorum, now);
             if (snapshot is not null) AddObservedState(status, snapshot, position);
             response.Nodes.Add(status);
         }
@@ -75,13 +84,16 @@ internal sealed class StatusResponseBuilder(DaemonIdentity identity, ViewProtoMa
             foreach (var (name, value) in snapshot.Dropped) response.Dropped[name] = value;
             response.Counters["snapshot_age_ms"] = Math.Max(0, (now - snapshot.Now).Ticks / TimeSpan.TicksPerMillisecond);
         }
-        response.State = !response.Quorate ? Proto.ClusterState.NoQuorum : problems.Any(DegradesCluster) ? Proto.ClusterState.Degraded : Proto.ClusterState.Healthy;
+        response.State = !response.Quorate ? Proto.ClusterState.NoQuorum
+            : problems.Any(DegradesCluster) ? Proto.ClusterState.Degraded
+            : Proto.ClusterState.Healthy;
         return response;
     }
 
     private static bool DegradesCluster(Proto.Problem problem) => problem is { HiddenMs: 0, Level: > Proto.ProblemLevel.Note };
 
-    private Proto.NodeStatus BuildNodeStatus(NodeConfiguration node, (NodeMembershipState Standing, Instant Since) state, QuorumState? quorum, Instant now) => new()
+    private Proto.NodeStatus BuildNodeStatus(
+        NodeConfiguration node, (NodeMembershipState Standing, Instant Since) state, QuorumState? quorum, Instant now) => new()
     {
         Node = node.Id.Value,
         Name = node.Name,
@@ -110,7 +122,8 @@ internal sealed class StatusResponseBuilder(DaemonIdentity identity, ViewProtoMa
         }
     }
 
-    private static IEnumerable<uint> ToNodeIds(NodeTable table, NodeSet set) => table.ToNodeIds(set & table.All).Select(id => (uint)id.Value);
+    private static IEnumerable<uint> ToNodeIds(NodeTable table, NodeSet set) =>
+        table.ToNodeIds(set & table.All).Select(id => (uint)id.Value);
 
     private static Proto.LinkStatus BuildLinkStatus(LinkStatus link, Instant now) => new()
     {

@@ -5,13 +5,22 @@ using Membership.Web;
 
 namespace Membership.Daemon.Web;
 
-/// <summary>Provides the current cluster snapshot for the web page. Concurrent readers share one snapshot, so many readers cost no more than one.</summary>
+/// <summary>
+/// Provides the current cluster snapshot for the web page. Concurrent readers share one snapshot, so many readers cost no more than one.
+/// </summary>
 /// <param name="node">The local node.</param>
 /// <param name="status">Queries the cluster status.</param>
 /// <param name="feed">Provides the resource state.</param>
 /// <param name="json">Serializes the snapshot.</param>
-/// <param name="getChangeCount">Returns a change counter. While the counter is unchanged, the cached snapshot is reused and the ring thread gets only a liveness check.</param>
-internal sealed class PageSnapshotSource(DaemonContext node, Func<CancellationToken, Task<GetStatusResponse>> status, ResourceOutputRouter feed, WebPageJsonSerializer json, Func<int> getChangeCount)
+/// <param name="getChangeCount">
+/// Returns a change counter. While the counter is unchanged, the cached snapshot is reused and the ring thread gets only a liveness check.
+/// </param>
+internal sealed class PageSnapshotSource(
+    DaemonContext node,
+    Func<CancellationToken, Task<GetStatusResponse>> status,
+    ResourceOutputRouter feed,
+    WebPageJsonSerializer json,
+    Func<int> getChangeCount)
 {
     private const string Stalled = "stalled";
 
@@ -42,7 +51,9 @@ internal sealed class PageSnapshotSource(DaemonContext node, Func<CancellationTo
     {
         lock (_gate)
         {
-            if (_last is { IsFaulted: false } last && (!last.IsCompleted || TimeProvider.System.GetElapsedTime(_lastReadAt) < SnapshotReuseWindow)) return last;
+            if (_last is { IsFaulted: false } last
+                && (!last.IsCompleted || TimeProvider.System.GetElapsedTime(_lastReadAt) < SnapshotReuseWindow))
+                return last;
             _lastReadAt = TimeProvider.System.GetTimestamp();
             return _last = ReadAsync();
         }
@@ -54,7 +65,10 @@ internal sealed class PageSnapshotSource(DaemonContext node, Func<CancellationTo
     private async Task<PageSnapshot> ReadAsync()
     {
         var count = getChangeCount();
-        if (_cached is { } last && last.ChangeCount == count && TimeProvider.System.GetElapsedTime(last.At) is var age && age < CacheMaxAge && await IsRingThreadRespondingAsync()) return new PageSnapshot(last.StateJson, WebPageJsonSerializer.SerializeDurations(last.Status, age, TimeProvider.System.GetUtcNow()), IsAlive: true);
+        if (_cached is { } last && last.ChangeCount == count && TimeProvider.System.GetElapsedTime(last.At) is var age && age < CacheMaxAge
+            && await IsRingThreadRespondingAsync())
+            return new PageSnapshot(
+                last.StateJson, WebPageJsonSerializer.SerializeDurations(last.Status, age, TimeProvider.System.GetUtcNow()), IsAlive: true);
         var at = TimeProvider.System.GetTimestamp();
         var now = await status(CancellationToken.None);   // not cancellable, because other readers may share this query
         var resources = feed.StateHistory.Current is { } known ? _resources.ToProto(known) : new ResourceTable();
@@ -62,7 +76,8 @@ internal sealed class PageSnapshotSource(DaemonContext node, Func<CancellationTo
         var isAlive = now.RingState != Stalled;
         var cached = new CachedStatus(now, json.SerializeSnapshot(now, resources, quorum), at, count);
         _cached = isAlive ? cached : null;
-        return new PageSnapshot(cached.StateJson, WebPageJsonSerializer.SerializeDurations(now, TimeSpan.Zero, TimeProvider.System.GetUtcNow()), isAlive);
+        return new PageSnapshot(
+            cached.StateJson, WebPageJsonSerializer.SerializeDurations(now, TimeSpan.Zero, TimeProvider.System.GetUtcNow()), isAlive);
     }
 
     private async Task<bool> IsRingThreadRespondingAsync()

@@ -11,14 +11,23 @@ using Microsoft.AspNetCore.Http;
 
 namespace Membership.Daemon.Web;
 
-/// <summary>Serves the read-only web page at <c>/</c> of <c>api.page</c>. The page shows the live cluster state, marks that state when it is stale, and runs what-if simulations.</summary>
+/// <summary>
+/// Serves the read-only web page at <c>/</c> of <c>api.page</c>. The page shows the live cluster state, marks that state when it is stale,
+/// and runs what-if simulations.
+/// </summary>
 /// <param name="source">Provides the current cluster snapshot.</param>
 /// <param name="whatIf">Runs what-if simulations.</param>
 /// <param name="history">Provides the event history.</param>
 /// <param name="json">Serializes simulation results and the event history.</param>
 /// <param name="current">The active configuration. Its node names are accepted as host names in requests.</param>
 /// <param name="stoppingToken">Cancelled when the daemon stops.</param>
-internal sealed class WebPageHandler(PageSnapshotSource source, WhatIfApi whatIf, HistoryModule history, WebPageJsonSerializer json, CurrentConfiguration current, CancellationToken stoppingToken)
+internal sealed class WebPageHandler(
+    PageSnapshotSource source,
+    WhatIfApi whatIf,
+    HistoryModule history,
+    WebPageJsonSerializer json,
+    CurrentConfiguration current,
+    CancellationToken stoppingToken)
 {
     /// <summary>The maximum number of concurrent live streams. The limit leaves server connections free for other requests.</summary>
     public const int LiveStreamsMax = 16;
@@ -42,22 +51,34 @@ internal sealed class WebPageHandler(PageSnapshotSource source, WhatIfApi whatIf
         context.Response.Headers["Referrer-Policy"] = "no-referrer";
         if (!await _hostAllowList.AllowsAsync(context.Request.Host.Host, context.RequestAborted))
             await WriteResponseAsync(context, StatusCodes.Status421MisdirectedRequest, UnknownHostMessage);
-        else if (!HttpMethods.IsGet(context.Request.Method)) await WriteResponseAsync(context, StatusCodes.Status405MethodNotAllowed, "this page is read-only\n");
+        else if (!HttpMethods.IsGet(context.Request.Method))
+            await WriteResponseAsync(context, StatusCodes.Status405MethodNotAllowed, "this page is read-only\n");
         else if (path == "/live") await StreamSnapshotsAsync(context);
         else if (path == "/whatif") await HandleWhatIfAsync(context);
-        else if (path == "/history") await WriteResponseAsync(context, StatusCodes.Status200OK, json.SerializeHistory(await Task.Run(() => history.ReadEvents(new GetHistoryRequest { Last = WebPageFiles.HistoryEventsMax }), context.RequestAborted)), "application/json; charset=utf-8");
+        else if (path == "/history")
+            await WriteResponseAsync(
+                context, StatusCodes.Status200OK,
+                json.SerializeHistory(
+                    await Task.Run(
+                        () => history.ReadEvents(new GetHistoryRequest { Last = WebPageFiles.HistoryEventsMax }), context.RequestAborted)),
+                "application/json; charset=utf-8");
         else if (file is var (text, type)) await WriteResponseAsync(context, StatusCodes.Status200OK, text, type);
         return true;
     }
 
-    /// <summary>Streams a snapshot after each change, and a heartbeat every second while the ring thread responds. When the heartbeats stop, the page marks its state as stale.</summary>
+    /// <summary>
+    /// Streams a snapshot after each change, and a heartbeat every second while the ring thread responds. When the heartbeats stop, the
+    /// page marks its state as stale.
+    /// </summary>
     private async Task StreamSnapshotsAsync(HttpContext context)
     {
         try
         {
             if (Interlocked.Increment(ref _liveStreamCount) > LiveStreamsMax)
             {
-                await WriteResponseAsync(context, StatusCodes.Status503ServiceUnavailable, string.Create(CultureInfo.InvariantCulture, $"too many open pages: the limit is {LiveStreamsMax}\n"));
+                await WriteResponseAsync(
+                    context, StatusCodes.Status503ServiceUnavailable,
+                    string.Create(CultureInfo.InvariantCulture, $"too many open pages: the limit is {LiveStreamsMax}\n"));
                 return;
             }
 
@@ -72,8 +93,10 @@ internal sealed class WebPageHandler(PageSnapshotSource source, WhatIfApi whatIf
                 {
                     lastChangeCount = source.ChangeCount;
                     var snapshot = await source.GetSnapshotAsync();
-                    if (snapshot.IsAlive && snapshot.StateJson != lastSent) await SendEventAsync(context, "picture", lastSent = snapshot.StateJson, streamCancellation.Token);
-                    if (snapshot.IsAlive && iteration % 2 == 0) await SendEventAsync(context, "beat", snapshot.DurationsJson, streamCancellation.Token);
+                    if (snapshot.IsAlive && snapshot.StateJson != lastSent)
+                        await SendEventAsync(context, "picture", lastSent = snapshot.StateJson, streamCancellation.Token);
+                    if (snapshot.IsAlive && iteration % 2 == 0)
+                        await SendEventAsync(context, "beat", snapshot.DurationsJson, streamCancellation.Token);
                 }
 
                 await Task.Delay(PollInterval, TimeProvider.System, streamCancellation.Token);
@@ -97,14 +120,19 @@ internal sealed class WebPageHandler(PageSnapshotSource source, WhatIfApi whatIf
 
     private async Task HandleWhatIfAsync(HttpContext context)
     {
-        var request = WhatIfQueryParser.Parse(context.Request.Query.SelectMany(static pair => pair.Value, static (pair, value) => (pair.Key, value ?? "")));
+        var request = WhatIfQueryParser.Parse(
+            context.Request.Query.SelectMany(static pair => pair.Value, static (pair, value) => (pair.Key, value ?? "")));
         try
         {
-            await WriteResponseAsync(context, StatusCodes.Status200OK, json.SerializeSimulation(await whatIf.SimulateAsync(request, context.RequestAborted)), "application/json; charset=utf-8");
+            await WriteResponseAsync(
+                context, StatusCodes.Status200OK, json.SerializeSimulation(await whatIf.SimulateAsync(request, context.RequestAborted)),
+                "application/json; charset=utf-8");
         }
         catch (RpcException exception)
         {
-            await WriteResponseAsync(context, exception.StatusCode == StatusCode.NotFound ? StatusCodes.Status404NotFound : StatusCodes.Status400BadRequest, $"{exception.Status.Detail}\n");
+            await WriteResponseAsync(
+                context, exception.StatusCode == StatusCode.NotFound ? StatusCodes.Status404NotFound : StatusCodes.Status400BadRequest,
+                $"{exception.Status.Detail}\n");
         }
     }
 

@@ -16,7 +16,9 @@ internal sealed record FencingWait(IReadOnlyList<string> Resources, TimeSpan Sho
         ReplicationOptions.GetLeaseExpiryWait(ReplicationOptions.LeaseDurationFor(configuration.Timing.LinkDownTimeout));
 
     /// <summary>Estimates the wait for one simulated fencing operation.</summary>
-    /// <param name="hasPower">True if the node is only partitioned, so that its devices cannot report it as off before it is fenced.</param>
+    /// <param name="hasPower">
+    /// True if the node is only partitioned, so that its devices cannot report it as off before it is fenced.
+    /// </param>
     public static FencingWait Estimate(FencingForecast fencing, ClusterConfiguration configuration, bool hasPower)
     {
         var (name, expiry) = (configuration.NameOf(fencing.Node), GetTimeUntilLeasesExpire(configuration));
@@ -38,8 +40,10 @@ internal sealed record FencingWait(IReadOnlyList<string> Resources, TimeSpan Sho
                 : $"{name} must be fenced first: {executorName} powers it off, unless its fence devices already report it as off.",
             $"Each request to the devices may take {FormatSeconds(offWithin)} (off_within).",
         ];
-        if (fencingDelay > TimeSpan.Zero) sentences.Add($"{executorName} waits {FormatSeconds(fencingDelay)} for its turn (fencing.delay).");
-        if (fencingDelay > TimeSpan.Zero && hasPower) sentences.Add($"If {name} can still reach the fence devices of {executorName}, it may fence {executorName} first.");
+        if (fencingDelay > TimeSpan.Zero)
+            sentences.Add($"{executorName} waits {FormatSeconds(fencingDelay)} for its turn (fencing.delay).");
+        if (fencingDelay > TimeSpan.Zero && hasPower)
+            sentences.Add($"If {name} can still reach the fence devices of {executorName}, it may fence {executorName} first.");
         if (fencing.IsUntested) sentences.Add($"The devices have not been tested yet: run mbr fence test {name} on {executorName}.");
         if (reset is { } fallback)
         {

@@ -13,20 +13,31 @@ namespace Membership.Daemon.WhatIf;
 /// <param name="Notes">Messages for the operator about what would change.</param>
 internal sealed record ProposedConfiguration(ClusterConfiguration Configuration, IReadOnlyList<string> Notes)
 {
-    /// <summary>Parses and validates a file as a starting daemon would. The programs and certificates that it refers to are not checked, because they are on the nodes.</summary>
+    /// <summary>
+    /// Parses and validates a file as a starting daemon would. The programs and certificates that it refers to are not checked, because
+    /// they are on the nodes.
+    /// </summary>
     /// <param name="file">The file from the request.</param>
     /// <param name="activeConfiguration">The active configuration.</param>
     /// <param name="members">The nodes that are members in the scenario.</param>
     /// <exception cref="RpcException">The file has errors.</exception>
-    public static ProposedConfiguration Parse(Proto.SupposedFile file, ClusterConfiguration activeConfiguration, IReadOnlyCollection<NodeId> members)
+    public static ProposedConfiguration Parse(
+        Proto.SupposedFile file, ClusterConfiguration activeConfiguration, IReadOnlyCollection<NodeId> members)
     {
-        var read = ConfigurationReader.Read(activeConfiguration.FilePath, file.Yaml.Span, self: null);   // parse it as if it replaced the active file at the same path
-        if (read.Configuration is not { } configuration) throw ApiErrors.InvalidArgument("FILE_MISTAKES", string.Join('\n', read.Errors.Select(error => error with { File = file.Name })));
-        var (restarts, reloads) = Split(ConfigurationDifferences.Compare(activeConfiguration, configuration), difference => difference.NeedsRestart || RestartScope.RequiresFullClusterRestart(difference.What));
+        // Parse it as if it replaced the active file at the same path.
+        var read = ConfigurationReader.Read(activeConfiguration.FilePath, file.Yaml.Span, self: null);
+        if (read.Configuration is not { } configuration)
+            throw ApiErrors.InvalidArgument(
+                "FILE_MISTAKES", string.Join('\n', read.Errors.Select(error => error with { File = file.Name })));
+        var (restarts, reloads) = Split(ConfigurationDifferences.Compare(activeConfiguration, configuration), difference =>
+            difference.NeedsRestart || RestartScope.RequiresFullClusterRestart(difference.What));
         List<string> notes = [];
         if (reloads.Count > 0) notes.Add($"Changes for all nodes: {string.Join("; ", reloads.Select(ConfigurationDifferences.Format))}.");
-        if (restarts.Count > 0) notes.Add($"Changes that need a restart: {string.Join("; ", restarts.Select(ConfigurationDifferences.Format))}.");
-        if (QuorumImpact.WarnOfAbsentVoters(configuration, [.. activeConfiguration.Nodes.Select(static node => node.Id)], members) is { Length: > 0 } caution) notes.Add(caution);
+        if (restarts.Count > 0)
+            notes.Add($"Changes that need a restart: {string.Join("; ", restarts.Select(ConfigurationDifferences.Format))}.");
+        if (QuorumImpact.WarnOfAbsentVoters(configuration, [.. activeConfiguration.Nodes.Select(static node => node.Id)], members)
+            is { Length: > 0 } caution)
+            notes.Add(caution);
         return new ProposedConfiguration(configuration, notes);
     }
 

@@ -14,31 +14,46 @@ using Proto = Membership.V1;
 
 namespace Membership.Daemon.WhatIf;
 
-/// <summary>Implements WhatIfService from proto/membership/v1/whatif.proto. Simulations run on a copy of the state, and the ring thread only makes that copy.</summary>
+/// <summary>
+/// Implements WhatIfService from proto/membership/v1/whatif.proto. Simulations run on a copy of the state, and the ring thread only makes
+/// that copy.
+/// </summary>
 /// <param name="node">The local node.</param>
 /// <param name="feed">Provides the current resource state.</param>
 internal sealed class WhatIfApi(DaemonContext node, ResourceOutputRouter feed) : Proto.WhatIfService.WhatIfServiceBase, IDaemonModule
 {
     private static readonly ResourceSnapshot NoResources = new(FailoverState.Unknown, 0, 0);
 
-    private readonly Channel<bool> _simulationSlot = Channel.CreateBounded<bool>(1);   // admits one simulation at a time; with 64 nodes and 500 resources, one keeps a CPU busy for a while
+    // Admits one simulation at a time; with 64 nodes and 500 resources, one keeps a CPU busy for a while.
+    private readonly Channel<bool> _simulationSlot = Channel.CreateBounded<bool>(1);
     private readonly ResourceStateMapper _resources = new(node.CurrentConfiguration, node.QuorumFormatter, node.QuorumHistory);
 
     void IDaemonModule.MapServices(IEndpointRouteBuilder services) => services.MapGrpcService(this);
 
-    public override Task<Proto.SimulateResponse> Simulate(Proto.SimulateRequest request, ServerCallContext context) => SimulateAsync(request, context.CancellationToken);
+    public override Task<Proto.SimulateResponse> Simulate(Proto.SimulateRequest request, ServerCallContext context) =>
+        SimulateAsync(request, context.CancellationToken);
 
     /// <summary>Simulates a scenario and returns the resulting quorum state and resource placement.</summary>
-    /// <exception cref="RpcException">The scenario is invalid, for example because it names an unknown node, or the ring thread has stopped.</exception>
+    /// <exception cref="RpcException">
+    /// The scenario is invalid, for example because it names an unknown node, or the ring thread has stopped.
+    /// </exception>
     public async Task<Proto.SimulateResponse> SimulateAsync(Proto.SimulateRequest request, CancellationToken cancellationToken)
     {
-        if (request.Suppositions.Count == 0) throw ApiErrors.InvalidArgument("NOTHING_SUPPOSED", "the what-if request is empty. Specify at least one event, such as a node losing power.");
+        if (request.Suppositions.Count == 0)
+            throw ApiErrors.InvalidArgument(
+                "NOTHING_SUPPOSED", "the what-if request is empty. Specify at least one event, such as a node losing power.");
         await _simulationSlot.Writer.WriteAsync(true, cancellationToken);
         try
         {
-            var (quorumInput, forecast, peers) = await node.Host.QueryAsync(static ring => (ring.Node.QuorumInput, ring.Node.FailoverForecast, ring.Node.Links.GetPeerStatuses(ring.Now)), cancellationToken).WithStoppedAsRpcError();
+            var (quorumInput, forecast, peers) = await node.Host
+                .QueryAsync(
+                    static ring => (ring.Node.QuorumInput, ring.Node.FailoverForecast, ring.Node.Links.GetPeerStatuses(ring.Now)),
+                    cancellationToken)
+                .WithStoppedAsRpcError();
             var known = feed.StateHistory.Current ?? NoResources;
-            var scenario = WhatIfScenario.Parse(request.Suppositions, number => ApiErrors.FindNode(node.CurrentConfiguration.Value, number), (nodeId, failedLinks) => GetRemainingLinks(peers, nodeId, failedLinks), NameOf);
+            var scenario = WhatIfScenario.Parse(
+                request.Suppositions, number => ApiErrors.FindNode(node.CurrentConfiguration.Value, number),
+                (nodeId, failedLinks) => GetRemainingLinks(peers, nodeId, failedLinks), NameOf);
             foreach (var act in scenario.Operations.OfType<Operation.Act>()) EnsureResourceExists(known, act.Name);
             return await Task.Run(() => RunSimulation(quorumInput, forecast, known, scenario), cancellationToken);
         }
@@ -48,18 +63,27 @@ internal sealed class WhatIfApi(DaemonContext node, ResourceOutputRouter feed) :
         }
     }
 
-    private Proto.SimulateResponse RunSimulation(QuorumInput quorumInput, Forecast? forecast, ResourceSnapshot known, WhatIfScenario scenario)
+    private Proto.SimulateResponse RunSimulation(
+        QuorumInput quorumInput, Forecast? forecast, ResourceSnapshot known, WhatIfScenario scenario)
     {
         var currentMembers = quorumInput.Present.Select(static present => present.Node).ToList();
         var left = quorumInput.WithoutMembers(scenario.Lost);
         var simulatedInput = left with
         {
-            Present = [.. left.Present.Concat(scenario.Rejoining.Except(currentMembers).Select(static back => new PresentNode(back, false, false, false))).OrderBy(static present => present.Node)],
+            Present =
+            [
+                .. left.Present
+                    .Concat(scenario.Rejoining.Except(currentMembers).Select(static back => new PresentNode(back, false, false, false)))
+                    .OrderBy(static present => present.Node),
+            ],
             IsWitnessGranted = left.IsWitnessGranted && !scenario.LosesWitness,
         };
         var decision = QuorumRule.Decide(simulatedInput);
         NodeId[] members = [.. simulatedInput.Present.Select(static present => present.Node)];
-        var file = scenario.ProposedFile is { } changed && decision.IsQuorate ? ProposedConfiguration.Parse(changed, node.CurrentConfiguration.Value, members) : null;   // a configuration cannot become active without quorum
+        // A configuration cannot become active without quorum.
+        var file = scenario.ProposedFile is { } changed && decision.IsQuorate
+            ? ProposedConfiguration.Parse(changed, node.CurrentConfiguration.Value, members)
+            : null;
         List<string> notes = [.. scenario.Notes, .. file?.Notes ?? []];
         if (file is not null && TryApplyConfiguration(file, ref simulatedInput, ref decision) is { } rejectionReason)
         {
@@ -74,54 +98,91 @@ internal sealed class WhatIfApi(DaemonContext node, ResourceOutputRouter feed) :
             Votes = decision.Votes,
             VotesNeeded = decision.Needed,
             VotesExpected = decision.Expected,
-            QuorumReason = decision.Explanation.Format(nodeId => file?.Configuration.Find(nodeId)?.Name ?? node.CurrentConfiguration.NameOf(nodeId)),
+            QuorumReason = decision.Explanation.Format(
+                nodeId => file?.Configuration.Find(nodeId)?.Name ?? node.CurrentConfiguration.NameOf(nodeId)),
             Notes = { notes },
             Era = known.State.Place.Era,
             Place = known.State.Place.Step,
         };
         if (node.QuorumHistory.Current?.State is not { } now) return response;
-        var state = file is null ? now with { Members = [.. now.Members.Select(member => member with { IsPresent = members.Contains(member.Node) })] } : WithProposedVoters(now, simulatedInput);
-        state = state with { IsQuorate = decision.IsQuorate, Votes = decision.Votes, Needed = decision.Needed, Expected = decision.Expected, Flags = decision.Flags };
+        var state = file is null
+            ? now with { Members = [.. now.Members.Select(member => member with { IsPresent = members.Contains(member.Node) })] }
+            : WithProposedVoters(now, simulatedInput);
+        state = state with
+        {
+            IsQuorate = decision.IsQuorate,
+            Votes = decision.Votes,
+            Needed = decision.Needed,
+            Expected = decision.Expected,
+            Flags = decision.Flags,
+        };
         if (!decision.IsQuorate)
         {
-            response.Changes.Add(known.State.Resources.Where(static resource => resource.Owner is not null).Select(static resource => new Proto.SupposedChange { Name = resource.Spec.Name, From = resource.Owner!.Value.Value, Reason = "no resource can run without quorum", NeedsOperator = true }));   // not null: checked by the Where clause
+            // Not null: checked by the Where clause.
+            response.Changes.Add(
+                known.State.Resources.Where(static resource => resource.Owner is not null)
+                    .Select(static resource =>
+                        new Proto.SupposedChange
+                        {
+                            Name = resource.Spec.Name,
+                            From = resource.Owner!.Value.Value,
+                            Reason = "no resource can run without quorum",
+                            NeedsOperator = true,
+                        }));
             return response;
         }
 
         var prediction = forecast?.After(members, state, scenario.Operations, file?.Configuration.Resources);
-        response.NextFailure = NextFailureForecaster.ComputeForecastText(state, simulatedInput, prediction?.Next, nodeId => file?.Configuration.Find(nodeId)?.Name ?? NameOf(nodeId), simulatedInput.IsWitnessGranted, []);
+        response.NextFailure = NextFailureForecaster.ComputeForecastText(
+            state, simulatedInput, prediction?.Next, nodeId => file?.Configuration.Find(nodeId)?.Name ?? NameOf(nodeId),
+            simulatedInput.IsWitnessGranted, []);
         if (prediction?.State is not { } after) return response;
         response.Resources = _resources.ToProto(known with { State = after });
         foreach (var shown in response.Resources.Nodes) shown.Present = members.Any(member => member.Value == shown.Node);
         var fenced = prediction.Value.Next.Fenced
-            .Select(fencing => FencingWait.Estimate(fencing, node.CurrentConfiguration.Value, hasPower: !scenario.NodesWithoutPower.Contains(fencing.Node))).ToList();
+            .Select(fencing =>
+                FencingWait.Estimate(
+                    fencing, node.CurrentConfiguration.Value, hasPower: !scenario.NodesWithoutPower.Contains(fencing.Node))).ToList();
         response.Notes.Add(fenced.Select(static wait => wait.Note));
         response.Changes.Add(ListPlacementChanges(known.State, after, scenario, fenced));
         return response;
     }
 
-    /// <summary>Applies a proposed configuration to the simulated quorum state. Returns null on success, or the reason why the old configuration would stay active.</summary>
+    /// <summary>
+    /// Applies a proposed configuration to the simulated quorum state. Returns null on success, or the reason why the old configuration
+    /// would stay active.
+    /// </summary>
     private string? TryApplyConfiguration(ProposedConfiguration file, ref QuorumInput quorumInput, ref QuorumDecision decision)
     {
         var next = quorumInput.WithVoterSet(file.Configuration.VoterSet);
         var decided = QuorumRule.Decide(next);
-        if (!decided.IsQuorate) return $"The new configuration would not become active: the current members would have no quorum under it ({node.QuorumFormatter.Format(decided.Explanation)}).";
+        if (!decided.IsQuorate)
+            return $"The new configuration would not become active: the current members would have no quorum under it ({node.QuorumFormatter.Format(decided.Explanation)}).";
         (quorumInput, decision) = (next, decided);
         return null;
     }
 
-    /// <summary>Returns the quorum state with the voters of a proposed configuration, including the nodes that could be quorate alone.</summary>
+    /// <summary>
+    /// Returns the quorum state with the voters of a proposed configuration, including the nodes that could be quorate alone.
+    /// </summary>
     private static QuorumState WithProposedVoters(QuorumState state, QuorumInput quorumInput)
     {
         var voters = quorumInput.Options.Voters;
         return state with
         {
-            Members = [.. voters.Select(voter => new QuorumMember(voter.Node, quorumInput.Record.Voting.GetEffectiveVotes(voter), quorumInput.Present.Any(present => present.Node == voter.Node)))],
+            Members =
+            [
+                .. voters.Select(voter =>
+                    new QuorumMember(
+                        voter.Node, quorumInput.Record.Voting.GetEffectiveVotes(voter),
+                        quorumInput.Present.Any(present => present.Node == voter.Node))),
+            ],
             NodesQuorateAlone = quorumInput.Options.Mode == QuorumMode.TwoNode ? [.. voters.Select(static voter => voter.Node)] : [],
         };
     }
 
-    private IEnumerable<Proto.SupposedChange> ListPlacementChanges(FailoverState before, FailoverState after, WhatIfScenario scenario, List<FencingWait> waits)
+    private IEnumerable<Proto.SupposedChange> ListPlacementChanges(
+        FailoverState before, FailoverState after, WhatIfScenario scenario, List<FencingWait> waits)
     {
         var takeover = FencingWait.GetTimeUntilLeasesExpire(node.CurrentConfiguration.Value);
         foreach (var resource in after.Resources)
@@ -145,12 +206,21 @@ internal sealed class WhatIfApi(DaemonContext node, ResourceOutputRouter feed) :
         }
     }
 
-    /// <summary>Returns the links over which this node would still reach the given node. For the local node itself, returns the links over which it would reach any peer.</summary>
-    private List<string> GetRemainingLinks(IReadOnlyList<PeerStatus> peers, NodeId nodeId, IReadOnlyCollection<(NodeId Node, string Link)> failedLinks)
+    /// <summary>
+    /// Returns the links over which this node would still reach the given node. For the local node itself, returns the links over which it
+    /// would reach any peer.
+    /// </summary>
+    private List<string> GetRemainingLinks(
+        IReadOnlyList<PeerStatus> peers, NodeId nodeId, IReadOnlyCollection<(NodeId Node, string Link)> failedLinks)
     {
         var configured = node.CurrentConfiguration.Value.Find(nodeId)?.Links.Count ?? 0;
         var names = Enumerable.Range(0, configured).Select(static index => $"{(char)('A' + index)}").ToList();
-        if (failedLinks.FirstOrDefault(each => each.Node == nodeId && !names.Contains(each.Link)).Link is { } unknown) throw RichError.Of(StatusCode.NotFound, "LINK_NOT_FOUND", $"{NameOf(nodeId)} has no link {unknown}; its links are {string.Join(", ", names)}.").ToException();
+        if (failedLinks.FirstOrDefault(each => each.Node == nodeId && !names.Contains(each.Link)).Link is { } unknown)
+            throw RichError
+                .Of(
+                    StatusCode.NotFound, "LINK_NOT_FOUND",
+                    $"{NameOf(nodeId)} has no link {unknown}; its links are {string.Join(", ", names)}.")
+                .ToException();
         var left =
             from peer in peers
             where nodeId == node.LocalNodeId || peer.Node == nodeId
@@ -166,7 +236,8 @@ internal sealed class WhatIfApi(DaemonContext node, ResourceOutputRouter feed) :
         var names = known.State.Resources.Select(static resource => resource.Spec.Name).ToList();
         if (names.Contains(name)) return;
         var hint = names.Count == 0 ? "no resources are configured" : $"known resources: {string.Join(", ", names)}";
-        throw RichError.Of(StatusCode.NotFound, "RESOURCE_NOT_FOUND", $"resource {name} not found; {hint}.", ("resource", name)).ToException();
+        throw RichError.Of(StatusCode.NotFound, "RESOURCE_NOT_FOUND", $"resource {name} not found; {hint}.", ("resource", name))
+            .ToException();
     }
 
     private string NameOf(NodeId nodeId) => node.CurrentConfiguration.GetDisplayName(nodeId);

@@ -10,7 +10,12 @@ namespace Membership.Daemon.WhatIf;
 /// <param name="LosesWitness">True if the witness's votes are lost.</param>
 /// <param name="Operations">The operator commands, in request order.</param>
 /// <param name="Notes">Messages about effects that the simulation result would not otherwise show.</param>
-internal sealed record WhatIfScenario(IReadOnlySet<NodeId> Lost, IReadOnlySet<NodeId> Rejoining, bool LosesWitness, IReadOnlyList<Operation> Operations, IReadOnlyList<string> Notes)
+internal sealed record WhatIfScenario(
+    IReadOnlySet<NodeId> Lost,
+    IReadOnlySet<NodeId> Rejoining,
+    bool LosesWitness,
+    IReadOnlyList<Operation> Operations,
+    IReadOnlyList<string> Notes)
 {
     /// <summary>The configuration file that all members would use, or null to keep the active configuration.</summary>
     public Proto.SupposedFile? ProposedFile { get; private init; }
@@ -21,9 +26,15 @@ internal sealed record WhatIfScenario(IReadOnlySet<NodeId> Lost, IReadOnlySet<No
     /// <summary>Builds a scenario from the events in a what-if request.</summary>
     /// <param name="suppositions">The hypothetical events.</param>
     /// <param name="findNode">Resolves a node id, and throws if the node does not exist.</param>
-    /// <param name="getRemainingLinks">Returns the links over which a node stays reachable when the given links fail. Throws if the node has no such link.</param>
+    /// <param name="getRemainingLinks">
+    /// Returns the links over which a node stays reachable when the given links fail. Throws if the node has no such link.
+    /// </param>
     /// <param name="nameOf">Returns the name of a node.</param>
-    public static WhatIfScenario Parse(IEnumerable<Proto.Supposition> suppositions, Func<uint, NodeId> findNode, Func<NodeId, IReadOnlyCollection<(NodeId Node, string Link)>, IReadOnlyList<string>> getRemainingLinks, Func<NodeId, string> nameOf)
+    public static WhatIfScenario Parse(
+        IEnumerable<Proto.Supposition> suppositions,
+        Func<uint, NodeId> findNode,
+        Func<NodeId, IReadOnlyCollection<(NodeId Node, string Link)>, IReadOnlyList<string>> getRemainingLinks,
+        Func<NodeId, string> nameOf)
     {
         SortedSet<NodeId> lost = [], rejoining = [];
         List<Operation> operations = [];
@@ -39,9 +50,17 @@ internal sealed record WhatIfScenario(IReadOnlySet<NodeId> Lost, IReadOnlySet<No
                 case Proto.Supposition.WhatOneofCase.Back: rejoining.Add(findNode(supposition.Back)); break;
                 case Proto.Supposition.WhatOneofCase.Witness: losesWitness = true; break;
                 case Proto.Supposition.WhatOneofCase.File: file = supposition.File; break;
-                case Proto.Supposition.WhatOneofCase.Standby: operations.Add(new Operation.Standby(findNode(supposition.Standby.Node), supposition.Standby.Standby)); break;
-                case Proto.Supposition.WhatOneofCase.Act: operations.Add(new Operation.Act(supposition.Act.Name, (ResourceAction)supposition.Act.Action, supposition.Act.Node == 0 ? default : findNode(supposition.Act.Node))); break;
-                case Proto.Supposition.WhatOneofCase.Cable: failedLinks.Add((findNode(supposition.Cable.Node), supposition.Cable.Link)); break;
+                case Proto.Supposition.WhatOneofCase.Standby:
+                    operations.Add(new Operation.Standby(findNode(supposition.Standby.Node), supposition.Standby.Standby));
+                    break;
+                case Proto.Supposition.WhatOneofCase.Act:
+                    operations.Add(new Operation.Act(
+                        supposition.Act.Name, (ResourceAction)supposition.Act.Action,
+                        supposition.Act.Node == 0 ? default : findNode(supposition.Act.Node)));
+                    break;
+                case Proto.Supposition.WhatOneofCase.Cable:
+                    failedLinks.Add((findNode(supposition.Cable.Node), supposition.Cable.Link));
+                    break;
                 default: break;   // ignore event types from a newer client
             }
         }
@@ -51,9 +70,15 @@ internal sealed record WhatIfScenario(IReadOnlySet<NodeId> Lost, IReadOnlySet<No
         {
             var remainingLinks = getRemainingLinks(node, failedLinks);
             if (remainingLinks.Count == 0) lost.Add(node);
-            notes.Add(remainingLinks.Count == 0 ? $"{nameOf(node)} has no link left and is isolated." : $"{nameOf(node)} stays in the cluster: it is still reachable on link {string.Join(" and ", remainingLinks)}{(remainingLinks.Count == 1 ? ", with no redundancy left" : "")}.");
+            notes.Add(remainingLinks.Count == 0
+                ? $"{nameOf(node)} has no link left and is isolated."
+                : $"{nameOf(node)} stays in the cluster: it is still reachable on link {string.Join(" and ", remainingLinks)}{(remainingLinks.Count == 1 ? ", with no redundancy left" : "")}.");
         }
 
-        return new WhatIfScenario(lost, rejoining, losesWitness, operations, notes) { ProposedFile = file, NodesWithoutPower = withoutPower };
+        return new WhatIfScenario(lost, rejoining, losesWitness, operations, notes)
+        {
+            ProposedFile = file,
+            NodesWithoutPower = withoutPower,
+        };
     }
 }

@@ -7,7 +7,9 @@ using Membership.Witness;
 
 namespace Membership.Daemon.Witness;
 
-/// <summary>Converts between witness protocol messages and validated values. An invalid message is rejected as a whole, with a reason.</summary>
+/// <summary>
+/// Converts between witness protocol messages and validated values. An invalid message is rejected as a whole, with a reason.
+/// </summary>
 internal static class WitnessCodec
 {
     /// <summary>The maximum size of a protocol message. A report of the largest cluster is under 4 KiB.</summary>
@@ -15,7 +17,9 @@ internal static class WitnessCodec
 
     private const int DigestDigits = 16;
 
-    /// <summary>The maximum settling time (worst-case failure detection time), which corresponds to the slowest timing that a configuration allows.</summary>
+    /// <summary>
+    /// The maximum settling time (worst-case failure detection time), which corresponds to the slowest timing that a configuration allows.
+    /// </summary>
     public static readonly TimeSpan SettlingTimeMax = TimeSpan.FromMinutes(3);
 
     /// <summary>The minimum lease. It must allow three renewals over a slow link.</summary>
@@ -28,21 +32,34 @@ internal static class WitnessCodec
     public static WitnessSessionHello? FromProto(WitnessHello hello, out string error)
     {
         error = "";
-        if (!ConfigurationReader.IsValidName(hello.Cluster)) error = $"the cluster name is {Printable.Quote(hello.Cluster)}, not {ConfigurationReader.NameSyntax}";
-        else if (!ConfigurationReader.IsValidName(hello.NodeName)) error = $"the node name is {Printable.Quote(hello.NodeName)}, not {ConfigurationReader.NameSyntax}";
+        if (!ConfigurationReader.IsValidName(hello.Cluster))
+            error = $"the cluster name is {Printable.Quote(hello.Cluster)}, not {ConfigurationReader.NameSyntax}";
+        else if (!ConfigurationReader.IsValidName(hello.NodeName))
+            error = $"the node name is {Printable.Quote(hello.NodeName)}, not {ConfigurationReader.NameSyntax}";
         else if (hello.Node is 0 or > ushort.MaxValue) error = $"node id {hello.Node} is not between 1 and {ushort.MaxValue}";
-        else if (hello.ConfigDigest.Length != DigestDigits || !hello.ConfigDigest.All(char.IsAsciiHexDigitLower)) error = $"the digest is {Printable.Quote(hello.ConfigDigest)}, not {DigestDigits} hex digits";
+        else if (hello.ConfigDigest.Length != DigestDigits || !hello.ConfigDigest.All(char.IsAsciiHexDigitLower))
+            error = $"the digest is {Printable.Quote(hello.ConfigDigest)}, not {DigestDigits} hex digits";
         else if (hello.Method is not (WitnessMethod.Ffsplit or WitnessMethod.Lms)) error = $"unknown algorithm {(int)hello.Method}";
         else if (hello.Tie is < WitnessTie.Lowest or > WitnessTie.List) error = $"unknown tie-breaker {(int)hello.Tie}";
-        else if (hello.TieNodes.Count > NodeTable.NodesMax || hello.TieNodes.Any(node => node is 0 or > ushort.MaxValue)) error = "the tie-breaker's node list is too long or contains an invalid node id";
-        else if (Milliseconds(hello.LeaseMs) < LeaseDurationMin || Milliseconds(hello.LeaseMs) > LeaseDurationMax) error = $"the lease of {hello.LeaseMs} ms is not between {Units.Format(LeaseDurationMin)} and {Units.Format(LeaseDurationMax)}";
-        else if (hello.SettleMs == 0 || Milliseconds(hello.SettleMs) > SettlingTimeMax) error = $"the settling time of {hello.SettleMs} ms is not between 1ms and {Units.Format(SettlingTimeMax)}";
-        else if (hello.LinkDownMs > hello.SettleMs) error = $"the settling time of {hello.SettleMs} ms is shorter than link_down ({hello.LinkDownMs} ms)";
+        else if (hello.TieNodes.Count > NodeTable.NodesMax || hello.TieNodes.Any(node => node is 0 or > ushort.MaxValue))
+            error = "the tie-breaker's node list is too long or contains an invalid node id";
+        else if (Milliseconds(hello.LeaseMs) < LeaseDurationMin || Milliseconds(hello.LeaseMs) > LeaseDurationMax)
+            error = $"the lease of {hello.LeaseMs} ms is not between {Units.Format(LeaseDurationMin)} and {Units.Format(LeaseDurationMax)}";
+        else if (hello.SettleMs == 0 || Milliseconds(hello.SettleMs) > SettlingTimeMax)
+            error = $"the settling time of {hello.SettleMs} ms is not between 1ms and {Units.Format(SettlingTimeMax)}";
+        else if (hello.LinkDownMs > hello.SettleMs)
+            error = $"the settling time of {hello.SettleMs} ms is shorter than link_down ({hello.LinkDownMs} ms)";
         if (error.Length > 0) return null;
         var tie = new WitnessTieBreaker(
-            hello.Tie switch { WitnessTie.Highest => TieBreakerKind.Highest, WitnessTie.List => TieBreakerKind.List, _ => TieBreakerKind.Lowest },
+            hello.Tie switch
+            {
+                WitnessTie.Highest => TieBreakerKind.Highest,
+                WitnessTie.List => TieBreakerKind.List,
+                _ => TieBreakerKind.Lowest,
+            },
             [.. hello.TieNodes.Select(node => new NodeId((ushort)node))]);
-        var read = new WitnessSessionHello(new NodeId((ushort)hello.Node), hello.Boot, hello.ConfigDigest, ToAlgorithm(hello.Method), hello.Votes, tie,
+        var read = new WitnessSessionHello(
+            new NodeId((ushort)hello.Node), hello.Boot, hello.ConfigDigest, ToAlgorithm(hello.Method), hello.Votes, tie,
             Milliseconds(hello.LeaseMs), Milliseconds(hello.SettleMs))
         { ReportsVotingNumber = hello.SaysTerms };
         return hello.LinkDownMs == 0 ? read : read with { LinkDownTimeout = Milliseconds(hello.LinkDownMs) };
@@ -58,7 +75,12 @@ internal static class WitnessCodec
         ConfigDigest = hello.Digest,
         Method = hello.Algorithm is WitnessAlgorithm.LastManStanding ? WitnessMethod.Lms : WitnessMethod.Ffsplit,
         Votes = hello.Votes,
-        Tie = hello.TieBreaker.Kind switch { TieBreakerKind.Highest => WitnessTie.Highest, TieBreakerKind.List => WitnessTie.List, _ => WitnessTie.Lowest },
+        Tie = hello.TieBreaker.Kind switch
+        {
+            TieBreakerKind.Highest => WitnessTie.Highest,
+            TieBreakerKind.List => WitnessTie.List,
+            _ => WitnessTie.Lowest,
+        },
         TieNodes = { hello.TieBreaker.Nodes.Select(node => (uint)node.Value) },
         LeaseMs = (uint)hello.Lease.TotalMilliseconds,
         SettleMs = (uint)hello.Settle.TotalMilliseconds,
@@ -73,13 +95,19 @@ internal static class WitnessCodec
         var members = new List<WeightedMember>();
         if (report.Number == 0) error = "the report number is 0, but numbers start at 1";
         else if (report.Ring is not { Representative: > 0 and <= ushort.MaxValue }) error = "the report has no valid ring id";
-        else if (report.Heuristics is < Heuristics.None or > Heuristics.Failed) error = $"unknown heuristics result {(int)report.Heuristics}";
-        else if (report.Members.Count is 0 or > NodeTable.NodesMax) error = $"the member count {report.Members.Count} is not between 1 and {NodeTable.NodesMax}";
-        else if (!TryReadMembers(report, members)) error = "the members are not valid node ids in ascending order, or their votes exceed the cluster's total";
-        else if (!members.Exists(member => member.Node == from.Node && member.Incarnation == from.Incarnation)) error = $"the view does not contain the reporting node {from.Node}";
-        else if (!members.Exists(member => member.Node.Value == report.Ring.Representative)) error = "the ring's representative is not a member";
+        else if (report.Heuristics is < Heuristics.None or > Heuristics.Failed)
+            error = $"unknown heuristics result {(int)report.Heuristics}";
+        else if (report.Members.Count is 0 or > NodeTable.NodesMax)
+            error = $"the member count {report.Members.Count} is not between 1 and {NodeTable.NodesMax}";
+        else if (!TryReadMembers(report, members))
+            error = "the members are not valid node ids in ascending order, or their votes exceed the cluster's total";
+        else if (!members.Exists(member => member.Node == from.Node && member.Incarnation == from.Incarnation))
+            error = $"the view does not contain the reporting node {from.Node}";
+        else if (!members.Exists(member => member.Node.Value == report.Ring.Representative))
+            error = "the ring's representative is not a member";
         if (error.Length > 0) return null;
-        return new WitnessNodeReport(from.Node, from.Incarnation, ConvertRing(report.Ring!), members, report.TotalVotes, report.WasQuorate, report.PrimaryEpoch,
+        return new WitnessNodeReport(
+            from.Node, from.Incarnation, ConvertRing(report.Ring!), members, report.TotalVotes, report.WasQuorate, report.PrimaryEpoch,
             (HeuristicsResult)report.Heuristics, default)
         { Era = report.Era, VotingNumber = report.Terms };
     }
@@ -89,7 +117,8 @@ internal static class WitnessCodec
         ring is null ? RingId.None : new RingId(new NodeId((ushort)ring.Representative), ring.Sequence, ring.Incarnation);
 
     /// <summary>Converts a ring id to its protobuf form.</summary>
-    public static WitnessRing ConvertRing(RingId ring) => new() { Representative = ring.Representative.Value, Sequence = ring.Sequence, Incarnation = ring.Incarnation };
+    public static WitnessRing ConvertRing(RingId ring) =>
+        new() { Representative = ring.Representative.Value, Sequence = ring.Sequence, Incarnation = ring.Incarnation };
 
     /// <summary>Converts a response to its protobuf form.</summary>
     public static V1.WitnessAnswer ToProto(WitnessSessionResponse response)

@@ -13,9 +13,11 @@ internal sealed class StatusMappingContent : HttpContent
         foreach (var (name, values) in inner.Headers) Headers.TryAddWithoutValidation(name, values);
     }
 
-    protected override async Task<Stream> CreateContentReadStreamAsync() => new StatusMappingStream(await _inner.ReadAsStreamAsync().ConfigureAwait(false));
+    protected override async Task<Stream> CreateContentReadStreamAsync() =>
+        new StatusMappingStream(await _inner.ReadAsStreamAsync().ConfigureAwait(false));
 
-    protected override Task SerializeToStreamAsync(Stream stream, TransportContext? context) => _inner.CopyToAsync(new StatusMappingStream(stream), context);
+    protected override Task SerializeToStreamAsync(Stream stream, TransportContext? context) =>
+        _inner.CopyToAsync(new StatusMappingStream(stream), context);
 
     protected override bool TryComputeLength(out long length)
     {

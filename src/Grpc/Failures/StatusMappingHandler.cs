@@ -2,7 +2,10 @@ using Grpc.Core;
 
 namespace Membership.Grpc.Failures;
 
-/// <summary>Maps transport failures to specific gRPC statuses, both at the start of a call and while it streams. The gRPC package would report most of them as INTERNAL.</summary>
+/// <summary>
+/// Maps transport failures to specific gRPC statuses, both at the start of a call and while it streams. The gRPC package would report most
+/// of them as INTERNAL.
+/// </summary>
 internal sealed class StatusMappingHandler(HttpMessageHandler inner) : DelegatingHandler(inner)
 {
     protected override async Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken)

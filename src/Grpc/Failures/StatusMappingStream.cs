@@ -28,7 +28,10 @@ internal sealed class StatusMappingStream(Stream inner) : Stream
         return read.IsCompletedSuccessfully ? read : MapReadFailureAsync(read);
     }
 
-    /// <summary>Flushes only on the first call, which the gRPC package makes to send the headers of a streaming call. After that, each write flushes by itself, because its failures can be mapped at no extra cost.</summary>
+    /// <summary>
+    /// Flushes only on the first call, which the gRPC package makes to send the headers of a streaming call. After that, each write flushes
+    /// by itself, because its failures can be mapped at no extra cost.
+    /// </summary>
     public override Task FlushAsync(CancellationToken cancellationToken)
     {
         if (_flushesOnWrite) return Task.CompletedTask;
@@ -45,7 +48,8 @@ internal sealed class StatusMappingStream(Stream inner) : Stream
             await inner.WriteAsync(buffer, cancellationToken).ConfigureAwait(false);
             if (_flushesOnWrite) await inner.FlushAsync(cancellationToken).ConfigureAwait(false);
         }
-        catch (Exception failure) when (failure is not (OperationCanceledException or ObjectDisposedException or RpcException))   // the gRPC package maps these itself
+        // The gRPC package maps these itself.
+        catch (Exception failure) when (failure is not (OperationCanceledException or ObjectDisposedException or RpcException))
         {
             throw new RpcException(StatusMapping.FromException(failure));
         }

@@ -5,7 +5,10 @@ using Grpc.Core;
 namespace Membership.Grpc.Messages;
 
 /// <summary>Parses protobuf messages while discarding unknown fields.</summary>
-/// <remarks>Messages are never forwarded, so unknown fields are not needed. Keeping them is a memory risk: a 2-byte unknown group takes about 600 bytes, so a 4 MiB request could take more than a gigabyte.</remarks>
+/// <remarks>
+/// Messages are never forwarded, so unknown fields are not needed. Keeping them is a memory risk: a 2-byte unknown group takes about 600
+/// bytes, so a 4 MiB request could take more than a gigabyte.
+/// </remarks>
 public static class KnownFields
 {
     /// <summary>Returns a copy of the method whose request parser discards unknown fields.</summary>
@@ -14,7 +17,8 @@ public static class KnownFields
         where TResponse : class
     {
         ArgumentNullException.ThrowIfNull(method);
-        return new Method<TRequest, TResponse>(method.Type, method.ServiceName, method.Name, DiscardUnknownFields(method.RequestMarshaller), method.ResponseMarshaller);
+        return new Method<TRequest, TResponse>(
+            method.Type, method.ServiceName, method.Name, DiscardUnknownFields(method.RequestMarshaller), method.ResponseMarshaller);
     }
 
     private static Marshaller<T> DiscardUnknownFields<T>(Marshaller<T> marshaller)

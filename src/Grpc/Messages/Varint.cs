@@ -4,8 +4,12 @@ using System.Runtime.CompilerServices;
 
 namespace Membership.Grpc.Messages;
 
-/// <summary>Reads and writes protobuf varints: seven bits per byte, least significant first, with the top bit set if another byte follows.</summary>
-/// <remarks>Messages consist mostly of varints, so values of up to eight bytes are processed as one 64-bit word. See protobuf.dev, "Encoding".</remarks>
+/// <summary>
+/// Reads and writes protobuf varints: seven bits per byte, least significant first, with the top bit set if another byte follows.
+/// </summary>
+/// <remarks>
+/// Messages consist mostly of varints, so values of up to eight bytes are processed as one 64-bit word. See protobuf.dev, "Encoding".
+/// </remarks>
 public static class Varint
 {
     /// <summary>The maximum length of a varint in bytes.</summary>
@@ -17,7 +21,9 @@ public static class Varint
     /// <summary>Returns the encoded length of a value in bytes.</summary>
     public static int Length(ulong value) => (BitOperations.Log2(value | 1) + 7) / 7;
 
-    /// <summary>Reads the varint at the start of the span and reports its length in bytes. The length is 0 if the varint is truncated or too long.</summary>
+    /// <summary>
+    /// Reads the varint at the start of the span and reports its length in bytes. The length is 0 if the varint is truncated or too long.
+    /// </summary>
     public static ulong Read(ReadOnlySpan<byte> bytes, out int length)
     {
         if (bytes.Length >= sizeof(ulong))
@@ -26,7 +32,8 @@ public static class Varint
             if ((~word & ContinuationBits) is var stopBits and not 0)
             {
                 length = (BitOperations.TrailingZeroCount(stopBits) / 8) + 1;
-                return PackSevenBitGroups(word & (stopBits ^ (stopBits - 1)));   // keep the bytes up to the first one without a continuation bit
+                // Keep the bytes up to the first one without a continuation bit.
+                return PackSevenBitGroups(word & (stopBits ^ (stopBits - 1)));
             }
         }
 
@@ -42,13 +49,17 @@ public static class Varint
         return 0;
     }
 
-    /// <summary>Writes a varint at the start of the span and returns its length in bytes. Up to eight bytes may be overwritten, even for a shorter value.</summary>
+    /// <summary>
+    /// Writes a varint at the start of the span and returns its length in bytes. Up to eight bytes may be overwritten, even for a shorter
+    /// value.
+    /// </summary>
     public static int Write(Span<byte> bytes, ulong value)
     {
         var length = Length(value);
         if (value >> PayloadBitsPerWord == 0 && bytes.Length >= sizeof(ulong))
         {
-            BinaryPrimitives.WriteUInt64LittleEndian(bytes, SpreadSevenBitGroups(value) | (ContinuationBits & ((1UL << (8 * (length - 1))) - 1)));
+            BinaryPrimitives.WriteUInt64LittleEndian(
+                bytes, SpreadSevenBitGroups(value) | (ContinuationBits & ((1UL << (8 * (length - 1))) - 1)));
             return length;
         }
 

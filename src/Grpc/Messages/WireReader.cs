@@ -2,7 +2,9 @@ using System.Runtime.CompilerServices;
 
 namespace Membership.Grpc.Messages;
 
-/// <summary>Reads the fields of a protobuf message in place, for high-rate streams where an object per message would cost too much.</summary>
+/// <summary>
+/// Reads the fields of a protobuf message in place, for high-rate streams where an object per message would cost too much.
+/// </summary>
 /// <remarks>The caller should skip unknown fields. Groups are rejected. See protobuf.dev, "Encoding".</remarks>
 /// <param name="message">The encoded message. Returned spans point into this buffer.</param>
 public ref struct WireReader(ReadOnlySpan<byte> message)
@@ -26,7 +28,9 @@ public ref struct WireReader(ReadOnlySpan<byte> message)
     /// <summary>True if the current field is a varint. <see cref="Number"/> then holds its value.</summary>
     public readonly bool IsNumber => GetWireType(_tag) == VarintWireType;
 
-    /// <summary>True if the current field is length-delimited (a string, bytes or a message). <see cref="Bytes"/> then holds its value.</summary>
+    /// <summary>
+    /// True if the current field is length-delimited (a string, bytes or a message). <see cref="Bytes"/> then holds its value.
+    /// </summary>
     public readonly bool IsBytes => GetWireType(_tag) == LengthDelimitedWireType;
 
     /// <summary>The number of bytes of the message that have not been read yet.</summary>
@@ -36,7 +40,10 @@ public ref struct WireReader(ReadOnlySpan<byte> message)
     public readonly ReadOnlySpan<byte> Bytes => IsBytes ? _message.Slice(_position - (int)_value, (int)_value) : default;
 
     /// <summary>Advances to the next field. Returns false at the end of the message.</summary>
-    /// <remarks>This method is inlined so that the position stays in a register, which halves the time for a message with many small fields. Rare cases and errors are handled in separate methods.</remarks>
+    /// <remarks>
+    /// This method is inlined so that the position stays in a register, which halves the time for a message with many small fields. Rare
+    /// cases and errors are handled in separate methods.
+    /// </remarks>
     /// <exception cref="InvalidDataException">The bytes are not a valid protobuf message.</exception>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public bool Next()
@@ -94,5 +101,6 @@ public ref struct WireReader(ReadOnlySpan<byte> message)
 
     private static InvalidDataException UnterminatedVarintError() => new("a varint is truncated or too long");
 
-    private static InvalidDataException TruncatedFieldError(ulong length, int left) => new($"a field has a length of {length} bytes, but only {left} remain");
+    private static InvalidDataException TruncatedFieldError(ulong length, int left) =>
+        new($"a field has a length of {length} bytes, but only {left} remain");
 }

@@ -24,7 +24,10 @@ public static class GrpcListeners
     /// <summary>The maximum number of concurrent calls per connection. Further calls wait at the client.</summary>
     private const int MaxCallsPerConnection = 1000;
 
-    /// <summary>Kestrel's limit for the headers of one request. It is far above <see cref="GrpcServerOptions.MaxHeaderBytes"/>, so that an oversized call normally gets a gRPC status instead of being rejected by Kestrel.</summary>
+    /// <summary>
+    /// Kestrel's limit for the headers of one request. It is far above <see cref="GrpcServerOptions.MaxHeaderBytes"/>, so that an oversized
+    /// call normally gets a gRPC status instead of being rejected by Kestrel.
+    /// </summary>
     private const int HeaderBytesMax = 1 << 20;
     private const int HeaderCountMax = 4096;
 
@@ -41,15 +44,20 @@ public static class GrpcListeners
         kestrel.Limits.MaxRequestBodySize = null;
         kestrel.Limits.MaxRequestHeadersTotalSize = HeaderBytesMax;
         kestrel.Limits.MaxRequestHeaderCount = HeaderCountMax;
-        kestrel.Limits.Http2.MaxRequestHeaderFieldSize = HeaderBytesMax;   // a larger field closes the connection, with all other calls on it
+        // A larger field closes the connection, with all other calls on it.
+        kestrel.Limits.Http2.MaxRequestHeaderFieldSize = HeaderBytesMax;
         kestrel.Limits.RequestHeadersTimeout = RequestHeadersTimeout;
         kestrel.Limits.Http2.InitialStreamWindowSize = StreamWindowBytes;
         kestrel.Limits.Http2.InitialConnectionWindowSize = ConnectionWindowBytes;
         kestrel.Limits.Http2.MaxStreamsPerConnection = MaxCallsPerConnection;
     }
 
-    /// <summary>Listens for HTTP/2 on a Unix socket and records the peer credentials of each connection. The socket's file mode is set before any client can connect.</summary>
-    public static void ListenGrpcUnix(this KestrelServerOptions kestrel, string path, ConnectionLimits limits, Action<string, string>? refused)
+    /// <summary>
+    /// Listens for HTTP/2 on a Unix socket and records the peer credentials of each connection. The socket's file mode is set before any
+    /// client can connect.
+    /// </summary>
+    public static void ListenGrpcUnix(
+        this KestrelServerOptions kestrel, string path, ConnectionLimits limits, Action<string, string>? refused)
     {
         var gate = new ConnectionLimiter(limits);
         kestrel.ListenUnixSocket(path, listen =>
@@ -74,7 +82,9 @@ public static class GrpcListeners
     public static void ListenGrpcTcp(this KestrelServerOptions kestrel, IPEndPoint address) =>
         kestrel.Listen(address, listen => listen.Protocols = HttpProtocols.Http2);
 
-    /// <summary>Customizes the binding of Unix sockets: removes a stale socket file, and sets the file mode before the first connection is possible.</summary>
+    /// <summary>
+    /// Customizes the binding of Unix sockets: removes a stale socket file, and sets the file mode before the first connection is possible.
+    /// </summary>
     public static void ConfigureUnixSockets(this SocketTransportOptions transport, UnixFileMode mode)
     {
         ArgumentNullException.ThrowIfNull(transport);
@@ -83,14 +93,20 @@ public static class GrpcListeners
             : BindTcp(endPoint);
     }
 
-    /// <summary>Binds a TCP socket, even to an address that this host does not have yet (IP_FREEBIND). Clients can connect as soon as the address is assigned.</summary>
+    /// <summary>
+    /// Binds a TCP socket, even to an address that this host does not have yet (IP_FREEBIND). Clients can connect as soon as the address is
+    /// assigned.
+    /// </summary>
     public static Socket BindTcp(EndPoint endPoint)
     {
-        if (endPoint is not IPEndPoint { Address: var address } || address.Equals(IPAddress.Any) || address.Equals(IPAddress.IPv6Any)) return SocketTransportOptions.CreateDefaultBoundListenSocket(endPoint);
+        if (endPoint is not IPEndPoint { Address: var address } || address.Equals(IPAddress.Any) || address.Equals(IPAddress.IPv6Any))
+            return SocketTransportOptions.CreateDefaultBoundListenSocket(endPoint);
         var socket = new Socket(address.AddressFamily, SocketType.Stream, ProtocolType.Tcp);
         try
         {
-            var (level, freeBind) = address.AddressFamily == AddressFamily.InterNetworkV6 ? (IpV6Level, IpV6FreeBind) : (IpLevel, IpFreeBind);
+            var (level, freeBind) = address.AddressFamily == AddressFamily.InterNetworkV6
+                ? (IpV6Level, IpV6FreeBind)
+                : (IpLevel, IpFreeBind);
             if (OperatingSystem.IsLinux()) socket.SetRawSocketOption(level, freeBind, BitConverter.GetBytes(1));
             socket.Bind(endPoint);
             return socket;

@@ -13,7 +13,9 @@ internal sealed class LostConnectionLoggerFactory(ILoggerFactory inner) : ILogge
     private const string KestrelCategory = "Microsoft.AspNetCore.Server.Kestrel";
 
     public ILogger CreateLogger(string categoryName) =>
-        categoryName.StartsWith(KestrelCategory, StringComparison.Ordinal) ? new Logger(inner.CreateLogger(categoryName)) : inner.CreateLogger(categoryName);
+        categoryName.StartsWith(KestrelCategory, StringComparison.Ordinal)
+            ? new Logger(inner.CreateLogger(categoryName))
+            : inner.CreateLogger(categoryName);
 
     public void AddProvider(ILoggerProvider provider) => inner.AddProvider(provider);
 
@@ -28,8 +30,10 @@ internal sealed class LostConnectionLoggerFactory(ILoggerFactory inner) : ILogge
 
         public bool IsEnabled(LogLevel logLevel) => inner.IsEnabled(logLevel);
 
-        public void Log<TState>(LogLevel logLevel, EventId eventId, TState state, Exception? exception, Func<TState, Exception?, string> formatter) =>
-            inner.Log(logLevel > LogLevel.Debug && IsLostConnection(exception) ? LogLevel.Debug : logLevel, eventId, state, exception, formatter);
+        public void Log<TState>(
+            LogLevel logLevel, EventId eventId, TState state, Exception? exception, Func<TState, Exception?, string> formatter) =>
+            inner.Log(
+                logLevel > LogLevel.Debug && IsLostConnection(exception) ? LogLevel.Debug : logLevel, eventId, state, exception, formatter);
 
         // After a timeout the kernel reports the last ICMP error instead, if it received one.
         private static bool IsLostConnection(Exception? exception) => exception?.GetBaseException()

@@ -18,7 +18,9 @@ public enum CertificateUse
 /// <summary>A certificate and its private key, both as PEM text.</summary>
 public sealed record IssuedCertificate(string CertificatePem, string KeyPem, DateTime NotAfter, string SerialNumber);
 
-/// <summary>Creates certificate authorities and certificates for mutual TLS. They use ECDSA P-256 with SHA-256 and meet the requirements of TLS 1.3.</summary>
+/// <summary>
+/// Creates certificate authorities and certificates for mutual TLS. They use ECDSA P-256 with SHA-256 and meet the requirements of TLS 1.3.
+/// </summary>
 public static class CertificateAuthority
 {
     // Certificates are backdated by this much, because clocks differ between hosts and a certificate that is not yet valid is rejected.
@@ -30,8 +32,10 @@ public static class CertificateAuthority
     {
         using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
         var request = new CertificateRequest(BuildSubject(name), key, HashAlgorithmName.SHA256);
-        request.CertificateExtensions.Add(new X509BasicConstraintsExtension(certificateAuthority: true, hasPathLengthConstraint: true, pathLengthConstraint: 0, critical: true));
-        request.CertificateExtensions.Add(new X509KeyUsageExtension(X509KeyUsageFlags.KeyCertSign | X509KeyUsageFlags.CrlSign, critical: true));
+        request.CertificateExtensions.Add(new X509BasicConstraintsExtension(
+            certificateAuthority: true, hasPathLengthConstraint: true, pathLengthConstraint: 0, critical: true));
+        request.CertificateExtensions.Add(
+            new X509KeyUsageExtension(X509KeyUsageFlags.KeyCertSign | X509KeyUsageFlags.CrlSign, critical: true));
         request.CertificateExtensions.Add(new X509SubjectKeyIdentifierExtension(request.PublicKey, critical: false));
         using var certificate = request.CreateSelfSigned(now - ClockSkew, now + lifetime);
         return ExportPem(certificate, key);
@@ -41,11 +45,19 @@ public static class CertificateAuthority
     /// <param name="authority">The CA certificate, including its private key.</param>
     /// <param name="use">The purpose of the certificate.</param>
     /// <param name="name">The common name of the subject.</param>
-    /// <param name="alternatives">The subject alternative names: IP addresses, URIs and DNS names. Clients verify a node's names against the host that they connect to.</param>
+    /// <param name="alternatives">
+    /// The subject alternative names: IP addresses, URIs and DNS names. Clients verify a node's names against the host that they connect
+    /// to.
+    /// </param>
     /// <param name="now">The current time. The validity period starts slightly earlier to allow for clock skew.</param>
     /// <param name="lifetime">The time from now until the certificate expires.</param>
     public static IssuedCertificate Issue(
-        X509Certificate2 authority, CertificateUse use, string name, IEnumerable<string> alternatives, DateTimeOffset now, TimeSpan lifetime)
+        X509Certificate2 authority,
+        CertificateUse use,
+        string name,
+        IEnumerable<string> alternatives,
+        DateTimeOffset now,
+        TimeSpan lifetime)
     {
         ArgumentNullException.ThrowIfNull(authority);
         ArgumentNullException.ThrowIfNull(alternatives);
@@ -57,7 +69,9 @@ public static class CertificateAuthority
         if (use == CertificateUse.Node) purposes.Add(new Oid(TlsIdentity.ServerAuthentication));
         request.CertificateExtensions.Add(new X509EnhancedKeyUsageExtension(purposes, critical: false));
         request.CertificateExtensions.Add(new X509SubjectKeyIdentifierExtension(request.PublicKey, critical: false));
-        request.CertificateExtensions.Add(X509AuthorityKeyIdentifierExtension.CreateFromCertificate(authority, includeKeyIdentifier: true, includeIssuerAndSerial: false));
+        request.CertificateExtensions.Add(
+            X509AuthorityKeyIdentifierExtension
+                .CreateFromCertificate(authority, includeKeyIdentifier: true, includeIssuerAndSerial: false));
         if (BuildAlternativeNames(alternatives) is { } names) request.CertificateExtensions.Add(names);
 
         var begin = Later(now - ClockSkew, authority.NotBefore);
@@ -66,11 +80,15 @@ public static class CertificateAuthority
         return ExportPem(certificate, key);
     }
 
-    /// <summary>Returns true if <see cref="Issue"/> accepts the text as a subject alternative name: an IP address, a URI with a scheme, or a DNS name.</summary>
+    /// <summary>
+    /// Returns true if <see cref="Issue"/> accepts the text as a subject alternative name: an IP address, a URI with a scheme, or a DNS
+    /// name.
+    /// </summary>
     public static bool IsAlternative(string text) =>
         IPAddress.TryParse(text, out _) || IsUri(text) || Uri.CheckHostName(text) == UriHostNameType.Dns;
 
-    private static bool IsUri(string text) => text.Contains("://", StringComparison.Ordinal) && Uri.TryCreate(text, UriKind.Absolute, out _) && text.All(char.IsAscii);
+    private static bool IsUri(string text) =>
+        text.Contains("://", StringComparison.Ordinal) && Uri.TryCreate(text, UriKind.Absolute, out _) && text.All(char.IsAscii);
 
     private static X509Extension? BuildAlternativeNames(IEnumerable<string> names)
     {
@@ -104,5 +122,6 @@ public static class CertificateAuthority
     private static DateTimeOffset Later(DateTimeOffset a, DateTime b) => a > b ? a : new DateTimeOffset(b);
 
     private static IssuedCertificate ExportPem(X509Certificate2 certificate, ECDsa key) => new(
-        certificate.ExportCertificatePem() + "\n", key.ExportPkcs8PrivateKeyPem() + "\n", certificate.NotAfter.ToUniversalTime(), certificate.SerialNumber.ToLower(CultureInfo.InvariantCulture));
+        certificate.ExportCertificatePem() + "\n", key.ExportPkcs8PrivateKeyPem() + "\n", certificate.NotAfter.ToUniversalTime(),
+        certificate.SerialNumber.ToLower(CultureInfo.InvariantCulture));
 }

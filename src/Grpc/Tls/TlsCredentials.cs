@@ -1,7 +1,11 @@
 namespace Membership.Grpc.Tls;
 
-/// <summary>Holds a TLS identity and reloads it when its certificate, key or CA file changes, so certificates can be rotated without a restart.</summary>
-/// <remarks>If the changed files cannot be used, the previous identity stays active and the failure is reported once per change. Thread-safe.</remarks>
+/// <summary>
+/// Holds a TLS identity and reloads it when its certificate, key or CA file changes, so certificates can be rotated without a restart.
+/// </summary>
+/// <remarks>
+/// If the changed files cannot be used, the previous identity stays active and the failure is reported once per change. Thread-safe.
+/// </remarks>
 public sealed class TlsCredentials
 {
     private readonly Lock _gate = new();
@@ -38,7 +42,10 @@ public sealed class TlsCredentials
         return new TlsCredentials(files, stamps, TlsIdentity.Load(files));
     }
 
-    /// <summary>Reloads the files if any of them has changed, and returns the current identity. Each call checks the size and modification time of the three files.</summary>
+    /// <summary>
+    /// Reloads the files if any of them has changed, and returns the current identity. Each call checks the size and modification time of
+    /// the three files.
+    /// </summary>
     public TlsIdentity Refresh()
     {
         TlsIdentity? changed = null;
@@ -70,7 +77,10 @@ public sealed class TlsCredentials
 
     private readonly record struct FileStamp(long Length, DateTime LastWriteTime)
     {
-        /// <summary>Returns the size and modification time of the file. The file is opened so that a symbolic link is followed, because the link's own time does not change with its target.</summary>
+        /// <summary>
+        /// Returns the size and modification time of the file. The file is opened so that a symbolic link is followed, because the link's
+        /// own time does not change with its target.
+        /// </summary>
         public static FileStamp Read(string path)
         {
             try

@@ -1,6 +1,8 @@
 namespace Membership.Grpc.Tls;
 
-/// <summary>The paths of the three PEM files that one side of a mutual TLS connection needs: trusted CA certificates, its certificate and its key.</summary>
+/// <summary>
+/// The paths of the three PEM files that one side of a mutual TLS connection needs: trusted CA certificates, its certificate and its key.
+/// </summary>
 public sealed record TlsFiles
 {
     /// <summary>The environment variable that sets <see cref="Authorities"/> for <c>mbr</c> and the SDK.</summary>
@@ -12,7 +14,10 @@ public sealed record TlsFiles
     /// <summary>The environment variable that sets <see cref="Key"/>.</summary>
     public const string KeyVariable = "MBR_TLS_KEY";
 
-    /// <summary>The file with the CA certificates that are trusted to sign the peer's certificate. It must include the self-signed root. No other CAs are trusted.</summary>
+    /// <summary>
+    /// The file with the CA certificates that are trusted to sign the peer's certificate. It must include the self-signed root. No other
+    /// CAs are trusted.
+    /// </summary>
     public required string Authorities { get; init; }
 
     /// <summary>The file with the local certificate, followed by any intermediate CA certificates.</summary>
@@ -21,7 +26,10 @@ public sealed record TlsFiles
     /// <summary>The file with the private key of the local certificate. Only its owner may have access to it.</summary>
     public required string Key { get; init; }
 
-    /// <summary>Reads the paths from <see cref="AuthoritiesVariable"/>, <see cref="CertificateVariable"/> and <see cref="KeyVariable"/>. Returns null unless all three are set.</summary>
+    /// <summary>
+    /// Reads the paths from <see cref="AuthoritiesVariable"/>, <see cref="CertificateVariable"/> and <see cref="KeyVariable"/>. Returns
+    /// null unless all three are set.
+    /// </summary>
     public static TlsFiles? FromEnvironment(Func<string, string?> environment)
     {
         ArgumentNullException.ThrowIfNull(environment);

@@ -5,8 +5,13 @@ using System.Security.Cryptography.X509Certificates;
 
 namespace Membership.Grpc.Tls;
 
-/// <summary>The loaded credentials for one side of mutual TLS: the local certificate with its key, and the trusted CA certificates.</summary>
-/// <remarks>Only TLS 1.3 is allowed. Session resumption is disabled, so every handshake validates the certificate, and validation makes no network requests. Thread-safe.</remarks>
+/// <summary>
+/// The loaded credentials for one side of mutual TLS: the local certificate with its key, and the trusted CA certificates.
+/// </summary>
+/// <remarks>
+/// Only TLS 1.3 is allowed. Session resumption is disabled, so every handshake validates the certificate, and validation makes no network
+/// requests. Thread-safe.
+/// </remarks>
 public sealed class TlsIdentity
 {
     /// <summary>The maximum size of a PEM file in bytes.</summary>
@@ -36,7 +41,9 @@ public sealed class TlsIdentity
         ArgumentNullException.ThrowIfNull(files);
         var authorities = ReadCertificates(files.Authorities);
         if (!authorities.Any(static each => each.SubjectName.RawData.AsSpan().SequenceEqual(each.IssuerName.RawData)))
-            throw new TlsFileException(files.Authorities, $"{files.Authorities}: contains only intermediate CA certificates, so no certificate can be verified. Add the self-signed root CA certificate.");
+            throw new TlsFileException(
+                files.Authorities,
+                $"{files.Authorities}: contains only intermediate CA certificates, so no certificate can be verified. Add the self-signed root CA certificate.");
         var chain = ReadCertificates(files.Certificate);
         CheckKeyFileMode(files.Key);
         var key = ReadPemFile(files.Key);
@@ -48,12 +55,17 @@ public sealed class TlsIdentity
         }
         catch (Exception error) when (error is CryptographicException or ArgumentException)
         {
-            throw new TlsFileException(files.Key, $"{files.Key}: is not the PEM private key for the certificate in {files.Certificate}: {error.Message} Use a matching certificate and key.", error);
+            throw new TlsFileException(
+                files.Key,
+                $"{files.Key}: is not the PEM private key for the certificate in {files.Certificate}: {error.Message} Use a matching certificate and key.",
+                error);
         }
     }
 
     /// <summary>Returns the TLS options for a server, which require a client certificate signed by a trusted CA.</summary>
-    /// <param name="check">Receives the validation errors of the client's certificate, or None. Its result decides whether the client is accepted.</param>
+    /// <param name="check">
+    /// Receives the validation errors of the client's certificate, or None. Its result decides whether the client is accepted.
+    /// </param>
     public SslServerAuthenticationOptions ServerOptions(RemoteCertificateValidationCallback check) => new()
     {
         ServerCertificateContext = _context,
@@ -68,7 +80,9 @@ public sealed class TlsIdentity
         RemoteCertificateValidationCallback = check,
     };
 
-    /// <summary>Returns the TLS options for a client, which require a server certificate for <paramref name="host"/> signed by a trusted CA.</summary>
+    /// <summary>
+    /// Returns the TLS options for a client, which require a server certificate for <paramref name="host"/> signed by a trusted CA.
+    /// </summary>
     public SslClientAuthenticationOptions ClientOptions(string host) => new()
     {
         TargetHost = host,
@@ -85,7 +99,9 @@ public sealed class TlsIdentity
     /// <summary>Returns true if a client certificate is currently valid and signed by a trusted CA.</summary>
     public bool Vouches(X509Certificate2 client) => Vouches(client, null);
 
-    /// <summary>Returns true if a client certificate is currently valid and chains to a trusted CA through the given intermediates.</summary>
+    /// <summary>
+    /// Returns true if a client certificate is currently valid and chains to a trusted CA through the given intermediates.
+    /// </summary>
     /// <param name="client">The client's certificate.</param>
     /// <param name="between">The intermediate CA certificates that the client sent with its certificate.</param>
     public bool Vouches(X509Certificate2 client, X509Certificate2Collection? between)
@@ -128,7 +144,9 @@ public sealed class TlsIdentity
             throw new TlsFileException(file, $"{file}: contains an invalid certificate: {error.Message} Use a PEM file.", error);
         }
         if (certificates.Count == 0)
-            throw new TlsFileException(file, $"{file}: contains no PEM certificate (a block that begins with -----BEGIN CERTIFICATE-----). Use a PEM certificate file.");
+            throw new TlsFileException(
+                file,
+                $"{file}: contains no PEM certificate (a block that begins with -----BEGIN CERTIFICATE-----). Use a PEM certificate file.");
         return certificates;
     }
 
@@ -156,6 +174,8 @@ public sealed class TlsIdentity
         if (OperatingSystem.IsWindows() || !System.IO.File.Exists(key)) return;
         var mode = System.IO.File.GetUnixFileMode(key);
         if ((mode & Others) != 0)
-            throw new TlsFileException(key, $"{key}: the private key has mode {Convert.ToString((int)mode, 8).PadLeft(4, '0')}, which gives other users access to it. Run: chmod 0600 {key}");
+            throw new TlsFileException(
+                key,
+                $"{key}: the private key has mode {Convert.ToString((int)mode, 8).PadLeft(4, '0')}, which gives other users access to it. Run: chmod 0600 {key}");
     }
 }

@@ -5,7 +5,9 @@ namespace Membership.Grpc.Unix;
 
 /// <summary>A stream over a connected Unix socket for HTTP/2, whose reads complete on a dedicated thread.</summary>
 /// <remarks>
-/// The .NET event loop wakes a pool thread whenever data arrives, and the kernel also wakes that loop when the peer has merely read data. To avoid these wakeups, one thread blocks until data is available and delivers it to the HTTP/2 stream directly. HTTP/2 streams wake their readers on the thread pool, so user code never runs on this thread.
+/// The .NET event loop wakes a pool thread whenever data arrives, and the kernel also wakes that loop when the peer has merely read data.
+/// To avoid these wakeups, one thread blocks until data is available and delivers it to the HTTP/2 stream directly. HTTP/2 streams wake
+/// their readers on the thread pool, so user code never runs on this thread.
 /// </remarks>
 internal sealed class DedicatedThreadSocketStream : Stream, IValueTaskSource<int>
 {
@@ -40,7 +42,10 @@ internal sealed class DedicatedThreadSocketStream : Stream, IValueTaskSource<int
         set => throw new NotSupportedException();
     }
 
-    /// <summary>Starts a read. Only one read may be pending, and only disposal cancels it, because HTTP/2 reads for as long as the connection is open.</summary>
+    /// <summary>
+    /// Starts a read. Only one read may be pending, and only disposal cancels it, because HTTP/2 reads for as long as the connection is
+    /// open.
+    /// </summary>
     public override ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default)
     {
         ObjectDisposedException.ThrowIf(_isDisposed, this);
@@ -51,7 +56,8 @@ internal sealed class DedicatedThreadSocketStream : Stream, IValueTaskSource<int
         return new ValueTask<int>(this, _read.Version);
     }
 
-    public override ValueTask WriteAsync(ReadOnlyMemory<byte> buffer, CancellationToken cancellationToken = default) => _inner.WriteAsync(buffer, cancellationToken);
+    public override ValueTask WriteAsync(ReadOnlyMemory<byte> buffer, CancellationToken cancellationToken = default) =>
+        _inner.WriteAsync(buffer, cancellationToken);
 
     public override int Read(byte[] buffer, int offset, int count) => throw new NotSupportedException();
 
@@ -69,7 +75,8 @@ internal sealed class DedicatedThreadSocketStream : Stream, IValueTaskSource<int
 
     ValueTaskSourceStatus IValueTaskSource<int>.GetStatus(short token) => _read.GetStatus(token);
 
-    void IValueTaskSource<int>.OnCompleted(Action<object?> continuation, object? state, short token, ValueTaskSourceOnCompletedFlags flags) =>
+    void IValueTaskSource<int>.OnCompleted(
+        Action<object?> continuation, object? state, short token, ValueTaskSourceOnCompletedFlags flags) =>
         _read.OnCompleted(continuation, state, token, flags);
 
     protected override void Dispose(bool disposing)

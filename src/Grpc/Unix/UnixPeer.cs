@@ -19,7 +19,10 @@ public readonly partial record struct UnixPeer(int ProcessId, uint UserId, uint 
     private const int GroupsMax = 65536;
     private const int InitialGroupCapacity = 64;
 
-    /// <summary>The user id that the kernel reports for an unconnected socket. A process id of 0 cannot serve as this test, because a peer in another PID namespace, such as a container, also has it.</summary>
+    /// <summary>
+    /// The user id that the kernel reports for an unconnected socket. A process id of 0 cannot serve as this test, because a peer in
+    /// another PID namespace, such as a container, also has it.
+    /// </summary>
     private const uint NoUser = uint.MaxValue;
 
     /// <summary>The effective user id of the current process.</summary>
@@ -40,7 +43,10 @@ public readonly partial record struct UnixPeer(int ProcessId, uint UserId, uint 
         return peer.UserId == NoUser ? null : peer;
     }
 
-    /// <summary>Returns the supplementary groups that the peer process had when it connected. Empty if it has none or the socket is not a Unix socket.</summary>
+    /// <summary>
+    /// Returns the supplementary groups that the peer process had when it connected. Empty if it has none or the socket is not a Unix
+    /// socket.
+    /// </summary>
     public static IReadOnlyList<uint> GroupsOf(Socket socket)
     {
         ArgumentNullException.ThrowIfNull(socket);

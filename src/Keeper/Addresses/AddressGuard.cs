@@ -3,8 +3,13 @@ using Membership.KeeperContract;
 
 namespace Membership.Keeper.Addresses;
 
-/// <summary>An nftables guard that lets virtual IPs pass traffic only while the lease is valid. One guard covers all addresses started during the same uninterrupted lease. It closes permanently when that lease expires.</summary>
-/// <remarks>Only the <see cref="AddressGuardWorker"/> thread modifies a guard. Any thread may read the remaining lease or signal its expiry.</remarks>
+/// <summary>
+/// An nftables guard that lets virtual IPs pass traffic only while the lease is valid. One guard covers all addresses started during the
+/// same uninterrupted lease. It closes permanently when that lease expires.
+/// </summary>
+/// <remarks>
+/// Only the <see cref="AddressGuardWorker"/> thread modifies a guard. Any thread may read the remaining lease or signal its expiry.
+/// </remarks>
 /// <param name="name">The name of the guard's nftables tables.</param>
 /// <param name="leaseExpiryCount">The lease expiry count that identifies the lease this guard belongs to.</param>
 internal sealed class AddressGuard(string name, LeasePage lease, long leaseExpiryCount)
@@ -12,13 +17,17 @@ internal sealed class AddressGuard(string name, LeasePage lease, long leaseExpir
     private const long NanosecondsPerMillisecond = 1_000_000;
     private const int AddressesInSummaryMax = 3;
 
-    /// <summary>The minimum timeout in milliseconds. Older kernels round less than one tick down to 0, which means "never expires".</summary>
+    /// <summary>
+    /// The minimum timeout in milliseconds. Older kernels round less than one tick down to 0, which means "never expires".
+    /// </summary>
     private const int TimeoutMinMs = 10;
 
     /// <summary>A remaining time above this many milliseconds can only come from <see cref="LeasePage.UnlimitedDeadline"/>.</summary>
     private const long LimitedLeaseMaxMs = LeasePage.UnlimitedDeadline / NanosecondsPerMillisecond / 2;
 
-    /// <summary>The reference count of each address. If two resources request the same address, the rejected one must not remove the other's guard.</summary>
+    /// <summary>
+    /// The reference count of each address. If two resources request the same address, the rejected one must not remove the other's guard.
+    /// </summary>
     private readonly Dictionary<IPAddress, int> _referenceCounts = [];
     private readonly TaskCompletionSource<string> _failed = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private IReadOnlyList<GuardTable> _tables = [];   // The tables installed in the kernel.
@@ -28,7 +37,9 @@ internal sealed class AddressGuard(string name, LeasePage lease, long leaseExpir
     private bool _isPassingTraffic;
     private volatile bool _isExpired;
 
-    /// <summary>The milliseconds for which the guarded addresses may still pass traffic on this node, or 0 if the lease has expired.</summary>
+    /// <summary>
+    /// The milliseconds for which the guarded addresses may still pass traffic on this node, or 0 if the lease has expired.
+    /// </summary>
     public long RemainingLeaseMs
     {
         get
@@ -46,7 +57,10 @@ internal sealed class AddressGuard(string name, LeasePage lease, long leaseExpir
     public IReadOnlyCollection<IPAddress> Addresses => _referenceCounts.Keys;
 
     /// <summary>The guarded addresses as a short list for log messages.</summary>
-    public string AddressSummary => _referenceCounts.Count > AddressesInSummaryMax ? $"{string.Join(", ", _referenceCounts.Keys.Take(AddressesInSummaryMax))} and {_referenceCounts.Count - AddressesInSummaryMax} more" : string.Join(", ", _referenceCounts.Keys);
+    public string AddressSummary =>
+        _referenceCounts.Count > AddressesInSummaryMax
+            ? $"{string.Join(", ", _referenceCounts.Keys.Take(AddressesInSummaryMax))} and {_referenceCounts.Count - AddressesInSummaryMax} more"
+            : string.Join(", ", _referenceCounts.Keys);
 
     /// <summary>Whether the kernel currently passes traffic for the addresses, as far as this process knows.</summary>
     public bool IsPassingTraffic => _isPassingTraffic;
@@ -65,7 +79,8 @@ internal sealed class AddressGuard(string name, LeasePage lease, long leaseExpir
 
     /// <summary>Whether the lease has become limited since the last transaction, or has grown by more than 10%.</summary>
     /// <remarks>
-    /// A packet-based renewal must not extend the set element beyond the timeout that its transaction set. Otherwise a saved rule set could not be reloaded.
+    /// A packet-based renewal must not extend the set element beyond the timeout that its transaction set. Otherwise a saved rule set could
+    /// not be reloaded.
     /// </remarks>
     public bool IsCommittedTimeoutOutdated => CommittedTimeoutMs > LimitedLeaseMaxMs || RemainingLeaseMs > CommittedTimeoutMs * 1.1;
 
@@ -89,17 +104,26 @@ internal sealed class AddressGuard(string name, LeasePage lease, long leaseExpir
     /// <summary>Whether the guard's tables were created or reset since <see cref="AreTablesIntact"/> last recorded their handles.</summary>
     public bool HasUnlistedTables => _listedTables.Count != _tables.Count;
 
-    /// <summary>Returns whether all of the guard's tables still have the handles first seen after their creation. A table restored from a saved rule set has the right name but may contain other addresses.</summary>
+    /// <summary>
+    /// Returns whether all of the guard's tables still have the handles first seen after their creation. A table restored from a saved rule
+    /// set has the right name but may contain other addresses.
+    /// </summary>
     public bool AreTablesIntact(IReadOnlyList<ListedTable> all)
     {
         if (HasUnlistedTables) _listedTables = [.. all.Where(found => _tables.Any(table => table.Matches(found)))];
         return !HasUnlistedTables && _listedTables.All(all.Contains);
     }
 
-    /// <summary>Discards the record of the installed tables, so that the next update recreates them. Used when the kernel has lost them.</summary>
-    public void ResetTables() => (_tables, _listedTables, _installedAddresses, _hasAddressChanges, _isPassingTraffic) = ([], [], [], true, false);
+    /// <summary>
+    /// Discards the record of the installed tables, so that the next update recreates them. Used when the kernel has lost them.
+    /// </summary>
+    public void ResetTables() =>
+        (_tables, _listedTables, _installedAddresses, _hasAddressChanges, _isPassingTraffic) = ([], [], [], true, false);
 
-    /// <summary>Returns the transactions that close the guard if the lease was ended early. Each table has its own transaction, because it fails if that table has already timed out.</summary>
+    /// <summary>
+    /// Returns the transactions that close the guard if the lease was ended early. Each table has its own transaction, because it fails if
+    /// that table has already timed out.
+    /// </summary>
     public IEnumerable<byte[][]> BuildCloseTransactions()
     {
         if (!_isPassingTraffic || RemainingLeaseMs > 0) return [];
@@ -107,7 +131,9 @@ internal sealed class AddressGuard(string name, LeasePage lease, long leaseExpir
         return _tables.Select(static table => GuardTable.BuildTransaction([table.BuildDeleteLease()]));
     }
 
-    /// <summary>Builds the transaction that guards the requested addresses for the remaining lease. It is empty if there is nothing to do.</summary>
+    /// <summary>
+    /// Builds the transaction that guards the requested addresses for the remaining lease. It is empty if there is nothing to do.
+    /// </summary>
     /// <remarks>The whole transaction fails if the guard has timed out in the meantime, so a late renewal cannot reopen it.</remarks>
     /// <param name="onCommitted">The callback that the caller must invoke after the transaction succeeds.</param>
     public byte[][] BuildUpdate(out Action onCommitted)
@@ -127,22 +153,29 @@ internal sealed class AddressGuard(string name, LeasePage lease, long leaseExpir
         {
             if (tables.Count != _tables.Count) _listedTables = [];
             CommittedTimeoutMs = remaining;
-            (_tables, _installedAddresses, _hasAddressChanges, _isPassingTraffic) = (tables, guarded, false, remaining > 0 && tables.Count > 0);
+            (_tables, _installedAddresses, _hasAddressChanges, _isPassingTraffic) =
+                (tables, guarded, false, remaining > 0 && tables.Count > 0);
         };
         return messages.Count == 0 ? [] : GuardTable.BuildTransaction(messages);
     }
 
-    /// <summary>Appends the messages that synchronize the tables with the requested addresses. Returns the tables that will then exist.</summary>
+    /// <summary>
+    /// Appends the messages that synchronize the tables with the requested addresses. Returns the tables that will then exist.
+    /// </summary>
     private IReadOnlyList<GuardTable> AppendAddressChanges(List<byte[]> messages)
     {
         if (_referenceCounts.Count == 0) return [];   // AddressGuardWorker deletes the tables along with those left by previous keepers.
-        var families = _referenceCounts.Keys.Where(address => !_tables.Any(table => table.HandlesFamilyOf(address))).Select(static address => address.AddressFamily).Distinct();
+        var families = _referenceCounts.Keys.Where(address => !_tables.Any(table => table.HandlesFamilyOf(address)))
+            .Select(static address => address.AddressFamily)
+            .Distinct();
         List<GuardTable> created = [.. families.SelectMany(family => GuardTable.ForFamily(family, name))];
         messages.AddRange(created.SelectMany(static table => table.BuildCreate()));
         foreach (var table in (IEnumerable<GuardTable>)[.. _tables, .. created])
         {
-            var added = _referenceCounts.Keys.Where(address => table.HandlesFamilyOf(address) && !_installedAddresses.Contains(address)).ToList();
-            var removed = _installedAddresses.Where(address => table.HandlesFamilyOf(address) && !_referenceCounts.ContainsKey(address)).ToList();
+            var added = _referenceCounts.Keys.Where(address => table.HandlesFamilyOf(address) && !_installedAddresses.Contains(address))
+                .ToList();
+            var removed = _installedAddresses.Where(address => table.HandlesFamilyOf(address) && !_referenceCounts.ContainsKey(address))
+                .ToList();
             if (added.Count > 0) messages.Add(table.BuildAddAddresses(added));
             if (removed.Count > 0) messages.Add(table.BuildRemoveAddresses(removed));
         }

@@ -5,7 +5,9 @@ namespace Membership.Keeper.Addresses;
 /// <summary>One virtual IP's handle to the shared nftables guard that blocks it when the lease expires.</summary>
 internal sealed class AddressGuardHandle(IPAddress address, AddressGuard guard, AddressGuardWorker worker)
 {
-    /// <summary>The milliseconds for which the address may still pass traffic on this node, or 0 if the lease has expired. Makes no system call.</summary>
+    /// <summary>
+    /// The milliseconds for which the address may still pass traffic on this node, or 0 if the lease has expired. Makes no system call.
+    /// </summary>
     public long RemainingLeaseMs => guard.RemainingLeaseMs;
 
     /// <summary>Marks the lease as expired. The kernel blocks the address at the same moment on its own, through the timeout.</summary>
@@ -13,11 +15,15 @@ internal sealed class AddressGuardHandle(IPAddress address, AddressGuard guard, 
 
     /// <summary>Adds the address to the guard. Only after this completes may the address be configured on an interface.</summary>
     /// <exception cref="ResourceException">The kernel rejected the guard, or the lease has expired.</exception>
-    public Task InstallAsync() => guard.RemainingLeaseMs > 0 ? worker.ChangeAddressesAsync(guard, [address], isWanted: true) : throw new ResourceException("the lease expired before the address's nftables guard was installed");
+    public Task InstallAsync() =>
+        guard.RemainingLeaseMs > 0
+            ? worker.ChangeAddressesAsync(guard, [address], isWanted: true)
+            : throw new ResourceException("the lease expired before the address's nftables guard was installed");
 
     /// <summary>Waits until the kernel rejects an update of the guard, then throws.</summary>
     /// <exception cref="ResourceException">The guard has failed. The message gives the reason.</exception>
-    public async Task ThrowOnFailureAsync(CancellationToken cancellationToken) => throw new ResourceException(await guard.Failed.WaitAsync(cancellationToken));
+    public async Task ThrowOnFailureAsync(CancellationToken cancellationToken) =>
+        throw new ResourceException(await guard.Failed.WaitAsync(cancellationToken));
 
     /// <summary>Removes the address from the guard.</summary>
     /// <exception cref="ResourceException">The address could not be removed.</exception>

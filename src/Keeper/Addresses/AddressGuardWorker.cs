@@ -4,12 +4,18 @@ using Membership.Linux;
 
 namespace Membership.Keeper.Addresses;
 
-/// <summary>Creates, renews and removes the keeper's nftables address guards on a dedicated thread. Changes that arrive during a transaction are batched into the next one, so hundreds of addresses cost little more than one.</summary>
+/// <summary>
+/// Creates, renews and removes the keeper's nftables address guards on a dedicated thread. Changes that arrive during a transaction are
+/// batched into the next one, so hundreds of addresses cost little more than one.
+/// </summary>
 /// <param name="keeperId">An ID that distinguishes this keeper's tables from those of other keepers on the same host.</param>
 /// <param name="log">Writes a message to the keeper's log.</param>
 internal sealed class AddressGuardWorker(string keeperId, LeasePage lease, Action<string> log)
 {
-    /// <summary>A transaction slower than this is repeated immediately. The kernel starts the timeout when the call ends, so a slow call would outlast the lease.</summary>
+    /// <summary>
+    /// A transaction slower than this is repeated immediately. The kernel starts the timeout when the call ends, so a slow call would
+    /// outlast the lease.
+    /// </summary>
     private static readonly TimeSpan TransactionDelayMax = TimeSpan.FromMilliseconds(10);
     private const int RenewalIntervalMinMs = 10;
     private const int RenewalIntervalMaxMs = 250;
@@ -30,7 +36,8 @@ internal sealed class AddressGuardWorker(string keeperId, LeasePage lease, Actio
     {
         lock (_gate)
         {
-            if (_latestGuard is not { } latest || latest.LeaseExpiryCount != leaseExpiryCount) _latestGuard = latest = (leaseExpiryCount, new AddressGuard(_names.GetName(leaseExpiryCount), lease, leaseExpiryCount));
+            if (_latestGuard is not { } latest || latest.LeaseExpiryCount != leaseExpiryCount)
+                _latestGuard = latest = (leaseExpiryCount, new AddressGuard(_names.GetName(leaseExpiryCount), lease, leaseExpiryCount));
             return latest.Guard;
         }
     }
@@ -39,7 +46,8 @@ internal sealed class AddressGuardWorker(string keeperId, LeasePage lease, Actio
     /// <exception cref="ResourceException">The kernel rejected the change.</exception>
     public Task ChangeAddressesAsync(AddressGuard guard, IReadOnlyList<IPAddress> addresses, bool isWanted)
     {
-        var change = new AddressChange(guard, addresses, isWanted, new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously));
+        var change =
+            new AddressChange(guard, addresses, isWanted, new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously));
         lock (_gate)
         {
             _pendingChanges.Add(change);
@@ -68,13 +76,20 @@ internal sealed class AddressGuardWorker(string keeperId, LeasePage lease, Actio
                 RejectChanges(changes, e.Message);
             }
 
-            if (!mustRepeat) _wake.Wait(_activeGuards.Count == 0 ? Timeout.Infinite : GetRenewalInterval(_activeGuards.Max(static guard => guard.RemainingLeaseMs)));
+            if (!mustRepeat)
+                _wake.Wait(_activeGuards.Count == 0
+                    ? Timeout.Infinite
+                    : GetRenewalInterval(_activeGuards.Max(static guard => guard.RemainingLeaseMs)));
         }
     }
 
-    private static int GetRenewalInterval(long remainingMs) => remainingMs == 0 ? RenewalIntervalMaxMs : (int)Math.Clamp(remainingMs / 4, RenewalIntervalMinMs, RenewalIntervalMaxMs);
+    private static int GetRenewalInterval(long remainingMs) =>
+        remainingMs == 0 ? RenewalIntervalMaxMs : (int)Math.Clamp(remainingMs / 4, RenewalIntervalMinMs, RenewalIntervalMaxMs);
 
-    /// <summary>Applies pending changes and renews all guards. Returns true if the round must be repeated immediately, for example after a slow transaction.</summary>
+    /// <summary>
+    /// Applies pending changes and renews all guards. Returns true if the round must be repeated immediately, for example after a slow
+    /// transaction.
+    /// </summary>
     private bool ApplyChangesAndRenewAll(NftablesConnection filter, List<AddressChange> changes)
     {
         foreach (var change in changes)
@@ -99,7 +114,10 @@ internal sealed class AddressGuardWorker(string keeperId, LeasePage lease, Actio
 
         foreach (var leftover in all is null ? [] : _names.BuildCleanupTransactions(all, _activeGuards))
         {
-            if (filter.Commit(leftover) is not 0 and var errno) RejectChanges(changes.Where(static change => !change.IsWanted), $"cannot remove the address's nftables guard: {Libc.Describe(errno)}");
+            if (filter.Commit(leftover) is not 0 and var errno)
+                RejectChanges(
+                    changes.Where(static change => !change.IsWanted),
+                    $"cannot remove the address's nftables guard: {Libc.Describe(errno)}");
         }
 
         foreach (var change in changes) change.Done.TrySetResult();
@@ -128,9 +146,11 @@ internal sealed class AddressGuardWorker(string keeperId, LeasePage lease, Actio
         guard.ResetTables();
         if (CommitGuardUpdate(filter, guard) is not 0 and var recreateErrno) return recreateErrno;
         if (!wasOpen) return 0;
-        if (!isIntact) log($"restored the nftables guard for {guard.AddressSummary}, which had been removed (for example by nft flush ruleset)");
+        if (!isIntact)
+            log($"restored the nftables guard for {guard.AddressSummary}, which had been removed (for example by nft flush ruleset)");
         // The kernel rounds timeouts, so a guard may close slightly before the lease expires. That case is not logged.
-        else if (guard.RemainingLeaseMs > TransactionDelayMax.TotalMilliseconds) log($"traffic for {guard.AddressSummary} was blocked briefly: the keeper was starved of CPU or restarted, and did not renew the nftables guard in time");
+        else if (guard.RemainingLeaseMs > TransactionDelayMax.TotalMilliseconds)
+            log($"traffic for {guard.AddressSummary} was blocked briefly: the keeper was starved of CPU or restarted, and did not renew the nftables guard in time");
         return 0;
     }
 
@@ -147,7 +167,8 @@ internal sealed class AddressGuardWorker(string keeperId, LeasePage lease, Actio
     {
         var refused = changes.Where(change => change.Guard == guard).ToList();
         // A rejected caller never removes its addresses, so release its references here.
-        foreach (var address in refused.Where(static change => change.IsWanted).SelectMany(static change => change.Addresses)) guard.ChangeReferenceCount(address, isWanted: false);
+        foreach (var address in refused.Where(static change => change.IsWanted).SelectMany(static change => change.Addresses))
+            guard.ChangeReferenceCount(address, isWanted: false);
         RejectChanges(refused, reason);
         guard.ResetTables();
         if (guard.Addresses.Count > 0) guard.MarkFailed(reason);

@@ -15,10 +15,15 @@ internal sealed class FrameSocket : IDisposable
     private const int ForceSendBuffer = 32;
     private const int ForceReceiveBuffer = 33;
 
-    /// <summary>The socket buffer size. It must absorb announcements for hundreds of addresses at once, and the replies if another host also has them.</summary>
+    /// <summary>
+    /// The socket buffer size. It must absorb announcements for hundreds of addresses at once, and the replies if another host also has
+    /// them.
+    /// </summary>
     private const int BufferBytes = 4 << 20;
 
-    /// <summary>The maximum number of values in the socket filter. The kernel allows 20 KiB for a socket's old and new filter together.</summary>
+    /// <summary>
+    /// The maximum number of values in the socket filter. The kernel allows 20 KiB for a socket's old and new filter together.
+    /// </summary>
     private const int FilterValuesMax = 100;
 
     // Classic BPF opcodes.
@@ -39,17 +44,22 @@ internal sealed class FrameSocket : IDisposable
     /// <param name="interfaceIndex">The interface index.</param>
     /// <param name="protocol">The EtherType of the frames to receive.</param>
     /// <param name="wordOffset">The offset of the 32-bit value that the filter compares.</param>
-    /// <param name="fields">Further conditions that a frame must meet. The kernel drops all other frames before they reach this process.</param>
+    /// <param name="fields">
+    /// Further conditions that a frame must meet. The kernel drops all other frames before they reach this process.
+    /// </param>
     /// <exception cref="SocketException">The interface no longer exists, or permission is denied.</exception>
     public FrameSocket(int interfaceIndex, ushort protocol, int wordOffset, params FrameField[] fields)
     {
         (_interfaceIndex, _wordOffset, _requiredFields) = (interfaceIndex, wordOffset, fields);
-        foreach (var buffer in new[] { ForceSendBuffer, ForceReceiveBuffer }) _socket.SetRawSocketOption(SocketLevel, buffer, BitConverter.GetBytes(BufferBytes));
+        foreach (var buffer in new[] { ForceSendBuffer, ForceReceiveBuffer })
+            _socket.SetRawSocketOption(SocketLevel, buffer, BitConverter.GetBytes(BufferBytes));
         SetFilter([]);   // Attach the filter before binding, so that no unfiltered frame is queued.
         _socket.Bind(new PacketSocketEndPoint(protocol, interfaceIndex));
     }
 
-    /// <summary>Sets the filter to accept frames that contain one of these 32-bit values. With too many values, it accepts any value.</summary>
+    /// <summary>
+    /// Sets the filter to accept frames that contain one of these 32-bit values. With too many values, it accepts any value.
+    /// </summary>
     /// <exception cref="SocketException">The kernel has no memory for the filter.</exception>
     public unsafe void SetFilter(IReadOnlyCollection<uint> words)
     {
@@ -114,7 +124,8 @@ internal sealed class FrameSocket : IDisposable
     private static void AppendInstruction(List<byte> program, ushort code, uint operand) => AppendInstruction(program, code, 0, 0, operand);
 
     /// <summary>Appends a conditional jump that depends on whether the last loaded value equals the given one.</summary>
-    private static void AppendJumpIfEqual(List<byte> program, uint value, byte skippedIfEqual, byte skippedElse) => AppendInstruction(program, BpfJumpIfEqual, skippedIfEqual, skippedElse, value);
+    private static void AppendJumpIfEqual(List<byte> program, uint value, byte skippedIfEqual, byte skippedElse) =>
+        AppendInstruction(program, BpfJumpIfEqual, skippedIfEqual, skippedElse, value);
 
     private static void AppendInstruction(List<byte> program, ushort code, byte jumpIfTrue, byte jumpIfFalse, uint operand)
     {

@@ -3,7 +3,10 @@ using System.Buffers.Binary;
 namespace Membership.Keeper.Addresses;
 
 /// <summary>Builds the loopback frames that renew a guard table, and defines the timeouts that they can select.</summary>
-/// <remarks>A frame's source address encodes its ticket. Its destination address encodes a step: either <see cref="IssueTicketStep"/> or the number of a timeout.</remarks>
+/// <remarks>
+/// A frame's source address encodes its ticket. Its destination address encodes a step: either <see cref="IssueTicketStep"/> or the number
+/// of a timeout.
+/// </remarks>
 internal static class GuardRenewalFrames
 {
     /// <summary>The lifetime of a ticket, which is also the longest delay after which a renewal frame still takes effect.</summary>
@@ -17,14 +20,18 @@ internal static class GuardRenewalFrames
     private const int EthernetHeaderBytes = 14;
     private const byte ExperimentalIpProtocol = 253;   // An IP protocol number reserved for experiments (RFC 3692).
 
-    /// <summary>The selectable timeouts in milliseconds, each 20% longer than the previous one. A timeout's step number is its index plus one.</summary>
+    /// <summary>
+    /// The selectable timeouts in milliseconds, each 20% longer than the previous one. A timeout's step number is its index plus one.
+    /// </summary>
     public static IReadOnlyList<int> SelectableTimeoutsMs { get; } = [.. GenerateTimeouts()];
 
     /// <summary>Returns the step with the longest timeout that does not exceed the limit, or null if all timeouts exceed it.</summary>
     public static int? FindStepWithin(long milliseconds) =>
         SelectableTimeoutsMs.Count(timeout => timeout <= milliseconds) is > 0 and var step ? step : null;
 
-    /// <summary>Encodes a ticket or step number as an address that never leaves the host: in 127.0.0.0/8 or the discard prefix 100::/64.</summary>
+    /// <summary>
+    /// Encodes a ticket or step number as an address that never leaves the host: in 127.0.0.0/8 or the discard prefix 100::/64.
+    /// </summary>
     public static byte[] EncodeAddress(int bytes, int number)
     {
         var address = new byte[bytes];
@@ -38,7 +45,8 @@ internal static class GuardRenewalFrames
     {
         byte[] packet = protocol switch
         {
-            0x0800 => WithChecksum([0x45, 0, 0, 20, 0, 0, 0, 0, 1, ExperimentalIpProtocol, 0, 0, .. EncodeAddress(4, ticket), .. EncodeAddress(4, step)]),
+            0x0800 => WithChecksum(
+                [0x45, 0, 0, 20, 0, 0, 0, 0, 1, ExperimentalIpProtocol, 0, 0, .. EncodeAddress(4, ticket), .. EncodeAddress(4, step)]),
             0x0806 => [0, 1, 8, 0, 6, 4, 0, 0, .. new byte[6], .. EncodeAddress(4, ticket), .. new byte[6], .. EncodeAddress(4, step)],
             0x86DD => [0x60, 0, 0, 0, 0, 0, ExperimentalIpProtocol, 1, .. EncodeAddress(16, ticket), .. EncodeAddress(16, step)],
             _ => throw new ArgumentOutOfRangeException(nameof(protocol), protocol, "no guard table filters this protocol"),

@@ -1,14 +1,22 @@
 namespace Membership.Keeper.Addresses;
 
-/// <summary>Renews an address guard's timeout with loopback packets instead of an nftables transaction, whenever that is possible.</summary>
-/// <remarks>Every transaction makes other programs restart their rule listing, so <c>nft</c> would never finish listing a large rule set.</remarks>
+/// <summary>
+/// Renews an address guard's timeout with loopback packets instead of an nftables transaction, whenever that is possible.
+/// </summary>
+/// <remarks>
+/// Every transaction makes other programs restart their rule listing, so <c>nft</c> would never finish listing a large rule set.
+/// </remarks>
 /// <param name="log">Writes a message to the keeper's log.</param>
 internal sealed class GuardRenewer(AddressGuard guard, Action<string> log) : IDisposable
 {
-    /// <summary>The number of consecutive failures before a warning is logged. One failure is normal on a busy host, as are a few just before the lease expires.</summary>
+    /// <summary>
+    /// The number of consecutive failures before a warning is logged. One failure is normal on a busy host, as are a few just before the
+    /// lease expires.
+    /// </summary>
     private const int FailuresUntilLogged = 20;
 
-    private readonly Dictionary<GuardTable, LoopbackGuardRenewal?> _renewalsByTable = [];   // A null value means that the kernel rejected the renewal rules.
+    // A null value means that the kernel rejected the renewal rules.
+    private readonly Dictionary<GuardTable, LoopbackGuardRenewal?> _renewalsByTable = [];
     private int _consecutiveFailures;
 
     /// <summary>Tries to renew the guard without a transaction. Returns false if a transaction is needed.</summary>
@@ -25,7 +33,8 @@ internal sealed class GuardRenewer(AddressGuard guard, Action<string> log) : IDi
         var isRenewed = renewals.OfType<LoopbackGuardRenewal>()
             .All(each => each.TryRenew(() => guard.RemainingLeaseMs, guard.CommittedTimeoutMs));
         _consecutiveFailures = isRenewed ? 0 : _consecutiveFailures + 1;
-        if (_consecutiveFailures == FailuresUntilLogged) LogFallback("renewal packets on the loopback interface have no effect; check that lo is up");
+        if (_consecutiveFailures == FailuresUntilLogged)
+            LogFallback("renewal packets on the loopback interface have no effect; check that lo is up");
         return isRenewed;
     }
 

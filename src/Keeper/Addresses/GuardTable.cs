@@ -5,10 +5,14 @@ using System.Text;
 
 namespace Membership.Keeper.Addresses;
 
-/// <summary>Builds the netlink messages for an nftables table that blocks a set of addresses as soon as the lease expires. Several messages form one transaction.</summary>
+/// <summary>
+/// Builds the netlink messages for an nftables table that blocks a set of addresses as soon as the lease expires. Several messages form one
+/// transaction.
+/// </summary>
 /// <remarks>
-/// The lease is represented by a set with one element that has a timeout. While the element exists, the table accepts all packets. After it expires, the table drops packets to and from the guarded addresses.
-/// The element is the table's EtherType, so the same match also works for neighbour messages, which do not carry the address in the usual header field.
+/// The lease is represented by a set with one element that has a timeout. While the element exists, the table accepts all packets. After it
+/// expires, the table drops packets to and from the guarded addresses. The element is the table's EtherType, so the same match also works
+/// for neighbour messages, which do not carry the address in the usual header field.
 /// </remarks>
 internal sealed class GuardTable
 {
@@ -45,14 +49,29 @@ internal sealed class GuardTable
     private const int ProtocolType = 10;   // nft's key type ID, which only affects how the rules are displayed.
     private const int HasTimeouts = 0x10;
 
-    /// <summary>The parameters that differ between IPv4, ARP and IPv6. The offsets locate the destination and source addresses in the header.</summary>
-    private sealed record ProtocolLayout(byte NetfilterFamily, ushort EtherType, int AddressType, int AddressBytes, int HookIn, int HookOut, int TargetOffset, int SourceOffset);
+    /// <summary>
+    /// The parameters that differ between IPv4, ARP and IPv6. The offsets locate the destination and source addresses in the header.
+    /// </summary>
+    private sealed record ProtocolLayout(
+        byte NetfilterFamily,
+        ushort EtherType,
+        int AddressType,
+        int AddressBytes,
+        int HookIn,
+        int HookOut,
+        int TargetOffset,
+        int SourceOffset);
 
-    private static readonly ProtocolLayout Ipv4 = new(2, 0x0800, AddressType: 7, AddressBytes: 4, HookIn: 0, HookOut: 3, TargetOffset: 16, SourceOffset: 12);
-    private static readonly ProtocolLayout Arp = new(3, 0x0806, AddressType: 7, AddressBytes: 4, HookIn: 0, HookOut: 1, TargetOffset: 24, SourceOffset: 14);
+    private static readonly ProtocolLayout Ipv4 =
+        new(2, 0x0800, AddressType: 7, AddressBytes: 4, HookIn: 0, HookOut: 3, TargetOffset: 16, SourceOffset: 12);
+    private static readonly ProtocolLayout Arp =
+        new(3, 0x0806, AddressType: 7, AddressBytes: 4, HookIn: 0, HookOut: 1, TargetOffset: 24, SourceOffset: 14);
 
-    /// <summary>The IPv6 parameters. They also cover neighbour discovery, because an advertisement is sent from the advertised address.</summary>
-    private static readonly ProtocolLayout Ipv6 = new(10, 0x86DD, AddressType: 8, AddressBytes: 16, HookIn: 0, HookOut: 3, TargetOffset: 24, SourceOffset: 8);
+    /// <summary>
+    /// The IPv6 parameters. They also cover neighbour discovery, because an advertisement is sent from the advertised address.
+    /// </summary>
+    private static readonly ProtocolLayout Ipv6 =
+        new(10, 0x86DD, AddressType: 8, AddressBytes: 16, HookIn: 0, HookOut: 3, TargetOffset: 24, SourceOffset: 8);
 
     private readonly ProtocolLayout _layout;
     private readonly string _name;
@@ -67,13 +86,16 @@ internal sealed class GuardTable
         family is AddressFamily.InterNetwork ? [new GuardTable(Ipv4, name), new GuardTable(Arp, name)] : [new GuardTable(Ipv6, name)];
 
     /// <summary>Wraps messages in a batch that the kernel applies atomically.</summary>
-    public static byte[][] BuildTransaction(IEnumerable<byte[]> messages) => [BuildBatchMarker(BatchBegin), .. messages, BuildBatchMarker(BatchEnd)];
+    public static byte[][] BuildTransaction(IEnumerable<byte[]> messages) =>
+        [BuildBatchMarker(BatchBegin), .. messages, BuildBatchMarker(BatchEnd)];
 
     /// <summary>Builds a request for the rule set's generation counter. <see cref="ReadGeneration"/> parses the response.</summary>
-    public static byte[] BuildGenerationQuery() => Netlink.BuildMessage(GetGeneration, Netlink.RequestFlag | Netlink.AcknowledgeFlag, [0, 0, 0, 0]);
+    public static byte[] BuildGenerationQuery() =>
+        Netlink.BuildMessage(GetGeneration, Netlink.RequestFlag | Netlink.AcknowledgeFlag, [0, 0, 0, 0]);
 
     /// <inheritdoc cref="BuildGenerationQuery"/>
-    public static uint ReadGeneration(ReadOnlyMemory<byte> body) => BinaryPrimitives.ReadUInt32BigEndian(Netlink.ParseAttributes(body[4..]).First(static attribute => attribute.Type == 1).Value.Span);
+    public static uint ReadGeneration(ReadOnlyMemory<byte> body) =>
+        BinaryPrimitives.ReadUInt32BigEndian(Netlink.ParseAttributes(body[4..]).First(static attribute => attribute.Type == 1).Value.Span);
 
     /// <summary>Builds a request that lists all tables. <see cref="ReadTable"/> parses each response.</summary>
     public static byte[] BuildTablesQuery() => Netlink.BuildMessage(GetTable, Netlink.RequestFlag | Netlink.DumpFlag, [0, 0, 0, 0]);
@@ -81,11 +103,16 @@ internal sealed class GuardTable
     /// <summary>Parses a listed table's family, name and unique handle.</summary>
     public static ListedTable ReadTable(ReadOnlyMemory<byte> body)
     {
-        var attributes = Netlink.ParseAttributes(body[4..]).ToDictionary(static attribute => attribute.Type, static attribute => attribute.Value);
-        return new ListedTable(body.Span[0], Encoding.ASCII.GetString(attributes[1].Span).TrimEnd('\0'), BinaryPrimitives.ReadUInt64BigEndian(attributes[4].Span));
+        var attributes = Netlink.ParseAttributes(body[4..])
+            .ToDictionary(static attribute => attribute.Type, static attribute => attribute.Value);
+        return new ListedTable(
+            body.Span[0], Encoding.ASCII.GetString(attributes[1].Span).TrimEnd('\0'),
+            BinaryPrimitives.ReadUInt64BigEndian(attributes[4].Span));
     }
 
-    /// <summary>Parses the milliseconds until a set element expires from a query response. Returns null if the element has no timeout.</summary>
+    /// <summary>
+    /// Parses the milliseconds until a set element expires from a query response. Returns null if the element has no timeout.
+    /// </summary>
     public static long? ReadRemainingMs(ReadOnlyMemory<byte> body) =>
         Netlink.ParseAttributes(body[4..]).Where(static attribute => attribute.Type == 3)
             .SelectMany(static elements => Netlink.ParseAttributes(elements.Value))
@@ -94,7 +121,10 @@ internal sealed class GuardTable
             .Select(static expiration => (long?)BinaryPrimitives.ReadInt64BigEndian(expiration.Value.Span)).FirstOrDefault();
 
     /// <summary>Returns the guard table for a listed table, or null if keepers do not use its family.</summary>
-    public static GuardTable? FromListed(ListedTable found) => new[] { Ipv4, Arp, Ipv6 }.FirstOrDefault(layout => layout.NetfilterFamily == found.Family) is { } layout ? new GuardTable(layout, found.Name) : null;
+    public static GuardTable? FromListed(ListedTable found) =>
+        new[] { Ipv4, Arp, Ipv6 }.FirstOrDefault(layout => layout.NetfilterFamily == found.Family) is { } layout
+            ? new GuardTable(layout, found.Name)
+            : null;
 
     /// <summary>Returns whether a listed table has this table's family and name.</summary>
     public bool Matches(ListedTable found) => found.Family == _layout.NetfilterFamily && found.Name == _name;
@@ -109,50 +139,84 @@ internal sealed class GuardTable
     public IEnumerable<byte[]> BuildCreate() =>
     [
         .. BuildDelete(), BuildMessage(NewTable, Netlink.CreateFlag),
-        BuildSet(LeaseSetName, 1, ProtocolType, sizeof(ushort), HasTimeouts), BuildSet(AddressSetName, 2, _layout.AddressType, _layout.AddressBytes, 0),
+        BuildSet(LeaseSetName, 1, ProtocolType, sizeof(ushort), HasTimeouts),
+        BuildSet(AddressSetName, 2, _layout.AddressType, _layout.AddressBytes, 0),
         .. BuildGuardChain("in", _layout.HookIn, _layout.TargetOffset), .. BuildGuardChain("out", _layout.HookOut, _layout.SourceOffset),
     ];
 
-    /// <summary>Builds a message that adds the lease element with the given timeout. After <see cref="BuildDeleteLease"/> in the same transaction, it renews the lease.</summary>
-    public byte[] BuildAddLease(long milliseconds) => BuildElementsMessage(NewElement, LeaseSetName, [Netlink.BuildAttribute(NestedAttributeFlag | 1, BuildInt64Attribute(4, milliseconds), BuildKeyAttribute(EncodeEtherType()))]);
+    /// <summary>
+    /// Builds a message that adds the lease element with the given timeout. After <see cref="BuildDeleteLease"/> in the same transaction,
+    /// it renews the lease.
+    /// </summary>
+    public byte[] BuildAddLease(long milliseconds) =>
+        BuildElementsMessage(
+            NewElement, LeaseSetName,
+            [Netlink.BuildAttribute(NestedAttributeFlag | 1, BuildInt64Attribute(4, milliseconds), BuildKeyAttribute(EncodeEtherType()))]);
 
     /// <summary>Builds a message that deletes the lease element. If the element has already expired, the whole transaction fails.</summary>
-    public byte[] BuildDeleteLease() => BuildElementsMessage(DeleteElement, LeaseSetName, [Netlink.BuildAttribute(NestedAttributeFlag | 1, BuildKeyAttribute(EncodeEtherType()))]);
+    public byte[] BuildDeleteLease() =>
+        BuildElementsMessage(
+            DeleteElement, LeaseSetName, [Netlink.BuildAttribute(NestedAttributeFlag | 1, BuildKeyAttribute(EncodeEtherType()))]);
 
-    /// <summary>Builds the chain that lets frames with the given packet mark renew the lease element. See <see cref="LoopbackGuardRenewal"/>.</summary>
+    /// <summary>
+    /// Builds the chain that lets frames with the given packet mark renew the lease element. See <see cref="LoopbackGuardRenewal"/>.
+    /// </summary>
     public IEnumerable<byte[]> BuildRenewalChain(int mark)
     {
         var (ticket, step) = (BuildPayloadExpression(_layout.SourceOffset), BuildPayloadExpression(_layout.TargetOffset));
         byte[] EqualsStep(int number) => BuildCompareExpression(0, GuardRenewalFrames.EncodeAddress(_layout.AddressBytes, number));
         return
         [
-            BuildSet(TicketSetName, 3, _layout.AddressType, _layout.AddressBytes, HasTimeouts), BuildBaseChain(RenewalChainName, _layout.HookIn, RenewalPriority),
+            BuildSet(TicketSetName, 3, _layout.AddressType, _layout.AddressBytes, HasTimeouts),
+            BuildBaseChain(RenewalChainName, _layout.HookIn, RenewalPriority),
             // meta mark != MARK accept; iif != lo accept
-            BuildRule(RenewalChainName, BuildMetaExpression(MetaMark), BuildCompareExpression(1, BitConverter.GetBytes(mark)), BuildVerdictExpression(AcceptVerdict)),
-            BuildRule(RenewalChainName, BuildMetaExpression(MetaInterface), BuildCompareExpression(1, BitConverter.GetBytes(LoopbackInterfaceIndex)), BuildVerdictExpression(AcceptVerdict)),
+            BuildRule(
+                RenewalChainName, BuildMetaExpression(MetaMark), BuildCompareExpression(1, BitConverter.GetBytes(mark)),
+                BuildVerdictExpression(AcceptVerdict)),
+            BuildRule(
+                RenewalChainName, BuildMetaExpression(MetaInterface),
+                BuildCompareExpression(1, BitConverter.GetBytes(LoopbackInterfaceIndex)), BuildVerdictExpression(AcceptVerdict)),
             // ip daddr STEP add @tickets { ip saddr timeout 20ms } drop
-            BuildRule(RenewalChainName, step, EqualsStep(GuardRenewalFrames.IssueTicketStep), ticket, BuildSetUpdateExpression(TicketSetName, 0, GuardRenewalFrames.TicketLifetimeMs), BuildVerdictExpression(DropVerdict)),
+            BuildRule(
+                RenewalChainName, step, EqualsStep(GuardRenewalFrames.IssueTicketStep), ticket,
+                BuildSetUpdateExpression(TicketSetName, 0, GuardRenewalFrames.TicketLifetimeMs), BuildVerdictExpression(DropVerdict)),
             // meta protocol != @lease drop (a packet must never revive an expired lease)
-            BuildRule(RenewalChainName, BuildMetaExpression(MetaProtocol), BuildExpression("lookup", BuildStringAttribute(1, LeaseSetName), BuildInt32Attribute(2, 1), BuildInt32Attribute(5, 1)), BuildVerdictExpression(DropVerdict)),
+            BuildRule(
+                RenewalChainName, BuildMetaExpression(MetaProtocol),
+                BuildExpression("lookup", BuildStringAttribute(1, LeaseSetName), BuildInt32Attribute(2, 1), BuildInt32Attribute(5, 1)),
+                BuildVerdictExpression(DropVerdict)),
             // ip daddr STEP ip saddr @tickets update @lease { meta protocol timeout TIMEOUT }
             .. GuardRenewalFrames.SelectableTimeoutsMs.Select((timeout, index) =>
-                BuildRule(RenewalChainName, step, EqualsStep(index + 1), ticket, BuildLookupExpression(TicketSetName), BuildMetaExpression(MetaProtocol), BuildSetUpdateExpression(LeaseSetName, 1, timeout))),
+                BuildRule(
+                    RenewalChainName, step, EqualsStep(index + 1), ticket, BuildLookupExpression(TicketSetName),
+                    BuildMetaExpression(MetaProtocol), BuildSetUpdateExpression(LeaseSetName, 1, timeout))),
             BuildRule(RenewalChainName, BuildVerdictExpression(DropVerdict)),
         ];
     }
 
-    /// <summary>Builds a query for the lease element, which needs no transaction. <see cref="ReadRemainingMs"/> parses the response.</summary>
-    public byte[] BuildLeaseQuery() => BuildElementsMessage(GetElement, LeaseSetName, [Netlink.BuildAttribute(NestedAttributeFlag | 1, BuildKeyAttribute(EncodeEtherType()))]);
+    /// <summary>
+    /// Builds a query for the lease element, which needs no transaction. <see cref="ReadRemainingMs"/> parses the response.
+    /// </summary>
+    public byte[] BuildLeaseQuery() =>
+        BuildElementsMessage(
+            GetElement, LeaseSetName, [Netlink.BuildAttribute(NestedAttributeFlag | 1, BuildKeyAttribute(EncodeEtherType()))]);
 
     /// <summary>Builds a query for a renewal ticket's set element, like <see cref="BuildLeaseQuery"/>.</summary>
     public byte[] BuildTicketQuery(int ticket) =>
-        BuildElementsMessage(GetElement, TicketSetName, [Netlink.BuildAttribute(NestedAttributeFlag | 1, BuildKeyAttribute(GuardRenewalFrames.EncodeAddress(_layout.AddressBytes, ticket)))]);
+        BuildElementsMessage(
+            GetElement, TicketSetName,
+            [
+                Netlink.BuildAttribute(
+                    NestedAttributeFlag | 1, BuildKeyAttribute(GuardRenewalFrames.EncodeAddress(_layout.AddressBytes, ticket))),
+            ]);
 
     /// <summary>Builds a message that adds addresses to the guarded set.</summary>
-    public byte[] BuildAddAddresses(IEnumerable<IPAddress> addresses) => BuildElementsMessage(NewElement, AddressSetName, BuildAddressKeys(addresses));
+    public byte[] BuildAddAddresses(IEnumerable<IPAddress> addresses) =>
+        BuildElementsMessage(NewElement, AddressSetName, BuildAddressKeys(addresses));
 
     /// <summary>Builds a message that removes addresses from the guarded set. It fails if any of them is missing.</summary>
-    public byte[] BuildRemoveAddresses(IEnumerable<IPAddress> addresses) => BuildElementsMessage(DeleteElement, AddressSetName, BuildAddressKeys(addresses));
+    public byte[] BuildRemoveAddresses(IEnumerable<IPAddress> addresses) =>
+        BuildElementsMessage(DeleteElement, AddressSetName, BuildAddressKeys(addresses));
 
     private static byte[] BuildBatchMarker(int type) => Netlink.BuildMessage(type, Netlink.RequestFlag, [0, 0, 0, NftablesSubsystem >> 8]);
 
@@ -167,46 +231,76 @@ internal sealed class GuardTable
 
     private byte[] BuildBaseChain(string name, int hook, int priority) =>
         BuildMessage(NewChain, Netlink.CreateFlag, BuildStringAttribute(3, name),
-            Netlink.BuildAttribute(NestedAttributeFlag | 4, BuildInt32Attribute(1, hook), BuildInt32Attribute(2, priority)), BuildStringAttribute(7, "filter"));
+            Netlink.BuildAttribute(NestedAttributeFlag | 4, BuildInt32Attribute(1, hook), BuildInt32Attribute(2, priority)),
+            BuildStringAttribute(7, "filter"));
 
     private static byte[] BuildMetaExpression(int key) => BuildExpression("meta", BuildInt32Attribute(1, 1), BuildInt32Attribute(2, key));
 
     private byte[] BuildPayloadExpression(int addressOffset) =>
-        BuildExpression("payload", BuildInt32Attribute(1, 1), BuildInt32Attribute(2, 1), BuildInt32Attribute(3, addressOffset), BuildInt32Attribute(4, _layout.AddressBytes));
+        BuildExpression(
+            "payload", BuildInt32Attribute(1, 1), BuildInt32Attribute(2, 1), BuildInt32Attribute(3, addressOffset),
+            BuildInt32Attribute(4, _layout.AddressBytes));
 
     /// <param name="relation">The comparison operator: 0 for equal, 1 for not equal.</param>
     private static byte[] BuildCompareExpression(int relation, byte[] value) =>
-        BuildExpression("cmp", BuildInt32Attribute(1, 1), BuildInt32Attribute(2, relation), Netlink.BuildAttribute(NestedAttributeFlag | 3, Netlink.BuildAttribute(1, value)));
+        BuildExpression(
+            "cmp", BuildInt32Attribute(1, 1), BuildInt32Attribute(2, relation),
+            Netlink.BuildAttribute(NestedAttributeFlag | 3, Netlink.BuildAttribute(1, value)));
 
     /// <param name="operation">0 adds the element. 1 also restarts its timeout if it already exists.</param>
     private static byte[] BuildSetUpdateExpression(string set, int operation, int milliseconds) =>
-        BuildExpression("dynset", BuildStringAttribute(1, set), BuildInt32Attribute(3, operation), BuildInt32Attribute(4, 1), BuildInt64Attribute(6, milliseconds));
+        BuildExpression(
+            "dynset", BuildStringAttribute(1, set), BuildInt32Attribute(3, operation), BuildInt32Attribute(4, 1),
+            BuildInt64Attribute(6, milliseconds));
 
-    private byte[] BuildRule(string chain, params ReadOnlySpan<byte[]> expressions) => BuildMessage(NewRule, Netlink.CreateFlag | Netlink.AppendFlag, BuildStringAttribute(2, chain), Netlink.BuildAttribute(NestedAttributeFlag | 4, expressions));
+    private byte[] BuildRule(string chain, params ReadOnlySpan<byte[]> expressions) =>
+        BuildMessage(
+            NewRule, Netlink.CreateFlag | Netlink.AppendFlag, BuildStringAttribute(2, chain),
+            Netlink.BuildAttribute(NestedAttributeFlag | 4, expressions));
 
-    private static byte[] BuildLookupExpression(string set) => BuildExpression("lookup", BuildStringAttribute(1, set), BuildInt32Attribute(2, 1));
+    private static byte[] BuildLookupExpression(string set) =>
+        BuildExpression("lookup", BuildStringAttribute(1, set), BuildInt32Attribute(2, 1));
 
-    private static byte[] BuildVerdictExpression(int verdict) => BuildExpression("immediate", BuildInt32Attribute(1, 0), Netlink.BuildAttribute(NestedAttributeFlag | 2, Netlink.BuildAttribute(NestedAttributeFlag | 2, BuildInt32Attribute(1, verdict))));
+    private static byte[] BuildVerdictExpression(int verdict) =>
+        BuildExpression(
+            "immediate", BuildInt32Attribute(1, 0),
+            Netlink.BuildAttribute(
+                NestedAttributeFlag | 2, Netlink.BuildAttribute(NestedAttributeFlag | 2, BuildInt32Attribute(1, verdict))));
 
-    private static byte[] BuildExpression(string name, params ReadOnlySpan<byte[]> attributes) => Netlink.BuildAttribute(NestedAttributeFlag | 1, BuildStringAttribute(1, name), Netlink.BuildAttribute(NestedAttributeFlag | 2, attributes));
+    private static byte[] BuildExpression(string name, params ReadOnlySpan<byte[]> attributes) =>
+        Netlink.BuildAttribute(
+            NestedAttributeFlag | 1, BuildStringAttribute(1, name), Netlink.BuildAttribute(NestedAttributeFlag | 2, attributes));
 
     private byte[] BuildSet(string name, int number, int keyType, int keyBytes, int flags)
     {
         byte[] bigEndian = [0, sizeof(int), 2, 0, 0, 0];   // User data that tells nft the byte order for printing the keys.
-        return BuildMessage(NewSet, Netlink.CreateFlag, BuildStringAttribute(2, name), BuildInt32Attribute(3, flags), BuildInt32Attribute(4, keyType), BuildInt32Attribute(5, keyBytes), BuildInt32Attribute(10, number), Netlink.BuildAttribute(13, bigEndian));
+        return BuildMessage(
+            NewSet, Netlink.CreateFlag, BuildStringAttribute(2, name), BuildInt32Attribute(3, flags), BuildInt32Attribute(4, keyType),
+            BuildInt32Attribute(5, keyBytes), BuildInt32Attribute(10, number), Netlink.BuildAttribute(13, bigEndian));
     }
 
-    private byte[] BuildElementsMessage(int type, string set, ReadOnlySpan<byte[]> elements) => BuildMessage(type, type == NewElement ? Netlink.CreateFlag : 0, BuildStringAttribute(2, set), Netlink.BuildAttribute(NestedAttributeFlag | 3, elements));
+    private byte[] BuildElementsMessage(int type, string set, ReadOnlySpan<byte[]> elements) =>
+        BuildMessage(
+            type, type == NewElement ? Netlink.CreateFlag : 0, BuildStringAttribute(2, set),
+            Netlink.BuildAttribute(NestedAttributeFlag | 3, elements));
 
-    private static byte[][] BuildAddressKeys(IEnumerable<IPAddress> addresses) => [.. addresses.Select(static address => Netlink.BuildAttribute(NestedAttributeFlag | 1, BuildKeyAttribute(address.GetAddressBytes())))];
+    private static byte[][] BuildAddressKeys(IEnumerable<IPAddress> addresses) =>
+    [
+        .. addresses.Select(static address => Netlink.BuildAttribute(NestedAttributeFlag | 1, BuildKeyAttribute(address.GetAddressBytes())))
+    ];
 
-    private static byte[] BuildKeyAttribute(byte[] value) => Netlink.BuildAttribute(NestedAttributeFlag | 1, Netlink.BuildAttribute(1, value));
+    private static byte[] BuildKeyAttribute(byte[] value) =>
+        Netlink.BuildAttribute(NestedAttributeFlag | 1, Netlink.BuildAttribute(1, value));
 
     private byte[] EncodeEtherType() => [(byte)(_layout.EtherType >> 8), (byte)_layout.EtherType];
 
-    /// <summary>Builds a message for this table. Each message requests an acknowledgement, which the kernel sends when the transaction ends.</summary>
+    /// <summary>
+    /// Builds a message for this table. Each message requests an acknowledgement, which the kernel sends when the transaction ends.
+    /// </summary>
     private byte[] BuildMessage(int type, int flags, params ReadOnlySpan<byte[]> attributes) =>
-        Netlink.BuildMessage(type, Netlink.RequestFlag | Netlink.AcknowledgeFlag | flags, [_layout.NetfilterFamily, 0, 0, 0], [BuildStringAttribute(1, _name), .. attributes]);
+        Netlink.BuildMessage(
+            type, Netlink.RequestFlag | Netlink.AcknowledgeFlag | flags, [_layout.NetfilterFamily, 0, 0, 0],
+            [BuildStringAttribute(1, _name), .. attributes]);
 
     private static byte[] BuildStringAttribute(int type, string text) => Netlink.BuildAttribute(type, Encoding.ASCII.GetBytes(text + '\0'));
 

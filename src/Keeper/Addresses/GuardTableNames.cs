@@ -15,21 +15,34 @@ internal sealed class GuardTableNames(string keeperId)
     /// <summary>Returns the table name for the guard that belongs to the given lease expiry count.</summary>
     public string GetName(long leaseExpiryCount) => $"{_ownPrefix}{leaseExpiryCount}";
 
-    /// <summary>Returns transactions that remove stale guards, left by a previous keeper or restored from a saved rule set. Their lease has expired, so they would block addresses that are held now.</summary>
+    /// <summary>
+    /// Returns transactions that remove stale guards, left by a previous keeper or restored from a saved rule set. Their lease has expired,
+    /// so they would block addresses that are held now.
+    /// </summary>
     public IEnumerable<byte[][]> BuildCleanupTransactions(IReadOnlyList<ListedTable> all, IReadOnlyList<AddressGuard> held)
     {
-        var others = all.Where(found => found.Name.StartsWith(LegacyPrefix, StringComparison.Ordinal) && !held.Any(guard => guard.UsesTable(found))).ToList();
+        var others = all
+            .Where(found => found.Name.StartsWith(LegacyPrefix, StringComparison.Ordinal) && !held.Any(guard => guard.UsesTable(found)))
+            .ToList();
         if (others.Count == 0) yield break;
         var addresses = held.SelectMany(static guard => guard.Addresses).Distinct().ToList();
-        var perAddress = addresses.Select(static address => $"{LegacyPrefix}{Convert.ToHexStringLower(address.GetAddressBytes())}").ToHashSet();
-        var stale = others.Where(found => perAddress.Contains(found.Name) || found.Name.StartsWith(_ownPrefix, StringComparison.Ordinal)).ToList();
-        if (stale.Count > 0) yield return GuardTable.BuildTransaction(stale.Select(GuardTable.FromListed).OfType<GuardTable>().SelectMany(static table => table.BuildDelete()));
+        var perAddress = addresses.Select(static address => $"{LegacyPrefix}{Convert.ToHexStringLower(address.GetAddressBytes())}")
+            .ToHashSet();
+        var stale = others.Where(found => perAddress.Contains(found.Name) || found.Name.StartsWith(_ownPrefix, StringComparison.Ordinal))
+            .ToList();
+        if (stale.Count > 0)
+            yield return GuardTable.BuildTransaction(
+                stale.Select(GuardTable.FromListed).OfType<GuardTable>().SelectMany(static table => table.BuildDelete()));
 
         // These tables belong to another running keeper or to one whose directory is gone. Remove only our addresses, which it cannot hold.
-        foreach (var table in others.Except(stale).Where(static found => found.Name.StartsWith(Prefix, StringComparison.Ordinal)).Select(GuardTable.FromListed).OfType<GuardTable>())
+        foreach (var table in others.Except(stale)
+            .Where(static found => found.Name.StartsWith(Prefix, StringComparison.Ordinal))
+            .Select(GuardTable.FromListed)
+            .OfType<GuardTable>())
         {
             List<IPAddress> ownAddresses = [.. addresses.Where(table.HandlesFamilyOf)];
-            if (ownAddresses.Count > 0) yield return GuardTable.BuildTransaction([table.BuildAddAddresses(ownAddresses), table.BuildRemoveAddresses(ownAddresses)]);
+            if (ownAddresses.Count > 0)
+                yield return GuardTable.BuildTransaction([table.BuildAddAddresses(ownAddresses), table.BuildRemoveAddresses(ownAddresses)]);
         }
     }
 }

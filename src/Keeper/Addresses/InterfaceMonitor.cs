@@ -4,7 +4,10 @@ using System.Net.Sockets;
 
 namespace Membership.Keeper.Addresses;
 
-/// <summary>Tracks the host's network interfaces and addresses through netlink notifications, and adds and removes addresses. One instance is shared by all resources.</summary>
+/// <summary>
+/// Tracks the host's network interfaces and addresses through netlink notifications, and adds and removes addresses. One instance is shared
+/// by all resources.
+/// </summary>
 [SuppressMessage("Design", "CA1001", Justification = "The instance and its thread live until the process exits.")]
 internal sealed class InterfaceMonitor
 {
@@ -26,7 +29,8 @@ internal sealed class InterfaceMonitor
 
     /// <summary>Returns the network interface with the given name.</summary>
     /// <exception cref="ResourceException">The interface does not exist.</exception>
-    public HostInterface GetByName(string name) => Query(table => table.FindByName(name)) ?? throw new ResourceException($"network interface {name} not found");
+    public HostInterface GetByName(string name) =>
+        Query(table => table.FindByName(name)) ?? throw new ResourceException($"network interface {name} not found");
 
     /// <summary>Returns the network interface through which this host routes to an address.</summary>
     /// <exception cref="ResourceException">There is no route to the address.</exception>
@@ -62,16 +66,22 @@ internal sealed class InterfaceMonitor
     /// <summary>Returns the prefix length of the interface's subnet that contains the address.</summary>
     /// <exception cref="ResourceException">No subnet of the interface contains the address.</exception>
     public int GetPrefixLength(HostInterface nic, IPAddress address) =>
-        Query(table => table.FindPrefixLength(nic.Index, address)) ?? throw new ResourceException($"{address} is not in any subnet of {nic.Name}; add a prefix length, for example {address}/24");
+        Query(table => table.FindPrefixLength(nic.Index, address))
+        ?? throw new ResourceException($"{address} is not in any subnet of {nic.Name}; add a prefix length, for example {address}/24");
 
     /// <summary>Adds an address to an interface. Returns 0 or an errno.</summary>
-    public int AddAddress(HostInterface nic, IPAddress address, int prefixLength) => SendRequest(nic, address, nic.BuildAddRequest(address, prefixLength));
+    public int AddAddress(HostInterface nic, IPAddress address, int prefixLength) =>
+        SendRequest(nic, address, nic.BuildAddRequest(address, prefixLength));
 
-    /// <summary>Updates an existing address to have the settings that <see cref="AddAddress"/> would give it. Returns 0 or an errno.</summary>
-    public int UpdateAddress(HostInterface nic, IPAddress address, int prefixLength) => SendRequest(nic, address, nic.BuildUpdateRequest(address, prefixLength));
+    /// <summary>
+    /// Updates an existing address to have the settings that <see cref="AddAddress"/> would give it. Returns 0 or an errno.
+    /// </summary>
+    public int UpdateAddress(HostInterface nic, IPAddress address, int prefixLength) =>
+        SendRequest(nic, address, nic.BuildUpdateRequest(address, prefixLength));
 
     /// <summary>Removes an address from an interface. Returns 0 or an errno.</summary>
-    public int RemoveAddress(HostInterface nic, IPAddress address, int prefixLength) => SendRequest(nic.BuildRemoveRequest(address, prefixLength));
+    public int RemoveAddress(HostInterface nic, IPAddress address, int prefixLength) =>
+        SendRequest(nic.BuildRemoveRequest(address, prefixLength));
 
     /// <summary>Completes when the interface loses the address or its carrier.</summary>
     public Task WaitForAddressOrLinkLossAsync(HostInterface nic, IPAddress address, CancellationToken cancellationToken)
@@ -101,17 +111,21 @@ internal sealed class InterfaceMonitor
 
     private int SendRequest(HostInterface nic, IPAddress address, byte[] message)
     {
-        if (address.AddressFamily is AddressFamily.InterNetwork && !PromotesSecondaries(nic)) _ = SendRequest(nic.BuildPromoteSecondariesRequest());   // The result is ignored: if this fails, adding the address fails too.
+        // The result is ignored: if this fails, adding the address fails too.
+        if (address.AddressFamily is AddressFamily.InterNetwork && !PromotesSecondaries(nic))
+            _ = SendRequest(nic.BuildPromoteSecondariesRequest());
         return SendRequest(message);
     }
 
-    private bool IsLost(AddressWatch watch) => !_table.HasCarrier(watch.InterfaceIndex) || !_table.HasAddress(watch.InterfaceIndex, watch.Address);
+    private bool IsLost(AddressWatch watch) =>
+        !_table.HasCarrier(watch.InterfaceIndex) || !_table.HasAddress(watch.InterfaceIndex, watch.Address);
 
     private static bool PromotesSecondaries(HostInterface nic)
     {
         try
         {
-            return new[] { nic.Name, "all" }.Any(static name => File.ReadAllText($"/proc/sys/net/ipv4/conf/{name}/promote_secondaries").StartsWith('1'));
+            return new[] { nic.Name, "all" }.Any(
+                static name => File.ReadAllText($"/proc/sys/net/ipv4/conf/{name}/promote_secondaries").StartsWith('1'));
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
@@ -133,7 +147,10 @@ internal sealed class InterfaceMonitor
         }
     }
 
-    /// <summary>Applies pending netlink notifications. The kernel sends them before it acknowledges a change, so callers always see their own changes.</summary>
+    /// <summary>
+    /// Applies pending netlink notifications. The kernel sends them before it acknowledges a change, so callers always see their own
+    /// changes.
+    /// </summary>
     private void ApplyNotifications()
     {
         if (_notificationSocket is null)

@@ -32,7 +32,10 @@ internal sealed class InterfaceTable
         // An interrupted dump is acceptable: changes made during it also arrive as notifications.
         foreach (var (requestType, header) in new[] { (GetLink, LinkHeaderBytes), (GetAddress, AddressHeaderBytes) })
         {
-            if (kernel.SendAndReceive(table.ApplyMessage, Netlink.BuildMessage(requestType, Netlink.RequestFlag | Netlink.DumpFlag, new byte[header])) is not (0 or Libc.Eintr) and var errno) throw new ResourceException($"cannot list the network interfaces: {Libc.Describe(errno)}");
+            if (kernel.SendAndReceive(
+                table.ApplyMessage, Netlink.BuildMessage(requestType, Netlink.RequestFlag | Netlink.DumpFlag, new byte[header]))
+                    is not (0 or Libc.Eintr) and var errno)
+                throw new ResourceException($"cannot list the network interfaces: {Libc.Describe(errno)}");
         }
 
         return table;
@@ -40,11 +43,15 @@ internal sealed class InterfaceTable
 
     public HostInterface? FindByName(string name) => _interfaces.Values.FirstOrDefault(each => each.Interface.Name == name).Interface;
 
-    public HostInterface? FindInterfaceWithAddress(IPAddress address) => _addresses.TryGetValue(WithoutScope(address), out var owners) && _interfaces.TryGetValue(owners[0].Interface, out var known) ? known.Interface : null;
+    public HostInterface? FindInterfaceWithAddress(IPAddress address) =>
+        _addresses.TryGetValue(WithoutScope(address), out var owners) && _interfaces.TryGetValue(owners[0].Interface, out var known)
+            ? known.Interface
+            : null;
 
     public bool HasCarrier(int nic) => _interfaces.TryGetValue(nic, out var known) && known.HasCarrier;
 
-    public bool HasAddress(int nic, IPAddress address) => _addresses.TryGetValue(WithoutScope(address), out var owners) && owners.Exists(owner => owner.Interface == nic);
+    public bool HasAddress(int nic, IPAddress address) =>
+        _addresses.TryGetValue(WithoutScope(address), out var owners) && owners.Exists(owner => owner.Interface == nic);
 
     public bool IsLocalMac(ReadOnlySpan<byte> mac)
     {
@@ -60,9 +67,12 @@ internal sealed class InterfaceTable
     public int? FindPrefixLength(int nic, IPAddress address)
     {
         // If the address is already configured (by a previous keeper), use its own prefix length.
-        if (_addresses.TryGetValue(WithoutScope(address), out var owners) && owners.Find(owner => owner.Interface == nic) is { PrefixLength: > 0 } own) return own.PrefixLength;
+        if (_addresses.TryGetValue(WithoutScope(address), out var owners)
+            && owners.Find(owner => owner.Interface == nic) is { PrefixLength: > 0 } own)
+            return own.PrefixLength;
         return _addresses.Where(each => each.Key.AddressFamily == address.AddressFamily)
-            .SelectMany(each => each.Value.Where(owner => owner.Interface == nic && GetSubnet(each.Key, owner.PrefixLength).Contains(address)))
+            .SelectMany(
+                each => each.Value.Where(owner => owner.Interface == nic && GetSubnet(each.Key, owner.PrefixLength).Contains(address)))
             .Max(static owner => (int?)owner.PrefixLength);
     }
 
@@ -96,12 +106,14 @@ internal sealed class InterfaceTable
             else if (attribute == 3) name = Encoding.UTF8.GetString(value.Span).TrimEnd('\0');
         }
 
-        _interfaces[index] = (new HostInterface(name, index, mac), (BinaryPrimitives.ReadUInt32LittleEndian(body.Span[8..]) & CarrierFlag) != 0);
+        _interfaces[index] =
+            (new HostInterface(name, index, mac), (BinaryPrimitives.ReadUInt32LittleEndian(body.Span[8..]) & CarrierFlag) != 0);
     }
 
     private void ApplyAddressMessage(int type, ReadOnlyMemory<byte> body)
     {
-        var attributes = Netlink.ParseAttributes(body[AddressHeaderBytes..]).ToLookup(static attribute => attribute.Type, static attribute => attribute.Value);
+        var attributes = Netlink.ParseAttributes(body[AddressHeaderBytes..])
+            .ToLookup(static attribute => attribute.Type, static attribute => attribute.Value);
         // On a point-to-point link, IFA_LOCAL (2) is the local address and IFA_ADDRESS (1) is the peer's.
         if ((attributes[2].Any() ? attributes[2] : attributes[1]).FirstOrDefault() is not { Length: > 0 } bytes) return;
         var address = new IPAddress(bytes.Span);
@@ -114,7 +126,8 @@ internal sealed class InterfaceTable
 
     private void RemoveAddressEntries(IPAddress address, Predicate<(int Interface, int PrefixLength)> condition)
     {
-        if (_addresses.TryGetValue(address, out var owners) && owners.RemoveAll(condition) > 0 && owners.Count == 0) _addresses.Remove(address);
+        if (_addresses.TryGetValue(address, out var owners) && owners.RemoveAll(condition) > 0 && owners.Count == 0)
+            _addresses.Remove(address);
     }
 
     /// <summary>Strips the IPv6 scope ID, because the same address may appear with or without one.</summary>

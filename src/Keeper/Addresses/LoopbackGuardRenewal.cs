@@ -4,9 +4,13 @@ using Membership.Linux;
 
 namespace Membership.Keeper.Addresses;
 
-/// <summary>Renews the lease timeout of one guard table by sending frames on the loopback interface, which leaves the rule set unchanged.</summary>
+/// <summary>
+/// Renews the lease timeout of one guard table by sending frames on the loopback interface, which leaves the rule set unchanged.
+/// </summary>
 /// <remarks>
-/// Each renewal carries a short-lived ticket, which is registered in the kernel before the remaining lease is read. The renewal selects a timeout that is shorter than the remaining lease by at least the ticket's lifetime. The kernel ignores a frame whose ticket has expired. So however long a frame is delayed, the timeout that it starts ends no later than the lease. Not thread-safe.
+/// Each renewal carries a short-lived ticket, which is registered in the kernel before the remaining lease is read. The renewal selects a
+/// timeout that is shorter than the remaining lease by at least the ticket's lifetime. The kernel ignores a frame whose ticket has expired.
+/// So however long a frame is delayed, the timeout that it starts ends no later than the lease. Not thread-safe.
 /// </remarks>
 internal sealed class LoopbackGuardRenewal : IDisposable
 {
@@ -22,7 +26,8 @@ internal sealed class LoopbackGuardRenewal : IDisposable
     private readonly Socket _socket;
     private int _ticket;
 
-    private LoopbackGuardRenewal(NftablesConnection filter, GuardTable table, Socket socket) => (_filter, _table, _socket) = (filter, table, socket);
+    private LoopbackGuardRenewal(NftablesConnection filter, GuardTable table, Socket socket) =>
+        (_filter, _table, _socket) = (filter, table, socket);
 
     /// <summary>Adds the renewal rules to a table that does not have them yet.</summary>
     /// <exception cref="ResourceException">The kernel does not support packet-based renewal.</exception>
@@ -47,7 +52,10 @@ internal sealed class LoopbackGuardRenewal : IDisposable
         }
     }
 
-    /// <summary>Tries to renew the table's timeout. Returns false if the kernel did not apply the renewal, for example because the timeout had expired.</summary>
+    /// <summary>
+    /// Tries to renew the table's timeout. Returns false if the kernel did not apply the renewal, for example because the timeout had
+    /// expired.
+    /// </summary>
     /// <param name="getRemainingMs">Returns the remaining lease in milliseconds.</param>
     /// <param name="limit">The longest timeout to select, in milliseconds.</param>
     public bool TryRenew(Func<long> getRemainingMs, long limit)
@@ -55,18 +63,26 @@ internal sealed class LoopbackGuardRenewal : IDisposable
         for (var attempt = 0; attempt < AttemptsMax; attempt++)
         {
             if (TryIssueTicket() is not { } ticket) continue;
-            if (GuardRenewalFrames.FindStepWithin(Math.Min(getRemainingMs() - GuardRenewalFrames.TicketLifetimeMs, limit)) is not { } step) return false;
+            if (GuardRenewalFrames.FindStepWithin(Math.Min(getRemainingMs() - GuardRenewalFrames.TicketLifetimeMs, limit)) is not { } step)
+                return false;
             if (TryRedeemTicket(ticket, step)) return true;
         }
 
         return false;
     }
 
-    /// <summary>Issues a ticket and confirms that the kernel has it. Returns null if its frame has not arrived or the ticket has already expired.</summary>
+    /// <summary>
+    /// Issues a ticket and confirms that the kernel has it. Returns null if its frame has not arrived or the ticket has already expired.
+    /// </summary>
     public int? TryIssueTicket() =>
-        SendRenewalFrame(++_ticket, GuardRenewalFrames.IssueTicketStep) && _filter.QueryElementRemainingMs(_table.BuildTicketQuery(_ticket)) is not null ? _ticket : null;
+        SendRenewalFrame(++_ticket, GuardRenewalFrames.IssueTicketStep)
+            && _filter.QueryElementRemainingMs(_table.BuildTicketQuery(_ticket)) is not null
+            ? _ticket
+            : null;
 
-    /// <summary>Uses a ticket to restart the lease element with the given step's timeout, and verifies that the kernel applied it.</summary>
+    /// <summary>
+    /// Uses a ticket to restart the lease element with the given step's timeout, and verifies that the kernel applied it.
+    /// </summary>
     public bool TryRedeemTicket(int ticket, int step)
     {
         var sent = TimeProvider.System.GetTimestamp();

@@ -5,7 +5,10 @@ using System.Threading.Channels;
 
 namespace Membership.Keeper.Addresses;
 
-/// <summary>Sends ARP or neighbour discovery probes and announcements for one address, and collects conflicting claims from other hosts. Claims are collected from construction onwards.</summary>
+/// <summary>
+/// Sends ARP or neighbour discovery probes and announcements for one address, and collects conflicting claims from other hosts. Claims are
+/// collected from construction onwards.
+/// </summary>
 internal sealed class NeighbourChannel : IDisposable
 {
     /// <summary>The maximum number of queued claims. On overflow the oldest is dropped.</summary>
@@ -15,7 +18,8 @@ internal sealed class NeighbourChannel : IDisposable
     private readonly NeighbourListener _listener;
     private readonly byte[] _address;
     private readonly NeighbourMessages _messages;
-    private readonly Channel<string> _claims = Channel.CreateBounded<string>(new BoundedChannelOptions(QueuedClaimsMax) { FullMode = BoundedChannelFullMode.DropOldest });
+    private readonly Channel<string> _claims = Channel.CreateBounded<string>(
+        new BoundedChannelOptions(QueuedClaimsMax) { FullMode = BoundedChannelFullMode.DropOldest });
 
     /// <param name="segments">The keeper's shared listeners, one per interface and address family.</param>
     /// <param name="nic">The interface, which must have a MAC address.</param>
@@ -29,7 +33,10 @@ internal sealed class NeighbourChannel : IDisposable
 
     public HostInterface Interface { get; }
 
-    /// <summary>Whether IPv6 forwarding is enabled on the interface. Advertising a false value makes neighbours remove this host from their router lists.</summary>
+    /// <summary>
+    /// Whether IPv6 forwarding is enabled on the interface. Advertising a false value makes neighbours remove this host from their router
+    /// lists.
+    /// </summary>
     private bool IsRouter
     {
         get
@@ -56,8 +63,12 @@ internal sealed class NeighbourChannel : IDisposable
     /// <summary>Sends a probe to all hosts on the link, asking which one has the address.</summary>
     public void SendProbe() => _listener.SendFrame(_messages.BuildProbe());
 
-    /// <summary>Probes whether one host still has the address. The host is identified by a MAC address from <see cref="WaitForConflictingMacAsync"/>.</summary>
-    public void SendProbe(string claimant) => _listener.SendFrame(_messages.BuildProbe(Convert.FromHexString(claimant.Replace(":", "", StringComparison.Ordinal))));
+    /// <summary>
+    /// Probes whether one host still has the address. The host is identified by a MAC address from
+    /// <see cref="WaitForConflictingMacAsync"/>.
+    /// </summary>
+    public void SendProbe(string claimant) =>
+        _listener.SendFrame(_messages.BuildProbe(Convert.FromHexString(claimant.Replace(":", "", StringComparison.Ordinal))));
 
     /// <summary>Announces that this host has the address, by gratuitous ARP or an unsolicited neighbour advertisement.</summary>
     public void AnnounceAddress()
@@ -66,7 +77,9 @@ internal sealed class NeighbourChannel : IDisposable
         else _listener.SendIpv6Multicast(_messages.BuildAdvertisement(IsRouter), NeighbourMessages.AllNodesMulticast);
     }
 
-    /// <summary>Returns the MAC address of the last other host that claimed the address since the previous call, or null if none did.</summary>
+    /// <summary>
+    /// Returns the MAC address of the last other host that claimed the address since the previous call, or null if none did.
+    /// </summary>
     /// <exception cref="ResourceException">The listening socket has failed.</exception>
     public string? TakeConflictingMac()
     {

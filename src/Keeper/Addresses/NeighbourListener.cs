@@ -4,13 +4,17 @@ using System.Net.Sockets;
 
 namespace Membership.Keeper.Addresses;
 
-/// <summary>Sends and receives ARP or neighbour discovery messages on one interface for all addresses of one family. The socket is shared because the kernel filters each frame once per listening socket.</summary>
+/// <summary>
+/// Sends and receives ARP or neighbour discovery messages on one interface for all addresses of one family. The socket is shared because
+/// the kernel filters each frame once per listening socket.
+/// </summary>
 internal sealed class NeighbourListener : IDisposable
 {
     private const int FrameBytesMax = 1514;
     private const int MacBytes = 6;
 
-    // Frame offsets: the source MAC; for ARP, the sender's MAC and IP; for IPv6, the next header, hop limit, ICMPv6 type and target address.
+    // Frame offsets: the source MAC; for ARP, the sender's MAC and IP; for IPv6, the next header, hop limit, ICMPv6 type and target
+    // address.
     private const int SourceOffset = 6;
     private const int SenderMacOffset = 22, SenderOffset = 28;
     private const int ProtocolOffset = 20, HopsOffset = 21, MessageOffset = 54, TargetOffset = 62;
@@ -35,8 +39,11 @@ internal sealed class NeighbourListener : IDisposable
         (_interface, _isLocalMac, _isIpv4) = (nic, isLocalMac, family is AddressFamily.InterNetwork);
         _frameSocket = _isIpv4
             ? new FrameSocket(nic.Index, NeighbourMessages.ArpEtherType, SenderOffset)
-            : new FrameSocket(nic.Index, NeighbourMessages.Ipv6EtherType, TargetOffset + 3 * WordBytes, new FrameField(ProtocolOffset, NeighbourMessages.Icmpv6Protocol),
-                new FrameField(HopsOffset, NeighbourMessages.LinkLocalHopLimit), new FrameField(MessageOffset, NeighbourMessages.AdvertisementType));
+            : new FrameSocket(
+                nic.Index, NeighbourMessages.Ipv6EtherType, TargetOffset + 3 * WordBytes,
+                new FrameField(ProtocolOffset, NeighbourMessages.Icmpv6Protocol),
+                new FrameField(HopsOffset, NeighbourMessages.LinkLocalHopLimit),
+                new FrameField(MessageOffset, NeighbourMessages.AdvertisementType));
         if (!_isIpv4) _ipv6Socket = new Socket(AddressFamily.InterNetworkV6, SocketType.Raw, ProtocolType.Raw);
         _receiveLoop = ListenAsync();
     }
@@ -62,7 +69,9 @@ internal sealed class NeighbourListener : IDisposable
 
     /// <summary>Sends an IPv6 packet to a multicast group on this link.</summary>
     /// <inheritdoc cref="SendFrame"/>
-    public void SendIpv6Multicast(ReadOnlySpan<byte> packet, IPAddress group) => _ipv6Socket!.SendTo(packet, new IPEndPoint(new IPAddress(group.GetAddressBytes(), _interface.Index), 0));   // Only called for IPv6, where the socket exists.
+    // Only called for IPv6, where the socket exists.
+    public void SendIpv6Multicast(ReadOnlySpan<byte> packet, IPAddress group) =>
+        _ipv6Socket!.SendTo(packet, new IPEndPoint(new IPAddress(group.GetAddressBytes(), _interface.Index), 0));
 
     public void Dispose()
     {
@@ -70,7 +79,10 @@ internal sealed class NeighbourListener : IDisposable
         _ipv6Socket?.Dispose();
     }
 
-    /// <summary>Dispatches all frames received so far. Callers use this before a decision, so that they do not depend on the background loop getting CPU time.</summary>
+    /// <summary>
+    /// Dispatches all frames received so far. Callers use this before a decision, so that they do not depend on the background loop getting
+    /// CPU time.
+    /// </summary>
     /// <exception cref="ResourceException">The listening socket has failed.</exception>
     public void DispatchPendingFrames()
     {
@@ -109,10 +121,15 @@ internal sealed class NeighbourListener : IDisposable
         var address = _isIpv4 ? frame.Slice(SenderOffset, WordBytes) : frame.Slice(TargetOffset, 4 * WordBytes);
         foreach (var subscriber in _subscribers)
         {
-            if (subscriber.MatchesAddress(address.Span) && !IsFromThisHost(frame)) subscriber.RecordAddressConflict(frame.Span.Slice(SourceOffset, MacBytes));
+            if (subscriber.MatchesAddress(address.Span) && !IsFromThisHost(frame))
+                subscriber.RecordAddressConflict(frame.Span.Slice(SourceOffset, MacBytes));
         }
     }
 
-    /// <summary>Returns whether this host sent the frame. Some networks reflect frames, and the host may send on one interface with the address of another.</summary>
-    private bool IsFromThisHost(ReadOnlyMemory<byte> frame) => _isLocalMac(frame.Slice(SourceOffset, MacBytes)) || (_isIpv4 && _isLocalMac(frame.Slice(SenderMacOffset, MacBytes)));
+    /// <summary>
+    /// Returns whether this host sent the frame. Some networks reflect frames, and the host may send on one interface with the address of
+    /// another.
+    /// </summary>
+    private bool IsFromThisHost(ReadOnlyMemory<byte> frame) =>
+        _isLocalMac(frame.Slice(SourceOffset, MacBytes)) || (_isIpv4 && _isLocalMac(frame.Slice(SenderMacOffset, MacBytes)));
 }

@@ -15,7 +15,9 @@ internal sealed class NeighbourListenerPool(Func<ReadOnlyMemory<byte>, bool> isL
     {
         lock (_gate)
         {
-            if (!_listeners.TryGetValue(subscriber.SegmentKey, out var segment) || segment.HasStopped) segment = _listeners[subscriber.SegmentKey] = new NeighbourListener(subscriber.Interface, subscriber.SegmentKey.Family, isLocalMac);
+            if (!_listeners.TryGetValue(subscriber.SegmentKey, out var segment) || segment.HasStopped)
+                segment = _listeners[subscriber.SegmentKey] =
+                    new NeighbourListener(subscriber.Interface, subscriber.SegmentKey.Family, isLocalMac);
             segment.Subscribers = segment.Subscribers.Add(subscriber);
             return segment;
         }

@@ -4,7 +4,9 @@ using System.Net.Sockets;
 
 namespace Membership.Keeper.Addresses;
 
-/// <summary>Builds probes and announcements for an address, using ARP (RFC 826, 5227) or IPv6 neighbour discovery (RFC 4861, 4862).</summary>
+/// <summary>
+/// Builds probes and announcements for an address, using ARP (RFC 826, 5227) or IPv6 neighbour discovery (RFC 4861, 4862).
+/// </summary>
 /// <param name="mac">The MAC address of the sending interface.</param>
 /// <param name="address">The IP address to probe for or announce.</param>
 internal sealed class NeighbourMessages(byte[] mac, IPAddress address)
@@ -40,14 +42,19 @@ internal sealed class NeighbourMessages(byte[] mac, IPAddress address)
 
     private bool IsIpv4 => address.AddressFamily is AddressFamily.InterNetwork;
 
-    /// <summary>Builds a frame that asks which host has the address. It does not update neighbour caches for that address, and the reply is unicast to this host.</summary>
+    /// <summary>
+    /// Builds a frame that asks which host has the address. It does not update neighbour caches for that address, and the reply is unicast
+    /// to this host.
+    /// </summary>
     /// <param name="targetMac">The MAC address of the only host to query, or null to query all hosts.</param>
     public byte[] BuildProbe(byte[]? targetMac = null)
     {
         if (IsIpv4) return BuildArpRequest(targetMac ?? BroadcastMac, IPAddress.Any.GetAddressBytes());
         byte[] group = [.. SolicitedNodePrefix[..13], .. _address[13..]];
-        // Use a real source address, unlike duplicate address detection. A DAD reply is multicast, and clients would switch to the replying host.
-        var packet = BuildIpv6Packet(LinkLocalAddress, targetMac is null ? group : _address, [SolicitationType, 0, 0, 0, 0, 0, 0, 0, .. _address, 1, 1, .. mac]);
+        // Use a real source address, unlike duplicate address detection. A DAD reply is multicast, and clients would switch to the replying
+        // host.
+        var packet = BuildIpv6Packet(
+            LinkLocalAddress, targetMac is null ? group : _address, [SolicitationType, 0, 0, 0, 0, 0, 0, 0, .. _address, 1, 1, .. mac]);
         return [.. targetMac ?? [0x33, 0x33, .. group[12..]], .. mac, Ipv6EtherType >> 8, Ipv6EtherType & 0xFF, .. packet];
     }
 
@@ -55,11 +62,18 @@ internal sealed class NeighbourMessages(byte[] mac, IPAddress address)
     public byte[] BuildGratuitousArp() => BuildArpRequest(BroadcastMac, _address);
 
     /// <summary>Builds an unsolicited neighbour advertisement that announces the IPv6 address.</summary>
-    /// <param name="isRouter">Whether this host forwards packets. If the flag is clear, neighbours remove the host from their router lists.</param>
+    /// <param name="isRouter">
+    /// Whether this host forwards packets. If the flag is clear, neighbours remove the host from their router lists.
+    /// </param>
     public byte[] BuildAdvertisement(bool isRouter) =>
-        BuildIpv6Packet(_address, AllNodesMulticast.GetAddressBytes(), [AdvertisementType, 0, 0, 0, (byte)(OverrideFlag | (isRouter ? RouterFlag : 0)), 0, 0, 0, .. _address, 2, 1, .. mac]);
+        BuildIpv6Packet(
+            _address, AllNodesMulticast.GetAddressBytes(),
+            [AdvertisementType, 0, 0, 0, (byte)(OverrideFlag | (isRouter ? RouterFlag : 0)), 0, 0, 0, .. _address, 2, 1, .. mac]);
 
-    /// <summary>The link-local address derived from the interface's MAC address. It need not be configured, because the reply is sent to the MAC address.</summary>
+    /// <summary>
+    /// The link-local address derived from the interface's MAC address. It need not be configured, because the reply is sent to the MAC
+    /// address.
+    /// </summary>
     private byte[] LinkLocalAddress => [0xFE, 0x80, 0, 0, 0, 0, 0, 0, (byte)(mac[0] ^ 2), .. mac[1..3], 0xFF, 0xFE, .. mac[3..]];
 
     private byte[] BuildArpRequest(byte[] to, byte[] sender)
@@ -70,7 +84,9 @@ internal sealed class NeighbourMessages(byte[] mac, IPAddress address)
 
     private static byte[] BuildIpv6Packet(byte[] sender, byte[] receiver, byte[] message)
     {
-        BinaryPrimitives.WriteUInt16BigEndian(message.AsSpan(2), ComputeChecksum([.. sender, .. receiver, 0, 0, 0, (byte)message.Length, 0, 0, 0, Icmpv6Protocol, .. message]));
+        BinaryPrimitives.WriteUInt16BigEndian(
+            message.AsSpan(2),
+            ComputeChecksum([.. sender, .. receiver, 0, 0, 0, (byte)message.Length, 0, 0, 0, Icmpv6Protocol, .. message]));
         return [0x60, 0, 0, 0, 0, (byte)message.Length, Icmpv6Protocol, LinkLocalHopLimit, .. sender, .. receiver, .. message];
     }
 

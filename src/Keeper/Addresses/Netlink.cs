@@ -5,7 +5,9 @@ using Membership.Linux;
 namespace Membership.Keeper.Addresses;
 
 /// <summary>A netlink socket for requests to the kernel's routing or netfilter subsystem. Not thread-safe.</summary>
-/// <remarks>Reuse the instance for frequent requests: closing a netfilter socket can block until the kernel has synchronized all CPUs.</remarks>
+/// <remarks>
+/// Reuse the instance for frequent requests: closing a netfilter socket can block until the kernel has synchronized all CPUs.
+/// </remarks>
 internal sealed class Netlink(int protocol) : IDisposable
 {
     public const int RouteProtocol = 0;
@@ -68,14 +70,20 @@ internal sealed class Netlink(int protocol) : IDisposable
     /// <summary>Splits a datagram into messages and returns the header fields and body of each.</summary>
     public static IEnumerable<(int Type, int Flags, int Number, ReadOnlyMemory<byte> Body)> Messages(ReadOnlyMemory<byte> all)
     {
-        while (all.Length >= HeaderBytes && BinaryPrimitives.ReadInt32LittleEndian(all.Span) is >= HeaderBytes and var length && length <= all.Length)
+        while (all.Length >= HeaderBytes && BinaryPrimitives.ReadInt32LittleEndian(all.Span) is >= HeaderBytes and var length
+            && length <= all.Length)
         {
-            yield return (BinaryPrimitives.ReadUInt16LittleEndian(all.Span[4..]), BinaryPrimitives.ReadUInt16LittleEndian(all.Span[FlagsOffset..]), BinaryPrimitives.ReadInt32LittleEndian(all.Span[SequenceOffset..]), all[HeaderBytes..length]);
+            yield return (BinaryPrimitives.ReadUInt16LittleEndian(all.Span[4..]),
+                BinaryPrimitives.ReadUInt16LittleEndian(all.Span[FlagsOffset..]),
+                BinaryPrimitives.ReadInt32LittleEndian(all.Span[SequenceOffset..]), all[HeaderBytes..length]);
             all = all[Math.Min((length + 3) & ~3, all.Length)..];
         }
     }
 
-    /// <summary>Sends messages in one datagram and waits for the responses. Returns 0 or the first errno. <see cref="Libc.Eintr"/> means that a dump may be incomplete because of a concurrent change.</summary>
+    /// <summary>
+    /// Sends messages in one datagram and waits for the responses. Returns 0 or the first errno. <see cref="Libc.Eintr"/> means that a dump
+    /// may be incomplete because of a concurrent change.
+    /// </summary>
     public int SendAndReceive(params ReadOnlySpan<byte[]> messages) => SendAndReceive(static (_, _) => { }, messages);
 
     /// <param name="onResponse">Called with the type and body of each response that carries data.</param>
@@ -86,7 +94,10 @@ internal sealed class Netlink(int protocol) : IDisposable
         _sequence++;   // A new sequence number filters out late responses to an earlier, failed exchange.
         foreach (var message in messages)
         {
-            pending += (message[FlagsOffset] & AcknowledgeFlag) == 0 && (BinaryPrimitives.ReadInt16LittleEndian(message.AsSpan(FlagsOffset)) & DumpFlag) != DumpFlag ? 0 : 1;
+            pending += (message[FlagsOffset] & AcknowledgeFlag) == 0
+                && (BinaryPrimitives.ReadInt16LittleEndian(message.AsSpan(FlagsOffset)) & DumpFlag) != DumpFlag
+                ? 0
+                : 1;
             BinaryPrimitives.WriteInt32LittleEndian(message.AsSpan(SequenceOffset), _sequence);
         }
 
@@ -100,7 +111,9 @@ internal sealed class Netlink(int protocol) : IDisposable
                 {
                     if (number != _sequence) continue;
                     isInterrupted |= (flags & DumpInterrupted) != 0;
-                    if (type is ErrorType or DoneType && body.Length >= 4 && BinaryPrimitives.ReadInt32LittleEndian(body.Span) is not 0 and var errno) return -errno;
+                    if (type is ErrorType or DoneType && body.Length >= 4
+                        && BinaryPrimitives.ReadInt32LittleEndian(body.Span) is not 0 and var errno)
+                        return -errno;
                     if (type is ErrorType or DoneType) pending--;
                     else onResponse(type, body);
                 }
@@ -122,7 +135,9 @@ internal sealed class Netlink(int protocol) : IDisposable
     {
         var descriptor = Libc.OpenNetlink(protocol, groups);
         // .NET cannot create a netlink socket, but it can wrap an existing one.
-        return descriptor >= 0 ? new Socket(new SafeSocketHandle(descriptor, ownsHandle: true)) : throw new ResourceException($"cannot open a netlink socket: {Libc.Describe(Libc.Errno)}");
+        return descriptor >= 0
+            ? new Socket(new SafeSocketHandle(descriptor, ownsHandle: true))
+            : throw new ResourceException($"cannot open a netlink socket: {Libc.Describe(Libc.Errno)}");
     }
 
     private static byte[] Concatenate(ReadOnlySpan<byte[]> parts)

@@ -13,8 +13,13 @@ internal static class NetworkCapabilities
     public static void Require()
     {
         var line = File.ReadLines("/proc/self/status").First(line => line.StartsWith(EffectiveCapabilitiesField, StringComparison.Ordinal));
-        var capabilities = ulong.Parse(line.AsSpan(EffectiveCapabilitiesField.Length).Trim(), NumberStyles.HexNumber, CultureInfo.InvariantCulture);
-        var missing = Required.Where(capability => (capabilities >> capability.Bit & 1) == 0).Select(capability => capability.Name).ToList();
-        if (missing.Count > 0) throw new ResourceException($"permission denied: membership-keeper cannot configure the network without {string.Join(" and ", missing)}; run it as root");
+        var capabilities = ulong.Parse(
+            line.AsSpan(EffectiveCapabilitiesField.Length).Trim(), NumberStyles.HexNumber, CultureInfo.InvariantCulture);
+        var missing = Required.Where(capability => (capabilities >> capability.Bit & 1) == 0)
+            .Select(capability => capability.Name)
+            .ToList();
+        if (missing.Count > 0)
+            throw new ResourceException(
+                $"permission denied: membership-keeper cannot configure the network without {string.Join(" and ", missing)}; run it as root");
     }
 }

@@ -10,7 +10,8 @@ internal sealed class NftablesConnection : IDisposable
     public bool WasRuleSetChangedExternally()
     {
         var before = _ruleSetGeneration;
-        var errno = _netlink.SendAndReceive((_, response) => _ruleSetGeneration = GuardTable.ReadGeneration(response), GuardTable.BuildGenerationQuery());
+        var errno = _netlink.SendAndReceive(
+            (_, response) => _ruleSetGeneration = GuardTable.ReadGeneration(response), GuardTable.BuildGenerationQuery());
         return errno != 0 || _ruleSetGeneration != before;
     }
 
@@ -26,7 +27,8 @@ internal sealed class NftablesConnection : IDisposable
     public IReadOnlyList<ListedTable>? ListTables()
     {
         List<ListedTable> tables = [];
-        if (_netlink.SendAndReceive((_, response) => tables.Add(GuardTable.ReadTable(response)), GuardTable.BuildTablesQuery()) == 0) return tables;
+        if (_netlink.SendAndReceive((_, response) => tables.Add(GuardTable.ReadTable(response)), GuardTable.BuildTablesQuery()) == 0)
+            return tables;
         _ruleSetGeneration = 0;
         return null;
     }

@@ -2,7 +2,10 @@ using System.Net.Sockets;
 
 namespace Membership.Keeper.Commands;
 
-/// <summary>Accepts commands that run under a cluster lock (<c>mbr lock run</c>) for supervision. Any user may register one. The keeper can only kill it, and only if that user could kill it too.</summary>
+/// <summary>
+/// Accepts commands that run under a cluster lock (<c>mbr lock run</c>) for supervision. Any user may register one. The keeper can only
+/// kill it, and only if that user could kill it too.
+/// </summary>
 /// <param name="listener">The listening socket, which every local user can connect to.</param>
 internal sealed class LockCommandServer(Socket listener, KeeperLog log)
 {
@@ -25,7 +28,8 @@ internal sealed class LockCommandServer(Socket listener, KeeperLog log)
             try
             {
                 var socket = listener.Accept();
-                if (Interlocked.Increment(ref _commandCount) <= CommandsMax) new Thread(() => SuperviseCommand(socket), StackBytes) { IsBackground = true, Name = "command" }.Start();
+                if (Interlocked.Increment(ref _commandCount) <= CommandsMax)
+                    new Thread(() => SuperviseCommand(socket), StackBytes) { IsBackground = true, Name = "command" }.Start();
                 else CloseConnection(socket);
             }
             catch (SocketException e) when (e.SocketErrorCode is SocketError.Interrupted)
@@ -40,7 +44,9 @@ internal sealed class LockCommandServer(Socket listener, KeeperLog log)
         }
     }
 
-    /// <summary>Supervises one command on its own thread, because a descriptor passed by a user could block the thread that uses it.</summary>
+    /// <summary>
+    /// Supervises one command on its own thread, because a descriptor passed by a user could block the thread that uses it.
+    /// </summary>
     private void SuperviseCommand(Socket socket)
     {
         try

@@ -5,7 +5,9 @@ using Microsoft.Win32.SafeHandles;
 
 namespace Membership.Keeper.Commands;
 
-/// <summary>Supervises one <c>mbr lock run</c> command, given its cgroup, the <c>cgroup.kill</c> file that its user opened, and its deadline.</summary>
+/// <summary>
+/// Supervises one <c>mbr lock run</c> command, given its cgroup, the <c>cgroup.kill</c> file that its user opened, and its deadline.
+/// </summary>
 internal sealed unsafe class SupervisedLockCommand : IDisposable
 {
     /// <summary>The maximum length of a cgroup name in bytes.</summary>
@@ -24,9 +26,13 @@ internal sealed unsafe class SupervisedLockCommand : IDisposable
     private readonly List<int> _passedDescriptors;
     private readonly ControlGroup _cgroup;
 
-    private SupervisedLockCommand(Socket socket, List<int> passed, ControlGroup group) => (_socket, _passedDescriptors, _cgroup) = (socket, passed, group);
+    private SupervisedLockCommand(Socket socket, List<int> passed, ControlGroup group) =>
+        (_socket, _passedDescriptors, _cgroup) = (socket, passed, group);
 
-    /// <summary>Receives the registration from <c>mbr</c>: the kill file, the deadline file, and connections to keep open until the cgroup is empty. Returns null if the message is invalid.</summary>
+    /// <summary>
+    /// Receives the registration from <c>mbr</c>: the kill file, the deadline file, and connections to keep open until the cgroup is empty.
+    /// Returns null if the message is invalid.
+    /// </summary>
     public static SupervisedLockCommand? ReceiveRegistration(Socket socket)
     {
         socket.ReceiveTimeout = (int)RegistrationTimeout.TotalMilliseconds;
@@ -34,7 +40,9 @@ internal sealed unsafe class SupervisedLockCommand : IDisposable
         Span<byte> name = stackalloc byte[NameBytesMax];
         var length = DescriptorPassing.Receive((int)socket.Handle, name, passed);
         // Only a user who may kill the cgroup can open its kill file for writing. The keeper never writes to any other passed file.
-        if (passed.Count >= 2 && ControlGroup.FindByName(Encoding.UTF8.GetString(name[..length])) is { } group && IsSameFile(passed[0], group.KillFilePath)) return new SupervisedLockCommand(socket, passed, group);
+        if (passed.Count >= 2 && ControlGroup.FindByName(Encoding.UTF8.GetString(name[..length])) is { } group
+            && IsSameFile(passed[0], group.KillFilePath))
+            return new SupervisedLockCommand(socket, passed, group);
         CloseDescriptors(passed);
         return null;
     }
@@ -44,7 +52,9 @@ internal sealed unsafe class SupervisedLockCommand : IDisposable
     {
         using var deadline = new CommandDeadline(new SafeFileHandle(_passedDescriptors[1], ownsHandle: false));
         var remaining = TimeSpan.Zero;
-        while ((remaining = CommandDeadline.TimeUntil(ReadDeadline(deadline))) > TimeSpan.Zero && !_socket.Poll(remaining, SelectMode.SelectRead)) ;
+        while ((remaining = CommandDeadline.TimeUntil(ReadDeadline(deadline))) > TimeSpan.Zero
+            && !_socket.Poll(remaining, SelectMode.SelectRead))
+            ;
         if (HasProcesses()) Kill(log, remaining);
         _cgroup.Remove();   // If mbr and its guard process were killed, nothing else removes the cgroup.
     }
@@ -53,7 +63,8 @@ internal sealed unsafe class SupervisedLockCommand : IDisposable
 
     private void Kill(KeeperLog log, TimeSpan remaining)
     {
-        log.WriteLine($"killing an mbr lock run command because {(remaining > TimeSpan.Zero ? "its mbr process has exited" : "its deadline has passed")}: {_cgroup.Path}");
+        log.WriteLine(
+            $"killing an mbr lock run command because {(remaining > TimeSpan.Zero ? "its mbr process has exited" : "its deadline has passed")}: {_cgroup.Path}");
         while (HasProcesses() && TryKillCgroup()) Thread.Sleep(KillRetryInterval);
     }
 
@@ -98,7 +109,9 @@ internal sealed unsafe class SupervisedLockCommand : IDisposable
     private static bool IsSameFile(int descriptor, string path)
     {
         byte* one = stackalloc byte[StatxBytes], other = stackalloc byte[StatxBytes];
-        return FileCalls.Statx(descriptor, "", AtEmptyPath, StatxInodeMask, one) == 0 && FileCalls.Statx(-1, path, 0, StatxInodeMask, other) == 0
-            && *(long*)(one + InodeOffset) == *(long*)(other + InodeOffset) && *(long*)(one + DeviceOffset) == *(long*)(other + DeviceOffset);
+        return FileCalls.Statx(descriptor, "", AtEmptyPath, StatxInodeMask, one) == 0
+            && FileCalls.Statx(-1, path, 0, StatxInodeMask, other) == 0
+            && *(long*)(one + InodeOffset) == *(long*)(other + InodeOffset)
+            && *(long*)(one + DeviceOffset) == *(long*)(other + DeviceOffset);
     }
 }

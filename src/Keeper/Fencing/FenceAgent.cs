@@ -4,7 +4,10 @@ using Membership.KeeperContract;
 
 namespace Membership.Keeper.Fencing;
 
-/// <summary>Controls one fence device during one fencing operation through its agent, a program that reads NAME=VALUE lines like the ClusterLabs fence agents.</summary>
+/// <summary>
+/// Controls one fence device during one fencing operation through its agent, a program that reads NAME=VALUE lines like the ClusterLabs
+/// fence agents.
+/// </summary>
 /// <param name="deadline">The deadline for this device, on the <see cref="LeasePage.MonotonicNowNs"/> clock.</param>
 internal sealed class FenceAgent(FenceDeviceSpec device, long deadline, FenceAgentProcesses processes)
 {
@@ -46,7 +49,9 @@ internal sealed class FenceAgent(FenceDeviceSpec device, long deadline, FenceAge
 
     /// <summary>Switches the power on or off. The result of that action is not trusted: only a later status query counts.</summary>
     /// <remarks>
-    /// Some agents hang after switching the power. If the agent is still running when time gets short, the status is queried concurrently. The agent is killed early only if that query confirms the new state, because killing it before it has switched would achieve nothing.
+    /// Some agents hang after switching the power. If the agent is still running when time gets short, the status is queried concurrently.
+    /// The agent is killed early only if that query confirms the new state, because killing it before it has switched would achieve
+    /// nothing.
     /// </remarks>
     public async Task SwitchPowerAsync(bool on)
     {
@@ -98,17 +103,23 @@ internal sealed class FenceAgent(FenceDeviceSpec device, long deadline, FenceAge
         }
     }
 
-    private void SetResultDescription(string text) => ResultDescription = $"{_name} {text}{(_switchOutcome is null ? "" : $" ({_switchOutcome})")}";
+    private void SetResultDescription(string text) =>
+        ResultDescription = $"{_name} {text}{(_switchOutcome is null ? "" : $" ({_switchOutcome})")}";
 
-    /// <summary>Describes a status result. It also flags an agent that violates the fence agent interface, so that a device test reveals this while the node is still on.</summary>
+    /// <summary>
+    /// Describes a status result. It also flags an agent that violates the fence agent interface, so that a device test reveals this while
+    /// the node is still on.
+    /// </summary>
     private string DescribeStatus(ExitStatus? exitStatus, FenceAgentOutput output) => LastPowerState switch
     {
         PowerState.Off => "reports power off",
         PowerState.On when output.ReportsPowerOn => "reports power on",
-        PowerState.On when output.ReportsPowerOff => $"reports power on (exit code 0) but printed \"Status: OFF\": power off must be reported with exit code {OffExitCode}",
+        PowerState.On when output.ReportsPowerOff =>
+            $"reports power on (exit code 0) but printed \"Status: OFF\": power off must be reported with exit code {OffExitCode}",
         PowerState.On =>
             $"reports power on but did not print \"Status: ON\": fencing will fail unless it prints \"Status: OFF\" with exit code {OffExitCode}",
-        _ when exitStatus?.ExitCode == OffExitCode => $"did not print the required line \"Status: OFF\": the status query {DescribeOutcome(exitStatus, output)}",
+        _ when exitStatus?.ExitCode == OffExitCode =>
+            $"did not print the required line \"Status: OFF\": the status query {DescribeOutcome(exitStatus, output)}",
         _ => $"did not report the power state: the status query {DescribeOutcome(exitStatus, output)}",
     };
 
@@ -128,7 +139,10 @@ internal sealed class FenceAgent(FenceDeviceSpec device, long deadline, FenceAge
 
     private TimeSpan TimeUntilDeadline => TimeSpan.FromMicroseconds(Math.Max(0, deadline - LeasePage.MonotonicNowNs) / 1000);
 
-    /// <summary>Returns how long to wait for the switch before querying the status. It reserves the time that this device needs for a query: between a quarter and half of the remaining time.</summary>
+    /// <summary>
+    /// Returns how long to wait for the switch before querying the status. It reserves the time that this device needs for a query: between
+    /// a quarter and half of the remaining time.
+    /// </summary>
     private TimeSpan TimeBeforeConfirmation(TimeSpan remaining) =>
         remaining - new TimeSpan(Math.Clamp((_lastQueryDuration * 1.5).Ticks, remaining.Ticks / 4, remaining.Ticks / 2));
 
@@ -157,29 +171,44 @@ internal sealed class FenceAgent(FenceDeviceSpec device, long deadline, FenceAge
         var lines = new StringBuilder();
         foreach (var (name, value) in parameters)
         {
-            if (name.Length == 0 || name.Any(static character => !char.IsAsciiLetterOrDigit(character) && character is not ('_' or '-' or '.')) || value.Any(char.IsControl)) throw new ResourceException($"invalid fence agent parameter {SingleLineText.Sanitize(name)}: a name may contain only letters, digits, '_', '-' and '.', and a value must be a single line");
+            if (name.Length == 0
+                || name.Any(static character => !char.IsAsciiLetterOrDigit(character) && character is not ('_' or '-' or '.'))
+                || value.Any(char.IsControl))
+                throw new ResourceException(
+                    $"invalid fence agent parameter {SingleLineText.Sanitize(name)}: a name may contain only letters, digits, '_', '-' and '.', and a value must be a single line");
             lines.Append(name).Append('=').Append(QuoteIfNeeded(value)).Append('\n');
         }
 
         return lines.Append("action=").Append(action).Append('\n').ToString();
     }
 
-    /// <summary>Adds quotes to a value that has surrounding spaces or quotes, because fence agents trim spaces and strip one pair of quotes.</summary>
+    /// <summary>
+    /// Adds quotes to a value that has surrounding spaces or quotes, because fence agents trim spaces and strip one pair of quotes.
+    /// </summary>
     private static string QuoteIfNeeded(string value) =>
-        value.StartsWith(' ') || value.EndsWith(' ') || (value.Length > 1 && value.StartsWith('"') && value.EndsWith('"')) ? $"\"{value}\"" : value;
+        value.StartsWith(' ') || value.EndsWith(' ') || (value.Length > 1 && value.StartsWith('"') && value.EndsWith('"'))
+            ? $"\"{value}\""
+            : value;
 
     private string FindProgram()
     {
-        if (device.Agent.StartsWith('/')) return File.Exists(device.Agent) ? device.Agent : throw new ResourceException($"fence agent {device.Agent} not found on this node");
-        return device.Agent.Contains('/') ? throw new ResourceException($"a fence agent must be a program name or an absolute path, not {device.Agent}")
+        if (device.Agent.StartsWith('/'))
+            return File.Exists(device.Agent)
+                ? device.Agent
+                : throw new ResourceException($"fence agent {device.Agent} not found on this node");
+        return device.Agent.Contains('/')
+            ? throw new ResourceException($"a fence agent must be a program name or an absolute path, not {device.Agent}")
             : SearchPaths.Select(directory => Path.Combine(directory, device.Agent)).FirstOrDefault(File.Exists)
-                ?? throw new ResourceException($"fence agent {device.Agent} not found on this node. On Debian, install the package fence-agents");
+                ?? throw new ResourceException(
+                    $"fence agent {device.Agent} not found on this node. On Debian, install the package fence-agents");
     }
 
     /// <summary>Formats a device name for messages, for example <c>fence_apc (ip 10.0.9.1, plug 3)</c>.</summary>
     private static string FormatDeviceName(FenceDeviceSpec device)
     {
-        var identifiers = IdentifyingParameters.Where(device.Parameters.ContainsKey).Select(name => $"{name} {SingleLineText.Sanitize(device.Parameters[name], 60)}").ToList();
+        var identifiers = IdentifyingParameters.Where(device.Parameters.ContainsKey)
+            .Select(name => $"{name} {SingleLineText.Sanitize(device.Parameters[name], 60)}")
+            .ToList();
         var agent = Path.GetFileName(device.Agent);
         return identifiers.Count == 0 ? agent : $"{agent} ({string.Join(", ", identifiers)})";
     }

@@ -22,7 +22,8 @@ internal sealed partial record FenceAgentOutput(bool ReportsPowerOn, bool Report
         var last = PythonWarning().Replace(MaskSecrets(text, secrets), "")
             .Split('\n', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries)
             .LastOrDefault(static line => !line.Contains(UsageHint, StringComparison.Ordinal), "");
-        return new FenceAgentOutput(states.Contains("ON"), states.Contains("OFF"), SingleLineText.Sanitize(last, SingleLineText.QuotedOutputLengthMax));
+        return new FenceAgentOutput(
+            states.Contains("ON"), states.Contains("OFF"), SingleLineText.Sanitize(last, SingleLineText.QuotedOutputLengthMax));
     }
 
     /// <summary>Masks all secrets in a single pass, longest first, because one secret may contain another.</summary>
@@ -34,7 +35,10 @@ internal sealed partial record FenceAgentOutput(bool ReportsPowerOn, bool Report
         return pattern.Length == 0 ? text : Regex.Replace(text, pattern, SecretPlaceholder, RegexOptions.CultureInvariant);
     }
 
-    /// <summary>Returns the forms in which a secret may be printed: verbatim, trimmed, shell-quoted in both common styles, escaped for Python or JSON, and URL-encoded.</summary>
+    /// <summary>
+    /// Returns the forms in which a secret may be printed: verbatim, trimmed, shell-quoted in both common styles, escaped for Python or
+    /// JSON, and URL-encoded.
+    /// </summary>
     private static string[] GetPrintedForms(string secret)
     {
         var escaped = secret.Replace("\\", "\\\\", StringComparison.Ordinal);

@@ -15,21 +15,28 @@ internal sealed class FenceAgentProcesses
     /// <summary>The maximum size of an agent's input. A pipe accepts this much without blocking, even with no reader.</summary>
     private const int InputBytesMax = 4096;
 
-    /// <summary>The wrapper that kills an agent 10% after its time limit, even if the keeper is frozen or dead. The other nodes wait 20% longer than the limit.</summary>
+    /// <summary>
+    /// The wrapper that kills an agent 10% after its time limit, even if the keeper is frozen or dead. The other nodes wait 20% longer than
+    /// the limit.
+    /// </summary>
     private const string TimeoutProgram = "/usr/bin/timeout";
     private const double TimeoutFactor = 1.1;
 
-    /// <summary>How long to wait for killed processes to exit. One that takes longer is blocked in the kernel and can no longer act.</summary>
+    /// <summary>
+    /// How long to wait for killed processes to exit. One that takes longer is blocked in the kernel and can no longer act.
+    /// </summary>
     private static readonly TimeSpan KillWaitMax = TimeSpan.FromSeconds(1);
 
     /// <summary>A standard PATH and locale, because fence agents call system programs and parse their output.</summary>
-    private static readonly KeyValuePair<string, string>[] AgentEnvironment = [new("PATH", "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"), new("LC_ALL", "C")];
+    private static readonly KeyValuePair<string, string>[] AgentEnvironment =
+        [new("PATH", "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"), new("LC_ALL", "C")];
 
     private readonly ChildProcesses _children;
     private readonly ControlGroup? _cgroup;
     private readonly IReadOnlyList<string> _environment;
     private readonly ProcessFamily _family;
-    private readonly ConcurrentQueue<SessionLeader> _sessionLeaders = [];   // The session leader of every run, including those that have exited.
+    // The session leader of every run, including those that have exited.
+    private readonly ConcurrentQueue<SessionLeader> _sessionLeaders = [];
     private readonly string _pipePathPrefix;
     private int _runCount;
     private volatile bool _isAborted;
@@ -42,14 +49,17 @@ internal sealed class FenceAgentProcesses
         _children = children;
         _cgroup = ControlGroup.TryCreate(CgroupPrefix, operationId);
         var marker = $"MEMBERSHIP_HOLD=power-{operationId}@{GetKeeperId(directory)}";
-        _environment = ProgramEnvironment.Build(new Dictionary<string, string>([.. AgentEnvironment, new(FenceMarkerVariable, GetKeeperId(directory))]), marker);
+        _environment = ProgramEnvironment.Build(
+            new Dictionary<string, string>([.. AgentEnvironment, new(FenceMarkerVariable, GetKeeperId(directory))]), marker);
         _family = new ProcessFamily(marker, leader: null, _cgroup);
     }
 
     /// <summary>Whether the operation has been aborted, so that no further agent may start.</summary>
     public bool IsAborted => _isAborted;
 
-    /// <summary>Kills fence agents left by a previous keeper of this directory. Nothing awaits their results, and their operations may have expired.</summary>
+    /// <summary>
+    /// Kills fence agents left by a previous keeper of this directory. Nothing awaits their results, and their operations may have expired.
+    /// </summary>
     public static async Task KillOrphansAsync(string directory)
     {
         await KillAsync(new ProcessFamily($"{FenceMarkerVariable}={GetKeeperId(directory)}", leader: null, group: null));
@@ -66,9 +76,13 @@ internal sealed class FenceAgentProcesses
         var reading = CreateInputPipe(input);
         try
         {
-            string[] command = [TimeoutProgram, "-s", "KILL", (timeout * TimeoutFactor).TotalSeconds.ToString("F3", CultureInfo.InvariantCulture), program];
+            string[] command =
+            [
+                TimeoutProgram, "-s", "KILL", (timeout * TimeoutFactor).TotalSeconds.ToString("F3", CultureInfo.InvariantCulture), program,
+            ];
             using var outputPipe = new CommandOutputPipe($"{_pipePathPrefix}-{Interlocked.Increment(ref _runCount)}");
-            return await outputPipe.RunAsync(_children, new SpawnRequest(command, "/", _environment, Group: _cgroup, Input: reading), timeout, OnStarted, stop);
+            return await outputPipe.RunAsync(
+                _children, new SpawnRequest(command, "/", _environment, Group: _cgroup, Input: reading), timeout, OnStarted, stop);
         }
         finally
         {
@@ -93,7 +107,10 @@ internal sealed class FenceAgentProcesses
         if (_cgroup is not null) await _cgroup.RemoveAsync();
     }
 
-    /// <summary>Returns an ID for this keeper that includes the host name. Containers that share a PID namespace can have the same directory and operation IDs, and must not kill each other's agents.</summary>
+    /// <summary>
+    /// Returns an ID for this keeper that includes the host name. Containers that share a PID namespace can have the same directory and
+    /// operation IDs, and must not kill each other's agents.
+    /// </summary>
     private static string GetKeeperId(string directory) => $"{Environment.MachineName}@{directory}";
 
     private void OnStarted(ProcessKey process)
@@ -104,14 +121,16 @@ internal sealed class FenceAgentProcesses
         if (_isAborted) leader.Kill();
     }
 
-    private static async Task KillAsync(ProcessFamily family) => await Task.WhenAny(family.TerminateAsync(sendSigterm: false, static () => true, static () => { }), Task.Delay(KillWaitMax));
+    private static async Task KillAsync(ProcessFamily family) =>
+        await Task.WhenAny(family.TerminateAsync(sendSigterm: false, static () => true, static () => { }), Task.Delay(KillWaitMax));
 
     /// <summary>Returns the read end of a pipe that contains the input followed by end-of-file.</summary>
     private static unsafe int CreateInputPipe(string input)
     {
         var bytes = Encoding.UTF8.GetBytes(input);
         if (bytes.Length > InputBytesMax) throw new ResourceException($"the fence agent's parameters exceed {InputBytesMax} bytes");
-        if (!FileCalls.TryMakePipe(out var reading, out var writing)) throw new ResourceException($"cannot create a pipe for the fence agent's parameters: {Libc.Describe(Libc.Errno)}");
+        if (!FileCalls.TryMakePipe(out var reading, out var writing))
+            throw new ResourceException($"cannot create a pipe for the fence agent's parameters: {Libc.Describe(Libc.Errno)}");
         fixed (byte* text = bytes) _ = Libc.Write(writing, text, (nuint)bytes.Length);
         _ = Libc.Close(writing);
         return reading;

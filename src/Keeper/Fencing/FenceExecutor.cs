@@ -4,13 +4,17 @@ using Membership.KeeperContract;
 
 namespace Membership.Keeper.Fencing;
 
-/// <summary>Executes fencing operations, one at a time for each target node. An operation never outlasts its deadline or the lease under which it was requested.</summary>
+/// <summary>
+/// Executes fencing operations, one at a time for each target node. An operation never outlasts its deadline or the lease under which it
+/// was requested.
+/// </summary>
 internal sealed class FenceExecutor
 {
     /// <summary>The maximum number of concurrent fencing operations. Further requests are rejected.</summary>
     private const int OperationsMax = 64;
 
-    private static readonly FenceAbortReason LeaseExpiredReason = new("no action was taken: this node's lease has expired", "was aborted while in progress: this node's lease has expired");
+    private static readonly FenceAbortReason LeaseExpiredReason =
+        new("no action was taken: this node's lease has expired", "was aborted while in progress: this node's lease has expired");
 
     private readonly string _directory;
     private readonly LeaseMonitor _lease;
@@ -40,14 +44,19 @@ internal sealed class FenceExecutor
     /// <summary>Kills fence agents left running by a previous keeper.</summary>
     public Task KillOrphanedAgentsAsync() => FenceAgentProcesses.KillOrphansAsync(_directory);
 
-    /// <summary>Executes a fencing command and sends the result. A duplicate of the node's latest command is ignored and gets no response.</summary>
+    /// <summary>
+    /// Executes a fencing command and sends the result. A duplicate of the node's latest command is ignored and gets no response.
+    /// </summary>
     /// <param name="from">Receives the result, if the connection is still open.</param>
     public async Task HandleAsync(KeeperCommand.Fence command, ChannelWriter<KeeperEvent> from)
     {
         var job = new FenceJob(command, from);
         if (!TryAddJob(job, out var earlier, out var operationId)) return;
         // An on or off request supersedes pending status queries for the same node.
-        if (command.Action != PowerAction.Status) AbortJobsWhere(each => each.Command.Node == command.Node && each.Command.Action == PowerAction.Status, new FenceAbortReason("the status query was superseded by a request to switch the node's power"));
+        if (command.Action != PowerAction.Status)
+            AbortJobsWhere(
+                each => each.Command.Node == command.Node && each.Command.Action == PowerAction.Status,
+                new FenceAbortReason("the status query was superseded by a request to switch the node's power"));
         _lease.Wake();
         // Check the lease after waking the lease monitor, so that an expiry in between is caught by one of the two.
         if (!IsCoveredByLease(job)) job.Abort(LeaseExpiredReason);
@@ -55,12 +64,17 @@ internal sealed class FenceExecutor
         await ((Task)running).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         RemoveJob(job);   // Also after an exception, or the job would count against OperationsMax forever.
         var result = await running;
-        if (command.Action != PowerAction.Status || result.Silent is not null) _log.WriteLine($"fencing {command.Node}: action {command.Action}, power state {result.State}: {result.Reason}");
+        if (command.Action != PowerAction.Status || result.Silent is not null)
+            _log.WriteLine($"fencing {command.Node}: action {command.Action}, power state {result.State}: {result.Reason}");
         from.TryWrite(result);
     }
 
-    /// <summary>Aborts the operator-requested operations of a closed connection. Operations requested by the cluster continue while the lease is valid.</summary>
-    public void OnDisconnected(ChannelWriter<KeeperEvent> from) => AbortJobsWhere(job => job.Requester == from && job.Command.Breaks is null, new FenceAbortReason("the requester disconnected"));
+    /// <summary>
+    /// Aborts the operator-requested operations of a closed connection. Operations requested by the cluster continue while the lease is
+    /// valid.
+    /// </summary>
+    public void OnDisconnected(ChannelWriter<KeeperEvent> from) =>
+        AbortJobsWhere(job => job.Requester == from && job.Command.Breaks is null, new FenceAbortReason("the requester disconnected"));
 
     /// <summary>Aborts all operations because the keeper is shutting down, and waits for them to finish.</summary>
     public Task ShutDownAsync()
@@ -75,10 +89,12 @@ internal sealed class FenceExecutor
         {
             (earlier, operationId) = (Task.CompletedTask, ++_lastOperationId);
             var (number, node) = (job.Command.Number, job.Command.Node);
-            if (_latestJobByNode.TryGetValue(node, out var last) && last.Requester == job.Requester && last.Command.Number == number) return false;
+            if (_latestJobByNode.TryGetValue(node, out var last) && last.Requester == job.Requester && last.Command.Number == number)
+                return false;
             if (_runningJobs.Count >= OperationsMax)
             {
-                job.Requester.TryWrite(new KeeperEvent.FenceResult(number, PowerState.Unknown, $"no action was taken: {OperationsMax} other fencing operations are in progress"));
+                job.Requester.TryWrite(new KeeperEvent.FenceResult(
+                    number, PowerState.Unknown, $"no action was taken: {OperationsMax} other fencing operations are in progress"));
                 return false;
             }
 

@@ -4,7 +4,10 @@ using Membership.KeeperContract;
 
 namespace Membership.Keeper.Fencing;
 
-/// <summary>The operator messages for an aborted fencing operation. There are two, because only the operation knows whether it had already contacted a device.</summary>
+/// <summary>
+/// The operator messages for an aborted fencing operation. There are two, because only the operation knows whether it had already contacted
+/// a device.
+/// </summary>
 internal sealed record FenceAbortReason(string MessageBeforeStart, string MessageAfterStart)
 {
     public FenceAbortReason(string reason)
@@ -47,8 +50,10 @@ internal sealed class FenceJob(KeeperCommand.Fence command, ChannelWriter<Keeper
         try
         {
             var remaining = TimeSpan.FromMicroseconds((command.Until - LeasePage.MonotonicNowNs) / 1000);
-            if (remaining <= TimeSpan.Zero) return UnknownResult("no action was taken: the keeper was frozen and received the fencing request after its deadline");
-            if (await Task.WhenAny(earlier, _aborted.Task, Task.Delay(remaining)) != earlier && !_aborted.Task.IsCompleted) return UnknownResult("no action was taken: the request timed out waiting for an earlier fencing operation for this node");
+            if (remaining <= TimeSpan.Zero)
+                return UnknownResult("no action was taken: the keeper was frozen and received the fencing request after its deadline");
+            if (await Task.WhenAny(earlier, _aborted.Task, Task.Delay(remaining)) != earlier && !_aborted.Task.IsCompleted)
+                return UnknownResult("no action was taken: the request timed out waiting for an earlier fencing operation for this node");
             var processes = new FenceAgentProcesses(directory, operationId, children);
             _processes = processes;
             Interlocked.MemoryBarrier();
@@ -75,7 +80,10 @@ internal sealed class FenceJob(KeeperCommand.Fence command, ChannelWriter<Keeper
         Task<PowerState> RunLevel(IReadOnlyList<FenceDeviceSpec> level)
         {
             var now = LeasePage.MonotonicNowNs;
-            List<FenceAgent> devices = [.. level.Select(device => new FenceAgent(device, Math.Min(command.Until, now + (device.TimeoutMs * 1_000_000)), processes))];
+            List<FenceAgent> devices =
+            [
+                .. level.Select(device => new FenceAgent(device, Math.Min(command.Until, now + (device.TimeoutMs * 1_000_000)), processes)),
+            ];
             agents.AddRange(devices);
             return ExecuteLevelAsync(devices);
         }
@@ -90,12 +98,21 @@ internal sealed class FenceJob(KeeperCommand.Fence command, ChannelWriter<Keeper
         processes.Abort();   // Kill agents that are still running. Their results, and those of aborted queries, must not be used.
         if (_aborted.Task.IsCompleted) return UnknownResult((await _aborted.Task).MessageAfterStart);
         // A device that reports "off" while the node is on is also a fault: the node is running on a single power supply.
-        var faulty = reported.Where(device => device.LastPowerState == PowerState.Unknown || (device.LastPowerState == PowerState.Off && state != PowerState.Off));
+        var faulty = reported.Where(
+            device => device.LastPowerState == PowerState.Unknown || (device.LastPowerState == PowerState.Off && state != PowerState.Off));
         var faultReport = string.Join("; ", faulty.Select(static device => device.ResultDescription));
-        return new KeeperEvent.FenceResult(command.Number, state, reported.Count == 0 ? "no fence device is known for the node" : string.Join("; ", reported.Select(static device => device.ResultDescription)), faultReport.Length == 0 ? null : faultReport);
+        return new KeeperEvent.FenceResult(
+            command.Number, state,
+            reported.Count == 0
+                ? "no fence device is known for the node"
+                : string.Join("; ", reported.Select(static device => device.ResultDescription)),
+            faultReport.Length == 0 ? null : faultReport);
     }
 
-    /// <summary>Combines the status of all fencing levels, which are alternatives. The node is off if any level reports off, even if another level reports on.</summary>
+    /// <summary>
+    /// Combines the status of all fencing levels, which are alternatives. The node is off if any level reports off, even if another level
+    /// reports on.
+    /// </summary>
     private async Task<PowerState> CombineStatusAsync(List<Task<PowerState>> levels)
     {
         var state = PowerState.Unknown;
@@ -125,7 +142,9 @@ internal sealed class FenceJob(KeeperCommand.Fence command, ChannelWriter<Keeper
         return state;
     }
 
-    /// <summary>Switches all fencing levels on, because any of them may have cut the power. The result is "on" only if all levels confirm it.</summary>
+    /// <summary>
+    /// Switches all fencing levels on, because any of them may have cut the power. The result is "on" only if all levels confirm it.
+    /// </summary>
     private async Task<PowerState> PowerOnAsync(Func<IReadOnlyList<FenceDeviceSpec>, Task<PowerState>> runLevel)
     {
         List<PowerState> levels = [];
@@ -140,8 +159,10 @@ internal sealed class FenceJob(KeeperCommand.Fence command, ChannelWriter<Keeper
         await ForEachDeviceAsync(devices, static device => device.QueryStatusAsync());
         List<FenceAgent> toSwitch = command.Action switch
         {
-            // Switch off only if every device responds. Cutting one supply while another is unreachable does not fence the node, and only costs it redundancy.
-            PowerAction.Off when devices.All(static device => device.LastPowerState != PowerState.Unknown) => [.. devices.Where(static device => device.LastPowerState == PowerState.On)],
+            // Switch off only if every device responds. Cutting one supply while another is unreachable does not fence the node, and only
+            // costs it redundancy.
+            PowerAction.Off when devices.All(static device => device.LastPowerState != PowerState.Unknown) =>
+                [.. devices.Where(static device => device.LastPowerState == PowerState.On)],
             PowerAction.On => [.. devices.Where(static device => device.LastPowerState == PowerState.Off)],
             _ => [],
         };
@@ -149,21 +170,28 @@ internal sealed class FenceJob(KeeperCommand.Fence command, ChannelWriter<Keeper
         {
             await ForEachDeviceAsync(toSwitch, device => device.SwitchPowerAsync(on: command.Action == PowerAction.On));
             // With several devices, query all of them again after the last switch: they must be off at the same time.
-            var isConfirmed = devices is [var only] && only.LastPowerState == (command.Action == PowerAction.On ? PowerState.On : PowerState.Off);
+            var isConfirmed = devices is [var only]
+                && only.LastPowerState == (command.Action == PowerAction.On ? PowerState.On : PowerState.Off);
             if (!isConfirmed) await ForEachDeviceAsync(devices, static device => device.QueryStatusAsync());
         }
 
         // A status query must show whether this level can fence the node, which requires all of its devices.
-        if (command.Action == PowerAction.Status && devices.Any(static device => device.LastPowerState == PowerState.Unknown)) return PowerState.Unknown;
-        if (command.Action == PowerAction.On && devices.Any(device => device.LastPowerState != devices[0].LastPowerState)) return PowerState.Unknown;
+        if (command.Action == PowerAction.Status && devices.Any(static device => device.LastPowerState == PowerState.Unknown))
+            return PowerState.Unknown;
+        if (command.Action == PowerAction.On && devices.Any(device => device.LastPowerState != devices[0].LastPowerState))
+            return PowerState.Unknown;
         return devices.Any(static device => device.LastPowerState == PowerState.On) ? PowerState.On
             : devices.Count > 0 && devices.All(static device => device.LastPowerState == PowerState.Off) ? PowerState.Off
             : PowerState.Unknown;
     }
 
-    /// <summary>Runs an action on all devices concurrently, but sequentially for devices with the same address, because many PDUs accept only one session at a time.</summary>
-    private static Task ForEachDeviceAsync(List<FenceAgent> devices, Func<FenceAgent, Task> action) => Task.WhenAll(devices.GroupBy(static device => device.DeviceAddress).Select(async sameAddress =>
-    {
-        foreach (var device in sameAddress) await action(device);
-    }));
+    /// <summary>
+    /// Runs an action on all devices concurrently, but sequentially for devices with the same address, because many PDUs accept only one
+    /// session at a time.
+    /// </summary>
+    private static Task ForEachDeviceAsync(List<FenceAgent> devices, Func<FenceAgent, Task> action) =>
+        Task.WhenAll(devices.GroupBy(static device => device.DeviceAddress).Select(async sameAddress =>
+        {
+            foreach (var device in sameAddress) await action(device);
+        }));
 }

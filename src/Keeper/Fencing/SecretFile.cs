@@ -12,20 +12,27 @@ internal static class SecretFile
     private const UnixFileMode ForbiddenModeBits = ~(UnixFileMode.UserRead | UnixFileMode.UserWrite);
 
     /// <summary>Returns the secret in the file, without the trailing newline.</summary>
-    /// <exception cref="ResourceException">The file is unreadable, is accessible to other users, or does not contain a valid secret.</exception>
+    /// <exception cref="ResourceException">
+    /// The file is unreadable, is accessible to other users, or does not contain a valid secret.
+    /// </exception>
     public static string Read(string path)
     {
         // Open without blocking, in case the path is a named pipe.
-        using var file = new SafeFileHandle(FileCalls.Open(path, FileCalls.ReadOnly | FileCalls.Nonblocking | FileCalls.CloseOnExec, 0), ownsHandle: true);
+        using var file = new SafeFileHandle(
+            FileCalls.Open(path, FileCalls.ReadOnly | FileCalls.Nonblocking | FileCalls.CloseOnExec, 0), ownsHandle: true);
         if (file.IsInvalid) throw new ResourceException($"cannot read secret file {path}: {Libc.Describe(Libc.Errno)}");
-        if (FileCalls.GetOwnerAndMode((int)file.DangerousGetHandle()) is not var (owner, mode)) throw new ResourceException($"secret file {path} is not a regular file");
-        if (owner != RootUserId && owner != ProcessCalls.GetEffectiveUserId()) throw new ResourceException($"secret file {path} is owned by another user. Run: chown root {path}");
-        if ((mode & ForbiddenModeBits) != 0) throw new ResourceException($"secret file {path} has permissions that are too open. Run: chmod 600 {path}");
+        if (FileCalls.GetOwnerAndMode((int)file.DangerousGetHandle()) is not var (owner, mode))
+            throw new ResourceException($"secret file {path} is not a regular file");
+        if (owner != RootUserId && owner != ProcessCalls.GetEffectiveUserId())
+            throw new ResourceException($"secret file {path} is owned by another user. Run: chown root {path}");
+        if ((mode & ForbiddenModeBits) != 0)
+            throw new ResourceException($"secret file {path} has permissions that are too open. Run: chmod 600 {path}");
 
         var bytes = new byte[BytesMax + 1];
         var length = Read(file, bytes, path);
         var secret = Encoding.UTF8.GetString(bytes, 0, length).TrimEnd('\r', '\n');
-        if (length > BytesMax || secret.Length == 0 || secret.Any(char.IsControl)) throw new ResourceException($"secret file {path} must contain only the secret, as one line of 1 to {BytesMax} bytes");
+        if (length > BytesMax || secret.Length == 0 || secret.Any(char.IsControl))
+            throw new ResourceException($"secret file {path} must contain only the secret, as one line of 1 to {BytesMax} bytes");
         return secret;
     }
 

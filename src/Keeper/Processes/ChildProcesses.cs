@@ -62,7 +62,9 @@ internal sealed class ChildProcesses
     }
 }
 
-/// <summary>A <c>waitpid</c> status. The low seven bits hold the terminating signal; if they are zero, the next byte holds the exit code.</summary>
+/// <summary>
+/// A <c>waitpid</c> status. The low seven bits hold the terminating signal; if they are zero, the next byte holds the exit code.
+/// </summary>
 internal readonly record struct ExitStatus(int Status)
 {
     public bool IsSuccess => Status == 0;

@@ -3,7 +3,9 @@ using Membership.Linux;
 
 namespace Membership.Keeper.Processes;
 
-/// <summary>Runs short-lived commands one at a time and captures their output. It uses a named pipe, so that a full disk cannot affect the output.</summary>
+/// <summary>
+/// Runs short-lived commands one at a time and captures their output. It uses a named pipe, so that a full disk cannot affect the output.
+/// </summary>
 internal sealed class CommandOutputPipe : IDisposable
 {
     /// <summary>The maximum captured output in bytes. If a command prints more, only the end is kept.</summary>
@@ -21,10 +23,18 @@ internal sealed class CommandOutputPipe : IDisposable
     /// <summary>The path at which commands open the pipe.</summary>
     public string Path { get; }
 
-    /// <summary>Runs a command and returns its exit status and output. The status is null if the command was killed because of a timeout or cancellation.</summary>
+    /// <summary>
+    /// Runs a command and returns its exit status and output. The status is null if the command was killed because of a timeout or
+    /// cancellation.
+    /// </summary>
     /// <param name="started">Called with the new process as soon as it has started.</param>
     /// <exception cref="ResourceException">The command cannot be executed.</exception>
-    public async Task<(ExitStatus? How, string Text)> RunAsync(ChildProcesses children, SpawnRequest program, TimeSpan timeout, Action<ProcessKey>? started = null, CancellationToken cancellationToken = default)
+    public async Task<(ExitStatus? How, string Text)> RunAsync(
+        ChildProcesses children,
+        SpawnRequest program,
+        TimeSpan timeout,
+        Action<ProcessKey>? started = null,
+        CancellationToken cancellationToken = default)
     {
         _ = Drain();   // Discard output left by an earlier command that hung and was killed.
         _output.Clear();

@@ -3,10 +3,16 @@ using Membership.Linux;
 
 namespace Membership.Keeper.Processes;
 
-/// <summary>Detects programs that are on a hung file system, such as an unreachable NFS server. Accessing such a file blocks the caller until it is killed.</summary>
+/// <summary>
+/// Detects programs that are on a hung file system, such as an unreachable NFS server. Accessing such a file blocks the caller until it is
+/// killed.
+/// </summary>
 internal sealed class FileSystemProber
 {
-    /// <summary>How long to wait for the file system. A slower one, such as a disk spinning up, is not an error: the program is just started through a wrapper.</summary>
+    /// <summary>
+    /// How long to wait for the file system. A slower one, such as a disk spinning up, is not an error: the program is just started through
+    /// a wrapper.
+    /// </summary>
     private static readonly TimeSpan ResponseTimeout = TimeSpan.FromMilliseconds(100);
 
     /// <summary>The number of bytes to read, which matches what the kernel reads before it executes a program.</summary>
@@ -15,7 +21,9 @@ internal sealed class FileSystemProber
     /// <summary>The maximum depth of a chain of script interpreters (<c>#!</c> lines) that the kernel follows.</summary>
     private const int InterpreterDepthMax = 5;
 
-    /// <summary>The checks in progress, at most one per program. Otherwise a hung file system would accumulate thousands of threads in an hour.</summary>
+    /// <summary>
+    /// The checks in progress, at most one per program. Otherwise a hung file system would accumulate thousands of threads in an hour.
+    /// </summary>
     private readonly Dictionary<(string Directory, string Program), Thread> _probes = [];
 
     /// <summary>Returns whether the directory and the program can be accessed without blocking, whether or not they exist.</summary>
@@ -26,7 +34,8 @@ internal sealed class FileSystemProber
         {
             if (!_probes.TryGetValue((directory, program), out probe))
             {
-                probe = new Thread(() => Probe(directory, program), maxStackSize: 256 * 1024) { IsBackground = true, Name = $"probe {program}" };
+                probe = new Thread(
+                    () => Probe(directory, program), maxStackSize: 256 * 1024) { IsBackground = true, Name = $"probe {program}" };
                 probe.Start();   // Start first, because it may throw. The thread needs this lock to remove its entry.
                 _probes.Add((directory, program), probe);
             }
@@ -43,7 +52,9 @@ internal sealed class FileSystemProber
         lock (_probes) _probes.Remove((directory, program));
     }
 
-    /// <summary>Reads the start of a file. For a script, returns the interpreter on its <c>#!</c> line, which the kernel must also read.</summary>
+    /// <summary>
+    /// Reads the start of a file. For a script, returns the interpreter on its <c>#!</c> line, which the kernel must also read.
+    /// </summary>
     private static unsafe string? ReadInterpreter(string path)
     {
         var file = FileCalls.Open(path, FileCalls.ReadOnly | FileCalls.CloseOnExec, 0);

@@ -9,12 +9,16 @@ internal static class PipeDrainer
     private static readonly TimeSpan IdleInterval = TimeSpan.FromMilliseconds(50);
     private static readonly TimeSpan BusyInterval = TimeSpan.FromMilliseconds(1);
 
-    /// <summary>Waits for a process to exit like <see cref="Task{T}.WaitAsync(TimeSpan, CancellationToken)"/>, draining its output meanwhile.</summary>
+    /// <summary>
+    /// Waits for a process to exit like <see cref="Task{T}.WaitAsync(TimeSpan, CancellationToken)"/>, draining its output meanwhile.
+    /// </summary>
     /// <param name="drain">Reads the available output and returns the number of bytes read.</param>
-    public static async Task<ExitStatus> WaitAsync(Task<ExitStatus> exited, Func<int> drain, TimeSpan timeout, CancellationToken cancellationToken)
+    public static async Task<ExitStatus> WaitAsync(
+        Task<ExitStatus> exited, Func<int> drain, TimeSpan timeout, CancellationToken cancellationToken)
     {
         var waiting = exited.WaitAsync(timeout, cancellationToken);
-        for (var interval = IdleInterval; await Task.WhenAny(waiting, Task.Delay(interval, CancellationToken.None)) != waiting;) interval = drain() >= BusyThresholdBytes ? BusyInterval : IdleInterval;
+        for (var interval = IdleInterval; await Task.WhenAny(waiting, Task.Delay(interval, CancellationToken.None)) != waiting;)
+            interval = drain() >= BusyThresholdBytes ? BusyInterval : IdleInterval;
         return await waiting;
     }
 }

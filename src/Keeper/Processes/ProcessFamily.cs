@@ -3,8 +3,13 @@ using Membership.Linux;
 
 namespace Membership.Keeper.Processes;
 
-/// <summary>All processes that belong to one run of a resource or command. They are found by cgroup, by a marker in their environment, by session, and by ancestry.</summary>
-/// <remarks>Without a cgroup, a process escapes detection if it leaves its session, clears its environment and outlives its parents.</remarks>
+/// <summary>
+/// All processes that belong to one run of a resource or command. They are found by cgroup, by a marker in their environment, by session,
+/// and by ancestry.
+/// </summary>
+/// <remarks>
+/// Without a cgroup, a process escapes detection if it leaves its session, clears its environment and outlives its parents.
+/// </remarks>
 /// <param name="marker">An environment variable (NAME=VALUE) that is unique to this run.</param>
 /// <param name="leader">The first and oldest process, which leads the session. Null if it is unknown.</param>
 /// <param name="group">The cgroup in which the processes were started, or null if cgroups are unavailable.</param>
@@ -22,12 +27,19 @@ internal sealed class ProcessFamily(string marker, ProcessKey? leader, ControlGr
     public IReadOnlyList<ProcessKey> ListRunning()
     {
         var since = leader?.Start ?? 0;
-        var candidates = ProcessEntry.EnumerateAll().Where(entry => !entry.IsZombie && entry.Key.Start >= since && entry.Key.Id != Environment.ProcessId).ToList();
+        var candidates = ProcessEntry.EnumerateAll()
+            .Where(entry => !entry.IsZombie && entry.Key.Start >= since && entry.Key.Id != Environment.ProcessId)
+            .ToList();
         var session = FindSessionId(candidates);
-        var inGroup = group?.ListProcessIds().ToHashSet() ?? [];   // Read after the process list. A PID reused since then has a different start time.
+        // Read after the process list. A PID reused since then has a different start time.
+        var inGroup = group?.ListProcessIds().ToHashSet() ?? [];
         var members = new Dictionary<int, ProcessKey>();
-        foreach (var entry in candidates.Where(entry => entry.Session == session || inGroup.Contains(entry.Key.Id) || ProcessMarker.HasMarker(entry, _marker))) members.Add(entry.Key.Id, entry.Key);
-        while (candidates.FirstOrDefault(entry => members.ContainsKey(entry.Parent) && !members.ContainsKey(entry.Key.Id)) is { Key.Id: > 0 } child) members.Add(child.Key.Id, child.Key);
+        foreach (var entry in candidates.Where(
+            entry => entry.Session == session || inGroup.Contains(entry.Key.Id) || ProcessMarker.HasMarker(entry, _marker)))
+            members.Add(entry.Key.Id, entry.Key);
+        while (candidates.FirstOrDefault(entry => members.ContainsKey(entry.Parent) && !members.ContainsKey(entry.Key.Id))
+            is { Key.Id: > 0 } child)
+            members.Add(child.Key.Id, child.Key);
         return [.. members.Values];
     }
 

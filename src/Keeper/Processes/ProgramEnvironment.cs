@@ -3,7 +3,9 @@ namespace Membership.Keeper.Processes;
 /// <summary>Builds the environment for the processes that the keeper starts.</summary>
 internal static class ProgramEnvironment
 {
-    /// <summary>The variables inherited from the keeper. Others are dropped, because they would depend on how the keeper was started.</summary>
+    /// <summary>
+    /// The variables inherited from the keeper. Others are dropped, because they would depend on how the keeper was started.
+    /// </summary>
     private static readonly string[] InheritedVariables = ["PATH", "HOME", "USER", "LANG", "TZ"];
 
     /// <summary>Returns the environment as NAME=VALUE strings.</summary>

@@ -2,7 +2,9 @@ using Membership.Linux;
 
 namespace Membership.Keeper.Processes;
 
-/// <summary>Reads the output of a resource's processes into its log. It uses a named pipe, so that a restarted keeper can reopen it.</summary>
+/// <summary>
+/// Reads the output of a resource's processes into its log. It uses a named pipe, so that a restarted keeper can reopen it.
+/// </summary>
 internal sealed unsafe class ResourceOutputPipe : IDisposable
 {
     private const int BufferBytes = 64 * 1024;
@@ -49,7 +51,10 @@ internal sealed unsafe class ResourceOutputPipe : IDisposable
     }
 
     /// <summary>Reads output until the given descriptor becomes readable. Blocks, so it needs a dedicated thread.</summary>
-    /// <param name="stopDescriptor">A pidfd from <see cref="ProcessCalls.OpenPidfd"/>, which becomes readable when the process exits, or an eventfd from <see cref="Libc.OpenEventFd"/>.</param>
+    /// <param name="stopDescriptor">
+    /// A pidfd from <see cref="ProcessCalls.OpenPidfd"/>, which becomes readable when the process exits, or an eventfd from
+    /// <see cref="Libc.OpenEventFd"/>.
+    /// </param>
     public void ReadUntilSignalled(int stopDescriptor)
     {
         var entries = stackalloc Libc.PollEntry[2];

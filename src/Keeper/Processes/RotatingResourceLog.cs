@@ -6,7 +6,10 @@ using Membership.KeeperContract;
 namespace Membership.Keeper.Processes;
 
 /// <summary>Writes one resource's output to a log file with a timestamp on each line, rotating between two files.</summary>
-/// <remarks>Not thread-safe. If a write fails, lines are lost and the resource is not blocked. When a resource floods the log, only the first and last lines are kept, because logging output costs more than reading it.</remarks>
+/// <remarks>
+/// Not thread-safe. If a write fails, lines are lost and the resource is not blocked. When a resource floods the log, only the first and
+/// last lines are kept, because logging output costs more than reading it.
+/// </remarks>
 internal sealed class RotatingResourceLog(string path, TimeProvider time) : IDisposable
 {
     /// <summary>The maximum size of each of the two log files in bytes.</summary>
@@ -38,11 +41,14 @@ internal sealed class RotatingResourceLog(string path, TimeProvider time) : IDis
         get
         {
             WriteSuppressedTail();
-            return SingleLineText.Sanitize(Encoding.UTF8.GetString(_lastLine.AsSpan(0, _lastLineLength)).Trim(), SingleLineText.QuotedOutputLengthMax);
+            return SingleLineText.Sanitize(
+                Encoding.UTF8.GetString(_lastLine.AsSpan(0, _lastLineLength)).Trim(), SingleLineText.QuotedOutputLengthMax);
         }
     }
 
-    /// <summary>Whether output was suppressed and its tail is not yet written. <see cref="WriteSuppressedTail"/> writes it when the resource pauses.</summary>
+    /// <summary>
+    /// Whether output was suppressed and its tail is not yet written. <see cref="WriteSuppressedTail"/> writes it when the resource pauses.
+    /// </summary>
     public bool HasSuppressedOutput => _suppressedBytes > 0;
 
     /// <summary>Appends a chunk of output of any size.</summary>
@@ -71,7 +77,8 @@ internal sealed class RotatingResourceLog(string path, TimeProvider time) : IDis
         if (suppressed > 0)
         {
             if (_lineLength > 0) AppendLines("\n"u8);
-            AppendLines(Encoding.ASCII.GetBytes($"membership-keeper: {suppressed} bytes of output were suppressed because the resource printed more than {RateLimitBytes} bytes within {RateLimitWindow.TotalSeconds} s\n"));
+            AppendLines(Encoding.ASCII.GetBytes(
+                $"membership-keeper: {suppressed} bytes of output were suppressed because the resource printed more than {RateLimitBytes} bytes within {RateLimitWindow.TotalSeconds} s\n"));
         }
 
         AppendLines(end[first..]);

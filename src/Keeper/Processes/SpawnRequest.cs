@@ -3,16 +3,34 @@ using Membership.Linux;
 
 namespace Membership.Keeper.Processes;
 
-/// <summary>Describes a program to spawn. It runs in a new session with default signal handling, without a shell, and inherits none of the keeper's descriptors.</summary>
+/// <summary>
+/// Describes a program to spawn. It runs in a new session with default signal handling, without a shell, and inherits none of the keeper's
+/// descriptors.
+/// </summary>
 /// <param name="Command">The program's path, followed by its arguments.</param>
-/// <param name="Output">The named pipe for standard output and standard error. <see cref="CommandOutputPipe.RunAsync"/> replaces it with its own.</param>
+/// <param name="Output">
+/// The named pipe for standard output and standard error. <see cref="CommandOutputPipe.RunAsync"/> replaces it with its own.
+/// </param>
 /// <param name="Group">The cgroup to start the program in, or null for the keeper's own.</param>
 /// <param name="Input">The keeper's descriptor to use as standard input, or null for /dev/null.</param>
-internal sealed unsafe record SpawnRequest(IReadOnlyList<string> Command, string Directory, IReadOnlyList<string> Environment, string Output = "", ControlGroup? Group = null, int? Input = null)
+internal sealed unsafe record SpawnRequest(
+    IReadOnlyList<string> Command,
+    string Directory,
+    IReadOnlyList<string> Environment,
+    string Output = "",
+    ControlGroup? Group = null,
+    int? Input = null)
 {
-    /// <summary>The same command wrapped in system programs, so that the spawn returns immediately and only the child blocks on a hung file system. The wrappers exec the program with its arguments and environment unchanged.</summary>
-    /// <remarks><c>nice</c> is needed because <c>env</c> would treat a path containing '=' as a variable. If the program cannot be executed, a wrapper prints the reason and exits with code 126 or 127.</remarks>
-    public SpawnRequest WithNonBlockingWrapper => this with { Command = ["/usr/bin/env", "-C", Directory, "/usr/bin/nice", "-n", "0", .. Command], Directory = "/" };
+    /// <summary>
+    /// The same command wrapped in system programs, so that the spawn returns immediately and only the child blocks on a hung file system.
+    /// The wrappers exec the program with its arguments and environment unchanged.
+    /// </summary>
+    /// <remarks>
+    /// <c>nice</c> is needed because <c>env</c> would treat a path containing '=' as a variable. If the program cannot be executed, a
+    /// wrapper prints the reason and exits with code 126 or 127.
+    /// </remarks>
+    public SpawnRequest WithNonBlockingWrapper =>
+        this with { Command = ["/usr/bin/env", "-C", Directory, "/usr/bin/nice", "-n", "0", .. Command], Directory = "/" };
 
     /// <summary>Spawns the program and returns its PID once it is executing. On failure, returns 0 and sets the errno.</summary>
     public int Spawn(out int errno)

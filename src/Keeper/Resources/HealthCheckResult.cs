@@ -26,7 +26,10 @@ internal sealed record HealthCheckResult(Health Health, string Message, bool IsA
     public static HealthCheckResult Healthy { get; } = new(Health.Healthy, "");
 }
 
-/// <summary>Decides when unanswered status queries count as a failure. A single one never does, because systemd does not respond while it re-executes itself during an upgrade.</summary>
+/// <summary>
+/// Decides when unanswered status queries count as a failure. A single one never does, because systemd does not respond while it
+/// re-executes itself during an upgrade.
+/// </summary>
 internal static class NoResponsePolicy
 {
     public static readonly TimeSpan RetryInterval = TimeSpan.FromMilliseconds(500);
@@ -36,5 +39,6 @@ internal static class NoResponsePolicy
     /// <param name="attempts">The number of consecutive unanswered queries.</param>
     /// <param name="elapsed">The time since the first of those queries.</param>
     /// <param name="isAlive">Whether the service still has processes. See <see cref="HealthCheckResult"/>.</param>
-    public static bool IsFailure(int attempts, TimeSpan elapsed, bool isAlive = false) => attempts > 1 && elapsed >= (isAlive ? FailureTimeoutWhileAlive : FailureTimeout);
+    public static bool IsFailure(int attempts, TimeSpan elapsed, bool isAlive = false) =>
+        attempts > 1 && elapsed >= (isAlive ? FailureTimeoutWhileAlive : FailureTimeout);
 }

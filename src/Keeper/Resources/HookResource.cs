@@ -7,7 +7,8 @@ namespace Membership.Keeper.Resources;
 /// <param name="Started">The command to run when this node has acquired the resources that the hook belongs to, or null for none.</param>
 /// <param name="Stopped">The command to run when this node releases those resources, or null for none.</param>
 /// <param name="Environment">Environment variables in addition to those inherited from the keeper.</param>
-internal sealed record HookSettings(IReadOnlyList<string>? Started = null, IReadOnlyList<string>? Stopped = null, IReadOnlyDictionary<string, string>? Environment = null)
+internal sealed record HookSettings(
+    IReadOnlyList<string>? Started = null, IReadOnlyList<string>? Stopped = null, IReadOnlyDictionary<string, string>? Environment = null)
 {
     private static readonly SettingsReader Reader = new("hook");
 
@@ -16,24 +17,41 @@ internal sealed record HookSettings(IReadOnlyList<string>? Started = null, IRead
     public static HookSettings Parse(string text)
     {
         var settings = Reader.Read(text, SettingsJsonContext.Default.HookSettings);
-        Reader.Require(settings.Started is null or [['/', ..], ..] && settings.Stopped is null or [['/', ..], ..], "started and stopped must begin with the absolute path of a program");
+        Reader.Require(
+            settings.Started is null or [['/', ..], ..] && settings.Stopped is null or [['/', ..], ..],
+            "started and stopped must begin with the absolute path of a program");
         Reader.Require(settings.Started is not null || settings.Stopped is not null, "at least one of started and stopped is required");
         Reader.RequireValidForExec(settings.Environment, (settings.Started ?? []).Concat(settings.Stopped ?? []));
         return settings;
     }
 }
 
-/// <summary>The <c>hook</c> resource type: runs a command when this node acquires or releases the resources that the hook is colocated with. A failed hook is only logged.</summary>
+/// <summary>
+/// The <c>hook</c> resource type: runs a command when this node acquires or releases the resources that the hook is colocated with. A
+/// failed hook is only logged.
+/// </summary>
 /// <param name="marker">The environment variable (NAME=VALUE) that identifies the hook's processes.</param>
-/// <param name="hasStartedFinished">For an adopted hook, whether the previous keeper saw <c>started</c> finish. An interrupted <c>stopped</c> command is harmless, because the next one reports the same event.</param>
+/// <param name="hasStartedFinished">
+/// For an adopted hook, whether the previous keeper saw <c>started</c> finish. An interrupted <c>stopped</c> command is harmless, because
+/// the next one reports the same event.
+/// </param>
 /// <param name="openOutput">Opens the pipe and log for the hook's output.</param>
 /// <param name="log">Writes a message to the keeper's log.</param>
-internal sealed class HookResource(HookSettings settings, string marker, bool hasStartedFinished, ChildProcesses children, Func<ResourceOutputPipe> openOutput, Action<string> log) : IResource
+internal sealed class HookResource(
+    HookSettings settings,
+    string marker,
+    bool hasStartedFinished,
+    ChildProcesses children,
+    Func<ResourceOutputPipe> openOutput,
+    Action<string> log) : IResource
 {
     /// <summary>The timeout of the <c>started</c> command, and so the longest that dependent resources wait for the hook.</summary>
     private static readonly TimeSpan StartedCommandTimeout = TimeSpan.FromSeconds(30);
 
-    /// <summary>The minimum timeout of the <c>stopped</c> command, even during a forced stop. A hook holds nothing, and its notification matters most in that case.</summary>
+    /// <summary>
+    /// The minimum timeout of the <c>stopped</c> command, even during a forced stop. A hook holds nothing, and its notification matters
+    /// most in that case.
+    /// </summary>
     private static readonly TimeSpan StoppedCommandTimeoutMin = TimeSpan.FromSeconds(10);
 
     private readonly TaskCompletionSource<string> _ended = new();
@@ -64,19 +82,27 @@ internal sealed class HookResource(HookSettings settings, string marker, bool ha
     {
         if (!_isStarted) return;
         if (_isInterrupted) await TerminateInterruptedAsync(timeout);
-        await RunHookCommandAsync(settings.Stopped, timeout > StoppedCommandTimeoutMin ? timeout : StoppedCommandTimeoutMin, CancellationToken.None);
+        await RunHookCommandAsync(
+            settings.Stopped, timeout > StoppedCommandTimeoutMin ? timeout : StoppedCommandTimeoutMin, CancellationToken.None);
     }
 
-    /// <remarks>A hook holds nothing that must be killed. <see cref="StopAsync"/> is called next and runs the <c>stopped</c> command.</remarks>
+    /// <remarks>
+    /// A hook holds nothing that must be killed. <see cref="StopAsync"/> is called next and runs the <c>stopped</c> command.
+    /// </remarks>
     public void ForceStop()
     {
     }
 
-    /// <summary>Terminates a <c>started</c> command left by a previous keeper, which could otherwise finish after <c>stopped</c>. In all other cases nothing is killed, because scripts written for other cluster managers leave background services that the keeper must not touch.</summary>
+    /// <summary>
+    /// Terminates a <c>started</c> command left by a previous keeper, which could otherwise finish after <c>stopped</c>. In all other cases
+    /// nothing is killed, because scripts written for other cluster managers leave background services that the keeper must not touch.
+    /// </summary>
     private async Task TerminateInterruptedAsync(TimeSpan timeout)
     {
         var startedAt = TimeProvider.System.GetTimestamp();
-        await new ProcessFamily(marker, leader: null, group: null).TerminateAsync(sendSigterm: timeout > TimeSpan.Zero, () => TimeProvider.System.GetElapsedTime(startedAt) >= timeout, static () => { });
+        await new ProcessFamily(marker, leader: null, group: null)
+            .TerminateAsync(
+                sendSigterm: timeout > TimeSpan.Zero, () => TimeProvider.System.GetElapsedTime(startedAt) >= timeout, static () => { });
     }
 
     private async Task RunHookCommandAsync(IReadOnlyList<string>? command, TimeSpan timeout, CancellationToken cancellationToken)
@@ -85,7 +111,8 @@ internal sealed class HookResource(HookSettings settings, string marker, bool ha
         try
         {
             using var output = openOutput();
-            var (process, exited) = children.Start(new SpawnRequest(command, "/", ProgramEnvironment.Build(settings.Environment, marker), output.Path));
+            var (process, exited) = children.Start(
+                new SpawnRequest(command, "/", ProgramEnvironment.Build(settings.Environment, marker), output.Path));
             try
             {
                 var exitStatus = await PipeDrainer.WaitAsync(exited, output.Drain, timeout, cancellationToken);

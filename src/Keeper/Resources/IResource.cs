@@ -2,7 +2,9 @@ using Membership.Linux;
 
 namespace Membership.Keeper.Resources;
 
-/// <summary>The operations that one resource type performs on the node. <see cref="ResourceSupervisor"/> decides when to call them.</summary>
+/// <summary>
+/// The operations that one resource type performs on the node. <see cref="ResourceSupervisor"/> decides when to call them.
+/// </summary>
 /// <remarks>Calls are sequential, except that <see cref="ForceStop"/> may be called at any time from another thread.</remarks>
 internal interface IResource
 {
@@ -18,7 +20,10 @@ internal interface IResource
     /// <summary>The main process, which a restarted keeper needs to adopt the resource. Null if the hold record is sufficient.</summary>
     ProcessKey? MainProcess { get; }
 
-    /// <summary>Whether the service already reported running before the start. Persisted for the next keeper. See <see cref="StopAttempt.RanBeforeStart"/>.</summary>
+    /// <summary>
+    /// Whether the service already reported running before the start. Persisted for the next keeper. See
+    /// <see cref="StopAttempt.RanBeforeStart"/>.
+    /// </summary>
     bool RanBeforeStart => false;
 
     /// <summary>Starts the resource. It must refuse to start after <see cref="ForceStop"/> has been called.</summary>
@@ -42,15 +47,24 @@ internal interface IResource
     {
     }
 
-    /// <summary>Announces the resource's address again, because clients may have learned another location. Thread-safe, non-blocking and valid at any time.</summary>
+    /// <summary>
+    /// Announces the resource's address again, because clients may have learned another location. Thread-safe, non-blocking and valid at
+    /// any time.
+    /// </summary>
     void AnnounceAddress()
     {
     }
 
-    /// <summary>Whether the node meets the prerequisites (link, interface, program), as far as that can be checked without a start. Thread-safe, and valid after the stop too.</summary>
+    /// <summary>
+    /// Whether the node meets the prerequisites (link, interface, program), as far as that can be checked without a start. Thread-safe, and
+    /// valid after the stop too.
+    /// </summary>
     bool HasPrerequisites { get; }
 
-    /// <summary>Stops the resource completely, also after a failed start. Anything still running after the timeout is killed. If it throws, it is called again.</summary>
+    /// <summary>
+    /// Stops the resource completely, also after a failed start. Anything still running after the timeout is killed. If it throws, it is
+    /// called again.
+    /// </summary>
     Task StopAsync(TimeSpan timeout);
 
     /// <summary>Forces the resource to stop because the lease has expired. Must not block.</summary>

@@ -25,7 +25,9 @@ internal enum ServiceState
 /// <param name="HasQueuedJob">Whether the service manager has a job for the service that is queued behind another job.</param>
 internal sealed record ServiceStatus(ServiceState State, string Description, int Restarts = 0, bool HasQueuedJob = false);
 
-/// <summary>Provides the start, stop and status commands for one kind of service. <see cref="ServiceResource"/> decides when to run them.</summary>
+/// <summary>
+/// Provides the start, stop and status commands for one kind of service. <see cref="ServiceResource"/> decides when to run them.
+/// </summary>
 internal interface IServiceCommands
 {
     /// <summary>The service's name for messages, such as <c>unit nginx.service</c>.</summary>
@@ -37,7 +39,9 @@ internal interface IServiceCommands
     /// <summary>The command that stops the service and exits when it has stopped.</summary>
     IReadOnlyList<string> StopCommand { get; }
 
-    /// <summary>The command that stops the service even if its service manager has queued the stop. Null if stops are never queued.</summary>
+    /// <summary>
+    /// The command that stops the service even if its service manager has queued the stop. Null if stops are never queued.
+    /// </summary>
     IReadOnlyList<string>? ImmediateStopCommand { get; }
 
     IReadOnlyList<string> StatusCommand { get; }

@@ -6,33 +6,53 @@ using Membership.Linux;
 
 namespace Membership.Keeper.Resources;
 
-/// <summary>The <c>ip</c> resource type: a virtual IP that passes traffic on this node only while the lease is valid, even if the keeper freezes or dies.</summary>
-[SuppressMessage("Design", "CA1001", Justification = "The cancellation token source has no timer, so it holds nothing to free. StopAsync disposes _neighbours.")]
+/// <summary>
+/// The <c>ip</c> resource type: a virtual IP that passes traffic on this node only while the lease is valid, even if the keeper freezes or
+/// dies.
+/// </summary>
+[SuppressMessage(
+    "Design", "CA1001",
+    Justification = "The cancellation token source has no timer, so it holds nothing to free. StopAsync disposes _neighbours.")]
 internal sealed class IpResource : IResource
 {
-    /// <summary>The delays between repeats of an announcement. Neighbours may miss one, switches may learn late, and another host may serve the address a little longer.</summary>
-    private static readonly TimeSpan[] AnnouncementDelays = [TimeSpan.FromSeconds(0.1), TimeSpan.FromSeconds(0.15), TimeSpan.FromSeconds(0.25), TimeSpan.FromSeconds(1.5), TimeSpan.FromSeconds(6)];
+    /// <summary>
+    /// The delays between repeats of an announcement. Neighbours may miss one, switches may learn late, and another host may serve the
+    /// address a little longer.
+    /// </summary>
+    private static readonly TimeSpan[] AnnouncementDelays =
+    [
+        TimeSpan.FromSeconds(0.1), TimeSpan.FromSeconds(0.15), TimeSpan.FromSeconds(0.25), TimeSpan.FromSeconds(1.5),
+        TimeSpan.FromSeconds(6),
+    ];
 
     /// <summary>The interval of periodic announcements, which correct clients that have learned a wrong MAC address.</summary>
     private static readonly TimeSpan PeriodicAnnounceInterval = TimeSpan.FromMinutes(1);
 
-    /// <summary>A claim by another host within this time after the start counts as a late reply to the probe: that host had the address first.</summary>
+    /// <summary>
+    /// A claim by another host within this time after the start counts as a late reply to the probe: that host had the address first.
+    /// </summary>
     private static readonly TimeSpan LateReplyWindow = TimeSpan.FromSeconds(1);
 
-    /// <summary>How long to wait for a reply to the duplicate address probe. Slower replies are handled by <see cref="LateReplyWindow"/>.</summary>
+    /// <summary>
+    /// How long to wait for a reply to the duplicate address probe. Slower replies are handled by <see cref="LateReplyWindow"/>.
+    /// </summary>
     private static readonly TimeSpan ProbeReplyTimeout = TimeSpan.FromMilliseconds(20);
     private static readonly TimeSpan ProbeRetryInterval = TimeSpan.FromMilliseconds(50);
 
     /// <summary>The longest wait for the previous owner to release the address. No timing profile has a longer lease.</summary>
     private static readonly TimeSpan PreviousOwnerWaitMax = TimeSpan.FromSeconds(5);
 
-    /// <summary>The interval between announcements during an address conflict, so that two competing hosts do not flood the network.</summary>
+    /// <summary>
+    /// The interval between announcements during an address conflict, so that two competing hosts do not flood the network.
+    /// </summary>
     private static readonly TimeSpan ConflictAnnounceInterval = TimeSpan.FromSeconds(1);
 
     /// <summary>The interval for probing a conflicting host, so that the address is announced as soon as that host releases it.</summary>
     private static readonly TimeSpan ConflictProbeInterval = TimeSpan.FromMilliseconds(100);
 
-    /// <summary>A conflict that lasts longer than this will probably last for days, so probing slows to <see cref="ConflictAnnounceInterval"/>.</summary>
+    /// <summary>
+    /// A conflict that lasts longer than this will probably last for days, so probing slows to <see cref="ConflictAnnounceInterval"/>.
+    /// </summary>
     private static readonly TimeSpan FastProbeDuration = TimeSpan.FromMinutes(1);
 
     /// <summary>How long an address conflict is reported after the other host's last claim.</summary>
@@ -62,7 +82,12 @@ internal sealed class IpResource : IResource
     /// <param name="guard">Creates the handle to the nftables guard for an address.</param>
     /// <param name="segments">The shared sockets for announcing addresses and detecting conflicts.</param>
     /// <param name="log">Writes a message to the keeper's log.</param>
-    public IpResource((IPAddress Address, int PrefixLength, string? Interface) settings, InterfaceMonitor interfaces, Func<IPAddress, AddressGuardHandle> guard, NeighbourListenerPool segments, Action<string> log)
+    public IpResource(
+        (IPAddress Address, int PrefixLength, string? Interface) settings,
+        InterfaceMonitor interfaces,
+        Func<IPAddress, AddressGuardHandle> guard,
+        NeighbourListenerPool segments,
+        Action<string> log)
     {
         (_address, _prefixLength, _interfaceName) = settings;
         (_interfaces, _guard, _listenerPool, _log) = (interfaces, guard(_address), segments, log);
@@ -82,7 +107,9 @@ internal sealed class IpResource : IResource
         if (!_interfaces.HasCarrier(nic)) throw new ResourceException($"interface {nic.Name} has no carrier (link down)");
         NetworkCapabilities.Require();
         // Check this before installing the guard, which would otherwise block one of the host's own addresses.
-        if (_interfaces.FindInterfaceWithAddress(_address) is { } owner) throw new ResourceException($"{_address} is already configured on {owner.Name}; remove it from the host's own network configuration");
+        if (_interfaces.FindInterfaceWithAddress(_address) is { } owner)
+            throw new ResourceException(
+                $"{_address} is already configured on {owner.Name}; remove it from the host's own network configuration");
         OpenNeighbourChannel(nic);
         // Install the guard before adding the address, which must never pass traffic unguarded.
         SendOrLogFailure(neighbours => neighbours.SendProbe());
@@ -92,10 +119,12 @@ internal sealed class IpResource : IResource
         await replyWait;
         await WaitUntilAddressFreeAsync(nic, cancellationToken);
         if (_guard.RemainingLeaseMs == 0) throw new ResourceException("the lease expired before the address could be added");
-        if (_interfaces.AddAddress(nic, _address, _prefixLength) is not 0 and var errno) throw new ResourceException($"cannot add {_address} to {nic.Name}: {Libc.Describe(errno)}");
+        if (_interfaces.AddAddress(nic, _address, _prefixLength) is not 0 and var errno)
+            throw new ResourceException($"cannot add {_address} to {nic.Name}: {Libc.Describe(errno)}");
         _nic = nic;
         if (_guard.RemainingLeaseMs == 0) throw new ResourceException("the lease expired before the address became active");
-        SendOrLogFailure(neighbours => neighbours.AnnounceAddress());   // Announce immediately: until then, clients send to the previous owner.
+        // Announce immediately: until then, clients send to the previous owner.
+        SendOrLogFailure(neighbours => neighbours.AnnounceAddress());
         StartMonitoring(nic, TimeProvider.System.GetTimestamp());
     }
 
@@ -107,7 +136,8 @@ internal sealed class IpResource : IResource
             var nic = _nic = FindInterface();
             OpenNeighbourChannel(nic);
             // Do not restore a missing address. It may have been stopped and moved to another node before the state file was updated.
-            if (_interfaces.HasAddress(nic, _address) && _interfaces.UpdateAddress(nic, _address, _prefixLength) == 0) StartMonitoring(nic, takenAt: null);
+            if (_interfaces.HasAddress(nic, _address) && _interfaces.UpdateAddress(nic, _address, _prefixLength) == 0)
+                StartMonitoring(nic, takenAt: null);
             else _ended.TrySetResult($"{_address} is no longer configured on {nic.Name}");
         }
         catch (ResourceException e)
@@ -118,7 +148,10 @@ internal sealed class IpResource : IResource
 
     public Task<HealthCheckResult> CheckHealthAsync(CancellationToken cancellationToken) => Task.FromResult(HealthCheckResult.Healthy);
 
-    public string? AddressConflict => _latestConflictClaim is { } claim && TimeProvider.System.GetElapsedTime(claim.At) < ConflictReportDuration ? $"address conflict: {claim.Mac} also claims {_address}" : null;
+    public string? AddressConflict =>
+        _latestConflictClaim is { } claim && TimeProvider.System.GetElapsedTime(claim.At) < ConflictReportDuration
+            ? $"address conflict: {claim.Mac} also claims {_address}"
+            : null;
 
     public void OnAddressConflict(Action callback) => _onConflict = callback;
 
@@ -149,7 +182,8 @@ internal sealed class IpResource : IResource
         await _monitoringTask;
         if (_nic is { } nic)
         {
-            while (_interfaces.RemoveAddress(nic, _address, _prefixLength) is not (0 or Libc.Eaddrnotavail or Libc.Enodev)) await Task.Delay(RemovalRetryInterval);
+            while (_interfaces.RemoveAddress(nic, _address, _prefixLength) is not (0 or Libc.Eaddrnotavail or Libc.Enodev))
+                await Task.Delay(RemovalRetryInterval);
         }
 
         if (_isGuarded) await _guard.RemoveAsync();
@@ -178,7 +212,10 @@ internal sealed class IpResource : IResource
         }
     }
 
-    /// <summary>Waits until no other host responds for the address. The wait is limited to one lease, the longest that a previous owner can respond after a suspend and resume.</summary>
+    /// <summary>
+    /// Waits until no other host responds for the address. The wait is limited to one lease, the longest that a previous owner can respond
+    /// after a suspend and resume.
+    /// </summary>
     private async Task WaitUntilAddressFreeAsync(HostInterface nic, CancellationToken cancellationToken)
     {
         if (_neighbours is not { } neighbours) return;
@@ -188,7 +225,8 @@ internal sealed class IpResource : IResource
         for (var isFirst = true; neighbours.TakeConflictingMac() is { } claimant; isFirst = false)
         {
             if (TimeProvider.System.GetElapsedTime(startedAt) > waitMax) throw AddressInUseError(nic, claimant);
-            if (isFirst) _log($"{_address} is still in use by {claimant} on {nic.Name}; waiting up to {waitMax.TotalSeconds:0.#} s for that host to release it");
+            if (isFirst)
+                _log($"{_address} is still in use by {claimant} on {nic.Name}; waiting up to {waitMax.TotalSeconds:0.#} s for that host to release it");
             SendOrLogFailure(each => each.SendProbe());
             await Task.Delay(ProbeRetryInterval, cancellationToken);
         }
@@ -235,11 +273,15 @@ internal sealed class IpResource : IResource
         }
     }
 
-    /// <summary>Restores the address after something removed it, as network services do when they start. This is not a failure, because the guard stayed in place.</summary>
+    /// <summary>
+    /// Restores the address after something removed it, as network services do when they start. This is not a failure, because the guard
+    /// stayed in place.
+    /// </summary>
     private void RestoreAddress(HostInterface nic)
     {
         if (_guard.RemainingLeaseMs == 0) throw new ResourceException($"another program removed it from {nic.Name}");
-        if (_interfaces.AddAddress(nic, _address, _prefixLength) is not (0 or Libc.Eexist) and var errno) throw new ResourceException($"another program removed it from {nic.Name}, and it cannot be restored: {Libc.Describe(errno)}");
+        if (_interfaces.AddAddress(nic, _address, _prefixLength) is not (0 or Libc.Eexist) and var errno)
+            throw new ResourceException($"another program removed it from {nic.Name}, and it cannot be restored: {Libc.Describe(errno)}");
         AnnounceAddress();
         _log($"restored {_address} after another program removed it from {nic.Name}");
     }
@@ -248,17 +290,22 @@ internal sealed class IpResource : IResource
     {
         for (var announcements = 0; ; announcements++)
         {
-            if (await _mustAnnounce.WaitAsync(announcements < AnnouncementDelays.Length ? AnnouncementDelays[announcements] : PeriodicAnnounceInterval, _stopping.Token))
+            if (await _mustAnnounce.WaitAsync(
+                announcements < AnnouncementDelays.Length ? AnnouncementDelays[announcements] : PeriodicAnnounceInterval, _stopping.Token))
             {
                 announcements = -1;
-                SendOrLogFailure(static neighbours => neighbours.SendProbe());   // A conflicting host replies to the probe, which starts the conflict handling.
+                // A conflicting host replies to the probe, which starts the conflict handling.
+                SendOrLogFailure(static neighbours => neighbours.SendProbe());
             }
 
             AnnounceIfLeased();
         }
     }
 
-    /// <summary>Handles address conflicts. Another host's claim diverts traffic until this node announces the address again, and clients keep using that host even after it releases the address.</summary>
+    /// <summary>
+    /// Handles address conflicts. Another host's claim diverts traffic until this node announces the address again, and clients keep using
+    /// that host even after it releases the address.
+    /// </summary>
     private async Task WatchConflictsAsync(HostInterface nic, long? takenAt)
     {
         if (_neighbours is not { } neighbours) return;
@@ -268,11 +315,14 @@ internal sealed class IpResource : IResource
             if (takenAt is { } since && TimeProvider.System.GetElapsedTime(since) < LateReplyWindow) throw AddressInUseError(nic, claimant);
             AnnounceIfLeased();
             if (await DefendAddressAsync(neighbours, claimant)) AnnounceAddress();
-            else await Task.Delay(ConflictAnnounceInterval, _stopping.Token);   // The host claims the address but ignores probes, and may keep doing so.
+            // The host claims the address but ignores probes, and may keep doing so.
+            else await Task.Delay(ConflictAnnounceInterval, _stopping.Token);
         }
     }
 
-    /// <summary>Probes the conflicting host and re-announces the address until that host stops replying. Returns false if it never replied.</summary>
+    /// <summary>
+    /// Probes the conflicting host and re-announces the address until that host stops replying. Returns false if it never replied.
+    /// </summary>
     private async Task<bool> DefendAddressAsync(NeighbourChannel neighbours, string claimant)
     {
         var startedAt = TimeProvider.System.GetTimestamp();
@@ -281,7 +331,9 @@ internal sealed class IpResource : IResource
         {
             RecordConflict(claimant);
             SendOrLogFailure(each => each.SendProbe(claimant));
-            await Task.Delay(TimeProvider.System.GetElapsedTime(startedAt) < FastProbeDuration ? ConflictProbeInterval : ConflictAnnounceInterval, _stopping.Token);
+            await Task.Delay(
+                TimeProvider.System.GetElapsedTime(startedAt) < FastProbeDuration ? ConflictProbeInterval : ConflictAnnounceInterval,
+                _stopping.Token);
             if (neighbours.TakeConflictingMac() is not { } again) return hasReplied;
             claimant = again;
             if (TimeProvider.System.GetElapsedTime(announcedAt) < ConflictAnnounceInterval) continue;
@@ -301,11 +353,14 @@ internal sealed class IpResource : IResource
 
     private void AnnounceIfLeased()
     {
-        // Outgoing ARP frames bypass the nftables guard. A keeper that was frozen must not announce an address that has moved to another node.
+        // Outgoing ARP frames bypass the nftables guard. A keeper that was frozen must not announce an address that has moved to another
+        // node.
         if (_guard.RemainingLeaseMs > 0) SendOrLogFailure(neighbours => neighbours.AnnounceAddress());
     }
 
-    /// <summary>Sends a probe or announcement, and only logs a failure. If the interface is gone, <see cref="WatchInterfaceAsync"/> reports that.</summary>
+    /// <summary>
+    /// Sends a probe or announcement, and only logs a failure. If the interface is gone, <see cref="WatchInterfaceAsync"/> reports that.
+    /// </summary>
     private void SendOrLogFailure(Action<NeighbourChannel> send)
     {
         try

@@ -4,7 +4,9 @@ using System.Net;
 namespace Membership.Keeper.Resources;
 
 /// <summary>The settings of an <c>ip</c> resource (virtual IP).</summary>
-/// <param name="Address">The address with a prefix length, such as 10.0.0.100/24. Without one, the prefix length of the interface's subnet is used.</param>
+/// <param name="Address">
+/// The address with a prefix length, such as 10.0.0.100/24. Without one, the prefix length of the interface's subnet is used.
+/// </param>
 /// <param name="Interface">The interface name, or null for the interface through which this host routes to the address.</param>
 internal sealed record IpSettings(string Address, string? Interface = null)
 {
@@ -13,9 +15,11 @@ internal sealed record IpSettings(string Address, string? Interface = null)
     public static (IPAddress Address, int PrefixLength, string? Interface) Parse(string text)
     {
         var settings = new SettingsReader("address").Read(text, SettingsJsonContext.Default.IpSettings);
-        if (!settings.Address.Contains('/') && IPAddress.TryParse(settings.Address, out var withoutPrefix)) return (withoutPrefix, 0, settings.Interface);
+        if (!settings.Address.Contains('/') && IPAddress.TryParse(settings.Address, out var withoutPrefix))
+            return (withoutPrefix, 0, settings.Interface);
         if (settings.Address.Split('/') is [var addressText, var length] && IPAddress.TryParse(addressText, out var address)
-            && int.TryParse(length, NumberStyles.None, CultureInfo.InvariantCulture, out var prefixLength) && prefixLength > 0 && prefixLength <= 8 * address.GetAddressBytes().Length)
+            && int.TryParse(length, NumberStyles.None, CultureInfo.InvariantCulture, out var prefixLength) && prefixLength > 0
+            && prefixLength <= 8 * address.GetAddressBytes().Length)
             return (address, prefixLength, settings.Interface);
         throw new ResourceException($"{settings.Address} is not a valid IP address; expected a value such as 10.0.0.100/24");
     }

@@ -19,7 +19,8 @@ internal sealed class ProcessResource : IResource
     /// <param name="marker">The environment variable (NAME=VALUE) that identifies the resource's processes.</param>
     /// <param name="group">The cgroup for the resource's processes, or null if cgroups are unavailable.</param>
     /// <param name="openOutput">Opens the pipe and log for the resource's output.</param>
-    public ProcessResource(ProcessSettings settings, string marker, ControlGroup? group, ChildProcesses children, Func<ResourceOutputPipe> openOutput)
+    public ProcessResource(
+        ProcessSettings settings, string marker, ControlGroup? group, ChildProcesses children, Func<ResourceOutputPipe> openOutput)
     {
         (_settings, _marker, _cgroup, _children, _openOutput) = (settings, marker, group, children, openOutput);
         _family = new ProcessFamily(marker, leader: null, group);
@@ -55,7 +56,9 @@ internal sealed class ProcessResource : IResource
             return;
         }
 
-        if (mainProcess is { } process) TrackMainProcess(process, () => Task.FromResult("exited; the exit code is unknown because the keeper was restarted in the meantime"));
+        if (mainProcess is { } process)
+            TrackMainProcess(
+                process, () => Task.FromResult("exited; the exit code is unknown because the keeper was restarted in the meantime"));
         else _ended.TrySetResult("was still starting when the keeper exited");
     }
 
@@ -68,7 +71,9 @@ internal sealed class ProcessResource : IResource
         try
         {
             var exitStatus = await exited.WaitAsync(TimeSpan.FromMilliseconds(_settings.CheckTimeoutMs), cancellationToken);
-            return exitStatus.IsSuccess ? HealthCheckResult.Healthy : new HealthCheckResult(Health.Unhealthy, $"health check {check[0]} {exitStatus}{Output.LastOutputSuffix}");
+            return exitStatus.IsSuccess
+                ? HealthCheckResult.Healthy
+                : new HealthCheckResult(Health.Unhealthy, $"health check {check[0]} {exitStatus}{Output.LastOutputSuffix}");
         }
         catch (TimeoutException)
         {
@@ -83,33 +88,46 @@ internal sealed class ProcessResource : IResource
     public async Task StopAsync(TimeSpan timeout)
     {
         var requestedAt = TimeProvider.System.GetTimestamp();
-        await _family.TerminateAsync(sendSigterm: timeout > TimeSpan.Zero && !_isForceStopped, () => _isForceStopped || TimeProvider.System.GetElapsedTime(requestedAt) >= timeout, () => _output?.Drain());
+        await _family.TerminateAsync(
+            sendSigterm: timeout > TimeSpan.Zero && !_isForceStopped,
+            () => _isForceStopped || TimeProvider.System.GetElapsedTime(requestedAt) >= timeout, () => _output?.Drain());
         _output?.Dispose();
     }
 
     public void ForceStop()
     {
         _isForceStopped = true;
-        // Kill everything at once, without a lock. StopAsync runs next and catches processes that are just starting or are identifiable only by their marker.
+        // Kill everything at once, without a lock. StopAsync runs next and catches processes that are just starting or are identifiable
+        // only by their marker.
         if (_cgroup is not null) ProcessFamily.Signal(_cgroup.ListProcessKeys(), ProcessCalls.SignalKill);
-        if (MainProcess is { } leader && ProcessEntry.Read(leader.Id)?.Key == leader) _ = ProcessCalls.Kill(-leader.Id, ProcessCalls.SignalKill);
+        if (MainProcess is { } leader && ProcessEntry.Read(leader.Id)?.Key == leader)
+            _ = ProcessCalls.Kill(-leader.Id, ProcessCalls.SignalKill);
     }
 
     private (ProcessKey Process, Task<ExitStatus> Ended) SpawnCommand(IReadOnlyList<string> command)
     {
-        var program = new SpawnRequest(command, _settings.Directory, ProgramEnvironment.Build(_settings.Environment, _marker), Output.Path, _cgroup);
-        return _isForceStopped ? throw new ResourceException("the lease expired before the process could be started") : _children.Start(program);
+        var program =
+            new SpawnRequest(command, _settings.Directory, ProgramEnvironment.Build(_settings.Environment, _marker), Output.Path, _cgroup);
+        return _isForceStopped
+            ? throw new ResourceException("the lease expired before the process could be started")
+            : _children.Start(program);
     }
 
-    /// <summary>Describes the exit, with a hint if the program daemonized. Many programs do so by default, and the keeper cannot monitor them then.</summary>
+    /// <summary>
+    /// Describes the exit, with a hint if the program daemonized. Many programs do so by default, and the keeper cannot monitor them then.
+    /// </summary>
     private string DescribeExit(ExitStatus exitStatus) =>
-        exitStatus.IsSuccess && _family.ListRunning().Count > 0 ? $"{exitStatus} and left background processes, which are stopped too; the program must stay in the foreground (most have an option for that)" : exitStatus.ToString();
+        exitStatus.IsSuccess && _family.ListRunning().Count > 0
+            ? $"{exitStatus} and left background processes, which are stopped too; the program must stay in the foreground (most have an option for that)"
+            : exitStatus.ToString();
 
     /// <summary>Makes a process the resource's main process, and starts a thread that reads its output until it exits.</summary>
     private void TrackMainProcess(ProcessKey process, Func<Task<string>> describeExit)
     {
         _family = new ProcessFamily(_marker, process, _cgroup);
-        new Thread(() => WatchMainProcess(process, describeExit), maxStackSize: 256 * 1024) { IsBackground = true, Name = $"output of {process.Id}" }.Start();
+        new Thread(
+            () => WatchMainProcess(process, describeExit),
+            maxStackSize: 256 * 1024) { IsBackground = true, Name = $"output of {process.Id}" }.Start();
     }
 
     private void WatchMainProcess(ProcessKey process, Func<Task<string>> describeExit)

@@ -29,7 +29,9 @@ internal sealed record ProcessSettings(
         Reader.Require(settings.Command is [['/', ..], ..], "command must begin with the absolute path of a program");
         Reader.Require(settings.Check is null or [['/', ..], ..], "check must begin with the absolute path of a program");
         Reader.Require(settings.Directory is ['/', ..], "directory must be an absolute path");
-        Reader.Require(settings.CheckIntervalMs > 0 && settings.CheckTimeoutMs > 0 && settings.StartTimeoutMs > 0, "check_interval_ms, check_timeout_ms and start_timeout_ms must be at least 1");
+        Reader.Require(
+            settings.CheckIntervalMs > 0 && settings.CheckTimeoutMs > 0 && settings.StartTimeoutMs > 0,
+            "check_interval_ms, check_timeout_ms and start_timeout_ms must be at least 1");
         Reader.RequireValidForExec(settings.Environment, settings.Command.Concat(settings.Check ?? []).Append(settings.Directory));
         return settings;
     }

@@ -9,7 +9,8 @@ namespace Membership.Keeper.Resources;
 /// <summary>Creates the implementation of each supported resource type, selected by its name in the configuration.</summary>
 /// <param name="directory">The keeper's runtime directory, which contains the logs and output pipes.</param>
 /// <param name="leaseMonitor">Provides the number of lease expiries handled so far.</param>
-internal sealed class ResourceFactory(string directory, LeasePage lease, LeaseMonitor leaseMonitor, InterfaceMonitor interfaces, ChildProcesses children, KeeperLog log)
+internal sealed class ResourceFactory(
+    string directory, LeasePage lease, LeaseMonitor leaseMonitor, InterfaceMonitor interfaces, ChildProcesses children, KeeperLog log)
 {
     private readonly string _logDirectory = Path.Combine(directory, "log");
     private readonly string _pipeDirectory = Path.Combine(directory, "output");
@@ -20,20 +21,28 @@ internal sealed class ResourceFactory(string directory, LeasePage lease, LeaseMo
     /// <exception cref="ResourceException">The resource type is unknown or its settings are invalid.</exception>
     public IResource Create(HoldRecord record) => record.Type switch
     {
-        "process" => new ProcessResource(ProcessSettings.Parse(record.Settings), GetMarkerVariable(record), ControlGroup.Find(record.Group), children, () => OpenOutput(record)),
+        "process" => new ProcessResource(
+            ProcessSettings.Parse(record.Settings), GetMarkerVariable(record), ControlGroup.Find(record.Group), children,
+            () => OpenOutput(record)),
         "ip" => CreateIpResource(record, text => log.WriteLine($"{record.Name}: {text}")),
-        "systemd" when SystemdSettings.Parse(record.Settings) is var settings => CreateService(record, new SystemdService(settings), settings),
+        "systemd" when SystemdSettings.Parse(record.Settings) is var settings =>
+            CreateService(record, new SystemdService(settings), settings),
         "script" when ScriptSettings.Parse(record.Settings) is { Monitor: false } settings =>
             new UnmonitoredResource(CreateService(record, new ScriptService(settings), settings), record.State is HeldState.Starting),
         "script" when ScriptSettings.Parse(record.Settings) is var settings => CreateService(record, new ScriptService(settings), settings),
-        "hook" => new HookResource(HookSettings.Parse(record.Settings), GetMarkerVariable(record), record.State is not HeldState.Starting, children, () => OpenOutput(record), text => log.WriteLine($"{record.Name}: {text}")),
+        "hook" => new HookResource(
+            HookSettings.Parse(record.Settings), GetMarkerVariable(record), record.State is not HeldState.Starting, children,
+            () => OpenOutput(record), text => log.WriteLine($"{record.Name}: {text}")),
         _ => throw new ResourceException($"unknown resource type {record.Type}; this keeper supports: systemd, script, process, ip, hook"),
     };
 
-    /// <summary>Installs the nftables guard for all adopted addresses in one step, because the previous keeper may have used another guard format.</summary>
+    /// <summary>
+    /// Installs the nftables guard for all adopted addresses in one step, because the previous keeper may have used another guard format.
+    /// </summary>
     public async Task GuardAdoptedAddressesAsync(IReadOnlyList<HoldRecord> records)
     {
-        List<IPAddress> addresses = [.. records.Where(static record => record.Type == "ip").Select(static record => IpSettings.Parse(record.Settings).Address)];
+        List<IPAddress> addresses =
+            [.. records.Where(static record => record.Type == "ip").Select(static record => IpSettings.Parse(record.Settings).Address)];
         if (addresses.Count == 0) return;
         var guard = _guardWorker.GetGuard(leaseMonitor.HandledExpiryCount);
         try
@@ -47,15 +56,22 @@ internal sealed class ResourceFactory(string directory, LeasePage lease, LeaseMo
     }
 
     private IpResource CreateIpResource(HoldRecord record, Action<string> logMessage) =>
-        new(IpSettings.Parse(record.Settings), interfaces, address => new AddressGuardHandle(address, _guardWorker.GetGuard(leaseMonitor.HandledExpiryCount), _guardWorker), _listenerPool, logMessage);
+        new(
+            IpSettings.Parse(record.Settings), interfaces,
+            address => new AddressGuardHandle(address, _guardWorker.GetGuard(leaseMonitor.HandledExpiryCount), _guardWorker), _listenerPool,
+            logMessage);
 
     private ServiceResource CreateService(HoldRecord record, IServiceCommands service, ServiceTimeouts timeouts) =>
-        new(service, timeouts, GetMarkerVariable(record), ControlGroup.Find(record.Group), children, () => new ServiceOutput(OpenOutput(record)), text => log.WriteLine($"{record.Name}: {text}"))
+        new(
+            service, timeouts, GetMarkerVariable(record), ControlGroup.Find(record.Group), children,
+            () => new ServiceOutput(OpenOutput(record)), text => log.WriteLine($"{record.Name}: {text}"))
         {
             RanBeforeStart = record.RanBeforeStart,
         };
 
-    /// <summary>Returns the marker variable for a hold. It includes the directory, because other keepers may use the same hold IDs.</summary>
+    /// <summary>
+    /// Returns the marker variable for a hold. It includes the directory, because other keepers may use the same hold IDs.
+    /// </summary>
     private string GetMarkerVariable(HoldRecord record) => $"MEMBERSHIP_HOLD={record.Hold}@{directory}";
 
     private ResourceOutputPipe OpenOutput(HoldRecord record)
@@ -70,6 +86,8 @@ internal sealed class ResourceFactory(string directory, LeasePage lease, LeaseMo
             throw new ResourceException($"cannot capture the resource's output: {e.Message}");
         }
 
-        return new ResourceOutputPipe(Path.Combine(_pipeDirectory, $"{record.Hold}"), new RotatingResourceLog(Path.Combine(_logDirectory, $"{record.Name}.log"), TimeProvider.System));
+        return new ResourceOutputPipe(
+            Path.Combine(_pipeDirectory, $"{record.Hold}"),
+            new RotatingResourceLog(Path.Combine(_logDirectory, $"{record.Name}.log"), TimeProvider.System));
     }
 }

@@ -3,7 +3,9 @@ using Membership.Linux;
 
 namespace Membership.Keeper.Resources;
 
-/// <summary>The output pipes of a service: one for status query results, and one that feeds its log, even long after the start command has exited.</summary>
+/// <summary>
+/// The output pipes of a service: one for status query results, and one that feeds its log, even long after the start command has exited.
+/// </summary>
 internal sealed unsafe class ServiceOutput : IDisposable
 {
     private readonly int _stopEvent = Libc.OpenEventFd(0, FileCalls.CloseOnExec);
@@ -12,7 +14,8 @@ internal sealed unsafe class ServiceOutput : IDisposable
     public ServiceOutput(ResourceOutputPipe log)
     {
         (LogPipe, QueryPipe) = (log, new CommandOutputPipe($"{log.Path}.answer"));
-        _reader = new Thread(() => LogPipe.ReadUntilSignalled(_stopEvent), maxStackSize: 256 * 1024) { IsBackground = true, Name = "output of a service" };
+        _reader = new Thread(
+            () => LogPipe.ReadUntilSignalled(_stopEvent), maxStackSize: 256 * 1024) { IsBackground = true, Name = "output of a service" };
         _reader.Start();
     }
 

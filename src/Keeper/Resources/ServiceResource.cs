@@ -5,8 +5,13 @@ using Membership.Linux;
 
 namespace Membership.Keeper.Resources;
 
-/// <summary>The <c>systemd</c> and <c>script</c> resource types: services with separate start, status and stop commands that outlive the command that started them.</summary>
-[SuppressMessage("Design", "CA1001", Justification = "The cancellation token source has no timer, so it holds nothing to free. StopAsync disposes _output.")]
+/// <summary>
+/// The <c>systemd</c> and <c>script</c> resource types: services with separate start, status and stop commands that outlive the command
+/// that started them.
+/// </summary>
+[SuppressMessage(
+    "Design", "CA1001",
+    Justification = "The cancellation token source has no timer, so it holds nothing to free. StopAsync disposes _output.")]
 internal sealed class ServiceResource : IResource
 {
     /// <summary>The time that a stop command gets to clean up after the stop timeout has expired and the service was killed.</summary>
@@ -45,11 +50,19 @@ internal sealed class ServiceResource : IResource
     /// <param name="group">The cgroup for the processes that its commands start, or null if cgroups are unavailable.</param>
     /// <param name="openOutput">Opens the pipes and log for the service's output.</param>
     /// <param name="log">Writes a message to the keeper's log.</param>
-    public ServiceResource(IServiceCommands service, ServiceTimeouts timeouts, string marker, ControlGroup? group, ChildProcesses children, Func<ServiceOutput> openOutput, Action<string> log)
+    public ServiceResource(
+        IServiceCommands service,
+        ServiceTimeouts timeouts,
+        string marker,
+        ControlGroup? group,
+        ChildProcesses children,
+        Func<ServiceOutput> openOutput,
+        Action<string> log)
     {
         (_service, _timeouts, _cgroup, _children, _openOutput, _log) = (service, timeouts, group, children, openOutput, log);
         (_environment, _family) = (ProgramEnvironment.Build(service.Environment, marker), new ProcessFamily(marker, leader: null, group));
-        _unitStopper = new UnitStopper(async (command, token) => await QueryAsync(command, token) is ({ IsSuccess: true }, var text) ? text : null);
+        _unitStopper =
+            new UnitStopper(async (command, token) => await QueryAsync(command, token) is ({ IsSuccess: true }, var text) ? text : null);
         if (service is SystemdService unit) _unitStopper.TrackUnit(unit.Unit);
     }
 
@@ -87,14 +100,20 @@ internal sealed class ServiceResource : IResource
         try
         {
             var exitStatus = await ended.WaitAsync(StartTimeout, cancellationToken);
-            // systemctl fails if systemd re-executes itself during the call, but the start job still completes. So check the status before failing.
-            if (!exitStatus.IsSuccess && !(_service.HasReliableStatus && await QueryStatusWithRetryAsync(cancellationToken) is { State: ServiceState.Running or ServiceState.Transitioning })) throw new ResourceException($"{_service.Name} failed to start: the start command {exitStatus}{Output.LogPipe.LastOutputSuffix}");
+            // systemctl fails if systemd re-executes itself during the call, but the start job still completes. So check the status before
+            // failing.
+            if (!exitStatus.IsSuccess
+                && !(_service.HasReliableStatus
+                    && await QueryStatusWithRetryAsync(cancellationToken) is { State: ServiceState.Running or ServiceState.Transitioning }))
+                throw new ResourceException(
+                    $"{_service.Name} failed to start: the start command {exitStatus}{Output.LogPipe.LastOutputSuffix}");
             await FindUnitOnceAsync(cancellationToken);
         }
         catch (TimeoutException)
         {
             KillProcessGroup(process);
-            throw new ResourceException($"{_service.Name} failed to start: the start command timed out after {StartTimeout.TotalSeconds} s{Output.LogPipe.LastOutputSuffix}");
+            throw new ResourceException(
+                $"{_service.Name} failed to start: the start command timed out after {StartTimeout.TotalSeconds} s{Output.LogPipe.LastOutputSuffix}");
         }
     }
 
@@ -104,7 +123,8 @@ internal sealed class ServiceResource : IResource
         try
         {
             _output = _openOutput();
-            FindUnitOnceAsync(CancellationToken.None).LogOnFailure("finding an adopted service's unit");   // The next health check awaits the result.
+            // The next health check awaits the result.
+            FindUnitOnceAsync(CancellationToken.None).LogOnFailure("finding an adopted service's unit");
         }
         catch (ResourceException e)
         {
@@ -118,7 +138,8 @@ internal sealed class ServiceResource : IResource
     {
         await FindUnitOnceAsync(cancellationToken);
         var status = await QueryStatusAsync(cancellationToken);
-        if (status.State == ServiceState.Running && await IsMaskedAsync(cancellationToken)) return new HealthCheckResult(Health.Exited, $"{_service.Name} reports that it is running, but it is not: {MaskedMessage}");
+        if (status.State == ServiceState.Running && await IsMaskedAsync(cancellationToken))
+            return new HealthCheckResult(Health.Exited, $"{_service.Name} reports that it is running, but it is not: {MaskedMessage}");
         var health = status.State switch
         {
             ServiceState.Running => Health.Healthy,
@@ -127,11 +148,14 @@ internal sealed class ServiceResource : IResource
             ServiceState.Stopped => _service.HasReliableStatus ? Health.Exited : Health.Unhealthy,
             _ => Health.NoResponse,
         };
-        // Treat a restart by systemd as a failure. The cluster counts failures and moves a failing service, whereas systemd would restart it forever.
+        // Treat a restart by systemd as a failure. The cluster counts failures and moves a failing service, whereas systemd would restart
+        // it forever.
         var isRestarted = health == Health.Healthy && status.Restarts > _lastRestartCount;
         if (status.State != ServiceState.Unknown) _lastRestartCount = status.Restarts;
         return isRestarted ? new HealthCheckResult(Health.Exited, $"{_service.Name} exited and was restarted by systemd")
-            : health == Health.Healthy ? HealthCheckResult.Healthy : new HealthCheckResult(health, $"{_service.Name} {status.Description}", IsAlive: _service.HasReliableStatus && _unitCgroup?.HasProcesses == true);
+            : health == Health.Healthy ? HealthCheckResult.Healthy
+            : new HealthCheckResult(
+                health, $"{_service.Name} {status.Description}", IsAlive: _service.HasReliableStatus && _unitCgroup?.HasProcesses == true);
     }
 
     public async Task WaitForNextCheckAsync(TimeSpan interval, CancellationToken cancellationToken)
@@ -168,18 +192,21 @@ internal sealed class ServiceResource : IResource
             bool MustForce() => _forceStop.IsCancellationRequested || TimeProvider.System.GetElapsedTime(requestedAt) >= timeout;
             async Task StopUntilConfirmedAsync()
             {
-                while (!await TryStopAsync(MustForce(), timeout - TimeProvider.System.GetElapsedTime(requestedAt))) await Task.WhenAny(Task.Delay(StopRetryInterval, _forceStop.Token));
+                while (!await TryStopAsync(MustForce(), timeout - TimeProvider.System.GetElapsedTime(requestedAt)))
+                    await Task.WhenAny(Task.Delay(StopRetryInterval, _forceStop.Token));
             }
 
             await WaitForExitAsync(_starting, timeout);   // Concurrent start and stop commands would interfere with each other.
             if (MustForce()) KillAll();             // Kill before querying systemd, which may not respond.
             await FindUnitOnceAsync(CancellationToken.None);
-            if (_unitLookup is null) await FindUnitOnceAsync(CancellationToken.None);   // Retry: the query in progress was killed along with everything else.
+            // Retry: the query in progress was killed along with everything else.
+            if (_unitLookup is null) await FindUnitOnceAsync(CancellationToken.None);
             if (!MustForce()) await _unitStopper.RecordStartingUnitsAsync();
             await StopUntilConfirmedAsync();
             for (var isConfirmed = false; await TerminateLeftoversAsync(MustForce) && !isConfirmed;)
             {
-                // A leftover process may have completed its work after the status query, such as a mount that was blocked in the kernel. Query again.
+                // A leftover process may have completed its work after the status query, such as a mount that was blocked in the kernel.
+                // Query again.
                 isConfirmed = (await QueryStatusAsync(CancellationToken.None)).State == ServiceState.Stopped;
                 if (!isConfirmed) await StopUntilConfirmedAsync();
             }
@@ -218,11 +245,16 @@ internal sealed class ServiceResource : IResource
 
     private async Task FindUnitOnceAsync(CancellationToken cancellationToken)
     {
-        var lookup = _unitLookup is null or { IsFaulted: true } or { IsCanceled: true } ? _unitLookup = FindUnitAsync(cancellationToken) : _unitLookup;
+        var lookup = _unitLookup is null or { IsFaulted: true } or { IsCanceled: true }
+            ? _unitLookup = FindUnitAsync(cancellationToken)
+            : _unitLookup;
         if (!await lookup) _unitLookup = null;   // The next call queries systemd again.
     }
 
-    /// <summary>Checks whether systemd runs the service, because it was started at boot, by hand or by a script redirect. It is then not a child of the keeper. Returns false if systemd did not respond.</summary>
+    /// <summary>
+    /// Checks whether systemd runs the service, because it was started at boot, by hand or by a script redirect. It is then not a child of
+    /// the keeper. Returns false if systemd did not respond.
+    /// </summary>
     private async Task<bool> FindUnitAsync(CancellationToken cancellationToken)
     {
         if (_service.Unit is not { } name) return true;
@@ -231,7 +263,8 @@ internal sealed class ServiceResource : IResource
         var reported = UnitProperties.Parse(text, 1)[0];
         var cgroupPath = reported.GetValueOrDefault("ControlGroup", "");
         // An inactive unit has an empty cgroup path, which would mean the root cgroup. An alias reports the cgroup of the real unit.
-        if (Path.GetExtension(cgroupPath) == ".service" && ControlGroup.FindByName(cgroupPath) is { } unit && unit.ListProcessIds().Count > 0)
+        if (Path.GetExtension(cgroupPath) == ".service" && ControlGroup.FindByName(cgroupPath) is { } unit
+            && unit.ListProcessIds().Count > 0)
         {
             (_unitCgroup, _service) = (unit, _service.AsSystemdUnit([]));
             var isKnown = await _unitStopper.RefreshUnitSnapshotAsync(name, cancellationToken) is not null;
@@ -239,16 +272,29 @@ internal sealed class ServiceResource : IResource
             return isKnown;
         }
 
-        return await FindPartOfUnitsAsync([.. reported.GetValueOrDefault("ConsistsOf", "").Split(' ').Where(static part => part.EndsWith(".service", StringComparison.Ordinal))], cancellationToken);
+        return await FindPartOfUnitsAsync(
+            [
+                .. reported.GetValueOrDefault("ConsistsOf", "")
+                    .Split(' ')
+                    .Where(static part => part.EndsWith(".service", StringComparison.Ordinal)),
+            ], cancellationToken);
     }
 
-    /// <summary>Finds the running parts of a unit that has no process itself, such as postgresql.service, which only groups its database clusters. Returns false if systemd did not respond.</summary>
+    /// <summary>
+    /// Finds the running parts of a unit that has no process itself, such as postgresql.service, which only groups its database clusters.
+    /// Returns false if systemd did not respond.
+    /// </summary>
     private async Task<bool> FindPartOfUnitsAsync(string[] parts, CancellationToken cancellationToken)
     {
         if (parts.Length == 0) return true;
         var (exitStatus, text) = await QueryAsync(SystemdService.BuildStatesQuery(parts), cancellationToken);
         if (exitStatus is not { IsSuccess: true }) return false;
-        string[] running = [.. parts.Zip(UnitProperties.Parse(text, parts.Length)).Where(static part => SystemdService.IsRunningOrStarting(part.Second.GetValueOrDefault("ActiveState", ""))).Select(static part => part.First)];
+        string[] running =
+        [
+            .. parts.Zip(UnitProperties.Parse(text, parts.Length))
+                .Where(static part => SystemdService.IsRunningOrStarting(part.Second.GetValueOrDefault("ActiveState", "")))
+                .Select(static part => part.First),
+        ];
         if (running.Length > 0) _service = _service.AsSystemdUnit(running);
         if (_service.ImmediateStopCommand is null) return true;   // The script stops the service, not systemd.
         // Track all parts, not only the running ones: a restarted keeper may find them stopping, or failed during their stop.
@@ -257,18 +303,28 @@ internal sealed class ServiceResource : IResource
         return isKnown;
     }
 
-    /// <summary>Throws if a script's systemd unit is masked. Debian's init script functions then exit immediately with code 0 for every action.</summary>
+    /// <summary>
+    /// Throws if a script's systemd unit is masked. Debian's init script functions then exit immediately with code 0 for every action.
+    /// </summary>
     private async Task ThrowIfMaskedAsync(CancellationToken cancellationToken)
     {
-        if (!_service.HasReliableStatus && await QueryIsMaskedAsync(cancellationToken)) throw new ResourceException($"{_service.Name} cannot be started: {MaskedMessage}");
+        if (!_service.HasReliableStatus && await QueryIsMaskedAsync(cancellationToken))
+            throw new ResourceException($"{_service.Name} cannot be started: {MaskedMessage}");
     }
 
-    /// <summary>Returns whether a script's unit is masked. In the common case that the service has processes, systemd is not queried.</summary>
-    private async Task<bool> IsMaskedAsync(CancellationToken cancellationToken) => !_service.HasReliableStatus && !HasProcesses && await QueryIsMaskedAsync(cancellationToken);
+    /// <summary>
+    /// Returns whether a script's unit is masked. In the common case that the service has processes, systemd is not queried.
+    /// </summary>
+    private async Task<bool> IsMaskedAsync(CancellationToken cancellationToken) =>
+        !_service.HasReliableStatus && !HasProcesses && await QueryIsMaskedAsync(cancellationToken);
 
-    private async Task<bool> QueryIsMaskedAsync(CancellationToken cancellationToken) => _service.Unit is { } unit && await QueryAsync(SystemdService.BuildLoadStateQuery(unit), cancellationToken) is ({ IsSuccess: true }, var reported) && reported.Trim() == "masked";
+    private async Task<bool> QueryIsMaskedAsync(CancellationToken cancellationToken) =>
+        _service.Unit is { } unit
+        && await QueryAsync(SystemdService.BuildLoadStateQuery(unit), cancellationToken) is ({ IsSuccess: true }, var reported)
+        && reported.Trim() == "masked";
 
-    private string MaskedMessage => $"its unit {_service.Unit} is masked on this node, so its init.d script does nothing. Run: systemctl unmask {_service.Unit}";
+    private string MaskedMessage =>
+        $"its unit {_service.Unit} is masked on this node, so its init.d script does nothing. Run: systemctl unmask {_service.Unit}";
 
     /// <summary>Makes one stop attempt. Returns false if the service is still running and the stop should be retried.</summary>
     private async Task<bool> TryStopAsync(bool mustForce, TimeSpan remaining)
@@ -289,7 +345,8 @@ internal sealed class ServiceResource : IResource
             if (_cleanupTimeout * 2 <= CleanupTimeoutMax) _cleanupTimeout *= 2;
         }
 
-        if (!hasEnded && mustForce && _unitStopper.IsStopCommandRunning) return false;   // systemd limits the stop command with TimeoutStopSec=.
+        // systemd limits the stop command with TimeoutStopSec=.
+        if (!hasEnded && mustForce && _unitStopper.IsStopCommandRunning) return false;
         if (hasEnded && WasStopInterrupted(await stopping, mustForce)) return false;
         var status = hasEnded
             ? await _service.ConfirmStopAsync(
@@ -301,14 +358,22 @@ internal sealed class ServiceResource : IResource
             return mustForce ? throw new ResourceException(reason) : false;
         }
 
-        var isMasked = hasEnded && status.State == ServiceState.Running && !_service.HasReliableStatus && await QueryIsMaskedAsync(CancellationToken.None);
-        // A masked script does nothing. A service with processes is stopped by killing them next; one without, such as a mount, stays active.
+        var isMasked = hasEnded && status.State == ServiceState.Running && !_service.HasReliableStatus
+            && await QueryIsMaskedAsync(CancellationToken.None);
+        // A masked script does nothing. A service with processes is stopped by killing them next; one without, such as a mount, stays
+        // active.
         if (isMasked && (HasProcesses || _hadProcesses)) return true;
         if (!mustForce) return false;
-        throw new ResourceException(isMasked ? $"{_service.Name} cannot stop what it started: {MaskedMessage}" : $"the stop failed: {_service.Name} {status.Description}{Output.LogPipe.LastOutputSuffix}");
+        throw new ResourceException(
+            isMasked
+                ? $"{_service.Name} cannot stop what it started: {MaskedMessage}"
+                : $"the stop failed: {_service.Name} {status.Description}{Output.LogPipe.LastOutputSuffix}");
     }
 
-    /// <summary>Returns whether a stop command was interrupted and must be repeated regardless of the status, because it may have done only part of its work.</summary>
+    /// <summary>
+    /// Returns whether a stop command was interrupted and must be repeated regardless of the status, because it may have done only part of
+    /// its work.
+    /// </summary>
     private bool WasStopInterrupted(ExitStatus exitStatus, bool wasForced)
     {
         // Repeat only once: a script that stops its service with killall may kill itself every time.
@@ -318,27 +383,39 @@ internal sealed class ServiceResource : IResource
         return isFirstKill || hasLeaseEnded;
     }
 
-    /// <summary>Returns why the stop of an inactive unit is not confirmed, or null if it is. For a script, its own status decides.</summary>
+    /// <summary>
+    /// Returns why the stop of an inactive unit is not confirmed, or null if it is. For a script, its own status decides.
+    /// </summary>
     private async Task<string?> GetUnconfirmedStopReasonAsync()
     {
         if (!_service.HasReliableStatus) return null;
         await FindUnitOnceAsync(CancellationToken.None);
-        return _unitLookup is null ? $"systemd did not report which units belong to {_service.Name}" : await _unitStopper.GetUnconfirmedStopReasonAsync();
+        return _unitLookup is null
+            ? $"systemd did not report which units belong to {_service.Name}"
+            : await _unitStopper.GetUnconfirmedStopReasonAsync();
     }
 
-    /// <summary>Bypasses systemd's job queue if the stop is slow. At shutdown, systemd queues the unit's stop behind the daemon's, while the daemon waits for the unit: a deadlock.</summary>
+    /// <summary>
+    /// Bypasses systemd's job queue if the stop is slow. At shutdown, systemd queues the unit's stop behind the daemon's, while the daemon
+    /// waits for the unit: a deadlock.
+    /// </summary>
     private async Task BypassJobQueueIfSlowAsync(Task stopping)
     {
-        if (_service.ImmediateStopCommand is not null && await Task.WhenAny(stopping, Task.Delay(JobQueueBypassDelay)) != stopping) await BypassJobQueueAsync();
+        if (_service.ImmediateStopCommand is not null && await Task.WhenAny(stopping, Task.Delay(JobQueueBypassDelay)) != stopping)
+            await BypassJobQueueAsync();
     }
 
     private async Task BypassJobQueueAsync()
     {
         // The original stop command returns when this one completes.
-        if (_service.ImmediateStopCommand is { } immediateStop && (await QueryStatusAsync(CancellationToken.None)).HasQueuedJob) _ = SpawnCommand(immediateStop, Output.LogPipe.Path);
+        if (_service.ImmediateStopCommand is { } immediateStop && (await QueryStatusAsync(CancellationToken.None)).HasQueuedJob)
+            _ = SpawnCommand(immediateStop, Output.LogPipe.Path);
     }
 
-    /// <summary>Repeatedly kills the unit's processes until the stop command returns. Until systemd has processed the stop, it may restart what was killed.</summary>
+    /// <summary>
+    /// Repeatedly kills the unit's processes until the stop command returns. Until systemd has processed the stop, it may restart what was
+    /// killed.
+    /// </summary>
     private async Task KillUntilStoppedAsync(Task stopping)
     {
         var since = TimeProvider.System.GetTimestamp();
@@ -357,7 +434,8 @@ internal sealed class ServiceResource : IResource
     }
 
     /// <summary>Waits until a command exits, the timeout elapses or the lease expires.</summary>
-    private async Task WaitForExitAsync(Task command, TimeSpan timeout) => await Task.WhenAny(command, Task.Delay(timeout > TimeSpan.Zero ? timeout : TimeSpan.Zero, _forceStop.Token));
+    private async Task WaitForExitAsync(Task command, TimeSpan timeout) =>
+        await Task.WhenAny(command, Task.Delay(timeout > TimeSpan.Zero ? timeout : TimeSpan.Zero, _forceStop.Token));
 
     /// <summary>Queries the status, retrying while there is no response. One unanswered query must not make a start fail.</summary>
     private async Task<ServiceStatus> QueryStatusWithRetryAsync(CancellationToken cancellationToken)
@@ -366,7 +444,8 @@ internal sealed class ServiceResource : IResource
         for (var attempts = 1; ; attempts++)
         {
             var status = await QueryStatusAsync(cancellationToken);
-            if (status.State != ServiceState.Unknown || NoResponsePolicy.IsFailure(attempts, TimeProvider.System.GetElapsedTime(startedAt))) return status;
+            if (status.State != ServiceState.Unknown || NoResponsePolicy.IsFailure(attempts, TimeProvider.System.GetElapsedTime(startedAt)))
+                return status;
             await Task.Delay(NoResponsePolicy.RetryInterval, cancellationToken);
         }
     }
@@ -374,19 +453,28 @@ internal sealed class ServiceResource : IResource
     private async Task<ServiceStatus> QueryStatusAsync(CancellationToken cancellationToken)
     {
         var (exitStatus, text) = await QueryAsync(_service.StatusCommand, cancellationToken);
-        return exitStatus is { } ended ? _service.ParseStatus(ended, text) : new ServiceStatus(ServiceState.Unknown, $"did not respond to a status query within {_timeouts.CheckTimeoutMs} ms");
+        return exitStatus is { } ended
+            ? _service.ParseStatus(ended, text)
+            : new ServiceStatus(ServiceState.Unknown, $"did not respond to a status query within {_timeouts.CheckTimeoutMs} ms");
     }
 
-    /// <summary>Runs a query command. It is killed when the lease expires, because a hung query would delay the stop. Queries made after that are part of the stop and run normally.</summary>
+    /// <summary>
+    /// Runs a query command. It is killed when the lease expires, because a hung query would delay the stop. Queries made after that are
+    /// part of the stop and run normally.
+    /// </summary>
     private async Task<(ExitStatus? How, string Text)> QueryAsync(IReadOnlyList<string> command, CancellationToken cancellationToken)
     {
-        using var end = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, _forceStop.IsCancellationRequested ? default : _forceStop.Token);
-        var status = await Output.QueryPipe.RunAsync(_children, new SpawnRequest(command, "/", _environment, Group: _cgroup), TimeSpan.FromMilliseconds(_timeouts.CheckTimeoutMs), cancellationToken: end.Token);
+        using var end = CancellationTokenSource.CreateLinkedTokenSource(
+            cancellationToken, _forceStop.IsCancellationRequested ? default : _forceStop.Token);
+        var status = await Output.QueryPipe.RunAsync(
+            _children, new SpawnRequest(command, "/", _environment, Group: _cgroup), TimeSpan.FromMilliseconds(_timeouts.CheckTimeoutMs),
+            cancellationToken: end.Token);
         cancellationToken.ThrowIfCancellationRequested();
         return status;
     }
 
-    private (ProcessKey Process, Task<ExitStatus> Ended) SpawnCommand(IReadOnlyList<string> command, string output) => _children.Start(new SpawnRequest(command, "/", _environment, output, _cgroup));
+    private (ProcessKey Process, Task<ExitStatus> Ended) SpawnCommand(IReadOnlyList<string> command, string output) =>
+        _children.Start(new SpawnRequest(command, "/", _environment, output, _cgroup));
 
     /// <summary>Kills a command together with its process group.</summary>
     private static void KillProcessGroup(ProcessKey process) => _ = ProcessCalls.Kill(-process.Id, ProcessCalls.SignalKill);

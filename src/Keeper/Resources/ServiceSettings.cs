@@ -1,7 +1,9 @@
 namespace Membership.Keeper.Resources;
 
 /// <summary>The health check interval and the timeouts of a service, in milliseconds.</summary>
-/// <remarks>The properties are settable because the generated JSON reader would overwrite the defaults of absent init-only properties with zero.</remarks>
+/// <remarks>
+/// The properties are settable because the generated JSON reader would overwrite the defaults of absent init-only properties with zero.
+/// </remarks>
 internal abstract record ServiceTimeouts
 {
     /// <summary>The interval between status queries, in milliseconds.</summary>
@@ -15,7 +17,10 @@ internal abstract record ServiceTimeouts
 
     /// <summary>Checks that the interval and the timeouts are positive.</summary>
     /// <exception cref="ResourceException">A value is invalid.</exception>
-    public void Validate() => Reader.Require(CheckIntervalMs > 0 && CheckTimeoutMs > 0 && StartTimeoutMs > 0, "check_interval_ms, check_timeout_ms and start_timeout_ms must be at least 1");
+    public void Validate() =>
+        Reader.Require(
+            CheckIntervalMs > 0 && CheckTimeoutMs > 0 && StartTimeoutMs > 0,
+            "check_interval_ms, check_timeout_ms and start_timeout_ms must be at least 1");
 
     protected static SettingsReader Reader { get; } = new("service");
 }
@@ -30,7 +35,8 @@ internal sealed record SystemdSettings(string Unit) : ServiceTimeouts
     {
         var settings = Reader.Read(text, SettingsJsonContext.Default.SystemdSettings);
         settings.Validate();
-        Reader.Require(settings.Unit.Length > 0 && settings.Unit[0] != '-' && !settings.Unit.Contains('\0'), "unit must be a valid systemd unit name");
+        Reader.Require(
+            settings.Unit.Length > 0 && settings.Unit[0] != '-' && !settings.Unit.Contains('\0'), "unit must be a valid systemd unit name");
         return settings;
     }
 }
@@ -39,9 +45,13 @@ internal sealed record SystemdSettings(string Unit) : ServiceTimeouts
 /// <param name="Script">The script's absolute path, or a name to search for in <see cref="ScriptService.SearchPaths"/>.</param>
 /// <param name="Arguments">The arguments to pass before the action.</param>
 /// <param name="Environment">Environment variables in addition to those inherited from the keeper.</param>
-/// <param name="StatusIsText">If true, the status is read from the script's output, as in heartbeat. If false, it is the exit code, as for an init script.</param>
+/// <param name="StatusIsText">
+/// If true, the status is read from the script's output, as in heartbeat. If false, it is the exit code, as for an init script.
+/// </param>
 /// <param name="Monitor">If false, the status action runs only around the start and the stop, as in heartbeat.</param>
-/// <param name="ConfirmsStop">Applies when <paramref name="Monitor"/> is false. If true, the resource is exclusive, so an unconfirmed stop counts as failed.</param>
+/// <param name="ConfirmsStop">
+/// Applies when <paramref name="Monitor"/> is false. If true, the resource is exclusive, so an unconfirmed stop counts as failed.
+/// </param>
 internal sealed record ScriptSettings(
     string Script,
     IReadOnlyList<string>? Arguments = null,
@@ -56,7 +66,9 @@ internal sealed record ScriptSettings(
     {
         var settings = Reader.Read(text, SettingsJsonContext.Default.ScriptSettings);
         settings.Validate();
-        Reader.Require(settings.Script is ['/', ..] || (settings.Script.Length > 0 && !settings.Script.Contains('/')), "script must be an absolute path or a name without a slash");
+        Reader.Require(
+            settings.Script is ['/', ..] || (settings.Script.Length > 0 && !settings.Script.Contains('/')),
+            "script must be an absolute path or a name without a slash");
         Reader.RequireValidForExec(settings.Environment, (settings.Arguments ?? []).Append(settings.Script));
         return settings;
     }

@@ -30,7 +30,11 @@ internal sealed class SettingsReader(string resourceKind)
     public void RequireValidForExec(IReadOnlyDictionary<string, string>? environment, IEnumerable<string> texts)
     {
         var variables = environment ?? new Dictionary<string, string>();
-        Require(variables.Keys.All(name => name.Length > 0 && !name.Contains('=')), "environment variable names must not be empty or contain '='");
-        Require(texts.Concat(variables.Keys).Concat(variables.Values).All(value => value is not null && !value.Contains('\0')), "values must not be null or contain a NUL character");
+        Require(
+            variables.Keys.All(name => name.Length > 0 && !name.Contains('=')),
+            "environment variable names must not be empty or contain '='");
+        Require(
+            texts.Concat(variables.Keys).Concat(variables.Values).All(value => value is not null && !value.Contains('\0')),
+            "values must not be null or contain a NUL character");
     }
 }

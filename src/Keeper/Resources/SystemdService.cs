@@ -20,9 +20,11 @@ internal sealed class SystemdService(SystemdSettings settings) : IServiceCommand
 
     public IReadOnlyList<string> StopCommand => [SystemctlPath, "stop", "--", settings.Unit, .. PartOfUnits];
 
-    public IReadOnlyList<string> ImmediateStopCommand => [SystemctlPath, "stop", "--job-mode=ignore-dependencies", "--", settings.Unit, .. PartOfUnits];
+    public IReadOnlyList<string> ImmediateStopCommand =>
+        [SystemctlPath, "stop", "--job-mode=ignore-dependencies", "--", settings.Unit, .. PartOfUnits];
 
-    public IReadOnlyList<string> StatusCommand => [SystemctlPath, "show", "--property=LoadState,ActiveState,SubState,Result,Job,NRestarts", "--", settings.Unit, .. PartOfUnits];
+    public IReadOnlyList<string> StatusCommand =>
+        [SystemctlPath, "show", "--property=LoadState,ActiveState,SubState,Result,Job,NRestarts", "--", settings.Unit, .. PartOfUnits];
 
     public string Unit => settings.Unit;
 
@@ -32,34 +34,56 @@ internal sealed class SystemdService(SystemdSettings settings) : IServiceCommand
 
     public bool IsInstalled => true;   // If the unit is missing, systemctl reports that.
 
-    /// <summary>Returns the command that shows whether a unit is masked. The init.d script of a masked unit does nothing and reports success.</summary>
-    public static IReadOnlyList<string> BuildLoadStateQuery(string unit) => [SystemctlPath, "show", "--property=LoadState", "--value", "--", unit];
+    /// <summary>
+    /// Returns the command that shows whether a unit is masked. The init.d script of a masked unit does nothing and reports success.
+    /// </summary>
+    public static IReadOnlyList<string> BuildLoadStateQuery(string unit) =>
+        [SystemctlPath, "show", "--property=LoadState", "--value", "--", unit];
 
-    /// <summary>Runs a systemctl command that belongs to no resource and returns its trimmed output. Returns null if it fails or times out.</summary>
-    public static async Task<string?> QueryAsync(CommandOutputPipe outputPipe, ChildProcesses children, IReadOnlyList<string> command, TimeSpan timeout) =>
-        await outputPipe.RunAsync(children, new SpawnRequest(command, "/", ProgramEnvironment.Build(null, QueryMarker)), timeout) is ({ IsSuccess: true }, var text) ? text.Trim() : null;
+    /// <summary>
+    /// Runs a systemctl command that belongs to no resource and returns its trimmed output. Returns null if it fails or times out.
+    /// </summary>
+    public static async Task<string?> QueryAsync(
+        CommandOutputPipe outputPipe, ChildProcesses children, IReadOnlyList<string> command, TimeSpan timeout) =>
+        await outputPipe.RunAsync(children, new SpawnRequest(command, "/", ProgramEnvironment.Build(null, QueryMarker)), timeout)
+            is ({ IsSuccess: true }, var text)
+            ? text.Trim()
+            : null;
 
     /// <summary>Returns the command that shows a unit's cgroup and the units that stop together with it.</summary>
-    public static IReadOnlyList<string> BuildCgroupQuery(string unit) => [SystemctlPath, "show", "--property=ControlGroup,ConsistsOf", "--", unit];
+    public static IReadOnlyList<string> BuildCgroupQuery(string unit) =>
+        [SystemctlPath, "show", "--property=ControlGroup,ConsistsOf", "--", unit];
 
-    /// <summary>Returns the command that shows the state and triggers of several units. Parse its output with <see cref="UnitProperties"/> and <see cref="IsRunningOrStarting"/>.</summary>
-    public static IReadOnlyList<string> BuildStatesQuery(IEnumerable<string> units) => [SystemctlPath, "show", "--property=Id,ActiveState,UnitFileState,TriggeredBy", "--", .. units];
+    /// <summary>
+    /// Returns the command that shows the state and triggers of several units. Parse its output with <see cref="UnitProperties"/> and
+    /// <see cref="IsRunningOrStarting"/>.
+    /// </summary>
+    public static IReadOnlyList<string> BuildStatesQuery(IEnumerable<string> units) =>
+        [SystemctlPath, "show", "--property=Id,ActiveState,UnitFileState,TriggeredBy", "--", .. units];
 
     /// <summary>Returns whether an ActiveState value means that the unit is running or starting.</summary>
     public static bool IsRunningOrStarting(string activeState) => activeState is "active" or "reloading" or "refreshing" or "activating";
 
-    public IServiceCommands AsSystemdUnit(IReadOnlyList<string> parts) => parts.Count == 0 ? this : new SystemdService(settings) { PartOfUnits = parts };
+    public IServiceCommands AsSystemdUnit(IReadOnlyList<string> parts) =>
+        parts.Count == 0 ? this : new SystemdService(settings) { PartOfUnits = parts };
 
     public ServiceStatus ParseStatus(ExitStatus exitStatus, string text)
     {
-        if (!exitStatus.IsSuccess) return new ServiceStatus(ServiceState.Unknown, $"cannot be queried: systemctl {exitStatus}; last output: {text.Split('\n', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries).LastOrDefault()}");
+        if (!exitStatus.IsSuccess)
+            return new ServiceStatus(
+                ServiceState.Unknown,
+                $"cannot be queried: systemctl {exitStatus}; last output: {text.Split('\n', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries).LastOrDefault()}");
         var statuses = UnitProperties.Parse(text, 1 + PartOfUnits.Count).Select(ParseUnit).ToList();
         var (own, hasQueuedJob) = (statuses[0], statuses.Exists(static status => status.HasQueuedJob));
         var other = statuses.FindIndex(status => status.State != own.State);
         if (other < 0) return own with { Restarts = statuses.Sum(static status => status.Restarts), HasQueuedJob = hasQueuedJob };
         // The unit and its parts are in different states.
-        var state = statuses.Exists(static status => status.State == ServiceState.Unknown) ? ServiceState.Unknown : statuses.Exists(static status => status.State == ServiceState.Transitioning) ? ServiceState.Transitioning : ServiceState.Restarting;
-        return new ServiceStatus(state, $"{own.Description}, but its member unit {PartOfUnits[other - 1]} {statuses[other].Description}", HasQueuedJob: hasQueuedJob);
+        var state = statuses.Exists(static status => status.State == ServiceState.Unknown) ? ServiceState.Unknown
+            : statuses.Exists(static status => status.State == ServiceState.Transitioning) ? ServiceState.Transitioning
+            : ServiceState.Restarting;
+        return new ServiceStatus(
+            state, $"{own.Description}, but its member unit {PartOfUnits[other - 1]} {statuses[other].Description}",
+            HasQueuedJob: hasQueuedJob);
     }
 
     private static ServiceStatus ParseUnit(IReadOnlyDictionary<string, string> unit)
@@ -72,10 +96,15 @@ internal sealed class SystemdService(SystemdSettings settings) : IServiceCommand
             "active" or "reloading" or "refreshing" => ServiceState.Running,
             "activating" when subState.StartsWith("auto-restart", StringComparison.Ordinal) => ServiceState.Restarting,
             "activating" or "deactivating" => ServiceState.Transitioning,
-            "inactive" or "failed" => hasJob ? ServiceState.Transitioning : ServiceState.Stopped,   // A pending job means that a restart is between its stop and its start.
+            // A pending job means that a restart is between its stop and its start.
+            "inactive" or "failed" => hasJob ? ServiceState.Transitioning : ServiceState.Stopped,
             _ => ServiceState.Unknown,
         };
-        var description = GetProperty("LoadState") == "not-found" ? "is not installed on this node" : $"is {activeState} ({(activeState == "failed" ? GetProperty("Result") : subState)})";
-        return new ServiceStatus(state, description, int.TryParse(GetProperty("NRestarts"), CultureInfo.InvariantCulture, out var restarts) ? restarts : 0, HasQueuedJob: hasJob && activeState is not ("activating" or "deactivating"));
+        var description = GetProperty("LoadState") == "not-found"
+            ? "is not installed on this node"
+            : $"is {activeState} ({(activeState == "failed" ? GetProperty("Result") : subState)})";
+        return new ServiceStatus(
+            state, description, int.TryParse(GetProperty("NRestarts"), CultureInfo.InvariantCulture, out var restarts) ? restarts : 0,
+            HasQueuedJob: hasJob && activeState is not ("activating" or "deactivating"));
     }
 }

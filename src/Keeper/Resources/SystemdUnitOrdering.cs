@@ -1,13 +1,17 @@
 namespace Membership.Keeper.Resources;
 
-/// <summary>The systemd ordering dependencies of a set of units, used to find which of them start after a given unit, directly or transitively.</summary>
+/// <summary>
+/// The systemd ordering dependencies of a set of units, used to find which of them start after a given unit, directly or transitively.
+/// </summary>
 /// <remarks>
 /// The property <c>After</c> also lists the implicit dependencies: a target is ordered after the units that it wants, and after
 /// every loaded unit that names it in <c>Before=</c>.
 /// </remarks>
 internal sealed class SystemdUnitOrdering
 {
-    /// <summary>Early boot targets that most of a host's units are ordered before. The search skips them if the target unit starts after them.</summary>
+    /// <summary>
+    /// Early boot targets that most of a host's units are ordered before. The search skips them if the target unit starts after them.
+    /// </summary>
     private static readonly string[] EarlyBootTargets = ["sysinit.target", "basic.target"];
 
     private readonly Dictionary<string, string[]> _afterDependencies = [];
@@ -18,7 +22,8 @@ internal sealed class SystemdUnitOrdering
     /// <summary>Reads the ordering from systemd, with one query per dependency level. Returns null if any query fails.</summary>
     /// <param name="target">The target unit that <see cref="FindAfterChainToTarget"/> searches for.</param>
     /// <param name="show">Returns the output of <c>systemctl show --property=Id,After</c> for the given units, or null on failure.</param>
-    public static async Task<SystemdUnitOrdering?> ReadAsync(IEnumerable<string> units, string target, Func<IReadOnlyList<string>, Task<string?>> show)
+    public static async Task<SystemdUnitOrdering?> ReadAsync(
+        IEnumerable<string> units, string target, Func<IReadOnlyList<string>, Task<string?>> show)
     {
         var order = new SystemdUnitOrdering(target);
         for (List<string> level = [.. units.Append(target).Distinct()]; level.Count > 0;)

@@ -2,7 +2,9 @@ using System.Globalization;
 
 namespace Membership.Keeper.Resources;
 
-/// <summary>A snapshot of a systemd unit's properties, used to decide where its workload runs and whether a stop has provably ended it.</summary>
+/// <summary>
+/// A snapshot of a systemd unit's properties, used to decide where its workload runs and whether a stop has provably ended it.
+/// </summary>
 /// <remarks>Every conclusion depends only on the snapshot, so a restarted keeper reaches the same one.</remarks>
 internal sealed class SystemdUnitSnapshot
 {
@@ -48,21 +50,25 @@ internal sealed class SystemdUnitSnapshot
     public int StopCommandPid => IsStopping ? (int)GetNumber("ControlPID") : 0;
 
     /// <summary>Whether the workload can outlive the unit's processes, as a container, a virtual machine or a mount does.</summary>
-    public bool HasExternalWorkload => DeclaresWorkload("external") || (!DeclaresWorkload("internal") && (HasNoMainProcess || CallsWorkloadManager));
+    public bool HasExternalWorkload =>
+        DeclaresWorkload("external") || (!DeclaresWorkload("internal") && (HasNoMainProcess || CallsWorkloadManager));
 
     /// <summary>Whether the unit has stop commands that must run, so that killing all its processes must not abort or skip them.</summary>
-    public bool NeedsStopCommands => !DeclaresWorkload("internal") && _stopCommands.Concat(_stopPostCommands).Any(static command => !command.OnlySignalsMainProcess);
+    public bool NeedsStopCommands =>
+        !DeclaresWorkload("internal") && _stopCommands.Concat(_stopPostCommands).Any(static command => !command.OnlySignalsMainProcess);
 
     /// <summary>Whether only the unit's main process can stop the external workload, by forwarding systemd's SIGTERM.</summary>
     public bool NeedsSigterm =>
         HasExternalWorkload && !HasNoMainProcess
-        && _stopCommands.All(static command => command.OnlySignalsMainProcess) && !_stopPostCommands.Any(static command => command.CallsWorkloadManager);
+        && _stopCommands.All(static command => command.OnlySignalsMainProcess)
+        && !_stopPostCommands.Any(static command => command.CallsWorkloadManager);
 
     /// <summary>Whether the unit's stop commands may fail, and so prove nothing, if its processes have already been killed.</summary>
     public bool StopNeedsLiveProcesses => HasExternalWorkload && NeedsStopCommands && HasNoMainProcess && GetText("Type") == "oneshot";
 
     private bool CallsWorkloadManager =>
-        !_startCommands.Any(static command => command.RunsSupervisord) && _startCommands.Concat(StopCommands).Any(static command => command.CallsWorkloadManager);
+        !_startCommands.Any(static command => command.RunsSupervisord)
+        && _startCommands.Concat(StopCommands).Any(static command => command.CallsWorkloadManager);
 
     private IReadOnlyList<UnitExecCommand> StopCommands => _stopCommands.Count > 0 ? _stopCommands : _stopPostCommands;
 
@@ -80,11 +86,14 @@ internal sealed class SystemdUnitSnapshot
     private bool WasKilled => GetText("Result") is "signal" or "core-dump" or "timeout" or "watchdog" or "oom-kill";
 
     /// <summary>Returns the systemctl command whose output this class parses.</summary>
-    public static IReadOnlyList<string> BuildQuery(string unit) => [SystemdService.SystemctlPath, "show", $"--property={QueriedProperties}", "--", unit];
+    public static IReadOnlyList<string> BuildQuery(string unit) =>
+        [SystemdService.SystemctlPath, "show", $"--property={QueriedProperties}", "--", unit];
 
     /// <summary>Returns why the workload of an inactive or failed unit may still be running, or null if it has ended.</summary>
     /// <remarks>Stopping a failed unit runs no command, so the result stays the same until the unit is started or reset.</remarks>
-    /// <param name="since">When the resource was started, in CLOCK_MONOTONIC microseconds. Earlier failures belong to an earlier run.</param>
+    /// <param name="since">
+    /// When the resource was started, in CLOCK_MONOTONIC microseconds. Earlier failures belong to an earlier run.
+    /// </param>
     /// <param name="wasStartInterrupted">Whether the stop was requested while the unit was still starting.</param>
     public string? GetUnconfirmedStopReason(long since, bool wasStartInterrupted)
     {
@@ -93,7 +102,8 @@ internal sealed class SystemdUnitSnapshot
         if (StopCommands.Count == 0) return null;
         if (GetText("Result") == "timeout") return HasStarted ? "its stop timed out" : "its start timed out";
 
-        // systemd skips ExecStop when the start fails or the main process exits with an error. In that case the program itself has reported that it ended.
+        // systemd skips ExecStop when the start fails or the main process exits with an error. In that case the program itself has reported
+        // that it ended.
         var hasEndedItself = HasStarted ? HasMainExitedBeforeStop && GetNumber("ExecMainStatus") != 0 : !WasKilled && !wasStartInterrupted;
         var (stop, cleanup) = hasEndedItself
             ? (_stopCommands.Where(static command => command.HasRun), _stopPostCommands.Where(static command => command.HasRun))
@@ -102,7 +112,9 @@ internal sealed class SystemdUnitSnapshot
     }
 
     private static string? DescribeFailure(string setting, IEnumerable<UnitExecCommand> commands) =>
-        commands.FirstOrDefault(static command => !command.HasSucceeded) is { } failed ? $"its {setting} {failed.OutcomeDescription}" : null;
+        commands.FirstOrDefault(static command => !command.HasSucceeded) is { } failed
+            ? $"its {setting} {failed.OutcomeDescription}"
+            : null;
 
     private bool DeclaresWorkload(string location) => GetText("Environment").Split(' ').Contains($"{WorkloadVariable}={location}");
 

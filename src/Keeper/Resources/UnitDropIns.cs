@@ -2,9 +2,16 @@ using Membership.Keeper.Processes;
 
 namespace Membership.Keeper.Resources;
 
-/// <summary>Writes runtime systemd drop-ins, valid until the next boot, for the cluster's units. They disable systemd's own restarts, and make a shutdown stop the daemon first, so that it can stop the units in the cluster's order.</summary>
-/// <remarks>Not thread-safe. If the keeper cannot write drop-ins, it still detects a restart by systemd from the unit's restart count.</remarks>
-/// <param name="directory">The keeper's runtime directory. It is part of the drop-in's name, so that each keeper on a host has its own files.</param>
+/// <summary>
+/// Writes runtime systemd drop-ins, valid until the next boot, for the cluster's units. They disable systemd's own restarts, and make a
+/// shutdown stop the daemon first, so that it can stop the units in the cluster's order.
+/// </summary>
+/// <remarks>
+/// Not thread-safe. If the keeper cannot write drop-ins, it still detects a restart by systemd from the unit's restart count.
+/// </remarks>
+/// <param name="directory">
+/// The keeper's runtime directory. It is part of the drop-in's name, so that each keeper on a host has its own files.
+/// </param>
 internal sealed class UnitDropIns(string directory, ChildProcesses children, KeeperLog log)
 {
     private const string DaemonUnitName = "membershipd.service";
@@ -12,10 +19,14 @@ internal sealed class UnitDropIns(string directory, ChildProcesses children, Kee
 
     private static readonly TimeSpan CommandTimeout = TimeSpan.FromSeconds(30);
 
-    /// <summary>The interval for rechecking unit ordering, which an operator can change at any time, for example by enabling the daemon.</summary>
+    /// <summary>
+    /// The interval for rechecking unit ordering, which an operator can change at any time, for example by enabling the daemon.
+    /// </summary>
     private static readonly TimeSpan OrderCheckInterval = TimeSpan.FromMinutes(1);
 
-    /// <summary>The drop-in's file name. systemd applies drop-ins from all directories in name order, so the prefix makes this one apply last.</summary>
+    /// <summary>
+    /// The drop-in's file name. systemd applies drop-ins from all directories in name order, so the prefix makes this one apply last.
+    /// </summary>
     private readonly string _fileName = $"zz{KeepNameTail(directory.Replace('/', '-'))}.conf";
 
     private SortedSet<string> _appliedUnits = new(StringComparer.Ordinal);
@@ -26,13 +37,17 @@ internal sealed class UnitDropIns(string directory, ChildProcesses children, Kee
     private HashSet<string> _loggedWarnings = [];   // The ordering warnings that were already logged.
 
     /// <summary>Updates the drop-ins, so that exactly the given units have one.</summary>
-    /// <param name="units">The units that are configured for this node or running on it. A drop-in is removed only after its unit is missing in two consecutive calls, because a unit in transition can briefly be in neither set.</param>
+    /// <param name="units">
+    /// The units that are configured for this node or running on it. A drop-in is removed only after its unit is missing in two consecutive
+    /// calls, because a unit in transition can briefly be in neither set.
+    /// </param>
     public async Task UpdateAsync(IEnumerable<string> units)
     {
         var current = new SortedSet<string>(units.Where(IsValidUnitName), StringComparer.Ordinal);
         SortedSet<string> wanted = new(current.Union(_previousUnits), StringComparer.Ordinal);
         _previousUnits = current;
-        var isOrderCurrent = wanted.Count == 0 || (_orderCheckedAt is { } at && TimeProvider.System.GetElapsedTime(at) < OrderCheckInterval);
+        var isOrderCurrent = wanted.Count == 0
+            || (_orderCheckedAt is { } at && TimeProvider.System.GetElapsedTime(at) < OrderCheckInterval);
         if (!_isFirstUpdate && !_mustReload && isOrderCurrent && wanted.SetEquals(_appliedUnits)) return;
         try
         {
@@ -49,12 +64,16 @@ internal sealed class UnitDropIns(string directory, ChildProcesses children, Kee
         }
         catch (Exception e) when (e is ResourceException or IOException or UnauthorizedAccessException)
         {
-            if (_isFirstUpdate) log.WriteLine($"cannot write systemd drop-ins for the cluster's units, so systemd still restarts them according to their unit files: {e.Message}");
+            if (_isFirstUpdate)
+                log.WriteLine(
+                    $"cannot write systemd drop-ins for the cluster's units, so systemd still restarts them according to their unit files: {e.Message}");
             (_isFirstUpdate, _appliedUnits, _orderCheckedAt) = (false, wanted, TimeProvider.System.GetTimestamp());
         }
     }
 
-    /// <summary>Removes all drop-ins when the keeper stops permanently. During a host shutdown they are kept, to preserve the stop order.</summary>
+    /// <summary>
+    /// Removes all drop-ins when the keeper stops permanently. During a host shutdown they are kept, to preserve the stop order.
+    /// </summary>
     public async Task RemoveAllAsync()
     {
         if (_appliedUnits.Count == 0) return;
@@ -77,14 +96,20 @@ internal sealed class UnitDropIns(string directory, ChildProcesses children, Kee
     {
         if (!File.Exists(SystemdService.SystemctlPath)) return null;
         var searchPaths = await RunSystemctlAsync(outputPipe, "show", "--property=UnitPath", "--value");
-        return searchPaths?.Split(' ').FirstOrDefault(static candidate => candidate.StartsWith("/run/", StringComparison.Ordinal) && (candidate.EndsWith("/systemd/system", StringComparison.Ordinal) || candidate.EndsWith("/systemd/user", StringComparison.Ordinal)));
+        return searchPaths?.Split(' ')
+            .FirstOrDefault(static candidate =>
+                candidate.StartsWith("/run/", StringComparison.Ordinal)
+                && (candidate.EndsWith("/systemd/system", StringComparison.Ordinal)
+                    || candidate.EndsWith("/systemd/user", StringComparison.Ordinal)));
     }
 
     /// <summary>Creates, updates and deletes drop-in files to match the wanted units. Returns true if systemd needs a reload.</summary>
     private async Task<bool> WriteAsync(string unitDirectory, SortedSet<string> wanted, CommandOutputPipe outputPipe)
     {
         var isChanged = false;
-        foreach (var path in Directory.Exists(unitDirectory) ? Directory.GetFiles(unitDirectory, _fileName, new EnumerationOptions { RecurseSubdirectories = true, MaxRecursionDepth = 1 }) : [])
+        foreach (var path in Directory.Exists(unitDirectory)
+            ? Directory.GetFiles(unitDirectory, _fileName, new EnumerationOptions { RecurseSubdirectories = true, MaxRecursionDepth = 1 })
+            : [])
         {
             var candidate = Path.GetDirectoryName(path)!;   // A file always has a parent directory.
             if (wanted.Contains(Path.GetFileNameWithoutExtension(candidate))) continue;
@@ -94,10 +119,12 @@ internal sealed class UnitDropIns(string directory, ChildProcesses children, Kee
         }
 
         if (wanted.Count == 0) return isChanged;
-        var order = await SystemdUnitOrdering.ReadAsync(wanted, DaemonUnitName, units => RunSystemctlAsync(outputPipe, ["show", "--property=Id,After", "--", .. units]));
+        var order = await SystemdUnitOrdering.ReadAsync(
+            wanted, DaemonUnitName, units => RunSystemctlAsync(outputPipe, ["show", "--property=Id,After", "--", .. units]));
         _orderCheckedAt = order is null ? null : TimeProvider.System.GetTimestamp();
         if (order is not null) WarnAboutOrderCycles(wanted, order);
-        var known = UnitProperties.Parse(await RunSystemctlAsync(outputPipe, ["show", "--property=Id,DropInPaths", "--", .. wanted]) ?? "", wanted.Count);
+        var known = UnitProperties.Parse(
+            await RunSystemctlAsync(outputPipe, ["show", "--property=Id,DropInPaths", "--", .. wanted]) ?? "", wanted.Count);
         foreach (var (unit, properties) in wanted.Zip(known))
         {
             var path = Path.Combine(unitDirectory, $"{unit}.d", _fileName);
@@ -128,7 +155,10 @@ internal sealed class UnitDropIns(string directory, ChildProcesses children, Kee
         _loggedWarnings = warnings;
     }
 
-    /// <param name="hasOrder">Whether to add <c>Before=</c>. False for a unit that starts after the daemon, because systemd would drop a job to break the resulting cycle.</param>
+    /// <param name="hasOrder">
+    /// Whether to add <c>Before=</c>. False for a unit that starts after the daemon, because systemd would drop a job to break the
+    /// resulting cycle.
+    /// </param>
     private static string BuildDropIn(string unit, bool hasOrder)
     {
         return $"# Written by membership-keeper: the cluster starts and stops this unit. Gone when it does not any more, and with the next boot.\n"
@@ -139,15 +169,19 @@ internal sealed class UnitDropIns(string directory, ChildProcesses children, Kee
 
     private async Task<bool> ReloadSystemdAsync(CommandOutputPipe outputPipe)
     {
-        log.WriteLine($"reloading systemd to apply drop-ins for the cluster's units: {(_appliedUnits.Count == 0 ? "none" : string.Join(", ", _appliedUnits))}");
+        log.WriteLine(
+            $"reloading systemd to apply drop-ins for the cluster's units: {(_appliedUnits.Count == 0 ? "none" : string.Join(", ", _appliedUnits))}");
         return await RunSystemctlAsync(outputPipe, "daemon-reload") is not null;
     }
 
     /// <summary>Runs systemctl with the given arguments and returns its output, or null if it fails.</summary>
-    private Task<string?> RunSystemctlAsync(CommandOutputPipe outputPipe, params string[] arguments) => SystemdService.QueryAsync(outputPipe, children, [SystemdService.SystemctlPath, .. arguments], CommandTimeout);
+    private Task<string?> RunSystemctlAsync(CommandOutputPipe outputPipe, params string[] arguments) =>
+        SystemdService.QueryAsync(outputPipe, children, [SystemdService.SystemctlPath, .. arguments], CommandTimeout);
 
     /// <summary>Returns whether a unit name is valid according to systemd.unit(5). Only valid names may be used in a file path.</summary>
-    private static bool IsValidUnitName(string unit) => unit.Length is > 0 and < 256 && unit[0] != '.' && unit.All(static character => char.IsAsciiLetterOrDigit(character) || character is ':' or '-' or '_' or '.' or '\\' or '@');
+    private static bool IsValidUnitName(string unit) =>
+        unit.Length is > 0 and < 256 && unit[0] != '.'
+        && unit.All(static character => char.IsAsciiLetterOrDigit(character) || character is ':' or '-' or '_' or '.' or '\\' or '@');
 
     private static string KeepNameTail(string text) => text.Length > FileNameLengthMax ? text[^FileNameLengthMax..] : text;
 }

@@ -5,7 +5,10 @@ namespace Membership.Keeper.Resources;
 /// <summary>One <c>Exec*=</c> line of a unit and the result of its last run.</summary>
 /// <param name="Line">The program and its arguments, without quotes.</param>
 /// <param name="IgnoresErrors">Whether the line begins with <c>-</c>, so that every exit code counts as success.</param>
-/// <param name="Code">How the command ended: <c>exited</c>, <c>killed</c> or <c>dumped</c>. It is <c>(null)</c> if the command has not run or systemd has reloaded since.</param>
+/// <param name="Code">
+/// How the command ended: <c>exited</c>, <c>killed</c> or <c>dumped</c>. It is <c>(null)</c> if the command has not run or systemd has
+/// reloaded since.
+/// </param>
 /// <param name="Status">The exit code or the signal number.</param>
 internal sealed partial record UnitExecCommand(string Line, bool IgnoresErrors, string Code, string Status)
 {
@@ -13,7 +16,9 @@ internal sealed partial record UnitExecCommand(string Line, bool IgnoresErrors, 
     private static readonly string[] WrapperPrograms =
         ["sh", "bash", "dash", "env", "sudo", "su", "runuser", "setpriv", "timeout", "nice", "flock"];
 
-    /// <summary>Client programs of container engines, hypervisors and service managers, which run a workload outside the caller's cgroup.</summary>
+    /// <summary>
+    /// Client programs of container engines, hypervisors and service managers, which run a workload outside the caller's cgroup.
+    /// </summary>
     private static readonly string[] WorkloadManagerClients =
     [
         "docker", "docker-compose", "podman", "podman-compose", "nerdctl", "ctr", "crictl", "kubectl",
@@ -42,7 +47,8 @@ internal sealed partial record UnitExecCommand(string Line, bool IgnoresErrors, 
     public string OutcomeDescription =>
         !HasRun ? "has not run" : Code == "exited" ? $"failed with exit code {Status}" : $"was killed by signal {Status}";
 
-    private bool IsManagerClient(string token) => WorkloadManagerClients.Contains(token) && (token != "systemctl" || Tokens.Any(SystemctlControlVerbs.Contains));
+    private bool IsManagerClient(string token) =>
+        WorkloadManagerClients.Contains(token) && (token != "systemctl" || Tokens.Any(SystemctlControlVerbs.Contains));
 
     private string Program => Tokens.FirstOrDefault() ?? "";
 
@@ -53,8 +59,12 @@ internal sealed partial record UnitExecCommand(string Line, bool IgnoresErrors, 
     /// <summary>Parses all commands of one <c>Exec*=</c> setting from the output of <c>systemctl show</c>.</summary>
     public static IReadOnlyList<UnitExecCommand> Parse(string text, string setting) =>
     [
-        .. ExecPropertyPattern().Matches(text).Where(match => match.Groups["setting"].Value == setting).Select(static match => new UnitExecCommand(
-            match.Groups["line"].Value, match.Groups["ignores"].Value == "yes", match.Groups["code"].Value, match.Groups["status"].Value)),
+        .. ExecPropertyPattern()
+            .Matches(text)
+            .Where(match => match.Groups["setting"].Value == setting)
+            .Select(static match => new UnitExecCommand(
+                match.Groups["line"].Value, match.Groups["ignores"].Value == "yes", match.Groups["code"].Value,
+                match.Groups["status"].Value)),
     ];
 
     [GeneratedRegex(

@@ -5,9 +5,13 @@ using Membership.Linux;
 
 namespace Membership.Keeper.Resources;
 
-/// <summary>Force-stops the systemd units of one resource without skipping their stop commands, and verifies that they have stopped.</summary>
+/// <summary>
+/// Force-stops the systemd units of one resource without skipping their stop commands, and verifies that they have stopped.
+/// </summary>
 /// <remarks>
-/// systemd skips <c>ExecStop=</c> if the main process is killed before the stop begins, and <c>systemctl kill</c> also kills a running <c>ExecStop=</c>. So a unit with stop commands is first paused with SIGSTOP, and killed once its stop has begun. Not thread-safe, except for <see cref="KillOrPause"/>.
+/// systemd skips <c>ExecStop=</c> if the main process is killed before the stop begins, and <c>systemctl kill</c> also kills a running
+/// <c>ExecStop=</c>. So a unit with stop commands is first paused with SIGSTOP, and killed once its stop has begun. Not thread-safe, except
+/// for <see cref="KillOrPause"/>.
 /// </remarks>
 /// <param name="runCommand">Runs a command and returns its output, or null if it fails or times out.</param>
 internal sealed class UnitStopper(Func<IReadOnlyList<string>, CancellationToken, Task<string?>> runCommand)
@@ -19,7 +23,8 @@ internal sealed class UnitStopper(Func<IReadOnlyList<string>, CancellationToken,
     /// <summary>Serializes <see cref="KillOrPause"/> with the SIGCONT that resumes a stop command.</summary>
     private readonly Lock _gate = new();
     private readonly HashSet<string> _interrupted = [];
-    private ImmutableDictionary<string, SystemdUnitSnapshot?> _snapshotsByUnit = ImmutableDictionary<string, SystemdUnitSnapshot?>.Empty;   // The latest report for each unit.
+    // The latest report for each unit.
+    private ImmutableDictionary<string, SystemdUnitSnapshot?> _snapshotsByUnit = ImmutableDictionary<string, SystemdUnitSnapshot?>.Empty;
     private long _startedAt;
 
     /// <summary>Whether any unit was running a stop command in its latest report.</summary>
@@ -29,7 +34,8 @@ internal sealed class UnitStopper(Func<IReadOnlyList<string>, CancellationToken,
     public void MarkStarted() => _startedAt = LeasePage.MonotonicNowNs / NanosecondsPerMicrosecond;
 
     /// <summary>Tracks a unit without querying systemd.</summary>
-    public void TrackUnit(string unit) => _snapshotsByUnit = _snapshotsByUnit.ContainsKey(unit) ? _snapshotsByUnit : _snapshotsByUnit.Add(unit, null);
+    public void TrackUnit(string unit) =>
+        _snapshotsByUnit = _snapshotsByUnit.ContainsKey(unit) ? _snapshotsByUnit : _snapshotsByUnit.Add(unit, null);
 
     /// <summary>Tracks a unit and fetches its current report. Returns null if systemd did not respond.</summary>
     public async Task<SystemdUnitSnapshot?> RefreshUnitSnapshotAsync(string unit, CancellationToken cancellationToken)
@@ -63,29 +69,42 @@ internal sealed class UnitStopper(Func<IReadOnlyList<string>, CancellationToken,
         }
     }
 
-    /// <summary>Kills the processes that can safely be killed now, and resumes running stop commands. Called repeatedly until the units are down.</summary>
+    /// <summary>
+    /// Kills the processes that can safely be killed now, and resumes running stop commands. Called repeatedly until the units are down.
+    /// </summary>
     public async Task ForceStopAsync()
     {
         foreach (var (unit, earlier) in _snapshotsByUnit)
         {
-            // List the processes before fetching the report, so that a stop command that starts in between is not in the list and is not killed.
+            // List the processes before fetching the report, so that a stop command that starts in between is not in the list and is not
+            // killed.
             var group = FindCgroup(earlier);
-            List<ProcessEntry> processes = [.. (group?.ListProcessKeys() ?? []).Select(static key => ProcessEntry.Read(key.Id)).OfType<ProcessEntry>()];
-            if (await RefreshUnitSnapshotAsync(unit, CancellationToken.None) is not { } report || (report.NeedsSigterm && !report.IsInactiveOrFailed)) continue;
+            List<ProcessEntry> processes =
+                [.. (group?.ListProcessKeys() ?? []).Select(static key => ProcessEntry.Read(key.Id)).OfType<ProcessEntry>()];
+            if (await RefreshUnitSnapshotAsync(unit, CancellationToken.None) is not { } report
+                || (report.NeedsSigterm && !report.IsInactiveOrFailed))
+                continue;
             if (report.ActiveState == "activating") _interrupted.Add(unit);
-            var protectStopCommands = report.NeedsStopCommands || (report.StopCommandPid != 0 && !unit.EndsWith(".service", StringComparison.Ordinal));
+            var protectStopCommands = report.NeedsStopCommands
+                || (report.StopCommandPid != 0 && !unit.EndsWith(".service", StringComparison.Ordinal));
             SignalUnitProcesses(report, processes, protectStopCommands);
             if (report.IsInactiveOrFailed) continue;
             if (!protectStopCommands) await SignalViaSystemctlAsync(unit, "all", "SIGKILL");
-            else if (report.IsStopping && report.MainPid != 0) await SignalViaSystemctlAsync(unit, "main", "SIGKILL");   // The main process may be outside the unit's cgroup.
-            else if (FindCgroup(report) is null && report is { ActiveState: "active", HasJob: false }) await SignalViaSystemctlAsync(unit, "all", "SIGSTOP");
+            // The main process may be outside the unit's cgroup.
+            else if (report.IsStopping && report.MainPid != 0) await SignalViaSystemctlAsync(unit, "main", "SIGKILL");
+            else if (FindCgroup(report) is null && report is { ActiveState: "active", HasJob: false })
+                await SignalViaSystemctlAsync(unit, "all", "SIGSTOP");
         }
     }
 
-    /// <summary>Terminates processes left in units that systemd reports as stopped or failed, because it could not kill them or was configured not to. Returns false if there were none.</summary>
+    /// <summary>
+    /// Terminates processes left in units that systemd reports as stopped or failed, because it could not kill them or was configured not
+    /// to. Returns false if there were none.
+    /// </summary>
     public async Task<bool> TerminateLeftoversAsync(Func<bool> shouldKill)
     {
-        List<ControlGroup> groups = [.. _snapshotsByUnit.Values.Select(FindCgroup).OfType<ControlGroup>().Where(static group => group.HasProcesses)];
+        List<ControlGroup> groups =
+            [.. _snapshotsByUnit.Values.Select(FindCgroup).OfType<ControlGroup>().Where(static group => group.HasProcesses)];
         ProcessFamily.Signal(groups.SelectMany(static group => group.ListProcessKeys()), ProcessCalls.SignalTerminate);
         while (groups.Exists(static group => group.HasProcesses))
         {
@@ -101,7 +120,8 @@ internal sealed class UnitStopper(Func<IReadOnlyList<string>, CancellationToken,
     {
         foreach (var unit in _snapshotsByUnit.Keys)
         {
-            if (await RefreshUnitSnapshotAsync(unit, CancellationToken.None) is not { } report) return $"systemd did not report how unit {unit} stopped";
+            if (await RefreshUnitSnapshotAsync(unit, CancellationToken.None) is not { } report)
+                return $"systemd did not report how unit {unit} stopped";
             if (!report.IsInactiveOrFailed) return $"unit {unit} is still {report.ActiveState}";
             if (report.GetUnconfirmedStopReason(_startedAt, _interrupted.Contains(unit)) is { } reason)
             {
@@ -112,7 +132,9 @@ internal sealed class UnitStopper(Func<IReadOnlyList<string>, CancellationToken,
         return null;
     }
 
-    /// <summary>Returns a unit's cgroup if the unit is a service, since only services have their own. An empty path would mean the root cgroup.</summary>
+    /// <summary>
+    /// Returns a unit's cgroup if the unit is a service, since only services have their own. An empty path would mean the root cgroup.
+    /// </summary>
     private static ControlGroup? FindCgroup(SystemdUnitSnapshot? report) =>
         report is not null && Path.GetExtension(report.CgroupPath) == ".service" ? ControlGroup.FindByName(report.CgroupPath) : null;
 
@@ -129,23 +151,32 @@ internal sealed class UnitStopper(Func<IReadOnlyList<string>, CancellationToken,
     private void SignalUnitProcesses(SystemdUnitSnapshot report, List<ProcessEntry> processes, bool protectStopCommands)
     {
         var stopping = FindDescendants(protectStopCommands ? report.StopCommandPid : 0, processes);
-        var paused = protectStopCommands && SystemdService.IsRunningOrStarting(report.ActiveState) && report.ActiveState != "activating" ? report.MainPid : 0;
-        IEnumerable<ProcessKey> Keys(Func<int, bool> predicate) => processes.Select(static each => each.Key).Where(key => predicate(key.Id));
+        var paused = protectStopCommands && SystemdService.IsRunningOrStarting(report.ActiveState) && report.ActiveState != "activating"
+            ? report.MainPid
+            : 0;
+        IEnumerable<ProcessKey> Keys(Func<int, bool> predicate) =>
+            processes.Select(static each => each.Key).Where(key => predicate(key.Id));
         lock (_gate)
         {
             if (report.StopNeedsLiveProcesses && (report.ActiveState == "active" || report.StopCommandPid != 0))
             {
-                ProcessFamily.Signal(Keys(static _ => true), report.StopCommandPid != 0 ? ProcessCalls.SignalContinue : ProcessCalls.SignalStop);
+                ProcessFamily.Signal(
+                    Keys(static _ => true), report.StopCommandPid != 0 ? ProcessCalls.SignalContinue : ProcessCalls.SignalStop);
                 return;
             }
 
-            ProcessFamily.Signal(Keys(id => id == paused), ProcessCalls.SignalStop);   // Pause the main process first, or it would exit when its children are killed.
+            // Pause the main process first, or it would exit when its children are killed.
+            ProcessFamily.Signal(Keys(id => id == paused), ProcessCalls.SignalStop);
             ProcessFamily.Signal(Keys(id => id != paused && !stopping.Contains(id)), ProcessCalls.SignalKill);
             ProcessFamily.Signal(Keys(stopping.Contains), ProcessCalls.SignalContinue);
         }
     }
 
-    /// <summary>Sends a signal with <c>systemctl kill</c>. A failure can be ignored: either the unit has stopped, or the next round repeats the signal.</summary>
+    /// <summary>
+    /// Sends a signal with <c>systemctl kill</c>. A failure can be ignored: either the unit has stopped, or the next round repeats the
+    /// signal.
+    /// </summary>
     private Task<string?> SignalViaSystemctlAsync(string unit, string target, string signal) =>
-        runCommand([SystemdService.SystemctlPath, "kill", $"--kill-who={target}", $"--signal={signal}", "--", unit], CancellationToken.None);
+        runCommand(
+            [SystemdService.SystemctlPath, "kill", $"--kill-who={target}", $"--signal={signal}", "--", unit], CancellationToken.None);
 }

@@ -2,7 +2,10 @@ using Membership.Linux;
 
 namespace Membership.Keeper.Resources;
 
-/// <summary>Wraps a service configured with <c>monitor: false</c>. It counts as running from a successful start until its stop, with no health checks in between.</summary>
+/// <summary>
+/// Wraps a service configured with <c>monitor: false</c>. It counts as running from a successful start until its stop, with no health
+/// checks in between.
+/// </summary>
 /// <param name="isStartUnfinished">Whether no keeper has seen the start succeed. This matters only when the resource is adopted.</param>
 internal sealed class UnmonitoredResource(IResource service, bool isStartUnfinished) : IResource
 {
@@ -20,11 +23,14 @@ internal sealed class UnmonitoredResource(IResource service, bool isStartUnfinis
 
     public Task StartAsync(CancellationToken cancellationToken) => service.StartAsync(cancellationToken);
 
-    /// <exception cref="ResourceException">The start command's exit code was lost with the previous keeper, so the service must be stopped and started again.</exception>
+    /// <exception cref="ResourceException">
+    /// The start command's exit code was lost with the previous keeper, so the service must be stopped and started again.
+    /// </exception>
     public void Adopt(ProcessKey? mainProcess)
     {
         service.Adopt(mainProcess);
-        if (isStartUnfinished) throw new ResourceException("the keeper exited while the service was starting, and with monitor: false the result is unknown");
+        if (isStartUnfinished)
+            throw new ResourceException("the keeper exited while the service was starting, and with monitor: false the result is unknown");
     }
 
     public Task<HealthCheckResult> CheckHealthAsync(CancellationToken cancellationToken) => Task.FromResult(HealthCheckResult.Healthy);

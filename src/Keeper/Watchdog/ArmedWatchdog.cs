@@ -8,7 +8,9 @@ namespace Membership.Keeper.Watchdog;
 /// <param name="IsProof">Whether other nodes may rely on this watchdog for self-fencing, as proof that this host was reset.</param>
 internal sealed record ArmedWatchdog(string Device, bool IsProof)
 {
-    /// <summary>Reads the state that a previous keeper wrote. Returns null if it is missing or unreadable, in which case the watchdog is reopened.</summary>
+    /// <summary>
+    /// Reads the state that a previous keeper wrote. Returns null if it is missing or unreadable, in which case the watchdog is reopened.
+    /// </summary>
     public static ArmedWatchdog? Read(string path)
     {
         try
@@ -31,6 +33,8 @@ internal sealed record ArmedWatchdog(string Device, bool IsProof)
     }
 }
 
-[JsonSourceGenerationOptions(PropertyNamingPolicy = JsonKnownNamingPolicy.SnakeCaseLower, RespectNullableAnnotations = true, RespectRequiredConstructorParameters = true)]
+[JsonSourceGenerationOptions(
+    PropertyNamingPolicy = JsonKnownNamingPolicy.SnakeCaseLower, RespectNullableAnnotations = true,
+    RespectRequiredConstructorParameters = true)]
 [JsonSerializable(typeof(ArmedWatchdog))]
 internal sealed partial class ArmedJsonContext : JsonSerializerContext;

@@ -8,10 +8,14 @@ namespace Membership.Keeper.Watchdog;
 /// <param name="pipe">The path of the named pipe that receives the query output.</param>
 internal sealed class HostQueries(string pipe, ChildProcesses children)
 {
-    /// <summary>Returns how many descriptors systemd stores for the keeper's unit, or null if systemd does not respond or there is no unit.</summary>
+    /// <summary>
+    /// Returns how many descriptors systemd stores for the keeper's unit, or null if systemd does not respond or there is no unit.
+    /// </summary>
     public Task<string?> CountStoredDescriptorsAsync() => UnitJobQuery.QueryPropertyAsync("NFileDescriptorStore", RunAsync);
 
-    /// <summary>Returns the hypervisor that could pause this host, such as <c>kvm</c>, or null if the host is not a virtual machine.</summary>
+    /// <summary>
+    /// Returns the hypervisor that could pause this host, such as <c>kvm</c>, or null if the host is not a virtual machine.
+    /// </summary>
     /// <exception cref="ResourceException">The query got no response and should be retried.</exception>
     public async Task<string?> DetectHypervisorAsync()
     {
@@ -28,11 +32,17 @@ internal sealed class HostQueries(string pipe, ChildProcesses children)
 
     private async Task<string?> RunAsync(IReadOnlyList<string> command)
     {
-        string[] environment = [.. Environment.GetEnvironmentVariables().Cast<DictionaryEntry>().Select(static variable => $"{variable.Key}={variable.Value}")];
+        string[] environment =
+        [
+            .. Environment.GetEnvironmentVariables().Cast<DictionaryEntry>().Select(static variable => $"{variable.Key}={variable.Value}"),
+        ];
         try
         {
             using var outputPipe = new CommandOutputPipe(pipe);
-            return await outputPipe.RunAsync(children, new SpawnRequest(command, "/", environment), UnitJobQuery.CommandTimeout) is ({ IsSuccess: true }, var text) ? text : null;
+            return await outputPipe.RunAsync(children, new SpawnRequest(command, "/", environment), UnitJobQuery.CommandTimeout)
+                is ({ IsSuccess: true }, var text)
+                ? text
+                : null;
         }
         catch (ResourceException)
         {

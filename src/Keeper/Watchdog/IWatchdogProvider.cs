@@ -1,6 +1,8 @@
 namespace Membership.Keeper.Watchdog;
 
-/// <summary>The keeper's only access to watchdog devices. Tests substitute fakes, because a real watchdog would reset the test host.</summary>
+/// <summary>
+/// The keeper's only access to watchdog devices. Tests substitute fakes, because a real watchdog would reset the test host.
+/// </summary>
 internal interface IWatchdogProvider
 {
     /// <summary>Opens a watchdog device, which starts its countdown.</summary>
@@ -24,19 +26,25 @@ internal interface IWatchdog
     /// <summary>The timeout as read back from the driver, or null if the driver does not report it.</summary>
     TimeSpan? Timeout { get; }
 
-    /// <summary>How long before the timeout the driver takes a first action, such as a kernel panic. Zero if there is no pretimeout.</summary>
+    /// <summary>
+    /// How long before the timeout the driver takes a first action, such as a kernel panic. Zero if there is no pretimeout.
+    /// </summary>
     TimeSpan Pretimeout { get; }
 
     /// <summary>Requests that the driver disable its pretimeout. <see cref="Pretimeout"/> shows whether it did.</summary>
     void DisablePretimeout();
 
-    /// <summary>Requests a new timeout. Returns false if the driver rejects it. The driver may also round it to a supported value.</summary>
+    /// <summary>
+    /// Requests a new timeout. Returns false if the driver rejects it. The driver may also round it to a supported value.
+    /// </summary>
     bool TrySetTimeout(TimeSpan timeout);
 
     /// <summary>Restarts the countdown. Returns false if the driver rejected the write.</summary>
     bool Feed();
 
-    /// <summary>Stops and closes the watchdog. If another process also has it open, it keeps running until the last one closes it.</summary>
+    /// <summary>
+    /// Stops and closes the watchdog. If another process also has it open, it keeps running until the last one closes it.
+    /// </summary>
     void Disarm();
 }
 

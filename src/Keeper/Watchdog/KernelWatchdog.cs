@@ -79,7 +79,8 @@ internal sealed unsafe partial class KernelWatchdog : IWatchdog
     {
         var identity = new ReadOnlySpan<byte>(support.Identity, IdentityBytes);
         var end = identity.IndexOf((byte)0);
-        return new WatchdogDrivers("/sys").GetTraits(Encoding.Latin1.GetString(end < 0 ? identity : identity[..end]), support.Options, path);
+        return new WatchdogDrivers("/sys")
+            .GetTraits(Encoding.Latin1.GetString(end < 0 ? identity : identity[..end]), support.Options, path);
     }
 
     private bool Write(byte value) => Libc.Write(Descriptor, &value, 1) == 1;

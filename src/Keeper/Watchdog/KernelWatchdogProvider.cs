@@ -5,14 +5,20 @@ namespace Membership.Keeper.Watchdog;
 /// <summary>Opens this host's watchdog devices (<c>/dev/watchdog*</c>).</summary>
 internal sealed class KernelWatchdogProvider : IWatchdogProvider
 {
-    /// <summary>If this environment variable is set, no watchdog is opened, regardless of the configuration. Tests set it for themselves and every process they start.</summary>
+    /// <summary>
+    /// If this environment variable is set, no watchdog is opened, regardless of the configuration. Tests set it for themselves and every
+    /// process they start.
+    /// </summary>
     public const string DisableVariable = "MEMBERSHIP_NO_WATCHDOG";
 
     public IWatchdog Open(string path)
     {
-        if (Environment.GetEnvironmentVariable(DisableVariable) is not null) throw new ResourceException($"{path} was not opened because {DisableVariable} is set in the keeper's environment");
+        if (Environment.GetEnvironmentVariable(DisableVariable) is not null)
+            throw new ResourceException($"{path} was not opened because {DisableVariable} is set in the keeper's environment");
         var descriptor = FileCalls.Open(path, FileCalls.ReadWrite | FileCalls.CloseOnExec, 0);
-        return descriptor >= 0 ? KernelWatchdog.FromDescriptor(descriptor) : throw new ResourceException($"cannot open {path}: {DescribeOpenError(Libc.Errno)}");
+        return descriptor >= 0
+            ? KernelWatchdog.FromDescriptor(descriptor)
+            : throw new ResourceException($"cannot open {path}: {DescribeOpenError(Libc.Errno)}");
     }
 
     public IWatchdog Adopt(int descriptor) => KernelWatchdog.FromDescriptor(descriptor);

@@ -6,7 +6,10 @@ using Membership.Linux;
 
 namespace Membership.Keeper.Watchdog;
 
-/// <summary>Uses systemd's file descriptor store (FDSTORE=1, sd_notify(3)) to keep the watchdog open while no keeper runs. Closing the device would feed it or, with some drivers, stop it.</summary>
+/// <summary>
+/// Uses systemd's file descriptor store (FDSTORE=1, sd_notify(3)) to keep the watchdog open while no keeper runs. Closing the device would
+/// feed it or, with some drivers, stop it.
+/// </summary>
 /// <param name="manager">The service manager that started the keeper.</param>
 /// <param name="queryCount">Queries how many descriptors systemd stores for this unit. Returns null if systemd does not respond.</param>
 internal sealed class SystemdDescriptorStore(SystemdNotifier manager, Func<Task<string?>> queryCount)
@@ -25,7 +28,10 @@ internal sealed class SystemdDescriptorStore(SystemdNotifier manager, Func<Task<
         return at < 0 ? null : FirstPassedDescriptor + at;
     }
 
-    /// <summary>Stores the descriptor in systemd and returns whether that worked, or null if systemd has not responded. systemd reports no errors, so the result is queried.</summary>
+    /// <summary>
+    /// Stores the descriptor in systemd and returns whether that worked, or null if systemd has not responded. systemd reports no errors,
+    /// so the result is queried.
+    /// </summary>
     public Task<bool?> StoreAsync(int descriptor) => SendAsync($"FDSTORE=1\nFDNAME={DescriptorName}\nFDPOLL=0", [descriptor], 1);
 
     /// <summary>Removes the descriptor from systemd's store. Returns true if the removal was confirmed.</summary>

@@ -2,12 +2,16 @@ using Membership.KeeperContract;
 
 namespace Membership.Keeper.Watchdog;
 
-/// <summary>Implements self-fencing: arms and feeds the watchdog. The watchdog resets the host if an exclusive resource remains after the lease has expired, or if the keeper freezes or dies.</summary>
+/// <summary>
+/// Implements self-fencing: arms and feeds the watchdog. The watchdog resets the host if an exclusive resource remains after the lease has
+/// expired, or if the keeper freezes or dies.
+/// </summary>
 /// <param name="watchdogs">Opens watchdog devices.</param>
 /// <param name="store">Keeps the device open while no keeper is running.</param>
 /// <param name="detectHypervisor">Returns the hypervisor that could pause this host, or null if there is none.</param>
 /// <param name="stateFile">The path of the file that records the armed watchdog for the next keeper.</param>
-internal sealed class WatchdogController(IWatchdogProvider watchdogs, SystemdDescriptorStore store, Func<Task<string?>> detectHypervisor, string stateFile, KeeperLog log)
+internal sealed class WatchdogController(
+    IWatchdogProvider watchdogs, SystemdDescriptorStore store, Func<Task<string?>> detectHypervisor, string stateFile, KeeperLog log)
 {
     /// <summary>The feed interval. It is short, so that nearly the whole watchdog timeout is available for a keeper restart.</summary>
     private const int FeedIntervalMs = 1000;
@@ -27,11 +31,15 @@ internal sealed class WatchdogController(IWatchdogProvider watchdogs, SystemdDes
     private string _lastLoggedMessage = NoWatchdogMessage;   // Most hosts have no watchdog, which is not worth logging on every connection.
     private volatile bool _isShuttingDown;   // Set at shutdown: a watchdog armed after that would never be fed.
     private Task _applyCommandTask = Task.CompletedTask;
-    private TaskCompletionSource _commandSuperseded = new(TaskCreationOptions.RunContinuationsAsynchronously);   // Completing this ends the retries of the previous command.
+    // Completing this ends the retries of the previous command.
+    private TaskCompletionSource _commandSuperseded = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private Func<bool> _hasLease = static () => false;
     private Func<bool> _hasNoExclusiveResource = static () => false;
 
-    /// <summary>The watchdog timeout in milliseconds that other nodes may rely on, or 0 if there is none. Sent as <see cref="KeeperEvent.Inventory.WatchdogMs"/>.</summary>
+    /// <summary>
+    /// The watchdog timeout in milliseconds that other nodes may rely on, or 0 if there is none. Sent as
+    /// <see cref="KeeperEvent.Inventory.WatchdogMs"/>.
+    /// </summary>
     public long ReliableTimeoutMs => Volatile.Read(ref _reliableTimeoutMs);
 
     /// <summary>Adopts the watchdog that a previous keeper armed, if any, and starts the feeding thread.</summary>
@@ -53,11 +61,14 @@ internal sealed class WatchdogController(IWatchdogProvider watchdogs, SystemdDes
         _commandSuperseded.TrySetResult();
         _commandSuperseded = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         var (earlier, superseded) = (_applyCommandTask, _commandSuperseded.Task);
-        _applyCommandTask = Task.Run(() => ApplyWithRetriesAsync(earlier, command, report, superseded));   // Calls to systemd and the driver can be slow.
+        // Calls to systemd and the driver can be slow.
+        _applyCommandTask = Task.Run(() => ApplyWithRetriesAsync(earlier, command, report, superseded));
         _applyCommandTask.StopProcessOnFailure("arming the watchdog");
     }
 
-    /// <summary>Prepares for the keeper's exit. The watchdog is disarmed if no exclusive resource remains and no next keeper will adopt it.</summary>
+    /// <summary>
+    /// Prepares for the keeper's exit. The watchdog is disarmed if no exclusive resource remains and no next keeper will adopt it.
+    /// </summary>
     /// <param name="isPermanent">True if the stop is permanent, so that no keeper will follow.</param>
     public async Task ShutDownAsync(bool isPermanent)
     {
@@ -67,10 +78,13 @@ internal sealed class WatchdogController(IWatchdogProvider watchdogs, SystemdDes
         if (_armedWatchdog is not { } armed) return;
         if (_hasNoExclusiveResource() && (isPermanent || _isStoredInSystemd is false))
         {
-            if (_isStoredInSystemd is not false) await store.ReleaseAsync();   // If this fails, the watchdog stops when systemd has finished stopping the unit.
+            // If this fails, the watchdog stops when systemd has finished stopping the unit.
+            if (_isStoredInSystemd is not false) await store.ReleaseAsync();
             Disarm();
         }
-        else if (isPermanent) log.WriteLine($"{_device} stays armed because an exclusive resource may still be running: this host will be reset in {armed.Timeout?.TotalSeconds} s");
+        else if (isPermanent)
+            log.WriteLine(
+                $"{_device} stays armed because an exclusive resource may still be running: this host will be reset in {armed.Timeout?.TotalSeconds} s");
     }
 
     private void Adopt(int descriptor)
@@ -78,7 +92,8 @@ internal sealed class WatchdogController(IWatchdogProvider watchdogs, SystemdDes
         try
         {
             var earlier = ArmedWatchdog.Read(stateFile);
-            (_armedWatchdog, _device, _isStoredInSystemd) = (watchdogs.Adopt(descriptor), earlier?.Device ?? "the previous keeper's watchdog", true);
+            (_armedWatchdog, _device, _isStoredInSystemd) =
+                (watchdogs.Adopt(descriptor), earlier?.Device ?? "the previous keeper's watchdog", true);
             WatchdogTimeout.PrepareAdoptedWatchdog(_armedWatchdog);
             if (earlier is { IsProof: true }) SetReliableTimeout(_armedWatchdog.Timeout);
             log.WriteLine($"continuing to feed {_device}");
@@ -97,7 +112,11 @@ internal sealed class WatchdogController(IWatchdogProvider watchdogs, SystemdDes
             if (Volatile.Read(ref _armedWatchdog) is null) _armedSignal.Wait();
             var wasFed = isFed;
             isFed = (_hasLease() || _hasNoExclusiveResource()) && Feed();
-            if (isFed != wasFed) log.WriteLine(isFed ? "the watchdog is being fed again" : $"the watchdog is no longer fed: an exclusive resource is still running after the lease expired, or the driver failed. This host will be reset in {_armedWatchdog?.Timeout?.TotalSeconds} s");
+            if (isFed != wasFed)
+                log.WriteLine(
+                    isFed
+                        ? "the watchdog is being fed again"
+                        : $"the watchdog is no longer fed: an exclusive resource is still running after the lease expired, or the driver failed. This host will be reset in {_armedWatchdog?.Timeout?.TotalSeconds} s");
             _armedSignal.Wait(FeedIntervalMs);
         }
     }
@@ -107,10 +126,12 @@ internal sealed class WatchdogController(IWatchdogProvider watchdogs, SystemdDes
         lock (_gate) return _armedWatchdog?.Feed() ?? true;
     }
 
-    private async Task ApplyWithRetriesAsync(Task earlier, KeeperCommand.ConfigureWatchdog command, Action<KeeperEvent.WatchdogStatus> report, Task superseded)
+    private async Task ApplyWithRetriesAsync(
+        Task earlier, KeeperCommand.ConfigureWatchdog command, Action<KeeperEvent.WatchdogStatus> report, Task superseded)
     {
         await earlier;
-        for (KeeperEvent.WatchdogStatus? reported = null; !superseded.IsCompleted; await Task.WhenAny(superseded, Task.Delay(RetryInterval)))
+        for (KeeperEvent.WatchdogStatus? reported = null; !superseded.IsCompleted;
+            await Task.WhenAny(superseded, Task.Delay(RetryInterval)))
         {
             var (status, isFinal) = await ApplyOnceAsync(command);
             SetReliableTimeout(TimeSpan.FromMilliseconds(status.WatchdogMs));
@@ -129,7 +150,8 @@ internal sealed class WatchdogController(IWatchdogProvider watchdogs, SystemdDes
     /// <summary>Makes one attempt to apply a watchdog command. The result is final if retrying on this host cannot change it.</summary>
     private async Task<(KeeperEvent.WatchdogStatus Status, bool IsFinal)> ApplyOnceAsync(KeeperCommand.ConfigureWatchdog command)
     {
-        if (_armedWatchdog is { } other && _device != command.Device && await DisarmOrExplainAsync(other) is { } reason) return (new KeeperEvent.WatchdogStatus(0, reason), other.Traits.IsNoWayOut);
+        if (_armedWatchdog is { } other && _device != command.Device && await DisarmOrExplainAsync(other) is { } reason)
+            return (new KeeperEvent.WatchdogStatus(0, reason), other.Traits.IsNoWayOut);
         if (command.Device is not { } device) return (new KeeperEvent.WatchdogStatus(0, NoWatchdogMessage), true);
         try
         {
@@ -140,7 +162,10 @@ internal sealed class WatchdogController(IWatchdogProvider watchdogs, SystemdDes
                 if (_isStoredInSystemd is not false && !await store.ReleaseAsync())
                     throw new ResourceException($"{device} stays armed: systemd has not released it yet");
                 Disarm();   // With such a short timeout, the host would be reset during a keeper restart.
-                return (new KeeperEvent.WatchdogStatus(0, $"{device} ({armed.Traits.Identity}) is not used: it does not support a timeout of {WatchdogEligibility.TimeoutMin.TotalSeconds} s, which a keeper restart may need"), true);
+                return (new KeeperEvent.WatchdogStatus(
+                    0,
+                    $"{device} ({armed.Traits.Identity}) is not used: it does not support a timeout of {WatchdogEligibility.TimeoutMin.TotalSeconds} s, which a keeper restart may need"),
+                    true);
             }
 
             var (ineligibleReason, isFinal) = await CheckEligibilityAsync(armed, grace, command.IsTrusted);
@@ -155,18 +180,24 @@ internal sealed class WatchdogController(IWatchdogProvider watchdogs, SystemdDes
         catch (Exception e)
         {
             // Report the exception instead of failing: the daemon is waiting for a response, and the resources keep running.
-            return (new KeeperEvent.WatchdogStatus(0, $"watchdog self-fencing is unavailable on this node because of an internal error in the keeper; please report it: {e}"), true);
+            return (new KeeperEvent.WatchdogStatus(
+                0, $"watchdog self-fencing is unavailable on this node because of an internal error in the keeper; please report it: {e}"),
+                true);
         }
     }
 
-    /// <summary>Returns why other nodes cannot rely on the watchdog for self-fencing, or null if they can. The result is not final while a query about the host is unanswered.</summary>
+    /// <summary>
+    /// Returns why other nodes cannot rely on the watchdog for self-fencing, or null if they can. The result is not final while a query
+    /// about the host is unanswered.
+    /// </summary>
     private async Task<(string? IneligibleReason, bool IsFinal)> CheckEligibilityAsync(IWatchdog armed, TimeSpan? grace, bool isTrusted)
     {
         if (_isStoredInSystemd is not true) _isStoredInSystemd = await store.StoreAsync(armed.Descriptor);
         if (_isStoredInSystemd is not { } isStored) return ("systemd has not yet confirmed that it keeps the device open; retrying", false);
         try
         {
-            return (WatchdogEligibility.GetIneligibleReason(armed.Traits, grace, isStored, isStored && !isTrusted ? await detectHypervisor() : null, isTrusted), true);
+            return (WatchdogEligibility.GetIneligibleReason(
+                armed.Traits, grace, isStored, isStored && !isTrusted ? await detectHypervisor() : null, isTrusted), true);
         }
         catch (ResourceException unanswered)
         {
@@ -179,7 +210,8 @@ internal sealed class WatchdogController(IWatchdogProvider watchdogs, SystemdDes
     {
         if (armed.Traits.IsNoWayOut) return $"{_device} is fed until this host reboots, because its driver cannot stop it (nowayout)";
         if (!_hasNoExclusiveResource()) return $"{_device} stays armed until all exclusive resources on this node have stopped";
-        if (_isStoredInSystemd is not false && !await store.ReleaseAsync()) return $"{_device} stays armed: systemd has not released it yet";
+        if (_isStoredInSystemd is not false && !await store.ReleaseAsync())
+            return $"{_device} stays armed: systemd has not released it yet";
         Disarm();
         return null;
     }

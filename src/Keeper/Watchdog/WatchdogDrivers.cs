@@ -18,13 +18,17 @@ internal sealed class WatchdogDrivers(string sysfs)
         return new WatchdogTraits(identity, (options & AlarmOnlyFlag) != 0, (options & MagicCloseFlag) != 0, isNoWayOut);
     }
 
-    /// <summary>Returns the traits of ipmi_watchdog from its module parameters. The driver reports no options, although only a magic close stops it.</summary>
+    /// <summary>
+    /// Returns the traits of ipmi_watchdog from its module parameters. The driver reports no options, although only a magic close stops it.
+    /// </summary>
     private WatchdogTraits GetIpmiTraits(string identity)
     {
         const string Parameters = "module/ipmi_watchdog/parameters";
         var resets = ReadSysfsFile($"{Parameters}/action") is "reset" or "power_cycle" or "power_off";
-        return new WatchdogTraits(identity, IsAlarmOnly: !resets, OutlivesClose: true, IsNoWayOut: ReadSysfsFile($"{Parameters}/nowayout") is "Y" or "1");
+        return new WatchdogTraits(
+            identity, IsAlarmOnly: !resets, OutlivesClose: true, IsNoWayOut: ReadSysfsFile($"{Parameters}/nowayout") is "Y" or "1");
     }
 
-    private string? ReadSysfsFile(string file) => Path.Combine(sysfs, file) is var path && File.Exists(path) ? File.ReadAllText(path).Trim() : null;
+    private string? ReadSysfsFile(string file) =>
+        Path.Combine(sysfs, file) is var path && File.Exists(path) ? File.ReadAllText(path).Trim() : null;
 }

@@ -1,6 +1,8 @@
 namespace Membership.Keeper.Watchdog;
 
-/// <summary>Configures a watchdog's timeout so that it takes no action for at least <see cref="WatchdogEligibility.TimeoutMin"/> after a feed.</summary>
+/// <summary>
+/// Configures a watchdog's timeout so that it takes no action for at least <see cref="WatchdogEligibility.TimeoutMin"/> after a feed.
+/// </summary>
 /// <remarks>A pretimeout triggers an action that long before the timeout. With hpwdt it defaults to 9 s and panics the kernel.</remarks>
 internal static class WatchdogTimeout
 {
@@ -10,7 +12,9 @@ internal static class WatchdogTimeout
     /// <summary>Returns the time from a feed to the watchdog's first action, or null if the driver does not report its timeout.</summary>
     public static TimeSpan? GetTimeToFirstAction(IWatchdog watchdog) => watchdog.Timeout - watchdog.Pretimeout;
 
-    /// <summary>Disables the pretimeout if the driver allows it, then sets the shortest timeout that leaves enough time before the first action.</summary>
+    /// <summary>
+    /// Disables the pretimeout if the driver allows it, then sets the shortest timeout that leaves enough time before the first action.
+    /// </summary>
     public static void SetShortestSafeTimeout(IWatchdog watchdog)
     {
         if (watchdog.Pretimeout > TimeSpan.Zero) watchdog.DisablePretimeout();
@@ -21,7 +25,9 @@ internal static class WatchdogTimeout
         }
     }
 
-    /// <summary>Disables the pretimeout of a watchdog that a previous keeper armed. Keeps the timeout that other nodes already know, if possible.</summary>
+    /// <summary>
+    /// Disables the pretimeout of a watchdog that a previous keeper armed. Keeps the timeout that other nodes already know, if possible.
+    /// </summary>
     public static void PrepareAdoptedWatchdog(IWatchdog watchdog)
     {
         if (watchdog.Pretimeout == TimeSpan.Zero) return;

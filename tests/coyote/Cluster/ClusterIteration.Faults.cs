@@ -8,7 +8,8 @@ namespace Membership.Exploration.Cluster;
 internal sealed partial class ClusterIteration
 {
     private const string DuplicationName = "datagram duplication";
-    private static readonly string[] LossNames = [.. Enumerable.Range(0, 1 + (int)Enum.GetValues<DatagramKind>().Max()).Select(kind => $"loss of {(DatagramKind)kind}")];
+    private static readonly string[] LossNames =
+        [.. Enumerable.Range(0, 1 + (int)Enum.GetValues<DatagramKind>().Max()).Select(kind => $"loss of {(DatagramKind)kind}")];
 
     private readonly List<PlannedLoss> _plannedLosses = [];
     private ulong _payloadCounter;
@@ -20,7 +21,8 @@ internal sealed partial class ClusterIteration
     public void SendRingMessage(SimulatedHost host, DeliveryLevel level, int bytes = 24) => host.Submit(CreatePayload(bytes), level);
 
     /// <summary>Sends a message from one of the host's sessions (by default the first) to that session's groups.</summary>
-    public void SendToGroups(SimulatedHost host, DeliveryLevel level, int session = 0, int bytes = 24) => host.SendToGroups(session, CreatePayload(bytes), level);
+    public void SendToGroups(SimulatedHost host, DeliveryLevel level, int session = 0, int bytes = 24) =>
+        host.SendToGroups(session, CreatePayload(bytes), level);
 
     /// <summary>Crashes a node immediately. After a power loss no TCP connections are closed, so the peers get no tripwire hint.</summary>
     public void Crash(SimulatedHost host, bool isPowerLoss = false)
@@ -59,7 +61,10 @@ internal sealed partial class ClusterIteration
         }
     }
 
-    /// <summary>Drops one future datagram of a kind, after letting <paramref name="number"/> of them pass. If a target is given, only datagrams to that node count.</summary>
+    /// <summary>
+    /// Drops one future datagram of a kind, after letting <paramref name="number"/> of them pass. If a target is given, only datagrams to
+    /// that node count.
+    /// </summary>
     public void DropDatagram(DatagramKind kind, int number, int? target = null)
     {
         _plannedLosses.Add(new PlannedLoss(kind, target) { RemainingToPass = number });

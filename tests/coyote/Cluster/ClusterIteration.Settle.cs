@@ -7,7 +7,9 @@ namespace Membership.Exploration.Cluster;
 /// <content>The final phase of an iteration: faults stop, events run in time order, and the cluster must converge.</content>
 internal sealed partial class ClusterIteration
 {
-    /// <summary>The convergence deadline in nanoseconds. It covers 3 x (token + consensus timeout), a merge, and the hold-down of a flapping node.</summary>
+    /// <summary>
+    /// The convergence deadline in nanoseconds. It covers 3 x (token + consensus timeout), a merge, and the hold-down of a flapping node.
+    /// </summary>
     private const long ConvergenceTimeout = 20_000_000_000;
 
     private const int StepsPerConvergenceCheck = 4;
@@ -15,25 +17,36 @@ internal sealed partial class ClusterIteration
     /// <summary>The stability period in nanoseconds. Two token timeouts are long enough for any stale timer to fire.</summary>
     private const long StabilityPeriodNs = 2_000_000_000;
 
-    /// <summary>Whether failing disks keep failing during the final phase. A node that does not need to write must not be blocked by its disk.</summary>
+    /// <summary>
+    /// Whether failing disks keep failing during the final phase. A node that does not need to write must not be blocked by its disk.
+    /// </summary>
     public bool DisksStayBroken { get; set; }
 
-    /// <summary>An action to run once the cluster has converged, for example to undo operator commands that would keep it from reaching a steady state.</summary>
+    /// <summary>
+    /// An action to run once the cluster has converged, for example to undo operator commands that would keep it from reaching a steady
+    /// state.
+    /// </summary>
     public Action? OnConverged { get; set; }
 
-    /// <summary>Ends all faults and starts all nodes. Then checks that within a bounded time all nodes share one quorate view, agree on the groups and have delivered every accepted message, and that the cluster then stays stable.</summary>
+    /// <summary>
+    /// Ends all faults and starts all nodes. Then checks that within a bounded time all nodes share one quorate view, agree on the groups
+    /// and have delivered every accepted message, and that the cluster then stays stable.
+    /// </summary>
     public void HealAndAwaitConvergence()
     {
         EndFaults();
         var deadline = World.Now + ConvergenceTimeout;
-        AdvanceTime(2 * (long)World.LinkDownTimeout.TotalNanoseconds); // Silence that began during the faults can still trigger failure detection. The stable period (I15) starts after that.
+        // Silence that began during the faults can still trigger failure detection. The stable period (I15) starts after that.
+        AdvanceTime(2 * (long)World.LinkDownTimeout.TotalNanoseconds);
         var barrier = new FlushBarrier(this);
         for (var steps = 0; !(steps % StepsPerConvergenceCheck == 0 && HasConverged() && barrier.IsComplete()); steps++)
         {
             StartStoppedNodes();
             if (_pending.Count == 0 || _pending.NextEventTime > deadline)
             {
-                _exploration.Assert(false, $"I14: the cluster has not converged {ConvergenceTimeout / 1_000_000_000} s of virtual time after the faults ended: {DescribeNodeStates()}");
+                _exploration.Assert(
+                    false,
+                    $"I14: the cluster has not converged {ConvergenceTimeout / 1_000_000_000} s of virtual time after the faults ended: {DescribeNodeStates()}");
                 return;
             }
             RunNextEvent();
@@ -44,10 +57,13 @@ internal sealed partial class ClusterIteration
         CheckFinalHistory(stableSince);
     }
 
-    /// <summary>Advances virtual time and runs the pending events in time order. Stops early when <paramref name="until"/> returns true.</summary>
+    /// <summary>
+    /// Advances virtual time and runs the pending events in time order. Stops early when <paramref name="until"/> returns true.
+    /// </summary>
     public void AdvanceTime(long nanoseconds, Func<bool>? until = null)
     {
-        for (var end = World.Now + nanoseconds; _pending.Count > 0 && _pending.NextEventTime <= end && until?.Invoke() != true;) RunNextEvent();
+        for (var end = World.Now + nanoseconds; _pending.Count > 0 && _pending.NextEventTime <= end && until?.Invoke() != true;)
+            RunNextEvent();
     }
 
     private void RunNextEvent()
@@ -58,7 +74,10 @@ internal sealed partial class ClusterIteration
         RunEvent(due);
     }
 
-    /// <summary>Runs the checks on the complete history. Requires that no messages are in flight, the cluster has converged, and no fault has occurred since <paramref name="stableSince"/>.</summary>
+    /// <summary>
+    /// Runs the checks on the complete history. Requires that no messages are in flight, the cluster has converged, and no fault has
+    /// occurred since <paramref name="stableSince"/>.
+    /// </summary>
     private void CheckFinalHistory(long stableSince)
     {
         foreach (var host in Hosts)
@@ -69,7 +88,12 @@ internal sealed partial class ClusterIteration
             RunAndCheckInvariants(host.CheckLocksAtRest);
             World.History.RecordEndOfObservation(host.IncarnationIndex, World.Now);
         }
-        World.History.RunFinalChecks(new HistoryEnding { IsQuiesced = true, StableSince = stableSince, ConnectedPartitions = [[.. Hosts.Select(host => host.IncarnationIndex)]] });
+        World.History.RunFinalChecks(new HistoryEnding
+        {
+            IsQuiesced = true,
+            StableSince = stableSince,
+            ConnectedPartitions = [[.. Hosts.Select(host => host.IncarnationIndex)]],
+        });
         CheckInvariants();
     }
 
@@ -94,7 +118,10 @@ internal sealed partial class ClusterIteration
         }
     }
 
-    /// <summary>A flush barrier. After convergence each node sends one more safe message. Once every node has delivered all of these, no earlier message is still in flight.</summary>
+    /// <summary>
+    /// A flush barrier. After convergence each node sends one more safe message. Once every node has delivered all of these, no earlier
+    /// message is still in flight.
+    /// </summary>
     private sealed class FlushBarrier
     {
         private readonly ClusterIteration _run;
@@ -134,19 +161,24 @@ internal sealed partial class ClusterIteration
         if (Hosts[0].LastRegularView is not { } view || view.Members.Count != Hosts.Count) return false;
         foreach (var host in Hosts)
         {
-            if (host.IsLeaving || host.Node is not { } node || host.LastRegularView is not { } own || own.Id != view.Id || !IsIdle(node)) return false;
+            if (host.IsLeaving || host.Node is not { } node || host.LastRegularView is not { } own || own.Id != view.Id || !IsIdle(node))
+                return false;
         }
         return true;
     }
 
     private static bool IsIdle(Membership.Node.MembershipNode node) =>
-        node.RingState == TotemState.Operational && node.QueuedMessages == 0 && !node.Groups.IsExchangingJoinLists && !node.Quorum.IsSynchronizing && node.Quorum.IsQuorate;
+        node.RingState == TotemState.Operational && node.QueuedMessages == 0 && !node.Groups.IsExchangingJoinLists
+        && !node.Quorum.IsSynchronizing && node.Quorum.IsQuorate;
 
     private string DescribeNodeStates() => string.Join("; ", Hosts.Select(host => host.Node is not { } node ? $"{host.Id} is down"
         : $"{host.Id} is {Node.NodeEventFormatter.FormatEnumName(node.RingState)} in {(host.LastRegularView is { } view ? $"({string.Join(',', view.Members.Select(member => member.Node))})" : "no view")}, " +
           $"{node.QueuedMessages} messages queued, groups {(node.Groups.IsExchangingJoinLists ? "synchronizing" : "synchronized")}, quorum {(node.Quorum.IsSynchronizing ? "synchronizing" : node.Quorum.IsQuorate ? "yes" : "MISSING")}"));
 
-    /// <summary>Hashes the observable cluster state: protocol phases, views, quorum states, queue lengths and pending events. The hash measures coverage; equal hashes do not prove equal states.</summary>
+    /// <summary>
+    /// Hashes the observable cluster state: protocol phases, views, quorum states, queue lengths and pending events. The hash measures
+    /// coverage; equal hashes do not prove equal states.
+    /// </summary>
     private ulong HashClusterState()
     {
         var hash = 0xCBF29CE484222325UL;
@@ -158,9 +190,11 @@ internal sealed partial class ClusterIteration
                 continue;
             }
             var view = host.LastRegularView;
-            hash = Mix(hash, (ulong)node.RingState | ((ulong)(view?.Members.Count ?? 0) << 8) | ((ulong)Math.Min(node.QueuedMessages, 15) << 16) |
-                (node.Quorum.IsQuorate ? 1UL << 24 : 0) | (node.Quorum.IsSynchronizing ? 1UL << 25 : 0) | (node.Groups.IsExchangingJoinLists ? 1UL << 26 : 0) |
-                (host.IsLeaving ? 1UL << 27 : 0) | (World.Now < host.BusyUntil ? 1UL << 28 : 0));
+            hash = Mix(
+                hash, (ulong)node.RingState | ((ulong)(view?.Members.Count ?? 0) << 8) | ((ulong)Math.Min(node.QueuedMessages, 15) << 16) |
+                    (node.Quorum.IsQuorate ? 1UL << 24 : 0) | (node.Quorum.IsSynchronizing ? 1UL << 25 : 0) |
+                    (node.Groups.IsExchangingJoinLists ? 1UL << 26 : 0) |
+                    (host.IsLeaving ? 1UL << 27 : 0) | (World.Now < host.BusyUntil ? 1UL << 28 : 0));
             hash = Mix(hash, view?.Id.Ring.Sequence ?? 0);
         }
         var pendingHash = 0UL;

@@ -5,15 +5,20 @@ using Membership.Virtual;
 
 namespace Membership.Exploration.Cluster;
 
-/// <summary>One iteration of a cluster suite. Holds the simulated cluster, its pending events and the suite's scripted actions, and lets the explorer choose their order.</summary>
+/// <summary>
+/// One iteration of a cluster suite. Holds the simulated cluster, its pending events and the suite's scripted actions, and lets the
+/// explorer choose their order.
+/// </summary>
 /// <remarks>
-/// Each step is one choice: a datagram arrives, a timer fires, a disk write completes, or a scripted action runs (a crash, a partition, a message). Any pending
-/// event that is due within <see cref="ReorderWindowNs"/> of the earliest may run next, which bounds how far an event is delayed. The invariants are checked after every
-/// step, and <see cref="HealAndAwaitConvergence"/> checks the final state.
+/// Each step is one choice: a datagram arrives, a timer fires, a disk write completes, or a scripted action runs (a crash, a partition, a
+/// message). Any pending event that is due within <see cref="ReorderWindowNs"/> of the earliest may run next, which bounds how far an event
+/// is delayed. The invariants are checked after every step, and <see cref="HealAndAwaitConvergence"/> checks the final state.
 /// </remarks>
 internal sealed partial class ClusterIteration
 {
-    /// <summary>The maximum number of pending events that the explorer can choose from in one step. If more are eligible, the earliest are offered.</summary>
+    /// <summary>
+    /// The maximum number of pending events that the explorer can choose from in one step. If more are eligible, the earliest are offered.
+    /// </summary>
     public const int EnabledEventsMax = 16;
 
     private const int FirstActionId = 1 << 24;
@@ -35,7 +40,8 @@ internal sealed partial class ClusterIteration
         BlockedPaths = new bool[World.Hosts.Count, World.Hosts.Count];
         foreach (var from in World.Hosts)
         {
-            foreach (var to in World.Hosts) BlockedPaths[from.NodeIndex, to.NodeIndex] = World.Network.IsBlocked(from.NodeIndex, to.NodeIndex, 0);
+            foreach (var to in World.Hosts)
+                BlockedPaths[from.NodeIndex, to.NodeIndex] = World.Network.IsBlocked(from.NodeIndex, to.NodeIndex, 0);
         }
         if (exploration.IsLogging) World.TraceSink = exploration.Log;
         World.Network.DropFilter = ShouldDrop;
@@ -49,13 +55,18 @@ internal sealed partial class ClusterIteration
     /// <summary>The number of events that ran in time order, without a choice by the explorer.</summary>
     public int UnexploredStepCount { get; private set; }
 
-    /// <summary>The reordering window in nanoseconds. An event may run first if it is due at most this much later than the earliest pending event.</summary>
+    /// <summary>
+    /// The reordering window in nanoseconds. An event may run first if it is due at most this much later than the earliest pending event.
+    /// </summary>
     public long ReorderWindowNs { get; set; } = 12_000_000;
 
     /// <summary>An additional, suite-specific check that runs after each step.</summary>
     public Action? AfterEachStep { get; set; }
 
-    /// <summary>How many times each offered action ran and each planned datagram loss occurred. A count of 0 means that it was planned but never happened.</summary>
+    /// <summary>
+    /// How many times each offered action ran and each planned datagram loss occurred. A count of 0 means that it was planned but never
+    /// happened.
+    /// </summary>
     public IReadOnlyDictionary<string, int> ActionCounts => _actionCounts;
 
     public IReadOnlyList<SimulatedHost> Hosts => World.Hosts;
@@ -70,20 +81,30 @@ internal sealed partial class ClusterIteration
 
     public void Assert(bool condition, string message) => _exploration.Assert(condition, message);
 
-    /// <summary>Registers an action that the explorer may run at most once. While it is enabled, it competes with the pending events at each step.</summary>
+    /// <summary>
+    /// Registers an action that the explorer may run at most once. While it is enabled, it competes with the pending events at each step.
+    /// </summary>
     /// <param name="hostPosition">The position of the affected host, or the number of hosts if the action affects the network.</param>
     /// <param name="action">The action to run.</param>
     /// <param name="fromStep">The first step at which the action is enabled.</param>
     /// <param name="when">A condition that must hold for the action to be enabled.</param>
     /// <param name="name">The action's key in <see cref="ActionCounts"/>. Defaults to the action's source text.</param>
-    public void OfferAction(int hostPosition, Action action, int fromStep = 0, Func<bool>? when = null, [CallerArgumentExpression(nameof(action))] string name = "")
+    public void OfferAction(
+        int hostPosition,
+        Action action,
+        int fromStep = 0,
+        Func<bool>? when = null,
+        [CallerArgumentExpression(nameof(action))] string name = "")
     {
         if (_actions.Count == ActionsMax) throw new InvalidOperationException($"a suite may offer at most {ActionsMax} actions");
         _actionCounts.TryAdd(name, 0);
         _actions.Add(new ScriptedAction(FirstActionId + _actions.Count, hostPosition, action, fromStep, when, name));
     }
 
-    /// <summary>Runs an action immediately, without a choice by the explorer. Used by scenarios that vary the timing of their actions but not the order.</summary>
+    /// <summary>
+    /// Runs an action immediately, without a choice by the explorer. Used by scenarios that vary the timing of their actions but not the
+    /// order.
+    /// </summary>
     public void RunNow(Action action, [CallerArgumentExpression(nameof(action))] string name = "")
     {
         _actionCounts[name] = _actionCounts.GetValueOrDefault(name) + 1;
@@ -120,7 +141,10 @@ internal sealed partial class ClusterIteration
         }
     }
 
-    /// <summary>Skips ahead to the step at which the next action becomes enabled. Called when nothing is enabled. Returns false if there is no such step before <paramref name="end"/>.</summary>
+    /// <summary>
+    /// Skips ahead to the step at which the next action becomes enabled. Called when nothing is enabled. Returns false if there is no such
+    /// step before <paramref name="end"/>.
+    /// </summary>
     private bool SkipToNextAction(int end)
     {
         var next = int.MaxValue;
@@ -133,7 +157,10 @@ internal sealed partial class ClusterIteration
         return true;
     }
 
-    /// <summary>Collects the indexes of the events that may run next, sorted by due time and then by tie-breaker, and returns their count. Discards events that would no longer have any effect.</summary>
+    /// <summary>
+    /// Collects the indexes of the events that may run next, sorted by due time and then by tie-breaker, and returns their count. Discards
+    /// events that would no longer have any effect.
+    /// </summary>
     private int CollectEnabledEvents()
     {
         var earliest = long.MaxValue;
@@ -206,7 +233,8 @@ internal sealed partial class ClusterIteration
         _ => string.Create(CultureInfo.InvariantCulture, $"{thrown.GetType().Name}: {thrown.Message}{FormatThrowSite(thrown)}"),
     });
 
-    private static bool IsProductFailure(Exception thrown) => thrown is Links.InvariantBrokenException or InvariantViolationException or LivelockException;
+    private static bool IsProductFailure(Exception thrown) =>
+        thrown is Links.InvariantBrokenException or InvariantViolationException or LivelockException;
 
     private static string FormatThrowSite(Exception thrown) =>
         thrown.StackTrace is { } stack ? $" ({stack.Split('\n')[0].Trim().Split(" in ")[0]})" : "";

@@ -5,7 +5,10 @@ using Membership.Virtual;
 
 namespace Membership.Exploration.Cluster;
 
-/// <summary>A cluster scenario for the schedule explorer: its initial state, the faults and actions that may occur, and the safety and liveness properties to check.</summary>
+/// <summary>
+/// A cluster scenario for the schedule explorer: its initial state, the faults and actions that may occur, and the safety and liveness
+/// properties to check.
+/// </summary>
 public sealed class ClusterSuite
 {
     private readonly Action<ClusterIteration> _script;
@@ -20,17 +23,27 @@ public sealed class ClusterSuite
     /// <summary>The suite's name, in lower case with hyphens between words.</summary>
     public string Name { get; }
 
-    /// <summary>The safety property that this suite targets, which must hold after every step. Every suite also checks all invariants of tests/support/Invariants.</summary>
+    /// <summary>
+    /// The safety property that this suite targets, which must hold after every step. Every suite also checks all invariants of
+    /// tests/support/Invariants.
+    /// </summary>
     public string SafetyProperty { get; }
 
     /// <summary>The liveness property, which must eventually hold once the faults have ended.</summary>
     public string LivenessProperty { get; }
 
     /// <summary>This suite in the form that the runner executes.</summary>
-    public ExplorationSuite AsSuite => new() { Name = Name, CheckedProperty = $"{SafetyProperty}. Eventually: {LivenessProperty}.", RunIteration = exploration => Run(exploration) };
+    public ExplorationSuite AsSuite =>
+        new()
+        {
+            Name = Name,
+            CheckedProperty = $"{SafetyProperty}. Eventually: {LivenessProperty}.",
+            RunIteration = exploration => Run(exploration),
+        };
 
     /// <summary>The initial state that the current thread copies for each iteration.</summary>
-    internal ObjectGraphSnapshot<InitialClusterState> InitialSnapshot => _initialStates.GetValue(Thread.CurrentThread, _ => _template.Build());
+    internal ObjectGraphSnapshot<InitialClusterState> InitialSnapshot =>
+        _initialStates.GetValue(Thread.CurrentThread, _ => _template.Build());
 
     /// <param name="distort">Falsifies what the simulation reports, so that tests can verify that the checks detect a violation.</param>
     internal ClusterIteration Run(IExploration exploration, Action<SimulatedCluster>? distort = null)

@@ -10,5 +10,9 @@ public sealed class ClusterSuites : ISuiteProvider
     public IEnumerable<ExplorationSuite> All => Suites.Select(suite => suite.AsSuite);
 
     internal static IReadOnlyList<ClusterSuite> Suites { get; } =
-        [.. FormationSuites.All, .. MessageLossSuites.All, .. CrashSuites.All, .. PartitionSuites.All, .. SplitBrainSuites.All, .. ConfigurationChangeSuites.All, .. WitnessSuites.All, .. RestartSuites.All, .. ClientSuites.All, .. ResourceOwnershipSuites.All, .. LockSuites.All];
+        [
+            .. FormationSuites.All, .. MessageLossSuites.All, .. CrashSuites.All, .. PartitionSuites.All, .. SplitBrainSuites.All,
+            .. ConfigurationChangeSuites.All, .. WitnessSuites.All, .. RestartSuites.All, .. ClientSuites.All,
+            .. ResourceOwnershipSuites.All, .. LockSuites.All,
+        ];
 }

@@ -15,7 +15,10 @@ internal sealed class InitialClusterState(SimulatedCluster world, PendingEvents 
     public PendingEvents Pending { get; } = pending;
 }
 
-/// <summary>Describes the initial state of a suite's cluster. Most suites start with a formed ring and a joined group, so that no explored steps are spent on setup.</summary>
+/// <summary>
+/// Describes the initial state of a suite's cluster. Most suites start with a formed ring and a joined group, so that no explored steps are
+/// spent on setup.
+/// </summary>
 internal sealed record ClusterTemplate
 {
     private const ulong Seed = 20260813;
@@ -33,20 +36,34 @@ internal sealed record ClusterTemplate
     /// <summary>The number of nodes that are not started.</summary>
     public int AbsentNodeCount { get; init; }
 
-    /// <summary>The clock drift of each host in parts per million, indexed by position. Positive values are faster. Empty means no drift.</summary>
+    /// <summary>
+    /// The clock drift of each host in parts per million, indexed by position. Positive values are faster. Empty means no drift.
+    /// </summary>
     public IReadOnlyList<long> ClockDriftPpm { get; init; } = [];
 
     /// <summary>An additional setup step that runs after the ring has formed and before the snapshot is taken.</summary>
     public Action<SimulatedCluster>? ExtraSetup { get; init; }
 
-    /// <summary>The options for three nodes. Buffers are small, because production-sized buffers would dominate the cost of a copy. Datagrams keep the size that they have
-    /// before path MTU discovery, which also keeps MTU probes out of the schedules.</summary>
+    /// <summary>
+    /// The options for three nodes. Buffers are small, because production-sized buffers would dominate the cost of a copy. Datagrams keep
+    /// the size that they have before path MTU discovery, which also keeps MTU probes out of the schedules.
+    /// </summary>
     public static SimulatedClusterOptions ThreeNodeOptions { get; } = CreateOptions(3);
 
     public static SimulatedClusterOptions CreateOptions(int nodes) =>
-        new() { NodeCount = nodes, WindowFrames = 256, WindowBytes = 40_000, BytesPerTokenVisit = 20_000, QueueBytesMax = 64 * 1024, DatagramBytesMax = 1232 };
+        new()
+        {
+            NodeCount = nodes,
+            WindowFrames = 256,
+            WindowBytes = 40_000,
+            BytesPerTokenVisit = 20_000,
+            QueueBytesMax = 64 * 1024,
+            DatagramBytesMax = 1232,
+        };
 
-    /// <summary>Builds the initial state and takes a snapshot of it. Each iteration on the calling thread starts from a copy of that snapshot.</summary>
+    /// <summary>
+    /// Builds the initial state and takes a snapshot of it. Each iteration on the calling thread starts from a copy of that snapshot.
+    /// </summary>
     public ObjectGraphSnapshot<InitialClusterState> Build()
     {
         var pending = new PendingEvents();
@@ -56,7 +73,9 @@ internal sealed record ClusterTemplate
         for (var position = 0; position < ClockDriftPpm.Count; position++) world.Hosts[position].ClockDriftPpm = ClockDriftPpm[position];
         if (IsRingFormed) FormRing(world);
         ExtraSetup?.Invoke(world);
-        if (world.History.Violations.Count > 0) throw new InvalidOperationException($"an invariant was violated during setup, before the exploration started: {world.History.Violations[0]}");
+        if (world.History.Violations.Count > 0)
+            throw new InvalidOperationException(
+                $"an invariant was violated during setup, before the exploration started: {world.History.Violations[0]}");
         return new ObjectGraphSnapshot<InitialClusterState>(new InitialClusterState(world, pending), Sharing);
     }
 
@@ -64,7 +83,8 @@ internal sealed record ClusterTemplate
     {
         var present = world.Hosts.Take(world.Hosts.Count - AbsentNodeCount).ToList();
         foreach (var host in present) host.Start(hasDisk: true);
-        if (!world.RunTo(FormationTimeout, () => present.TrueForAll(host => host.LastRegularView?.Members.Count == present.Count))) throw new InvalidOperationException("no ring was formed");
+        if (!world.RunTo(FormationTimeout, () => present.TrueForAll(host => host.LastRegularView?.Members.Count == present.Count)))
+            throw new InvalidOperationException("no ring was formed");
         foreach (var host in present) host.JoinGroup(0, DefaultGroupName);
         world.RunTo(world.Now + QuietTime);
     }
@@ -73,8 +93,10 @@ internal sealed record ClusterTemplate
     {
         ScratchBytesMin = 60_000,
         IsShared = type =>
-            type == typeof(NodeTable) || type == typeof(View) || type == typeof(QuorumRecord) || type == typeof(VotingConfiguration) || type == typeof(VoterSet) || type == typeof(ClusterConfigurationState) ||
-            type == typeof(LinkOptions) || type == typeof(TotemOptions) || type == typeof(QuorumOptions) || type == typeof(CpgOptions) || type == typeof(SimulatedClusterOptions) ||
+            type == typeof(NodeTable) || type == typeof(View) || type == typeof(QuorumRecord) || type == typeof(VotingConfiguration) ||
+            type == typeof(VoterSet) || type == typeof(ClusterConfigurationState) ||
+            type == typeof(LinkOptions) || type == typeof(TotemOptions) || type == typeof(QuorumOptions) || type == typeof(CpgOptions) ||
+            type == typeof(SimulatedClusterOptions) ||
             type == typeof(NetworkOptions) || type == typeof(ClusterKey) || type == typeof(GroupChange) ||
             typeof(ICipher).IsAssignableFrom(type) || typeof(ICipherSuite).IsAssignableFrom(type),
     };

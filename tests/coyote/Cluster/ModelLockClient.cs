@@ -5,10 +5,14 @@ using Membership.Virtual;
 
 namespace Membership.Exploration.Cluster;
 
-/// <summary>A simulated lock client. It requests the locks that its suite names, and uses them for as long as its lease is valid by its own host's clock.</summary>
+/// <summary>
+/// A simulated lock client. It requests the locks that its suite names, and uses them for as long as its lease is valid by its own host's
+/// clock.
+/// </summary>
 /// <remarks>
-/// The client behaves like the SDK: it has one session and keeps renewing that session's lease. Once the lease has expired, its locks are lost and it opens a new session. Messages between client and daemon stay in order.
-/// It writes to a <see cref="Store"/> under each lock and checks its clock only afterwards, because a real client may be frozen between the check and the write.
+/// The client behaves like the SDK: it has one session and keeps renewing that session's lease. Once the lease has expired, its locks are
+/// lost and it opens a new session. Messages between client and daemon stay in order. It writes to a <see cref="Store"/> under each lock
+/// and checks its clock only afterwards, because a real client may be frozen between the check and the write.
 /// </remarks>
 internal sealed class ModelLockClient : ISimulatedLockClient
 {
@@ -51,12 +55,19 @@ internal sealed class ModelLockClient : ISimulatedLockClient
     public bool IsFrozen => _world.Now < _frozenUntil;
 
     /// <inheritdoc/>
-    public LockMode? GetHeldMode(string name) => Host.LocalTime < _leaseValidUntil && _wantedLocks.Exists(wanted => wanted.Name == name && wanted.IsHeld) ? LockMode.Exclusive : null;
+    public LockMode? GetHeldMode(string name) =>
+        Host.LocalTime < _leaseValidUntil && _wantedLocks.Exists(wanted => wanted.Name == name && wanted.IsHeld)
+            ? LockMode.Exclusive
+            : null;
 
     /// <inheritdoc/>
-    public bool OwnsSession(SimulatedHost daemon, uint session, int generation) => Host == daemon && _session == session && _daemonIncarnation == generation;
+    public bool OwnsSession(SimulatedHost daemon, uint session, int generation) =>
+        Host == daemon && _session == session && _daemonIncarnation == generation;
 
-    /// <summary>Requests an exclusive lock in addition to those already requested. The client keeps requesting it until <see cref="ReleaseLock"/> is called.</summary>
+    /// <summary>
+    /// Requests an exclusive lock in addition to those already requested. The client keeps requesting it until <see cref="ReleaseLock"/> is
+    /// called.
+    /// </summary>
     public void RequestLock(string name)
     {
         _wantedLocks.Add(new WantedLock(name));
@@ -96,7 +107,8 @@ internal sealed class ModelLockClient : ISimulatedLockClient
     {
         if (lockEvent.Session.Number != _session) return;
         if (lockEvent.Kind == LockEventKind.Lost) ResetSession();   // The daemon ends the whole session when any lock is lost.
-        if (_wantedLocks.Find(wanted => wanted.RequestId == lockEvent.Request && wanted.RequestId != 0) is not { } wanted) return;   // The lock was released in the meantime.
+        // The lock was released in the meantime.
+        if (_wantedLocks.Find(wanted => wanted.RequestId == lockEvent.Request && wanted.RequestId != 0) is not { } wanted) return;
         if (lockEvent.Kind == LockEventKind.Granted)
         {
             wanted.FencingToken = lockEvent.Token;
@@ -121,7 +133,8 @@ internal sealed class ModelLockClient : ISimulatedLockClient
         foreach (var wanted in _wantedLocks.Where(static wanted => wanted.IsHeld)) Store.Write(this, wanted.Name, wanted.FencingToken);
         if (HasLeaseExpired) CloseSession();
         var isDaemonGone = _daemonIncarnation != Host.DaemonGeneration || !Host.IsRunning;
-        if (isDaemonGone && !_wantedLocks.Exists(static wanted => wanted.IsHeld)) OpenSession();   // Locks from the previous daemon stay usable until their lease expires.
+        // Locks from the previous daemon stay usable until their lease expires.
+        if (isDaemonGone && !_wantedLocks.Exists(static wanted => wanted.IsHeld)) OpenSession();
         else if (!isDaemonGone && _session != 0 && _isEnding) CloseSession();
         else if (!isDaemonGone && _session != 0) RenewLease();
         if (!_isEnding || _session != 0) _world.ScheduleAt(_world.Now + TickInterval, Tick);
@@ -178,7 +191,10 @@ internal sealed class ModelLockClient : ISimulatedLockClient
         {
             wanted.RequestId = ++_lastRequest;
             var firstRequestOfWorkUnit = wanted == _wantedLocks[0] ? 0 : _wantedLocks[0].RequestId;
-            var (session, acquire) = (_session, new LockOperation.Acquire(_session, wanted.RequestId, wanted.Name, LockMode.Exclusive, Waits: true, FirstRequestOfWorkUnit: firstRequestOfWorkUnit));
+            var (session, acquire) = (_session,
+                new LockOperation.Acquire(
+                    _session, wanted.RequestId, wanted.Name, LockMode.Exclusive, Waits: true,
+                    FirstRequestOfWorkUnit: firstRequestOfWorkUnit));
             Trace($"requests {wanted.Name}");
             SendToDaemon(node => node.AcquireLocks(Host.LocalTime, session, [acquire], Host));
         }
@@ -221,7 +237,10 @@ internal sealed class ModelLockClient : ISimulatedLockClient
         _world.ScheduleAt(_world.Now + CallDelay, DeliverToDaemon);
     }
 
-    /// <summary>Delivers the oldest pending request to the daemon, whichever delivery event the explorer chose, because a connection preserves order.</summary>
+    /// <summary>
+    /// Delivers the oldest pending request to the daemon, whichever delivery event the explorer chose, because a connection preserves
+    /// order.
+    /// </summary>
     private void DeliverToDaemon()
     {
         if (_world.Now < Host.BusyUntil)
@@ -240,7 +259,9 @@ internal sealed class ModelLockClient : ISimulatedLockClient
         _world.ScheduleAt(Math.Max(_world.Now + CallDelay, _frozenUntil), DeliverToClient);
     }
 
-    /// <summary>Delivers the oldest pending message from the daemon to the client. This is the counterpart of <see cref="DeliverToDaemon"/>.</summary>
+    /// <summary>
+    /// Delivers the oldest pending message from the daemon to the client. This is the counterpart of <see cref="DeliverToDaemon"/>.
+    /// </summary>
     private void DeliverToClient()
     {
         if (IsFrozen) _world.ScheduleAt(_frozenUntil, DeliverToClient);

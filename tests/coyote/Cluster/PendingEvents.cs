@@ -40,5 +40,6 @@ internal sealed class PendingEvents : IEventScheduler
         return first;
     }
 
-    public static bool IsBefore(in ScheduledEvent left, in ScheduledEvent right) => left.At != right.At ? left.At < right.At : left.TieBreaker < right.TieBreaker;
+    public static bool IsBefore(in ScheduledEvent left, in ScheduledEvent right) =>
+        left.At != right.At ? left.At < right.At : left.TieBreaker < right.TieBreaker;
 }

@@ -5,7 +5,10 @@ using Xunit;
 
 namespace Membership.Exploration.Cluster;
 
-/// <summary>Checks that every cluster suite passes on the real code and fails when a violation is injected. Long explorations are left to the runner.</summary>
+/// <summary>
+/// Checks that every cluster suite passes on the real code and fails when a violation is injected. Long explorations are left to the
+/// runner.
+/// </summary>
 public class SuiteTests
 {
     private const int Iterations = 60;
@@ -17,11 +20,16 @@ public class SuiteTests
 
     public static TheoryData<string> SuiteNames => [.. ClusterSuites.Suites.Select(suite => suite.Name)];
 
-    public static TheoryData<string> SplitBrainSuiteNames => [.. ClusterSuites.Suites.Select(suite => suite.Name).Where(name => name.StartsWith("split-", StringComparison.Ordinal) && name != "split-two-node")];
+    public static TheoryData<string> SplitBrainSuiteNames =>
+    [
+        .. ClusterSuites.Suites.Select(suite => suite.Name)
+            .Where(name => name.StartsWith("split-", StringComparison.Ordinal) && name != "split-two-node"),
+    ];
 
     [Theory]
     [MemberData(nameof(SuiteNames))]
-    public void Suite_finds_no_violation_in_a_short_exploration(string name) => FindSuite(name).AsSuite.ExploreAndThrowOnFailure(Iterations);
+    public void Suite_finds_no_violation_in_a_short_exploration(string name) =>
+        FindSuite(name).AsSuite.ExploreAndThrowOnFailure(Iterations);
 
     [Theory]
     [MemberData(nameof(SuiteNames))]
@@ -35,10 +43,17 @@ public class SuiteTests
         new ScheduleExplorer().Run(
             exploration =>
             {
-                foreach (var (actionName, times) in suite.Run(exploration).ActionCounts) done[actionName] = done.GetValueOrDefault(actionName) + times;
+                foreach (var (actionName, times) in suite.Run(exploration).ActionCounts)
+                    done[actionName] = done.GetValueOrDefault(actionName) + times;
                 if (++iterations >= IterationsToOffer && !done.ContainsValue(0)) enough.Cancel();
             },
-            suite.AsSuite.Options with { IterationsMax = IterationsToRunAllActions, DeterminismCheckInterval = 0, ShrinkRunsMax = 0, Cancellation = enough.Token }).ThrowIfFailed();
+            suite.AsSuite.Options with
+            {
+                IterationsMax = IterationsToRunAllActions,
+                DeterminismCheckInterval = 0,
+                ShrinkRunsMax = 0,
+                Cancellation = enough.Token,
+            }).ThrowIfFailed();
 
         Assert.NotEmpty(done);
         Assert.Empty(done.Where(action => action.Value == 0).Select(action => action.Key));
@@ -50,7 +65,9 @@ public class SuiteTests
     {
         var suite = FindSuite(name);
 
-        var failure = ExploreUntilFirstFailure(exploration => suite.Run(exploration, world => world.HistoryDistortion = new HistoryDistortion { TimesDelivered = (host, delivery) => host.NodeIndex == 1 ? 2 : 1 }));
+        var failure = ExploreUntilFirstFailure(exploration =>
+            suite.Run(exploration, world =>
+                world.HistoryDistortion = new HistoryDistortion { TimesDelivered = (host, delivery) => host.NodeIndex == 1 ? 2 : 1 }));
 
         Assert.StartsWith("I2:", failure, StringComparison.Ordinal);
     }
@@ -61,7 +78,8 @@ public class SuiteTests
     {
         var suite = FindSuite(name);
 
-        var failure = ExploreUntilFirstFailure(exploration => suite.Run(exploration, world => world.Network.ChangeLinkBlockCount(0, 1, 0, 1)));
+        var failure = ExploreUntilFirstFailure(
+            exploration => suite.Run(exploration, world => world.Network.ChangeLinkBlockCount(0, 1, 0, 1)));
 
         Assert.StartsWith("I14:", failure, StringComparison.Ordinal);
     }
@@ -72,7 +90,13 @@ public class SuiteTests
     {
         var suite = FindSuite(name);
 
-        var failure = ExploreUntilFirstFailure(exploration => suite.Run(exploration, world => world.HistoryDistortion = new HistoryDistortion { RecordedQuorumOverride = (_, state) => state with { IsQuorate = true, IsSynchronizing = false } }), 600);
+        var failure = ExploreUntilFirstFailure(
+            exploration => suite.Run(
+                exploration,
+                world => world.HistoryDistortion = new HistoryDistortion
+                {
+                    RecordedQuorumOverride = (_, state) => state with { IsQuorate = true, IsSynchronizing = false },
+                }), 600);
 
         Assert.StartsWith("I29:", failure, StringComparison.Ordinal);
     }
@@ -82,7 +106,9 @@ public class SuiteTests
     {
         var suite = FindSuite("sessions");
 
-        var failure = ExploreUntilFirstFailure(exploration => suite.Run(exploration, world => world.HistoryDistortion = new HistoryDistortion { RecordsGroupChange = (host, _) => host.NodeIndex != 2 }));
+        var failure = ExploreUntilFirstFailure(exploration =>
+            suite.Run(exploration, world =>
+                world.HistoryDistortion = new HistoryDistortion { RecordsGroupChange = (host, _) => host.NodeIndex != 2 }));
 
         Assert.StartsWith("I3", failure, StringComparison.Ordinal);
     }
@@ -94,7 +120,10 @@ public class SuiteTests
         var refused = 0;
 
         new ScheduleExplorer().Run(
-            exploration => refused += suite.Run(exploration).Hosts.SelectMany(host => host.LockClients).OfType<ModelLockClient>().First().Store.RejectedWriteCount,
+            exploration => refused += suite.Run(exploration).Hosts
+                .SelectMany(host => host.LockClients)
+                .OfType<ModelLockClient>()
+                .First().Store.RejectedWriteCount,
             suite.AsSuite.Options with { IterationsMax = IterationsToDetect, DeterminismCheckInterval = 0 }).ThrowIfFailed();
 
         Assert.True(refused > 0);
@@ -126,7 +155,10 @@ public class SuiteTests
     public void Every_suite_named_in_the_guarantees_page_exists()
     {
         var known = new ClusterSuites().All.Concat(new Ideal.IdealLinkSuites().All).Select(suite => suite.Name).ToHashSet();
-        var hosts = string.Concat(Directory.GetFiles(Path.Combine(GetRepositoryRoot(), "tests", "coyote", "Hosts"), "*.cs", SearchOption.AllDirectories).Select(File.ReadAllText)); // These suites are in a separate project.
+        // These suites are in a separate project.
+        var hosts = string.Concat(
+            Directory.GetFiles(Path.Combine(GetRepositoryRoot(), "tests", "coyote", "Hosts"), "*.cs", SearchOption.AllDirectories)
+                .Select(File.ReadAllText));
         var named = File.ReadLines(Path.Combine(GetRepositoryRoot(), "docs", "guarantees.md"))
             .Where(line => line.StartsWith("| ", StringComparison.Ordinal) && line.Split('|').Length > 4)
             .SelectMany(line => line.Split('|')[3].Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries))
@@ -138,7 +170,9 @@ public class SuiteTests
         Assert.All(named.Except(known), name => Assert.Contains($"\"{name}\"", hosts, StringComparison.Ordinal));
     }
 
-    private static string GetRepositoryRoot([CallerFilePath] string here = "") => Path.Combine(Path.GetDirectoryName(here)!, "..", "..", ".."); // A source file always has a directory.
+    // A source file always has a directory.
+    private static string GetRepositoryRoot([CallerFilePath] string here = "") =>
+        Path.Combine(Path.GetDirectoryName(here)!, "..", "..", "..");
 
     private static ClusterSuite FindSuite(string name) => ClusterSuites.Suites.Single(suite => suite.Name == name);
 

@@ -10,19 +10,25 @@ public class BackEndTests
     public void Lost_update_is_found_replayed_and_shrunk(string name)
     {
         var explorer = GetExplorer(name);
-        var failure = Assert.Single(explorer.Run(ExplorerTestModels.LostUpdate(2, reportsStates: true), new ExploreOptions { IterationsMax = 100 }).Failures);
+        var failure = Assert.Single(
+            explorer.Run(ExplorerTestModels.LostUpdate(2, reportsStates: true), new ExploreOptions { IterationsMax = 100 }).Failures);
 
         Assert.StartsWith("an update was lost", failure.Message, StringComparison.Ordinal);
         Assert.DoesNotContain("does not reproduce this failure", failure.Details, StringComparison.Ordinal);
         Assert.Equal("s1", failure.Shrunk?.ToString());
-        Assert.Equal(failure.Identity, explorer.Replay(ExplorerTestModels.LostUpdate(2, reportsStates: true), failure.Trace, new ExploreOptions()).Failure?.Identity);
+        Assert.Equal(
+            failure.Identity,
+            explorer.Replay(ExplorerTestModels.LostUpdate(2, reportsStates: true), failure.Trace, new ExploreOptions()).Failure?.Identity);
     }
 
     [Theory]
     [MemberData(nameof(ExplorerNames))]
     public void Correct_model_passes_and_its_schedules_and_states_are_counted(string name)
     {
-        var result = GetExplorer(name).Run(ExplorerTestModels.IndependentActors(2, 3, reportsStates: true), new ExploreOptions { IterationsMax = 1_000, Strategies = [new StrategySpecification(StrategyKind.Random)] });
+        var result = GetExplorer(name)
+            .Run(
+                ExplorerTestModels.IndependentActors(2, 3, reportsStates: true),
+                new ExploreOptions { IterationsMax = 1_000, Strategies = [new StrategySpecification(StrategyKind.Random)] });
 
         Assert.Empty(result.Failures);
         Assert.Equal(1_000, result.Iterations);
@@ -49,7 +55,14 @@ public class BackEndTests
     public void Pct_reaches_a_rare_schedule_of_depth_three(string name)
     {
         var hits = 0;
-        GetExplorer(name).Run(ExplorerTestModels.BugOfDepthThree(() => hits++), new ExploreOptions { IterationsMax = 2_000, DeterminismCheckInterval = 0, Strategies = [new StrategySpecification(StrategyKind.Pct, 3)] });
+        GetExplorer(name).Run(
+            ExplorerTestModels.BugOfDepthThree(() => hits++),
+            new ExploreOptions
+            {
+                IterationsMax = 2_000,
+                DeterminismCheckInterval = 0,
+                Strategies = [new StrategySpecification(StrategyKind.Pct, 3)],
+            });
 
         Assert.InRange(hits, 1, 200);
     }
@@ -68,10 +81,15 @@ public class BackEndTests
         var result = GetExplorer(name).Run(Test, new ExploreOptions { IterationsMax = 200, StopAtFailure = false });
 
         Assert.Equal(200, result.Iterations);
-        Assert.Equal(["InvalidOperationException: three {}", "five"], result.Failures.Select(failure => failure.Identity).Order(StringComparer.Ordinal));
+        Assert.Equal(
+            ["InvalidOperationException: three {}", "five"],
+            result.Failures.Select(failure => failure.Identity).Order(StringComparer.Ordinal));
     }
 
-    /// <summary>Coyote checks once per wall-clock second whether an iteration has taken a step. That check must not end an iteration that is merely slow.</summary>
+    /// <summary>
+    /// Coyote checks once per wall-clock second whether an iteration has taken a step. That check must not end an iteration that is merely
+    /// slow.
+    /// </summary>
     [Theory]
     [MemberData(nameof(ExplorerNames))]
     public void Iteration_completes_even_if_its_thread_stalls_for_seconds(string name)

@@ -33,7 +33,9 @@ public class DepthFirstSearchTests
         Assert.True(result.Search!.IsComplete); // not null, because depth-first search was used
     }
 
-    /// <summary>In 9 of the 4 x 4 states, both actors are enabled. Each of these states is expanded once, so 9 more iterations follow the first.</summary>
+    /// <summary>
+    /// In 9 of the 4 x 4 states, both actors are enabled. Each of these states is expanded once, so 9 more iterations follow the first.
+    /// </summary>
     [Fact]
     public void Pruning_expands_each_state_once()
     {
@@ -68,7 +70,10 @@ public class DepthFirstSearchTests
         }
     }
 
-    /// <summary>The search first reaches a state with two delays, and later with one. A successor that costs one more delay is reachable only on the second visit.</summary>
+    /// <summary>
+    /// The search first reaches a state with two delays, and later with one. A successor that costs one more delay is reachable only on the
+    /// second visit.
+    /// </summary>
     [Fact]
     public void State_is_explored_again_when_reached_with_more_delays_left()
     {
@@ -89,8 +94,10 @@ public class DepthFirstSearchTests
     [Fact]
     public void Pruning_still_finds_the_bug_and_needs_fewer_iterations()
     {
-        var pruned = Explorer.Run(ExplorerTestModels.LostUpdate(3, reportsStates: true), CreateOptions("dfs") with { StopAtFailure = false });
-        var unpruned = Explorer.Run(ExplorerTestModels.LostUpdate(3, reportsStates: false), CreateOptions("dfs") with { StopAtFailure = false });
+        var pruned = Explorer.Run(
+            ExplorerTestModels.LostUpdate(3, reportsStates: true), CreateOptions("dfs") with { StopAtFailure = false });
+        var unpruned = Explorer.Run(
+            ExplorerTestModels.LostUpdate(3, reportsStates: false), CreateOptions("dfs") with { StopAtFailure = false });
 
         Assert.Single(pruned.Failures);
         Assert.Single(unpruned.Failures);
@@ -109,12 +116,16 @@ public class DepthFirstSearchTests
     [Fact]
     public void Search_cut_off_by_the_step_bound_is_reported_as_incomplete()
     {
-        var result = Explorer.Run(ExplorerTestModels.IndependentActors(2, 3, reportsStates: false), CreateOptions("dfs") with { StepsMax = 4 });
+        var result = Explorer.Run(
+            ExplorerTestModels.IndependentActors(2, 3, reportsStates: false), CreateOptions("dfs") with { StepsMax = 4 });
 
         Assert.True(result.Search is { IsExhausted: true, IsComplete: false, CutOff: > 0 });
     }
 
-    /// <summary>The model is an increasing counter with a shortcut. The search tries the shortcut last and must explore its states again, because the step bound hid their successors on the slow path.</summary>
+    /// <summary>
+    /// The model is an increasing counter with a shortcut. The search tries the shortcut last and must explore its states again, because
+    /// the step bound hid their successors on the slow path.
+    /// </summary>
     [Fact]
     public void State_is_explored_again_when_reached_with_more_steps_left()
     {
@@ -171,7 +182,8 @@ public class DepthFirstSearchTests
     [Fact]
     public void Search_stopped_by_the_iteration_limit_is_not_exhausted()
     {
-        var result = Explorer.Run(ExplorerTestModels.IndependentActors(3, 3, reportsStates: false), CreateOptions("dfs") with { IterationsMax = 100 });
+        var result = Explorer.Run(
+            ExplorerTestModels.IndependentActors(3, 3, reportsStates: false), CreateOptions("dfs") with { IterationsMax = 100 });
 
         Assert.Equal(100, result.Iterations);
         Assert.False(result.Search!.IsExhausted); // not null, because depth-first search was used
@@ -180,7 +192,9 @@ public class DepthFirstSearchTests
     [Fact]
     public void Other_strategies_continue_after_depth_first_search_is_exhausted()
     {
-        var result = Explorer.Run(ExplorerTestModels.IndependentActors(2, 2, reportsStates: false), CreateOptions("dfs,random") with { IterationsMax = 200, ThreadCount = 2 });
+        var result = Explorer.Run(
+            ExplorerTestModels.IndependentActors(2, 2, reportsStates: false),
+            CreateOptions("dfs,random") with { IterationsMax = 200, ThreadCount = 2 });
 
         Assert.Equal(200, result.Iterations);
         Assert.True(result.Search!.IsExhausted); // not null, because depth-first search was used
@@ -207,5 +221,6 @@ public class DepthFirstSearchTests
     };
 
     private static ExploreOptions CreateOptions(string strategies) =>
-        new() { Strategies = StrategySpecification.Parse(strategies)!, IterationsMax = 1_000_000 }; // this file passes only valid strategy names
+        // This file passes only valid strategy names.
+        new() { Strategies = StrategySpecification.Parse(strategies)!, IterationsMax = 1_000_000 };
 }

@@ -98,10 +98,14 @@ public class ExplorerInternalsTests
             allocated.Add(GC.GetAllocatedBytesForCurrentThread() - before);
         }
 
-        new ScheduleExplorer().Run(Test, new ExploreOptions { Strategies = StrategySpecification.Parse(strategy)!, IterationsMax = 500, DeterminismCheckInterval = 0 }); // this file passes only valid strategy names
+        // This file passes only valid strategy names.
+        new ScheduleExplorer().Run(
+            Test,
+            new ExploreOptions { Strategies = StrategySpecification.Parse(strategy)!, IterationsMax = 500, DeterminismCheckInterval = 0 });
 
         Assert.True(allocated.Count >= 500);
-        Assert.Equal(0, allocated.Skip(50).Take(450).Chunk(450 / AllocationMeter.RoundCount).Min(round => round.Sum()));   // takes the minimum over several rounds, as the Allocations helper does when it runs the rounds itself
+        // Takes the minimum over several rounds, as the Allocations helper does when it runs the rounds itself.
+        Assert.Equal(0, allocated.Skip(50).Take(450).Chunk(450 / AllocationMeter.RoundCount).Min(round => round.Sum()));
     }
 
     [Fact]
@@ -127,10 +131,13 @@ public class ExplorerInternalsTests
     [Fact]
     public void Text_and_json_reports_contain_statistics_and_failures()
     {
-        var result = new ScheduleExplorer().Run(ExplorerTestModels.LostUpdate(2, reportsStates: true), new ExploreOptions { StopAtFailure = false });
+        var result = new ScheduleExplorer()
+            .Run(ExplorerTestModels.LostUpdate(2, reportsStates: true), new ExploreOptions { StopAtFailure = false });
 
         var text = result.ToString();
-        Assert.Contains(string.Create(CultureInfo.InvariantCulture, $"1000 iterations, {result.Steps} steps, 6 schedules, "), text, StringComparison.Ordinal);
+        Assert.Contains(
+            string.Create(CultureInfo.InvariantCulture, $"1000 iterations, {result.Steps} steps, 6 schedules, "), text,
+            StringComparison.Ordinal);
         Assert.Contains("found an update was lost, the register holds", text, StringComparison.Ordinal);
         using var json = System.Text.Json.JsonDocument.Parse(result.ToJson());
         Assert.Equal(6, json.RootElement.GetProperty("distinct_schedules").GetInt32());
@@ -142,7 +149,10 @@ public class ExplorerInternalsTests
     [Fact]
     public void Exploration_stops_at_its_time_limit()
     {
-        var result = new ScheduleExplorer().Run(ExplorerTestModels.IndependentActors(3, 3, reportsStates: false), new ExploreOptions { IterationsMax = long.MaxValue / 2, TimeMax = TimeSpan.FromMilliseconds(50), ThreadCount = 2 });
+        var result = new ScheduleExplorer()
+            .Run(
+                ExplorerTestModels.IndependentActors(3, 3, reportsStates: false),
+                new ExploreOptions { IterationsMax = long.MaxValue / 2, TimeMax = TimeSpan.FromMilliseconds(50), ThreadCount = 2 });
 
         Assert.InRange(result.Iterations, 1, 100_000_000);
     }

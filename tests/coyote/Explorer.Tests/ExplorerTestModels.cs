@@ -3,7 +3,9 @@ namespace Membership.Explorer.Tests;
 /// <summary>Small models for testing the explorer. Their schedules, states and bugs can be counted by hand.</summary>
 internal static class ExplorerTestModels
 {
-    /// <summary>A model in which each of <paramref name="actors"/> independent actors takes <paramref name="steps"/> steps. It has no bug.</summary>
+    /// <summary>
+    /// A model in which each of <paramref name="actors"/> independent actors takes <paramref name="steps"/> steps. It has no bug.
+    /// </summary>
     public static Action<IExploration> IndependentActors(int actors, int steps, bool reportsStates) => exploration =>
     {
         Span<int> done = stackalloc int[actors];
@@ -16,14 +18,17 @@ internal static class ExplorerTestModels
         }
     };
 
-    /// <summary>A model in which each client reads a register and then writes that value plus one. Two reads before a write lose an update.</summary>
+    /// <summary>
+    /// A model in which each client reads a register and then writes that value plus one. Two reads before a write lose an update.
+    /// </summary>
     public static Action<IExploration> LostUpdate(int clients, bool reportsStates) => exploration =>
     {
         Span<int> done = stackalloc int[clients + 1];
         Span<int> enabled = stackalloc int[clients];
         Span<int> read = stackalloc int[clients];
         ref var register = ref done[clients];
-        for (var count = CollectEnabledActors(done[..clients], 2, enabled); count > 0; count = CollectEnabledActors(done[..clients], 2, enabled))
+        for (var count = CollectEnabledActors(done[..clients], 2, enabled); count > 0;
+            count = CollectEnabledActors(done[..clients], 2, enabled))
         {
             var client = enabled[exploration.PickNext(enabled[..count])];
             if (done[client]++ == 0) read[client] = register;
@@ -34,7 +39,8 @@ internal static class ExplorerTestModels
     };
 
     /// <summary>
-    /// A model of five actors with 20 steps each. Its bug needs three events in order: actor 0 takes 10 steps before actor 1 starts; actor 1 finishes before the 13th step of actor 0; actor 0 finishes while actor 2 has taken at most 10 steps.
+    /// A model of five actors with 20 steps each. Its bug needs three events in order: actor 0 takes 10 steps before actor 1 starts; actor
+    /// 1 finishes before the 13th step of actor 0; actor 0 finishes while actor 2 has taken at most 10 steps.
     /// </summary>
     public static Action<IExploration> BugOfDepthThree(Action onBugReached) => exploration =>
     {
@@ -52,7 +58,10 @@ internal static class ExplorerTestModels
         }
     };
 
-    /// <summary>A model with ten rounds of mostly irrelevant choices. It fails if one round chooses actor 2, a number of at least 37 and true, and a later round chooses actor 1.</summary>
+    /// <summary>
+    /// A model with ten rounds of mostly irrelevant choices. It fails if one round chooses actor 2, a number of at least 37 and true, and a
+    /// later round chooses actor 1.
+    /// </summary>
     public static void BugAmongIrrelevantChoices(IExploration exploration)
     {
         var isArmed = false;
@@ -78,7 +87,10 @@ internal static class ExplorerTestModels
         exploration.Assert(false, "the lock is open");
     }
 
-    /// <summary>A model in which a client sends a request and a server responds when it runs, so any fair schedule produces the response. With the bug, the server loses a request that arrives before it has started.</summary>
+    /// <summary>
+    /// A model in which a client sends a request and a server responds when it runs, so any fair schedule produces the response. With the
+    /// bug, the server loses a request that arrives before it has started.
+    /// </summary>
     public static Action<IExploration> RequestResponse(bool hasBug) => exploration =>
     {
         int[] actors = [0, 1, 2];

@@ -1,6 +1,8 @@
 namespace Membership.Explorer.Tests;
 
-/// <summary>Tests that a hot liveness monitor must turn cold under fair scheduling, and that unfair steps do not count against it.</summary>
+/// <summary>
+/// Tests that a hot liveness monitor must turn cold under fair scheduling, and that unfair steps do not count against it.
+/// </summary>
 public class LivenessTests
 {
     private static readonly ScheduleExplorer Explorer = new();
@@ -27,7 +29,10 @@ public class LivenessTests
     [InlineData("coverage")]
     [InlineData("dfs1")]
     public void Unfair_strategy_reports_no_liveness_failure_if_fair_scheduling_makes_progress(string strategy) =>
-        Assert.Empty(Explorer.Run(ExplorerTestModels.RequestResponse(hasBug: false), CreateOptions(strategy) with { StepsMax = 600, LivenessStepsMax = 100 }).Failures);
+        Assert.Empty(
+            Explorer.Run(
+                ExplorerTestModels.RequestResponse(hasBug: false),
+                CreateOptions(strategy) with { StepsMax = 600, LivenessStepsMax = 100 }).Failures);
 
     [Theory]
     [InlineData("pct3")]        // becomes fair at the step bound
@@ -36,7 +41,8 @@ public class LivenessTests
     {
         var failure = Assert.Single(Explorer.Run(ExplorerTestModels.RequestResponse(hasBug: true), CreateOptions(strategy)).Failures);
 
-        var replay = Explorer.Replay(ExplorerTestModels.RequestResponse(hasBug: true), ScheduleTrace.Parse(failure.Trace.ToString()), CreateOptions(strategy));
+        var replay = Explorer.Replay(
+            ExplorerTestModels.RequestResponse(hasBug: true), ScheduleTrace.Parse(failure.Trace.ToString()), CreateOptions(strategy));
 
         Assert.NotNull(failure.Trace.FirstFairStep);
         Assert.Equal(failure.Message, replay.Failure?.Message);
@@ -101,9 +107,13 @@ public class LivenessTests
         }
 
         Explorer.Run(Test, CreateOptions("random") with { StepsMax = 5_000, IterationsMax = 20 }).ThrowIfFailed();
-        Assert.Single(Explorer.Run(Test, CreateOptions("random") with { StepsMax = 5_000, LivenessStepsMax = 150, IterationsMax = 20, ShrinkRunsMax = 0 }).Failures);
+        Assert.Single(
+            Explorer.Run(
+                Test,
+                CreateOptions("random") with { StepsMax = 5_000, LivenessStepsMax = 150, IterationsMax = 20, ShrinkRunsMax = 0 }).Failures);
     }
 
     private static ExploreOptions CreateOptions(string strategies) =>
-        new() { Strategies = StrategySpecification.Parse(strategies)!, IterationsMax = 400, StepsMax = 200, LivenessStepsMax = 300 }; // this file passes only valid strategy names
+        // This file passes only valid strategy names.
+        new() { Strategies = StrategySpecification.Parse(strategies)!, IterationsMax = 400, StepsMax = 200, LivenessStepsMax = 300 };
 }

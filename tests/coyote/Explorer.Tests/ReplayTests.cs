@@ -15,7 +15,8 @@ public class ReplayTests
     {
         var found = Assert.Single(Explorer.Run(ExplorerTestModels.BugAmongIrrelevantChoices, CreateOptions(strategy, 20_000)).Failures);
 
-        var replay = Explorer.Replay(ExplorerTestModels.BugAmongIrrelevantChoices, ScheduleTrace.Parse(found.Trace.ToString()), new ExploreOptions());
+        var replay = Explorer.Replay(
+            ExplorerTestModels.BugAmongIrrelevantChoices, ScheduleTrace.Parse(found.Trace.ToString()), new ExploreOptions());
 
         Assert.Equal(found.Message, replay.Failure?.Message);
         Assert.Equal(found.Step, replay.Steps);
@@ -28,7 +29,9 @@ public class ReplayTests
 
         var thrown = Assert.Throws<ExplorationFailedException>(result.ThrowIfFailed);
 
-        Assert.Matches("an update was lost, the register holds 1 \\[Assertion, step 4, strategy pct3, seed \\d+\\] replay: \"s[01* s]+\"", thrown.Message);
+        Assert.Matches(
+            "an update was lost, the register holds 1 \\[Assertion, step 4, strategy pct3, seed \\d+\\] replay: \"s[01* s]+\"",
+            thrown.Message);
     }
 
     [Fact]
@@ -58,9 +61,14 @@ public class ReplayTests
             exploration.NextInteger(3);
         }
 
-        Assert.Contains("choice 2 of 2", Explorer.Replay(Test, ScheduleTrace.Parse("s1 i3"), new ExploreOptions()).Divergence, StringComparison.Ordinal);
-        Assert.Contains("choice 1 of 1", Explorer.Replay(Test, ScheduleTrace.Parse("b1"), new ExploreOptions()).Divergence, StringComparison.Ordinal);
-        Assert.Contains("ended after 2 of 3", Explorer.Replay(Test, ScheduleTrace.Parse("s1 i2 i2"), new ExploreOptions()).Divergence, StringComparison.Ordinal);
+        Assert.Contains(
+            "choice 2 of 2", Explorer.Replay(Test, ScheduleTrace.Parse("s1 i3"), new ExploreOptions()).Divergence,
+            StringComparison.Ordinal);
+        Assert.Contains(
+            "choice 1 of 1", Explorer.Replay(Test, ScheduleTrace.Parse("b1"), new ExploreOptions()).Divergence, StringComparison.Ordinal);
+        Assert.Contains(
+            "ended after 2 of 3", Explorer.Replay(Test, ScheduleTrace.Parse("s1 i2 i2"), new ExploreOptions()).Divergence,
+            StringComparison.Ordinal);
         Assert.Null(Explorer.Replay(Test, ScheduleTrace.Parse("s1 i2"), new ExploreOptions()).Divergence);
     }
 
@@ -71,7 +79,8 @@ public class ReplayTests
     [InlineData("f0 -", "f0")]
     [InlineData("s2 s2 s2 b0 r", "s2*3 b0 r")]
     [InlineData("r")]
-    public void Trace_is_parsed_and_formatted_in_canonical_form(string text, string? written = null) => Assert.Equal(written ?? text, ScheduleTrace.Parse(text).ToString());
+    public void Trace_is_parsed_and_formatted_in_canonical_form(string text, string? written = null) =>
+        Assert.Equal(written ?? text, ScheduleTrace.Parse(text).ToString());
 
     [Theory]
     [InlineData("x1")]
@@ -119,7 +128,10 @@ public class ReplayTests
     public void Failure_that_cannot_be_reproduced_is_reported_as_nondeterminism()
     {
         var runs = 0;
-        var failure = Assert.Single(Explorer.Run(exploration => exploration.Assert(++runs != 50, "fifty"), CreateOptions("random", 100) with { DeterminismCheckInterval = 0 }).Failures);
+        var failure = Assert.Single(
+            Explorer.Run(
+                exploration => exploration.Assert(++runs != 50, "fifty"),
+                CreateOptions("random", 100) with { DeterminismCheckInterval = 0 }).Failures);
 
         Assert.Equal(FailureKind.Nondeterminism, failure.Kind);
         Assert.Contains("first led to \"fifty\" and then to no failure", failure.Message, StringComparison.Ordinal);
@@ -139,7 +151,9 @@ public class ReplayTests
         var failure = Assert.Single(Explorer.Run(Test, CreateOptions("dfs", 100) with { DeterminismCheckInterval = 0 }).Failures);
 
         Assert.Equal(FailureKind.Nondeterminism, failure.Kind);
-        Assert.Contains("after the same 0 choices, the test offered 2 options in an earlier run and 3 in this run", failure.Message, StringComparison.Ordinal);
+        Assert.Contains(
+            "after the same 0 choices, the test offered 2 options in an earlier run and 3 in this run", failure.Message,
+            StringComparison.Ordinal);
     }
 
     [Fact]
@@ -220,5 +234,6 @@ public class ReplayTests
     }
 
     private static ExploreOptions CreateOptions(string strategies, long iterations) =>
-        new() { Strategies = StrategySpecification.Parse(strategies)!, IterationsMax = iterations }; // this file passes only valid strategy names
+        // This file passes only valid strategy names.
+        new() { Strategies = StrategySpecification.Parse(strategies)!, IterationsMax = iterations };
 }

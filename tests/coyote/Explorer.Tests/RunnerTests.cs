@@ -55,7 +55,8 @@ public sealed class RunnerTests : IDisposable
         Assert.Equal(1, RunCampaign([CorrectSuite, BrokenSuite], "--json"));
 
         using var json = System.Text.Json.JsonDocument.Parse(_output.ToString());
-        Assert.Equal(2, json.RootElement.GetProperty("failed").GetInt32()); // the broken suite, and the regression trace that no longer matches
+        // The broken suite, and the regression trace that no longer matches.
+        Assert.Equal(2, json.RootElement.GetProperty("failed").GetInt32());
         Assert.Equal("sound", json.RootElement.GetProperty("suites")[0].GetProperty("suite").GetString());
         Assert.Equal("s1", json.RootElement.GetProperty("suites")[1].GetProperty("failures")[0].GetProperty("shrunk").GetString());
         Assert.Contains("no longer matches", json.RootElement.GetProperty("regressions")[0].GetString(), StringComparison.Ordinal);
@@ -64,7 +65,10 @@ public sealed class RunnerTests : IDisposable
     [Fact]
     public void Replay_exits_with_one_on_failure_and_with_zero_on_success()
     {
-        Assert.Equal(1, new ReplayTraceCommand(ParseArguments("--suite", "broken", "--replay", "s1 s0 s1 s0", "--shrink")).Run([CorrectSuite, BrokenSuite]));
+        Assert.Equal(
+            1,
+            new ReplayTraceCommand(ParseArguments("--suite", "broken", "--replay", "s1 s0 s1 s0", "--shrink"))
+                .Run([CorrectSuite, BrokenSuite]));
         Assert.Contains("--suite broken --replay \"s1\"", _output.ToString(), StringComparison.Ordinal);
         Assert.Equal(0, new ReplayTraceCommand(ParseArguments("--suite", "broken", "--replay", "-")).Run([CorrectSuite, BrokenSuite]));
     }
@@ -97,7 +101,8 @@ public sealed class RunnerTests : IDisposable
         Assert.Equal(1, RunCampaign([suite]));
         Assert.Equal(1, RunCampaign([suite], "--explorer", "membership"));
         Assert.Equal(0, RunCampaign([suite], "--explorer", "coyote", "--iterations", "5"));   // Coyote only samples the schedules
-        Assert.Equal(0, RunCampaign([suite], "--exhaust", "4", "--iterations", "5"));         // the search exceeds --exhaust, so it need not finish
+        // The search exceeds --exhaust, so it need not finish.
+        Assert.Equal(0, RunCampaign([suite], "--exhaust", "4", "--iterations", "5"));
         Assert.Equal(1, RunCampaign([suite], "--exhaust", "5"));
         Assert.Equal(0, RunCampaign([suite with { IterationsToExhaustMax = 100 }]));
     }
@@ -105,7 +110,12 @@ public sealed class RunnerTests : IDisposable
     [Fact]
     public void Exhaustive_search_fails_if_the_step_bound_cuts_it_off()
     {
-        var withoutStates = CorrectSuite with { RunIteration = ExplorerTestModels.IndependentActors(2, 3, reportsStates: false), Strategies = "dfs", IterationsToExhaustMax = 100 };
+        var withoutStates = CorrectSuite with
+        {
+            RunIteration = ExplorerTestModels.IndependentActors(2, 3, reportsStates: false),
+            Strategies = "dfs",
+            IterationsToExhaustMax = 100,
+        };
 
         Assert.Equal(0, RunCampaign([withoutStates]));
         Assert.Equal(1, RunCampaign([withoutStates with { RunIteration = ShortOrLongRun, StepsMax = 4 }]));
@@ -141,16 +151,26 @@ public sealed class RunnerTests : IDisposable
     {
         Assert.Null(RunnerArguments.Parse(["--fast"]));
         Assert.Null(RunnerArguments.Parse(["--suite"]));
-        Assert.Contains("unknown suite", Assert.Throws<UsageException>(() => RunCampaign([CorrectSuite], "--suite", "other")).Message, StringComparison.Ordinal);
-        Assert.Contains("non-negative integer", Assert.Throws<UsageException>(() => RunCampaign([CorrectSuite], "--iterations", "many")).Message, StringComparison.Ordinal);
-        Assert.Contains("Valid strategies: random", Assert.Throws<UsageException>(() => RunCampaign([CorrectSuite], "--strategy", "fast")).Message, StringComparison.Ordinal);
-        Assert.Contains("Valid explorers: membership, coyote", Assert.Throws<UsageException>(() => RunCampaign([CorrectSuite], "--explorer", "other")).Message, StringComparison.Ordinal);
+        Assert.Contains(
+            "unknown suite", Assert.Throws<UsageException>(() => RunCampaign([CorrectSuite], "--suite", "other")).Message,
+            StringComparison.Ordinal);
+        Assert.Contains(
+            "non-negative integer", Assert.Throws<UsageException>(() => RunCampaign([CorrectSuite], "--iterations", "many")).Message,
+            StringComparison.Ordinal);
+        Assert.Contains(
+            "Valid strategies: random", Assert.Throws<UsageException>(() => RunCampaign([CorrectSuite], "--strategy", "fast")).Message,
+            StringComparison.Ordinal);
+        Assert.Contains(
+            "Valid explorers: membership, coyote",
+            Assert.Throws<UsageException>(() => RunCampaign([CorrectSuite], "--explorer", "other")).Message, StringComparison.Ordinal);
         File.WriteAllText(_regressions, "sound x4\n");
-        Assert.Contains(":1: element 1", Assert.Throws<UsageException>(() => RunCampaign([CorrectSuite])).Message, StringComparison.Ordinal);
+        Assert.Contains(
+            ":1: element 1", Assert.Throws<UsageException>(() => RunCampaign([CorrectSuite])).Message, StringComparison.Ordinal);
     }
 
     private int RunCampaign(IReadOnlyList<ExplorationSuite> suites, params string[] args) =>
         new ExploreSuitesCommand(ParseArguments([.. args, "--regressions", _regressions])).Run(suites);
 
-    private static RunnerArguments ParseArguments(params string[] args) => RunnerArguments.Parse(args)!; // this file passes only valid options here
+    // This file passes only valid options here.
+    private static RunnerArguments ParseArguments(params string[] args) => RunnerArguments.Parse(args)!;
 }

@@ -10,7 +10,9 @@ public class ShrinkerTests
     {
         for (var seed = 1UL; seed < 20; seed++)
         {
-            var failure = Assert.Single(Explorer.Run(ExplorerTestModels.BugAmongIrrelevantChoices, CreateOptions("random", 20_000) with { Seed = seed * 100_000 }).Failures);
+            var failure = Assert.Single(
+                Explorer.Run(
+                    ExplorerTestModels.BugAmongIrrelevantChoices, CreateOptions("random", 20_000) with { Seed = seed * 100_000 }).Failures);
 
             Assert.Equal("s2 i37 b1 s1", failure.Shrunk?.ToString());
         }
@@ -19,9 +21,11 @@ public class ShrinkerTests
     [Fact]
     public void Lost_update_shrinks_to_a_single_choice()
     {
-        var failure = Assert.Single(Explorer.Run(ExplorerTestModels.LostUpdate(2, reportsStates: false), CreateOptions("random", 100)).Failures);
+        var failure = Assert.Single(
+            Explorer.Run(ExplorerTestModels.LostUpdate(2, reportsStates: false), CreateOptions("random", 100)).Failures);
 
-        Assert.Equal("s1", failure.Shrunk?.ToString());     // the second client reads, the first client reads and writes, and then the second client writes
+        // The second client reads, the first client reads and writes, and then the second client writes.
+        Assert.Equal("s1", failure.Shrunk?.ToString());
     }
 
     [Fact]
@@ -30,7 +34,8 @@ public class ShrinkerTests
         static void Test(IExploration exploration)
         {
             var first = exploration.NextInteger(10);
-            exploration.Assert(first is not (0 or 2 or 4), "an easy one");     // the values that the shrinker gets by halving 5 or 8, or by removing the choice
+            // The values that the shrinker gets by halving 5 or 8, or by removing the choice.
+            exploration.Assert(first is not (0 or 2 or 4), "an easy one");
             exploration.Assert(first < 5 || exploration.NextInteger(10) < 5, "the one looked for");
         }
 
@@ -55,7 +60,9 @@ public class ShrinkerTests
         Assert.Contains(failure.Shrunk?.ToString(), new[] { "s1*3 s2*3", "s2*3 s1*3" });
     }
 
-    /// <summary>Setting only one of the two numbers to 0 makes the failure disappear, and so does changing the boolean between them.</summary>
+    /// <summary>
+    /// Setting only one of the two numbers to 0 makes the failure disappear, and so does changing the boolean between them.
+    /// </summary>
     [Fact]
     public void Shrinker_changes_several_choices_at_once_if_no_single_change_helps()
     {
@@ -78,13 +85,18 @@ public class ShrinkerTests
     [Fact]
     public void Shrinking_stops_when_its_run_budget_is_used_up()
     {
-        var failure = Assert.Single(Explorer.Run(ExplorerTestModels.BugAmongIrrelevantChoices, CreateOptions("random", 20_000) with { ShrinkRunsMax = 0 }).Failures);
-        var shrinker = new TraceShrinker(ExplorerTestModels.BugAmongIrrelevantChoices, CreateOptions("random", 1) with { ShrinkRunsMax = 10 }, failure);
+        var failure = Assert.Single(
+            Explorer.Run(
+                ExplorerTestModels.BugAmongIrrelevantChoices, CreateOptions("random", 20_000) with { ShrinkRunsMax = 0 }).Failures);
+        var shrinker = new TraceShrinker(
+            ExplorerTestModels.BugAmongIrrelevantChoices, CreateOptions("random", 1) with { ShrinkRunsMax = 10 }, failure);
 
         var shrunk = shrinker.Shrink();
 
         Assert.Equal(10, shrinker.RunCount);
-        Assert.Equal(failure.Identity, Explorer.Replay(ExplorerTestModels.BugAmongIrrelevantChoices, shrunk, new ExploreOptions()).Failure?.Identity);
+        Assert.Equal(
+            failure.Identity,
+            Explorer.Replay(ExplorerTestModels.BugAmongIrrelevantChoices, shrunk, new ExploreOptions()).Failure?.Identity);
     }
 
     [Fact]
@@ -95,10 +107,15 @@ public class ShrinkerTests
         var failure = Assert.Single(Explorer.Run(ExplorerTestModels.RequestResponse(hasBug: true), options).Failures);
 
         Assert.True(failure.Trace.Decisions.Count > 2_000, "the original run must have continued until the liveness bound was exceeded");
-        Assert.Equal("s0 r", failure.Shrunk?.ToString());       // the request is sent before the server starts, and any fair random walk follows
-        Assert.Equal(failure.Identity, Explorer.Replay(ExplorerTestModels.RequestResponse(hasBug: true), failure.Shrunk!, options).Failure?.Identity); // not null, as asserted above
+        // The request is sent before the server starts, and any fair random walk follows.
+        Assert.Equal("s0 r", failure.Shrunk?.ToString());
+        // Not null, as asserted above.
+        Assert.Equal(
+            failure.Identity,
+            Explorer.Replay(ExplorerTestModels.RequestResponse(hasBug: true), failure.Shrunk!, options).Failure?.Identity);
     }
 
     private static ExploreOptions CreateOptions(string strategies, long iterations) =>
-        new() { Strategies = StrategySpecification.Parse(strategies)!, IterationsMax = iterations }; // this file passes only valid strategy names
+        // This file passes only valid strategy names.
+        new() { Strategies = StrategySpecification.Parse(strategies)!, IterationsMax = iterations };
 }

@@ -32,7 +32,9 @@ public class StrategyTests
 
     [Fact]
     public void Pct3_reaches_a_bug_of_depth_three_more_often_than_pct1() =>
-        Assert.True(CountBugHits("pct3", 20_000) > 2 * CountBugHits("pct1", 20_000), "pct3 must reach the bug more than twice as often as pct1, because the bug needs priority changes during the run");
+        Assert.True(
+            CountBugHits("pct3", 20_000) > 2 * CountBugHits("pct1", 20_000),
+            "pct3 must reach the bug more than twice as often as pct1, because the bug needs priority changes during the run");
 
     [Fact]
     public void Coverage_guidance_opens_a_combination_lock_that_a_random_walk_does_not()
@@ -45,8 +47,9 @@ public class StrategyTests
     }
 
     /// <summary>
-    /// The event with the lowest rank runs first. Two events are pending, one of them runs, and a third arrives. If all share a location, the remaining event gets a new rank, so both are equally likely to run next. At different locations it keeps the higher of two ranks,
-    /// so the new event runs first in two of three cases.
+    /// The event with the lowest rank runs first. Two events are pending, one of them runs, and a third arrives. If all share a location,
+    /// the remaining event gets a new rank, so both are equally likely to run next. At different locations it keeps the higher of two
+    /// ranks, so the new event runs first in two of three cases.
     /// </summary>
     [Theory]
     [InlineData(0, 0, 0, 3000)]
@@ -92,9 +95,13 @@ public class StrategyTests
     [Fact]
     public void Single_iteration_can_be_repeated_from_its_seed()
     {
-        var found = Assert.Single(Explorer.Run(ExplorerTestModels.BugAmongIrrelevantChoices, CreateOptions("pct3,pos,random,delay4", 5_000)).Failures);
+        var found = Assert.Single(
+            Explorer.Run(ExplorerTestModels.BugAmongIrrelevantChoices, CreateOptions("pct3,pos,random,delay4", 5_000)).Failures);
 
-        var alone = Assert.Single(Explorer.Run(ExplorerTestModels.BugAmongIrrelevantChoices, CreateOptions("pct3,pos,random,delay4", 1) with { Seed = found.Seed }).Failures);
+        var alone = Assert.Single(
+            Explorer.Run(
+                ExplorerTestModels.BugAmongIrrelevantChoices,
+                CreateOptions("pct3,pos,random,delay4", 1) with { Seed = found.Seed }).Failures);
 
         Assert.Equal(found.Trace.ToString(), alone.Trace.ToString());
         Assert.Equal(found.Strategy, alone.Strategy);
@@ -124,7 +131,9 @@ public class StrategyTests
     public void Four_threads_cover_as_many_schedules_and_states_as_one()
     {
         var one = Explorer.Run(ExplorerTestModels.IndependentActors(3, 4, reportsStates: true), CreateOptions("random,pct3,pos", 3_000));
-        var four = Explorer.Run(ExplorerTestModels.IndependentActors(3, 4, reportsStates: true), CreateOptions("random,pct3,pos", 3_000) with { ThreadCount = 4 });
+        var four = Explorer.Run(
+            ExplorerTestModels.IndependentActors(3, 4, reportsStates: true),
+            CreateOptions("random,pct3,pos", 3_000) with { ThreadCount = 4 });
 
         Assert.Equal(one.Iterations, four.Iterations);
         Assert.Equal(one.DistinctSchedules, four.DistinctSchedules);
@@ -155,10 +164,12 @@ public class StrategyTests
     private static int CountBugHits(string strategy, int iterations)
     {
         var hits = 0;
-        Explorer.Run(ExplorerTestModels.BugOfDepthThree(() => hits++), CreateOptions(strategy, iterations) with { DeterminismCheckInterval = 0 });
+        Explorer.Run(
+            ExplorerTestModels.BugOfDepthThree(() => hits++), CreateOptions(strategy, iterations) with { DeterminismCheckInterval = 0 });
         return hits;
     }
 
     private static ExploreOptions CreateOptions(string strategies, long iterations) =>
-        new() { Strategies = StrategySpecification.Parse(strategies)!, IterationsMax = iterations }; // this file passes only valid strategy names
+        // This file passes only valid strategy names.
+        new() { Strategies = StrategySpecification.Parse(strategies)!, IterationsMax = iterations };
 }

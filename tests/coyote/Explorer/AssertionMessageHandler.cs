@@ -8,7 +8,10 @@ public ref struct AssertionMessageHandler
 {
     private DefaultInterpolatedStringHandler _text;
 
-    /// <summary>Creates the handler. The compiler calls this, and skips the formatting if the condition holds, because <paramref name="isNeeded"/> is then false.</summary>
+    /// <summary>
+    /// Creates the handler. The compiler calls this, and skips the formatting if the condition holds, because <paramref name="isNeeded"/>
+    /// is then false.
+    /// </summary>
     public AssertionMessageHandler(int literalLength, int formattedCount, bool condition, out bool isNeeded)
     {
         isNeeded = !condition;

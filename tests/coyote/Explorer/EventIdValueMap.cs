@@ -1,6 +1,9 @@
 namespace Membership.Explorer;
 
-/// <summary>Maps actor or event ids to 64-bit values, and is cleared in one step at the start of each iteration. The table stops allocating once it has grown to fit the largest iteration.</summary>
+/// <summary>
+/// Maps actor or event ids to 64-bit values, and is cleared in one step at the start of each iteration. The table stops allocating once it
+/// has grown to fit the largest iteration.
+/// </summary>
 internal sealed class EventIdValueMap
 {
     private const int InitialCapacity = 64;
@@ -19,7 +22,9 @@ internal sealed class EventIdValueMap
         _generation = 1;
     }
 
-    /// <summary>Returns a reference to the value of an id, adding the id if it is new. The reference is valid until the next call.</summary>
+    /// <summary>
+    /// Returns a reference to the value of an id, adding the id if it is new. The reference is valid until the next call.
+    /// </summary>
     public ref ulong GetOrAddValue(int id, out bool isNew)
     {
         if (_count * 2 >= _ids.Length) Grow();

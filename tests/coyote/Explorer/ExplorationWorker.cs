@@ -3,7 +3,9 @@ using Membership.Explorer.Strategies;
 
 namespace Membership.Explorer;
 
-/// <summary>Runs one thread's part of an exploration: every n-th iteration, with its own strategies, set of seen states and corpus.</summary>
+/// <summary>
+/// Runs one thread's part of an exploration: every n-th iteration, with its own strategies, set of seen states and corpus.
+/// </summary>
 internal sealed class ExplorationWorker
 {
     /// <summary>The maximum number of distinct failures that a worker keeps. Further failures are dropped.</summary>
@@ -29,7 +31,9 @@ internal sealed class ExplorationWorker
         _workerIndex = number;
         _workerCount = jobs;
         _exploration = new IterationExecutor(options.StepsMax, options.LivenessStepsMax, SeenStates);
-        var byChoice = options.Strategies.Distinct().ToDictionary(choice => choice, choice => StrategyInstance.Create(choice, expectedChoices, _corpus, allowsDepthFirstSearch: number == 0));
+        var byChoice = options.Strategies.Distinct()
+            .ToDictionary(
+                choice => choice, choice => StrategyInstance.Create(choice, expectedChoices, _corpus, allowsDepthFirstSearch: number == 0));
         _slots = [.. options.Strategies.Select(choice => byChoice[choice])];
         Slots = [.. byChoice.Values];
     }
@@ -76,7 +80,9 @@ internal sealed class ExplorationWorker
         if (outcome.HitStepBound) TruncatedIterationCount++;
         if (outcome.NewStateCount > 0 && slot.FeedsCorpus) _corpus.Add(outcome.Decisions[..outcome.ChoicesToLastNewState]);
         if (outcome.HasFailed) RecordFailure(outcome.ToFailure(), slot, seed, iteration, onFailure);
-        else if (_options.DeterminismCheckInterval > 0 && iteration / _workerCount % _options.DeterminismCheckInterval == 0 && !outcome.IsPruned) CheckDeterminism(outcome, slot, seed, iteration, onFailure);
+        else if (_options.DeterminismCheckInterval > 0 && iteration / _workerCount % _options.DeterminismCheckInterval == 0
+            && !outcome.IsPruned)
+            CheckDeterminism(outcome, slot, seed, iteration, onFailure);
     }
 
     private void CheckDeterminism(IterationOutcome outcome, StrategyInstance slot, ulong seed, long iteration, Action onFailure)
@@ -96,7 +102,8 @@ internal sealed class ExplorationWorker
 
     private StrategyInstance? SelectStrategy(ulong seed)
     {
-        var first = (int)(SplitMixRandom.Mix(seed) % (ulong)_slots.Length);     // hash the seed, because a thread gets only every n-th seed but must use every strategy
+        // Hash the seed, because a thread gets only every n-th seed but must use every strategy.
+        var first = (int)(SplitMixRandom.Mix(seed) % (ulong)_slots.Length);
         for (var i = 0; i < _slots.Length; i++)
         {
             var slot = _slots[(first + i) % _slots.Length];

@@ -12,7 +12,8 @@ namespace Membership.Explorer;
 /// <param name="NewSchedules">The number of those iterations whose schedule had not run before on the same thread.</param>
 /// <param name="NewStates">The number of states that this strategy was the first to reach on its thread.</param>
 /// <param name="Found">The identities of the failures that this strategy found first.</param>
-public sealed record StrategyStatistics(string Strategy, long Iterations, long Steps, long NewSchedules, long NewStates, IReadOnlyList<string> Found);
+public sealed record StrategyStatistics(
+    string Strategy, long Iterations, long Steps, long NewSchedules, long NewStates, IReadOnlyList<string> Found);
 
 /// <summary>Describes how much of the state space a depth-first search covered.</summary>
 /// <param name="IsComplete">Every schedule and every data choice has been explored; no bound cut anything off.</param>
@@ -44,7 +45,9 @@ public sealed record ExploreResult
     /// <summary>The number of distinct states that the test reported.</summary>
     public long DistinctStates { get; init; }
 
-    /// <summary>Whether a hash table filled up, so that <see cref="DistinctSchedules"/> and <see cref="DistinctStates"/> are only lower bounds.</summary>
+    /// <summary>
+    /// Whether a hash table filled up, so that <see cref="DistinctSchedules"/> and <see cref="DistinctStates"/> are only lower bounds.
+    /// </summary>
     public bool IsLowerBound { get; init; }
 
     /// <summary>The duration of the exploration, excluding shrinking.</summary>
@@ -72,7 +75,9 @@ public sealed record ExploreResult
         Converters = { new JsonStringEnumConverter(JsonNamingPolicy.SnakeCaseLower), new TraceJsonConverter() },
     };
 
-    /// <summary>Throws if the exploration found a failure. The exception's message contains the trace that replays the first failure.</summary>
+    /// <summary>
+    /// Throws if the exploration found a failure. The exception's message contains the trace that replays the first failure.
+    /// </summary>
     /// <exception cref="ExplorationFailedException">At least one iteration failed.</exception>
     public ExploreResult ThrowIfFailed()
     {
@@ -85,12 +90,18 @@ public sealed record ExploreResult
     {
         var text = new StringBuilder();
         var atLeast = IsLowerBound ? "at least " : "";
-        text.Append(CultureInfo.InvariantCulture, $"{Iterations} iterations, {Steps} steps, {atLeast}{DistinctSchedules} schedules, {atLeast}{DistinctStates} states, {CutOff} cut off, ");
-        text.Append(CultureInfo.InvariantCulture, $"{Elapsed.TotalSeconds:F2} s, {IterationsPerSecond:F0} iterations/s, base seed {Seed}, explorer {Explorer}");
+        text.Append(
+            CultureInfo.InvariantCulture,
+            $"{Iterations} iterations, {Steps} steps, {atLeast}{DistinctSchedules} schedules, {atLeast}{DistinctStates} states, {CutOff} cut off, ");
+        text.Append(
+            CultureInfo.InvariantCulture,
+            $"{Elapsed.TotalSeconds:F2} s, {IterationsPerSecond:F0} iterations/s, base seed {Seed}, explorer {Explorer}");
         if (Search is { } search) text.Append('\n').Append(Describe(search));
         foreach (var share in Shares)
         {
-            text.Append(CultureInfo.InvariantCulture, $"\n  {share.Strategy,-10} {share.Iterations,9} iterations {share.Steps,11} steps {share.NewSchedules,9} new schedules {share.NewStates,9} new states");
+            text.Append(
+                CultureInfo.InvariantCulture,
+                $"\n  {share.Strategy,-10} {share.Iterations,9} iterations {share.Steps,11} steps {share.NewSchedules,9} new schedules {share.NewStates,9} new states");
             if (share.Found.Count > 0) text.Append(CultureInfo.InvariantCulture, $"  found {string.Join("; ", share.Found)}");
         }
         foreach (var failure in Failures) text.Append("\n  FAILED ").Append(failure);
@@ -109,13 +120,17 @@ public sealed record ExploreResult
             { IsExhausted: true } => $"exhausted{delayBound} within the step bound",
             _ => "not exhausted",
         };
-        return string.Create(CultureInfo.InvariantCulture, $"  {coverage}; {search.Pruned} iterations pruned at explored states, {search.CutOff} cut off at the step bound, {search.LeftOut} alternatives beyond the delay bound");
+        return string.Create(
+            CultureInfo.InvariantCulture,
+            $"  {coverage}; {search.Pruned} iterations pruned at explored states, {search.CutOff} cut off at the step bound, {search.LeftOut} alternatives beyond the delay bound");
     }
 
     private sealed class TraceJsonConverter : JsonConverter<ScheduleTrace>
     {
-        public override ScheduleTrace Read(ref Utf8JsonReader reader, Type typeToConvert, JsonSerializerOptions options) => ScheduleTrace.Parse(reader.GetString() ?? "-");
+        public override ScheduleTrace Read(ref Utf8JsonReader reader, Type typeToConvert, JsonSerializerOptions options) =>
+            ScheduleTrace.Parse(reader.GetString() ?? "-");
 
-        public override void Write(Utf8JsonWriter writer, ScheduleTrace value, JsonSerializerOptions options) => writer.WriteStringValue(value.ToString());
+        public override void Write(Utf8JsonWriter writer, ScheduleTrace value, JsonSerializerOptions options) =>
+            writer.WriteStringValue(value.ToString());
     }
 }

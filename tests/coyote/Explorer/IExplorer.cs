@@ -7,7 +7,10 @@ public interface IExplorer
     string Name { get; }
 
     /// <summary>Explores the schedules of a test.</summary>
-    /// <param name="test">The test, which must be deterministic given its choices. Several threads may call it concurrently, each running one iteration at a time.</param>
+    /// <param name="test">
+    /// The test, which must be deterministic given its choices. Several threads may call it concurrently, each running one iteration at a
+    /// time.
+    /// </param>
     /// <param name="options">The limits, the seed and the strategies.</param>
     ExploreResult Run(Action<IExploration> test, ExploreOptions options);
 

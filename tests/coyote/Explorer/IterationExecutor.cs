@@ -8,10 +8,14 @@ internal sealed class IterationEndedException : Exception
     public override string Message => "the explorer ended the iteration; the test must not catch this exception";
 }
 
-/// <summary>Runs iterations on one thread. Gets each choice from the strategy, records it, and enforces the step bound and the liveness monitors.</summary>
+/// <summary>
+/// Runs iterations on one thread. Gets each choice from the strategy, records it, and enforces the step bound and the liveness monitors.
+/// </summary>
 internal sealed class IterationExecutor : IExploration
 {
-    /// <summary>While a liveness monitor is hot, an iteration may exceed its step bound by at most this multiple of the liveness bound.</summary>
+    /// <summary>
+    /// While a liveness monitor is hot, an iteration may exceed its step bound by at most this multiple of the liveness bound.
+    /// </summary>
     private const int LivenessOverrunFactor = 4;
 
     private readonly IterationEndedException _endedException = new();
@@ -62,11 +66,15 @@ internal sealed class IterationExecutor : IExploration
         }
         catch (Exception thrown) when (strategy.IsFailure(thrown))
         {
-            Outcome.RecordFailure(FailureKind.Exception, $"{thrown.GetType().Name}: {thrown.Message}", $"{thrown.GetType().Name}: {IterationFailure.WithoutDigits(thrown.Message)}");
+            Outcome.RecordFailure(
+                FailureKind.Exception, $"{thrown.GetType().Name}: {thrown.Message}",
+                $"{thrown.GetType().Name}: {IterationFailure.WithoutDigits(thrown.Message)}");
             Outcome.FailureDetails = thrown.ToString();
         }
         strategy.EndIteration(Outcome);
-        if (strategy.NondeterminismEvidence is { } description) Outcome.RecordFailure(FailureKind.Nondeterminism, NondeterminismFailure.FormatMessage(description), NondeterminismFailure.Identity);
+        if (strategy.NondeterminismEvidence is { } description)
+            Outcome.RecordFailure(
+                FailureKind.Nondeterminism, NondeterminismFailure.FormatMessage(description), NondeterminismFailure.Identity);
         return Outcome;
     }
 
@@ -74,7 +82,10 @@ internal sealed class IterationExecutor : IExploration
 
     public int PickNext(ReadOnlySpan<int> enabledEvents, ReadOnlySpan<int> locations)
     {
-        if (enabledEvents.Length != locations.Length) throw new ArgumentException($"got {enabledEvents.Length} events and {locations.Length} locations; each event needs exactly one location", nameof(locations));
+        if (enabledEvents.Length != locations.Length)
+            throw new ArgumentException(
+                $"got {enabledEvents.Length} events and {locations.Length} locations; each event needs exactly one location",
+                nameof(locations));
         return Pick(enabledEvents, locations);
     }
 
@@ -123,7 +134,10 @@ internal sealed class IterationExecutor : IExploration
 
     public void Log(string line) => LogSink?.Invoke(line);
 
-    /// <summary>Marks the iteration as ended and returns the exception to throw. If the test swallows the exception, every later choice throws it again.</summary>
+    /// <summary>
+    /// Marks the iteration as ended and returns the exception to throw. If the test swallows the exception, every later choice throws it
+    /// again.
+    /// </summary>
     private IterationEndedException MarkIterationEnded()
     {
         _isOver = true;
@@ -132,7 +146,9 @@ internal sealed class IterationExecutor : IExploration
 
     private int Pick(ReadOnlySpan<int> ids, ReadOnlySpan<int> locations)
     {
-        if (ids.IsEmpty) throw new ArgumentException("no actor is enabled: the test must return or advance its virtual time instead of calling PickNext", nameof(ids));
+        if (ids.IsEmpty)
+            throw new ArgumentException(
+                "no actor is enabled: the test must return or advance its virtual time instead of calling PickNext", nameof(ids));
         if (_isOver) throw _endedException;
         if (Outcome.StepCount >= _stepsMax) EndUnlessMonitorIsHot();
         var index = 0;
@@ -157,14 +173,16 @@ internal sealed class IterationExecutor : IExploration
         _fairStepCount++;
         if (_monitors.HotCount == 0 || _fairStepCount - _monitors.OldestHotSince < _livenessSteps) return;
         var monitor = _monitors.FindOldestHot();
-        Outcome.RecordFailure(FailureKind.Liveness, $"liveness monitor \"{monitor}\" stayed hot for {_livenessSteps} fair steps", $"hot monitor: {monitor}");
+        Outcome.RecordFailure(
+            FailureKind.Liveness, $"liveness monitor \"{monitor}\" stayed hot for {_livenessSteps} fair steps", $"hot monitor: {monitor}");
         throw MarkIterationEnded();
     }
 
     private void FailWithHotMonitor()
     {
         var monitor = _monitors.FindOldestHot();
-        Outcome.RecordFailure(FailureKind.Liveness, $"liveness monitor \"{monitor}\" is still hot at the end of the iteration", $"hot monitor: {monitor}");
+        Outcome.RecordFailure(
+            FailureKind.Liveness, $"liveness monitor \"{monitor}\" is still hot at the end of the iteration", $"hot monitor: {monitor}");
     }
 
     private void EndUnlessMonitorIsHot()
@@ -182,7 +200,9 @@ internal sealed class IterationExecutor : IExploration
 
     private void FailWithTooManyChoices()
     {
-        Outcome.RecordFailure(FailureKind.Assertion, $"the iteration made more than {ScheduleTrace.DecisionsMax} choices and did not end", "the iteration did not end");
+        Outcome.RecordFailure(
+            FailureKind.Assertion, $"the iteration made more than {ScheduleTrace.DecisionsMax} choices and did not end",
+            "the iteration did not end");
         throw MarkIterationEnded();
     }
 }

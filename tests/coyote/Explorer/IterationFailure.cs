@@ -27,7 +27,9 @@ public sealed record IterationFailure
     /// <summary>The assertion message, the exception's type and message, or a description of the liveness violation.</summary>
     public required string Message { get; init; }
 
-    /// <summary>The key by which failures are deduplicated: <see cref="Message"/> without its digits, or the monitor's name for a liveness failure.</summary>
+    /// <summary>
+    /// The key by which failures are deduplicated: <see cref="Message"/> without its digits, or the monitor's name for a liveness failure.
+    /// </summary>
     public required string Identity { get; init; }
 
     /// <summary>The stack trace of the failure, for human readers.</summary>

@@ -86,5 +86,7 @@ internal sealed class IterationOutcome
     };
 
     public ScheduleTrace ToTrace(bool endsFair = false) =>
-        new(Decisions.ToArray(), Kind == FailureKind.Liveness && HasFailed && !endsFair && FirstFairStep != int.MaxValue ? FirstFairStep : null, endsFair);
+        new(
+            Decisions.ToArray(),
+            Kind == FailureKind.Liveness && HasFailed && !endsFair && FirstFairStep != int.MaxValue ? FirstFairStep : null, endsFair);
 }

@@ -3,10 +3,16 @@ using Membership.Explorer.Strategies;
 
 namespace Membership.Explorer;
 
-/// <summary>The project's own explorer. Each iteration runs on a single thread, with only the test's code between two choices, and several iterations can run in parallel.</summary>
+/// <summary>
+/// The project's own explorer. Each iteration runs on a single thread, with only the test's code between two choices, and several
+/// iterations can run in parallel.
+/// </summary>
 public sealed class ScheduleExplorer : IExplorer
 {
-    /// <summary>The number of random walks that estimate how many choices an iteration makes. Their seeds are fixed, so that any iteration can be repeated on its own.</summary>
+    /// <summary>
+    /// The number of random walks that estimate how many choices an iteration makes. Their seeds are fixed, so that any iteration can be
+    /// repeated on its own.
+    /// </summary>
     private const int EstimationWalkCount = 8;
 
     /// <summary>The stack size of a worker thread in bytes. It is large because tests may recurse.</summary>
@@ -29,10 +35,14 @@ public sealed class ScheduleExplorer : IExplorer
         bool IsOver() => options.StopAtFailure && Volatile.Read(ref hasFailed) != 0;
         void MarkFailed() => Volatile.Write(ref hasFailed, 1);
 
-        var threads = workers.Select(worker => new Thread(() => worker.Run(started, IsOver, MarkFailed), StackSize) { IsBackground = true, Name = "explorer" }).ToArray();
+        var threads = workers
+            .Select(
+                worker => new Thread(() => worker.Run(started, IsOver, MarkFailed), StackSize) { IsBackground = true, Name = "explorer" })
+            .ToArray();
         foreach (var thread in threads) thread.Start();
         foreach (var thread in threads) thread.Join();
-        if (workers.FirstOrDefault(worker => worker.FatalException is not null) is { } crashedWorker) throw new InvalidOperationException("the explorer itself failed, not the test", crashedWorker.FatalException);
+        if (workers.FirstOrDefault(worker => worker.FatalException is not null) is { } crashedWorker)
+            throw new InvalidOperationException("the explorer itself failed, not the test", crashedWorker.FatalException);
 
         return BuildResult(test, options, workers, Stopwatch.GetElapsedTime(started));
     }
@@ -44,10 +54,14 @@ public sealed class ScheduleExplorer : IExplorer
         var player = new TracePlayer();
         player.Load(trace.Decisions.ToArray(), isLoose: false, trace.FirstFairStep, trace.EndsFair);
         var outcome = exploration.Run(test, player, TracePlayer.SeedAfterEnd);
-        return new ReplayResult(outcome.HasFailed ? outcome.ToFailure() with { Trace = trace, Strategy = "replay" } : null, outcome.StepCount, outcome.HasFailed ? null : player.Divergence);
+        return new ReplayResult(
+            outcome.HasFailed ? outcome.ToFailure() with { Trace = trace, Strategy = "replay" } : null, outcome.StepCount,
+            outcome.HasFailed ? null : player.Divergence);
     }
 
-    /// <summary>Estimates how many schedule choices with more than one option an iteration makes, as the maximum over a few random walks.</summary>
+    /// <summary>
+    /// Estimates how many schedule choices with more than one option an iteration makes, as the maximum over a few random walks.
+    /// </summary>
     internal static int EstimateChoiceCount(Action<IExploration> test, ExploreOptions options)
     {
         var needsEstimate = options.Strategies.Any(choice => choice.Kind is StrategyKind.Pct or StrategyKind.Delay);
@@ -75,7 +89,10 @@ public sealed class ScheduleExplorer : IExplorer
             states.AddAll(worker.SeenStates);
             schedules.AddAll(worker.SeenSchedules);
         }
-        var found = workers.SelectMany(worker => worker.Failures).OrderBy(failure => failure.Iteration).DistinctBy(failure => failure.Identity).ToList();
+        var found = workers.SelectMany(worker => worker.Failures)
+            .OrderBy(failure => failure.Iteration)
+            .DistinctBy(failure => failure.Identity)
+            .ToList();
         return new ExploreResult
         {
             Explorer = Name,
@@ -98,7 +115,9 @@ public sealed class ScheduleExplorer : IExplorer
         foreach (var slot in worker.Slots)
         {
             if (slot.Strategy is not DepthFirstSearch search) continue;
-            return new SearchSummary(search.IsExhausted && search.SkippedAlternativeCount == 0 && search.TruncatedIterationCount == 0, search.IsExhausted, slot.Choice.Depth, search.SkippedAlternativeCount, search.TruncatedIterationCount, search.PrunedIterationCount);
+            return new SearchSummary(
+                search.IsExhausted && search.SkippedAlternativeCount == 0 && search.TruncatedIterationCount == 0, search.IsExhausted,
+                slot.Choice.Depth, search.SkippedAlternativeCount, search.TruncatedIterationCount, search.PrunedIterationCount);
         }
         return null;
     }
@@ -110,8 +129,11 @@ public sealed class ScheduleExplorer : IExplorer
         var replay = Replay(test, failure.Trace, options);
         if (replay.Failure?.Identity != failure.Identity)
         {
-            var second = replay.Failure is { } other ? $"\"{other.Message}\"" : $"no failure{(replay.Divergence is { } divergence ? $" ({divergence})" : "")}";
-            return NondeterminismFailure.ToFailure($"the same choices first led to \"{failure.Message}\" and then to {second}", failure.Trace) with
+            var second = replay.Failure is { } other
+                ? $"\"{other.Message}\""
+                : $"no failure{(replay.Divergence is { } divergence ? $" ({divergence})" : "")}";
+            return NondeterminismFailure.ToFailure(
+                $"the same choices first led to \"{failure.Message}\" and then to {second}", failure.Trace) with
             {
                 Strategy = failure.Strategy,
                 Seed = failure.Seed,

@@ -6,9 +6,9 @@ namespace Membership.Explorer;
 
 /// <summary>The choices of one iteration, which can be written as one line of text. Replaying them reproduces the iteration.</summary>
 /// <remarks>
-/// <c>s3 s0*4 b1 i7</c> means schedule choice 3, schedule choice 0 four times, the boolean true and the integer 7. After the end of the trace, the first option is chosen: the first actor, false or 0.
-/// A leading <c>f12</c> marks the steps from step 12 on as fair; it appears only in liveness failures. A trailing <c>r</c> continues the run as a fair random walk with a fixed seed.
-/// <c>-</c> is the empty trace.
+/// <c>s3 s0*4 b1 i7</c> means schedule choice 3, schedule choice 0 four times, the boolean true and the integer 7. After the end of the
+/// trace, the first option is chosen: the first actor, false or 0. A leading <c>f12</c> marks the steps from step 12 on as fair; it appears
+/// only in liveness failures. A trailing <c>r</c> continues the run as a fair random walk with a fixed seed. <c>-</c> is the empty trace.
 /// </remarks>
 public sealed class ScheduleTrace
 {
@@ -67,7 +67,8 @@ public sealed class ScheduleTrace
 
     /// <summary>Parses a trace that is expected to be valid.</summary>
     /// <exception cref="FormatException">The text is not a valid trace. The message gives the position of the error.</exception>
-    public static ScheduleTrace Parse(string text) => TryParse(text, out var trace, out var error) ? trace : throw new FormatException(error);
+    public static ScheduleTrace Parse(string text) =>
+        TryParse(text, out var trace, out var error) ? trace : throw new FormatException(error);
 
     /// <summary>Formats the trace as one line of text.</summary>
     public override string ToString()
@@ -93,7 +94,9 @@ public sealed class ScheduleTrace
         var star = element.IndexOf('*', StringComparison.Ordinal);
         var times = 1;
         if (star >= 0 && (!TryParseNumber(element.AsSpan(star + 1), out times) || times == 0)) return false;
-        if (!TryParseNumber(element.AsSpan(1, (star < 0 ? element.Length : star) - 1), out var value) || decisions.Count + (long)times > DecisionsMax) return false;
+        if (!TryParseNumber(element.AsSpan(1, (star < 0 ? element.Length : star) - 1), out var value)
+            || decisions.Count + (long)times > DecisionsMax)
+            return false;
         ChoiceKind? kind = element[0] switch
         {
             's' => ChoiceKind.Schedule,
@@ -106,7 +109,8 @@ public sealed class ScheduleTrace
         return true;
     }
 
-    private static bool TryParseNumber(ReadOnlySpan<char> text, out int value) => int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out value);
+    private static bool TryParseNumber(ReadOnlySpan<char> text, out int value) =>
+        int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out value);
 
     private static char GetPrefix(ChoiceKind kind) => kind switch
     {

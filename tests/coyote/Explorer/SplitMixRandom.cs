@@ -1,6 +1,9 @@
 namespace Membership.Explorer;
 
-/// <summary>The SplitMix64 random number generator (Steele et al., 2014). It has 64 bits of state, is good enough for random schedules, and gives the same sequence on every platform.</summary>
+/// <summary>
+/// The SplitMix64 random number generator (Steele et al., 2014). It has 64 bits of state, is good enough for random schedules, and gives
+/// the same sequence on every platform.
+/// </summary>
 internal struct SplitMixRandom
 {
     private ulong _state;
@@ -23,6 +26,9 @@ internal struct SplitMixRandom
         return result;
     }
 
-    /// <summary>Returns a random integer from 0 up to, but excluding, <paramref name="exclusiveMax"/>. The bias of at most exclusiveMax / 2^32 is negligible here.</summary>
+    /// <summary>
+    /// Returns a random integer from 0 up to, but excluding, <paramref name="exclusiveMax"/>. The bias of at most exclusiveMax / 2^32 is
+    /// negligible here.
+    /// </summary>
     public int NextBelow(int exclusiveMax) => (int)(((Next() >> 32) * (ulong)exclusiveMax) >> 32);
 }

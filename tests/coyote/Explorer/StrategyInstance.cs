@@ -20,10 +20,15 @@ internal sealed class StrategyInstance(StrategySpecification choice, Exploration
 
     public List<string> FoundFailures { get; } = [];
 
-    /// <summary>Whether this strategy's runs enter the corpus for coverage-guided search. Depth-first search is excluded: it visits neighbouring leaves of a tree, which are all new but not interesting.</summary>
+    /// <summary>
+    /// Whether this strategy's runs enter the corpus for coverage-guided search. Depth-first search is excluded: it visits neighbouring
+    /// leaves of a tree, which are all new but not interesting.
+    /// </summary>
     public bool FeedsCorpus => Strategy is not DepthFirstSearch;
 
-    public static StrategyInstance Create(StrategySpecification choice, int expectedChoices, TracePrefixCorpus corpus, bool allowsDepthFirstSearch) => new(choice, choice.Kind switch
+    public static StrategyInstance Create(
+        StrategySpecification choice, int expectedChoices, TracePrefixCorpus corpus, bool allowsDepthFirstSearch) =>
+        new(choice, choice.Kind switch
     {
         StrategyKind.Random => new RandomWalk(),
         StrategyKind.Pct => new PctStrategy(choice.Depth, expectedChoices),
@@ -37,7 +42,8 @@ internal sealed class StrategyInstance(StrategySpecification choice, Exploration
 
     public static StrategyStatistics SumStatistics(IGrouping<StrategySpecification, StrategyInstance> slots) => new(
         slots.Key.ToString(), slots.Sum(slot => slot.IterationCount), slots.Sum(slot => slot.StepCount),
-        slots.Sum(slot => slot.NewScheduleCount), slots.Sum(slot => slot.NewStateCount), [.. slots.SelectMany(slot => slot.FoundFailures).Distinct()]);
+        slots.Sum(slot => slot.NewScheduleCount), slots.Sum(slot => slot.NewStateCount),
+        [.. slots.SelectMany(slot => slot.FoundFailures).Distinct()]);
 
     public void RecordIteration(IterationOutcome outcome, bool isNewSchedule)
     {

@@ -3,10 +3,14 @@ using Membership.Explorer.Strategies;
 
 namespace Membership.Explorer;
 
-/// <summary>Minimizes a failing trace while keeping the same failure. The shrinker removes chunks of choices, resets choices to 0, lowers numbers, groups the steps of one actor, and finally changes several choices at once.</summary>
+/// <summary>
+/// Minimizes a failing trace while keeping the same failure. The shrinker removes chunks of choices, resets choices to 0, lowers numbers,
+/// groups the steps of one actor, and finally changes several choices at once.
+/// </summary>
 /// <remarks>
-/// After the end of a candidate trace, a run always takes the first option. For a liveness failure it continues as a fair random walk instead, so that the trace only has to reach a state from which
-/// no fair schedule recovers. Candidates run with a reduced liveness bound, and the result is verified with the full bound.
+/// After the end of a candidate trace, a run always takes the first option. For a liveness failure it continues as a fair random walk
+/// instead, so that the trace only has to reach a state from which no fair schedule recovers. Candidates run with a reduced liveness bound,
+/// and the result is verified with the full bound.
 /// </remarks>
 public sealed class TraceShrinker
 {
@@ -40,7 +44,8 @@ public sealed class TraceShrinker
         _smallestTrace = [.. failure.Trace.Decisions];
         _bestCost = TraceCost.Compute(_smallestTrace);
         _endsFair = failure.Trace.FirstFairStep is not null || failure.Trace.EndsFair;
-        _exploration = CreateExploration(Math.Max(Math.Min(LivenessStepsMin, options.LivenessStepsMax), options.LivenessStepsMax / LivenessBoundDivisor));
+        _exploration = CreateExploration(
+            Math.Max(Math.Min(LivenessStepsMin, options.LivenessStepsMax), options.LivenessStepsMax / LivenessBoundDivisor));
     }
 
     /// <summary>The number of test runs that shrinking has used so far.</summary>
@@ -100,7 +105,8 @@ public sealed class TraceShrinker
             for (var start = 0; start < _smallestTrace.Length && HasBudget; start += size)
             {
                 var length = Math.Min(size, _smallestTrace.Length - start);
-                if (_smallestTrace.AsSpan(start, length).IndexOfAnyExcept(_smallestTrace[start]) < 0 && _smallestTrace[start].Value == 0) continue;
+                if (_smallestTrace.AsSpan(start, length).IndexOfAnyExcept(_smallestTrace[start]) < 0 && _smallestTrace[start].Value == 0)
+                    continue;
                 var candidate = _smallestTrace.ToArray();
                 for (var i = start; i < start + length; i++) candidate[i] = candidate[i].WithValue(0);
                 improved |= TryAdoptCandidate(candidate);
@@ -129,7 +135,10 @@ public sealed class TraceShrinker
         return TryAdoptCandidate(candidate);
     }
 
-    /// <summary>Reduces context switches: where another actor interrupts an actor, tries to move the interrupted actor's next step before the interruption.</summary>
+    /// <summary>
+    /// Reduces context switches: where another actor interrupts an actor, tries to move the interrupted actor's next step before the
+    /// interruption.
+    /// </summary>
     private bool TryGroupActorSteps()
     {
         var improved = false;
@@ -148,7 +157,10 @@ public sealed class TraceShrinker
         return improved;
     }
 
-    /// <summary>Tries to escape a local minimum by changing several choices at once. An attempt resets some choices to 0, may randomize one, and may match schedule choices by index instead of by actor id.</summary>
+    /// <summary>
+    /// Tries to escape a local minimum by changing several choices at once. An attempt resets some choices to 0, may randomize one, and may
+    /// match schedule choices by index instead of by actor id.
+    /// </summary>
     private bool TryRandomMutations()
     {
         var improved = false;
@@ -165,7 +177,8 @@ public sealed class TraceShrinker
                 candidate[at] = candidate[at].WithValue(0);
             }
             var other = _random.NextBelow(candidate.Length);
-            if (_random.NextBelow(2) == 0) candidate[other] = candidate[other].WithValue(_random.NextBelow(Math.Max(2, _smallestTrace[other].OptionCount)));
+            if (_random.NextBelow(2) == 0)
+                candidate[other] = candidate[other].WithValue(_random.NextBelow(Math.Max(2, _smallestTrace[other].OptionCount)));
             if (!TryAdoptCandidate(candidate)) continue;
             improved = true;
             attempt = 0;
@@ -173,14 +186,19 @@ public sealed class TraceShrinker
         return improved;
     }
 
-    /// <summary>Runs a candidate trace. If the same failure occurs and the choices actually made cost less than the best trace so far, they become the new best trace.</summary>
+    /// <summary>
+    /// Runs a candidate trace. If the same failure occurs and the choices actually made cost less than the best trace so far, they become
+    /// the new best trace.
+    /// </summary>
     private bool TryAdoptCandidate(RecordedChoice[] candidate, bool isFirst = false)
     {
         RunCount++;
         _player.Load(candidate, isLoose: !isFirst, endsFair: _endsFair);
         var outcome = _exploration.Run(_test, _player, TracePlayer.SeedAfterEnd);
         if (!outcome.HasFailed || outcome.FailureIdentity != _failure.Identity) return false;
-        var choicesMade = _endsFair ? outcome.Decisions[..Math.Min(_player.ReplayedChoiceCount, outcome.ChoiceCount)] : TrimTrailingZeros(outcome.Decisions);
+        var choicesMade = _endsFair
+            ? outcome.Decisions[..Math.Min(_player.ReplayedChoiceCount, outcome.ChoiceCount)]
+            : TrimTrailingZeros(outcome.Decisions);
         var cost = TraceCost.Compute(choicesMade);
         if (!isFirst && cost.CompareTo(_bestCost) >= 0) return false;
         (_smallestTrace, _bestCost) = (choicesMade.ToArray(), cost);
@@ -188,7 +206,8 @@ public sealed class TraceShrinker
     }
 
     private bool StillFails() =>
-        new ScheduleExplorer().Replay(_test, new ScheduleTrace(_smallestTrace, null, _endsFair), _options).Failure?.Identity == _failure.Identity;
+        new ScheduleExplorer()
+            .Replay(_test, new ScheduleTrace(_smallestTrace, null, _endsFair), _options).Failure?.Identity == _failure.Identity;
 
     private static ReadOnlySpan<RecordedChoice> TrimTrailingZeros(ReadOnlySpan<RecordedChoice> decisions)
     {
@@ -196,7 +215,10 @@ public sealed class TraceShrinker
         return decisions;
     }
 
-    /// <summary>Ranks traces by how easy they are to read: first by fewer choices, then by fewer nonzero choices, then by fewer switches between locations, then by smaller numbers.</summary>
+    /// <summary>
+    /// Ranks traces by how easy they are to read: first by fewer choices, then by fewer nonzero choices, then by fewer switches between
+    /// locations, then by smaller numbers.
+    /// </summary>
     private readonly record struct TraceCost(int Length, int NonzeroCount, int Switches, long Sum) : IComparable<TraceCost>
     {
         public static TraceCost Compute(ReadOnlySpan<RecordedChoice> decisions)

@@ -1,6 +1,8 @@
 namespace Membership.Explorer;
 
-/// <summary>A set of 64-bit hashes, optionally with a 64-bit value for each. A slot takes 8 or 16 bytes, and entries allocate no objects.</summary>
+/// <summary>
+/// A set of 64-bit hashes, optionally with a 64-bit value for each. A slot takes 8 or 16 bytes, and entries allocate no objects.
+/// </summary>
 /// <remarks>Once the table holds <see cref="EntriesMax"/> entries, it drops new hashes and sets <see cref="IsFull"/>.</remarks>
 internal sealed class UInt64HashTable
 {
@@ -41,7 +43,10 @@ internal sealed class UInt64HashTable
         return isNew;
     }
 
-    /// <summary>Returns a reference to the value of a hash, adding the hash with the value 0 if it is new. The reference is valid until the next call. If the table is full, a new hash gets a scratch value that is not stored.</summary>
+    /// <summary>
+    /// Returns a reference to the value of a hash, adding the hash with the value 0 if it is new. The reference is valid until the next
+    /// call. If the table is full, a new hash gets a scratch value that is not stored.
+    /// </summary>
     public ref ulong GetOrAddValue(ulong hash, out bool isNew)
     {
         if (hash == 0)

@@ -2,7 +2,10 @@ using Membership.Explorer;
 
 namespace Membership.Exploration;
 
-/// <summary>Tests the explorer itself (--canary): the deliberate bug in each canary suite must be found, must replay, and must shrink to a short trace.</summary>
+/// <summary>
+/// Tests the explorer itself (--canary): the deliberate bug in each canary suite must be found, must replay, and must shrink to a short
+/// trace.
+/// </summary>
 internal sealed class CanaryCheckCommand(RunnerArguments arguments)
 {
     /// <summary>The maximum length of a shrunk trace. Every canary's bug can be triggered with this many choices.</summary>
@@ -15,7 +18,10 @@ internal sealed class CanaryCheckCommand(RunnerArguments arguments)
         foreach (var suite in known.Where(suite => suite.MustFail))
         {
             var failureReason = FindFailureReason(suite, explorer.Run(suite.RunIteration, arguments.BuildOptions(suite)), out var found);
-            Console.WriteLine(failureReason is null ? $"ok     {suite.Name}: found the expected failure: {found}" : $"FAILED {suite.Name}: {failureReason}");
+            Console.WriteLine(
+                failureReason is null
+                    ? $"ok     {suite.Name}: found the expected failure: {found}"
+                    : $"FAILED {suite.Name}: {failureReason}");
             if (failureReason is null) passed++;
             else failed++;
         }
@@ -31,6 +37,8 @@ internal sealed class CanaryCheckCommand(RunnerArguments arguments)
         var shortestTrace = found.Shrunk ?? found.Trace;
         var replay = new ScheduleExplorer().Replay(suite.RunIteration, ScheduleTrace.Parse(shortestTrace.ToString()), suite.Options);
         if (replay.Failure?.Identity != found.Identity) return $"the trace \"{shortestTrace}\" does not reproduce \"{found.Message}\"";
-        return shortestTrace.Decisions.Count > ShrunkTraceLengthMax ? $"the trace \"{shortestTrace}\" should have been shrunk to at most {ShrunkTraceLengthMax} choices" : null;
+        return shortestTrace.Decisions.Count > ShrunkTraceLengthMax
+            ? $"the trace \"{shortestTrace}\" should have been shrunk to at most {ShrunkTraceLengthMax} choices"
+            : null;
     }
 }

@@ -5,7 +5,9 @@ using Membership.Explorer;
 
 namespace Membership.Exploration;
 
-/// <summary>The runner's default mode: replays each regression trace once, and then explores each selected suite up to the requested limits.</summary>
+/// <summary>
+/// The runner's default mode: replays each regression trace once, and then explores each selected suite up to the requested limits.
+/// </summary>
 internal sealed class ExploreSuitesCommand(RunnerArguments arguments)
 {
     private static readonly JsonSerializerOptions Indented = new() { WriteIndented = true };
@@ -20,16 +22,27 @@ internal sealed class ExploreSuitesCommand(RunnerArguments arguments)
     public int Run(IReadOnlyList<ExplorationSuite> known)
     {
         var chosen = arguments.SelectSuites(known);
-        if (chosen.Count == 0) throw new UsageException("no suites found: build the runner together with the suite projects in tests/coyote");
+        if (chosen.Count == 0)
+            throw new UsageException("no suites found: build the runner together with the suite projects in tests/coyote");
         var explorer = arguments.SelectExplorer();
         ReplayRegressions(known, chosen);
         foreach (var suite in chosen) ExploreSuite(suite, explorer);
         if (arguments.HasOption("json"))
         {
-            Console.WriteLine(new JsonObject { ["passed"] = _passedCount, ["failed"] = _failedCount, ["skipped"] = 0, ["regressions"] = _regressions, ["suites"] = _reports }.ToJsonString(Indented));
+            Console.WriteLine(
+                new JsonObject
+                {
+                    ["passed"] = _passedCount,
+                    ["failed"] = _failedCount,
+                    ["skipped"] = 0,
+                    ["regressions"] = _regressions,
+                    ["suites"] = _reports,
+                }.ToJsonString(Indented));
             return _failedCount > 0 ? 1 : 0;
         }
-        Console.WriteLine(string.Create(CultureInfo.InvariantCulture, $"{chosen.Count} suites, {_iterations} iterations, {_schedules} distinct schedules"));
+        Console.WriteLine(
+            string.Create(
+                CultureInfo.InvariantCulture, $"{chosen.Count} suites, {_iterations} iterations, {_schedules} distinct schedules"));
         Console.WriteLine($"{_passedCount} passed, {_failedCount} failed, 0 skipped");
         return _failedCount > 0 ? 1 : 0;
     }
@@ -53,8 +66,10 @@ internal sealed class ExploreSuitesCommand(RunnerArguments arguments)
         PrintUnlessJson($"       {failureReason}");
         foreach (var failure in result.Failures)
         {
-            PrintUnlessJson($"       replay: --suite {suite.Name} --replay \"{failure.Shrunk ?? failure.Trace}\"{(arguments.GetText("steps") is { } steps ? $" --steps {steps}" : "")}");
-            if (failure.Shrunk is not null) PrintUnlessJson($"       original trace ({failure.Trace.Decisions.Count} choices): \"{failure.Trace}\"");
+            PrintUnlessJson(
+                $"       replay: --suite {suite.Name} --replay \"{failure.Shrunk ?? failure.Trace}\"{(arguments.GetText("steps") is { } steps ? $" --steps {steps}" : "")}");
+            if (failure.Shrunk is not null)
+                PrintUnlessJson($"       original trace ({failure.Trace.Decisions.Count} choices): \"{failure.Trace}\"");
             PrintUnlessJson(Indent(failure.Details));
         }
     }
@@ -62,11 +77,15 @@ internal sealed class ExploreSuitesCommand(RunnerArguments arguments)
     /// <summary>Returns the reason why the suite failed, or null if it passed.</summary>
     private string? FindFailureReason(ExplorationSuite suite, ExploreResult result)
     {
-        if (result.Failures.Count > 0) return $"{result.Failures.Count} distinct failures; the suite's property is: {suite.CheckedProperty}";
-        if (result.Iterations > 0 && result.CutOff == result.Iterations) return $"the step bound cut off all {result.Iterations} iterations, so none reached its final checks";
+        if (result.Failures.Count > 0)
+            return $"{result.Failures.Count} distinct failures; the suite's property is: {suite.CheckedProperty}";
+        if (result.Iterations > 0 && result.CutOff == result.Iterations)
+            return $"the step bound cut off all {result.Iterations} iterations, so none reached its final checks";
         if (!arguments.MustBeExhausted(suite) || result.Search is not { } search) return null;
         if (!search.IsExhausted) return $"the exhaustive search did not finish within {suite.IterationsToExhaustMax} iterations";
-        return search is { IsComplete: false, DelaysMax: 0 } ? $"the search must be exhaustive, but the step bound cut off {search.CutOff} iterations" : null;
+        return search is { IsComplete: false, DelaysMax: 0 }
+            ? $"the search must be exhaustive, but the step bound cut off {search.CutOff} iterations"
+            : null;
     }
 
     private void ReplayRegressions(IReadOnlyList<ExplorationSuite> known, IReadOnlyList<ExplorationSuite> chosen)
@@ -84,12 +103,14 @@ internal sealed class ExploreSuitesCommand(RunnerArguments arguments)
             if (result.Failure is { } failure)
             {
                 _failedCount++;
-                ReportRegressionFailure($"FAILED regression of {name}: {failure.Message}; --suite {name} --replay \"{trace}\"\n{Indent(failure.Details)}");
+                ReportRegressionFailure(
+                    $"FAILED regression of {name}: {failure.Message}; --suite {name} --replay \"{trace}\"\n{Indent(failure.Details)}");
             }
             else if (result.Divergence is { } divergence)
             {
                 _failedCount++;
-                ReportRegressionFailure($"FAILED regression of {name}: the trace no longer matches the suite ({divergence}), so it checks nothing. Record a new trace or delete the line. \"{trace}\"");
+                ReportRegressionFailure(
+                    $"FAILED regression of {name}: the trace no longer matches the suite ({divergence}), so it checks nothing. Record a new trace or delete the line. \"{trace}\"");
             }
             else
             {

@@ -2,7 +2,9 @@ using Membership.Explorer;
 
 namespace Membership.Exploration;
 
-/// <summary>Canary suites: models with a deliberate bug. If a run does not find these bugs, the explorer's failure detection is broken.</summary>
+/// <summary>
+/// Canary suites: models with a deliberate bug. If a run does not find these bugs, the explorer's failure detection is broken.
+/// </summary>
 public sealed class ExplorerCanarySuites : ISuiteProvider
 {
     private const int ClientCount = 2;
@@ -13,7 +15,8 @@ public sealed class ExplorerCanarySuites : ISuiteProvider
         new ExplorationSuite
         {
             Name = "canary-lost-update",
-            CheckedProperty = "Two clients that each increment a register leave 2 in it. Deliberate bug: both may read before either writes.",
+            CheckedProperty =
+                "Two clients that each increment a register leave 2 in it. Deliberate bug: both may read before either writes.",
             RunIteration = LostUpdate,
             StepsMax = 20,
             MustFail = true,
@@ -21,7 +24,8 @@ public sealed class ExplorerCanarySuites : ISuiteProvider
         new ExplorationSuite
         {
             Name = "canary-never-cooled",
-            CheckedProperty = "Every request eventually gets a response. Deliberate bug: the server loses a request that arrives before it has started.",
+            CheckedProperty =
+                "Every request eventually gets a response. Deliberate bug: the server loses a request that arrives before it has started.",
             RunIteration = LostRequest,
             StepsMax = 50,
             LivenessStepsMax = 100,

@@ -38,7 +38,9 @@ internal static class Program
         {
             if (arguments.HasOption("list")) return ListSuites(known);
             if (arguments.HasOption("canary")) return new CanaryCheckCommand(arguments).Run(known);
-            return arguments.HasOption("replay") ? new ReplayTraceCommand(arguments).Run(known) : new ExploreSuitesCommand(arguments).Run(known);
+            return arguments.HasOption("replay")
+                ? new ReplayTraceCommand(arguments).Run(known)
+                : new ExploreSuitesCommand(arguments).Run(known);
         }
         catch (UsageException error)
         {
@@ -51,7 +53,10 @@ internal static class Program
     {
         foreach (var suite in known)
         {
-            Console.WriteLine(string.Create(CultureInfo.InvariantCulture, $"{suite.Name}  ({suite.Strategies}, up to {suite.StepsMax} steps{(suite.MustFail ? ", must fail" : "")})"));
+            Console.WriteLine(
+                string.Create(
+                    CultureInfo.InvariantCulture,
+                    $"{suite.Name}  ({suite.Strategies}, up to {suite.StepsMax} steps{(suite.MustFail ? ", must fail" : "")})"));
             Console.WriteLine($"    {suite.CheckedProperty}");
         }
         return 0;

@@ -9,7 +9,8 @@ internal sealed class UsageException(string message) : Exception(message);
 /// <summary>The runner's parsed command-line arguments.</summary>
 internal sealed class RunnerArguments
 {
-    private static readonly string[] OptionsWithValue = ["suite", "iterations", "seconds", "exhaust", "strategy", "seed", "jobs", "steps", "explorer", "replay", "regressions"];
+    private static readonly string[] OptionsWithValue =
+        ["suite", "iterations", "seconds", "exhaust", "strategy", "seed", "jobs", "steps", "explorer", "replay", "regressions"];
     private static readonly string[] Flags = ["list", "canary", "shrink", "json", "all-failures", "no-shrink", "help"];
 
     private const long IterationsDefault = 1000;
@@ -42,30 +43,42 @@ internal sealed class RunnerArguments
             : throw new UsageException($"--{name} {text}: expected a non-negative integer");
     }
 
-    /// <summary>Returns the suites selected by --suite. Without that option, returns all suites except the canaries, which are meant to fail.</summary>
+    /// <summary>
+    /// Returns the suites selected by --suite. Without that option, returns all suites except the canaries, which are meant to fail.
+    /// </summary>
     public IReadOnlyList<ExplorationSuite> SelectSuites(IReadOnlyList<ExplorationSuite> known)
     {
         if (GetText("suite") is not { } names) return [.. known.Where(suite => !suite.MustFail)];
         var chosen = new List<ExplorationSuite>();
         foreach (var name in names.Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries))
         {
-            var matching = known.Where(suite => name.EndsWith('*') ? suite.Name.StartsWith(name[..^1], StringComparison.Ordinal) : suite.Name == name).ToList();
-            if (matching.Count == 0) throw new UsageException($"--suite {name}: unknown suite. Valid suites: {string.Join(", ", known.Select(suite => suite.Name))}");
+            var matching = known
+                .Where(suite => name.EndsWith('*') ? suite.Name.StartsWith(name[..^1], StringComparison.Ordinal) : suite.Name == name)
+                .ToList();
+            if (matching.Count == 0)
+                throw new UsageException(
+                    $"--suite {name}: unknown suite. Valid suites: {string.Join(", ", known.Select(suite => suite.Name))}");
             chosen.AddRange(matching.Except(chosen));
         }
         return chosen;
     }
 
-    /// <summary>Returns whether the suite's exhaustive search must run to completion, regardless of --iterations. It need not with --strategy, --seconds or a lower --exhaust limit, or on Coyote, which cannot search exhaustively.</summary>
+    /// <summary>
+    /// Returns whether the suite's exhaustive search must run to completion, regardless of --iterations. It need not with --strategy,
+    /// --seconds or a lower --exhaust limit, or on Coyote, which cannot search exhaustively.
+    /// </summary>
     public bool MustBeExhausted(ExplorationSuite suite) =>
-        suite.IterationsToExhaustMax > 0 && suite.IterationsToExhaustMax <= GetNumber("exhaust", long.MaxValue) && !HasOption("strategy") && !HasOption("seconds") && SelectExplorer() is ScheduleExplorer;
+        suite.IterationsToExhaustMax > 0 && suite.IterationsToExhaustMax <= GetNumber("exhaust", long.MaxValue) && !HasOption("strategy")
+        && !HasOption("seconds") && SelectExplorer() is ScheduleExplorer;
 
     /// <summary>Returns the suite's options with the command-line overrides applied.</summary>
     public ExploreOptions BuildOptions(ExplorationSuite suite)
     {
         var options = suite.Options;
         var seconds = GetNumber("seconds", 0);
-        var iterations = MustBeExhausted(suite) ? suite.IterationsToExhaustMax : GetNumber("iterations", seconds > 0 ? long.MaxValue / 2 : IterationsDefault);
+        var iterations = MustBeExhausted(suite)
+            ? suite.IterationsToExhaustMax
+            : GetNumber("iterations", seconds > 0 ? long.MaxValue / 2 : IterationsDefault);
         return options with
         {
             IterationsMax = iterations,
@@ -84,12 +97,15 @@ internal sealed class RunnerArguments
     {
         var name = GetText("explorer") ?? Explorers.All[0].Name;
         return Explorers.All.FirstOrDefault(explorer => explorer.Name == name)
-            ?? throw new UsageException($"--explorer {name}: unknown explorer. Valid explorers: {string.Join(", ", Explorers.All.Select(explorer => explorer.Name))}");
+            ?? throw new UsageException(
+                $"--explorer {name}: unknown explorer. Valid explorers: {string.Join(", ", Explorers.All.Select(explorer => explorer.Name))}");
     }
 
     private IReadOnlyList<StrategySpecification> SelectStrategies(IReadOnlyList<StrategySpecification> defaultValue)
     {
         if (GetText("strategy") is not { } names) return defaultValue;
-        return StrategySpecification.Parse(names) ?? throw new UsageException($"--strategy {names}: unknown strategy. Valid strategies: random, pctD, pos, delayD, dfs, dfsD, coverage, portfolio, where D is a positive integer");
+        return StrategySpecification.Parse(names)
+            ?? throw new UsageException(
+                $"--strategy {names}: unknown strategy. Valid strategies: random, pctD, pos, delayD, dfs, dfsD, coverage, portfolio, where D is a positive integer");
     }
 }

@@ -14,9 +14,12 @@ internal static class SuiteFinder
             .SelectMany(assembly => assembly.GetExportedTypes())
             .Where(type => typeof(ISuiteProvider).IsAssignableFrom(type) && type is { IsAbstract: false, IsInterface: false })
             .OrderBy(type => type.FullName, StringComparer.Ordinal)
-            .SelectMany(type => ((ISuiteProvider)Activator.CreateInstance(type)!).All) // ISuiteProvider requires a public parameterless constructor
+            // ISuiteProvider requires a public parameterless constructor.
+            .SelectMany(type => ((ISuiteProvider)Activator.CreateInstance(type)!).All)
             .ToList();
         var duplicate = suites.GroupBy(suite => suite.Name).FirstOrDefault(group => group.Count() > 1);
-        return duplicate is null ? suites : throw new InvalidOperationException($"two suites are named {duplicate.Key}; suite names must be unique");
+        return duplicate is null
+            ? suites
+            : throw new InvalidOperationException($"two suites are named {duplicate.Key}; suite names must be unique");
     }
 }

@@ -66,7 +66,12 @@ public sealed class AuthTests : IDisposable
         {
             Assert.Equal(UnixFileMode.UserRead | UnixFileMode.UserWrite, File.GetUnixFileMode(Path.Combine(folder, $"{name}.key")));
             if (name == "ca") continue;
-            var identity = TlsIdentity.Load(new TlsFiles { Authorities = Path.Combine(folder, "ca.pem"), Certificate = Path.Combine(folder, $"{name}.pem"), Key = Path.Combine(folder, $"{name}.key") });
+            var identity = TlsIdentity.Load(new TlsFiles
+            {
+                Authorities = Path.Combine(folder, "ca.pem"),
+                Certificate = Path.Combine(folder, $"{name}.pem"),
+                Key = Path.Combine(folder, $"{name}.key"),
+            });
             Assert.True(identity.Vouches(identity.Certificate));
         }
         using var node = X509Certificate2.CreateFromPem(await File.ReadAllTextAsync(Path.Combine(folder, "n1.pem")));
@@ -98,10 +103,13 @@ public sealed class AuthTests : IDisposable
     {
         await Run("ca", "init", "--dir", _scratch["pki"]);
 
-        var run = await MbrRun.RunWithSetupAsync(new MbrSetup(new FakeConnector()) { Time = new OffsetClock(TimeSpan.FromDays(days)) }, "ca", "issue", "x", "--dir", _scratch["pki"]);
+        var run = await MbrRun.RunWithSetupAsync(
+            new MbrSetup(new FakeConnector()) { Time = new OffsetClock(TimeSpan.FromDays(days)) }, "ca", "issue", "x", "--dir",
+            _scratch["pki"]);
 
         Assert.Equal(exitCode, run.ExitCode);
-        if (exitCode != 0) Assert.Matches("^MB1610 the CA certificate in .* is valid from .* UTC to .* UTC, but this host's clock shows ", run.Error);
+        if (exitCode != 0)
+            Assert.Matches("^MB1610 the CA certificate in .* is valid from .* UTC to .* UTC, but this host's clock shows ", run.Error);
     }
 
     private sealed class OffsetClock(TimeSpan offset) : TimeProvider
@@ -123,7 +131,11 @@ public sealed class AuthTests : IDisposable
         await Run("ca", "init", "--dir", _scratch["pki"]);
         var before = await File.ReadAllTextAsync(Path.Combine(_scratch["pki"], "ca.key"));
 
-        var run = await Run([.. arguments.Select(argument => argument switch { "PKI" => _scratch["pki"], "NOWHERE" => _scratch["nowhere"], _ => argument })]);
+        var run = await Run(
+            [
+                .. arguments.Select(
+                    argument => argument switch { "PKI" => _scratch["pki"], "NOWHERE" => _scratch["nowhere"], _ => argument }),
+            ]);
 
         Assert.Equal((exitCode, code), (run.ExitCode, run.Error.Split(' ')[0]));
         Assert.Equal(before, await File.ReadAllTextAsync(Path.Combine(_scratch["pki"], "ca.key")));
@@ -136,7 +148,13 @@ public sealed class AuthTests : IDisposable
         var some = await Run("status", "--socket", "https://127.0.0.1:1", "--tls-ca", "ca.pem");
         var missing = await MbrRun.RunWithSetupAsync(new MbrSetup(new Run.DaemonConnector(static _ => null))
         {
-            Environment = new() { ["MBR_SOCKET"] = "https://127.0.0.1:1", ["MBR_TLS_CA"] = _scratch["ca"], ["MBR_TLS_CERT"] = _scratch["c"], ["MBR_TLS_KEY"] = _scratch["k"] },
+            Environment = new()
+            {
+                ["MBR_SOCKET"] = "https://127.0.0.1:1",
+                ["MBR_TLS_CA"] = _scratch["ca"],
+                ["MBR_TLS_CERT"] = _scratch["c"],
+                ["MBR_TLS_KEY"] = _scratch["k"],
+            },
         }, "status");
 
         Assert.Equal((64, "MB1210"), (none.ExitCode, none.Error.Split(' ')[0]));
@@ -165,5 +183,6 @@ public sealed class AuthTests : IDisposable
         new() { Identity = "cert:x", Role = Role.Read, Because = $"asked about {can}", Allowed = allowed, Needed = Role.Admin };
 
     // Uses the real clock, because certificate validity is checked against the host's time.
-    private static Task<MbrRun> Run(params string[] arguments) => MbrRun.RunWithSetupAsync(new MbrSetup(new FakeConnector()) { Time = TimeProvider.System }, arguments);
+    private static Task<MbrRun> Run(params string[] arguments) =>
+        MbrRun.RunWithSetupAsync(new MbrSetup(new FakeConnector()) { Time = TimeProvider.System }, arguments);
 }

@@ -41,7 +41,8 @@ public sealed class BenchTests
     public async Task Paced_sender_never_sends_early_and_batches_messages_due_in_the_same_millisecond()
     {
         const int Messages = 5000;
-        using var window = new SendWindow(new BenchOptions([], false, 64, TimeSpan.Zero, TimeSpan.Zero, Messages, 100_000, DeliveryLevel.Agreed, false));
+        using var window =
+            new SendWindow(new BenchOptions([], false, 64, TimeSpan.Zero, TimeSpan.Zero, Messages, 100_000, DeliveryLevel.Agreed, false));
         var started = TimeProvider.System.GetTimestamp();
         window.StartSchedule();
         var requests = 0;
@@ -86,7 +87,9 @@ public sealed class BenchTests
     {
         var ring = new LoopbackRing(2);
 
-        var run = await MbrRun.RunWithSetupAsync(ring.CreateSetup(), "bench", "ring", "--senders", "0.sock,1.sock", "--seconds", "200ms", "--warmup", "20ms", "--json", "--idle-first", "--outstanding", "4");
+        var run = await MbrRun.RunWithSetupAsync(
+            ring.CreateSetup(), "bench", "ring", "--senders", "0.sock,1.sock", "--seconds", "200ms", "--warmup", "20ms", "--json",
+            "--idle-first", "--outstanding", "4");
 
         Assert.Equal("", run.Error);
         Assert.Equal(0, run.ExitCode);
@@ -110,7 +113,9 @@ public sealed class BenchTests
     {
         var ring = new LoopbackRing(1) { Clock = new(TimeSpan.FromMilliseconds(4)) };
 
-        var run = await MbrRun.RunWithSetupAsync(ring.CreateSetup(), "bench", "ring", "--socket", "0.sock", "--rate", "500", "--outstanding", "100", "--seconds", "1s", "--warmup", "0s", "--json");
+        var run = await MbrRun.RunWithSetupAsync(
+            ring.CreateSetup(), "bench", "ring", "--socket", "0.sock", "--rate", "500", "--outstanding", "100", "--seconds", "1s",
+            "--warmup", "0s", "--json");
 
         Assert.Equal("", run.Error);
         var due = 1 + (ring.Clock.GetTimestamp() / 2_000_000);
@@ -122,7 +127,9 @@ public sealed class BenchTests
     {
         var ring = new LoopbackRing(1) { ShouldDrop = static number => number == 5 };
 
-        var run = await MbrRun.RunWithSetupAsync(ring.CreateSetup(), "bench", "ring", "--socket", "0.sock", "--seconds", "200ms", "--warmup", "10ms", "--timeout", "2s", "--json");
+        var run = await MbrRun.RunWithSetupAsync(
+            ring.CreateSetup(), "bench", "ring", "--socket", "0.sock", "--seconds", "200ms", "--warmup", "10ms", "--timeout", "2s",
+            "--json");
 
         Assert.NotEqual(0, run.ExitCode);
         Assert.Matches("MB1801|waiting for the last messages", run.Error);
@@ -133,7 +140,9 @@ public sealed class BenchTests
     {
         var ring = new LoopbackRing(1) { ShouldDisconnect = static number => number == 5 };
 
-        var run = await MbrRun.RunWithSetupAsync(ring.CreateSetup(), "bench", "ring", "--socket", "0.sock", "--seconds", "200ms", "--warmup", "10ms", "--outstanding", "4", "--json");
+        var run = await MbrRun.RunWithSetupAsync(
+            ring.CreateSetup(), "bench", "ring", "--socket", "0.sock", "--seconds", "200ms", "--warmup", "10ms", "--outstanding", "4",
+            "--json");
 
         Assert.Equal("", run.Error);
         Assert.Equal(0, run.ExitCode);
@@ -148,7 +157,9 @@ public sealed class BenchTests
     {
         var ring = new LoopbackRing(1) { ShouldWithhold = static number => number > 10 };
 
-        var run = await MbrRun.RunWithSetupAsync(ring.CreateSetup(), "bench", "ring", "--socket", "0.sock", "--seconds", "200ms", "--warmup", "0s", "--outstanding", "4", "--timeout", "2s", "--json");
+        var run = await MbrRun.RunWithSetupAsync(
+            ring.CreateSetup(), "bench", "ring", "--socket", "0.sock", "--seconds", "200ms", "--warmup", "0s", "--outstanding", "4",
+            "--timeout", "2s", "--json");
 
         Assert.Contains("waiting for the last messages", run.Error, StringComparison.Ordinal);
         Assert.InRange(ring.OrderedCount, 10UL, 14UL);
@@ -159,7 +170,8 @@ public sealed class BenchTests
     {
         var ring = new LoopbackRing(1) { ShouldDuplicate = static number => number == 5 };
 
-        var run = await MbrRun.RunWithSetupAsync(ring.CreateSetup(), "bench", "ring", "--socket", "0.sock", "--seconds", "200ms", "--warmup", "10ms", "--json");
+        var run = await MbrRun.RunWithSetupAsync(
+            ring.CreateSetup(), "bench", "ring", "--socket", "0.sock", "--seconds", "200ms", "--warmup", "10ms", "--json");
 
         Assert.Equal(1, run.ExitCode);
         Assert.Contains("MB1801", run.Error, StringComparison.Ordinal);
@@ -172,7 +184,8 @@ public sealed class BenchTests
         var ring = new LoopbackRing(1);
         ring.Clock.StopThrottling();
 
-        var run = await MbrRun.RunWithSetupAsync(ring.CreateSetup(), "bench", "ring", "--socket", "0.sock", "--receive-only", "--seconds", "100ms", "--warmup", "0s");
+        var run = await MbrRun.RunWithSetupAsync(
+            ring.CreateSetup(), "bench", "ring", "--socket", "0.sock", "--receive-only", "--seconds", "100ms", "--warmup", "0s");
 
         Assert.Equal(1, run.ExitCode);
         Assert.Contains("MB1802", run.Error, StringComparison.Ordinal);
@@ -194,7 +207,10 @@ public sealed class BenchTests
         Assert.StartsWith(code + " ", run.Error, StringComparison.Ordinal);
     }
 
-    /// <summary>In-memory daemons whose ring orders each message immediately. A message is written to every daemon's stream before its receipt is returned.</summary>
+    /// <summary>
+    /// In-memory daemons whose ring orders each message immediately. A message is written to every daemon's stream before its receipt is
+    /// returned.
+    /// </summary>
     private sealed class LoopbackRing
     {
         private readonly Lock _gate = new();
@@ -213,7 +229,9 @@ public sealed class BenchTests
 
         public Func<ulong, bool> ShouldDuplicate { get; init; } = static _ => false;
 
-        /// <summary>Selects, by sequence number, the messages at which every reader is disconnected instead of receiving the message.</summary>
+        /// <summary>
+        /// Selects, by sequence number, the messages at which every reader is disconnected instead of receiving the message.
+        /// </summary>
         public Func<ulong, bool> ShouldDisconnect { get; init; } = static _ => false;
 
         /// <summary>Selects, by sequence number, the messages that get a receipt but are never delivered to readers.</summary>
@@ -250,7 +268,10 @@ public sealed class BenchTests
                 foreach (var stream in _streams)
                 {
                     for (var copy = 0; copy < copies; copy++)
-                        stream.Writer.TryWrite(ToResponse(new RingEvent { Message = new RingMessage { Seq = _seq, Sender = 1, Payload = ByteString.CopyFrom(payload) } }));
+                        stream.Writer.TryWrite(ToResponse(new RingEvent
+                        {
+                            Message = new RingMessage { Seq = _seq, Sender = 1, Payload = ByteString.CopyFrom(payload) },
+                        }));
                     if (ShouldDisconnect(_seq))
                         stream.Writer.TryWrite(ToResponse(new RingEvent { Cut = new Cut { Resume = _seq, Reason = "too slow" } }));
                 }

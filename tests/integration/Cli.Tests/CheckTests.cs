@@ -24,21 +24,28 @@ public sealed class CheckTests : IDisposable
             VotesNeeded = 2,
             VotesExpected = 3,
             Reason = $"{votes} of 3 votes, need 2{(present ? "" : "; node n2 is missing")}",
-            Members = { new QuorumMember { Node = 1, Name = "n1", Votes = 1, Present = true }, new QuorumMember { Node = 2, Name = "n2", Votes = 1, Present = present } },
+            Members =
+            {
+                new QuorumMember { Node = 1, Name = "n1", Votes = 1, Present = true },
+                new QuorumMember { Node = 2, Name = "n2", Votes = 1, Present = present },
+            },
         });
         return daemon;
     }
 
-    private static Task<MbrRun> Run(FakeDaemon daemon, string line) => MbrRun.RunWithDaemonsAsync(FakeConnector.ForDaemon(daemon), line.Split(' '));
+    private static Task<MbrRun> Run(FakeDaemon daemon, string line) =>
+        MbrRun.RunWithDaemonsAsync(FakeConnector.ForDaemon(daemon), line.Split(' '));
 
     [Theory]
-    [InlineData(3, true, true, "", 0, "QUORUM OK - quorate, 3 of 3 votes, need 2 | quorate=1 votes=3 needed=2 expected=3 spare=1 missing=0")]
+    [InlineData(
+        3, true, true, "", 0, "QUORUM OK - quorate, 3 of 3 votes, need 2 | quorate=1 votes=3 needed=2 expected=3 spare=1 missing=0")]
     [InlineData(2, true, true, "", 7, "QUORUM WARNING - quorate, 2 of 3 votes")]
     [InlineData(3, true, false, "", 7, "; node n2 is missing | quorate=1")]
     [InlineData(1, false, true, "", 2, "QUORUM CRITICAL - not quorate, 1 of 3 votes")]
     [InlineData(2, true, true, " --warn 0", 0, "QUORUM OK")]
     [InlineData(2, true, true, " --crit 1", 2, "QUORUM CRITICAL - quorate")]
-    public async Task Quorum_check_state_depends_on_spare_votes_and_missing_nodes(int votes, bool quorate, bool present, string extraArguments, int exitCode, string expected)
+    public async Task Quorum_check_state_depends_on_spare_votes_and_missing_nodes(
+        int votes, bool quorate, bool present, string extraArguments, int exitCode, string expected)
     {
         var run = await Run(CreateDaemon(SampleClusterStatuses.Healthy(), (ulong)votes, quorate, present), "check quorum" + extraArguments);
 
@@ -49,10 +56,15 @@ public sealed class CheckTests : IDisposable
 
     [Theory]
     [InlineData(2000, 0, true, 0, "EXCLUSIVE OK - exclusive: no node outside this view can act for another ")]
-    [InlineData(2000, 300, true, 2, "EXCLUSIVE CRITICAL - not exclusive for another 0.3s: members of an earlier view may still hold a lease: 2 of 3 votes, need 2; node n2 is missing | exclusive=0 quorate=1 for_ms=")]
+    [InlineData(
+        2000, 300, true, 2,
+        "EXCLUSIVE CRITICAL - not exclusive for another 0.3s: members of an earlier view may still hold a lease: 2 of 3 votes, need 2; node n2 is missing | exclusive=0 quorate=1 for_ms=")]
     [InlineData(0, 0, true, 2, "EXCLUSIVE CRITICAL - not exclusive: this daemon's lease has expired")]
-    [InlineData(0, 0, false, 2, "EXCLUSIVE CRITICAL - not exclusive: there is no quorum: 2 of 3 votes, need 2; node n2 is missing | exclusive=0 quorate=0 for_ms=0 in_ms=0")]
-    public async Task Exclusive_check_is_ok_only_while_no_other_node_can_act_and_otherwise_critical(long forMs, long inMs, bool quorate, int exitCode, string expected)
+    [InlineData(
+        0, 0, false, 2,
+        "EXCLUSIVE CRITICAL - not exclusive: there is no quorum: 2 of 3 votes, need 2; node n2 is missing | exclusive=0 quorate=0 for_ms=0 in_ms=0")]
+    public async Task Exclusive_check_is_ok_only_while_no_other_node_can_act_and_otherwise_critical(
+        long forMs, long inMs, bool quorate, int exitCode, string expected)
     {
         var daemon = CreateDaemon(SampleClusterStatuses.Healthy(), votes: 2, quorate, present: false);
         (daemon.QuorumStates[0].QuorateUntilNs, daemon.QuorumStates[0].ExclusiveFromNs) = quorate ? (9, 8) : (0, 0);
@@ -82,7 +94,10 @@ public sealed class CheckTests : IDisposable
         Assert.Equal(CheckState.Ok, CheckAfter(499).State);
         Assert.Equal(CheckState.Critical, CheckAfter(500).State);
 
-        CheckResult CheckAfter(long milliseconds) => ClusterChecks.CheckQuorumAndLeaseExpiry(ExclusiveTime.FromQuorum(quorum, new StoppedClock(), requestedAt: -milliseconds * Stopwatch.Frequency / 1000, isLocal: true));
+        CheckResult CheckAfter(long milliseconds) =>
+            ClusterChecks.CheckQuorumAndLeaseExpiry(
+                ExclusiveTime.FromQuorum(
+                    quorum, new StoppedClock(), requestedAt: -milliseconds * Stopwatch.Frequency / 1000, isLocal: true));
     }
 
     [Fact]
@@ -100,11 +115,15 @@ public sealed class CheckTests : IDisposable
         Assert.Equal((0, 7, 0, 2, 2), (healthy.ExitCode, warning.ExitCode, tolerated.ExitCode, counted.ExitCode, lost.ExitCode));
         Assert.Equal("LINKS OK - 8 of 8 links up | up=8 down=0 peers_without_link=0 loss_max=0\n", healthy.Output);
         Assert.Equal("LINKS WARNING - 7 of 8 links up; not up: n1/B | up=7 down=1 peers_without_link=0 loss_max=0\n", warning.Output);
-        Assert.Equal("LINKS CRITICAL - 5 of 8 links up; not up: n3/A n3/B n4/B; no working link to: n3 | up=5 down=3 peers_without_link=1 loss_max=1\n", lost.Output);
+        Assert.Equal(
+            "LINKS CRITICAL - 5 of 8 links up; not up: n3/A n3/B n4/B; no working link to: n3 | up=5 down=3 peers_without_link=1 loss_max=1\n",
+            lost.Output);
     }
 
     [Theory]
-    [InlineData("", 0, "RESOURCES OK - 1 of 2 resources running | resources=2 running=1 down=0 moving=0 failed=0 section_differs=0 keeper_missing=0")]
+    [InlineData(
+        "", 0,
+        "RESOURCES OK - 1 of 2 resources running | resources=2 running=1 down=0 moving=0 failed=0 section_differs=0 keeper_missing=0")]
     [InlineData("blocked", 2, "RESOURCES CRITICAL - 1 of 2 resources running; db is blocked: so it is | ")]
     [InlineData("blocked --crit 2", 0, "RESOURCES OK")]
     [InlineData("stuck", 2, "; db is stopping: so it is | ")]
@@ -119,7 +138,12 @@ public sealed class CheckTests : IDisposable
     {
         var web = new ResourceStatus { Name = "web", State = ResourceState.Running, Owner = 1, Wanted = 1 };
         var db = new ResourceStatus { Name = "db", State = ResourceState.Stopped, Stopped = true, Reason = "so it is" };
-        var table = new ResourceTable { Resources = { web, db }, Nodes = { new ResourceNode { Node = 1, Name = "n1" }, new ResourceNode { Node = 2, Name = "n2" } }, Quorate = true };
+        var table = new ResourceTable
+        {
+            Resources = { web, db },
+            Nodes = { new ResourceNode { Node = 1, Name = "n1" }, new ResourceNode { Node = 2, Name = "n2" } },
+            Quorate = true,
+        };
         var (words, status) = (scenario.Split(' ', 2), SampleClusterStatuses.Healthy());
         switch (words[0])
         {
@@ -137,7 +161,8 @@ public sealed class CheckTests : IDisposable
             default: break;
         }
 
-        var run = await Run(new FakeDaemon { Status = status, Resources = table }, string.Join(' ', words.Skip(1).Prepend("check resources")));
+        var run = await Run(
+            new FakeDaemon { Status = status, Resources = table }, string.Join(' ', words.Skip(1).Prepend("check resources")));
 
         Assert.Equal(exitCode, run.ExitCode);
         Assert.Contains(expected, run.Output, StringComparison.Ordinal);
@@ -146,15 +171,19 @@ public sealed class CheckTests : IDisposable
     [Fact]
     public async Task Resource_check_is_ok_without_resources()
     {
-        var run = await Run(new FakeDaemon { Status = SampleClusterStatuses.Healthy(), Resources = new ResourceTable() }, "check resources");
+        var run = await Run(
+            new FakeDaemon { Status = SampleClusterStatuses.Healthy(), Resources = new ResourceTable() }, "check resources");
 
-        Assert.Equal((0, true), (run.ExitCode, run.Output.StartsWith("RESOURCES OK - no resources are configured | ", StringComparison.Ordinal)));
+        Assert.Equal(
+            (0, true), (run.ExitCode, run.Output.StartsWith("RESOURCES OK - no resources are configured | ", StringComparison.Ordinal)));
     }
 
     [Fact]
     public async Task Nagios_format_uses_nagios_exit_codes()
     {
-        var (ok, warning, critical) = (await Run(CreateDaemon(SampleClusterStatuses.Healthy()), "check quorum --format nagios"), await Run(CreateDaemon(SampleClusterStatuses.Healthy()), "check quorum --format nagios --warn 9"), await Run(CreateDaemon(SampleClusterStatuses.Healthy()), "check quorum --format nagios --crit 9"));
+        var (ok, warning, critical) = (await Run(CreateDaemon(SampleClusterStatuses.Healthy()), "check quorum --format nagios"),
+            await Run(CreateDaemon(SampleClusterStatuses.Healthy()), "check quorum --format nagios --warn 9"),
+            await Run(CreateDaemon(SampleClusterStatuses.Healthy()), "check quorum --format nagios --crit 9"));
         var unknown = await MbrRun.RunWithDaemonsAsync(new FakeConnector(), ["check", "quorum", "--format", "nagios"]);
 
         Assert.Equal((0, 1, 2, 3), (ok.ExitCode, warning.ExitCode, critical.ExitCode, unknown.ExitCode));
@@ -263,7 +292,9 @@ public sealed class CheckTests : IDisposable
 
         var run = await RunDoctor(new FakeConnector(), CreateConfiguration("127.0.0.1:5999"), "--node", "n1", "--json");
 
-        var findings = run.Json.GetProperty("findings").EnumerateArray().ToDictionary(static each => each.GetProperty("check").GetString()!, static each => each);
+        var findings = run.Json.GetProperty("findings")
+            .EnumerateArray()
+            .ToDictionary(static each => each.GetProperty("check").GetString()!, static each => each);
         Assert.Equal(2, run.ExitCode); // The daemon is not running.
         Assert.Equal("ok", findings["configuration"].GetProperty("state").GetString());
         Assert.Equal("ok", findings["key"].GetProperty("state").GetString());
@@ -284,9 +315,11 @@ public sealed class CheckTests : IDisposable
         File.SetUnixFileMode(_scratch["state"], (UnixFileMode)0b111_101_101);
         var foreignAddress = await RunDoctor(new FakeConnector(), CreateConfiguration("192.0.2.1:5405"), "--node", "n1");
         var typo = await RunDoctor(new FakeConnector(), CreateConfiguration("127.0.0.1:5999") + "quorom: {}\n", "--node", "n1");
-        using var occupiedSocket = new System.Net.Sockets.Socket(System.Net.Sockets.AddressFamily.InterNetwork, System.Net.Sockets.SocketType.Dgram, System.Net.Sockets.ProtocolType.Udp);
+        using var occupiedSocket = new System.Net.Sockets.Socket(
+            System.Net.Sockets.AddressFamily.InterNetwork, System.Net.Sockets.SocketType.Dgram, System.Net.Sockets.ProtocolType.Udp);
         occupiedSocket.Bind(new System.Net.IPEndPoint(System.Net.IPAddress.Loopback, 0));
-        var portInUse = await RunDoctor(new FakeConnector(), CreateConfiguration(occupiedSocket.LocalEndPoint!.ToString()!), "--node", "n1");
+        var portInUse = await RunDoctor(
+            new FakeConnector(), CreateConfiguration(occupiedSocket.LocalEndPoint!.ToString()!), "--node", "n1");
         var missing = await RunDoctor(new FakeConnector(), CreateConfiguration("127.0.0.1:5999"), "--config", _scratch["none.yaml"]);
 
         Assert.Contains("chmod 0600", readableKey.Output, StringComparison.Ordinal);
@@ -298,7 +331,8 @@ public sealed class CheckTests : IDisposable
         Assert.All((MbrRun[])[readableKey, foreignAddress, typo, portInUse], static run => Assert.Equal(2, run.ExitCode));
     }
 
-    private static DoctorFinding FindFinding(GetStatusResponse status, string check) => ClusterFindings.FromStatus(status).Single(finding => finding.Check == check);
+    private static DoctorFinding FindFinding(GetStatusResponse status, string check) =>
+        ClusterFindings.FromStatus(status).Single(finding => finding.Check == check);
 
     private static ProblemList NoProblems => ProblemList.FromStatus(new GetStatusResponse { NextFailure = "nothing" });
 
@@ -311,26 +345,44 @@ public sealed class CheckTests : IDisposable
         var check = ClusterChecks.CheckQuorum(quorumState, ProblemList.FromStatus(new GetStatusResponse { Problems = { full } }), 1, 0);
 
         Assert.Equal((CheckState.Warning, "quorate, 3 of 3 votes, need 2; The disk of n2 is full."), (check.State, check.Message));
-        Assert.Equal(CheckState.Ok, ClusterChecks.CheckQuorum(quorumState, ProblemList.FromStatus(new GetStatusResponse { Problems = { new Problem(full) { HiddenMs = 1 } } }), 1, 0).State);
+        Assert.Equal(
+            CheckState.Ok,
+            ClusterChecks.CheckQuorum(
+                quorumState, ProblemList.FromStatus(new GetStatusResponse { Problems = { new Problem(full) { HiddenMs = 1 } } }), 1,
+                0).State);
     }
 
     [Fact]
     public void Quorum_check_does_not_repeat_votes_or_missing_nodes_from_the_reason()
     {
-        var quorumState = new Quorum { Quorate = true, Votes = 2, VotesNeeded = 2, VotesExpected = 3, Reason = "2 of 3 votes, need 2; node n3 is missing", Members = { new QuorumMember { Name = "n3", Votes = 1 } } };
+        var quorumState = new Quorum
+        {
+            Quorate = true,
+            Votes = 2,
+            VotesNeeded = 2,
+            VotesExpected = 3,
+            Reason = "2 of 3 votes, need 2; node n3 is missing",
+            Members = { new QuorumMember { Name = "n3", Votes = 1 } },
+        };
 
         Assert.Equal("quorate, 2 of 3 votes, need 2; node n3 is missing", ClusterChecks.CheckQuorum(quorumState, NoProblems, 1, 0).Message);
-        Assert.Equal("quorate, 2 of 3 votes, need 2; missing: n3", ClusterChecks.CheckQuorum(new Quorum(quorumState) { Reason = "" }, NoProblems, 1, 0).Message);
+        Assert.Equal(
+            "quorate, 2 of 3 votes, need 2; missing: n3",
+            ClusterChecks.CheckQuorum(new Quorum(quorumState) { Reason = "" }, NoProblems, 1, 0).Message);
 
         // The daemon's reason does not name a missing node that has no votes.
         quorumState.Members.Add(new QuorumMember { Name = "n4" });
-        Assert.Equal("quorate, 2 of 3 votes, need 2; node n3 is missing; missing: n4", ClusterChecks.CheckQuorum(quorumState, NoProblems, 1, 0).Message);
+        Assert.Equal(
+            "quorate, 2 of 3 votes, need 2; node n3 is missing; missing: n4",
+            ClusterChecks.CheckQuorum(quorumState, NoProblems, 1, 0).Message);
     }
 
     [Fact]
     public void All_findings_are_ok_for_a_healthy_cluster()
     {
-        Assert.All(ClusterFindings.FromStatus(new GetStatusResponse(SampleClusterStatuses.Healthy()) { Dropped = { ["bad_tag"] = 0 } }), static finding => Assert.Equal((CheckState.Ok, ""), (finding.State, finding.Fix)));
+        Assert.All(
+            ClusterFindings.FromStatus(new GetStatusResponse(SampleClusterStatuses.Healthy()) { Dropped = { ["bad_tag"] = 0 } }),
+            static finding => Assert.Equal((CheckState.Ok, ""), (finding.State, finding.Fix)));
     }
 
     [Theory]
@@ -355,12 +407,16 @@ public sealed class CheckTests : IDisposable
         try
         {
             using (var stop = Process.Start("kill", ["-STOP", $"{frozen.Id}"])) await stop.WaitForExitAsync();
-            using var occupiedSocket = new System.Net.Sockets.Socket(System.Net.Sockets.AddressFamily.InterNetwork, System.Net.Sockets.SocketType.Dgram, System.Net.Sockets.ProtocolType.Udp);
+            using var occupiedSocket = new System.Net.Sockets.Socket(
+                System.Net.Sockets.AddressFamily.InterNetwork, System.Net.Sockets.SocketType.Dgram, System.Net.Sockets.ProtocolType.Udp);
             occupiedSocket.Bind(new System.Net.IPEndPoint(System.Net.IPAddress.Loopback, 0));
 
-            var run = await RunDoctor(new FrozenConnector(frozen.Id), CreateConfiguration(occupiedSocket.LocalEndPoint!.ToString()!), "--node", "n1", "--socket", "/run/membership/api.sock", "--timeout", "100ms");
+            var run = await RunDoctor(
+                new FrozenConnector(frozen.Id), CreateConfiguration(occupiedSocket.LocalEndPoint!.ToString()!), "--node", "n1", "--socket",
+                "/run/membership/api.sock", "--timeout", "100ms");
 
-            Assert.Contains($"membershipd (process {frozen.Id}) holds the socket and the ports but is suspended", run.Output, StringComparison.Ordinal);
+            Assert.Contains(
+                $"membershipd (process {frozen.Id}) holds the socket and the ports but is suspended", run.Output, StringComparison.Ordinal);
             Assert.Contains($"kill -CONT {frozen.Id}", run.Output, StringComparison.Ordinal);
             Assert.DoesNotContain("another program", run.Output, StringComparison.Ordinal);
         }
@@ -373,7 +429,8 @@ public sealed class CheckTests : IDisposable
     /// <summary>Simulates a frozen daemon, which accepts connections but never responds.</summary>
     private sealed class FrozenConnector(int process) : Run.IDaemonConnector
     {
-        public Task<MembershipClient> ConnectAsync(MembershipClientOptions options, CancellationToken cancellationToken) => new UnresponsiveConnector().ConnectAsync(options, cancellationToken);
+        public Task<MembershipClient> ConnectAsync(MembershipClientOptions options, CancellationToken cancellationToken) =>
+            new UnresponsiveConnector().ConnectAsync(options, cancellationToken);
 
         public int? GetListenerProcessId(string socket) => process;
     }
@@ -381,22 +438,28 @@ public sealed class CheckTests : IDisposable
     [Fact]
     public void Doctor_reports_drift_between_the_file_and_the_active_configuration()
     {
-        var invalidFile = ClusterFindings.CheckConfigurationDrift(new ReloadResponse { Mistakes = { new ConfigurationMistake { Line = 3, Message = "bad" } } });
-        var reload = ClusterFindings.CheckConfigurationDrift(new ReloadResponse { Differences = { new ConfigurationDifference { What = "timing.token" } } });
+        var invalidFile = ClusterFindings.CheckConfigurationDrift(
+            new ReloadResponse { Mistakes = { new ConfigurationMistake { Line = 3, Message = "bad" } } });
+        var reload = ClusterFindings.CheckConfigurationDrift(
+            new ReloadResponse { Differences = { new ConfigurationDifference { What = "timing.token" } } });
 
         Assert.Equal(CheckState.Critical, invalidFile.State);
-        Assert.Equal((CheckState.Warning, "copy the same file to all nodes, then run this once on any node: mbr config reload"), (reload.State, reload.Fix));
+        Assert.Equal(
+            (CheckState.Warning, "copy the same file to all nodes, then run this once on any node: mbr config reload"),
+            (reload.State, reload.Fix));
         Assert.Equal(CheckState.Ok, ClusterFindings.CheckConfigurationDrift(new ReloadResponse()).State);
     }
 
     [Theory]
     [InlineData("ring.window", "to apply ring.window, restart membershipd on all nodes at the same time")]
     [InlineData("link_policy", "to apply link_policy, restart membershipd on all nodes at the same time")]
-    [InlineData("nodes.n4.links", "to apply nodes.n4.links, restart membershipd on all nodes at the same time")]   // An older daemon does not report which node must restart.
+    // An older daemon does not report which node must restart.
+    [InlineData("nodes.n4.links", "to apply nodes.n4.links, restart membershipd on all nodes at the same time")]
     [InlineData("api.socket", "to apply api.socket, restart membershipd on each node, one at a time")]
     public void Rolling_restart_is_advised_only_if_it_cannot_partition_the_cluster(string setting, string fix)
     {
-        var drift = ClusterFindings.CheckConfigurationDrift(new ReloadResponse { Differences = { new ConfigurationDifference { What = setting, NeedsRestart = true } } });
+        var drift = ClusterFindings.CheckConfigurationDrift(
+            new ReloadResponse { Differences = { new ConfigurationDifference { What = setting, NeedsRestart = true } } });
 
         Assert.StartsWith(fix, drift.Fix, StringComparison.Ordinal);
     }
@@ -408,11 +471,14 @@ public sealed class CheckTests : IDisposable
         {
             Differences =
             {
-                new ConfigurationDifference { What = "nodes.n3.links", NeedsRestart = true, RestartOf = "n3" }, new ConfigurationDifference { What = "nodes.n4.links", NeedsRestart = true, RestartOf = "n4" },
+                new ConfigurationDifference { What = "nodes.n3.links", NeedsRestart = true, RestartOf = "n3" },
+                new ConfigurationDifference { What = "nodes.n4.links", NeedsRestart = true, RestartOf = "n4" },
             },
         });
 
-        Assert.Equal("to apply nodes.n3.links, nodes.n4.links, restart membershipd on n3, then on n4: until then the other nodes reach each at its old address", drift.Fix);
+        Assert.Equal(
+            "to apply nodes.n3.links, nodes.n4.links, restart membershipd on n3, then on n4: until then the other nodes reach each at its old address",
+            drift.Fix);
     }
 
     [Fact]
@@ -420,11 +486,20 @@ public sealed class CheckTests : IDisposable
     {
         var status = SampleClusterStatuses.Degraded();
         status.Problems[1].HiddenMs = 1;
-        status.Problems.Add(new Problem { Id = "resource-down:web", Level = ProblemLevel.Critical, Text = "web has failed.", Command = "mbr why web" });
+        status.Problems.Add(
+            new Problem { Id = "resource-down:web", Level = ProblemLevel.Critical, Text = "web has failed.", Command = "mbr why web" });
 
-        Assert.Equal(new DoctorFinding("nodes", CheckState.Warning, "n3 was stopped and left the cluster.", "Start it; on n3: systemctl start membershipd"), FindFinding(status, "nodes"));
-        Assert.Equal(new DoctorFinding("links", CheckState.Ok, "hidden: Link B between n2 and n4 is down.", "Look at the cable, the switch and the interface"), FindFinding(status, "links"));
-        Assert.Equal(new DoctorFinding("resource-down", CheckState.Critical, "web has failed.", "mbr why web"), FindFinding(status, "resource-down"));
+        Assert.Equal(
+            new DoctorFinding(
+                "nodes", CheckState.Warning, "n3 was stopped and left the cluster.", "Start it; on n3: systemctl start membershipd"),
+            FindFinding(status, "nodes"));
+        Assert.Equal(
+            new DoctorFinding(
+                "links", CheckState.Ok, "hidden: Link B between n2 and n4 is down.", "Look at the cable, the switch and the interface"),
+            FindFinding(status, "links"));
+        Assert.Equal(
+            new DoctorFinding("resource-down", CheckState.Critical, "web has failed.", "mbr why web"),
+            FindFinding(status, "resource-down"));
         Assert.Equal("4 of 5 votes, need 3", FindFinding(status, "quorum").Text);
     }
 
@@ -442,10 +517,16 @@ public sealed class CheckTests : IDisposable
         await MbrRun.RunWithDaemonsAsync(new FakeConnector(), "key", "generate", "--out", _scratch["web.key"]);
         var daemon = CreateDaemon(SampleClusterStatuses.Healthy());
 
-        var run = await RunDoctor(FakeConnector.ForDaemon(daemon), CreateConfiguration("127.0.0.1:5999"), "--socket", "/run/membership/api.sock", "--json");
+        var run = await RunDoctor(
+            FakeConnector.ForDaemon(daemon), CreateConfiguration("127.0.0.1:5999"), "--socket", "/run/membership/api.sock", "--json");
 
-        var checks = run.Json.GetProperty("findings").EnumerateArray().Select(static each => each.GetProperty("check").GetString()).ToList();
-        Assert.Subset(checks.ToHashSet()!, new HashSet<string> { "daemon", "nodes", "links", "mtu", "versions", "keys", "digests", "quorum", "drift" });
+        var checks = run.Json.GetProperty("findings")
+            .EnumerateArray()
+            .Select(static each => each.GetProperty("check").GetString())
+            .ToList();
+        Assert.Subset(
+            checks.ToHashSet()!,
+            new HashSet<string> { "daemon", "nodes", "links", "mtu", "versions", "keys", "digests", "quorum", "drift" });
         Assert.Equal(new ReloadRequest { Apply = false }, Assert.Single(daemon.RecordedRequests));
     }
 
@@ -455,7 +536,9 @@ public sealed class CheckTests : IDisposable
         var daemon = CreateDaemon(SampleClusterStatuses.Healthy());
         daemon.Status!.Dropped.Clear();
         daemon.ReloadResult = null;
-        var run = await RunDoctor(FakeConnector.ForDaemon(daemon), CreateConfiguration("127.0.0.1:5999"), "--node", "n1", "--socket", "/run/membership/api.sock", "--timeout", "2s");
+        var run = await RunDoctor(
+            FakeConnector.ForDaemon(daemon), CreateConfiguration("127.0.0.1:5999"), "--node", "n1", "--socket", "/run/membership/api.sock",
+            "--timeout", "2s");
 
         Assert.Contains("? skipped  drift         MB1206", run.Output, StringComparison.Ordinal);
         Assert.DoesNotContain("broken  ", run.Output, StringComparison.Ordinal);
@@ -466,6 +549,7 @@ public sealed class CheckTests : IDisposable
     {
         Assert.All(Enum.GetValues<CheckState>(), static state => Assert.NotEmpty(CheckResult.FormatState(state)));
         Assert.Equal(7, ExitCode.Degraded);
-        Assert.Equal(ErrorCatalogue.All.Select(static entry => entry.ExitCode).Distinct().Except(ExitCode.All.Select(static code => code.Code)), []);
+        Assert.Equal(
+            ErrorCatalogue.All.Select(static entry => entry.ExitCode).Distinct().Except(ExitCode.All.Select(static code => code.Code)), []);
     }
 }

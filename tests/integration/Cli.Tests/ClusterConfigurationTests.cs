@@ -2,32 +2,53 @@ using Membership.V1;
 
 namespace Membership.Cli.Tests;
 
-/// <summary>Tests <c>mbr config reload</c> and <c>mbr config diff</c>: the active configuration, pending changes and the advice to the operator.</summary>
+/// <summary>
+/// Tests <c>mbr config reload</c> and <c>mbr config diff</c>: the active configuration, pending changes and the advice to the operator.
+/// </summary>
 public class ClusterConfigurationTests
 {
     private static readonly ConfigurationDifference TokenDifference = new() { What = "timing.token", Running = "1s", File = "2s" };
-    private static readonly ConfigurationDifference WindowDifference = new() { What = "ring.window", Running = "512KiB", File = "1MiB", NeedsRestart = true };
+    private static readonly ConfigurationDifference WindowDifference =
+        new() { What = "ring.window", Running = "512KiB", File = "1MiB", NeedsRestart = true };
 
     private static GetConfigurationResponse SettledConfiguration => new()
     {
         Digest = "00000000000000bb",
         Settled = true,
         State = "the configuration 00000000000000bb is in force on all 3 nodes",
-        Files = { CreateNodeFile(1, NodeFileState.InForce), CreateNodeFile(2, NodeFileState.InForce), CreateNodeFile(3, NodeFileState.InForce) },
+        Files =
+        {
+            CreateNodeFile(1, NodeFileState.InForce),
+            CreateNodeFile(2, NodeFileState.InForce),
+            CreateNodeFile(3, NodeFileState.InForce),
+        },
     };
 
     private static GetConfigurationResponse PendingConfiguration => new()
     {
         Digest = "00000000000000aa",
         State = "waits for n3, whose file is another: copy the file to n3, then mbr config reload",
-        Files = { CreateNodeFile(1, NodeFileState.Differs, TokenDifference, WindowDifference), CreateNodeFile(2, NodeFileState.Differs, TokenDifference, WindowDifference), CreateNodeFile(3, NodeFileState.InForce) },
+        Files =
+        {
+            CreateNodeFile(1, NodeFileState.Differs, TokenDifference, WindowDifference),
+            CreateNodeFile(2, NodeFileState.Differs, TokenDifference, WindowDifference),
+            CreateNodeFile(3, NodeFileState.InForce),
+        },
     };
 
     private static NodeFile CreateNodeFile(uint node, NodeFileState state, params ConfigurationDifference[] differences) =>
-        new() { Node = node, Name = $"n{node}", State = state, Digest = state == NodeFileState.InForce ? "00000000000000aa" : "", Differences = { differences } };
+        new()
+        {
+            Node = node,
+            Name = $"n{node}",
+            State = state,
+            Digest = state == NodeFileState.InForce ? "00000000000000aa" : "",
+            Differences = { differences },
+        };
 
     private static Task<MbrRun> Run(FakeDaemon daemon, string line) =>
-        MbrRun.RunWithSetupAsync(new MbrSetup(FakeConnector.ForDaemon(daemon)) { ErrorIsTerminal = true, Time = TimeProvider.System }, line.Split(' '));
+        MbrRun.RunWithSetupAsync(
+            new MbrSetup(FakeConnector.ForDaemon(daemon)) { ErrorIsTerminal = true, Time = TimeProvider.System }, line.Split(' '));
 
     private static FakeDaemon CreateDaemon(ReloadResponse reload, params GetConfigurationResponse[] configurations)
     {
@@ -40,12 +61,15 @@ public class ClusterConfigurationTests
     [Fact]
     public async Task Reload_applies_to_all_members_and_waits_until_the_new_configuration_is_active()
     {
-        var daemon = CreateDaemon(new ReloadResponse { Applied = true, Differences = { TokenDifference, WindowDifference }, Cluster = PendingConfiguration }, PendingConfiguration, SettledConfiguration);
+        var daemon = CreateDaemon(
+            new ReloadResponse { Applied = true, Differences = { TokenDifference, WindowDifference }, Cluster = PendingConfiguration },
+            PendingConfiguration, SettledConfiguration);
 
         var run = await Run(daemon, "config reload");
 
         Assert.Equal(0, run.ExitCode);
-        Assert.Equal([new ReloadRequest(), new ReloadRequest { Apply = true, Everywhere = true }], daemon.RecordedRequests);   // A dry run comes first, to find the effects of the change.
+        // A dry run comes first, to find the effects of the change.
+        Assert.Equal([new ReloadRequest(), new ReloadRequest { Apply = true, Everywhere = true }], daemon.RecordedRequests);
         Assert.Equal("""
             changes (active -> file):
               timing.token: 1s -> 2s
@@ -60,13 +84,18 @@ public class ClusterConfigurationTests
     [Fact]
     public async Task Reload_timeout_exits_6_and_reports_the_lagging_node_and_the_fix()
     {
-        var run = await Run(CreateDaemon(new ReloadResponse { Applied = true, Differences = { TokenDifference }, Cluster = PendingConfiguration }, PendingConfiguration), "config reload --wait 1ms --json");
+        var run = await Run(
+            CreateDaemon(
+                new ReloadResponse { Applied = true, Differences = { TokenDifference }, Cluster = PendingConfiguration },
+                PendingConfiguration),
+            "config reload --wait 1ms --json");
 
         Assert.Equal(6, run.ExitCode);
         Assert.False(run.Json.GetProperty("cluster").GetProperty("settled").GetBoolean());
         Assert.Equal("2s", run.Json.GetProperty("differences")[0].GetProperty("file").GetString());
         Assert.Contains("\"MB1312\"", run.Error, StringComparison.Ordinal);
-        Assert.Contains("is not active after 1ms: waits for n3, whose file is another: copy the file to n3", run.Error, StringComparison.Ordinal);
+        Assert.Contains(
+            "is not active after 1ms: waits for n3, whose file is another: copy the file to n3", run.Error, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -74,14 +103,20 @@ public class ClusterConfigurationTests
     {
         var invalidFile = new ReloadResponse
         {
-            Mistakes = { new ConfigurationMistake { Line = 3, Column = 5, Message = "m.yaml: quorom is no option." }, new ConfigurationMistake { Line = 7, Column = 1, Message = "m.yaml: x is no option." } },
+            Mistakes =
+            {
+                new ConfigurationMistake { Line = 3, Column = 5, Message = "m.yaml: quorom is no option." },
+                new ConfigurationMistake { Line = 7, Column = 1, Message = "m.yaml: x is no option." },
+            },
         };
 
         var run = await Run(CreateDaemon(invalidFile), "config reload");
 
         Assert.Equal(78, run.ExitCode);
         Assert.Equal("in line 3, column 5: m.yaml: quorom is no option.\nin line 7, column 1: m.yaml: x is no option.\n", run.Output);
-        Assert.StartsWith("MB1313 the daemon's configuration file has 2 errors, the first in line 3, column 5: m.yaml: quorom is no option\n", run.Error, StringComparison.Ordinal);
+        Assert.StartsWith(
+            "MB1313 the daemon's configuration file has 2 errors, the first in line 3, column 5: m.yaml: quorom is no option\n", run.Error,
+            StringComparison.Ordinal);
     }
 
     [Fact]
@@ -97,7 +132,11 @@ public class ClusterConfigurationTests
     [Fact]
     public async Task Reload_is_refused_if_key_file_has_changed()
     {
-        var run = await Run(CreateDaemon(new ReloadResponse { Differences = { new ConfigurationDifference { What = "key_file", Running = "a", File = "b", NeedsRestart = true } } }), "config reload");
+        var run = await Run(
+            CreateDaemon(new ReloadResponse
+            {
+                Differences = { new ConfigurationDifference { What = "key_file", Running = "a", File = "b", NeedsRestart = true } },
+            }), "config reload");
 
         Assert.Equal(1, run.ExitCode);
         Assert.Contains("MB1315", run.Error, StringComparison.Ordinal);
@@ -140,7 +179,13 @@ public class ClusterConfigurationTests
     [Fact]
     public async Task Reload_prints_the_caution_from_the_dry_run()
     {
-        var run = await Run(CreateDaemon(new ReloadResponse { Applied = true, Cluster = SettledConfiguration, Caution = "n4 does not run yet and will count." }), "config reload");
+        var run = await Run(
+            CreateDaemon(new ReloadResponse
+            {
+                Applied = true,
+                Cluster = SettledConfiguration,
+                Caution = "n4 does not run yet and will count.",
+            }), "config reload");
 
         Assert.Equal((0, "caution: n4 does not run yet and will count.\n"), (run.ExitCode, run.Error));
     }
@@ -149,14 +194,27 @@ public class ClusterConfigurationTests
     public async Task Pending_restart_is_reported_by_both_diff_and_reload()
     {
         var daemon = CreateDaemon(new ReloadResponse { Applied = true, Cluster = SettledConfiguration }, SettledConfiguration);
-        daemon.Status!.Problems.Add(new Problem { Id = "restart-needed:n3", About = "n3", Text = "nodes.n3.links waits.", Next = "Restart n3.", Command = "systemctl restart membershipd", On = "n3" });   // CreateDaemon sets Status.
+        // CreateDaemon sets Status.
+        daemon.Status!.Problems.Add(new Problem
+        {
+            Id = "restart-needed:n3",
+            About = "n3",
+            Text = "nodes.n3.links waits.",
+            Next = "Restart n3.",
+            Command = "systemctl restart membershipd",
+            On = "n3",
+        });
 
         var diff = await Run(daemon, "config diff");
         var reload = await Run(daemon, "config reload");
 
-        Assert.Equal((1, "n1 n2 n3: matches the active configuration\nnodes.n3.links waits. Restart n3. (on n3: systemctl restart membershipd)\n"), (diff.ExitCode, diff.Output));
+        Assert.Equal(
+            (1, "n1 n2 n3: matches the active configuration\nnodes.n3.links waits. Restart n3. (on n3: systemctl restart membershipd)\n"),
+            (diff.ExitCode, diff.Output));
         Assert.Equal(0, reload.ExitCode);
-        Assert.EndsWith("on all 3 nodes.\nnodes.n3.links waits. Restart n3. (on n3: systemctl restart membershipd)\n", reload.Output, StringComparison.Ordinal);
+        Assert.EndsWith(
+            "on all 3 nodes.\nnodes.n3.links waits. Restart n3. (on n3: systemctl restart membershipd)\n", reload.Output,
+            StringComparison.Ordinal);
     }
 
     [Fact]

@@ -4,7 +4,10 @@ using Membership.Linux;
 
 namespace Membership.Cli.Tests;
 
-/// <summary>Tests the guard process that supervises the command of <c>mbr lock run</c>. The test plays the role of <c>mbr</c>. The commands leave an orphan process in a separate session.</summary>
+/// <summary>
+/// Tests the guard process that supervises the command of <c>mbr lock run</c>. The test plays the role of <c>mbr</c>. The commands leave an
+/// orphan process in a separate session.
+/// </summary>
 [Collection(NonParallelCollection.Name)]   // The guard inherits all connections of this process, including those of other tests.
 public sealed class CommandGuardTests : IDisposable
 {
@@ -59,12 +62,20 @@ public sealed class CommandGuardTests : IDisposable
     {
         if (!Environment.IsPrivilegedProcess) return;   // Only root can start a command as another user.
         var (program, startedMarker) = (Path.Combine(_folder, "mbr"), Path.Combine(_folder, "begun"));
-        await File.WriteAllTextAsync(program, $"#!/bin/sh\nexec setpriv --bounding-set -kill '{Path.Combine(AppContext.BaseDirectory, "mbr")}' \"$@\"\n");
+        await File.WriteAllTextAsync(
+            program, $"#!/bin/sh\nexec setpriv --bounding-set -kill '{Path.Combine(AppContext.BaseDirectory, "mbr")}' \"$@\"\n");
         File.SetUnixFileMode(program, UnixFileMode.UserRead | UnixFileMode.UserExecute);
         File.SetUnixFileMode(_folder, File.GetUnixFileMode(_folder) | UnixFileMode.OtherWrite | UnixFileMode.OtherExecute);
         using var guard = CommandGuardConnection.Start(program);
         _deadline.Write(CommandDeadline.TimestampAfter(WaitTimeout));
-        guard.SendRequest(new GuardedCommandRequest("orders", 7, null, ["setpriv", "--reuid", "65534", "--regid", "65534", "--clear-groups", "/bin/sh", "-c", $"mkdir {startedMarker}; sleep 1; exit 5"]), _deadline);
+        guard.SendRequest(
+            new GuardedCommandRequest(
+                "orders", 7, null,
+                [
+                    "setpriv", "--reuid", "65534", "--regid", "65534", "--clear-groups", "/bin/sh", "-c",
+                    $"mkdir {startedMarker}; sleep 1; exit 5",
+                ]),
+            _deadline);
         Assert.True(SpinWait.SpinUntil(() => Directory.Exists(startedMarker), WaitTimeout));
 
         guard.RequestTermination();
@@ -88,7 +99,8 @@ public sealed class CommandGuardTests : IDisposable
         var startOrphan = $"setsid -f sh -c 'echo $$ > {file}.new; mv {file}.new {file}; exec sleep 300'; while [ ! -e {file}.known ]; do sleep 0.01; done";
         _deadline.Write(CommandDeadline.TimestampAfter(WaitTimeout));
         _guard.SendRequest(new GuardedCommandRequest("orders", 7, null, ["/bin/sh", "-c", $"{before}{startOrphan}; {script}"]), _deadline);
-        for (var until = CommandDeadline.TimestampAfter(WaitTimeout); !File.Exists(file); await Task.Delay(5)) Assert.True(CommandDeadline.TimeUntil(until) > TimeSpan.Zero, "the command did not start its orphan process");
+        for (var until = CommandDeadline.TimestampAfter(WaitTimeout); !File.Exists(file); await Task.Delay(5))
+            Assert.True(CommandDeadline.TimeUntil(until) > TimeSpan.Zero, "the command did not start its orphan process");
         var orphan = ProcessEntry.Read(int.Parse(await File.ReadAllTextAsync(file), CultureInfo.InvariantCulture))!.Value.Key;
         await File.WriteAllTextAsync($"{file}.known", "");
         return orphan;
@@ -96,5 +108,6 @@ public sealed class CommandGuardTests : IDisposable
 
     private Task<CommandOutcome?> ReadOutcomeAsync() => Task.Run(_guard.ReadOutcome).WaitAsync(WaitTimeout);
 
-    private static bool HasExited(ProcessKey process) => ProcessEntry.Read(process.Id) is not { IsZombie: false } entry || entry.Key != process;
+    private static bool HasExited(ProcessKey process) =>
+        ProcessEntry.Read(process.Id) is not { IsZombie: false } entry || entry.Key != process;
 }

@@ -54,7 +54,9 @@ public sealed class CommandLineTests
         var run = await MbrRun.RunWithDaemonsAsync(new FakeConnector(), ["lock", verb, new string('x', length), .. command]);
 
         Assert.Equal(64, run.ExitCode);
-        Assert.Contains($"invalid command line: a lock name must be 1 to 255 bytes long, but this one is {length} bytes", run.Error, StringComparison.Ordinal);
+        Assert.Contains(
+            $"invalid command line: a lock name must be 1 to 255 bytes long, but this one is {length} bytes", run.Error,
+            StringComparison.Ordinal);
     }
 
     [Fact]

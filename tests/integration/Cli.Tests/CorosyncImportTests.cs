@@ -6,7 +6,9 @@ using Membership.Cli.Run;
 
 namespace Membership.Cli.Tests;
 
-/// <summary>Tests the corosync.conf import. The daemon must accept the result, and every line without an equivalent must be reported.</summary>
+/// <summary>
+/// Tests the corosync.conf import. The daemon must accept the result, and every line without an equivalent must be reported.
+/// </summary>
 public sealed class CorosyncImportTests : IDisposable
 {
     private const string ThreeNodeConfig = """
@@ -36,12 +38,17 @@ public sealed class CorosyncImportTests : IDisposable
 
     private readonly ScratchDirectory _scratch = new();
 
-    public static TheoryData<string> Samples => [.. Directory.GetFiles(Path.Combine(SourceTree.Root, "tests/integration/Cli.Tests/corosync"), "*.conf").Select(static file => Path.GetFileName(file))];
+    public static TheoryData<string> Samples =>
+    [
+        .. Directory.GetFiles(Path.Combine(SourceTree.Root, "tests/integration/Cli.Tests/corosync"), "*.conf")
+            .Select(static file => Path.GetFileName(file)),
+    ];
 
     public void Dispose() => _scratch.Dispose();
 
     private static Task<MbrRun> Run(params string[] arguments) => MbrRun.RunWithSetupAsync(
-        new MbrSetup(new FakeConnector()) { Environment = { ["MBR_DAEMON"] = SourceTree.DaemonLauncher }, Time = TimeProvider.System }, arguments);
+        new MbrSetup(new FakeConnector()) { Environment = { ["MBR_DAEMON"] = SourceTree.DaemonLauncher }, Time = TimeProvider.System },
+        arguments);
 
     private async Task<MbrRun> Import(string text, params string[] extraArguments)
     {
@@ -71,15 +78,21 @@ public sealed class CorosyncImportTests : IDisposable
         var notes = new List<ImportNote>();
         var root = CorosyncFile.Read(bytes, notes);
 
-        CorosyncImport.Run(root, new ImportOptions(null, [new Configuration.NodeEntry("n1", ["10.0.0.1:5405"])], new Dictionary<string, IReadOnlyList<System.Net.IPAddress>>()), notes);
+        CorosyncImport.Run(
+            root,
+            new ImportOptions(
+                null, [new Configuration.NodeEntry("n1", ["10.0.0.1:5405"])],
+                new Dictionary<string, IReadOnlyList<System.Net.IPAddress>>()), notes);
 
-        Assert.All(root.DescendantsAndSelf().SelectMany(static section => section.Entries), entry => Assert.True(entry.IsUsed || notes.Exists(note => note.Line == entry.Line), $"line {entry.Line}"));
+        Assert.All(root.DescendantsAndSelf().SelectMany(static section => section.Entries), entry =>
+            Assert.True(entry.IsUsed || notes.Exists(note => note.Line == entry.Line), $"line {entry.Line}"));
     }
 
     [Fact]
     public async Task Configuration_goes_to_standard_output_and_notes_go_to_standard_error()
     {
-        var run = await Import(ThreeNodeConfig + "quorum {\n  provider: corosync_votequorum\n  wait_for_all: 1\n}\nlogging {\n  debug: on\n}\n");
+        var run = await Import(
+            ThreeNodeConfig + "quorum {\n  provider: corosync_votequorum\n  wait_for_all: 1\n}\nlogging {\n  debug: on\n}\n");
 
         Assert.Equal(0, run.ExitCode);
         Assert.Contains("\ncluster: \"web\"\n", run.Output, StringComparison.Ordinal);
@@ -93,7 +106,8 @@ public sealed class CorosyncImportTests : IDisposable
 
             """, run.Output, StringComparison.Ordinal);
         Assert.Contains($"{_scratch["corosync.conf"]}:2: totem.version: ", run.Error, StringComparison.Ordinal);
-        Assert.Contains($"{_scratch["corosync.conf"]}:27: logging.debug: membershipd logs to standard error", run.Error, StringComparison.Ordinal);
+        Assert.Contains(
+            $"{_scratch["corosync.conf"]}:27: logging.debug: membershipd logs to standard error", run.Error, StringComparison.Ordinal);
         Assert.Contains("\n# line 27: logging.debug: ", run.Output, StringComparison.Ordinal);
     }
 
@@ -109,7 +123,9 @@ public sealed class CorosyncImportTests : IDisposable
 
         Assert.Equal(3, run.Json.GetProperty("nodes").GetInt32());
         Assert.Equal(await File.ReadAllTextAsync(_scratch["new/membership.yaml"]), run.Json.GetProperty("configuration").GetString());
-        Assert.Equal([_scratch["new/membership.yaml"], _scratch["new/web.key"]], run.Json.GetProperty("files").EnumerateArray().Select(static file => file.GetString()));
+        Assert.Equal(
+            [_scratch["new/membership.yaml"], _scratch["new/web.key"]],
+            run.Json.GetProperty("files").EnumerateArray().Select(static file => file.GetString()));
         Assert.Equal(2, run.Json.GetProperty("notes")[0].GetProperty("line").GetInt32());
         Assert.Equal(NewFile.SecretMode, File.GetUnixFileMode(_scratch["new/web.key"]));
     }
@@ -180,7 +196,9 @@ public sealed class CorosyncImportTests : IDisposable
     [InlineData("}\nquorum {\n  last_man_standing: 1\n  last_man_standing_window: 20000", "last_man_standing_window: 20000ms")]
     [InlineData("}\nquorum {\n  allow_downscale: 1", "mode: majority, allow_downscale: true")]
     [InlineData("}\nquorum {\n  expected_votes_tracking: 1", "mode: majority, expected_votes_tracking: true")]
-    [InlineData("}\nquorum {\ndevice {\nmodel: net\nnet {\nhost: q.example\nalgorithm: lms\ntie_breaker: 2\n}\n}", "witness: { address: \"q.example:5403\", algorithm: lms, ca_file: \"ca.pem\", certificate_file: \"node.pem\", key_file: \"node.key\", tie_breaker: [\"b\"] }")]
+    [InlineData(
+        "}\nquorum {\ndevice {\nmodel: net\nnet {\nhost: q.example\nalgorithm: lms\ntie_breaker: 2\n}\n}",
+        "witness: { address: \"q.example:5403\", algorithm: lms, ca_file: \"ca.pem\", certificate_file: \"node.pem\", key_file: \"node.key\", tie_breaker: [\"b\"] }")]
     [InlineData("}\nquorum {\ndevice {\nmodel: net\nnet {\nhost: q.example\n}\n}", "algorithm: ffsplit")]
     [InlineData("interface {\n linknumber: 0\n knet_link_priority: 0\n }\n", "link_priorities: [1]")]
     [InlineData("}\nquorum {\n  auto_tie_breaker: 1", "tie_breaker: lowest")]
@@ -218,24 +236,40 @@ public sealed class CorosyncImportTests : IDisposable
     }
 
     [Theory]
-    [InlineData("ring0_addr: 10.0.0.1", "ring0_addr: 10.0.0.2", ":11: error: nodelist.node: 10.0.0.2:5405 is already the address of another node")]
+    [InlineData(
+        "ring0_addr: 10.0.0.1", "ring0_addr: 10.0.0.2", ":11: error: nodelist.node: 10.0.0.2:5405 is already the address of another node")]
     [InlineData("ring0_addr: 10.0.0.1", "ring0_addr: 0.0.0.0", ":7: error: nodelist.node.ring0_addr is 0.0.0.0, the wildcard address")]
     [InlineData("ring0_addr: 10.0.0.1", "ring0_addr: fe80::1", "link-local")]
     [InlineData("ring0_addr: 10.0.0.1", "ring0_addr: fd00::1", "one is IPv4 and the other IPv6")]
-    [InlineData("ring0_addr: 10.0.0.1", "ring0_addr: no such host", ":7: error: nodelist.node.ring0_addr is \"no such host\", which is neither an IP address nor a host name")]
+    [InlineData(
+        "ring0_addr: 10.0.0.1", "ring0_addr: no such host",
+        ":7: error: nodelist.node.ring0_addr is \"no such host\", which is neither an IP address nor a host name")]
     [InlineData("ring0_addr: 10.0.0.1", "ring0_addr: localhost", "specify the address with --address localhost=ADDRESS")]
     [InlineData("ring0_addr: 10.0.0.1", "ring1_addr: 10.0.0.1", "no link has an address for every node")]
     [InlineData("nodeid: 2", "nodeid: 1", ":14: error: nodelist.node.nodeid: 1 is already the id of another node")]
     [InlineData("name: b", "name: a", "is also named a")]
     [InlineData("nodeid: 2", "quorum_votes: many", "quorum_votes is \"many\", but must be a number from 0 to 1000000")]
-    [InlineData("ring0_addr: 10.0.0.3", "ring0_addr: 127.0.0.3", "127.0.0.3 and 10.0.0.1 are on the same link, but one is a loopback address")]
-    [InlineData("ring0_addr: 10.0.0.1", "ring0_addr: 010.0.0.1", "ring0_addr is \"010.0.0.1\", which is neither an IP address nor a host name")]
-    [InlineData("name: a", "name: a # alpha", ":8: error: nodelist.node.name: \"a # alpha\" (corosync does not support comments after a value)")]
-    [InlineData("cluster_name: web", "cluster_name: web # prod", ":3: error: totem.cluster_name: \"web # prod\" (corosync does not support comments after a value)")]
-    [InlineData("version: 2", "}\nquorum {\ndevice {\nmodel: net\nnet {\nhost: h\nalgorithm: fsplit\n}\n}", "quorum.device.net.algorithm is \"fsplit\", but must be ffsplit or lms")]
-    [InlineData("version: 2", "}\nquorum {\ndevice {\nmodel: net\n}", "quorum.device.net.host is missing, but must be the host name or address of the witness")]
-    [InlineData("version: 2", "}\nquorum {\ndevice {\nmodel: net\nnet {\nhost: 010.0.0.9\n}\n}", "quorum.device.net.host is \"010.0.0.9\", but must be the host name")]
-    [InlineData("version: 2", "}\nquorum {\n  auto_tie_breaker: 1\n  auto_tie_breaker_node: 9", "auto_tie_breaker_node is \"9\", but must be lowest")]
+    [InlineData(
+        "ring0_addr: 10.0.0.3", "ring0_addr: 127.0.0.3", "127.0.0.3 and 10.0.0.1 are on the same link, but one is a loopback address")]
+    [InlineData(
+        "ring0_addr: 10.0.0.1", "ring0_addr: 010.0.0.1", "ring0_addr is \"010.0.0.1\", which is neither an IP address nor a host name")]
+    [InlineData(
+        "name: a", "name: a # alpha", ":8: error: nodelist.node.name: \"a # alpha\" (corosync does not support comments after a value)")]
+    [InlineData(
+        "cluster_name: web", "cluster_name: web # prod",
+        ":3: error: totem.cluster_name: \"web # prod\" (corosync does not support comments after a value)")]
+    [InlineData(
+        "version: 2", "}\nquorum {\ndevice {\nmodel: net\nnet {\nhost: h\nalgorithm: fsplit\n}\n}",
+        "quorum.device.net.algorithm is \"fsplit\", but must be ffsplit or lms")]
+    [InlineData(
+        "version: 2", "}\nquorum {\ndevice {\nmodel: net\n}",
+        "quorum.device.net.host is missing, but must be the host name or address of the witness")]
+    [InlineData(
+        "version: 2", "}\nquorum {\ndevice {\nmodel: net\nnet {\nhost: 010.0.0.9\n}\n}",
+        "quorum.device.net.host is \"010.0.0.9\", but must be the host name")]
+    [InlineData(
+        "version: 2", "}\nquorum {\n  auto_tie_breaker: 1\n  auto_tie_breaker_node: 9",
+        "auto_tie_breaker_node is \"9\", but must be lowest")]
     [InlineData("nodelist {", "nodelist", "the line is not a section header")]
     [InlineData("version: 2", "version", ":2: error: the line is not a section header, a")]
     [InlineData("version: 2", "version: 2 }", "is never closed|closes a section|")]
@@ -257,7 +291,8 @@ public sealed class CorosyncImportTests : IDisposable
     [Fact]
     public async Task Host_name_is_resolved_by_the_address_option_and_becomes_the_node_name()
     {
-        var text = ThreeNodeConfig.Replace("ring0_addr: 10.0.0.1", "ring0_addr: alpha.internal.example", StringComparison.Ordinal).Replace("name: a\n", "\n", StringComparison.Ordinal);
+        var text = ThreeNodeConfig.Replace("ring0_addr: 10.0.0.1", "ring0_addr: alpha.internal.example", StringComparison.Ordinal)
+            .Replace("name: a\n", "\n", StringComparison.Ordinal);
 
         var run = await Import(text, "--address", "alpha.internal.example=10.9.9.9");
 
@@ -274,10 +309,12 @@ public sealed class CorosyncImportTests : IDisposable
     public void Host_name_with_several_addresses_resolves_to_the_one_corosync_would_use(string lines, string link)
     {
         var notes = new List<ImportNote>();
-        var root = CorosyncFile.Read(Encoding.UTF8.GetBytes($"totem {{\n{lines}\n}}\nnodelist {{\nnode {{\nring0_addr: alpha\n}}\n}}\n"), notes);
+        var root = CorosyncFile.Read(
+            Encoding.UTF8.GetBytes($"totem {{\n{lines}\n}}\nnodelist {{\nnode {{\nring0_addr: alpha\n}}\n}}\n"), notes);
         IReadOnlyList<IPAddress> resolved = [.. new[] { "127.0.1.1", "fe80::1", "10.9.9.9", "fd00::1" }.Select(IPAddress.Parse)];
 
-        var imported = CorosyncImport.Run(root, new ImportOptions(null, [], new Dictionary<string, IReadOnlyList<IPAddress>> { ["alpha"] = resolved }), notes);
+        var imported = CorosyncImport.Run(
+            root, new ImportOptions(null, [], new Dictionary<string, IReadOnlyList<IPAddress>> { ["alpha"] = resolved }), notes);
 
         Assert.Equal(link, imported?.Nodes[0].Links[0].ToString());
         Assert.Contains(notes, static note => note.Text.Contains("(choose with --address alpha=ADDRESS)", StringComparison.Ordinal));
@@ -304,8 +341,11 @@ public sealed class CorosyncImportTests : IDisposable
             """, StringComparison.Ordinal));
 
         Assert.True(run.ExitCode == 0, run.Error);
-        Assert.Contains("heuristics: [\"/bin/ping -q -c 1 www.example.org\", \"/usr/bin/test -f /tmp/test.txt\"]", run.Output, StringComparison.Ordinal);
-        Assert.Contains("exec_test: membershipd cannot access home directories or other processes' files in /tmp", run.Error, StringComparison.Ordinal);
+        Assert.Contains(
+            "heuristics: [\"/bin/ping -q -c 1 www.example.org\", \"/usr/bin/test -f /tmp/test.txt\"]", run.Output,
+            StringComparison.Ordinal);
+        Assert.Contains(
+            "exec_test: membershipd cannot access home directories or other processes' files in /tmp", run.Error, StringComparison.Ordinal);
         Assert.Contains("exec_odd: not imported, because an argument is empty or contains a space", run.Error, StringComparison.Ordinal);
         Assert.Contains("heuristics.mode: sync is treated as on, so the commands run continuously", run.Error, StringComparison.Ordinal);
     }
@@ -315,7 +355,9 @@ public sealed class CorosyncImportTests : IDisposable
     {
         var run = await Import(ThreeNodeConfig + "logging {\n to_syslog: yes\n debug: off\n}\n");
 
-        Assert.Contains("corosync.conf:23,24: logging.to_syslog, logging.debug: membershipd logs to standard error", run.Error, StringComparison.Ordinal);
+        Assert.Contains(
+            "corosync.conf:23,24: logging.to_syslog, logging.debug: membershipd logs to standard error", run.Error,
+            StringComparison.Ordinal);
         Assert.Contains("\n# line 24: logging.debug: membershipd logs", run.Output, StringComparison.Ordinal);
     }
 
@@ -341,8 +383,11 @@ public sealed class CorosyncImportTests : IDisposable
         Assert.Contains("specify the nodes with --nodes", refused.Error, StringComparison.Ordinal);
         Assert.DoesNotContain("0 votes", refused.Error, StringComparison.Ordinal);
         Assert.Equal(0, named.ExitCode);
-        Assert.Contains("timing: { token: 1000ms }", named.Output, StringComparison.Ordinal);   // Corosync adds token_coefficient only for nodes in a nodelist.
-        Assert.Contains(":8: totem.interface.bindnetaddr: each node's addresses are listed in the nodes section", named.Error, StringComparison.Ordinal);
+        // Corosync adds token_coefficient only for nodes in a nodelist.
+        Assert.Contains("timing: { token: 1000ms }", named.Output, StringComparison.Ordinal);
+        Assert.Contains(
+            ":8: totem.interface.bindnetaddr: each node's addresses are listed in the nodes section", named.Error,
+            StringComparison.Ordinal);
     }
 
     [Theory]
@@ -370,7 +415,8 @@ public sealed class CorosyncImportTests : IDisposable
         var run = await Import(ThreeNodeConfig.Replace("version: 2", "evil\e[2J\u2028cluster: x", StringComparison.Ordinal));
 
         Assert.Equal(0, run.ExitCode);
-        Assert.DoesNotContain(run.Output + run.Error, static character => (char.IsControl(character) && character != '\n') || character == '\u2028');
+        Assert.DoesNotContain(
+            run.Output + run.Error, static character => (char.IsControl(character) && character != '\n') || character == '\u2028');
     }
 
     [Fact]
@@ -380,7 +426,10 @@ public sealed class CorosyncImportTests : IDisposable
         const int Rounds = 4000;
         const int DaemonChecksMax = 12;
         var random = new Random(Seed);
-        var samples = Directory.GetFiles(Path.Combine(SourceTree.Root, "tests/integration/Cli.Tests/corosync"), "*.conf").Order(StringComparer.Ordinal).Select(File.ReadAllBytes).ToList();
+        var samples = Directory.GetFiles(Path.Combine(SourceTree.Root, "tests/integration/Cli.Tests/corosync"), "*.conf")
+            .Order(StringComparer.Ordinal)
+            .Select(File.ReadAllBytes)
+            .ToList();
         var lines = samples.SelectMany(static sample => Encoding.UTF8.GetString(sample).Split('\n')).ToList();
         var (importedCount, configurationsToCheck) = (0, new List<string>());
         for (var round = 0; round < Rounds; round++)
@@ -388,7 +437,8 @@ public sealed class CorosyncImportTests : IDisposable
             var bytes = Mutate(samples[random.Next(samples.Count)], lines, random);
             var notes = new List<ImportNote>();
             var root = CorosyncFile.Read(bytes, notes);
-            var configuration = CorosyncImport.Run(root, new ImportOptions(null, [], new Dictionary<string, IReadOnlyList<System.Net.IPAddress>>()), notes);
+            var configuration = CorosyncImport.Run(
+                root, new ImportOptions(null, [], new Dictionary<string, IReadOnlyList<System.Net.IPAddress>>()), notes);
 
             Assert.Equal(configuration is null, notes.Exists(static note => note.IsError));
             Assert.All(notes, note => Assert.InRange(note.Line, 0, bytes.Count(static each => each == '\n') + 1));

@@ -11,7 +11,8 @@ public sealed class CpgBenchTests
     public void Wire_reader_reads_fields_in_place_and_steps_over_unknown_fields()
     {
         var message = new GroupMessage { Handle = 1, Counter = ulong.MaxValue, Payload = ByteString.CopyFromUtf8("text"), RingId = "r" };
-        var reader = new WireReader([.. message.ToByteArray(), 0xa9, 1, 1, 2, 3, 4, 5, 6, 7, 8, 0xa5, 1, 1, 2, 3, 4]);   // Appends a fixed64 and a fixed32 field, as a later version might.
+        // Appends a fixed64 and a fixed32 field, as a later version might.
+        var reader = new WireReader([.. message.ToByteArray(), 0xa9, 1, 1, 2, 3, 4, 5, 6, 7, 8, 0xa5, 1, 1, 2, 3, 4]);
         List<int> fields = [];
         while (reader.Next())
         {
@@ -45,7 +46,9 @@ public sealed class CpgBenchTests
     {
         var group = new LoopbackGroup();
 
-        var run = await MbrRun.RunWithSetupAsync(group.CreateSetup(), "bench", "cpg", "--group", "orders", "--seconds", "200ms", "--warmup", "20ms", "--outstanding", "8", "--json");
+        var run = await MbrRun.RunWithSetupAsync(
+            group.CreateSetup(), "bench", "cpg", "--group", "orders", "--seconds", "200ms", "--warmup", "20ms", "--outstanding", "8",
+            "--json");
 
         Assert.Equal("", run.Error);
         Assert.Equal(0, run.ExitCode);
@@ -64,7 +67,8 @@ public sealed class CpgBenchTests
     {
         var group = new LoopbackGroup { Clock = new(TimeSpan.FromMilliseconds(210)) };
 
-        var run = await MbrRun.RunWithSetupAsync(group.CreateSetup(), "bench", "cpg", "--rate", "5", "--outstanding", "1", "--seconds", "500ms", "--warmup", "0s", "--json");
+        var run = await MbrRun.RunWithSetupAsync(
+            group.CreateSetup(), "bench", "cpg", "--rate", "5", "--outstanding", "1", "--seconds", "500ms", "--warmup", "0s", "--json");
 
         Assert.Equal("", run.Error);
         Assert.InRange((long)group.OrderedCount, 1, 1 + (group.Clock.GetTimestamp() / 200_000_000));
@@ -75,7 +79,8 @@ public sealed class CpgBenchTests
     {
         var group = new LoopbackGroup();
 
-        var run = await MbrRun.RunWithSetupAsync(group.CreateSetup(), "bench", "cpg", "--stalled", "3", "--seconds", "200ms", "--warmup", "0s", "--json");
+        var run = await MbrRun.RunWithSetupAsync(
+            group.CreateSetup(), "bench", "cpg", "--stalled", "3", "--seconds", "200ms", "--warmup", "0s", "--json");
 
         Assert.Equal("", run.Error);
         Assert.Equal(3, run.Json.GetProperty("stalled").GetInt32());
@@ -89,7 +94,8 @@ public sealed class CpgBenchTests
     {
         var group = new LoopbackGroup();
 
-        var run = await MbrRun.RunWithSetupAsync(group.CreateSetup(), "bench", "cpg", "--members", "2", "--seconds", "100ms", "--timeout", "2s");
+        var run = await MbrRun.RunWithSetupAsync(
+            group.CreateSetup(), "bench", "cpg", "--members", "2", "--seconds", "100ms", "--timeout", "2s");
 
         Assert.Equal(6, run.ExitCode);
         Assert.Contains("waiting for the group's members", run.Error, StringComparison.Ordinal);
@@ -99,7 +105,9 @@ public sealed class CpgBenchTests
     [Fact]
     public async Task Missing_message_fails_the_benchmark()
     {
-        var run = await MbrRun.RunWithSetupAsync(new LoopbackGroup { DeliveryCount = static number => number == 5 ? 0 : 1 }.CreateSetup(), "bench", "cpg", "--seconds", "200ms", "--warmup", "0s", "--outstanding", "4", "--json");
+        var run = await MbrRun.RunWithSetupAsync(
+            new LoopbackGroup { DeliveryCount = static number => number == 5 ? 0 : 1 }.CreateSetup(), "bench", "cpg", "--seconds", "200ms",
+            "--warmup", "0s", "--outstanding", "4", "--json");
 
         Assert.Equal(1, run.ExitCode);
         Assert.Contains("MB1801", run.Error, StringComparison.Ordinal);
@@ -108,7 +116,9 @@ public sealed class CpgBenchTests
     [Fact]
     public async Task Duplicate_message_fails_the_benchmark()
     {
-        var run = await MbrRun.RunWithSetupAsync(new LoopbackGroup { DeliveryCount = static number => number == 5 ? 2 : 1 }.CreateSetup(), "bench", "cpg", "--seconds", "200ms", "--warmup", "0s", "--json");
+        var run = await MbrRun.RunWithSetupAsync(
+            new LoopbackGroup { DeliveryCount = static number => number == 5 ? 2 : 1 }.CreateSetup(), "bench", "cpg", "--seconds", "200ms",
+            "--warmup", "0s", "--json");
 
         Assert.Equal(1, run.ExitCode);
         Assert.Contains("MB1801", run.Error, StringComparison.Ordinal);
@@ -117,7 +127,8 @@ public sealed class CpgBenchTests
     [Fact]
     public async Task Disconnected_member_reports_the_reason()
     {
-        var run = await MbrRun.RunWithSetupAsync(new LoopbackGroup { DisconnectAtSequence = 5 }.CreateSetup(), "bench", "cpg", "--seconds", "200ms", "--warmup", "0s");
+        var run = await MbrRun.RunWithSetupAsync(
+            new LoopbackGroup { DisconnectAtSequence = 5 }.CreateSetup(), "bench", "cpg", "--seconds", "200ms", "--warmup", "0s");
 
         Assert.Equal(1, run.ExitCode);
         Assert.Contains("the client did not read", run.Error, StringComparison.Ordinal);
@@ -126,7 +137,9 @@ public sealed class CpgBenchTests
     [Fact]
     public async Task Rejected_join_reports_the_group_and_the_reason()
     {
-        var run = await MbrRun.RunWithSetupAsync(new LoopbackGroup { JoinRejectionReason = "nobody may" }.CreateSetup(), "bench", "cpg", "--group", "secret", "--seconds", "200ms");
+        var run = await MbrRun.RunWithSetupAsync(
+            new LoopbackGroup { JoinRejectionReason = "nobody may" }.CreateSetup(), "bench", "cpg", "--group", "secret", "--seconds",
+            "200ms");
 
         Assert.Contains("cannot join the group secret: nobody may", run.Error, StringComparison.Ordinal);
         Assert.NotEqual(0, run.ExitCode);
@@ -173,7 +186,9 @@ public sealed class CpgBenchTests
         /// <summary>The number of joins by the benchmark's deliberately stalled members.</summary>
         public int StalledMemberJoinCount { get; private set; }
 
-        /// <summary>The number of flow control credits that stalled members sent during the run. A credit means that the member has read.</summary>
+        /// <summary>
+        /// The number of flow control credits that stalled members sent during the run. A credit means that the member has read.
+        /// </summary>
         public int StalledMemberCreditCount { get; private set; }
 
         public MbrSetup CreateSetup() => new(FakeConnector.ForDaemon(new FakeDaemon
@@ -198,14 +213,26 @@ public sealed class CpgBenchTests
                     break;
                 case GroupRequest.RequestOneofCase.Join:
                     if (isStalled) StalledMemberJoinCount++;
-                    yield return new GroupEvent { Membership = new GroupMembership { Handle = request.Join.Handle, Members = { self }, Joined = { self }, View = new View { Number = 4 } } };
+                    yield return new GroupEvent
+                    {
+                        Membership = new GroupMembership
+                        {
+                            Handle = request.Join.Handle,
+                            Members = { self },
+                            Joined = { self },
+                            View = new View { Number = 4 },
+                        },
+                    };
                     break;
                 case GroupRequest.RequestOneofCase.Credit when isStalled && !_hasLeft:
                     StalledMemberCreditCount++;
                     break;
                 case GroupRequest.RequestOneofCase.Leave:
                     _hasLeft = true;
-                    yield return new GroupEvent { Membership = new GroupMembership { Handle = request.Leave.Handle, Left = { self }, View = new View { Number = 4 } } };
+                    yield return new GroupEvent
+                    {
+                        Membership = new GroupMembership { Handle = request.Leave.Handle, Left = { self }, View = new View { Number = 4 } },
+                    };
                     break;
                 case GroupRequest.RequestOneofCase.Send:
                     MaxBatchSize = Math.Max(MaxBatchSize, request.Send.Payloads.Count);
@@ -215,8 +242,15 @@ public sealed class CpgBenchTests
                         var number = ++_ordered;
                         Clock.RecordMessage();
                         receipts.Receipts.Add(new Receipt { Counter = number, Seq = number });
-                        if (number == DisconnectAtSequence) yield return new GroupEvent { Cut = new Cut { Reason = "the client did not read" } };
-                        else for (var copy = 0; copy < DeliveryCount(number); copy++) yield return new GroupEvent { Position = number, Message = new GroupMessage { Handle = 1, Sender = self, Seq = number, Payload = payload } };
+                        if (number == DisconnectAtSequence)
+                            yield return new GroupEvent { Cut = new Cut { Reason = "the client did not read" } };
+                        else
+                            for (var copy = 0; copy < DeliveryCount(number); copy++)
+                                yield return new GroupEvent
+                                {
+                                    Position = number,
+                                    Message = new GroupMessage { Handle = 1, Sender = self, Seq = number, Payload = payload },
+                                };
                     }
                     yield return new GroupEvent { Receipts = receipts };
                     break;

@@ -19,7 +19,8 @@ public sealed class DurationTests
     [InlineData("1y", null)]
     [InlineData("5000000d5000000d5000000d", null)]
     [InlineData("999999999999h", null)]
-    public void Duration_is_parsed_from_numbers_with_units(string text, long? ticks) => Assert.Equal(ticks, DurationAndSizeText.TryParseDuration(text, out var duration) ? duration.Ticks : null);
+    public void Duration_is_parsed_from_numbers_with_units(string text, long? ticks) =>
+        Assert.Equal(ticks, DurationAndSizeText.TryParseDuration(text, out var duration) ? duration.Ticks : null);
 
     [Theory]
     [InlineData("64", 64L)]
@@ -28,5 +29,6 @@ public sealed class DurationTests
     [InlineData("1MB", 1_000_000L)]
     [InlineData("1.5KiB", null)]
     [InlineData("1GB", null)]
-    public void Size_is_parsed_from_an_integer_with_an_optional_unit(string text, long? expected) => Assert.Equal(expected, DurationAndSizeText.TryParseSize(text, out var bytes) ? bytes : null);
+    public void Size_is_parsed_from_an_integer_with_an_optional_unit(string text, long? expected) =>
+        Assert.Equal(expected, DurationAndSizeText.TryParseSize(text, out var bytes) ? bytes : null);
 }

@@ -7,7 +7,10 @@ using Membership.V1;
 
 namespace Membership.Cli.Tests;
 
-/// <summary>Tests the error codes that need an unusual setup: another user's socket, a full disk, a signal, an invalid daemon response or a bug in mbr.</summary>
+/// <summary>
+/// Tests the error codes that need an unusual setup: another user's socket, a full disk, a signal, an invalid daemon response or a bug in
+/// mbr.
+/// </summary>
 public sealed class ErrorCatalogueTests : IDisposable
 {
     private readonly ScratchDirectory _scratch = new();
@@ -53,7 +56,8 @@ public sealed class ErrorCatalogueTests : IDisposable
         var serving = SendHttp2SettingsAsync(listener);
 
         var untrusted = await MbrRun.RunWithDaemonsAsync(new DaemonConnector(static _ => null), "status", "--socket", Path);
-        var trusted = await MbrRun.RunWithDaemonsAsync(new DaemonConnector(static name => name == "MBR_DAEMON_UID" ? "65534" : null), "status", "--socket", Path, "--timeout", "1s");
+        var trusted = await MbrRun.RunWithDaemonsAsync(
+            new DaemonConnector(static name => name == "MBR_DAEMON_UID" ? "65534" : null), "status", "--socket", Path, "--timeout", "1s");
         listener.Dispose();
         await serving;
 
@@ -88,7 +92,11 @@ public sealed class ErrorCatalogueTests : IDisposable
     public async Task Unwritable_output_fails_with_MB1605()
     {
         using var error = new MemoryStream();
-        var host = new CliHost(Stream.Null, new FullDiskStream(), error) { Connector = FakeConnector.ForDaemon(new FakeDaemon { Status = SampleClusterStatuses.Healthy() }), Time = new StoppedClock() };
+        var host = new CliHost(Stream.Null, new FullDiskStream(), error)
+        {
+            Connector = FakeConnector.ForDaemon(new FakeDaemon { Status = SampleClusterStatuses.Healthy() }),
+            Time = new StoppedClock(),
+        };
 
         var exit = await Mbr.RunAsync(["status"], host, CancellationToken.None);
 
@@ -99,7 +107,8 @@ public sealed class ErrorCatalogueTests : IDisposable
     public async Task Internal_error_fails_with_MB1999_and_shows_the_stack_trace_only_with_MBR_DEBUG()
     {
         var run = await MbrRun.RunWithDaemonsAsync(new ThrowingConnector(), "status");
-        var debugged = await MbrRun.RunWithSetupAsync(new MbrSetup(new ThrowingConnector()) { Environment = { ["MBR_DEBUG"] = "1" } }, "status");
+        var debugged = await MbrRun.RunWithSetupAsync(
+            new MbrSetup(new ThrowingConnector()) { Environment = { ["MBR_DEBUG"] = "1" } }, "status");
 
         AssertFailed(run, 1, "MB1999", "unexpected FormatException: of the test");
         Assert.DoesNotContain(nameof(ThrowingConnector), run.Error, StringComparison.Ordinal);
@@ -136,7 +145,8 @@ public sealed class ErrorCatalogueTests : IDisposable
         }
     }
 
-    // The peer credentials of a socket come from the thread that called listen. The raw system call changes the user of that thread only, and the change ends with the thread.
+    // The peer credentials of a socket come from the thread that called listen. The raw system call changes the user of that thread only,
+    // and the change ends with the thread.
     private Socket ListenAs(int user)
     {
         var socket = new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
@@ -176,7 +186,8 @@ public sealed class ErrorCatalogueTests : IDisposable
 
     private sealed class ThrowingConnector : IDaemonConnector
     {
-        public Task<MembershipClient> ConnectAsync(MembershipClientOptions options, CancellationToken cancellationToken) => throw new FormatException("of the test");
+        public Task<MembershipClient> ConnectAsync(MembershipClientOptions options, CancellationToken cancellationToken) =>
+            throw new FormatException("of the test");
 
         public int? GetListenerProcessId(string socket) => null;
     }

@@ -8,16 +8,23 @@ using Membership.V1;
 
 namespace Membership.Cli.Tests;
 
-/// <summary>A fake daemon without a ring that returns the responses configured by the test. It runs in memory or on a real socket.</summary>
+/// <summary>
+/// A fake daemon without a ring that returns the responses configured by the test. It runs in memory or on a real socket.
+/// </summary>
 internal sealed class FakeDaemon
 {
     /// <summary>The response to GetStatus. If null, the call never completes.</summary>
     public GetStatusResponse? Status { get; set; }
 
-    /// <summary>The views that WatchViews streams. The stream then stays open unless <see cref="EndsStreamsAfterLastItem"/> is set.</summary>
+    /// <summary>
+    /// The views that WatchViews streams. The stream then stays open unless <see cref="EndsStreamsAfterLastItem"/> is set.
+    /// </summary>
     public List<View> ViewsToStream { get; } = [];
 
-    /// <summary>The responses that Subscribe streams, with consecutive positions. The stream then stays open unless <see cref="EndsStreamsAfterLastItem"/> is set.</summary>
+    /// <summary>
+    /// The responses that Subscribe streams, with consecutive positions. The stream then stays open unless
+    /// <see cref="EndsStreamsAfterLastItem"/> is set.
+    /// </summary>
     public List<SubscribeResponse> SubscribeResponses { get; } = [];
 
     /// <summary>Produces further Subscribe responses after those in <see cref="SubscribeResponses"/>.</summary>
@@ -29,26 +36,36 @@ internal sealed class FakeDaemon
     /// <summary>The error with which every call fails, or null.</summary>
     public RpcException? ErrorForAllCalls { get; set; }
 
-    /// <summary>Creates the delivery receipt for a message. The default orders the message on ring 1.2a.9f3c51d0. If null, no receipts are sent.</summary>
+    /// <summary>
+    /// Creates the delivery receipt for a message. The default orders the message on ring 1.2a.9f3c51d0. If null, no receipts are sent.
+    /// </summary>
     public Func<ulong, byte[], DeliveryLevel, Receipt>? ReceiptFactory { get; set; } = static (counter, _, _) =>
         new Receipt { Counter = counter, RingId = "1.2a.9f3c51d0", Seq = counter + 1, Index = 0, TNs = (long)counter * 1000 };
 
     /// <summary>Payloads received by Multicast, in order.</summary>
     public ConcurrentQueue<(byte[] Payload, DeliveryLevel Level)> ReceivedMulticasts { get; } = [];
 
-    /// <summary>The quorum states that WatchQuorum streams. GetQuorum returns the last one, and never completes if the list is empty.</summary>
+    /// <summary>
+    /// The quorum states that WatchQuorum streams. GetQuorum returns the last one, and never completes if the list is empty.
+    /// </summary>
     public List<Quorum> QuorumStates { get; } = [];
 
     /// <summary>All process groups of the cluster, sorted by name.</summary>
     public List<Group> GroupList { get; } = [];
 
-    /// <summary>The responses that WatchGroup streams. The stream then stays open unless <see cref="EndsStreamsAfterLastItem"/> is set.</summary>
+    /// <summary>
+    /// The responses that WatchGroup streams. The stream then stays open unless <see cref="EndsStreamsAfterLastItem"/> is set.
+    /// </summary>
     public List<WatchGroupResponse> GroupEvents { get; } = [];
 
-    /// <summary>The error with which WatchGroup fails after <see cref="GroupEvents"/>. If null, <see cref="EndsStreamsAfterLastItem"/> applies.</summary>
+    /// <summary>
+    /// The error with which WatchGroup fails after <see cref="GroupEvents"/>. If null, <see cref="EndsStreamsAfterLastItem"/> applies.
+    /// </summary>
     public RpcException? GroupWatchError { get; set; }
 
-    /// <summary>The recorded requests in order: those that change or watch something, and all group session requests except flow control credits.</summary>
+    /// <summary>
+    /// The recorded requests in order: those that change or watch something, and all group session requests except flow control credits.
+    /// </summary>
     public ConcurrentQueue<object> RecordedRequests { get; } = [];
 
     /// <summary>Handles one group session request, given the client's name. Returns null to send no response.</summary>
@@ -87,11 +104,14 @@ internal sealed class FakeDaemon
     /// <summary>The response to Reload. If null, the call never completes.</summary>
     public ReloadResponse? ReloadResult { get; set; } = new();
 
-    /// <summary>The successive responses to GetConfiguration. The last one is repeated. An empty queue simulates an older daemon without this call.</summary>
+    /// <summary>
+    /// The successive responses to GetConfiguration. The last one is repeated. An empty queue simulates an older daemon without this call.
+    /// </summary>
     public Queue<GetConfigurationResponse> ConfigurationResponses { get; } = [];
 
     /// <summary>Handles WhoAmI, which returns the caller's identity and role.</summary>
-    public Func<WhoAmIRequest, WhoAmIResponse> OnWhoAmI { get; set; } = static _ => new WhoAmIResponse { Identity = "uid:0 pid:1", Role = Role.Admin, Because = "root is admin" };
+    public Func<WhoAmIRequest, WhoAmIResponse> OnWhoAmI { get; set; } =
+        static _ => new WhoAmIResponse { Identity = "uid:0 pid:1", Role = Role.Admin, Because = "root is admin" };
 
     /// <summary>Handles GetHistory. If null, the fake simulates an older daemon without an event history.</summary>
     public Func<GetHistoryRequest, GetHistoryResponse>? OnGetHistory { get; init; }
@@ -130,7 +150,8 @@ internal sealed class FakeDaemon
         foreach (var item in items) await stream.WriteAsync(item, context.CancellationToken);
     }
 
-    private Task KeepOpenAsync(ServerCallContext context) => EndsStreamsAfterLastItem ? Task.CompletedTask : Task.Delay(Timeout.Infinite, context.CancellationToken);
+    private Task KeepOpenAsync(ServerCallContext context) =>
+        EndsStreamsAfterLastItem ? Task.CompletedTask : Task.Delay(Timeout.Infinite, context.CancellationToken);
 
     private async Task<T> RespondAsync<T>(Func<T?> answer, ServerCallContext context) where T : class
     {
@@ -149,21 +170,26 @@ internal sealed class FakeDaemon
 
     private sealed class FakeMembershipService(FakeDaemon daemon) : MembershipService.MembershipServiceBase
     {
-        public override Task<GetStatusResponse> GetStatus(GetStatusRequest request, ServerCallContext context) => daemon.RespondAsync(() => daemon.Status, context);
+        public override Task<GetStatusResponse> GetStatus(GetStatusRequest request, ServerCallContext context) =>
+            daemon.RespondAsync(() => daemon.Status, context);
 
-        public override async Task WatchViews(WatchViewsRequest request, IServerStreamWriter<WatchViewsResponse> responseStream, ServerCallContext context)
+        public override async Task WatchViews(
+            WatchViewsRequest request, IServerStreamWriter<WatchViewsResponse> responseStream, ServerCallContext context)
         {
-            await daemon.WriteItemsAsync(daemon.ViewsToStream.Select(static view => new WatchViewsResponse { View = view }), responseStream, context);
+            await daemon.WriteItemsAsync(
+                daemon.ViewsToStream.Select(static view => new WatchViewsResponse { View = view }), responseStream, context);
             await daemon.KeepOpenAsync(context);
         }
 
-        public override async Task Subscribe(SubscribeRequest request, IServerStreamWriter<SubscribeResponse> responseStream, ServerCallContext context)
+        public override async Task Subscribe(
+            SubscribeRequest request, IServerStreamWriter<SubscribeResponse> responseStream, ServerCallContext context)
         {
             var position = request.AfterPosition;
             daemon.RecordedRequests.Enqueue(request);
             await daemon.WriteItemsAsync(daemon.SubscribeResponses.Select(AssignPositions), responseStream, context);
             if (daemon.LiveSubscribeResponses is { } live)
-                await foreach (var item in live(context.CancellationToken)) await responseStream.WriteAsync(AssignPositions(item), context.CancellationToken);
+                await foreach (var item in live(context.CancellationToken))
+                    await responseStream.WriteAsync(AssignPositions(item), context.CancellationToken);
             await daemon.KeepOpenAsync(context);
 
             SubscribeResponse AssignPositions(SubscribeResponse response)
@@ -173,7 +199,10 @@ internal sealed class FakeDaemon
             }
         }
 
-        public override async Task Multicast(IAsyncStreamReader<MulticastRequest> requestStream, IServerStreamWriter<MulticastResponse> responseStream, ServerCallContext context)
+        public override async Task Multicast(
+            IAsyncStreamReader<MulticastRequest> requestStream,
+            IServerStreamWriter<MulticastResponse> responseStream,
+            ServerCallContext context)
         {
             if (daemon.ErrorForAllCalls is { } failure) throw failure;
             ulong counter = 0;
@@ -195,9 +224,11 @@ internal sealed class FakeDaemon
         public override Task<GetQuorumResponse> GetQuorum(GetQuorumRequest request, ServerCallContext context) =>
             daemon.RespondAsync(() => daemon.QuorumStates is [.., var last] ? new GetQuorumResponse { Quorum = last } : null, context);
 
-        public override async Task WatchQuorum(WatchQuorumRequest request, IServerStreamWriter<WatchQuorumResponse> responseStream, ServerCallContext context)
+        public override async Task WatchQuorum(
+            WatchQuorumRequest request, IServerStreamWriter<WatchQuorumResponse> responseStream, ServerCallContext context)
         {
-            await daemon.WriteItemsAsync(daemon.QuorumStates.Select(static state => new WatchQuorumResponse { Quorum = state }), responseStream, context);
+            await daemon.WriteItemsAsync(
+                daemon.QuorumStates.Select(static state => new WatchQuorumResponse { Quorum = state }), responseStream, context);
             await daemon.KeepOpenAsync(context);
         }
     }
@@ -220,28 +251,33 @@ internal sealed class FakeDaemon
                 return new LeaveResponse();
             }, context);
 
-        public override Task<ReloadResponse> Reload(ReloadRequest request, ServerCallContext context) => daemon.RecordAndRespondAsync(request, () => daemon.ReloadResult, context);
+        public override Task<ReloadResponse> Reload(ReloadRequest request, ServerCallContext context) =>
+            daemon.RecordAndRespondAsync(request, () => daemon.ReloadResult, context);
 
-        public override Task<GetConfigurationResponse> GetConfiguration(GetConfigurationRequest request, ServerCallContext context) => daemon.RespondAsync(
-            () => daemon.ConfigurationResponses.Count switch
-            {
-                0 => throw CreateRpcError(StatusCode.Unimplemented, "GetConfiguration"),
-                1 => daemon.ConfigurationResponses.Peek(),
-                _ => daemon.ConfigurationResponses.Dequeue(),
-            }, context);
+        public override Task<GetConfigurationResponse> GetConfiguration(GetConfigurationRequest request, ServerCallContext context) =>
+            daemon.RespondAsync(
+                () => daemon.ConfigurationResponses.Count switch
+                {
+                    0 => throw CreateRpcError(StatusCode.Unimplemented, "GetConfiguration"),
+                    1 => daemon.ConfigurationResponses.Peek(),
+                    _ => daemon.ConfigurationResponses.Dequeue(),
+                }, context);
 
-        public override Task<WhoAmIResponse> WhoAmI(WhoAmIRequest request, ServerCallContext context) => daemon.RespondAsync(() => daemon.OnWhoAmI(request), context);
+        public override Task<WhoAmIResponse> WhoAmI(WhoAmIRequest request, ServerCallContext context) =>
+            daemon.RespondAsync(() => daemon.OnWhoAmI(request), context);
     }
 
     private sealed class FakeProblemService(FakeDaemon daemon) : ProblemService.ProblemServiceBase
     {
-        public override Task<HideProblemResponse> HideProblem(HideProblemRequest request, ServerCallContext context) => daemon.RecordAndRespondAsync(
-            request, () =>
-            {
-                var problem = daemon.Status!.Problems.FirstOrDefault(problem => problem.Id == request.Id) ?? throw CreateRpcError(StatusCode.NotFound, $"there is no problem {request.Id} now");
-                problem.HiddenMs = request.ForMs;
-                return new HideProblemResponse { Problem = problem };
-            }, context);
+        public override Task<HideProblemResponse> HideProblem(HideProblemRequest request, ServerCallContext context) =>
+            daemon.RecordAndRespondAsync(
+                request, () =>
+                {
+                    var problem = daemon.Status!.Problems.FirstOrDefault(problem => problem.Id == request.Id)
+                        ?? throw CreateRpcError(StatusCode.NotFound, $"there is no problem {request.Id} now");
+                    problem.HiddenMs = request.ForMs;
+                    return new HideProblemResponse { Problem = problem };
+                }, context);
     }
 
     private sealed class FakeResourceService(FakeDaemon daemon) : ResourceService.ResourceServiceBase
@@ -249,18 +285,27 @@ internal sealed class FakeDaemon
         public override Task<GetResourcesResponse> GetResources(GetResourcesRequest request, ServerCallContext context) =>
             daemon.RespondAsync(() => new GetResourcesResponse { Table = daemon.Resources }, context);
 
-        public override async Task WatchResources(WatchResourcesRequest request, IServerStreamWriter<WatchResourcesResponse> responseStream, ServerCallContext context)
+        public override async Task WatchResources(
+            WatchResourcesRequest request, IServerStreamWriter<WatchResourcesResponse> responseStream, ServerCallContext context)
         {
-            await daemon.WriteItemsAsync(daemon.ResourceUpdates.Prepend(daemon.Resources!).Select(static table => new WatchResourcesResponse { Table = table }), responseStream, context);
+            await daemon.WriteItemsAsync(
+                daemon.ResourceUpdates.Prepend(daemon.Resources!).Select(static table => new WatchResourcesResponse { Table = table }),
+                responseStream, context);
             await daemon.KeepOpenAsync(context);
         }
 
-        public override Task<ActOnResourceResponse> ActOnResource(ActOnResourceRequest request, ServerCallContext context) => daemon.RecordAndRespondAsync(
-            request, () =>
-            {
-                var table = ApplyChange(request);
-                return new ActOnResourceResponse { Resource = table.Resources.Single(resource => resource.Name == request.Name), Era = table.Era, Place = table.Place };
-            }, context);
+        public override Task<ActOnResourceResponse> ActOnResource(ActOnResourceRequest request, ServerCallContext context) =>
+            daemon.RecordAndRespondAsync(
+                request, () =>
+                {
+                    var table = ApplyChange(request);
+                    return new ActOnResourceResponse
+                    {
+                        Resource = table.Resources.Single(resource => resource.Name == request.Name),
+                        Era = table.Era,
+                        Place = table.Place,
+                    };
+                }, context);
 
         public override Task<SetNodeStandbyResponse> SetNodeStandby(SetNodeStandbyRequest request, ServerCallContext context) =>
             daemon.RecordAndRespondAsync(request, () => new SetNodeStandbyResponse { Table = ApplyChange(request) }, context);
@@ -282,15 +327,23 @@ internal sealed class FakeDaemon
 
     private sealed class FakeHistoryService(FakeDaemon daemon) : HistoryService.HistoryServiceBase
     {
-        public override Task<GetHistoryResponse> GetHistory(GetHistoryRequest request, ServerCallContext context) => daemon.RespondAsync(() => daemon.OnGetHistory!(request), context);   // The service is bound only if History is set.
+        // The service is bound only if History is set.
+        public override Task<GetHistoryResponse> GetHistory(GetHistoryRequest request, ServerCallContext context) =>
+            daemon.RespondAsync(() => daemon.OnGetHistory!(request), context);
 
         public override Task<GetDecisionsResponse> GetDecisions(GetDecisionsRequest request, ServerCallContext context) =>
-            daemon.RespondAsync(() => new GetDecisionsResponse { File = Google.Protobuf.ByteString.CopyFromUtf8(request.WithoutText ? "{}\n" : "{\"node\":2}\n") }, context);
+            daemon.RespondAsync(
+                () => new GetDecisionsResponse
+                {
+                    File = Google.Protobuf.ByteString.CopyFromUtf8(request.WithoutText ? "{}\n" : "{\"node\":2}\n"),
+                }, context);
     }
 
     private sealed class FakeWhatIfService(FakeDaemon daemon) : WhatIfService.WhatIfServiceBase
     {
-        public override Task<SimulateResponse> Simulate(SimulateRequest request, ServerCallContext context) => daemon.RespondAsync(() => daemon.OnSimulate!(request), context);   // The service is bound only if WhatIf is set.
+        // The service is bound only if WhatIf is set.
+        public override Task<SimulateResponse> Simulate(SimulateRequest request, ServerCallContext context) =>
+            daemon.RespondAsync(() => daemon.OnSimulate!(request), context);
     }
 
     private sealed class FakeFencingService(FakeDaemon daemon) : FencingService.FencingServiceBase
@@ -298,22 +351,27 @@ internal sealed class FakeDaemon
         public override Task<GetMachinesResponse> GetMachines(GetMachinesRequest request, ServerCallContext context) =>
             daemon.RespondAsync(() => new GetMachinesResponse { Table = daemon.Machines }, context);
 
-        public override async Task WatchMachines(WatchMachinesRequest request, IServerStreamWriter<WatchMachinesResponse> responseStream, ServerCallContext context)
+        public override async Task WatchMachines(
+            WatchMachinesRequest request, IServerStreamWriter<WatchMachinesResponse> responseStream, ServerCallContext context)
         {
-            await daemon.WriteItemsAsync(daemon.MachineUpdates.Prepend(daemon.Machines!).Select(static table => new WatchMachinesResponse { Table = table }), responseStream, context);
+            await daemon.WriteItemsAsync(
+                daemon.MachineUpdates.Prepend(daemon.Machines!).Select(static table => new WatchMachinesResponse { Table = table }),
+                responseStream, context);
             await daemon.KeepOpenAsync(context);
         }
 
-        public override Task<TestMachineResponse> TestMachine(TestMachineRequest request, ServerCallContext context) => daemon.RecordAndRespondAsync(request, () => daemon.FenceTestResponse, context);
+        public override Task<TestMachineResponse> TestMachine(TestMachineRequest request, ServerCallContext context) =>
+            daemon.RecordAndRespondAsync(request, () => daemon.FenceTestResponse, context);
 
-        public override Task<SwitchMachineResponse> SwitchMachine(SwitchMachineRequest request, ServerCallContext context) => daemon.RecordAndRespondAsync(
-            request, () =>
-            {
-                var table = daemon.Machines!.Clone();
-                table.Place++;
-                daemon.OnPowerRequest(request, table);
-                return new SwitchMachineResponse { Table = daemon.Machines = table };
-            }, context);
+        public override Task<SwitchMachineResponse> SwitchMachine(SwitchMachineRequest request, ServerCallContext context) =>
+            daemon.RecordAndRespondAsync(
+                request, () =>
+                {
+                    var table = daemon.Machines!.Clone();
+                    table.Place++;
+                    daemon.OnPowerRequest(request, table);
+                    return new SwitchMachineResponse { Table = daemon.Machines = table };
+                }, context);
 
         public override Task<GetFencingHistoryResponse> GetFencingHistory(GetFencingHistoryRequest request, ServerCallContext context) =>
             daemon.RespondAsync(() => new GetFencingHistoryResponse { Events = { daemon.FencingHistory } }, context);
@@ -335,7 +393,8 @@ internal sealed class FakeDaemon
                 ? new GetGroupResponse { Group = found, View = SampleClusterStatuses.CreateView(1, [1, 2]) }
                 : throw CreateRpcError(StatusCode.NotFound, $"nobody is in group {request.Group}"), context);
 
-        public override async Task WatchGroup(WatchGroupRequest request, IServerStreamWriter<WatchGroupResponse> responseStream, ServerCallContext context)
+        public override async Task WatchGroup(
+            WatchGroupRequest request, IServerStreamWriter<WatchGroupResponse> responseStream, ServerCallContext context)
         {
             daemon.RecordedRequests.Enqueue(request);
             await daemon.WriteItemsAsync(daemon.GroupEvents, responseStream, context);
@@ -343,7 +402,8 @@ internal sealed class FakeDaemon
             await daemon.KeepOpenAsync(context);
         }
 
-        public override async Task Session(IAsyncStreamReader<GroupRequest> requestStream, IServerStreamWriter<GroupResponse> responseStream, ServerCallContext context)
+        public override async Task Session(
+            IAsyncStreamReader<GroupRequest> requestStream, IServerStreamWriter<GroupResponse> responseStream, ServerCallContext context)
         {
             if (daemon.ErrorForAllCalls is { } failure) throw failure;
             var clientName = "";
@@ -351,7 +411,8 @@ internal sealed class FakeDaemon
             {
                 clientName = request.Open?.Name ?? clientName;
                 if (request.Credit is null) daemon.RecordedRequests.Enqueue(request);
-                if (daemon.OnGroupRequest(clientName, request) is { } answer) await responseStream.WriteAsync(answer, context.CancellationToken);
+                if (daemon.OnGroupRequest(clientName, request) is { } answer)
+                    await responseStream.WriteAsync(answer, context.CancellationToken);
             }
         }
     }

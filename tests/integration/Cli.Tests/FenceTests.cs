@@ -14,7 +14,12 @@ public sealed class FenceTests
         var daemon = new FakeDaemon
         {
             Status = SampleClusterStatuses.Healthy(),
-            Resources = new ResourceTable { Quorate = true, Resources = { new ResourceStatus { Name = "db", State = ResourceState.Running, Owner = 2 } }, Nodes = { new ResourceNode { Node = 2, Name = "n2" } } },
+            Resources = new ResourceTable
+            {
+                Quorate = true,
+                Resources = { new ResourceStatus { Name = "db", State = ResourceState.Running, Owner = 2 } },
+                Nodes = { new ResourceNode { Node = 2, Name = "n2" } },
+            },
             Machines = new MachineTable
             {
                 Quorate = true,
@@ -26,18 +31,37 @@ public sealed class FenceTests
                     new Machine
                     {
                         Node = 2, Name = "n2", State = MachineState.On, AnsweredMsAgo = 62_000,
-                        Devices = { Device(1, "fence_apc", "10.0.9.1 plug 3"), Device(1, "fence_apc", "10.0.9.2 plug 3"), Device(2, "fence_ipmilan", "10.0.9.12") },
-                        Reach = { new PowerReach { Node = 1, MaySwitchOff = true, Asked = true, Answers = true, Reason = "it is on" }, new PowerReach { Node = 3 } },
+                        Devices =
+                        {
+                            Device(1, "fence_apc", "10.0.9.1 plug 3"),
+                            Device(1, "fence_apc", "10.0.9.2 plug 3"),
+                            Device(2, "fence_ipmilan", "10.0.9.12"),
+                        },
+                        Reach =
+                        {
+                            new PowerReach { Node = 1, MaySwitchOff = true, Asked = true, Answers = true, Reason = "it is on" },
+                            new PowerReach { Node = 3 },
+                        },
                     },
                     new Machine
                     {
-                        Node = 3, Name = "n3", State = MachineState.On, AnsweredMsAgo = -1, Devices = { Device(1, "fence_ipmilan", "10.0.9.13") },
+                        Node = 3,
+                        Name = "n3",
+                        State = MachineState.On,
+                        AnsweredMsAgo = -1,
+                        Devices = { Device(1, "fence_ipmilan", "10.0.9.13") },
                         Reach = { new PowerReach { Node = 1, MaySwitchOff = true, Asked = true, Reason = "no route to 10.0.9.13." } },
                     },
                 },
             },
         };
-        daemon.QuorumStates.Add(new Quorum { Quorate = true, Votes = 3, VotesNeeded = 2, Members = { new QuorumMember { Node = 2, Votes = 1, Present = true } } });
+        daemon.QuorumStates.Add(new Quorum
+        {
+            Quorate = true,
+            Votes = 3,
+            VotesNeeded = 2,
+            Members = { new QuorumMember { Node = 2, Votes = 1, Present = true } },
+        });
         return daemon;
 
         static PowerDevice Device(uint level, string agent, string address) => new() { Level = level, Agent = agent, Address = address };
@@ -49,8 +73,14 @@ public sealed class FenceTests
         var daemon = CreateDaemon();
         daemon.OnPowerRequest = (request, table) =>
         {
-            (table.Machines[1].WantedOff, table.Machines[1].State, table.Machines[1].Text) = (!request.On, request.On ? MachineState.ComingBack : MachineState.GoingOff, request.On ? "" : "what runs there moves away first");
-            daemon.MachineUpdates.AddRange([NextTable(table, request.On ? MachineState.ComingBack : MachineState.SwitchingOff, 1), NextTable(table, request.On ? MachineState.Starting : MachineState.Off, 2)]);
+            (table.Machines[1].WantedOff, table.Machines[1].State, table.Machines[1].Text) =
+                (!request.On, request.On ? MachineState.ComingBack : MachineState.GoingOff,
+                    request.On ? "" : "what runs there moves away first");
+            daemon.MachineUpdates.AddRange(
+                [
+                    NextTable(table, request.On ? MachineState.ComingBack : MachineState.SwitchingOff, 1),
+                    NextTable(table, request.On ? MachineState.Starting : MachineState.Off, 2),
+                ]);
         };
         return daemon;
 
@@ -63,7 +93,8 @@ public sealed class FenceTests
         }
     }
 
-    private static Task<MbrRun> Run(FakeDaemon daemon, params string[] arguments) => MbrRun.RunWithDaemonsAsync(FakeConnector.ForDaemon(daemon), arguments);
+    private static Task<MbrRun> Run(FakeDaemon daemon, params string[] arguments) =>
+        MbrRun.RunWithDaemonsAsync(FakeConnector.ForDaemon(daemon), arguments);
 
     [Fact]
     public async Task List_shows_each_nodes_fence_devices_and_which_nodes_can_reach_them()
@@ -90,8 +121,13 @@ public sealed class FenceTests
         Assert.Equal(
             """{"id":1,"name":"n1","state":"on","text":"","devices":[],"reach":[],"answered_ms_ago":null,"watchdog_ms":10000,"switched_off_by":null,"times_off":0,"wanted_off":false,"needs_operator":false,"outcome":""}""",
             run.Json.GetProperty("machines")[0].GetRawText());
-        Assert.Equal("""[{"node":"n1","may_switch_off":true,"asked":true,"answers":true,"reason":"it is on"},{"node":"n3","may_switch_off":false,"asked":false,"answers":false,"reason":""}]""", run.Json.GetProperty("machines")[1].GetProperty("reach").GetRawText());
-        Assert.Equal((true, 3, 7), (run.Json.GetProperty("quorate").GetBoolean(), run.Json.GetProperty("era").GetInt32(), run.Json.GetProperty("place").GetInt32()));
+        Assert.Equal(
+            """[{"node":"n1","may_switch_off":true,"asked":true,"answers":true,"reason":"it is on"},{"node":"n3","may_switch_off":false,"asked":false,"answers":false,"reason":""}]""",
+            run.Json.GetProperty("machines")[1].GetProperty("reach").GetRawText());
+        Assert.Equal(
+            (true, 3, 7),
+            (run.Json.GetProperty("quorate").GetBoolean(), run.Json.GetProperty("era").GetInt32(),
+                run.Json.GetProperty("place").GetInt32()));
     }
 
     [Fact]
@@ -105,7 +141,9 @@ public sealed class FenceTests
 
         Assert.Equal(("n2 is on according to its fence devices (took 0.4s): fence_apc 10.0.9.1 says on\n", 0), (on.Output, on.ExitCode));
         Assert.Equal(1, unresponsive.ExitCode);
-        Assert.StartsWith("MB1322 the fence devices of n3 did not report its power state: no route to 10.0.9.13\n", unresponsive.Error, StringComparison.Ordinal);
+        Assert.StartsWith(
+            "MB1322 the fence devices of n3 did not report its power state: no route to 10.0.9.13\n", unresponsive.Error,
+            StringComparison.Ordinal);
         Assert.Equal([new TestMachineRequest { Node = 2 }, new TestMachineRequest { Node = 3 }], daemon.RecordedRequests);
     }
 
@@ -117,7 +155,9 @@ public sealed class FenceTests
 
         var run = await MbrRun.RunWithSetupAsync(setup with { TerminalInput = "n2\n" }, "fence", "off", "n2");
 
-        Assert.Equal("db will be moved off n2 first. Any resource that no other node can run stops when the node powers off.\nType n2 to power it off: ", run.Error);
+        Assert.Equal(
+            "db will be moved off n2 first. Any resource that no other node can run stops when the node powers off.\nType n2 to power it off: ",
+            run.Error);
         Assert.Equal("n2: what runs there moves away first\nn2 is switching off\nn2 is off\n", run.Output);
         Assert.Equal((0, new SwitchMachineRequest { Node = 2 }), (run.ExitCode, Assert.Single(daemon.RecordedRequests)));
     }
@@ -128,9 +168,12 @@ public sealed class FenceTests
         var daemon = CreateDaemon();
         daemon.QuorumStates[0].Votes = 2;
 
-        var run = await MbrRun.RunWithSetupAsync(new MbrSetup(FakeConnector.ForDaemon(daemon)) { TerminalInput = "" }, "fence", "off", "n2");
+        var run = await MbrRun.RunWithSetupAsync(
+            new MbrSetup(FakeConnector.ForDaemon(daemon)) { TerminalInput = "" }, "fence", "off", "n2");
 
-        Assert.Contains("Without n2, this partition has 1 of the 2 votes it needs. It will lose quorum and all resources will stop.\n", run.Error, StringComparison.Ordinal);
+        Assert.Contains(
+            "Without n2, this partition has 1 of the 2 votes it needs. It will lose quorum and all resources will stop.\n", run.Error,
+            StringComparison.Ordinal);
     }
 
     [Theory]
@@ -141,7 +184,11 @@ public sealed class FenceTests
     public async Task Fence_off_sends_no_request_unless_the_node_name_is_confirmed(string? typed, string? yes, string error)
     {
         var daemon = CreateDaemon();
-        var setup = new MbrSetup(FakeConnector.ForDaemon(daemon)) { TerminalInput = typed, RedirectedInput = typed is null ? Encoding.UTF8.GetBytes("n2\n") : null };
+        var setup = new MbrSetup(FakeConnector.ForDaemon(daemon))
+        {
+            TerminalInput = typed,
+            RedirectedInput = typed is null ? Encoding.UTF8.GetBytes("n2\n") : null,
+        };
 
         var run = await MbrRun.RunWithSetupAsync(setup, ["fence", "off", "n2", .. yes is null ? Array.Empty<string>() : ["--yes", yes]]);
 
@@ -165,12 +212,15 @@ public sealed class FenceTests
     public async Task Fence_off_timeout_reports_the_outcome_of_the_last_attempt()
     {
         var daemon = CreateDaemon();
-        daemon.OnPowerRequest = static (_, table) => (table.Machines[1].WantedOff, table.Machines[1].State, table.Machines[1].Outcome) = (true, MachineState.GoingOff, "fence_apc 10.0.9.1 says ok, and the machine is on.");
+        daemon.OnPowerRequest = static (_, table) => (table.Machines[1].WantedOff, table.Machines[1].State, table.Machines[1].Outcome) =
+            (true, MachineState.GoingOff, "fence_apc 10.0.9.1 says ok, and the machine is on.");
 
         var run = await Run(daemon, "fence", "off", "n2", "--yes", "n2", "--wait", "50ms");
 
         Assert.Equal(6, run.ExitCode);
-        Assert.StartsWith("MB1320 n2 is not powered off after 50ms: n2 is going off; last attempt: fence_apc 10.0.9.1 says ok, and the machine is on\n", run.Error, StringComparison.Ordinal);
+        Assert.StartsWith(
+            "MB1320 n2 is not powered off after 50ms: n2 is going off; last attempt: fence_apc 10.0.9.1 says ok, and the machine is on\n",
+            run.Error, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -182,7 +232,8 @@ public sealed class FenceTests
         var run = await Run(daemon, "fence", "off", "n2", "--yes", "n2");
 
         Assert.Equal(1, run.ExitCode);
-        Assert.StartsWith("MB1321 n2 was not powered off: n2 is on; last attempt: fence_apc 10.0.9.1 says on\n", run.Error, StringComparison.Ordinal);
+        Assert.StartsWith(
+            "MB1321 n2 was not powered off: n2 is on; last attempt: fence_apc 10.0.9.1 says on\n", run.Error, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -191,7 +242,13 @@ public sealed class FenceTests
         var daemon = CreateDaemon();
         daemon.FencingHistory.AddRange(
         [
-            new SwitchedOff { UnixMs = 1_767_355_200_000, Machine = "n3", By = "n1", Why = "it was missing, and db could start elsewhere only when it was off" },
+            new SwitchedOff
+            {
+                UnixMs = 1_767_355_200_000,
+                Machine = "n3",
+                By = "n1",
+                Why = "it was missing, and db could start elsewhere only when it was off",
+            },
             new SwitchedOff { UnixMs = 1_767_268_800_000, Machine = "n2", Outcome = "it is off." },
         ]);
 
@@ -222,7 +279,8 @@ public sealed class FenceTests
     public async Task Rejected_power_request_prints_the_daemons_reason()
     {
         var daemon = CreateDaemon();
-        daemon.OnPowerRequest = static (_, _) => throw FakeDaemon.CreateRpcError(StatusCode.FailedPrecondition, "no power device of n2 is configured");
+        daemon.OnPowerRequest =
+            static (_, _) => throw FakeDaemon.CreateRpcError(StatusCode.FailedPrecondition, "no power device of n2 is configured");
 
         var run = await Run(daemon, "fence", "on", "n2");
 

@@ -12,7 +12,8 @@ public sealed class GroupTests
 
     private static GroupMember Member(uint node, uint pid, uint session = 1) => new() { Node = node, Pid = pid, Session = session };
 
-    private static Group Group(string name, params GroupMember[] members) => new() { Name = name, MemberCount = (uint)members.Length, Members = { members } };
+    private static Group Group(string name, params GroupMember[] members) =>
+        new() { Name = name, MemberCount = (uint)members.Length, Members = { members } };
 
     private static FakeDaemon CreateDaemon(params Group[] groups)
     {
@@ -21,12 +22,22 @@ public sealed class GroupTests
         return daemon;
     }
 
-    private static Task<MbrRun> Run(FakeDaemon daemon, params string[] arguments) => MbrRun.RunWithDaemonsAsync(FakeConnector.ForDaemon(daemon), arguments);
+    private static Task<MbrRun> Run(FakeDaemon daemon, params string[] arguments) =>
+        MbrRun.RunWithDaemonsAsync(FakeConnector.ForDaemon(daemon), arguments);
 
-    private static GroupEvent CreateMembershipEvent(GroupReason reason, GroupMember[] members, GroupMember[]? joined = null, GroupMember[]? left = null) => new()
+    private static GroupEvent CreateMembershipEvent(
+        GroupReason reason, GroupMember[] members, GroupMember[]? joined = null, GroupMember[]? left = null) => new()
     {
         TNs = 1,
-        Membership = new GroupMembership { Group = "chat", View = SampleClusterStatuses.CreateView(1, [1, 2]), Reason = reason, Members = { members }, Joined = { joined ?? [] }, Left = { left ?? [] } },
+        Membership = new GroupMembership
+        {
+            Group = "chat",
+            View = SampleClusterStatuses.CreateView(1, [1, 2]),
+            Reason = reason,
+            Members = { members },
+            Joined = { joined ?? [] },
+            Left = { left ?? [] },
+        },
     };
 
     private static GroupEvent CreateMessageEvent(ulong seq, GroupMember sender, string payload = "", string ringId = "") => new()
@@ -49,7 +60,11 @@ public sealed class GroupTests
     private static WatchGroupResponse CreateResponseWithHashes(params GroupEvent[] events) => new()
     {
         Events = { events },
-        Sha256 = { events.Where(static each => each.Message is not null).Select(static _ => ByteString.CopyFrom(Convert.FromHexString(HelloHashPrefix))) },
+        Sha256 =
+        {
+            events.Where(static each => each.Message is not null)
+                .Select(static _ => ByteString.CopyFrom(Convert.FromHexString(HelloHashPrefix))),
+        },
     };
 
     [Fact]
@@ -67,7 +82,9 @@ public sealed class GroupTests
              c      1      #9/session-4
 
             """, run.Output);
-        Assert.Equal("""{"groups":[{"name":"a","member_count":1},{"name":"b","member_count":2},{"name":"c","member_count":1}]}""" + "\n", json.Output);
+        Assert.Equal(
+            """{"groups":[{"name":"a","member_count":1},{"name":"b","member_count":2},{"name":"c","member_count":1}]}""" + "\n",
+            json.Output);
     }
 
     [Fact]
@@ -85,7 +102,8 @@ public sealed class GroupTests
              n2    remote  7
 
             """, run.Output);
-        Assert.Equal("""{"group":"chat","view":42,"members":[{"node":1,"pid":9,"session":1},{"node":2,"pid":0,"session":7}]}""" + "\n", json.Output);
+        Assert.Equal(
+            """{"group":"chat","view":42,"members":[{"node":1,"pid":9,"session":1},{"node":2,"pid":0,"session":7}]}""" + "\n", json.Output);
         Assert.Equal(4, empty.ExitCode);
     }
 
@@ -95,7 +113,8 @@ public sealed class GroupTests
         var daemon = CreateDaemon();
         daemon.GroupEvents.Add(CreateResponseWithHashes(CreateMembershipEvent(GroupReason.Unspecified, [Member(1, 9)])));
         daemon.GroupEvents.Add(CreateResponseWithHashes(
-            CreateMembershipEvent(GroupReason.NodeUp, [Member(1, 9), Member(2, 11)], joined: [Member(2, 11)]), CreateMessageEvent(7, Member(2, 11), ringId: "1.2a.9f3c51d0"), CreateMessageEvent(8, Member(1, 9)),
+            CreateMembershipEvent(GroupReason.NodeUp, [Member(1, 9), Member(2, 11)], joined: [Member(2, 11)]),
+            CreateMessageEvent(7, Member(2, 11), ringId: "1.2a.9f3c51d0"), CreateMessageEvent(8, Member(1, 9)),
             CreateMembershipEvent(GroupReason.ProcessDown, [Member(1, 9)], left: [Member(2, 11)])));
 
         var run = await Run(daemon, "group", "watch", "chat", "--json");
@@ -116,7 +135,9 @@ public sealed class GroupTests
     public async Task Watch_stops_after_count_messages_and_shows_node_names_in_text_output()
     {
         var daemon = CreateDaemon();
-        daemon.GroupEvents.Add(CreateResponseWithHashes(CreateMembershipEvent(GroupReason.Join, [Member(1, 9), Member(2, 11)], joined: [Member(2, 11)]), CreateMessageEvent(7, Member(2, 11)), CreateMessageEvent(8, Member(1, 9))));
+        daemon.GroupEvents.Add(CreateResponseWithHashes(
+            CreateMembershipEvent(GroupReason.Join, [Member(1, 9), Member(2, 11)], joined: [Member(2, 11)]),
+            CreateMessageEvent(7, Member(2, 11)), CreateMessageEvent(8, Member(1, 9))));
 
         var run = await Run(daemon, "group", "watch", "chat", "--count", "1");
 
@@ -153,7 +174,8 @@ public sealed class GroupTests
     public async Task Disconnected_watch_prints_a_cut_event_and_exits_1()
     {
         var daemon = CreateDaemon();
-        daemon.GroupEvents.Add(new WatchGroupResponse { Events = { new GroupEvent { Cut = new Cut { Resume = 17, Reason = "too slow" } } } });
+        daemon.GroupEvents.Add(
+            new WatchGroupResponse { Events = { new GroupEvent { Cut = new Cut { Resume = 17, Reason = "too slow" } } } });
 
         var run = await Run(daemon, "group", "watch", "chat", "--json");
 
@@ -167,11 +189,14 @@ public sealed class GroupTests
     {
         var daemon = CreateDaemon();
         daemon.GroupEvents.Add(new WatchGroupResponse { Boot = "9f3c51d000000001" });
-        daemon.GroupEvents.Add(new WatchGroupResponse { Events = { new GroupEvent { Cut = new Cut { Resume = 17, Reason = "too slow" } } } });
+        daemon.GroupEvents.Add(
+            new WatchGroupResponse { Events = { new GroupEvent { Cut = new Cut { Resume = 17, Reason = "too slow" } } } });
 
         var run = await Run(daemon, "group", "watch", "chat", "--json", "--after", "12", "--boot", "9f3c51d000000001");
 
-        Assert.Equal(new WatchGroupRequest { Group = "chat", AfterPosition = 12, Boot = "9f3c51d000000001" }, Assert.Single(daemon.RecordedRequests.OfType<WatchGroupRequest>()));
+        Assert.Equal(
+            new WatchGroupRequest { Group = "chat", AfterPosition = 12, Boot = "9f3c51d000000001" },
+            Assert.Single(daemon.RecordedRequests.OfType<WatchGroupRequest>()));
         Assert.Equal("""{"event":"cut","resume":17,"boot":"9f3c51d000000001"}""" + "\n", run.Output);
         Assert.Contains("--after 17 --boot 9f3c51d000000001", run.Error, StringComparison.Ordinal);
     }
@@ -212,18 +237,31 @@ public sealed class GroupTests
         receipt ??= static number => new Receipt { Counter = number, RingId = "1.2a.9f3c51d0", Seq = number + 6, Index = 2, TNs = 30 };
         daemon.OnGroupRequest = (_, request) => request.RequestCase switch
         {
-            GroupRequest.RequestOneofCase.Open => new GroupResponse { Events = { new GroupEvent { Opened = new SessionOpened { Self = Member(2, 11) } } } },
+            GroupRequest.RequestOneofCase.Open =>
+                new GroupResponse { Events = { new GroupEvent { Opened = new SessionOpened { Self = Member(2, 11) } } } },
             GroupRequest.RequestOneofCase.Join => new GroupResponse
             {
                 Events =
                 {
-                    new GroupEvent { Membership = new GroupMembership { Handle = request.Join.Handle, Group = request.Join.Group, Members = { Member(2, 11) }, Joined = { Member(2, 11) } } },
+                    new GroupEvent
+                    {
+                        Membership = new GroupMembership
+                        {
+                            Handle = request.Join.Handle,
+                            Group = request.Join.Group,
+                            Members = { Member(2, 11) },
+                            Joined = { Member(2, 11) },
+                        },
+                    },
                     CreateMessageEvent(3, Member(1, 9)), // a message from another member
                 },
             },
             GroupRequest.RequestOneofCase.Send => new GroupResponse
             {
-                Events = { new GroupEvent { Receipts = new SendReceipts { Receipts = { request.Send.Payloads.Select(_ => receipt(++counter)) } } } },
+                Events =
+                {
+                    new GroupEvent { Receipts = new SendReceipts { Receipts = { request.Send.Payloads.Select(_ => receipt(++counter)) } } },
+                },
             },
             _ => null,
         };
@@ -235,13 +273,21 @@ public sealed class GroupTests
     {
         var daemon = CreateOrderingDaemon();
 
-        var run = await MbrRun.RunWithSetupAsync(new MbrSetup(FakeConnector.ForDaemon(daemon)) { RedirectedInput = "hello"u8.ToArray() }, "group", "send", "chat", "--level", "safe", "--json");
+        var run = await MbrRun.RunWithSetupAsync(
+            new MbrSetup(FakeConnector.ForDaemon(daemon)) { RedirectedInput = "hello"u8.ToArray() }, "group", "send", "chat", "--level",
+            "safe", "--json");
 
         Assert.Equal("", run.Error);
-        Assert.Equal($$"""{"event":"sent","counter":1,"ring_id":"1.2a.9f3c51d0","seq":7,"index":2,"size":5,"sha256":"{{HelloHashPrefix}}","t_ns":30}""" + "\n", run.Output);
+        Assert.Equal(
+            $$"""{"event":"sent","counter":1,"ring_id":"1.2a.9f3c51d0","seq":7,"index":2,"size":5,"sha256":"{{HelloHashPrefix}}","t_ns":30}"""
+            + "\n",
+            run.Output);
         var requests = daemon.RecordedRequests.Cast<GroupRequest>().ToList();
         Assert.Equal(
-            [GroupRequest.RequestOneofCase.Open, GroupRequest.RequestOneofCase.Join, GroupRequest.RequestOneofCase.Send, GroupRequest.RequestOneofCase.Leave],
+            [
+                GroupRequest.RequestOneofCase.Open, GroupRequest.RequestOneofCase.Join, GroupRequest.RequestOneofCase.Send,
+                GroupRequest.RequestOneofCase.Leave,
+            ],
             requests.Select(static request => request.RequestCase));
         Assert.Equal("chat", requests[1].Join.Group);
         Assert.Equal(DeliveryLevel.Safe, requests[2].Send.Level);
@@ -259,13 +305,17 @@ public sealed class GroupTests
         Assert.Equal(300, sent.JsonLines.Count);
         Assert.Equal(
             ring.ReceivedMulticasts.Select(static each => Convert.ToHexString(each.Payload)),
-            group.RecordedRequests.Cast<GroupRequest>().Where(static request => request.Send is not null).SelectMany(static request => request.Send.Payloads).Select(static payload => Convert.ToHexString(payload.Span)));
+            group.RecordedRequests.Cast<GroupRequest>()
+                .Where(static request => request.Send is not null)
+                .SelectMany(static request => request.Send.Payloads)
+                .Select(static payload => Convert.ToHexString(payload.Span)));
     }
 
     [Fact]
     public async Task Undelivered_message_prints_a_failed_event_and_exits_1()
     {
-        var daemon = CreateOrderingDaemon(static number => number == 2 ? new Receipt { Counter = 2, Failure = "left the ring" } : new Receipt { Counter = number });
+        var daemon = CreateOrderingDaemon(
+            static number => number == 2 ? new Receipt { Counter = 2, Failure = "left the ring" } : new Receipt { Counter = number });
 
         var run = await Run(daemon, "group", "send", "chat", "--count", "3", "--json");
 
@@ -281,10 +331,17 @@ public sealed class GroupTests
         var refusing = CreateDaemon();
         var open = CreateOrderingDaemon().OnGroupRequest;
         refusing.OnGroupRequest = (clientName, request) => request.Join is null ? open(clientName, request)
-            : new GroupResponse { Events = { new GroupEvent { Refused = new GroupRefused { Handle = 1, Reason = "GROUPS_LIMIT", Message = "too many groups." } } } };
+            : new GroupResponse
+            {
+                Events =
+                    { new GroupEvent { Refused = new GroupRefused { Handle = 1, Reason = "GROUPS_LIMIT", Message = "too many groups." } } },
+            };
         var disconnecting = CreateOrderingDaemon();
         var order = disconnecting.OnGroupRequest;
-        disconnecting.OnGroupRequest = (clientName, request) => request.Send is null ? order(clientName, request) : new GroupResponse { Events = { new GroupEvent { Cut = new Cut { Reason = "did not read" } } } };
+        disconnecting.OnGroupRequest = (clientName, request) =>
+            request.Send is null
+                ? order(clientName, request)
+                : new GroupResponse { Events = { new GroupEvent { Cut = new Cut { Reason = "did not read" } } } };
 
         var refused = await Run(refusing, "group", "send", "chat", "--count", "1");
         var disconnected = await Run(disconnecting, "group", "send", "chat", "--count", "1");

@@ -6,10 +6,15 @@ using Membership.V1;
 
 namespace Membership.Cli.Tests;
 
-/// <summary>Tests the heartbeat compatibility commands (hb_standby, hb_takeover, cl_status): their output, exit codes and effect on resources.</summary>
+/// <summary>
+/// Tests the heartbeat compatibility commands (hb_standby, hb_takeover, cl_status): their output, exit codes and effect on resources.
+/// </summary>
 public sealed class HeartbeatCommandTests
 {
-    /// <summary>Creates n1's daemon in a two-node cluster. The group of web-ip and web prefers n1, mail prefers n2, and batch has no preference. All resources run on <paramref name="owner"/>.</summary>
+    /// <summary>
+    /// Creates n1's daemon in a two-node cluster. The group of web-ip and web prefers n1, mail prefers n2, and batch has no preference. All
+    /// resources run on <paramref name="owner"/>.
+    /// </summary>
     private static FakeDaemon CreateDaemon(uint owner, uint movedTo = 0, bool failsBack = false)
     {
         var status = SampleClusterStatuses.OneWayLinkFailure();
@@ -21,11 +26,24 @@ public sealed class HeartbeatCommandTests
             Status = status,
             Resources = new ResourceTable
             {
-                Resources = { Resource("web-ip", owner, movedTo, 1, 2), Resource("web", owner, 0), Resource("mail", owner, movedTo, 2), Resource("batch", owner, movedTo) },
-                Nodes = { new ResourceNode { Node = 1, Name = "n1", Present = true }, new ResourceNode { Node = 2, Name = "n2", Present = true } },
+                Resources =
+                {
+                    Resource("web-ip", owner, movedTo, 1, 2),
+                    Resource("web", owner, 0),
+                    Resource("mail", owner, movedTo, 2),
+                    Resource("batch", owner, movedTo),
+                },
+                Nodes =
+                {
+                    new ResourceNode { Node = 1, Name = "n1", Present = true },
+                    new ResourceNode { Node = 2, Name = "n2", Present = true },
+                },
                 Quorate = true,
             },
-            ExplainResourceResult = new ExplainResourceResponse { Nodes = { new NodeChoice { Node = 1, Possible = true }, new NodeChoice { Node = 2, Possible = true } } },
+            ExplainResourceResult = new ExplainResourceResponse
+            {
+                Nodes = { new NodeChoice { Node = 1, Possible = true }, new NodeChoice { Node = 2, Possible = true } },
+            },
             OnResourceChange = (request, table) =>
             {
                 var move = (ActOnResourceRequest)request;
@@ -37,7 +55,16 @@ public sealed class HeartbeatCommandTests
     }
 
     private static ResourceStatus Resource(string name, uint owner, uint movedTo, params uint[] prefer) =>
-        new() { Name = name, State = ResourceState.Running, Owner = owner, Wanted = owner, MovedTo = movedTo, Prefer = { prefer }, With = name == "web" ? "web-ip" : "" };
+        new()
+        {
+            Name = name,
+            State = ResourceState.Running,
+            Owner = owner,
+            Wanted = owner,
+            MovedTo = movedTo,
+            Prefer = { prefer },
+            With = name == "web" ? "web-ip" : "",
+        };
 
     private static Task<MbrRun> Run(FakeDaemon daemon, string commandLine) => Run(FakeConnector.ForDaemon(daemon), commandLine);
 
@@ -47,7 +74,8 @@ public sealed class HeartbeatCommandTests
         return MbrRun.RunWithSetupAsync(new MbrSetup(daemons) { ProgramName = $"/usr/sbin/{arguments[0]}" }, arguments[1..]);
     }
 
-    private static string FormatMoves(FakeDaemon daemon) => string.Join(' ', daemon.RecordedRequests.Cast<ActOnResourceRequest>().Select(static move => $"{move.Name}:{move.Node}"));
+    private static string FormatMoves(FakeDaemon daemon) =>
+        string.Join(' ', daemon.RecordedRequests.Cast<ActOnResourceRequest>().Select(static move => $"{move.Name}:{move.Node}"));
 
     [Theory]
     [InlineData("hb_standby", "all", "web-ip:2 mail:0 mail:2 batch:2")]
@@ -113,7 +141,9 @@ public sealed class HeartbeatCommandTests
         var run = await Run(daemon, "hb_standby");
 
         Assert.Equal((1, ""), (run.ExitCode, run.Output));
-        Assert.StartsWith("MB1316 could not move: web-ip (n2 is in standby); mail (an operator put it on hold; undo that with mbr resource release mail); batch (n2 is in standby)\n", run.Error, StringComparison.Ordinal);
+        Assert.StartsWith(
+            "MB1316 could not move: web-ip (n2 is in standby); mail (an operator put it on hold; undo that with mbr resource release mail); batch (n2 is in standby)\n",
+            run.Error, StringComparison.Ordinal);
         Assert.Empty(daemon.RecordedRequests);
     }
 
@@ -138,7 +168,8 @@ public sealed class HeartbeatCommandTests
         var none = await Run(new FakeConnector(), "hb_takeover");
 
         Assert.Equal(65, minority.ExitCode);
-        Assert.StartsWith("MB1304 the daemon cannot perform this operation now: this partition has no quorum", minority.Error, StringComparison.Ordinal);
+        Assert.StartsWith(
+            "MB1304 the daemon cannot perform this operation now: this partition has no quorum", minority.Error, StringComparison.Ordinal);
         Assert.Equal(3, none.ExitCode);
         Assert.StartsWith("MB1201 cannot reach the daemon", none.Error, StringComparison.Ordinal);
     }
@@ -174,7 +205,9 @@ public sealed class HeartbeatCommandTests
     [InlineData("rscstatus -m", 0, "This node is holding all resources.\n")]
     [InlineData("hbparameter -p cluster", 0, "web\n")]
     [InlineData("hbparameter -mphbversion", 0, "Heartbeat parameter hbversion's value: 0.1.0\n")]
-    [InlineData("hbstatus -v", 0, "version:\t0.1.0\nmanaged by:\tmembership\n\nn1\tactive\t(nodetype: normal)\n\tA\tdead\n\tB\tup\n\nn2\tactive\t(nodetype: normal)\n\tA\tdead\n\tB\tup\n")]
+    [InlineData(
+        "hbstatus -v", 0,
+        "version:\t0.1.0\nmanaged by:\tmembership\n\nn1\tactive\t(nodetype: normal)\n\tA\tdead\n\tB\tup\n\nn2\tactive\t(nodetype: normal)\n\tA\tdead\n\tB\tup\n")]
     public async Task Cl_status_output_matches_heartbeat(string subcommand, int exitCode, string expectedOutput) =>
         Assert.Equal(new MbrRun(exitCode, expectedOutput, ""), await Run(CreateDaemon(owner: 1), $"cl_status {subcommand}"));
 
@@ -221,7 +254,8 @@ public sealed class HeartbeatCommandTests
             var daemon = CreateDaemon(owner: 1);
             uint[] owners = [web, web, mail, batch];
             foreach (var (resource, owner) in daemon.Resources!.Resources.Zip(owners))
-                (resource.Owner, resource.Wanted, resource.State) = (owner, owner, owner == 0 ? ResourceState.Stopped : ResourceState.Running);
+                (resource.Owner, resource.Wanted, resource.State) =
+                    (owner, owner, owner == 0 ? ResourceState.Stopped : ResourceState.Running);
             if (wanted != 1) daemon.Resources.Resources[1].Wanted = wanted;
             return (await Run(daemon, "cl_status rscstatus")).Output;
         }
@@ -251,7 +285,8 @@ public sealed class HeartbeatCommandTests
         Assert.Equal(new MbrRun(1, "Heartbeat is stopped on this machine.\n", ""), stopped);
         Assert.Equal(new MbrRun(0, "Heartbeat is apparently running on this machine, but refuses my connection\n", ""), refused);
         Assert.Equal((1, ""), (other.ExitCode, other.Output));
-        Assert.StartsWith("cl_status: ERROR: Cannot signon with heartbeat\nMB1201 cannot reach the daemon", other.Error, StringComparison.Ordinal);
+        Assert.StartsWith(
+            "cl_status: ERROR: Cannot signon with heartbeat\nMB1201 cannot reach the daemon", other.Error, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -269,7 +304,8 @@ public sealed class HeartbeatCommandTests
         using var scratch = new ScratchDirectory();
         File.CreateSymbolicLink(scratch["cl_status"], Path.Combine(AppContext.BaseDirectory, "mbr"));
         var start = new ProcessStartInfo(scratch["cl_status"], ["nodestatus"]) { RedirectStandardError = true };
-        start.Environment["DOTNET_ROOT"] = Path.GetFullPath(Path.Combine(RuntimeEnvironment.GetRuntimeDirectory(), "../../.."));   // this runtime, wherever it is
+        // This runtime, wherever it is.
+        start.Environment["DOTNET_ROOT"] = Path.GetFullPath(Path.Combine(RuntimeEnvironment.GetRuntimeDirectory(), "../../.."));
 
         using var program = Process.Start(start)!;   // null only where a shell starts it
         var error = await program.StandardError.ReadToEndAsync();

@@ -6,14 +6,23 @@ using Membership.Cli.Run;
 
 namespace Membership.Cli.Tests;
 
-/// <summary>Checks that the error catalogue, shell completion, manual pages and the documented command table match what mbr implements.</summary>
+/// <summary>
+/// Checks that the error catalogue, shell completion, manual pages and the documented command table match what mbr implements.
+/// </summary>
 public sealed partial class HelpTests : IDisposable
 {
     private readonly ScratchDirectory _scratch = new();
 
-    private static CommandDescriptor CommandTree => CommandDescriptor.From(Mbr.BuildCommandTree(new CliHost(Stream.Null, Stream.Null, Stream.Null) { Connector = new FakeConnector() }));
+    private static CommandDescriptor CommandTree =>
+        CommandDescriptor.From(
+            Mbr.BuildCommandTree(new CliHost(Stream.Null, Stream.Null, Stream.Null) { Connector = new FakeConnector() }));
 
-    public static TheoryData<string> Commands => [.. CommandTree.SelfAndDescendants().Where(static command => command is { HasAction: true, Path.Length: > 0 }).Select(static command => command.Path)];
+    public static TheoryData<string> Commands =>
+    [
+        .. CommandTree.SelfAndDescendants()
+            .Where(static command => command is { HasAction: true, Path.Length: > 0 })
+            .Select(static command => command.Path),
+    ];
 
     public void Dispose() => _scratch.Dispose();
 
@@ -25,14 +34,23 @@ public sealed partial class HelpTests : IDisposable
         var entries = typeof(ErrorCatalogue).GetFields(BindingFlags.Static | BindingFlags.Public)
             .Where(static field => field.FieldType == typeof(ErrorEntry))
             .ToDictionary(static field => field.Name, static field => (ErrorEntry)field.GetValue(null)!);
-        var sources = Directory.EnumerateFiles(Path.Combine(SourceTree.Root, "src"), "*.cs", SearchOption.AllDirectories).ToDictionary(static file => file, File.ReadAllText);
-        var uses = string.Concat(sources.Where(static file => !Path.GetFileName(file.Key).StartsWith("ErrorCatalogue", StringComparison.Ordinal)).Select(static file => file.Value));
+        var sources = Directory.EnumerateFiles(Path.Combine(SourceTree.Root, "src"), "*.cs", SearchOption.AllDirectories)
+            .ToDictionary(static file => file, File.ReadAllText);
+        var uses = string.Concat(
+            sources.Where(static file => !Path.GetFileName(file.Key).StartsWith("ErrorCatalogue", StringComparison.Ordinal))
+                .Select(static file => file.Value));
 
-        Assert.Equal(entries.Values.Select(static entry => entry.Code).Order(StringComparer.Ordinal), ErrorCatalogue.All.Select(static entry => entry.Code).Order(StringComparer.Ordinal));
-        Assert.Equal(ErrorCatalogue.All.Select(static entry => entry.Code).Order(StringComparer.Ordinal), ErrorCatalogue.All.Select(static entry => entry.Code));
+        Assert.Equal(
+            entries.Values.Select(static entry => entry.Code).Order(StringComparer.Ordinal),
+            ErrorCatalogue.All.Select(static entry => entry.Code).Order(StringComparer.Ordinal));
+        Assert.Equal(
+            ErrorCatalogue.All.Select(static entry => entry.Code).Order(StringComparer.Ordinal),
+            ErrorCatalogue.All.Select(static entry => entry.Code));
         Assert.All(entries.Keys, name => Assert.Matches($@"ErrorCatalogue\.{name}\b", uses));
         var codes = entries.Values.Select(static entry => entry.Code).ToHashSet();
-        Assert.Subset(codes, sources.Values.SelectMany(static text => ErrorCodeRegex().Matches(text)).Select(static match => match.Value).ToHashSet());
+        Assert.Subset(
+            codes,
+            sources.Values.SelectMany(static text => ErrorCodeRegex().Matches(text)).Select(static match => match.Value).ToHashSet());
     }
 
     [Theory]
@@ -71,7 +89,10 @@ public sealed partial class HelpTests : IDisposable
     [Fact]
     public void Manual_table_rows_are_parsed_without_markdown_markup()
     {
-        var row = Assert.Single(DocumentationEntry.Parse("| kind | level | meaning | mend |\n|---|---|---|---|\n| <a id=\"node-lost\"></a>`node-lost` | warning | a \\| b | `mbr x` |\n| a | b | c |\n"), static row => row.Names[0] != "kind");
+        var row = Assert.Single(
+            DocumentationEntry.Parse(
+                "| kind | level | meaning | mend |\n|---|---|---|---|\n| <a id=\"node-lost\"></a>`node-lost` | warning | a \\| b | `mbr x` |\n| a | b | c |\n"),
+            static row => row.Names[0] != "kind");
 
         Assert.Equal(("node-lost", "warning", "a | b", "mbr x"), (row.Names[0], row.Level, row.Meaning, row.Fix));
         Assert.True(DocumentationEntry.LogEvents.Count > 50);
@@ -163,7 +184,11 @@ public sealed partial class HelpTests : IDisposable
         Assert.All(CommandTree.SelfAndDescendants().Where(static command => command.Path.Length > 0), command =>
         {
             Assert.Contains("/" + command.Path.Replace(' ', '/'), script, StringComparison.Ordinal);
-            Assert.All(command.Options, option => Assert.Contains(shell == "fish" && option.Name.StartsWith("--", StringComparison.Ordinal) ? $"-l {option.Name[2..]}" : option.Name, script, StringComparison.Ordinal));
+            Assert.All(
+                command.Options,
+                option => Assert.Contains(
+                    shell == "fish" && option.Name.StartsWith("--", StringComparison.Ordinal) ? $"-l {option.Name[2..]}" : option.Name,
+                    script, StringComparison.Ordinal));
         });
         if (HasProgram(shell))
             Assert.Equal("", RunProgram(shell, "-n", _scratch["script"]).Trim());
@@ -190,7 +215,8 @@ public sealed partial class HelpTests : IDisposable
             var text = File.ReadAllText(page);
             Assert.StartsWith(".TH ", text, StringComparison.Ordinal);
             Assert.Contains("\n.SH \"NAME\"\n", text, StringComparison.Ordinal);
-            Assert.All(text.Split('\n').Where(static line => line.StartsWith('.')), static line => Assert.Matches(@"^\.(TH|SH|SS|TP|PP|HP|RS|RE|nf|fi|nh)\b", line));
+            Assert.All(text.Split('\n').Where(static line => line.StartsWith('.')), static line =>
+                Assert.Matches(@"^\.(TH|SH|SS|TP|PP|HP|RS|RE|nf|fi|nh)\b", line));
             if (HasProgram("groff"))
                 Assert.Equal("", RunProgram("groff", "-man", "-Tutf8", "-ww", "-z", page).Trim());
         });
@@ -221,7 +247,8 @@ public sealed partial class HelpTests : IDisposable
     /// <summary>Runs a program and returns its standard error followed by its standard output. The exit code is not checked.</summary>
     private static string RunProgram(string program, params string[] arguments)
     {
-        using var process = Process.Start(new ProcessStartInfo(program, arguments) { RedirectStandardOutput = true, RedirectStandardError = true })!;
+        using var process =
+            Process.Start(new ProcessStartInfo(program, arguments) { RedirectStandardOutput = true, RedirectStandardError = true })!;
         var output = process.StandardOutput.ReadToEndAsync();
         var error = process.StandardError.ReadToEnd();
         process.WaitForExit();

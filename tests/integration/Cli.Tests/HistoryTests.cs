@@ -3,17 +3,29 @@ using Membership.V1;
 
 namespace Membership.Cli.Tests;
 
-/// <summary>Tests <c>mbr history</c>, <c>mbr why --at</c> and <c>mbr record</c>: time arguments, event formatting and merging the histories of several nodes.</summary>
+/// <summary>
+/// Tests <c>mbr history</c>, <c>mbr why --at</c> and <c>mbr record</c>: time arguments, event formatting and merging the histories of
+/// several nodes.
+/// </summary>
 public sealed class HistoryTests
 {
-    private static readonly HistoryEvent WebMoved = new() { UnixMs = 1_797_822_720_500, Kind = "resource", Text = "web runs on n2, before that on n1", Reason = "node n2 has the least to do", About = { "web", "n1", "n2" }, SilentMs = 1080 };
+    private static readonly HistoryEvent WebMoved = new()
+    {
+        UnixMs = 1_797_822_720_500,
+        Kind = "resource",
+        Text = "web runs on n2, before that on n1",
+        Reason = "node n2 has the least to do",
+        About = { "web", "n1", "n2" },
+        SilentMs = 1080,
+    };
 
     [Fact]
     public async Task Event_is_shown_with_its_downtime_and_reason()
     {
         var (run, sentRequest) = await RunAsync("--about", "web", "--last", "7");
 
-        Assert.Contains("web runs on n2, before that on n1 (downtime 1.08s): node n2 has the least to do", run.Output, StringComparison.Ordinal);
+        Assert.Contains(
+            "web runs on n2, before that on n1 (downtime 1.08s): node n2 has the least to do", run.Output, StringComparison.Ordinal);
         Assert.Equal(("web", 8U, 0L), (sentRequest!.About, sentRequest.Last, sentRequest.FromUnixMs));
     }
 
@@ -66,17 +78,41 @@ public sealed class HistoryTests
     public async Task Why_at_shows_the_past_location_of_a_resource_and_the_preceding_events()
     {
         var lost = new HistoryEvent { UnixMs = WebMoved.UnixMs - 1500, Kind = "view", Text = "n1 is lost", About = { "n1" } };
-        var other = new HistoryEvent { UnixMs = WebMoved.UnixMs - 900, Kind = "resource", Text = "mail runs on n3", About = { "mail", "n3" } };
-        var movedBack = new HistoryEvent { UnixMs = WebMoved.UnixMs + 90_000, Kind = "resource", Text = "web runs on n1, before that on n2", About = { "web", "n1", "n2" } };
+        var other =
+            new HistoryEvent { UnixMs = WebMoved.UnixMs - 900, Kind = "resource", Text = "mail runs on n3", About = { "mail", "n3" } };
+        var movedBack = new HistoryEvent
+        {
+            UnixMs = WebMoved.UnixMs + 90_000,
+            Kind = "resource",
+            Text = "web runs on n1, before that on n2",
+            About = { "web", "n1", "n2" },
+        };
         var quorum = new HistoryEvent { UnixMs = WebMoved.UnixMs - 90_000, Kind = "quorum", Text = "n2 has quorum", About = { "n2" } };
-        var quorumLost = new HistoryEvent { UnixMs = WebMoved.UnixMs + 95_000, Kind = "no-quorum", Text = "n2 has no quorum: nothing may run there", About = { "n2" } };
+        var quorumLost = new HistoryEvent
+        {
+            UnixMs = WebMoved.UnixMs + 95_000,
+            Kind = "no-quorum",
+            Text = "n2 has no quorum: nothing may run there",
+            About = { "n2" },
+        };
         HistoryEvent[] all = [quorum, lost, other, WebMoved, movedBack, quorumLost];
         var daemon = new FakeDaemon
         {
             Status = SampleClusterStatuses.Healthy(),
-            OnGetHistory = request => new GetHistoryResponse { Node = "n2", Events = { all.Where(each => each.UnixMs >= request.FromUnixMs && (request.ToUnixMs == 0 || each.UnixMs <= request.ToUnixMs) && (request.About.Length == 0 || each.About.Contains(request.About))) } },
+            OnGetHistory = request => new GetHistoryResponse
+            {
+                Node = "n2",
+                Events =
+                {
+                    all.Where(each =>
+                        each.UnixMs >= request.FromUnixMs && (request.ToUnixMs == 0 || each.UnixMs <= request.ToUnixMs)
+                        && (request.About.Length == 0 || each.About.Contains(request.About))),
+                },
+            },
         };
-        var at = DateTimeOffset.FromUnixTimeMilliseconds(WebMoved.UnixMs + 60_000).ToLocalTime().ToString("yyyy-MM-dd HH:mm:ss", System.Globalization.CultureInfo.InvariantCulture);
+        var at = DateTimeOffset.FromUnixTimeMilliseconds(WebMoved.UnixMs + 60_000)
+            .ToLocalTime()
+            .ToString("yyyy-MM-dd HH:mm:ss", System.Globalization.CultureInfo.InvariantCulture);
         var run = await MbrRun.RunWithDaemonsAsync(FakeConnector.ForDaemon(daemon), ["why", "web", "--at", at]);
 
         Assert.Equal(0, run.ExitCode);
@@ -86,8 +122,13 @@ public sealed class HistoryTests
         Assert.DoesNotContain("mail", run.Output, StringComparison.Ordinal);
         Assert.DoesNotContain("None of the queried nodes", run.Output, StringComparison.Ordinal);
         Assert.Equal(4, (await MbrRun.RunWithDaemonsAsync(FakeConnector.ForDaemon(daemon), ["why", "db", "--at", at])).ExitCode);
-        var later = DateTimeOffset.FromUnixTimeMilliseconds(quorumLost.UnixMs + 1000).ToLocalTime().ToString("yyyy-MM-dd HH:mm:ss", System.Globalization.CultureInfo.InvariantCulture);
-        Assert.Contains("None of the queried nodes knew the resource's state at that time: n2 has no quorum", (await MbrRun.RunWithDaemonsAsync(FakeConnector.ForDaemon(daemon), ["why", "web", "--at", later])).Output, StringComparison.Ordinal);
+        var later = DateTimeOffset.FromUnixTimeMilliseconds(quorumLost.UnixMs + 1000)
+            .ToLocalTime()
+            .ToString("yyyy-MM-dd HH:mm:ss", System.Globalization.CultureInfo.InvariantCulture);
+        Assert.Contains(
+            "None of the queried nodes knew the resource's state at that time: n2 has no quorum",
+            (await MbrRun.RunWithDaemonsAsync(FakeConnector.ForDaemon(daemon), ["why", "web", "--at", later])).Output,
+            StringComparison.Ordinal);
     }
 
     [Fact]
@@ -100,8 +141,10 @@ public sealed class HistoryTests
         Assert.Contains("including the commands of your resources", run.Output, StringComparison.Ordinal);
         Assert.Equal("{\"node\":2}\n", await File.ReadAllTextAsync(scratch["all"]));
         Assert.Equal(UnixFileMode.UserRead | UnixFileMode.UserWrite, File.GetUnixFileMode(scratch["all"]));
-        Assert.Equal(74, (await MbrRun.RunWithDaemonsAsync(FakeConnector.ForDaemon(daemon), "record", scratch["all"], "--without-text")).ExitCode);
-        Assert.Equal(0, (await MbrRun.RunWithDaemonsAsync(FakeConnector.ForDaemon(daemon), "record", scratch["less"], "--without-text")).ExitCode);
+        Assert.Equal(
+            74, (await MbrRun.RunWithDaemonsAsync(FakeConnector.ForDaemon(daemon), "record", scratch["all"], "--without-text")).ExitCode);
+        Assert.Equal(
+            0, (await MbrRun.RunWithDaemonsAsync(FakeConnector.ForDaemon(daemon), "record", scratch["less"], "--without-text")).ExitCode);
         Assert.Equal("{}\n", await File.ReadAllTextAsync(scratch["less"]));
     }
 

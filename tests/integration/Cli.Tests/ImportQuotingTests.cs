@@ -3,7 +3,9 @@ using YamlDotNet.RepresentationModel;
 
 namespace Membership.Cli.Tests;
 
-/// <summary>Tests that imported values reach membership.yaml unchanged, regardless of special characters, byte order marks and line endings.</summary>
+/// <summary>
+/// Tests that imported values reach membership.yaml unchanged, regardless of special characters, byte order marks and line endings.
+/// </summary>
 public sealed class ImportQuotingTests : IDisposable
 {
     private const string HeartbeatConfig = "bcast eth0\nnode n1 n2\n";
@@ -17,7 +19,12 @@ public sealed class ImportQuotingTests : IDisposable
     {
         await File.WriteAllTextAsync(_scratch[file], text);
         var run = await MbrRun.RunWithSetupAsync(
-            new MbrSetup(new FakeConnector()) { Environment = { ["MBR_DAEMON"] = SourceTree.DaemonLauncher }, Time = TimeProvider.System, Host = LocalHostFacts.Unknown },
+            new MbrSetup(new FakeConnector())
+            {
+                Environment = { ["MBR_DAEMON"] = SourceTree.DaemonLauncher },
+                Time = TimeProvider.System,
+                Host = LocalHostFacts.Unknown,
+            },
             "config", "import", _scratch[file], "--nodes", "n1=10.0.0.1,n2=10.0.0.2");
         Assert.True(run.ExitCode == 0, run.Error);
         return returnStandardError ? run.Error : run.Output;
@@ -55,7 +62,8 @@ public sealed class ImportQuotingTests : IDisposable
         var text = await Import("haresources", $"n1 /etc/my:script::first::{argument}");
 
         Assert.Equal(argument, SecondItem(ParseYaml(text)["resources"][0]["arguments"]));
-        Assert.DoesNotContain("\\ud83d", text, StringComparison.OrdinalIgnoreCase);   // An escaped surrogate is valid in JSON but not in YAML.
+        // An escaped surrogate is valid in JSON but not in YAML.
+        Assert.DoesNotContain("\\ud83d", text, StringComparison.OrdinalIgnoreCase);
     }
 
     [Theory]
@@ -65,7 +73,8 @@ public sealed class ImportQuotingTests : IDisposable
     [InlineData("c:\\d")]
     public async Task Keepalived_notify_script_arguments_with_special_characters_are_preserved(string value)
     {
-        var text = await Import("keepalived.conf", $"vrrp_instance V {{\nvirtual_ipaddress {{ 10.0.0.100 }}\nnotify_master \"/etc/x {value}\"\n}}");
+        var text = await Import(
+            "keepalived.conf", $"vrrp_instance V {{\nvirtual_ipaddress {{ 10.0.0.100 }}\nnotify_master \"/etc/x {value}\"\n}}");
 
         Assert.Equal(value, SecondItem(ParseYaml(text)["resources"][1]["started"]));
     }
@@ -89,7 +98,8 @@ public sealed class ImportQuotingTests : IDisposable
     [InlineData("vip-001.conf", "VIP_ADDRESS=\"10.0.0.100\" # shared\nBIND_INTERFACE=eth0")]
     public async Task Byte_order_mark_and_CRLF_line_endings_do_not_change_the_import(string file, string text)
     {
-        static string StripComments(string imported) => string.Join('\n', imported.Split('\n').Where(static line => !line.TrimStart().StartsWith('#')));
+        static string StripComments(string imported) =>
+            string.Join('\n', imported.Split('\n').Where(static line => !line.TrimStart().StartsWith('#')));
         WriteHeartbeatFiles();
         var plain = StripComments(await Import(file, text));
 

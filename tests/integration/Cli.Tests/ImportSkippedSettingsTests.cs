@@ -50,5 +50,6 @@ public sealed class ImportSkippedSettingsTests : IDisposable
     }
 
     private static Task<MbrRun> ImportAsync(string source) =>
-        MbrRun.RunWithSetupAsync(new MbrSetup(new FakeConnector()) { Time = TimeProvider.System }, "config", "import", source, "--nodes", Nodes);
+        MbrRun.RunWithSetupAsync(
+            new MbrSetup(new FakeConnector()) { Time = TimeProvider.System }, "config", "import", source, "--nodes", Nodes);
 }

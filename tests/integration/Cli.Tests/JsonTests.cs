@@ -7,7 +7,13 @@ namespace Membership.Cli.Tests;
 public sealed class JsonTests
 {
     private static Task<MbrRun> Run(GetStatusResponse status, params string[] arguments) =>
-        MbrRun.RunWithDaemonsAsync(FakeConnector.ForDaemon(new FakeDaemon { Status = status, ViewsToStream = { SampleClusterStatuses.CreateView(1, [1, 2]) }, EndsStreamsAfterLastItem = true }), arguments);
+        MbrRun.RunWithDaemonsAsync(
+            FakeConnector.ForDaemon(new FakeDaemon
+            {
+                Status = status,
+                ViewsToStream = { SampleClusterStatuses.CreateView(1, [1, 2]) },
+                EndsStreamsAfterLastItem = true,
+            }), arguments);
 
     [Fact]
     public async Task Status_JSON_has_the_documented_fields()
@@ -45,7 +51,8 @@ public sealed class JsonTests
 
         var nodes = run.Json.GetProperty("nodes").EnumerateArray().ToList();
         Assert.Equal([1, 2, 3, 4, 5], nodes.Select(static node => node.GetProperty("id").GetInt32()));
-        Assert.Equal(["member", "member", "unreachable", "member", "member"], nodes.Select(static node => node.GetProperty("state").GetString()));
+        Assert.Equal(
+            ["member", "member", "unreachable", "member", "member"], nodes.Select(static node => node.GetProperty("state").GetString()));
         Assert.Equal(["", "", "left", "", ""], nodes.Select(static node => node.GetProperty("absence").GetString()));
         Assert.All(nodes, static node =>
         {
@@ -112,7 +119,8 @@ public sealed class JsonTests
     {
         var daemon = new FakeDaemon { Status = SampleClusterStatuses.Healthy() };
         daemon.Status.View = SampleClusterStatuses.CreateView(4, [1, 2]);
-        daemon.ViewsToStream.AddRange([SampleClusterStatuses.CreateView(3, [1, 2], transitional: true, left: [3]), SampleClusterStatuses.CreateView(4, [1, 2])]);
+        daemon.ViewsToStream.AddRange(
+            [SampleClusterStatuses.CreateView(3, [1, 2], transitional: true, left: [3]), SampleClusterStatuses.CreateView(4, [1, 2])]);
 
         var run = await MbrRun.RunWithDaemonsAsync(FakeConnector.ForDaemon(daemon), "view", "list", "--json", "--count", "2");
 
@@ -149,6 +157,8 @@ public sealed class JsonTests
         Assert.Equal(2, json.JsonLines.Count);
         Assert.Equal(1, json.ExitCode);
         Assert.Equal(2, text.Output.Split("HEALTHY").Length - 1);
-        Assert.EndsWith(" 12:03:07  view 42 (1.2a.9f3c51d0) members n1\n 12:03:07  view 43 (1.2b.9f3c51d0) members n1 n2\n", text.Output, StringComparison.Ordinal);
+        Assert.EndsWith(
+            " 12:03:07  view 42 (1.2a.9f3c51d0) members n1\n 12:03:07  view 43 (1.2b.9f3c51d0) members n1 n2\n", text.Output,
+            StringComparison.Ordinal);
     }
 }

@@ -43,7 +43,8 @@ public sealed class KeyAndConfigFileTests : IDisposable
         var run = await Run("key", "generate", "--out", _scratch["3"], "--accepted", _scratch["1"], _scratch["2"], "--json");
 
         Assert.Equal(3, run.Json.GetProperty("active").GetInt32());
-        Assert.Equal(["3 active", "1 accepted", "2 accepted"], ReadKeyLines(_scratch["3"]).Select(static line => line[..line.LastIndexOf(' ')]));
+        Assert.Equal(
+            ["3 active", "1 accepted", "2 accepted"], ReadKeyLines(_scratch["3"]).Select(static line => line[..line.LastIndexOf(' ')]));
         Assert.Equal(ReadKeyLines(_scratch["1"]).Single().Split(' ')[2], ReadKeyLines(_scratch["3"])[1].Split(' ')[2]);
     }
 
@@ -95,7 +96,9 @@ public sealed class KeyAndConfigFileTests : IDisposable
     [Fact]
     public async Task Config_init_writes_a_configuration_and_its_key()
     {
-        var run = await Run("config", "init", "--cluster", "web", "--out", _scratch.Folder, "--nodes", "n1=10.0.0.1:5405+[fd00::1]:5406,n2=10.0.0.2+[fd00::2]:5406");
+        var run = await Run(
+            "config", "init", "--cluster", "web", "--out", _scratch.Folder, "--nodes",
+            "n1=10.0.0.1:5405+[fd00::1]:5406,n2=10.0.0.2+[fd00::2]:5406");
 
         Assert.Equal(0, run.ExitCode);
         var text = await File.ReadAllTextAsync(_scratch["membership.yaml"]);
@@ -149,7 +152,8 @@ public sealed class KeyAndConfigFileTests : IDisposable
     [Fact]
     public async Task Config_init_accepts_64_nodes_and_rejects_65()
     {
-        static string Nodes(int count) => string.Join(',', Enumerable.Range(1, count).Select(static number => $"n{number}=10.0.0.{number}"));
+        static string Nodes(int count) =>
+            string.Join(',', Enumerable.Range(1, count).Select(static number => $"n{number}=10.0.0.{number}"));
 
         var refused = await Run("config", "init", "--cluster", "web", "--out", _scratch.Folder, "--nodes", Nodes(65));
         var written = await Run("config", "init", "--cluster", "web", "--out", _scratch.Folder, "--nodes", Nodes(64));
@@ -162,7 +166,8 @@ public sealed class KeyAndConfigFileTests : IDisposable
     public async Task Key_generate_rejects_a_ninth_key()
     {
         var old = await Run("key", "generate", "--out", _scratch["1"]);
-        for (var number = 2; number <= 8; number++) old = await Run("key", "generate", "--out", _scratch[$"{number}"], "--accepted", _scratch[$"{number - 1}"]);
+        for (var number = 2; number <= 8; number++)
+            old = await Run("key", "generate", "--out", _scratch[$"{number}"], "--accepted", _scratch[$"{number - 1}"]);
 
         var run = await Run("key", "generate", "--out", _scratch["9"], "--accepted", _scratch["8"]);
 
@@ -189,7 +194,8 @@ public sealed class KeyAndConfigFileTests : IDisposable
         var check = await MbrRun.RunWithSetupAsync(setup, "config", "check", "c.yaml", "--json", "--node", "n1");
         var show = await MbrRun.RunWithSetupAsync(setup, "config", "show", "c.yaml", "--effective");
 
-        Assert.Equal((78, "checked --check-config=c.yaml --node=n1 --json\n", "c.yaml:14:12: wrong\n"), (check.ExitCode, check.Output, check.Error));
+        Assert.Equal(
+            (78, "checked --check-config=c.yaml --node=n1 --json\n", "c.yaml:14:12: wrong\n"), (check.ExitCode, check.Output, check.Error));
         Assert.Equal((78, "checked --check-config=c.yaml --effective\n"), (show.ExitCode, show.Output));
     }
 
@@ -198,7 +204,8 @@ public sealed class KeyAndConfigFileTests : IDisposable
     {
         await WriteFakeDaemonAsync("#!/bin/sh\necho found\n");
 
-        var run = await MbrRun.RunWithSetupAsync(new MbrSetup(new FakeConnector()) { ProgramDirectory = _scratch.Folder }, "config", "check");
+        var run = await MbrRun.RunWithSetupAsync(
+            new MbrSetup(new FakeConnector()) { ProgramDirectory = _scratch.Folder }, "config", "check");
 
         Assert.Equal((0, "found\n"), (run.ExitCode, run.Output));
     }
@@ -208,8 +215,10 @@ public sealed class KeyAndConfigFileTests : IDisposable
     {
         await File.WriteAllTextAsync(_scratch["text"], "not a program");
 
-        var missing = await MbrRun.RunWithSetupAsync(new MbrSetup(new FakeConnector()) { Environment = { ["MBR_DAEMON"] = _scratch["missing"] } }, "config", "check");
-        var broken = await MbrRun.RunWithSetupAsync(new MbrSetup(new FakeConnector()) { Environment = { ["MBR_DAEMON"] = _scratch["text"] } }, "config", "check");
+        var missing = await MbrRun.RunWithSetupAsync(
+            new MbrSetup(new FakeConnector()) { Environment = { ["MBR_DAEMON"] = _scratch["missing"] } }, "config", "check");
+        var broken = await MbrRun.RunWithSetupAsync(
+            new MbrSetup(new FakeConnector()) { Environment = { ["MBR_DAEMON"] = _scratch["text"] } }, "config", "check");
 
         Assert.Equal((74, 74), (missing.ExitCode, broken.ExitCode));
         Assert.Contains("MB1701", missing.Error, StringComparison.Ordinal);

@@ -9,8 +9,10 @@ public sealed class LinkNetworkTests : IDisposable
 {
     private static readonly LocalAddress[] LocalAddresses =
     [
-        new("eth0", IPAddress.Parse("10.0.0.1"), 24), new("eth0", IPAddress.Parse("172.16.0.1"), 16), new("eth1", IPAddress.Parse("192.168.1.1"), 24),
-        new("eth2", IPAddress.Parse("10.0.0.9"), 24), new("eth3", IPAddress.Parse("172.16.5.1"), 24), new("eth1", IPAddress.Parse("fd00:1::1"), 64),
+        new("eth0", IPAddress.Parse("10.0.0.1"), 24), new("eth0", IPAddress.Parse("172.16.0.1"), 16),
+        new("eth1", IPAddress.Parse("192.168.1.1"), 24),
+        new("eth2", IPAddress.Parse("10.0.0.9"), 24), new("eth3", IPAddress.Parse("172.16.5.1"), 24),
+        new("eth1", IPAddress.Parse("fd00:1::1"), 64),
     ];
 
     private readonly ScratchDirectory _scratch = new();
@@ -28,9 +30,11 @@ public sealed class LinkNetworkTests : IDisposable
     [InlineData("fd00:1::1", "fd00:1::2", false)]
     public void Link_whose_addresses_are_reached_through_different_interfaces_is_detected(string first, string second, bool spansNetworks)
     {
-        static (string, IReadOnlyList<IPEndPoint>) Node(string name, string address) => (name, [new IPEndPoint(IPAddress.Parse(address), 5405)]);
+        static (string, IReadOnlyList<IPEndPoint>) Node(string name, string address) =>
+            (name, [new IPEndPoint(IPAddress.Parse(address), 5405)]);
 
-        Assert.Equal(spansNetworks, LinkSubnetChecker.FindLinksSpanningNetworks([Node("n1", first), Node("n2", second)], LocalAddresses).Any());
+        Assert.Equal(
+            spansNetworks, LinkSubnetChecker.FindLinksSpanningNetworks([Node("n1", first), Node("n2", second)], LocalAddresses).Any());
     }
 
     [Fact]
@@ -41,6 +45,8 @@ public sealed class LinkNetworkTests : IDisposable
             "config", "init", "--cluster", "web", "--nodes", "n1=10.0.0.1+192.168.1.1,n2=10.0.0.2+10.0.0.3", "--out", _scratch.Folder);
 
         Assert.Equal(0, run.ExitCode);
-        Assert.Contains("warning: link B spans two networks: this host reaches 192.168.1.1 (n1) through eth1, but 10.0.0.3 (n2) through eth0", run.Error, StringComparison.Ordinal);
+        Assert.Contains(
+            "warning: link B spans two networks: this host reaches 192.168.1.1 (n1) through eth1, but 10.0.0.3 (n2) through eth0",
+            run.Error, StringComparison.Ordinal);
     }
 }

@@ -16,7 +16,8 @@ internal sealed record MbrRun(int ExitCode, string Output, string Error)
         [.. Output.Split('\n', StringSplitOptions.RemoveEmptyEntries).Select(static line => JsonDocument.Parse(line).RootElement)];
 
     /// <summary>Runs an <c>mbr</c> command line against the given daemons with the default setup, and captures its output.</summary>
-    public static Task<MbrRun> RunWithDaemonsAsync(Run.IDaemonConnector daemons, params string[] arguments) => RunWithSetupAsync(new MbrSetup(daemons), arguments);
+    public static Task<MbrRun> RunWithDaemonsAsync(Run.IDaemonConnector daemons, params string[] arguments) =>
+        RunWithSetupAsync(new MbrSetup(daemons), arguments);
 
     /// <summary>Runs an <c>mbr</c> command line with the given setup, and captures its output.</summary>
     public static async Task<MbrRun> RunWithSetupAsync(MbrSetup setup, params string[] arguments)

@@ -20,7 +20,8 @@ public sealed class NodeChangeTests : IDisposable
     public void Dispose() => _scratch.Dispose();
 
     private static Task<MbrRun> RunWithDaemon(string daemon, string line, string file) => MbrRun.RunWithSetupAsync(
-        new MbrSetup(new FakeConnector()) { Environment = { ["MBR_DAEMON"] = daemon }, Time = TimeProvider.System }, [.. line.Split(' '), "--config", file]);
+        new MbrSetup(new FakeConnector()) { Environment = { ["MBR_DAEMON"] = daemon }, Time = TimeProvider.System },
+        [.. line.Split(' '), "--config", file]);
 
     private Task<MbrRun> Run(string line) => RunWithDaemon(SourceTree.DaemonLauncher, line, ConfigPath);
 
@@ -49,7 +50,8 @@ public sealed class NodeChangeTests : IDisposable
         var run = await Run("node add n4 10.0.0.4 fd00::4");
 
         Assert.Equal((0, ""), (run.ExitCode, run.Error));
-        Assert.Equal(ThreeNodeConfig + "  - { name: n4, id: 4, links: [\"10.0.0.4:5405\", \"[fd00::4]:5406\"] }\n", await ReadConfigAsync());
+        Assert.Equal(
+            ThreeNodeConfig + "  - { name: n4, id: 4, links: [\"10.0.0.4:5405\", \"[fd00::4]:5406\"] }\n", await ReadConfigAsync());
         Assert.Equal($"""
             added n4 (id 4, 10.0.0.4:5405 [fd00::4]:5406) to {ConfigPath}
             next:
@@ -69,10 +71,15 @@ public sealed class NodeChangeTests : IDisposable
         var run = await RunWithDaemon(await WriteFakeDaemon(), "node remove 3 --json", ConfigPath);
 
         Assert.Equal(0, run.ExitCode);
-        Assert.EndsWith("\"[fd00::2]:5406\"] }\n  # id 3 was n3: do not reuse it for another node\n", await ReadConfigAsync(), StringComparison.Ordinal);
+        Assert.EndsWith(
+            "\"[fd00::2]:5406\"] }\n  # id 3 was n3: do not reuse it for another node\n", await ReadConfigAsync(),
+            StringComparison.Ordinal);
         Assert.Equal("n3", run.Json.GetProperty("removed").GetProperty("name").GetString());
         Assert.Equal(
-            [$"copy {ConfigPath} to n1 n2 n3", "run once, on any node: mbr config reload", "then stop n3, which no longer has a vote: systemctl disable --now membershipd"],
+            [
+                $"copy {ConfigPath} to n1 n2 n3", "run once, on any node: mbr config reload",
+                "then stop n3, which no longer has a vote: systemctl disable --now membershipd",
+            ],
             run.Json.GetProperty("next").EnumerateArray().Select(static step => step.GetString()));
     }
 
@@ -89,7 +96,8 @@ public sealed class NodeChangeTests : IDisposable
         var run = await Run(line);
 
         Assert.Equal(78, run.ExitCode);
-        Assert.StartsWith($"MB1608 {ConfigPath} was not changed, because the result would be invalid: {message}", run.Error, StringComparison.Ordinal);
+        Assert.StartsWith(
+            $"MB1608 {ConfigPath} was not changed, because the result would be invalid: {message}", run.Error, StringComparison.Ordinal);
         Assert.Equal(WithResource, await ReadConfigAsync());
         Assert.Equal([ConfigPath], Directory.GetFiles(_scratch.Folder));
     }
@@ -98,12 +106,14 @@ public sealed class NodeChangeTests : IDisposable
     public async Task Existing_errors_in_the_file_are_not_blamed_on_the_change()
     {
         await WriteConfigAsync(ThreeNodeConfig);
-        var daemon = await WriteFakeDaemon("""f=${1#*=}; echo "{\"mistakes\":[{\"file\":\"$f\",\"line\":9,\"path\":\"quorom\",\"text\":\"is no option.\"}],\"warnings\":[]}"; exit 78""");
+        var daemon = await WriteFakeDaemon(
+            """f=${1#*=}; echo "{\"mistakes\":[{\"file\":\"$f\",\"line\":9,\"path\":\"quorom\",\"text\":\"is no option.\"}],\"warnings\":[]}"; exit 78""");
 
         var run = await RunWithDaemon(daemon, "node add n4 10.0.0.4 fd00::4", ConfigPath);
 
         Assert.Equal(78, run.ExitCode);
-        Assert.StartsWith($"MB1607 cannot edit {ConfigPath}: it already has errors: quorom is no option\n", run.Error, StringComparison.Ordinal);
+        Assert.StartsWith(
+            $"MB1607 cannot edit {ConfigPath}: it already has errors: quorom is no option\n", run.Error, StringComparison.Ordinal);
     }
 
     [Theory]
@@ -133,7 +143,9 @@ public sealed class NodeChangeTests : IDisposable
         var withoutPort = await RunWithDaemon(daemon, "node add n4 10.0.0.4 [fd00::4]", ConfigPath);
         var withPort = await RunWithDaemon(daemon, "node add n4 10.0.0.4:5408 [fd00::4]:5409", ConfigPath);
 
-        Assert.Contains("different ports on link A (5405, 5407); specify a port, for example 10.0.0.4:5405", withoutPort.Error, StringComparison.Ordinal);
+        Assert.Contains(
+            "different ports on link A (5405, 5407); specify a port, for example 10.0.0.4:5405", withoutPort.Error,
+            StringComparison.Ordinal);
         Assert.Equal(0, withPort.ExitCode);
         Assert.Contains("[\"10.0.0.4:5408\", \"[fd00::4]:5409\"]", await ReadConfigAsync(), StringComparison.Ordinal);
     }
@@ -145,7 +157,9 @@ public sealed class NodeChangeTests : IDisposable
 
         var run = await RunWithDaemon(await WriteFakeDaemon(), "node remove n2 --dry-run", ConfigPath);
 
-        Assert.Equal("   5 -   - { name: n2, id: 2, links: [\"10.0.0.2:5405\", \"[fd00::2]:5406\"] }\n   5 +   # id 2 was n2: do not reuse it for another node\n", run.Output);
+        Assert.Equal(
+            "   5 -   - { name: n2, id: 2, links: [\"10.0.0.2:5405\", \"[fd00::2]:5406\"] }\n   5 +   # id 2 was n2: do not reuse it for another node\n",
+            run.Output);
         Assert.Equal(ThreeNodeConfig, await ReadConfigAsync());
     }
 
@@ -163,7 +177,9 @@ public sealed class NodeChangeTests : IDisposable
         Assert.Equal("real.yaml", new FileInfo(ConfigPath).LinkTarget);
         Assert.Equal((UnixFileMode)0b110_100_000, System.IO.File.GetUnixFileMode(_scratch["real.yaml"]));
         var bytes = await System.IO.File.ReadAllBytesAsync(_scratch["real.yaml"]);
-        Assert.Equal(text + "  - { name: n4, id: 4, links: [\"10.0.0.4:5405\", \"[fd00::4]:5406\"] }\r\n", System.Text.Encoding.UTF8.GetString(bytes));
+        Assert.Equal(
+            text + "  - { name: n4, id: 4, links: [\"10.0.0.4:5405\", \"[fd00::4]:5406\"] }\r\n",
+            System.Text.Encoding.UTF8.GetString(bytes));
     }
 
     [RootFact("changes the owner of the file")]
@@ -171,10 +187,12 @@ public sealed class NodeChangeTests : IDisposable
     {
         await WriteConfigAsync(ThreeNodeConfig);
 
-        var run = await RunWithDaemon(await WriteFakeDaemon($"chown 65534:65533 '{ConfigPath}'"), "node add n4 10.0.0.4 fd00::4", ConfigPath);
+        var run = await RunWithDaemon(
+            await WriteFakeDaemon($"chown 65534:65533 '{ConfigPath}'"), "node add n4 10.0.0.4 fd00::4", ConfigPath);
 
         Assert.Equal(0, run.ExitCode);
-        using var stat = System.Diagnostics.Process.Start(new System.Diagnostics.ProcessStartInfo("stat", ["-c", "%u:%g", ConfigPath]) { RedirectStandardOutput = true })!;
+        using var stat = System.Diagnostics.Process.Start(
+            new System.Diagnostics.ProcessStartInfo("stat", ["-c", "%u:%g", ConfigPath]) { RedirectStandardOutput = true })!;
         Assert.Equal("65534:65533\n", await stat.StandardOutput.ReadToEndAsync());
     }
 
@@ -183,7 +201,8 @@ public sealed class NodeChangeTests : IDisposable
     {
         await WriteConfigAsync(ThreeNodeConfig);
 
-        var run = await RunWithDaemon(await WriteFakeDaemon($"echo '# mine' >> '{ConfigPath}'"), "node add n4 10.0.0.4 fd00::4", ConfigPath);
+        var run = await RunWithDaemon(
+            await WriteFakeDaemon($"echo '# mine' >> '{ConfigPath}'"), "node add n4 10.0.0.4 fd00::4", ConfigPath);
 
         Assert.Equal(75, run.ExitCode);
         Assert.Contains("MB1609", run.Error, StringComparison.Ordinal);
@@ -194,12 +213,18 @@ public sealed class NodeChangeTests : IDisposable
     [Fact]
     public async Task Node_add_lists_certificate_steps_if_the_cluster_uses_TLS_or_a_witness()
     {
-        await WriteConfigAsync(ThreeNodeConfig + "api: { tcp: \"10.0.0.0/24:7801\" }\nquorum: { witness: { address: \"w:5403\", algorithm: ffsplit, ca_file: w/ca.pem, certificate_file: w/node.pem, key_file: w/node.key } }\n");
+        await WriteConfigAsync(
+            ThreeNodeConfig
+            + "api: { tcp: \"10.0.0.0/24:7801\" }\nquorum: { witness: { address: \"w:5403\", algorithm: ffsplit, ca_file: w/ca.pem, certificate_file: w/node.pem, key_file: w/node.key } }\n");
 
         var run = await RunWithDaemon(await WriteFakeDaemon(), "node add n4 10.0.0.4 fd00::4", ConfigPath);
 
-        Assert.Contains("copy tls/ca.pem to n4, and issue its own tls/node.pem and tls/node.key: mbr ca issue n4 --node --san 10.0.0.4 --dir DIR\n", run.Output, StringComparison.Ordinal);
-        Assert.Contains("copy w/ca.pem to n4, and issue its own w/node.pem and w/node.key: mbr ca issue n4 --san membership://web/node/n4 --dir DIR\n", run.Output, StringComparison.Ordinal);
+        Assert.Contains(
+            "copy tls/ca.pem to n4, and issue its own tls/node.pem and tls/node.key: mbr ca issue n4 --node --san 10.0.0.4 --dir DIR\n",
+            run.Output, StringComparison.Ordinal);
+        Assert.Contains(
+            "copy w/ca.pem to n4, and issue its own w/node.pem and w/node.key: mbr ca issue n4 --san membership://web/node/n4 --dir DIR\n",
+            run.Output, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -208,6 +233,8 @@ public sealed class NodeChangeTests : IDisposable
         await System.IO.File.WriteAllBytesAsync(_scratch["latin"], [0x63, 0xe9, 0x0a]);
 
         Assert.Contains("MB1603", (await Run("node remove n1")).Error, StringComparison.Ordinal);
-        Assert.Contains("it is not valid UTF-8", (await RunWithDaemon(SourceTree.DaemonLauncher, "node remove n1", _scratch["latin"])).Error, StringComparison.Ordinal);
+        Assert.Contains(
+            "it is not valid UTF-8", (await RunWithDaemon(SourceTree.DaemonLauncher, "node remove n1", _scratch["latin"])).Error,
+            StringComparison.Ordinal);
     }
 }

@@ -4,12 +4,15 @@ using Membership.Cli.Run;
 
 namespace Membership.Cli.Tests;
 
-/// <summary>Tests editing of hand-written node lists. A new node is formatted like the existing nodes, and no other character changes.</summary>
+/// <summary>
+/// Tests editing of hand-written node lists. A new node is formatted like the existing nodes, and no other character changes.
+/// </summary>
 public class NodeListEditorTests
 {
     private const string Header = "# by hand\ncluster: web   # ours\nkey_file: 'web.key'\n";
 
-    private static NodeListEntry Node(string name, uint id, params string[] links) => new(name, id, [.. links.Select(IPEndPoint.Parse)], null);
+    private static NodeListEntry Node(string name, uint id, params string[] links) =>
+        new(name, id, [.. links.Select(IPEndPoint.Parse)], null);
 
     private static string Add(string text, NodeListEntry node) => new NodeListEditor("m.yaml", text).WithNode(node);
 
@@ -44,7 +47,8 @@ public class NodeListEditorTests
             var removed = Remove(added, "n3");
 
             Assert.Equal(after, added);
-            Assert.Equal(added, new NodeListEditor("", removed) is var remaining && remaining.ListedNodes.Count == 2 ? AddAgain(remaining) : null);
+            Assert.Equal(
+                added, new NodeListEditor("", removed) is var remaining && remaining.ListedNodes.Count == 2 ? AddAgain(remaining) : null);
         }
 
         static string AddAgain(NodeListEditor text) => text.WithNode(Node("n3", text.ChooseId("n3"), "10.0.0.3:5405"));
@@ -75,7 +79,9 @@ public class NodeListEditorTests
         var three = Add(TwoNodes, Node("n3", 3, "10.0.0.3:5405") with { Votes = 2 });
 
         using var parsed = System.Text.Json.JsonDocument.Parse(three);
-        Assert.Equal(["n1", "n2", "n3"], parsed.RootElement.GetProperty("nodes").EnumerateArray().Select(static node => node.GetProperty("name").GetString()));
+        Assert.Equal(
+            ["n1", "n2", "n3"],
+            parsed.RootElement.GetProperty("nodes").EnumerateArray().Select(static node => node.GetProperty("name").GetString()));
         Assert.Equal(2, parsed.RootElement.GetProperty("nodes")[2].GetProperty("votes").GetInt32());
         Assert.Equal(TwoNodes, Remove(three, "n3"));
         Assert.Equal(["n2", "n3"], new NodeListEditor("", Remove(three, "n1")).ListedNodes.Select(static node => node.Name));
@@ -86,7 +92,8 @@ public class NodeListEditorTests
     [Fact]
     public void Edit_does_not_add_a_missing_final_newline()
     {
-        const string TwoNodes = "nodes:\n  - { name: n1, id: 1, links: [\"10.0.0.1:1\"] }\n  - { name: n2, id: 2, links: [\"10.0.0.2:1\"] }";
+        const string TwoNodes =
+            "nodes:\n  - { name: n1, id: 1, links: [\"10.0.0.1:1\"] }\n  - { name: n2, id: 2, links: [\"10.0.0.2:1\"] }";
 
         var three = Add(TwoNodes, Node("n3", 3, "10.0.0.3:1"));
 
@@ -100,8 +107,11 @@ public class NodeListEditorTests
         const string WithoutVotes = "nodes:\n  - name: n1\n    id: 1\n    links: [\"10.0.0.1:1\"]\n";
         const string WithVotes = "nodes:\n  - { name: n1, votes: 3, id: 1, links: [\"10.0.0.1:1\"] }\n";
 
-        Assert.Equal(WithoutVotes + "  - name: n2\n    id: 2\n    links: [\"10.0.0.2:1\"]\n    votes: 0\n", Add(WithoutVotes, Node("n2", 2, "10.0.0.2:1") with { Votes = 0 }));
-        Assert.Equal(WithVotes + "  - { name: n2, votes: 1, id: 2, links: [\"10.0.0.2:1\"] }\n", Add(WithVotes, Node("n2", 2, "10.0.0.2:1")));
+        Assert.Equal(
+            WithoutVotes + "  - name: n2\n    id: 2\n    links: [\"10.0.0.2:1\"]\n    votes: 0\n",
+            Add(WithoutVotes, Node("n2", 2, "10.0.0.2:1") with { Votes = 0 }));
+        Assert.Equal(
+            WithVotes + "  - { name: n2, votes: 1, id: 2, links: [\"10.0.0.2:1\"] }\n", Add(WithVotes, Node("n2", 2, "10.0.0.2:1")));
         Assert.Equal(
             WithVotes.Replace("votes: 3, ", "", StringComparison.Ordinal) + "  - { name: n2, id: 2, links: [\"10.0.0.2:1\"], votes: 7 }\n",
             Add(WithVotes.Replace("votes: 3, ", "", StringComparison.Ordinal), Node("n2", 2, "10.0.0.2:1") with { Votes = 7 }));
@@ -112,7 +122,9 @@ public class NodeListEditorTests
     {
         const string OneNode = "nodes:\n  - { name: n1, id: 1, links: [10.0.0.1:1, \"[fd00::1]:1\"] }\n";
 
-        Assert.EndsWith("links: [\"[fd00::2]:1\", \"[fd01::2]:1\"] }\n", Add(OneNode, Node("n2", 2, "[fd00::2]:1", "[fd01::2]:1")), StringComparison.Ordinal);
+        Assert.EndsWith(
+            "links: [\"[fd00::2]:1\", \"[fd01::2]:1\"] }\n", Add(OneNode, Node("n2", 2, "[fd00::2]:1", "[fd01::2]:1")),
+            StringComparison.Ordinal);
     }
 
     [Fact]
@@ -133,7 +145,9 @@ public class NodeListEditorTests
     {
         const string Text = "cluster: \"w#b 😀 é\"\nnodes:\n  - { name: \"n1\", id: 1, links: [\"10.0.0.1:1\"] }  # 😀 - {\nx: '# no'\n";
 
-        Assert.Equal(Text.Replace("x:", "  - { name: \"n2\", id: 2, links: [\"10.0.0.2:1\"] }\nx:", StringComparison.Ordinal), Add(Text, Node("n2", 2, "10.0.0.2:1")));
+        Assert.Equal(
+            Text.Replace("x:", "  - { name: \"n2\", id: 2, links: [\"10.0.0.2:1\"] }\nx:", StringComparison.Ordinal),
+            Add(Text, Node("n2", 2, "10.0.0.2:1")));
     }
 
     [Theory]
@@ -154,5 +168,8 @@ public class NodeListEditorTests
 
     [Fact]
     public void The_only_node_cannot_be_removed() =>
-        Assert.Contains("n1 is its only node", Assert.Throws<CliException>(() => Remove("nodes: [{ name: n1, id: 1, links: [\"10.0.0.1:1\"] }]", "n1")).Message, StringComparison.Ordinal);
+        Assert.Contains(
+            "n1 is its only node",
+            Assert.Throws<CliException>(() => Remove("nodes: [{ name: n1, id: 1, links: [\"10.0.0.1:1\"] }]", "n1")).Message,
+            StringComparison.Ordinal);
 }

@@ -1,6 +1,8 @@
 namespace Membership.Cli.Tests;
 
-/// <summary>Test classes that must not run in parallel with others. They assert on wait times, which hold only on an otherwise idle host.</summary>
+/// <summary>
+/// Test classes that must not run in parallel with others. They assert on wait times, which hold only on an otherwise idle host.
+/// </summary>
 [CollectionDefinition(Name, DisableParallelization = true)]
 public sealed class NonParallelCollection
 {

@@ -28,7 +28,8 @@ public sealed class PacemakerFenceImportTests : IDisposable
     [InlineData(MappedPdu + "\nprimitive gw stonith:fence_heuristics_ping\nfencing_topology n1: gw,pdu n2: gw,pdu", Plug1, Plug2)]
     [InlineData(MappedPdu + SecondPdu + "fencing_topology pattern:^n[12]$ pdu,pdu2", BothPdusPlug1, BothPdusPlug2)]
     [InlineData(MappedPdu + SecondPdu + "fencing_topology n1.example.com: pdu,pdu2 N2: pdu,pdu2", BothPdusPlug1, BothPdusPlug2)]
-    [InlineData(MappedPdu + SecondPdu + "node 1: n1 attributes rack=a\nfencing_topology attr:rack=a pdu,pdu2 n2: pdu", BothPdusPlug1, Plug2)]
+    [InlineData(
+        MappedPdu + SecondPdu + "node 1: n1 attributes rack=a\nfencing_topology attr:rack=a pdu,pdu2 n2: pdu", BothPdusPlug1, Plug2)]
     [InlineData(MappedPdu + "\nprimitive b stonith:fence_ours\nfencing_topology n1: pdu,b n2: pdu", "", Plug2)]
     [InlineData(MappedPdu + SecondPdu + "clone c pdu2 meta target-role=Stopped", Plug1, Plug2)]
     [InlineData(Pdu + "plug=1\nprimitive b stonith:fence_apc params ip=10.0.9.8 plug=2\nfencing_topology n1: pdu n2: b", Plug1, Plug2)]
@@ -184,7 +185,8 @@ public sealed class PacemakerFenceImportTests : IDisposable
             + "pcmk_host_map=\"n1:1;n2:2\" pcmk_off_timeout=60 delay=61 action=off";
 
         var run = await ImportAsync(Snmp, NamedNodes, "--out", _scratch.Folder);
-        var setup = new MbrSetup(new FakeConnector()) { Environment = { ["MBR_DAEMON"] = SourceTree.DaemonLauncher }, Time = TimeProvider.System };
+        var setup =
+            new MbrSetup(new FakeConnector()) { Environment = { ["MBR_DAEMON"] = SourceTree.DaemonLauncher }, Time = TimeProvider.System };
         var check = await MbrRun.RunWithSetupAsync(setup, "config", "check", _scratch["membership.yaml"]);
 
         Assert.True(check.ExitCode == 0, run.Error + check.Output + check.Error);
@@ -201,7 +203,14 @@ public sealed class PacemakerFenceImportTests : IDisposable
     {
         var notes = new List<Import.ImportNote>();
         var file = Import.Corosync.PacemakerFile.Read("crm", MappedPdu + "rechecks=5 inet4-only=1", notes);
-        var cluster = new Import.ImportedConfiguration { ClusterName = "c", SourceDescription = "", NewKeyReason = "", QuorumSettings = [], Nodes = [new(1, "n1", [], 1)] };
+        var cluster = new Import.ImportedConfiguration
+        {
+            ClusterName = "c",
+            SourceDescription = "",
+            NewKeyReason = "",
+            QuorumSettings = [],
+            Nodes = [new(1, "n1", [], 1)],
+        };
         var agents = new Dictionary<string, IReadOnlySet<string>> { ["fence_apc"] = new HashSet<string> { "ip", "plug", "inet4_only" } };
 
         var imported = Import.Corosync.PacemakerFencingImport.AddTo(cluster, file, notes, agents);
@@ -234,7 +243,8 @@ public sealed class PacemakerFenceImportTests : IDisposable
         {
             var (text, notes) = (string.Join(' ', random.GetItems(fragments, random.Next(1, 12))), new List<Import.ImportNote>());
 
-            var imported = Import.Corosync.PacemakerFencingImport.AddTo(cluster, Import.Corosync.PacemakerFile.Read("crm", text, notes), notes);
+            var imported = Import.Corosync.PacemakerFencingImport
+                .AddTo(cluster, Import.Corosync.PacemakerFile.Read("crm", text, notes), notes);
 
             Assert.False(imported.Render(notes).Contains("geheim", StringComparison.Ordinal), text);
         }
@@ -246,7 +256,8 @@ public sealed class PacemakerFenceImportTests : IDisposable
             $"totem {{\ncluster_name: web\n}}\nnodelist {{\nnode {{\n{nodes}\n}}\n}}\n");
         await File.WriteAllTextAsync(_scratch["pacemaker"], pacemaker);
         var setup = new MbrSetup(new FakeConnector()) { Time = TimeProvider.System };
-        return await MbrRun.RunWithSetupAsync(setup, ["config", "import", _scratch["corosync.conf"], _scratch["pacemaker"], .. extraArguments]);
+        return await MbrRun.RunWithSetupAsync(
+            setup, ["config", "import", _scratch["corosync.conf"], _scratch["pacemaker"], .. extraArguments]);
     }
 
     // Returns the fencing levels of each node in the imported configuration, without the outer brackets.

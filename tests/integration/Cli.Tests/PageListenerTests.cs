@@ -39,7 +39,8 @@ public sealed class PageListenerTests : IAsyncLifetime, IDisposable
     [InlineData("POST /do HTTP/1.1\r\nTransfer-Encoding: chunked\r\n\r\n", "a", 10, 413)]
     [InlineData("GET / HTTP/1.1\r\nno colon\r\n\r\n", "", 0, 400)]
     [InlineData("hello\r\n", "", 0, 400)]
-    public async Task Oversized_or_malformed_request_is_rejected_without_reading_it_to_the_end(string start, string filler, int count, int status)
+    public async Task Oversized_or_malformed_request_is_rejected_without_reading_it_to_the_end(
+        string start, string filler, int count, int status)
     {
         var response = await ExchangeAsync(start + string.Concat(Enumerable.Repeat(filler, count)));
 

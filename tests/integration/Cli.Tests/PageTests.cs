@@ -5,7 +5,9 @@ using Membership.V1;
 
 namespace Membership.Cli.Tests;
 
-/// <summary>Tests the access control of <c>mbr page</c>, and that the page applies either exactly the previewed change or nothing.</summary>
+/// <summary>
+/// Tests the access control of <c>mbr page</c>, and that the page applies either exactly the previewed change or nothing.
+/// </summary>
 public sealed class PageTests
 {
     private const string ValidToken = "placeholder for the valid access token";
@@ -21,14 +23,16 @@ public sealed class PageTests
 
     [Theory]
     [InlineData("", ValidToken, null, null, HttpStatusCode.OK)]
-    [InlineData("", null, null, null, HttpStatusCode.OK)]                               // The empty page needs no token. It uses the token to fetch the data.
+    // The empty page needs no token. It uses the token to fetch the data.
+    [InlineData("", null, null, null, HttpStatusCode.OK)]
     [InlineData("history", null, null, null, HttpStatusCode.Forbidden)]
     [InlineData("history", "wrong", null, null, HttpStatusCode.Forbidden)]
     [InlineData("history", ValidToken, null, null, HttpStatusCode.OK)]
     [InlineData("history", ValidToken, "cluster.example:80", null, HttpStatusCode.MisdirectedRequest)]
     [InlineData("history", ValidToken, null, "http://cluster.example", HttpStatusCode.MisdirectedRequest)]
     [InlineData("elsewhere", ValidToken, null, null, HttpStatusCode.NotFound)]
-    public async Task Cluster_data_requires_the_access_token_and_a_valid_host_and_origin(string path, string? token, string? host, string? origin, HttpStatusCode expected)
+    public async Task Cluster_data_requires_the_access_token_and_a_valid_host_and_origin(
+        string path, string? token, string? host, string? origin, HttpStatusCode expected)
     {
         await using var page = await RunningPage.StartAsync(CreateDaemon());
         using var request = new HttpRequestMessage(HttpMethod.Get, path);
@@ -52,7 +56,12 @@ public sealed class PageTests
 
         Assert.Contains("\"command\":\"mbr node standby n1 && mbr resource move web n2\"", response, StringComparison.Ordinal);
         Assert.Equal(HttpStatusCode.OK, applied.StatusCode);
-        Assert.Equal([new SetNodeStandbyRequest { Node = 1, Standby = true }, new ActOnResourceRequest { Name = "web", Action = ResourceAction.Move, Node = 2 }], daemon.RecordedRequests.ToArray());
+        Assert.Equal(
+            [
+                new SetNodeStandbyRequest { Node = 1, Standby = true },
+                new ActOnResourceRequest { Name = "web", Action = ResourceAction.Move, Node = 2 },
+            ],
+            daemon.RecordedRequests.ToArray());
     }
 
     [Fact]
@@ -70,7 +79,8 @@ public sealed class PageTests
         using var live = new StreamReader(await page.Browser.GetStreamAsync("live"));
         var events = new List<string>();
 
-        while (events.Count < 3) if (await live.ReadLineAsync() is { } line && line.StartsWith("event: ", StringComparison.Ordinal)) events.Add(line);
+        while (events.Count < 3)
+            if (await live.ReadLineAsync() is { } line && line.StartsWith("event: ", StringComparison.Ordinal)) events.Add(line);
 
         Assert.Equal(["event: picture", "event: beat", "event: beat"], events);
     }
@@ -87,7 +97,15 @@ public sealed class PageTests
         Assert.Empty(daemon.RecordedRequests);
     }
 
-    private FakeDaemon CreateDaemon() => new() { Status = SampleClusterStatuses.Healthy(), Resources = _table, OnGetHistory = static _ => new GetHistoryResponse(), OnSimulate = static _ => new SimulateResponse { Quorate = true, Era = 7, Place = 40 }, QuorumStates = { new Quorum { Quorate = true } } };
+    private FakeDaemon CreateDaemon() =>
+        new()
+        {
+            Status = SampleClusterStatuses.Healthy(),
+            Resources = _table,
+            OnGetHistory = static _ => new GetHistoryResponse(),
+            OnSimulate = static _ => new SimulateResponse { Quorate = true, Era = 7, Place = 40 },
+            QuorumStates = { new Quorum { Quorate = true } },
+        };
 
     private sealed class RunningPage(MembershipClient daemon, LocalWebPageServer page, HttpClient browser) : IAsyncDisposable
     {
@@ -100,7 +118,8 @@ public sealed class PageTests
 
         public static async Task<RunningPage> StartAsync(FakeDaemon fake, bool sendToken = false)
         {
-            var daemon = await FakeConnector.ForDaemon(fake).ConnectAsync(new MembershipClientOptions { Endpoint = Run.CommonOptions.DefaultSocket }, CancellationToken.None);
+            var daemon = await FakeConnector.ForDaemon(fake)
+                .ConnectAsync(new MembershipClientOptions { Endpoint = Run.CommonOptions.DefaultSocket }, CancellationToken.None);
             var page = LocalWebPageServer.StartListening(daemon, 0);
             var browser = new HttpClient { BaseAddress = new Uri(page.Url) };
             var open = new RunningPage(daemon, page, browser);

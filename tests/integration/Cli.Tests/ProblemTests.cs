@@ -7,12 +7,22 @@ namespace Membership.Cli.Tests;
 /// <summary>Tests how <c>mbr</c> presents the daemon's problem list to operators and scripts.</summary>
 public sealed class ProblemTests
 {
-    private static Task<MbrRun> Run(GetStatusResponse status, params string[] arguments) => MbrRun.RunWithDaemonsAsync(FakeConnector.ForDaemon(new FakeDaemon { Status = status }), arguments);
+    private static Task<MbrRun> Run(GetStatusResponse status, params string[] arguments) =>
+        MbrRun.RunWithDaemonsAsync(FakeConnector.ForDaemon(new FakeDaemon { Status = status }), arguments);
 
     private static Task<MbrRun> Run(GetStatusResponse status, Terminal terminal, params string[] arguments) =>
-        MbrRun.RunWithSetupAsync(new MbrSetup(FakeConnector.ForDaemon(new FakeDaemon { Status = status })) { Terminal = terminal }, arguments);
+        MbrRun.RunWithSetupAsync(
+            new MbrSetup(FakeConnector.ForDaemon(new FakeDaemon { Status = status })) { Terminal = terminal }, arguments);
 
-    private static Problem Problem(int number) => new() { Id = $"node-lost:n{number}", SinceMs = 1000, Level = ProblemLevel.Warning, About = $"n{number}", Text = $"n{number} is gone." };
+    private static Problem Problem(int number) =>
+        new()
+        {
+            Id = $"node-lost:n{number}",
+            SinceMs = 1000,
+            Level = ProblemLevel.Warning,
+            About = $"n{number}",
+            Text = $"n{number} is gone.",
+        };
 
     [Fact]
     public async Task Problem_list_shows_each_problem_with_its_id_and_next_step()
@@ -53,7 +63,8 @@ public sealed class ProblemTests
         var run = await Run(status, "status");
         var list = await Run(status, "problem", "list");
 
-        Assert.Contains("\n   hidden: node-lost:n3 until 14:03, link-down:B:n2-n4 until 2026-01-03 18:03\n\n", run.Output, StringComparison.Ordinal);
+        Assert.Contains(
+            "\n   hidden: node-lost:n3 until 14:03, link-down:B:n2-n4 until 2026-01-03 18:03\n\n", run.Output, StringComparison.Ordinal);
         Assert.DoesNotContain("was stopped", run.Output, StringComparison.Ordinal);
         Assert.StartsWith(" ● no problems except hidden ones\n", list.Output, StringComparison.Ordinal);
     }
@@ -65,7 +76,9 @@ public sealed class ProblemTests
         status.Problems.Add(new Problem { Id = "stalls:n1", Level = ProblemLevel.Note, Text = "n1 was busy.", Next = "Look for load." });
 
         Assert.Contains("goes on.\n ● n1 was busy.\n\n", (await Run(status, "status")).Output, StringComparison.Ordinal);
-        Assert.StartsWith(" ● n1 was busy.  stalls:n1\n   └ next: Look for load\n", (await Run(status, "problem", "list")).Output, StringComparison.Ordinal);
+        Assert.StartsWith(
+            " ● n1 was busy.  stalls:n1\n   └ next: Look for load\n", (await Run(status, "problem", "list")).Output,
+            StringComparison.Ordinal);
     }
 
     [Fact]
@@ -102,9 +115,25 @@ public sealed class ProblemTests
     public async Task Why_shows_resource_problems_but_not_those_of_a_cluster_with_the_same_name()
     {
         var status = SampleClusterStatuses.NoQuorum();
-        status.Problems.Add(new Problem { Id = "resource-elsewhere:web", About = "web", Level = ProblemLevel.Critical, Text = "Another machine answers for web." });
-        var resources = new ResourceTable { Resources = { new ResourceStatus { Name = "web", Type = "ip", State = ResourceState.Running, Owner = 1 } }, Nodes = { new ResourceNode { Node = 1, Name = "n1" } }, Quorate = true };
-        var daemon = new FakeDaemon { Status = status, Resources = resources, ExplainResourceResult = new ExplainResourceResponse { Resource = resources.Resources[0] } };
+        status.Problems.Add(new Problem
+        {
+            Id = "resource-elsewhere:web",
+            About = "web",
+            Level = ProblemLevel.Critical,
+            Text = "Another machine answers for web.",
+        });
+        var resources = new ResourceTable
+        {
+            Resources = { new ResourceStatus { Name = "web", Type = "ip", State = ResourceState.Running, Owner = 1 } },
+            Nodes = { new ResourceNode { Node = 1, Name = "n1" } },
+            Quorate = true,
+        };
+        var daemon = new FakeDaemon
+        {
+            Status = status,
+            Resources = resources,
+            ExplainResourceResult = new ExplainResourceResponse { Resource = resources.Resources[0] },
+        };
 
         var run = await MbrRun.RunWithDaemonsAsync(FakeConnector.ForDaemon(daemon), "why", "web");
         var json = await MbrRun.RunWithDaemonsAsync(FakeConnector.ForDaemon(daemon), "why", "web", "--json");
@@ -125,7 +154,8 @@ public sealed class ProblemTests
         Assert.Equal("node-lost:n3 is hidden until 14:03 (undo with mbr problem show node-lost:n3)\n", hidden.Output);
         Assert.Equal(8 * 3600_000, json.Json.GetProperty("hidden_ms").GetInt64());
         Assert.Equal("node-lost:n3 is not hidden\n", shown.Output);
-        Assert.Equal([2 * 3600_000, 8 * 3600_000, 0], daemon.RecordedRequests.Cast<HideProblemRequest>().Select(static request => request.ForMs));
+        Assert.Equal(
+            [2 * 3600_000, 8 * 3600_000, 0], daemon.RecordedRequests.Cast<HideProblemRequest>().Select(static request => request.ForMs));
     }
 
     [Fact]
@@ -151,10 +181,14 @@ public sealed class ProblemTests
         var run = await Run(status, "status");
         var json = await Run(status, "status", "--json");
 
-        Assert.Contains(" ▲ The witness w:5403 does not answer this node.\n".Replace("The", "the", StringComparison.Ordinal), run.Output, StringComparison.Ordinal);
+        Assert.Contains(
+            " ▲ The witness w:5403 does not answer this node.\n".Replace("The", "the", StringComparison.Ordinal), run.Output,
+            StringComparison.Ordinal);
         Assert.Contains(" ▲ n3 is unreachable (left). (for 14s)\n", run.Output, StringComparison.Ordinal);
         Assert.Contains(" ▲ Link B between n2 and n4 is down.\n", run.Output, StringComparison.Ordinal);
-        Assert.Equal(["witness:n2", "node-lost:n3", "link-down:B:n2-n4"], json.Json.GetProperty("problems").EnumerateArray().Select(static problem => problem.GetProperty("id").GetString()));
+        Assert.Equal(
+            ["witness:n2", "node-lost:n3", "link-down:B:n2-n4"],
+            json.Json.GetProperty("problems").EnumerateArray().Select(static problem => problem.GetProperty("id").GetString()));
     }
 
     [Theory]
@@ -187,12 +221,19 @@ public sealed class ProblemTests
     [Fact]
     public async Task Watch_prints_problems_between_views_and_its_count_limit_applies_to_views()
     {
-        var daemon = new FakeDaemon { Status = SampleClusterStatuses.Degraded(), ViewsToStream = { SampleClusterStatuses.CreateView(1, [1, 2]), SampleClusterStatuses.CreateView(2, [1]) }, EndsStreamsAfterLastItem = true };
+        var daemon = new FakeDaemon
+        {
+            Status = SampleClusterStatuses.Degraded(),
+            ViewsToStream = { SampleClusterStatuses.CreateView(1, [1, 2]), SampleClusterStatuses.CreateView(2, [1]) },
+            EndsStreamsAfterLastItem = true,
+        };
 
         var run = await MbrRun.RunWithDaemonsAsync(FakeConnector.ForDaemon(daemon), "watch", "--count", "2");
         var one = await MbrRun.RunWithDaemonsAsync(FakeConnector.ForDaemon(daemon), "watch", "--count", "1");
 
-        Assert.Equal(["view", "problem:", "problem:", "view"], run.Output.Split('\n', StringSplitOptions.RemoveEmptyEntries).Select(static line => line.Split(' ')[2]));
+        Assert.Equal(
+            ["view", "problem:", "problem:", "view"],
+            run.Output.Split('\n', StringSplitOptions.RemoveEmptyEntries).Select(static line => line.Split(' ')[2]));
         Assert.Single(one.Output.Split('\n', StringSplitOptions.RemoveEmptyEntries));
     }
 
@@ -214,7 +255,8 @@ public sealed class ProblemTests
     public async Task Control_characters_in_problem_text_are_escaped_on_screen_and_preserved_in_JSON(string hostileText)
     {
         var status = SampleClusterStatuses.Degraded();
-        (status.Problems[0].Id, status.Problems[0].Text, status.Problems[0].Next, status.Problems[0].Command, status.Problems[0].On, status.NextFailure) = (hostileText, hostileText, hostileText, hostileText, hostileText, hostileText);
+        (status.Problems[0].Id, status.Problems[0].Text, status.Problems[0].Next, status.Problems[0].Command, status.Problems[0].On,
+            status.NextFailure) = (hostileText, hostileText, hostileText, hostileText, hostileText, hostileText);
         status.Problems[1].Text = new string('x', 100_000);
 
         foreach (var command in (string[])["status", "problem list"])
@@ -222,7 +264,8 @@ public sealed class ProblemTests
             var run = await Run(status, Terminal.Plain with { Width = 80 }, command.Split(' '));
             var json = await Run(status, [.. command.Split(' '), "--json"]);
 
-            Assert.DoesNotContain(run.Output, static character => (char.IsControl(character) && character != '\n') || character == '\u202e');
+            Assert.DoesNotContain(
+                run.Output, static character => (char.IsControl(character) && character != '\n') || character == '\u202e');
             Assert.DoesNotContain("\n ● HEALTHY", run.Output, StringComparison.Ordinal);
             Assert.Single(json.Output.TrimEnd().Split('\n'));
             Assert.Equal(hostileText, json.Json.GetProperty("problems")[0].GetProperty("text").GetString());

@@ -34,7 +34,8 @@ public sealed class QuorumTests
         return daemon;
     }
 
-    private static Task<MbrRun> Run(FakeDaemon daemon, params string[] arguments) => MbrRun.RunWithDaemonsAsync(FakeConnector.ForDaemon(daemon), arguments);
+    private static Task<MbrRun> Run(FakeDaemon daemon, params string[] arguments) =>
+        MbrRun.RunWithDaemonsAsync(FakeConnector.ForDaemon(daemon), arguments);
 
     [Fact]
     public async Task Quorum_status_shows_the_nodes_present_and_the_reason_for_quorum()
@@ -109,7 +110,17 @@ public sealed class QuorumTests
     {
         var quorum = QuorumState(false);
         quorum.Flags.Add("two-node");
-        quorum.Witness = new WitnessState { Address = "w:1", Algorithm = "lms", Votes = 2, Connected = true, Granted = true, Epoch = 3, LeaseMs = 900, Reason = "granted" };
+        quorum.Witness = new WitnessState
+        {
+            Address = "w:1",
+            Algorithm = "lms",
+            Votes = 2,
+            Connected = true,
+            Granted = true,
+            Epoch = 3,
+            LeaseMs = 900,
+            Reason = "granted",
+        };
 
         var run = await Run(CreateDaemon(quorum), "quorum", "status", "--json");
 
@@ -144,13 +155,15 @@ public sealed class QuorumTests
         Assert.Equal((2, 0), (lost.ExitCode, regained.ExitCode));
         Assert.Equal([true, false], lost.JsonLines.Select(static line => line.GetProperty("quorate").GetBoolean()));
         Assert.All(lost.JsonLines, static line => Assert.Equal("quorum", line.GetProperty("event").GetString()));
-        Assert.EndsWith("12:03:07.000  QUORATE 2/3 votes (need 2): 2 of 3 votes, need 2; n3 is missing\n", regained.Output, StringComparison.Ordinal);
+        Assert.EndsWith(
+            "12:03:07.000  QUORATE 2/3 votes (need 2): 2 of 3 votes, need 2; n3 is missing\n", regained.Output, StringComparison.Ordinal);
     }
 
     [Fact]
     public async Task Quorum_watch_exits_0_on_interrupt_and_fails_if_the_daemon_ends_the_stream()
     {
-        var interrupted = await MbrRun.RunWithSetupAsync(new MbrSetup(FakeConnector.ForDaemon(CreateDaemon(QuorumState(true)))) { InterruptAfterLines = 1 }, "quorum", "watch");
+        var interrupted = await MbrRun.RunWithSetupAsync(
+            new MbrSetup(FakeConnector.ForDaemon(CreateDaemon(QuorumState(true)))) { InterruptAfterLines = 1 }, "quorum", "watch");
         var ended = CreateDaemon(QuorumState(true));
         ended.EndsStreamsAfterLastItem = true;
 
@@ -274,12 +287,17 @@ public sealed class QuorumTests
     public async Task Node_stop_of_a_remote_node_waits_until_it_has_left_the_view()
     {
         var local = CreateDaemon();
-        local.ViewsToStream.AddRange([SampleClusterStatuses.CreateView(1, [1, 2, 3]), SampleClusterStatuses.CreateView(2, [1, 2], transitional: true, left: [3]), SampleClusterStatuses.CreateView(3, [1, 2])]);
+        local.ViewsToStream.AddRange(
+            [
+                SampleClusterStatuses.CreateView(1, [1, 2, 3]), SampleClusterStatuses.CreateView(2, [1, 2], transitional: true, left: [3]),
+                SampleClusterStatuses.CreateView(3, [1, 2]),
+            ]);
         var remote = CreateDaemon();
         (remote.Status!.Node, remote.Status.NodeName) = (3, "n3");
         remote.OnLeave = () => remote.ErrorForAllCalls = FakeDaemon.CreateRpcError(StatusCode.Unavailable, "gone");
 
-        var run = await MbrRun.RunWithDaemonsAsync(FakeConnector.ForDaemon(local).Add("/n3.sock", remote), "node", "stop", "n3", "--at", "/n3.sock");
+        var run = await MbrRun.RunWithDaemonsAsync(
+            FakeConnector.ForDaemon(local).Add("/n3.sock", remote), "node", "stop", "n3", "--at", "/n3.sock");
 
         Assert.Equal("n3 has left the cluster and its daemon has stopped\n", run.Output);
         Assert.Empty(local.RecordedRequests);
@@ -305,10 +323,12 @@ public sealed class QuorumTests
         var restarts = CreateDaemon();
         restarts.OnLeave = () => restarts.Status = new GetStatusResponse(restarts.Status) { Boot = "another" };
 
-        var timedOut = await MbrRun.RunWithSetupAsync(new MbrSetup(FakeConnector.ForDaemon(keepsRunning)) { Time = TimeProvider.System }, "node", "stop", "--wait", "50ms");
+        var timedOut = await MbrRun.RunWithSetupAsync(
+            new MbrSetup(FakeConnector.ForDaemon(keepsRunning)) { Time = TimeProvider.System }, "node", "stop", "--wait", "50ms");
 
         Assert.Equal(6, timedOut.ExitCode);
-        Assert.Contains("MB1308 n2 was asked to leave the cluster but is still running after 50ms", timedOut.Error, StringComparison.Ordinal);
+        Assert.Contains(
+            "MB1308 n2 was asked to leave the cluster but is still running after 50ms", timedOut.Error, StringComparison.Ordinal);
         Assert.Equal(0, (await Run(restarts, "node", "stop")).ExitCode);
     }
 }

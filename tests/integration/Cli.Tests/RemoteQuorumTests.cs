@@ -42,7 +42,8 @@ public sealed class RemoteQuorumTests : IDisposable
 
     private async Task RunCaCommandAsync(params string[] arguments)
     {
-        var run = await MbrRun.RunWithSetupAsync(new MbrSetup(new FakeConnector()) { Time = TimeProvider.System }, ["ca", .. arguments, "--dir", _scratch["pki"]]);
+        var run = await MbrRun.RunWithSetupAsync(
+            new MbrSetup(new FakeConnector()) { Time = TimeProvider.System }, ["ca", .. arguments, "--dir", _scratch["pki"]]);
         Assert.Equal("", run.Error);
     }
 
@@ -52,7 +53,10 @@ public sealed class RemoteQuorumTests : IDisposable
         var port = address[address.LastIndexOf(':')..].TrimEnd('/');
         return MbrRun.RunWithDaemonsAsync(
             new DaemonConnector(static _ => null),
-            [.. arguments, "--timeout", "30s", "--socket", $"https://127.0.0.1{port}", "--tls-ca", files.Authorities, "--tls-cert", files.Certificate, "--tls-key", files.Key]);
+            [
+                .. arguments, "--timeout", "30s", "--socket", $"https://127.0.0.1{port}", "--tls-ca", files.Authorities, "--tls-cert",
+                files.Certificate, "--tls-key", files.Key,
+            ]);
     }
 
     private TlsFiles TlsFilesFor(string name) =>

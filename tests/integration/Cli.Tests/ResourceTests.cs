@@ -15,10 +15,26 @@ public sealed class ResourceTests
         {
             Resources =
             {
-                new ResourceStatus { Name = "web-ip", Type = "ip", State = ResourceState.Running, Owner = 1, Wanted = 1, Hold = 7, Reason = "n1 is the first node it prefers" },
                 new ResourceStatus
                 {
-                    Name = "db", Type = "process", State = ResourceState.Blocked, Wanted = 1, Hold = 4, Reason = "n3 is lost and may still run it", NeedsOperator = true, MovedTo = 3,
+                    Name = "web-ip",
+                    Type = "ip",
+                    State = ResourceState.Running,
+                    Owner = 1,
+                    Wanted = 1,
+                    Hold = 7,
+                    Reason = "n1 is the first node it prefers",
+                },
+                new ResourceStatus
+                {
+                    Name = "db",
+                    Type = "process",
+                    State = ResourceState.Blocked,
+                    Wanted = 1,
+                    Hold = 4,
+                    Reason = "n3 is lost and may still run it",
+                    NeedsOperator = true,
+                    MovedTo = 3,
                     Failures = { new ResourceFailures { Node = 1, Count = 2, Reason = "it ended with code 1" } },
                 },
             },
@@ -43,14 +59,16 @@ public sealed class ResourceTests
         daemon.OnResourceChange = (request, table) =>
         {
             var node = ((ActOnResourceRequest)request).Node;
-            (table.Resources[0].State, table.Resources[0].Wanted, table.Resources[0].Reason) = (ResourceState.Stopping, node, "it moves to n2");
+            (table.Resources[0].State, table.Resources[0].Wanted, table.Resources[0].Reason) =
+                (ResourceState.Stopping, node, "it moves to n2");
             daemon.ResourceUpdates.Add(NextTable(table, ResourceState.Starting, node));
             daemon.ResourceUpdates.Add(NextTable(table, ResourceState.Running, node));
         };
         return daemon;
     }
 
-    private static ResourceTable NextTable(ResourceTable before, ResourceState state, uint owner, string reason = "an operator moved it here")
+    private static ResourceTable NextTable(
+        ResourceTable before, ResourceState state, uint owner, string reason = "an operator moved it here")
     {
         var table = before.Clone();
         table.Place++;
@@ -58,7 +76,8 @@ public sealed class ResourceTests
         return table;
     }
 
-    private static Task<MbrRun> Run(FakeDaemon daemon, params string[] arguments) => MbrRun.RunWithDaemonsAsync(FakeConnector.ForDaemon(daemon), arguments);
+    private static Task<MbrRun> Run(FakeDaemon daemon, params string[] arguments) =>
+        MbrRun.RunWithDaemonsAsync(FakeConnector.ForDaemon(daemon), arguments);
 
     [Fact]
     public async Task List_shows_all_resources_and_explains_those_that_are_not_running()
@@ -84,7 +103,9 @@ public sealed class ResourceTests
         var daemon = CreateDaemon();
         daemon.Resources!.Quorate = false;
 
-        Assert.Contains("\n │ this partition has no quorum; showing the last known state.\n", (await Run(daemon, "resource", "list")).Output, StringComparison.Ordinal);
+        Assert.Contains(
+            "\n │ this partition has no quorum; showing the last known state.\n", (await Run(daemon, "resource", "list")).Output,
+            StringComparison.Ordinal);
     }
 
     [Fact]
@@ -154,13 +175,20 @@ public sealed class ResourceTests
         var status = await Run(daemon, "status");
         var json = await Run(daemon, "status", "--json");
         foreach (var node in withoutResources.Nodes) node.SectionDiffers = true;
-        var first = await Run(new FakeDaemon { Status = daemon.Status, Resources = withoutResources }, "status");   // The cluster's first resources section is being rolled out.
+        // The cluster's first resources section is being rolled out.
+        var first = await Run(new FakeDaemon { Status = daemon.Status, Resources = withoutResources }, "status");
 
         const string SectionWarning = " │ n1 has a `resources:` section that differs from the active one. A section takes effect when all members have it. Copy the correct file to each node, then run once: mbr config reload\n";
-        const string KeeperWarning = " │ n2 n3 have no responding keeper and cannot start resources. On those nodes: systemctl start membership-keeper\n";
+        const string KeeperWarning =
+            " │ n2 n3 have no responding keeper and cannot start resources. On those nodes: systemctl start membership-keeper\n";
         Assert.EndsWith(SectionWarning + KeeperWarning, list.Output, StringComparison.Ordinal);
         Assert.EndsWith(SectionWarning + KeeperWarning, status.Output, StringComparison.Ordinal);
-        Assert.EndsWith("\n\n" + SectionWarning.Replace("n1 has a `resources:` section that differs from the active one", "n1 n2 n3 have different `resources:` sections", StringComparison.Ordinal), first.Output, StringComparison.Ordinal);
+        Assert.EndsWith(
+            "\n\n"
+            + SectionWarning.Replace(
+                "n1 has a `resources:` section that differs from the active one", "n1 n2 n3 have different `resources:` sections",
+                StringComparison.Ordinal),
+            first.Output, StringComparison.Ordinal);
         Assert.Equal("""["n1"]""", json.Json.GetProperty("section_differs").GetRawText());
         Assert.Equal("""["n1","n2","n3"]""", json.Json.GetProperty("keeper_missing").GetRawText());
     }
@@ -183,7 +211,8 @@ public sealed class ResourceTests
         var daemon = CreateDaemon();
         daemon.ResourceUpdates.Add(NextTable(daemon.Resources!, ResourceState.Running, 2));
 
-        var run = await MbrRun.RunWithSetupAsync(new MbrSetup(FakeConnector.ForDaemon(daemon)) { InterruptAfterLines = 1 }, "status", "--watch");
+        var run = await MbrRun.RunWithSetupAsync(
+            new MbrSetup(FakeConnector.ForDaemon(daemon)) { InterruptAfterLines = 1 }, "status", "--watch");
 
         Assert.EndsWith("\n 12:03:07  web-ip is running on n2: an operator moved it here\n", run.Output, StringComparison.Ordinal);
     }
@@ -212,13 +241,19 @@ public sealed class ResourceTests
         var run = await Run(daemon, "resource", "move", "web-ip", node);
 
         Assert.Equal(("web-ip is running on n2\n", "", 0), (run.Output, run.Error, run.ExitCode));
-        Assert.Equal(new ActOnResourceRequest { Name = "web-ip", Action = ResourceAction.Move, Node = 2 }, Assert.Single(daemon.RecordedRequests));
+        Assert.Equal(
+            new ActOnResourceRequest { Name = "web-ip", Action = ResourceAction.Move, Node = 2 }, Assert.Single(daemon.RecordedRequests));
     }
 
     [Fact]
     public async Task Move_prints_each_intermediate_state_on_a_terminal()
     {
-        var run = await MbrRun.RunWithSetupAsync(new MbrSetup(FakeConnector.ForDaemon(CreateMovingDaemon())) { Terminal = new Terminal(100, SupportsRedraw: true, HasColour: false, HasUnicode: true) }, "resource", "move", "web-ip", "n2");
+        var run = await MbrRun.RunWithSetupAsync(
+            new MbrSetup(FakeConnector.ForDaemon(CreateMovingDaemon()))
+            {
+                Terminal = new Terminal(100, SupportsRedraw: true, HasColour: false, HasUnicode: true),
+            },
+            "resource", "move", "web-ip", "n2");
 
         Assert.Equal(
             """
@@ -248,24 +283,32 @@ public sealed class ResourceTests
             movedBack.Resources[0].Wanted = 1;
             daemon.ResourceUpdates.Add(movedBack);
         };
-        daemon.ExplainResourceResult = new ExplainResourceResponse { Nodes = { new NodeChoice { Node = 2, Name = "n2", Reason = "web-ip failed 4 times on n2 (no such device)" } } };
+        daemon.ExplainResourceResult = new ExplainResourceResponse
+        {
+            Nodes = { new NodeChoice { Node = 2, Name = "n2", Reason = "web-ip failed 4 times on n2 (no such device)" } },
+        };
 
         var run = await Run(daemon, "resource", "move", "web-ip", "n2");
 
         Assert.Equal((1, ""), (run.ExitCode, run.Output));
-        Assert.StartsWith("MB1310 web-ip did not reach its target state: web-ip is running on n1: n1 is the first node it prefers; web-ip failed 4 times on n2 (no such device)\n", run.Error, StringComparison.Ordinal);
+        Assert.StartsWith(
+            "MB1310 web-ip did not reach its target state: web-ip is running on n1: n1 is the first node it prefers; web-ip failed 4 times on n2 (no such device)\n",
+            run.Error, StringComparison.Ordinal);
     }
 
     [Fact]
     public async Task Move_that_times_out_exits_6_and_reports_the_current_state()
     {
         var daemon = CreateMovingDaemon();
-        daemon.OnResourceChange = static (_, table) => (table.Resources[0].State, table.Resources[0].Wanted, table.Resources[0].Reason) = (ResourceState.Stopping, 2, "it is told to end");
+        daemon.OnResourceChange = static (_, table) => (table.Resources[0].State, table.Resources[0].Wanted, table.Resources[0].Reason) =
+            (ResourceState.Stopping, 2, "it is told to end");
 
         var run = await Run(daemon, "resource", "move", "web-ip", "n2", "--wait", "50ms");
 
         Assert.Equal(6, run.ExitCode);
-        Assert.StartsWith("MB1309 web-ip has not reached its target state after 50ms: web-ip is stopping on n1: it is told to end\n", run.Error, StringComparison.Ordinal);
+        Assert.StartsWith(
+            "MB1309 web-ip has not reached its target state after 50ms: web-ip is stopping on n1: it is told to end\n", run.Error,
+            StringComparison.Ordinal);
     }
 
     [Fact]
@@ -282,21 +325,26 @@ public sealed class ResourceTests
 
         var run = await Run(daemon, "resource", "move", "web-ip", "n2", "--wait", "50ms");
 
-        Assert.StartsWith("MB1309 web-ip has not reached its target state after 50ms: this partition has no quorum\n", run.Error, StringComparison.Ordinal);
+        Assert.StartsWith(
+            "MB1309 web-ip has not reached its target state after 50ms: this partition has no quorum\n", run.Error,
+            StringComparison.Ordinal);
     }
 
     [Theory]
     [InlineData("start web-ip", ResourceAction.Start, 0, ResourceState.Running, "web-ip is running on n1")]
     [InlineData("stop web-ip", ResourceAction.Stop, 0, ResourceState.Stopped, "web-ip is stopped")]
     [InlineData("move web-ip", ResourceAction.Move, 0, ResourceState.Running, "web-ip is running on n1")]
-    [InlineData("hold web-ip", ResourceAction.Hold, 0, ResourceState.Running, "web-ip stays running on n1 until mbr resource release web-ip")]
+    [InlineData(
+        "hold web-ip", ResourceAction.Hold, 0, ResourceState.Running, "web-ip stays running on n1 until mbr resource release web-ip")]
     [InlineData("release web-ip", ResourceAction.Release, 0, ResourceState.Running, "web-ip is running on n1")]
     [InlineData("clear web-ip", ResourceAction.Clear, 0, ResourceState.Running, "web-ip is running on n1")]
     [InlineData("clear web-ip --node n3", ResourceAction.Clear, 3, ResourceState.Running, "web-ip is running on n1")]
-    public async Task Each_subcommand_requests_its_action_and_prints_the_resulting_state(string verb, ResourceAction action, uint node, ResourceState state, string expected)
+    public async Task Each_subcommand_requests_its_action_and_prints_the_resulting_state(
+        string verb, ResourceAction action, uint node, ResourceState state, string expected)
     {
         var daemon = CreateDaemon();
-        daemon.OnResourceChange = (_, table) => (table.Resources[0].State, table.Resources[0].Owner, table.Resources[0].Wanted) = state is ResourceState.Stopped ? (state, 0U, 0U) : (state, 1U, 1U);
+        daemon.OnResourceChange = (_, table) => (table.Resources[0].State, table.Resources[0].Owner, table.Resources[0].Wanted) =
+            state is ResourceState.Stopped ? (state, 0U, 0U) : (state, 1U, 1U);
 
         var run = await Run(daemon, ["resource", .. verb.Split(' ')]);
         var json = await Run(daemon, ["resource", .. verb.Split(' '), "--json"]);
@@ -337,7 +385,10 @@ public sealed class ResourceTests
         var down = await Run(daemon, "node", "confirm-down", "3", "--json");
 
         Assert.Equal("n2 is online\n", online.Output);
-        Assert.Equal("""{"id":3,"name":"n3","present":false,"standby":false,"confirmed_down":true,"section_differs":false,"keeper_missing":false,"resources":[]}""" + "\n", down.Output);
+        Assert.Equal(
+            """{"id":3,"name":"n3","present":false,"standby":false,"confirmed_down":true,"section_differs":false,"keeper_missing":false,"resources":[]}"""
+            + "\n",
+            down.Output);
         Assert.Equal([new SetNodeStandbyRequest { Node = 2 }, new ConfirmNodeDownRequest { Node = 3 }], daemon.RecordedRequests);
     }
 
@@ -359,7 +410,8 @@ public sealed class ResourceTests
         };
 
         var run = await Run(daemon, "why", "web-ip");
-        var narrow = await MbrRun.RunWithSetupAsync(new MbrSetup(FakeConnector.ForDaemon(daemon)) { Terminal = Terminal.Plain with { Width = 20 } }, "why", "web-ip");
+        var narrow = await MbrRun.RunWithSetupAsync(
+            new MbrSetup(FakeConnector.ForDaemon(daemon)) { Terminal = Terminal.Plain with { Width = 20 } }, "why", "web-ip");
         var json = await Run(daemon, "why", "web-ip", "--json");
 
         Assert.Equal(
@@ -378,7 +430,8 @@ public sealed class ResourceTests
         string[] SplitWords(string output) => output.Split([' ', '│', '\n'], StringSplitOptions.RemoveEmptyEntries);
         Assert.Equal(SplitWords(run.Output), SplitWords(narrow.Output));
         Assert.EndsWith(
-            ""","decision":"it runs on n1, the first node it prefers","nodes":[{"id":1,"name":"n1","chosen":true,"possible":true,"reason":"the first it prefers"},{"id":2,"name":"n2","chosen":false,"possible":false,"reason":"in standby"},{"id":3,"name":"n3","chosen":false,"possible":true,"reason":"after n1 by number"}],"changes":["mbr resource move web-ip n3 moves it"],"problems":[]}""" + "\n",
+            ""","decision":"it runs on n1, the first node it prefers","nodes":[{"id":1,"name":"n1","chosen":true,"possible":true,"reason":"the first it prefers"},{"id":2,"name":"n2","chosen":false,"possible":false,"reason":"in standby"},{"id":3,"name":"n3","chosen":false,"possible":true,"reason":"after n1 by number"}],"changes":["mbr resource move web-ip n3 moves it"],"problems":[]}"""
+            + "\n",
             json.Output, StringComparison.Ordinal);
     }
 
@@ -406,7 +459,8 @@ public sealed class ResourceTests
     public async Task Rejected_request_exits_65_with_the_daemon_error_message()
     {
         var daemon = CreateDaemon();
-        daemon.OnResourceChange = static (_, _) => throw FakeDaemon.CreateRpcError(StatusCode.FailedPrecondition, "n1 is a member: it cannot be confirmed down");
+        daemon.OnResourceChange =
+            static (_, _) => throw FakeDaemon.CreateRpcError(StatusCode.FailedPrecondition, "n1 is a member: it cannot be confirmed down");
 
         var run = await Run(daemon, "node", "confirm-down", "n1");
 
@@ -420,7 +474,13 @@ public sealed class ResourceTests
         var daemon = CreateDaemon();
         var db = daemon.Resources!.Resources[1];
         db.Reason = db.Type = db.Failures[0].Reason = daemon.Resources.Nodes[1].Name = "a\e[2J\u202eb\n";
-        daemon.ExplainResourceResult = new ExplainResourceResponse { Resource = db, Decision = db.Reason, Nodes = { new NodeChoice { Name = db.Reason, Reason = db.Reason } }, Changes = { db.Reason } };
+        daemon.ExplainResourceResult = new ExplainResourceResponse
+        {
+            Resource = db,
+            Decision = db.Reason,
+            Nodes = { new NodeChoice { Name = db.Reason, Reason = db.Reason } },
+            Changes = { db.Reason },
+        };
 
         foreach (var line in (string[])["status", "resource list", "resource show db", "why db", "why db --json"])
         {

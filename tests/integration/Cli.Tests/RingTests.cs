@@ -9,29 +9,34 @@ public sealed class RingTests
 {
     private const string HelloHashPrefix = "2cf24dba5fb0a30e"; // The first 16 hex digits of sha256("hello").
 
-    private static RingEvent CreateMessageEvent(ulong seq, uint sender, string payload, string ringId = "", string incarnation = "") => new()
-    {
-        Position = seq,
-        TNs = (long)seq * 10,
-        Message = new RingMessage
+    private static RingEvent CreateMessageEvent(ulong seq, uint sender, string payload, string ringId = "", string incarnation = "") =>
+        new()
         {
-            RingId = ringId,
-            Seq = seq,
-            Index = 1,
-            Sender = sender,
-            Boot = incarnation,
-            Counter = seq + 48,
-            Level = seq % 2 == 0 ? DeliveryLevel.Safe : DeliveryLevel.Agreed,
-            Payload = ByteString.CopyFromUtf8(payload),
-            Size = (uint)payload.Length,
-        },
-    };
+            Position = seq,
+            TNs = (long)seq * 10,
+            Message = new RingMessage
+            {
+                RingId = ringId,
+                Seq = seq,
+                Index = 1,
+                Sender = sender,
+                Boot = incarnation,
+                Counter = seq + 48,
+                Level = seq % 2 == 0 ? DeliveryLevel.Safe : DeliveryLevel.Agreed,
+                Payload = ByteString.CopyFromUtf8(payload),
+                Size = (uint)payload.Length,
+            },
+        };
 
     private static SubscribeResponse CreateSubscribeResponse(params RingEvent[] events) => new() { Events = { events } };
 
     private static FakeDaemon CreateStreamingDaemon(params RingEvent[] events) => new()
     {
-        SubscribeResponses = { CreateSubscribeResponse(new RingEvent { Position = 1, TNs = 5, View = SampleClusterStatuses.CreateView(1, [1, 2]) }), CreateSubscribeResponse(events) },
+        SubscribeResponses =
+        {
+            CreateSubscribeResponse(new RingEvent { Position = 1, TNs = 5, View = SampleClusterStatuses.CreateView(1, [1, 2]) }),
+            CreateSubscribeResponse(events),
+        },
         EndsStreamsAfterLastItem = true,
     };
 
@@ -39,7 +44,8 @@ public sealed class RingTests
     public async Task Tail_prints_the_view_first_and_fills_in_fields_that_the_stream_omits()
     {
         var daemon = CreateStreamingDaemon(
-            CreateMessageEvent(7, 2, "hello", "1.2a.9f3c51d0", "9f3c000000000002"), CreateMessageEvent(8, 2, "hello"), CreateMessageEvent(9, 1, "", incarnation: "9f3c000000000001"));
+            CreateMessageEvent(7, 2, "hello", "1.2a.9f3c51d0", "9f3c000000000002"), CreateMessageEvent(8, 2, "hello"),
+            CreateMessageEvent(9, 1, "", incarnation: "9f3c000000000001"));
 
         var run = await MbrRun.RunWithDaemonsAsync(FakeConnector.ForDaemon(daemon), "ring", "tail", "--json", "--count", "3");
 
@@ -57,7 +63,8 @@ public sealed class RingTests
     public async Task Tail_distinguishes_the_ring_that_ordered_a_message_from_the_view_that_delivered_it()
     {
         var daemon = CreateStreamingDaemon(
-            new RingEvent { View = SampleClusterStatuses.CreateView(2, [1], transitional: true, left: [2]) }, CreateMessageEvent(8, 1, "x", "1.2a.9f3c51d0", "b1"));
+            new RingEvent { View = SampleClusterStatuses.CreateView(2, [1], transitional: true, left: [2]) },
+            CreateMessageEvent(8, 1, "x", "1.2a.9f3c51d0", "b1"));
 
         var run = await MbrRun.RunWithDaemonsAsync(FakeConnector.ForDaemon(daemon), "ring", "tail", "--json", "--count", "1");
 
@@ -69,7 +76,9 @@ public sealed class RingTests
     [Fact]
     public async Task Disconnected_slow_reader_prints_the_resume_position_last_and_exits_1()
     {
-        var daemon = CreateStreamingDaemon(CreateMessageEvent(7, 2, "x", "r", "b"), new RingEvent { Cut = new Cut { Resume = 991, Reason = "queue of 4096 events is full" } });
+        var daemon = CreateStreamingDaemon(
+            CreateMessageEvent(7, 2, "x", "r", "b"),
+            new RingEvent { Cut = new Cut { Resume = 991, Reason = "queue of 4096 events is full" } });
 
         var run = await MbrRun.RunWithDaemonsAsync(FakeConnector.ForDaemon(daemon), "ring", "tail", "--json");
 
@@ -104,7 +113,8 @@ public sealed class RingTests
         var daemon = CreateStreamingDaemon(CreateMessageEvent(7, 2, "x", "r", "b"));
         daemon.EndsStreamsAfterLastItem = false;
 
-        var run = await MbrRun.RunWithSetupAsync(new MbrSetup(FakeConnector.ForDaemon(daemon)) { InterruptAfterLines = 2 }, "ring", "tail", "--json");
+        var run = await MbrRun.RunWithSetupAsync(
+            new MbrSetup(FakeConnector.ForDaemon(daemon)) { InterruptAfterLines = 2 }, "ring", "tail", "--json");
 
         Assert.Equal(0, run.ExitCode);
         Assert.Equal(2, run.JsonLines.Count);
@@ -113,7 +123,8 @@ public sealed class RingTests
     [Fact]
     public async Task Tail_text_output_contains_no_control_characters()
     {
-        var run = await MbrRun.RunWithDaemonsAsync(FakeConnector.ForDaemon(CreateStreamingDaemon(CreateMessageEvent(7, 2, "hello", "r\e", "b"))), "ring", "tail", "--count", "1");
+        var run = await MbrRun.RunWithDaemonsAsync(
+            FakeConnector.ForDaemon(CreateStreamingDaemon(CreateMessageEvent(7, 2, "hello", "r\e", "b"))), "ring", "tail", "--count", "1");
 
         Assert.Equal($"-- view 42 (1.2a.9f3c51d0) members n1 n2\n7.1  n2 #55  agreed  5 B  sha256 {HelloHashPrefix}\n", run.Output);
     }
@@ -121,8 +132,12 @@ public sealed class RingTests
     [Fact]
     public async Task Tail_prints_the_payload_when_requested()
     {
-        var text = await MbrRun.RunWithDaemonsAsync(FakeConnector.ForDaemon(CreateStreamingDaemon(CreateMessageEvent(7, 2, "hello", "r", "b"))), "ring", "tail", "--count", "1", "--payload");
-        var json = await MbrRun.RunWithDaemonsAsync(FakeConnector.ForDaemon(CreateStreamingDaemon(CreateMessageEvent(7, 2, "hello", "r", "b"))), "ring", "tail", "--count", "1", "--payload", "--json");
+        var text = await MbrRun.RunWithDaemonsAsync(
+            FakeConnector.ForDaemon(CreateStreamingDaemon(CreateMessageEvent(7, 2, "hello", "r", "b"))), "ring", "tail", "--count", "1",
+            "--payload");
+        var json = await MbrRun.RunWithDaemonsAsync(
+            FakeConnector.ForDaemon(CreateStreamingDaemon(CreateMessageEvent(7, 2, "hello", "r", "b"))), "ring", "tail", "--count", "1",
+            "--payload", "--json");
 
         Assert.EndsWith($"sha256 {HelloHashPrefix}  hello\n", text.Output, StringComparison.Ordinal);
         Assert.Equal("hello"u8.ToArray(), json.JsonLines[^1].GetProperty("payload").GetBytesFromBase64());
@@ -133,7 +148,8 @@ public sealed class RingTests
     {
         var daemon = new FakeDaemon();
 
-        var run = await MbrRun.RunWithSetupAsync(new MbrSetup(FakeConnector.ForDaemon(daemon)) { RedirectedInput = "hello"u8.ToArray() }, "ring", "send", "--json");
+        var run = await MbrRun.RunWithSetupAsync(
+            new MbrSetup(FakeConnector.ForDaemon(daemon)) { RedirectedInput = "hello"u8.ToArray() }, "ring", "send", "--json");
 
         Assert.Equal(0, run.ExitCode);
         Assert.Equal(
@@ -167,12 +183,16 @@ public sealed class RingTests
         var sameSeed = new FakeDaemon();
         var otherSeed = new FakeDaemon();
 
-        await MbrRun.RunWithDaemonsAsync(FakeConnector.ForDaemon(first), "ring", "send", "--count", "1000", "--size", "13", "--seed", "5", "--level", "safe");
-        await MbrRun.RunWithDaemonsAsync(FakeConnector.ForDaemon(sameSeed), "ring", "send", "--count", "1000", "--size", "13", "--seed", "5");
-        await MbrRun.RunWithDaemonsAsync(FakeConnector.ForDaemon(otherSeed), "ring", "send", "--count", "1000", "--size", "13", "--seed", "6");
+        await MbrRun.RunWithDaemonsAsync(
+            FakeConnector.ForDaemon(first), "ring", "send", "--count", "1000", "--size", "13", "--seed", "5", "--level", "safe");
+        await MbrRun.RunWithDaemonsAsync(
+            FakeConnector.ForDaemon(sameSeed), "ring", "send", "--count", "1000", "--size", "13", "--seed", "5");
+        await MbrRun.RunWithDaemonsAsync(
+            FakeConnector.ForDaemon(otherSeed), "ring", "send", "--count", "1000", "--size", "13", "--seed", "6");
 
         Assert.Equal(1000, first.ReceivedMulticasts.Select(static sent => Convert.ToHexString(sent.Payload)).Distinct().Count());
-        Assert.Equal(first.ReceivedMulticasts.Select(static sent => sent.Payload), sameSeed.ReceivedMulticasts.Select(static sent => sent.Payload));
+        Assert.Equal(
+            first.ReceivedMulticasts.Select(static sent => sent.Payload), sameSeed.ReceivedMulticasts.Select(static sent => sent.Payload));
         Assert.NotEqual(first.ReceivedMulticasts.First().Payload, otherSeed.ReceivedMulticasts.First().Payload);
         Assert.All(first.ReceivedMulticasts, static sent => Assert.Equal(13, sent.Payload.Length));
         Assert.All(first.ReceivedMulticasts, static sent => Assert.Equal(DeliveryLevel.Safe, sent.Level));
@@ -203,7 +223,12 @@ public sealed class RingTests
     [Fact]
     public async Task Tail_prints_all_of_200000_messages()
     {
-        var batch = CreateSubscribeResponse([.. Enumerable.Range(0, 1000).Select(static number => CreateMessageEvent((ulong)number, 2, new string('x', 64), number == 0 ? "1.2a.9f3c51d0" : "", number == 0 ? "9f3c000000000002" : ""))]);
+        var batch = CreateSubscribeResponse(
+            [
+                .. Enumerable.Range(0, 1000).Select(static number =>
+                    CreateMessageEvent(
+                        (ulong)number, 2, new string('x', 64), number == 0 ? "1.2a.9f3c51d0" : "", number == 0 ? "9f3c000000000002" : "")),
+            ]);
         var daemon = new FakeDaemon { EndsStreamsAfterLastItem = true };
         daemon.SubscribeResponses.Add(CreateSubscribeResponse(new RingEvent { View = SampleClusterStatuses.CreateView(1, [1, 2]) }));
         daemon.SubscribeResponses.AddRange(Enumerable.Repeat(batch, 200));

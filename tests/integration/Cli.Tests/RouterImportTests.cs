@@ -38,7 +38,8 @@ public sealed class RouterImportTests : IDisposable
 
         """;
 
-    private static readonly LocalHostFacts Host = new("lb1", [new LocalAddress("eth0", IPAddress.Parse("10.0.0.1"))], static file => file == "/usr/bin/killall")
+    private static readonly LocalHostFacts Host = new(
+        "lb1", [new LocalAddress("eth0", IPAddress.Parse("10.0.0.1"))], static file => file == "/usr/bin/killall")
     {
         ReadText = static file => file == "/etc/ends.sh" ? "#!/bin/sh\n# systemctl stop keepalived\nsystemctl restart keepalived\n" : null,
     };
@@ -54,7 +55,13 @@ public sealed class RouterImportTests : IDisposable
     }
 
     private static Task<MbrRun> Run(params string[] arguments) => MbrRun.RunWithSetupAsync(
-        new MbrSetup(new FakeConnector()) { Environment = { ["MBR_DAEMON"] = SourceTree.DaemonLauncher }, Time = TimeProvider.System, Host = Host }, ["config", .. arguments]);
+        new MbrSetup(new FakeConnector())
+        {
+            Environment = { ["MBR_DAEMON"] = SourceTree.DaemonLauncher },
+            Time = TimeProvider.System,
+            Host = Host,
+        },
+        ["config", .. arguments]);
 
     private async Task<string> Import(params string[] arguments)
     {
@@ -72,7 +79,9 @@ public sealed class RouterImportTests : IDisposable
 
         Assert.True(check.ExitCode == 0, check.Output + check.Error);
         var text = await System.IO.File.ReadAllTextAsync(_scratch["membership.yaml"]);
-        Assert.Contains("timing: { token: 3414ms }\nquorum: { mode: two-node, wait_for_all: false, start_wait: 3414ms }\n", text, StringComparison.Ordinal);
+        Assert.Contains(
+            "timing: { token: 3414ms }\nquorum: { mode: two-node, wait_for_all: false, start_wait: 3414ms }\n", text,
+            StringComparison.Ordinal);
         Assert.Contains("""
               - { name: "VI_1", type: ip, address: "10.0.0.100/24", interface: "eth1", prefer: ["lb1"], failback: always, probes: ["/usr/bin/killall -0 haproxy"], split: serve-both }
             """, text, StringComparison.Ordinal);
@@ -86,32 +95,43 @@ public sealed class RouterImportTests : IDisposable
 
     // The higher priority selects the preferred node, but a single file does not contain the other node's priority.
     [Theory]
-    [InlineData("state MASTER", "state BACKUP", "interface: \"eth1\", probes", "VI_1 (priority 150): no node is preferred, because the other node's priority is unknown. Specify the other node's file too, or add prefer: [\"lb1\"], failback: always")]
+    [InlineData(
+        "state MASTER", "state BACKUP", "interface: \"eth1\", probes",
+        "VI_1 (priority 150): no node is preferred, because the other node's priority is unknown. Specify the other node's file too, or add prefer: [\"lb1\"], failback: always")]
     [InlineData("state MASTER", "state BACKUP\nnopreempt", "interface: \"eth1\", probes", "add prefer: [\"lb1\"], failback: never")]
-    [InlineData("state MASTER", "state MASTER\nnopreempt\npreempt_delay 300", "prefer: [\"lb1\"], failback: always", "VI_1 (priority 150): lb1 is preferred, because its file makes it start as master. The higher priority normally wins, so specify the other node's file too")]
+    [InlineData(
+        "state MASTER", "state MASTER\nnopreempt\npreempt_delay 300", "prefer: [\"lb1\"], failback: always",
+        "VI_1 (priority 150): lb1 is preferred, because its file makes it start as master. The higher priority normally wins, so specify the other node's file too")]
     [InlineData("advert_int 1", "advert_int 0.1", "token: 341ms", "as before")]
     public async Task Import_of_a_single_file_reports_its_assumptions(string replaced, string replacement, string expected, string note)
     {
-        var text = await Import(await WriteFile("keepalived.conf", KeepalivedConf.Replace(replaced, replacement, StringComparison.Ordinal)));
+        var text = await Import(
+            await WriteFile("keepalived.conf", KeepalivedConf.Replace(replaced, replacement, StringComparison.Ordinal)));
 
         Assert.Contains(expected, text, StringComparison.Ordinal);
         Assert.Contains(note, text, StringComparison.Ordinal);
     }
 
     [Theory]
-    [InlineData("authentication {\n}\nstate BACKUP\npriority 100", "authentication {\n}\nstate BACKUP\npriority 150", "[\"lb2\", \"lb1\"], failback: always")]
+    [InlineData(
+        "authentication {\n}\nstate BACKUP\npriority 100", "authentication {\n}\nstate BACKUP\npriority 150",
+        "[\"lb2\", \"lb1\"], failback: always")]
     [InlineData("state MASTER\npriority 100", "state BACKUP\npriority 150", "[\"lb2\", \"lb1\"], failback: always")]
     [InlineData("state MASTER\npriority 100", "state BACKUP\npriority 150\nnopreempt", "[\"lb1\", \"lb2\"], failback: never")]
     [InlineData("state BACKUP\npriority 100\nnopreempt", "state BACKUP\npriority 150\nnopreempt", "[\"lb2\", \"lb1\"], failback: never")]
     [InlineData("state BACKUP\npriority 150\nnopreempt", "state BACKUP\npriority 100", "[\"lb1\", \"lb2\"], failback: never")]
-    [InlineData("state MASTER\npriority 150\nnopreempt\npreempt_delay 60", "state BACKUP\npriority 100", "[\"lb1\", \"lb2\"], failback: always")]
-    [InlineData("state BACKUP\npriority 150\npreempt_delay 60", "state BACKUP\npriority 100\npreempt_delay 90", "[\"lb1\", \"lb2\"], failback: after 60s")]
+    [InlineData(
+        "state MASTER\npriority 150\nnopreempt\npreempt_delay 60", "state BACKUP\npriority 100", "[\"lb1\", \"lb2\"], failback: always")]
+    [InlineData(
+        "state BACKUP\npriority 150\npreempt_delay 60", "state BACKUP\npriority 100\npreempt_delay 90",
+        "[\"lb1\", \"lb2\"], failback: after 60s")]
     [InlineData("state BACKUP\npriority 150", "state MASTER\npriority 150", "[\"lb2\", \"lb1\"], failback: never")]
     [InlineData("state master\npriority 150", "state MASTER", "[\"lb2\", \"lb1\"], failback: always")]
     [InlineData("priority 255\nnopreempt", "priority 100", "[\"lb1\", \"lb2\"], failback: always")]
     public async Task With_both_files_the_VRRP_priorities_determine_preference_and_failback(string first, string second, string expected)
     {
-        var text = await Import(await WriteFile("a.conf", FormatVrrpInstance("V", 50, first)), await WriteFile("b.conf", FormatVrrpInstance("V", 50, second)));
+        var text = await Import(
+            await WriteFile("a.conf", FormatVrrpInstance("V", 50, first)), await WriteFile("b.conf", FormatVrrpInstance("V", 50, second)));
 
         Assert.Contains($"prefer: {expected}", text, StringComparison.Ordinal);
         Assert.DoesNotContain("priority is unknown", text, StringComparison.Ordinal);
@@ -125,7 +145,9 @@ public sealed class RouterImportTests : IDisposable
     [InlineData("unicast_peer {\n10.0.0.1\n}", "")]
     public async Task File_is_matched_to_its_node_by_router_id_or_unicast_address(string extraLines, string otherExtraLines)
     {
-        var text = await Import(await WriteFile("a.conf", FormatVrrpInstance("V", 50, $"priority 150\n{extraLines}")), await WriteFile("b.conf", FormatVrrpInstance("V", 50, "priority 100") + otherExtraLines));
+        var text = await Import(
+            await WriteFile("a.conf", FormatVrrpInstance("V", 50, $"priority 150\n{extraLines}")),
+            await WriteFile("b.conf", FormatVrrpInstance("V", 50, "priority 100") + otherExtraLines));
 
         Assert.Contains("prefer: [\"lb2\", \"lb1\"]", text, StringComparison.Ordinal);
     }
@@ -133,7 +155,9 @@ public sealed class RouterImportTests : IDisposable
     [Fact]
     public async Task Interface_is_omitted_if_the_nodes_use_different_interface_names()
     {
-        var text = await Import(await WriteFile("a.conf", FormatVrrpInstance("V", 50)), await WriteFile("b.conf", FormatVrrpInstance("V", 50).Replace("eth0", "ens3", StringComparison.Ordinal)));
+        var text = await Import(
+            await WriteFile("a.conf", FormatVrrpInstance("V", 50)),
+            await WriteFile("b.conf", FormatVrrpInstance("V", 50).Replace("eth0", "ens3", StringComparison.Ordinal)));
 
         Assert.Contains("address: \"10.0.0.50/32\", prefer", text, StringComparison.Ordinal);
         Assert.Contains("10.0.0.50: the nodes use different interfaces (eth0 and ens3)", text, StringComparison.Ordinal);
@@ -143,9 +167,15 @@ public sealed class RouterImportTests : IDisposable
     public async Task Both_files_determine_the_preferred_node_and_a_sync_group_is_colocated()
     {
         const string Group = "vrrp_sync_group G { group { VI_1 VI_2 } }\n";
-        var second = KeepalivedConf.Replace("VI_1", "VI_2", StringComparison.Ordinal).Replace("51", "52", StringComparison.Ordinal).Replace("10.0.0.10", "10.0.0.20", StringComparison.Ordinal);
+        var second = KeepalivedConf.Replace("VI_1", "VI_2", StringComparison.Ordinal)
+            .Replace("51", "52", StringComparison.Ordinal)
+            .Replace("10.0.0.10", "10.0.0.20", StringComparison.Ordinal);
         var mine = await WriteFile("mine.conf", Group + KeepalivedConf + second);
-        var other = await WriteFile("other.conf", (Group + KeepalivedConf + second).Replace("priority 150", "priority 200", StringComparison.Ordinal).Replace("unicast_src_ip 10.0.0.1", "unicast_src_ip 10.0.0.2", StringComparison.Ordinal));
+        var other = await WriteFile(
+            "other.conf",
+            (Group + KeepalivedConf + second)
+                .Replace("priority 150", "priority 200", StringComparison.Ordinal)
+                .Replace("unicast_src_ip 10.0.0.1", "unicast_src_ip 10.0.0.2", StringComparison.Ordinal));
 
         var text = await Import(mine, other);
 
@@ -162,12 +192,21 @@ public sealed class RouterImportTests : IDisposable
     {
         const string Group = "vrrp_sync_group G {\n group {\n V10\n V1\n V3\n }\n notify_master \"/etc/all.sh up\"\n smtp_alert\n}\nvrrp_script chk { script /etc/chk.sh }\n";
 
-        var text = await Import(await WriteFile("keepalived.conf", Group + FormatVrrpInstance("V1", 101) + FormatVrrpInstance("V2", 102) + FormatVrrpInstance("V3", 103, "track_script { chk }") + FormatVrrpInstance("V10", 110)));
+        var text = await Import(
+            await WriteFile(
+                "keepalived.conf",
+                Group + FormatVrrpInstance("V1", 101) + FormatVrrpInstance("V2", 102)
+                + FormatVrrpInstance("V3", 103, "track_script { chk }") + FormatVrrpInstance("V10", 110)));
 
-        Assert.Contains("{ name: \"V10\", type: ip, address: \"10.0.0.110/32\", interface: \"eth0\", probes: [\"/etc/chk.sh\"], split", text, StringComparison.Ordinal);
-        Assert.Contains("{ name: \"V1\", type: ip, address: \"10.0.0.101/32\", interface: \"eth0\", with: \"V10\"", text, StringComparison.Ordinal);
-        Assert.Contains("{ name: \"V3\", type: ip, address: \"10.0.0.103/32\", interface: \"eth0\", with: \"V1\"", text, StringComparison.Ordinal);
-        Assert.Contains("{ name: \"V3-notify\", type: hook, started: [\"/etc/all.sh\", \"up\"], with: \"V3\"", text, StringComparison.Ordinal);
+        Assert.Contains(
+            "{ name: \"V10\", type: ip, address: \"10.0.0.110/32\", interface: \"eth0\", probes: [\"/etc/chk.sh\"], split", text,
+            StringComparison.Ordinal);
+        Assert.Contains(
+            "{ name: \"V1\", type: ip, address: \"10.0.0.101/32\", interface: \"eth0\", with: \"V10\"", text, StringComparison.Ordinal);
+        Assert.Contains(
+            "{ name: \"V3\", type: ip, address: \"10.0.0.103/32\", interface: \"eth0\", with: \"V1\"", text, StringComparison.Ordinal);
+        Assert.Contains(
+            "{ name: \"V3-notify\", type: hook, started: [\"/etc/all.sh\", \"up\"], with: \"V3\"", text, StringComparison.Ordinal);
         Assert.Contains("{ name: \"V2\", type: ip, address: \"10.0.0.102/32\", interface: \"eth0\", split", text, StringComparison.Ordinal);
         Assert.Contains("smtp_alert: no email is sent", text, StringComparison.Ordinal);
     }
@@ -186,32 +225,53 @@ public sealed class RouterImportTests : IDisposable
         """;
 
     [Theory]
-    [InlineData("notify_backup /etc/a.sh\nnotify_fault /etc/b.sh", "notify_fault /etc/b.sh: not imported; notify_backup runs whenever the node releases the virtual IP")]
+    [InlineData(
+        "notify_backup /etc/a.sh\nnotify_fault /etc/b.sh",
+        "notify_fault /etc/b.sh: not imported; notify_backup runs whenever the node releases the virtual IP")]
     [InlineData("notify_master \"killall -HUP named\"", "started: [\"/usr/bin/killall\", \"-HUP\", \"named\"]")]
     [InlineData("notify_master /etc/a.sh\nnotify_master /etc/b.sh", "started: [\"/etc/a.sh\"]")]
-    [InlineData("notify_master /etc/a.sh\nnotify_master /etc/b.sh", "notify_master /etc/b.sh: not imported; keepalived also ignores it, because an earlier line already defines notify_master")]
+    [InlineData(
+        "notify_master /etc/a.sh\nnotify_master /etc/b.sh",
+        "notify_master /etc/b.sh: not imported; keepalived also ignores it, because an earlier line already defines notify_master")]
     [InlineData("notify_master /etc/", "notify_master /etc/: not imported, because the path is a directory, not a program")]
     [InlineData("notify_master '/etc/a.sh up'", "started: [\"/etc/a.sh\", \"up\"]")]
     [InlineData("notify_master \"/etc/a.sh up\" nobody", "nobody is outside the quotes, so keepalived treats it as a user name")]
-    [InlineData("notify_master \"/etc/a.sh >/tmp/log\"", "not imported, because the command needs a shell; put it in a script file and add that to a resource of type: hook")]
-    [InlineData("notify_backup /etc/a.sh", "notify_backup /etc/a.sh: runs when a node releases the virtual IP, but no longer when a node starts as the standby")]
-    [InlineData("notify /etc/a.sh", "notify /etc/a.sh: runs when a node releases the virtual IP, but no longer when a node starts as the standby")]
+    [InlineData(
+        "notify_master \"/etc/a.sh >/tmp/log\"",
+        "not imported, because the command needs a shell; put it in a script file and add that to a resource of type: hook")]
+    [InlineData(
+        "notify_backup /etc/a.sh",
+        "notify_backup /etc/a.sh: runs when a node releases the virtual IP, but no longer when a node starts as the standby")]
+    [InlineData(
+        "notify /etc/a.sh", "notify /etc/a.sh: runs when a node releases the virtual IP, but no longer when a node starts as the standby")]
     [InlineData("notify_stop /etc/a.sh", "notify_stop /etc/a.sh: runs whenever the node releases the virtual IP, for any reason")]
-    [InlineData("notify_master /etc/ends.sh", "/etc/ends.sh, line 3 (systemctl restart keepalived): keepalived will no longer be running, so this command has no effect or gives a wrong result. Remove it")]
-    [InlineData("track_script { ends }", "/etc/ends.sh, line 3 (systemctl restart keepalived): keepalived will no longer be running, so this command has no effect or gives a wrong result. Make the script exit with code 1")]
+    [InlineData(
+        "notify_master /etc/ends.sh",
+        "/etc/ends.sh, line 3 (systemctl restart keepalived): keepalived will no longer be running, so this command has no effect or gives a wrong result. Remove it")]
+    [InlineData(
+        "track_script { ends }",
+        "/etc/ends.sh, line 3 (systemctl restart keepalived): keepalived will no longer be running, so this command has no effect or gives a wrong result. Make the script exit with code 1")]
     [InlineData("track_script { asks }", "pidof keepalived: keepalived will no longer be running")]
-    [InlineData("track_script { slow weight 5 reverse }", "slow, slow weight 5 reverse: not imported, because with reverse a successful check counts against a node")]
+    [InlineData(
+        "track_script { slow weight 5 reverse }",
+        "slow, slow weight 5 reverse: not imported, because with reverse a successful check counts against a node")]
     [InlineData("track_interface {\neth0\neth1 weight 10\n}", "probes: [\"/usr/bin/grep -q 1 /sys/class/net/eth1/carrier\"]")]
     [InlineData("track_process { web }", "probes: [\"/usr/bin/pidof haproxy\"]")]
     [InlineData("track_script { slow }", "vrrp_script slow: weight -20, fall 3: all probes run as root every 2 s")]
     [InlineData("track_script { slow }", "timeout 20: a probe runs every 2 s and times out after 5 s")]
     [InlineData("virtual_ipaddress_excluded {\n10.0.0.50 label eth0:1\n}", "address: \"10.0.0.50/32\"")]
-    [InlineData("virtual_ipaddress_excluded {\n10.0.0.50 label eth0:1\n}", "10.0.0.50: the label eth0:1 is not imported, so the virtual IP appears in ip address but not in ifconfig eth0:1")]
+    [InlineData(
+        "virtual_ipaddress_excluded {\n10.0.0.50 label eth0:1\n}",
+        "10.0.0.50: the label eth0:1 is not imported, so the virtual IP appears in ip address but not in ifconfig eth0:1")]
     [InlineData("priority 300", "priority 300: not a number from 1 to 255")]
     [InlineData("priority 150,", "priority 150,: not a number from 1 to 255, so priority 100 is used, as in keepalived")]
-    [InlineData("virtual_ipaddress_excluded {\nfe80::1/64\n}", "fe80::1/64: link-local addresses do not fail over; clients that use this one as their gateway must switch to another virtual IP")]
+    [InlineData(
+        "virtual_ipaddress_excluded {\nfe80::1/64\n}",
+        "fe80::1/64: link-local addresses do not fail over; clients that use this one as their gateway must switch to another virtual IP")]
     public async Task Each_line_of_a_VRRP_instance_is_imported_or_reported(string line, string expected) =>
-        Assert.Contains(expected, await Import(await WriteFile("keepalived.conf", Scripts + FormatVrrpInstance("V", 50, line))), StringComparison.Ordinal);
+        Assert.Contains(
+            expected, await Import(await WriteFile("keepalived.conf", Scripts + FormatVrrpInstance("V", 50, line))),
+            StringComparison.Ordinal);
 
     [Fact]
     public async Task Includes_and_parameters_are_expanded()
@@ -230,13 +290,17 @@ public sealed class RouterImportTests : IDisposable
     [Fact]
     public async Task Settings_found_only_in_the_second_file_are_reported_as_ignored()
     {
-        var other = await WriteFile("other.conf", FormatVrrpInstance("V1", 101, "notify /etc/b.sh\nvirtual_ipaddress_excluded { 10.0.0.111 }") + FormatVrrpInstance("V2", 102));
+        var other = await WriteFile(
+            "other.conf",
+            FormatVrrpInstance("V1", 101, "notify /etc/b.sh\nvirtual_ipaddress_excluded { 10.0.0.111 }") + FormatVrrpInstance("V2", 102));
 
         var text = await Import(await WriteFile("keepalived.conf", FormatVrrpInstance("V1", 101)), other);
 
         Assert.Matches("other.conf 5: notify /etc/b.sh: ignored, because .*keepalived.conf takes precedence and does not contain it", text);
         Assert.Matches("other.conf 6: 10.0.0.111: ignored, because .*keepalived.conf takes precedence and does not contain it", text);
-        Assert.Matches("other.conf 8: vrrp_instance V2: ignored, because .*keepalived.conf takes precedence and has no virtual router with that id and address", text);
+        Assert.Matches(
+            "other.conf 8: vrrp_instance V2: ignored, because .*keepalived.conf takes precedence and has no virtual router with that id and address",
+            text);
     }
 
     // A virtual router id is unique only per interface and IP version.
@@ -247,11 +311,16 @@ public sealed class RouterImportTests : IDisposable
     public async Task Virtual_routers_with_the_same_id_but_different_addresses_stay_separate(string address, string name, string otherName)
     {
         static string TwoInstances(string address, string name, int first, int second) =>
-            FormatVrrpInstance("V4", 101, $"priority {first}") + FormatVrrpInstance(name, 101, $"priority {second}").Replace("10.0.0.101", address, StringComparison.Ordinal);
+            FormatVrrpInstance("V4", 101, $"priority {first}")
+            + FormatVrrpInstance(name, 101, $"priority {second}").Replace("10.0.0.101", address, StringComparison.Ordinal);
 
-        var text = await Import(await WriteFile("a.conf", TwoInstances(address, name, 150, 100)), await WriteFile("b.conf", TwoInstances(address, otherName, 100, 150)));
+        var text = await Import(
+            await WriteFile("a.conf", TwoInstances(address, name, 150, 100)),
+            await WriteFile("b.conf", TwoInstances(address, otherName, 100, 150)));
 
-        Assert.Contains("name: \"V4\", type: ip, address: \"10.0.0.101/32\", interface: \"eth0\", prefer: [\"lb1\", \"lb2\"]", text, StringComparison.Ordinal);
+        Assert.Contains(
+            "name: \"V4\", type: ip, address: \"10.0.0.101/32\", interface: \"eth0\", prefer: [\"lb1\", \"lb2\"]", text,
+            StringComparison.Ordinal);
         Assert.Matches($"name: \"V6\", type: ip, address: \"{address}/[0-9]+\", interface: \"eth0\", prefer: \\[\"lb2\", \"lb1\"\\]", text);
         Assert.DoesNotContain("takes precedence", text, StringComparison.Ordinal);
     }
@@ -266,7 +335,9 @@ public sealed class RouterImportTests : IDisposable
         var configuration = await Import(await WriteFile("vip-001.conf", text));
 
         Assert.Contains("timing: { token: 3000ms }", configuration, StringComparison.Ordinal);
-        Assert.Contains("- { name: \"10.0.0.100\", type: ip, address: \"10.0.0.100\", interface: \"eth0\", prefer: [\"lb1\"], failback: always, split: serve-both }", configuration, StringComparison.Ordinal);
+        Assert.Contains(
+            "- { name: \"10.0.0.100\", type: ip, address: \"10.0.0.100\", interface: \"eth0\", prefer: [\"lb1\"], failback: always, split: serve-both }",
+            configuration, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -274,28 +345,41 @@ public sealed class RouterImportTests : IDisposable
     {
         const string Line = "ucarp -i eth0 -s 10.0.0.1 -v 1 -k 100 -p geheim -a 10.0.0.100\n";
 
-        var text = await Import(await WriteFile("README.md", Line + Line.Replace("10.0.0.1 ", "10.0.0.2 ", StringComparison.Ordinal).Replace("-k 100", "-k 0", StringComparison.Ordinal)));
+        var text = await Import(
+            await WriteFile(
+                "README.md",
+                Line
+                + Line.Replace("10.0.0.1 ", "10.0.0.2 ", StringComparison.Ordinal).Replace("-k 100", "-k 0", StringComparison.Ordinal)));
 
         Assert.Contains("prefer: [\"lb2\", \"lb1\"], failback: never", text, StringComparison.Ordinal);
     }
 
     [Fact]
     public async Task Ucarp_command_line_can_be_passed_as_arguments() =>
-        Assert.Contains("address: \"10.0.0.100\"", await Import("--", "/usr/sbin/ucarp", "-i", "eth0", "-s", "10.0.0.2", "-v", "1", "-p", "geheim", "-a", "10.0.0.100"), StringComparison.Ordinal);
+        Assert.Contains(
+            "address: \"10.0.0.100\"",
+            await Import("--", "/usr/sbin/ucarp", "-i", "eth0", "-s", "10.0.0.2", "-v", "1", "-p", "geheim", "-a", "10.0.0.100"),
+            StringComparison.Ordinal);
 
     [Theory]
     [InlineData("vrrp_instance A {\n virtual_ipaddress { vip/24 }\n}", ":2: error: vip is not an IP address")]
     [InlineData("vrrp_instance A {\n virtual_ipaddress { fe80::1 }\n}", ":2: error: fe80::1 is a link-local address")]
     [InlineData("vrrp_instance A {\n virtual_ipaddress { 10.0.0.1/24 }\n}", ":2: error: 10.0.0.1 is the address of lb1 itself")]
-    [InlineData("vrrp_instance A {\n advert_int often\n virtual_ipaddress { 10.0.0.100/24 }\n}", ":2: error: advert_int often: advert_int must be followed by a number")]
+    [InlineData(
+        "vrrp_instance A {\n advert_int often\n virtual_ipaddress { 10.0.0.100/24 }\n}",
+        ":2: error: advert_int often: advert_int must be followed by a number")]
     [InlineData("vrrp_instance A {\n virtual_ipaddress { 10.0.0.100/24 }", ":1: error: vrrp_instance A: the opening brace is never closed")]
     [InlineData("vrrp_instance A {\n}\n}", ":3: error: the closing brace has no matching opening brace")]
-    [InlineData("# {{ A }}\nvrrp_instance A {\n virtual_ipaddress { {{ vip }}/24 }\n}", ":3: error: {{ vip }} is a template placeholder; import the file deployed on the node")]
+    [InlineData(
+        "# {{ A }}\nvrrp_instance A {\n virtual_ipaddress { {{ vip }}/24 }\n}",
+        ":3: error: {{ vip }} is a template placeholder; import the file deployed on the node")]
     [InlineData("vrrp_script a {\n@left script /etc/a\n}", ":2: error: @left script /etc/a: host-conditional lines are not supported")]
     [InlineData("vrrp_instance A {\n}\ninclude some.conf", ":3: error: include some.conf: more than 500 files are included")]
     [InlineData("vrrp_instance A {\n}\ninclude none.conf", ":3: error: include none.conf: file not found; copy the included file too")]
     [InlineData("virtual_server 10.0.0.100 80 {\n}", "some.conf: error: nothing to import, because no virtual IP was found")]
-    [InlineData("UCARP=/usr/sbin/ucarp\n$UCARP -i eth0 -a $VIP -v 1", "some.conf: error: nothing to import, because no virtual IP was found (virtual_ipaddress in a vrrp_instance, or --addr for ucarp). If a script starts ucarp, pass the command line shown by ps -C ucarp")]
+    [InlineData(
+        "UCARP=/usr/sbin/ucarp\n$UCARP -i eth0 -a $VIP -v 1",
+        "some.conf: error: nothing to import, because no virtual IP was found (virtual_ipaddress in a vrrp_instance, or --addr for ucarp). If a script starts ucarp, pass the command line shown by ps -C ucarp")]
     [InlineData("ucarp -i eth0 -a $VIP -v 1", ":1: error: --addr is $VIP, which needs shell expansion")]
     [InlineData("ucarp -i eth0 -v 1", ":1: error: --addr is missing, which cannot be used as a virtual IP")]
     public async Task Invalid_router_configuration_exits_65_and_reports_the_error_location(string text, string problem)

@@ -39,7 +39,16 @@ internal static class SampleClusterStatuses
             On = "n3",
             ToldBy = { 1, 2 },
         });
-        status.Problems.Add(new Problem { Id = "link-down:B:n2-n4", SinceMs = 5_000, Level = ProblemLevel.Warning, About = "B:n2-n4", Text = "Link B between n2 and n4 is down.", Next = "Look at the cable, the switch and the interface.", ToldBy = { 2 } });
+        status.Problems.Add(new Problem
+        {
+            Id = "link-down:B:n2-n4",
+            SinceMs = 5_000,
+            Level = ProblemLevel.Warning,
+            About = "B:n2-n4",
+            Text = "Link B between n2 and n4 is down.",
+            Next = "Look at the cable, the switch and the interface.",
+            ToldBy = { 2 },
+        });
         return status;
     }
 
@@ -63,15 +72,34 @@ internal static class SampleClusterStatuses
             Command = "mbr quorum status",
             ToldBy = { 4 },
         });
-        status.Problems.Add(new Problem { Id = "node-lost:n1", SinceMs = 14_000, Level = ProblemLevel.Note, About = "n1", Text = "n1 cannot be reached: probably a network split, or these nodes are down.", Command = "mbr link matrix", ToldBy = { 4 } });
+        status.Problems.Add(new Problem
+        {
+            Id = "node-lost:n1",
+            SinceMs = 14_000,
+            Level = ProblemLevel.Note,
+            About = "n1",
+            Text = "n1 cannot be reached: probably a network split, or these nodes are down.",
+            Command = "mbr link matrix",
+            ToldBy = { 4 },
+        });
         return status;
     }
 
-    /// <summary>Returns n1's status with one-way link failures: n2 receives from n1, but neither n1 nor n3 receives from n2. Each node has one link.</summary>
+    /// <summary>
+    /// Returns n1's status with one-way link failures: n2 receives from n1, but neither n1 nor n3 receives from n2. Each node has one link.
+    /// </summary>
     public static GetStatusResponse OneWayLinkFailure()
     {
         var status = CreateStatus(ClusterState.Degraded, self: 1, members: [1, 3], 12_000, nodes: 3);
-        var oneWay = new LinkStatus { Name = "A", State = LinkState.OneWay, Hears = false, HeardByPeer = true, LastHeardMs = 12_000, DatagramBytes = 1472 };
+        var oneWay = new LinkStatus
+        {
+            Name = "A",
+            State = LinkState.OneWay,
+            Hears = false,
+            HeardByPeer = true,
+            LastHeardMs = 12_000,
+            DatagramBytes = 1472,
+        };
         SetNodeState(status.Nodes[0], NodeState.Member, 12_000, []);
         SetNodeState(status.Nodes[1], NodeState.HeldOut, 12_000, [oneWay]);
         SetNodeState(status.Nodes[2], NodeState.Member, 12_000, [UpLink("A", 240)]);
@@ -156,5 +184,6 @@ internal static class SampleClusterStatuses
         LastHeardMs = 40,
     };
 
-    private static LinkStatus DownLink(string name, long lastHeard) => new() { Name = name, State = LinkState.Down, LastHeardMs = lastHeard, Loss = 1 };
+    private static LinkStatus DownLink(string name, long lastHeard) =>
+        new() { Name = name, State = LinkState.Down, LastHeardMs = lastHeard, Loss = 1 };
 }

@@ -16,7 +16,9 @@ public sealed class ServerTests : IDisposable
     private string Socket => _scratch["api.sock"];
 
     private Task<MbrRun> Run(params string[] arguments) =>
-        MbrRun.RunWithSetupAsync(new MbrSetup(new DaemonConnector(static _ => null)), [.. arguments, "--socket", Socket, .. arguments.Contains("--timeout") ? Array.Empty<string>() : ["--timeout", "30s"]]);
+        MbrRun.RunWithSetupAsync(
+            new MbrSetup(new DaemonConnector(static _ => null)),
+            [.. arguments, "--socket", Socket, .. arguments.Contains("--timeout") ? Array.Empty<string>() : ["--timeout", "30s"]]);
 
     private Task<GrpcServer> Serve(FakeDaemon daemon) => daemon.ServeAsync(new GrpcServerSettings { SocketPath = Socket });
 
@@ -38,7 +40,8 @@ public sealed class ServerTests : IDisposable
         await using var server = await Serve(new FakeDaemon { Status = SampleClusterStatuses.Healthy() });
         var relative = Path.GetRelativePath(Environment.CurrentDirectory, Socket);
 
-        var run = await MbrRun.RunWithDaemonsAsync(new DaemonConnector(static _ => null), "status", "--socket", relative, "--timeout", "30s");
+        var run = await MbrRun.RunWithDaemonsAsync(
+            new DaemonConnector(static _ => null), "status", "--socket", relative, "--timeout", "30s");
 
         Assert.Equal(("", 0), (run.Error, run.ExitCode));
     }
@@ -47,7 +50,13 @@ public sealed class ServerTests : IDisposable
     public async Task Ring_messages_and_receipts_arrive_over_a_Unix_socket()
     {
         var message = new RingEvent { Message = new RingMessage { RingId = "r", Boot = "b", Seq = 1, Sender = 1 } };
-        await using var server = await Serve(new FakeDaemon { SubscribeResponses = { new SubscribeResponse { Events = { new RingEvent { View = SampleClusterStatuses.CreateView(1, [1]) }, message, message } } } });
+        await using var server = await Serve(new FakeDaemon
+        {
+            SubscribeResponses =
+            {
+                new SubscribeResponse { Events = { new RingEvent { View = SampleClusterStatuses.CreateView(1, [1]) }, message, message } },
+            },
+        });
 
         var send = await Run("ring", "send", "--json", "--count", "1000");
         var tail = await Run("ring", "tail", "--json", "--count", "2");
@@ -79,7 +88,8 @@ public sealed class ServerTests : IDisposable
         await File.WriteAllTextAsync(Socket, "");
 
         await AssertStatusFails(3, "MB1204", "a regular file");
-        var run = await MbrRun.RunWithSetupAsync(new MbrSetup(new DaemonConnector(static _ => null)), "status", "--socket", _scratch.Folder);
+        var run = await MbrRun.RunWithSetupAsync(
+            new MbrSetup(new DaemonConnector(static _ => null)), "status", "--socket", _scratch.Folder);
         Assert.Contains("a directory", run.Error, StringComparison.Ordinal);
     }
 
@@ -112,7 +122,8 @@ public sealed class ServerTests : IDisposable
     [Fact]
     public async Task Socket_path_that_is_too_long_fails_with_MB1006()
     {
-        var run = await MbrRun.RunWithSetupAsync(new MbrSetup(new DaemonConnector(static _ => null)), "status", "--socket", "/" + new string('x', 108));
+        var run = await MbrRun.RunWithSetupAsync(
+            new MbrSetup(new DaemonConnector(static _ => null)), "status", "--socket", "/" + new string('x', 108));
 
         Assert.Equal(64, run.ExitCode);
         Assert.Contains("MB1006", run.Error, StringComparison.Ordinal);
@@ -142,7 +153,8 @@ public sealed class ServerTests : IDisposable
     [InlineData(StatusCode.DeadlineExceeded, 6, "MB1206")]
     public async Task Each_gRPC_status_maps_to_an_error_code_and_an_exit_code(StatusCode status, int exitCode, string code)
     {
-        await using var server = await Serve(new FakeDaemon { ErrorForAllCalls = FakeDaemon.CreateRpcError(status, "because of the test") });
+        await using var server = await Serve(
+            new FakeDaemon { ErrorForAllCalls = FakeDaemon.CreateRpcError(status, "because of the test") });
 
         foreach (var command in (string[])["status", "ring tail", "watch", "ring send --count 1", "group send g --count 1"])
         {

@@ -6,7 +6,9 @@ internal static class SourceTree
     /// <summary>The repository's root directory.</summary>
     public static string Root { get; } = FindRoot();
 
-    /// <summary>The launcher of the ahead-of-time compiled daemon, the form that users run. It rebuilds the daemon first if the sources are newer.</summary>
+    /// <summary>
+    /// The launcher of the ahead-of-time compiled daemon, the form that users run. It rebuilds the daemon first if the sources are newer.
+    /// </summary>
     public static string DaemonLauncher { get; } = Path.Combine(Root, "membershipd");
 
     /// <summary>The launcher of the ahead-of-time compiled <c>mbr</c>. It rebuilds <c>mbr</c> first if the sources are newer.</summary>

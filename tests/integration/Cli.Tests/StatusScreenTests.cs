@@ -9,7 +9,8 @@ namespace Membership.Cli.Tests;
 public sealed class StatusScreenTests
 {
     private static Task<MbrRun> Run(GetStatusResponse status, Terminal terminal, params string[] arguments) =>
-        MbrRun.RunWithSetupAsync(new MbrSetup(FakeConnector.ForDaemon(new FakeDaemon { Status = status })) { Terminal = terminal }, arguments);
+        MbrRun.RunWithSetupAsync(
+            new MbrSetup(FakeConnector.ForDaemon(new FakeDaemon { Status = status })) { Terminal = terminal }, arguments);
 
     [Fact]
     public async Task Healthy_status_shows_a_headline_and_one_row_per_node()
@@ -119,7 +120,16 @@ public sealed class StatusScreenTests
 
         var lines = Regex.Replace(run.Output, "\e\\[[0-9;]*m", "").Split('\n');
         Assert.All(lines, line => Assert.True(line.Length <= width && line == line.TrimEnd(), $"\"{line}\""));
-        string Problems(IEnumerable<string> all) => string.Join(' ', string.Join(' ', all.SkipWhile(static line => !line.Contains('✖', StringComparison.Ordinal)).Skip(1).TakeWhile(static line => line.Length > 0)).Split([' ', '·'], StringSplitOptions.RemoveEmptyEntries));
+        string Problems(IEnumerable<string> all) =>
+            string.Join(
+                ' ',
+                string
+                    .Join(
+                        ' ',
+                        all.SkipWhile(static line => !line.Contains('✖', StringComparison.Ordinal))
+                            .Skip(1)
+                            .TakeWhile(static line => line.Length > 0))
+                    .Split([' ', '·'], StringSplitOptions.RemoveEmptyEntries));
         Assert.Equal(Problems(unwrapped.Output.Split('\n')), Problems(lines));
     }
 
@@ -130,13 +140,17 @@ public sealed class StatusScreenTests
         var (screen, footer) = (new Screen(terminal), new Screen(terminal));
         footer.AddLine(new StyledSpan("foot"));
         screen.AddLine(new StyledSpan("head"));
-        screen.AddMostRecentLines(Enumerable.Range(1, 9).Select(static number => (IReadOnlyList<StyledSpan>)[new StyledSpan($" {number} happened just now, or so")]), footer.Height);
+        screen.AddMostRecentLines(
+            Enumerable.Range(1, 9).Select(
+                static number => (IReadOnlyList<StyledSpan>)[new StyledSpan($" {number} happened just now, or so")]), footer.Height);
         screen.Append(footer);
         var shortScreen = new Screen(terminal with { Height = 2 });
         foreach (var line in (string[])["one", "two", "three"]) shortScreen.AddLine(new StyledSpan(line));
         shortScreen.Append(footer);
 
-        Assert.Equal("head\n 8 happened just\n now, or so\n 9 happened just\n now, or so\nfoot\n", screen.ToString().Replace("\n   ", "\n ", StringComparison.Ordinal));
+        Assert.Equal(
+            "head\n 8 happened just\n now, or so\n 9 happened just\n now, or so\nfoot\n",
+            screen.ToString().Replace("\n   ", "\n ", StringComparison.Ordinal));
         Assert.Equal("one\nfoot\n", shortScreen.ToString());
     }
 
@@ -167,9 +181,13 @@ public sealed class StatusScreenTests
         var run = await Run(SampleClusterStatuses.Degraded(), Terminal.Plain with { HasColour = true }, "status");
         var minority = await Run(SampleClusterStatuses.NoQuorum(), Terminal.Plain with { HasColour = true }, "status");
 
-        var colours = Regex.Matches(run.Output + minority.Output, @"38;5;(\d+)").Select(static match => int.Parse(match.Groups[1].Value, System.Globalization.CultureInfo.InvariantCulture)).Distinct().ToList();
+        var colours = Regex.Matches(run.Output + minority.Output, @"38;5;(\d+)")
+            .Select(static match => int.Parse(match.Groups[1].Value, System.Globalization.CultureInfo.InvariantCulture))
+            .Distinct()
+            .ToList();
         Assert.Equal(3, colours.Count);
-        Assert.All(colours, static colour => Assert.True(1.05 / (Luminance(colour) + 0.05) >= 3.9 && (Luminance(colour) + 0.05) / 0.05 >= 3.9, $"colour {colour}"));
+        Assert.All(colours, static colour =>
+            Assert.True(1.05 / (Luminance(colour) + 0.05) >= 3.9 && (Luminance(colour) + 0.05) / 0.05 >= 3.9, $"colour {colour}"));
     }
 
     // Returns the WCAG 2 relative luminance of a color in the terminal's 6 x 6 x 6 color cube, which starts at palette index 16.
@@ -187,9 +205,11 @@ public sealed class StatusScreenTests
     [InlineData("dumb", null, false, false, false)]
     [InlineData(null, null, false, false, false)]
     [InlineData("xterm-256color", null, true, false, false)]
-    public void Colour_and_redrawing_depend_on_TERM_NO_COLOR_and_redirection(string? term, string? noColor, bool redirected, bool live, bool colour)
+    public void Colour_and_redrawing_depend_on_TERM_NO_COLOR_and_redirection(
+        string? term, string? noColor, bool redirected, bool live, bool colour)
     {
-        var terminal = Terminal.Create(redirected, 80, name => name switch { "TERM" => term, "NO_COLOR" => noColor, "LANG" => "C.UTF-8", _ => null });
+        var terminal = Terminal.Create(
+            redirected, 80, name => name switch { "TERM" => term, "NO_COLOR" => noColor, "LANG" => "C.UTF-8", _ => null });
 
         Assert.Equal(live, terminal.SupportsRedraw);
         Assert.Equal(colour, terminal.HasColour);
@@ -244,7 +264,13 @@ public sealed class StatusScreenTests
         Assert.Contains("--allow-fault-injection", run.Output, StringComparison.Ordinal);
         Assert.DoesNotContain("next:", run.Output, StringComparison.Ordinal);
 
-        status.Problems.Add(new Problem { Id = "fault-injection:n1", Level = ProblemLevel.Note, About = "n1", Text = "started with --allow-fault-injection" });
+        status.Problems.Add(new Problem
+        {
+            Id = "fault-injection:n1",
+            Level = ProblemLevel.Note,
+            About = "n1",
+            Text = "started with --allow-fault-injection",
+        });
         Assert.Equal(2, (await Run(status, Terminal.Plain, "status")).Output.Split("--allow-fault-injection").Length);
     }
 
@@ -266,7 +292,8 @@ public sealed class StatusScreenTests
         var silent = new FakeDaemon(); // Accepts the connection immediately and never responds.
         var started = System.Diagnostics.Stopwatch.StartNew();
 
-        var run = await MbrRun.RunWithSetupAsync(new MbrSetup(FakeConnector.ForDaemon(silent)) { Time = TimeProvider.System }, "status", "--timeout", "200ms");
+        var run = await MbrRun.RunWithSetupAsync(
+            new MbrSetup(FakeConnector.ForDaemon(silent)) { Time = TimeProvider.System }, "status", "--timeout", "200ms");
 
         Assert.Equal(6, run.ExitCode);
         Assert.True(started.ElapsedMilliseconds >= 150);   // The command waited for its timeout and then returned.
@@ -279,7 +306,8 @@ public sealed class StatusScreenTests
         var daemon = new FakeDaemon { Status = SampleClusterStatuses.Healthy() };
         for (ulong revision = 1; revision <= 12; revision++)
             daemon.ViewsToStream.Add(SampleClusterStatuses.CreateView(revision, [1, 2]));
-        daemon.QuorumStates.Add(new Quorum { Quorate = true, Votes = 5, VotesNeeded = 3, VotesExpected = 5, Reason = "all\e[2J", Revision = 1 });
+        daemon.QuorumStates.Add(
+            new Quorum { Quorate = true, Votes = 5, VotesNeeded = 3, VotesExpected = 5, Reason = "all\e[2J", Revision = 1 });
         using var output = new LockedStream();
         var host = new CliHost(Stream.Null, output, Stream.Null) { Connector = FakeConnector.ForDaemon(daemon), Time = new StoppedClock() };
         var run = Mbr.RunAsync(["status", "--watch"], host, interrupt.Token);
@@ -289,14 +317,20 @@ public sealed class StatusScreenTests
         Assert.Equal(0, await run);
         var screens = System.Text.Encoding.UTF8.GetString(output.ToArray()).Split(" web  ");
         Assert.True(screens.Length > 13, "expected the screen to be redrawn for each event");
-        Assert.All(screens, static screen => Assert.InRange(screen.Split('\n').Count(static line => line.StartsWith(" 12:03:07  ", StringComparison.Ordinal)), 0, 10));
+        Assert.All(screens, static screen =>
+            Assert.InRange(screen.Split('\n').Count(static line => line.StartsWith(" 12:03:07  ", StringComparison.Ordinal)), 0, 10));
         Assert.Contains(" 12:03:07  quorum QUORATE 5/5 votes (need 3): all\\x1b[2J\n", string.Concat(screens), StringComparison.Ordinal);
     }
 
     [Fact]
     public async Task Status_watch_works_without_a_quorum_stream_and_fails_when_the_view_stream_ends()
     {
-        var daemon = new FakeDaemon { Status = SampleClusterStatuses.Healthy(), ViewsToStream = { SampleClusterStatuses.CreateView(1, [1, 2]), SampleClusterStatuses.CreateView(2, [1]) }, EndsStreamsAfterLastItem = true };
+        var daemon = new FakeDaemon
+        {
+            Status = SampleClusterStatuses.Healthy(),
+            ViewsToStream = { SampleClusterStatuses.CreateView(1, [1, 2]), SampleClusterStatuses.CreateView(2, [1]) },
+            EndsStreamsAfterLastItem = true,
+        };
 
         var run = await MbrRun.RunWithDaemonsAsync(FakeConnector.ForDaemon(daemon), "status", "--watch", "--json");
 

@@ -2,7 +2,10 @@ using System.Diagnostics;
 
 namespace Membership.Cli.Tests;
 
-/// <summary>A real clock that advances by at most <paramref name="step"/> between two messages, so that a measurement period contains messages even on a busy host. Timers are not affected.</summary>
+/// <summary>
+/// A real clock that advances by at most <paramref name="step"/> between two messages, so that a measurement period contains messages even
+/// on a busy host. Timers are not affected.
+/// </summary>
 internal sealed class ThrottledClock(TimeSpan step) : TimeProvider
 {
     private readonly Lock _gate = new();

@@ -5,7 +5,9 @@ using Membership.V1;
 
 namespace Membership.Cli.Tests;
 
-/// <summary>Tests the parsing of time arguments. The test clock shows Saturday, 2026-12-26 12:00 in the Central European time zone.</summary>
+/// <summary>
+/// Tests the parsing of time arguments. The test clock shows Saturday, 2026-12-26 12:00 in the Central European time zone.
+/// </summary>
 public sealed class TimeArgumentTests
 {
     private const string Noon = "2026-12-26T11:00:00Z";
@@ -51,7 +53,8 @@ public sealed class TimeArgumentTests
     [InlineData("2 days ago", "2026-12-24T11:00:00Z")]
     [InlineData("10min", "2026-12-26T10:50:00Z")]
     [InlineData("@1798280043", "2026-12-26T10:14:03Z")]
-    public void Supported_time_formats_parse_to_the_expected_instant(string text, string expected) => Assert.Equal(ToUnixMs(expected), Parse(text));
+    public void Supported_time_formats_parse_to_the_expected_instant(string text, string expected) =>
+        Assert.Equal(ToUnixMs(expected), Parse(text));
 
     [Theory]
     [InlineData("")]

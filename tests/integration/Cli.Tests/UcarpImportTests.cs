@@ -31,15 +31,22 @@ public sealed class UcarpImportTests : IDisposable
     {
         await File.WriteAllTextAsync(_scratch["old"], text);
         var host = new LocalHostFacts("gate1", [], static _ => false) { ReadText = path => path == "/etc/vip-up.sh" ? script : null };
-        return await MbrRun.RunWithSetupAsync(new MbrSetup(new FakeConnector()) { Time = TimeProvider.System, Host = host }, "config", "import", _scratch["old"], "--nodes", "gate1=10.0.0.1,gate2=10.0.0.2");
+        return await MbrRun.RunWithSetupAsync(
+            new MbrSetup(new FakeConnector()) { Time = TimeProvider.System, Host = host }, "config", "import", _scratch["old"], "--nodes",
+            "gate1=10.0.0.1,gate2=10.0.0.2");
     }
 
     [Theory]
-    [InlineData("#!/bin/sh\nexec 2>/dev/null\n/sbin/ip address add \"$2\"/32 dev \"$1\"", "address: \"10.0.0.100/32\", interface: \"eth0\"")]
+    [InlineData(
+        "#!/bin/sh\nexec 2>/dev/null\n/sbin/ip address add \"$2\"/32 dev \"$1\"", "address: \"10.0.0.100/32\", interface: \"eth0\"")]
     [InlineData("ip -4 a add dev $1 ${2}/24; arping -q -c 1 -I $1 $2", "address: \"10.0.0.100/24\", interface: \"eth0\"")]
     [InlineData("exec /sbin/ifconfig $1:254 $2 netmask 255.255.0.0 up", "address: \"10.0.0.100/16\", interface: \"eth0\"")]
-    [InlineData("ip addr add $2/24 dev $1 && ip addr add 172.16.0.9/16 dev eth1", "name: \"10.0.0.100-2\", type: ip, address: \"172.16.0.9/16\", interface: \"eth1\", with: \"10.0.0.100\"")]
-    [InlineData("ip=$2\nif [[ ! $ip =~ / ]]; then\n  ip=$ip/32\nfi\nif ! ip addr show $1 | grep -wq $ip; then\n  ip addr add $ip dev $1\nfi", "address: \"10.0.0.100/32\", interface: \"eth0\"")]
+    [InlineData(
+        "ip addr add $2/24 dev $1 && ip addr add 172.16.0.9/16 dev eth1",
+        "name: \"10.0.0.100-2\", type: ip, address: \"172.16.0.9/16\", interface: \"eth1\", with: \"10.0.0.100\"")]
+    [InlineData(
+        "ip=$2\nif [[ ! $ip =~ / ]]; then\n  ip=$ip/32\nfi\nif ! ip addr show $1 | grep -wq $ip; then\n  ip addr add $ip dev $1\nfi",
+        "address: \"10.0.0.100/32\", interface: \"eth0\"")]
     public async Task Virtual_IP_and_interface_are_read_from_the_up_script(string script, string expected)
     {
         var run = await Run($"{Command} -u /etc/vip-up.sh\n", script);
@@ -50,10 +57,17 @@ public sealed class UcarpImportTests : IDisposable
     }
 
     [Theory]
-    [InlineData("ip addr add $2/24 dev $1\nsystemctl start squid", "address: \"10.0.0.100/24\"", "action needed: /etc/vip-up.sh: the script does more than configure addresses")]
-    [InlineData("ip addr add 10.0.0.200/24 dev $1", "address: \"10.0.0.200/24\"", "action needed: --addr is 10.0.0.100, but /etc/vip-up.sh sets 10.0.0.200/24")]
-    [InlineData(null, "address: \"10.0.0.100\", interface", "action needed: /etc/vip-up.sh: the cluster configures the virtual IP itself. If the script does more")]
-    public async Task Up_script_that_does_more_differs_or_is_unreadable_is_reported_as_action_needed(string? script, string expected, string expectedNote)
+    [InlineData(
+        "ip addr add $2/24 dev $1\nsystemctl start squid", "address: \"10.0.0.100/24\"",
+        "action needed: /etc/vip-up.sh: the script does more than configure addresses")]
+    [InlineData(
+        "ip addr add 10.0.0.200/24 dev $1", "address: \"10.0.0.200/24\"",
+        "action needed: --addr is 10.0.0.100, but /etc/vip-up.sh sets 10.0.0.200/24")]
+    [InlineData(
+        null, "address: \"10.0.0.100\", interface",
+        "action needed: /etc/vip-up.sh: the cluster configures the virtual IP itself. If the script does more")]
+    public async Task Up_script_that_does_more_differs_or_is_unreadable_is_reported_as_action_needed(
+        string? script, string expected, string expectedNote)
     {
         var run = await Run($"{Command} -u /etc/vip-up.sh\n", script);
 
@@ -67,14 +81,16 @@ public sealed class UcarpImportTests : IDisposable
     [InlineData("  ucarp-master on\n", "address: \"10.0.0.100/32\"", "prefer: [\"gate1\"], failback: always", true)]
     [InlineData("  ucarp-master no\n", "address: \"10.0.0.100/32\"", "failback: always", false)]
     [InlineData("  ucarp-master 0\n", "address: \"10.0.0.100/32\"", "failback: always", false)]
-    public async Task Ucarp_options_in_the_interfaces_file_are_interpreted_as_on_Debian(string extra, string expected, string policy, bool hasPolicy)
+    public async Task Ucarp_options_in_the_interfaces_file_are_interpreted_as_on_Debian(
+        string extra, string expected, string policy, bool hasPolicy)
     {
         var run = await Run(Interfaces.Replace("  ucarp-vid 1\n", $"  ucarp-vid 1\n{extra}", StringComparison.Ordinal));
 
         Assert.True(run.ExitCode == 0, run.Error);
         Assert.Contains(expected, run.Output, StringComparison.Ordinal);
         Assert.Equal(hasPolicy, run.Output.Contains(policy, StringComparison.Ordinal));
-        Assert.DoesNotContain("--shutdown, ucarp leaves", run.Error, StringComparison.Ordinal);   // Debian's script always passes --shutdown.
+        // Debian's script always passes --shutdown.
+        Assert.DoesNotContain("--shutdown, ucarp leaves", run.Error, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -92,13 +108,16 @@ public sealed class UcarpImportTests : IDisposable
         await File.WriteAllTextAsync(_scratch["old"], Command);
         var host = new LocalHostFacts("gate1", [new LocalAddress("eth0.7", IPAddress.Parse("10.0.0.100"), 29)], static _ => false);
 
-        var run = await MbrRun.RunWithSetupAsync(new MbrSetup(new FakeConnector()) { Time = TimeProvider.System, Host = host }, "config", "import", _scratch["old"], "--nodes", "gate1=10.0.0.1,gate2=10.0.0.2");
+        var run = await MbrRun.RunWithSetupAsync(
+            new MbrSetup(new FakeConnector()) { Time = TimeProvider.System, Host = host }, "config", "import", _scratch["old"], "--nodes",
+            "gate1=10.0.0.1,gate2=10.0.0.2");
 
         Assert.Contains("address: \"10.0.0.100/29\", interface: \"eth0.7\"", run.Output, StringComparison.Ordinal);
     }
 
     [Theory]
-    [InlineData("-u /etc/vip-up.sh -d /etc/vip-down.sh -x 24", "run this on the node that held the address: /etc/vip-down.sh eth0 10.0.0.100 24")]
+    [InlineData(
+        "-u /etc/vip-up.sh -d /etc/vip-down.sh -x 24", "run this on the node that held the address: /etc/vip-down.sh eth0 10.0.0.100 24")]
     [InlineData("", "run this on the node that held the address: ip address delete 10.0.0.100 dev eth0")]
     public async Task Without_the_shutdown_option_the_import_explains_how_to_remove_the_leftover_virtual_IP(string extra, string expected)
     {
@@ -116,7 +135,8 @@ public sealed class UcarpImportTests : IDisposable
     [InlineData("--adv=3", 65, "error: --adv is not a ucarp option")]     // The prefix is ambiguous: advbase or advskew.
     [InlineData("-q", 65, "error: -q is not a ucarp option")]
     [InlineData("-r often", 65, "error: --deadratio is often, but must be a number")]
-    public async Task Ucarp_option_without_an_equivalent_is_reported_and_an_invalid_one_is_rejected(string option, int exitCode, string expected)
+    public async Task Ucarp_option_without_an_equivalent_is_reported_and_an_invalid_one_is_rejected(
+        string option, int exitCode, string expected)
     {
         var run = await Run($"{Command} {option}\n");
 

@@ -13,10 +13,12 @@ public sealed class DaemonErrorCodeTests
     public async Task Denied_call_carries_the_error_code_and_metadata_from_the_daemon()
     {
         var failure = await GetStatusFailureAsync(RichError.Of(
-            StatusCode.PermissionDenied, "PERMISSION_DENIED", "GetStatus requires the role read", ("role_needed", "read"), ("identity", "cert:alice")).ToException());
+            StatusCode.PermissionDenied, "PERMISSION_DENIED", "GetStatus requires the role read", ("role_needed", "read"),
+            ("identity", "cert:alice")).ToException());
 
         Assert.Equal((MembershipReason.Denied, "PERMISSION_DENIED", false), (failure.Reason, failure.Word, failure.IsTransient));
-        Assert.Equal([("identity", "cert:alice"), ("role_needed", "read")], failure.Metadata.Select(entry => (entry.Key, entry.Value)).Order());
+        Assert.Equal(
+            [("identity", "cert:alice"), ("role_needed", "read")], failure.Metadata.Select(entry => (entry.Key, entry.Value)).Order());
         Assert.Equal("Status: GetStatus requires the role read", failure.Message);
     }
 
@@ -35,7 +37,8 @@ public sealed class DaemonErrorCodeTests
     [InlineData(StatusCode.ResourceExhausted, "SESSION_CUT", MembershipReason.CutOff, false)]
     [InlineData(StatusCode.Unavailable, "NODE_LEAVING", MembershipReason.Unavailable, true)]
     [InlineData(StatusCode.FailedPrecondition, "NOT_JOINED", MembershipReason.NotPossibleNow, false)]
-    public async Task Known_error_code_takes_precedence_over_the_grpc_status(StatusCode code, string errorCode, MembershipReason reason, bool isTransient)
+    public async Task Known_error_code_takes_precedence_over_the_grpc_status(
+        StatusCode code, string errorCode, MembershipReason reason, bool isTransient)
     {
         var failure = await GetStatusFailureAsync(RichError.Of(code, errorCode, "no").ToException());
 
@@ -47,7 +50,8 @@ public sealed class DaemonErrorCodeTests
     [InlineData("POSITION_GONE", "oldest_position", "700", 700UL)]
     [InlineData("POSITION_AHEAD", "last_position", "12", 0UL)]
     [InlineData("POSITION_GONE", "oldest_position", "seven", 0UL)]
-    public async Task Subscribing_at_an_unavailable_position_throws_with_the_resume_position(string errorCode, string metadataKey, string value, ulong resume)
+    public async Task Subscribing_at_an_unavailable_position_throws_with_the_resume_position(
+        string errorCode, string metadataKey, string value, ulong resume)
     {
         await using var daemon = await FakeDaemon.StartAsync();
         daemon.MembershipFake.Failure = RichError.Of(StatusCode.OutOfRange, errorCode, "not there", (metadataKey, value)).ToException();
@@ -56,7 +60,9 @@ public sealed class DaemonErrorCodeTests
 
         var disconnect = await Assert.ThrowsAsync<SubscriptionCutException>(() => batches.MoveNextAsync().AsTask().WaitAsync(TestTimeout));
 
-        Assert.Equal((resume, 500UL, errorCode, MembershipReason.CutOff), (disconnect.ResumePosition, disconnect.LastPosition, disconnect.Word, disconnect.Reason));
+        Assert.Equal(
+            (resume, 500UL, errorCode, MembershipReason.CutOff),
+            (disconnect.ResumePosition, disconnect.LastPosition, disconnect.Word, disconnect.Reason));
         Assert.Equal(value, disconnect.Metadata[metadataKey]);
     }
 
@@ -75,11 +81,14 @@ public sealed class DaemonErrorCodeTests
     [Fact]
     public void Wrapping_exception_keeps_the_error_code_and_metadata_of_its_cause()
     {
-        var cause = MembershipException.From(RichError.Of(StatusCode.Unavailable, "NODE_LEAVING", "bye", ("node", "n1")).ToException(), "Groups");
+        var cause = MembershipException.From(
+            RichError.Of(StatusCode.Unavailable, "NODE_LEAVING", "bye", ("node", "n1")).ToException(), "Groups");
 
-        MembershipException[] wrappers = [new GroupSendException(cause.Reason, true, "in doubt", cause), new MulticastInterruptedException(1, 2, cause)];
+        MembershipException[] wrappers =
+            [new GroupSendException(cause.Reason, true, "in doubt", cause), new MulticastInterruptedException(1, 2, cause)];
 
-        Assert.All(wrappers, failure => Assert.Equal(("NODE_LEAVING", "n1", true), (failure.Word, failure.Metadata["node"], failure.IsTransient)));
+        Assert.All(
+            wrappers, failure => Assert.Equal(("NODE_LEAVING", "n1", true), (failure.Word, failure.Metadata["node"], failure.IsTransient)));
     }
 
     private static async Task<MembershipException> GetStatusFailureAsync(RpcException failure)

@@ -43,7 +43,9 @@ public sealed class DualTransportCluster : IAsyncLifetime, IAsyncDisposable
 
     internal MembershipClientOptions CreateClientOptions(Transport transport, int node) => new()
     {
-        Endpoint = transport is Transport.FastPath ? Daemons.GetSocketPath(node) : Daemons.GetRemoteApiUri(node).GetLeftPart(UriPartial.Authority),
+        Endpoint = transport is Transport.FastPath
+            ? Daemons.GetSocketPath(node)
+            : Daemons.GetRemoteApiUri(node).GetLeftPart(UriPartial.Authority),
         Tls = _certificate,
         CallTimeout = TimeSpan.FromSeconds(30),
     };

@@ -20,5 +20,7 @@ public sealed class EndpointTests
     [InlineData("http://0x7f.1:80")]
     [InlineData("https://10.0.0.1:7801, https://10.0.0.010:7801")]
     public void Octal_or_hexadecimal_ip_address_is_rejected(string text) =>
-        Assert.Contains($"'{text}' is not a valid endpoint", Assert.Throws<ArgumentException>(() => Endpoint.Parse(text)).Message, StringComparison.Ordinal);
+        Assert.Contains(
+            $"'{text}' is not a valid endpoint", Assert.Throws<ArgumentException>(() => Endpoint.Parse(text)).Message,
+            StringComparison.Ordinal);
 }

@@ -14,7 +14,12 @@ public sealed class ExpiredCertificateTests : IDisposable
     public async Task Expired_certificate_is_reported_with_its_file_and_expiry_time()
     {
         var expired = CertificateAuthority.Create("a", DateTimeOffset.UtcNow.AddDays(-2), TimeSpan.FromDays(1));
-        var files = new TlsFiles { Authorities = Path.Combine(_folder, "ca.pem"), Certificate = Path.Combine(_folder, "own.pem"), Key = Path.Combine(_folder, "own.key") };
+        var files = new TlsFiles
+        {
+            Authorities = Path.Combine(_folder, "ca.pem"),
+            Certificate = Path.Combine(_folder, "own.pem"),
+            Key = Path.Combine(_folder, "own.key"),
+        };
         await File.WriteAllTextAsync(files.Authorities, expired.CertificatePem);
         await File.WriteAllTextAsync(files.Certificate, expired.CertificatePem);
         await File.WriteAllTextAsync(files.Key, expired.KeyPem);
@@ -24,6 +29,8 @@ public sealed class ExpiredCertificateTests : IDisposable
         var failure = await Assert.ThrowsAsync<MembershipException>(() => client.GetStatusAsync());
 
         Assert.Equal(MembershipReason.Unavailable, failure.Reason);
-        Assert.Contains($"{files.Certificate}: the certificate has expired ({expired.NotAfter:yyyy-MM-dd HH:mm} UTC). Issue a new one", failure.Message, StringComparison.Ordinal);
+        Assert.Contains(
+            $"{files.Certificate}: the certificate has expired ({expired.NotAfter:yyyy-MM-dd HH:mm} UTC). Issue a new one", failure.Message,
+            StringComparison.Ordinal);
     }
 }

@@ -5,7 +5,10 @@ using Membership.V1;
 
 namespace Membership.Client.Tests;
 
-/// <summary>A fake daemon that serves the public API on a Unix socket, without a ring. Its state outlives its connections, so a test can either drop the connections and keep the incarnation, or start a new incarnation whose counters begin at one.</summary>
+/// <summary>
+/// A fake daemon that serves the public API on a Unix socket, without a ring. Its state outlives its connections, so a test can either drop
+/// the connections and keep the incarnation, or start a new incarnation whose counters begin at one.
+/// </summary>
 internal sealed class FakeDaemon : IAsyncDisposable
 {
     private readonly string _directory = Directory.CreateTempSubdirectory("client-").FullName;
@@ -141,7 +144,14 @@ internal sealed class FakeMembershipService(string incarnationId) : MembershipSe
         lock (_gate)
         {
             ulong position = (ulong)_events.Count + 1;
-            var message = new RingMessage { RingId = $"1.{ring:x}.{incarnationId[..8]}", Seq = position, Sender = 1, Boot = incarnationId, Payload = ByteString.CopyFromUtf8(text) };
+            var message = new RingMessage
+            {
+                RingId = $"1.{ring:x}.{incarnationId[..8]}",
+                Seq = position,
+                Sender = 1,
+                Boot = incarnationId,
+                Payload = ByteString.CopyFromUtf8(text),
+            };
             _events.Add(new RingEvent { Position = position, Message = message });
             SignalChange();
         }
@@ -149,9 +159,11 @@ internal sealed class FakeMembershipService(string incarnationId) : MembershipSe
 
     public override Task<GetStatusResponse> GetStatus(GetStatusRequest request, ServerCallContext context) =>
         Failure is { } chosen ? throw chosen
-        : StatusFailure is { } failure ? throw new RpcException(failure) : Task.FromResult(new GetStatusResponse { Cluster = "fake", Boot = incarnationId, Problems = { Problems } });
+        : StatusFailure is { } failure ? throw new RpcException(failure)
+        : Task.FromResult(new GetStatusResponse { Cluster = "fake", Boot = incarnationId, Problems = { Problems } });
 
-    public override async Task WatchViews(WatchViewsRequest request, IServerStreamWriter<WatchViewsResponse> responseStream, ServerCallContext context)
+    public override async Task WatchViews(
+        WatchViewsRequest request, IServerStreamWriter<WatchViewsResponse> responseStream, ServerCallContext context)
     {
         lock (_gate) WatchRequests.Add(request);
         bool isSameIncarnation = request.Boot.Length == 0 || request.Boot == incarnationId;
@@ -173,7 +185,8 @@ internal sealed class FakeMembershipService(string incarnationId) : MembershipSe
         }
     }
 
-    public override async Task Subscribe(SubscribeRequest request, IServerStreamWriter<SubscribeResponse> responseStream, ServerCallContext context)
+    public override async Task Subscribe(
+        SubscribeRequest request, IServerStreamWriter<SubscribeResponse> responseStream, ServerCallContext context)
     {
         if (Failure is { } chosen) throw chosen;
         ulong next = request.AfterPosition - (SendsDuplicates && request.AfterPosition > 0 ? 1UL : 0UL);
@@ -188,7 +201,8 @@ internal sealed class FakeMembershipService(string incarnationId) : MembershipSe
                 changed = _changed.Task;
                 if (next < LastOverwrittenPosition && request.AfterPosition > 0)
                 {
-                    response.Events.Add(new RingEvent { Cut = new Cut { Resume = LastOverwrittenPosition, Reason = "the client read too slowly" } });
+                    response.Events.Add(
+                        new RingEvent { Cut = new Cut { Resume = LastOverwrittenPosition, Reason = "the client read too slowly" } });
                 }
                 else
                 {
@@ -203,7 +217,9 @@ internal sealed class FakeMembershipService(string incarnationId) : MembershipSe
     }
 
     public override async Task Multicast(
-        IAsyncStreamReader<MulticastRequest> requestStream, IServerStreamWriter<MulticastResponse> responseStream, ServerCallContext context)
+        IAsyncStreamReader<MulticastRequest> requestStream,
+        IServerStreamWriter<MulticastResponse> responseStream,
+        ServerCallContext context)
     {
         int receiptCount = 0;
         await foreach (var request in requestStream.ReadAllAsync(context.CancellationToken))
@@ -218,7 +234,8 @@ internal sealed class FakeMembershipService(string incarnationId) : MembershipSe
                 response.Receipts.Add(CreateReceipt(payload));
             }
             await responseStream.WriteAsync(response);
-            if (receiptCount > ReceiptsBeforeStreamFailure) throw new RpcException(new Status(StatusCode.Unavailable, "the ring thread stopped"));
+            if (receiptCount > ReceiptsBeforeStreamFailure)
+                throw new RpcException(new Status(StatusCode.Unavailable, "the ring thread stopped"));
         }
     }
 

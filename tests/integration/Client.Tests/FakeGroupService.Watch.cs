@@ -49,7 +49,8 @@ internal sealed partial class FakeGroupService
     /// <summary>Fails all open watch calls with the given gRPC status.</summary>
     public void EndWatches(RpcException failure) => EndWatches((failure, null));
 
-    public override async Task WatchGroup(WatchGroupRequest request, IServerStreamWriter<WatchGroupResponse> responseStream, ServerCallContext context)
+    public override async Task WatchGroup(
+        WatchGroupRequest request, IServerStreamWriter<WatchGroupResponse> responseStream, ServerCallContext context)
     {
         int endCount;
         lock (_gate)
@@ -63,7 +64,12 @@ internal sealed partial class FakeGroupService
         int next = resumes ? (int)(request.AfterPosition + 1 - FirstPosition) : _events.Count;
         if (SendsDuplicates && next > 0) next--;
         var first = new WatchGroupResponse { Boot = IsOldVersion ? "" : incarnationId };
-        if (!resumes) first.Events.Add(new GroupEvent { Position = FirstPosition - 1 + (ulong)_events.Count, Membership = new GroupMembership { Group = request.Group } });
+        if (!resumes)
+            first.Events.Add(new GroupEvent
+            {
+                Position = FirstPosition - 1 + (ulong)_events.Count,
+                Membership = new GroupMembership { Group = request.Group },
+            });
         await responseStream.WriteAsync(first);
         for (bool isFirst = true; ;)
         {
@@ -81,7 +87,8 @@ internal sealed partial class FakeGroupService
                     if (!request.Payloads)
                     {
                         copy.Message.Payload = ByteString.Empty;
-                        response.Sha256.Add(ByteString.CopyFrom(System.Security.Cryptography.SHA256.HashData(stored.Message.Payload.Span).AsSpan(0, 8)));
+                        response.Sha256.Add(
+                            ByteString.CopyFrom(System.Security.Cryptography.SHA256.HashData(stored.Message.Payload.Span).AsSpan(0, 8)));
                     }
                     response.Events.Add(copy);
                 }
@@ -96,7 +103,8 @@ internal sealed partial class FakeGroupService
     }
 
     private static RpcException CreatePositionGoneError(ulong oldest) =>
-        RichError.Of(StatusCode.OutOfRange, "POSITION_GONE", "events are no longer available", ("oldest_position", $"{oldest}")).ToException();
+        RichError.Of(StatusCode.OutOfRange, "POSITION_GONE", "events are no longer available", ("oldest_position", $"{oldest}"))
+            .ToException();
 
     private void EndWatches((RpcException? Failure, Cut? Cut) end)
     {

@@ -6,7 +6,10 @@ using Membership.V1;
 
 namespace Membership.Client.Tests;
 
-/// <summary>A fake group service of one daemon. Sessions join groups and send messages. All members receive events in one order, limited by their flow control credit.</summary>
+/// <summary>
+/// A fake group service of one daemon. Sessions join groups and send messages. All members receive events in one order, limited by their
+/// flow control credit.
+/// </summary>
 internal sealed partial class FakeGroupService(string incarnationId) : GroupService.GroupServiceBase
 {
     private readonly Lock _gate = new();
@@ -61,7 +64,9 @@ internal sealed partial class FakeGroupService(string incarnationId) : GroupServ
         lock (_gate) return _groups.TryGetValue(group, out var members) ? members.Count : 0;
     }
 
-    /// <summary>Sends an event unchanged to the only session. An event with a log position counts against the flow control window.</summary>
+    /// <summary>
+    /// Sends an event unchanged to the only session. An event with a log position counts against the flow control window.
+    /// </summary>
     public void SendEvent(GroupEvent events)
     {
         lock (_gate)
@@ -97,12 +102,18 @@ internal sealed partial class FakeGroupService(string incarnationId) : GroupServ
             var later = _groups.Where(group => group.Value.Count > 0 && string.CompareOrdinal(group.Key, request.After) > 0).ToList();
             var response = new ListGroupsResponse { More = later.Count > 2 };
             foreach (var (name, members) in later.Take(2))
-                response.Groups.Add(new Group { Name = name, MemberCount = (uint)members.Count, Members = { members.Select(member => member.Session.Self) } });
+                response.Groups.Add(new Group
+                {
+                    Name = name,
+                    MemberCount = (uint)members.Count,
+                    Members = { members.Select(member => member.Session.Self) },
+                });
             return Task.FromResult(response);
         }
     }
 
-    public override async Task Session(IAsyncStreamReader<GroupRequest> requestStream, IServerStreamWriter<GroupResponse> responseStream, ServerCallContext context)
+    public override async Task Session(
+        IAsyncStreamReader<GroupRequest> requestStream, IServerStreamWriter<GroupResponse> responseStream, ServerCallContext context)
     {
         var session = new FakeGroupSession();
         Task? writing = null;
@@ -110,14 +121,16 @@ internal sealed partial class FakeGroupService(string incarnationId) : GroupServ
         {
             await foreach (var request in requestStream.ReadAllAsync(context.CancellationToken))
             {
-                if (request.RequestCase is GroupRequest.RequestOneofCase.Send && SendGate is { } hold) await hold.Task.WaitAsync(context.CancellationToken);
+                if (request.RequestCase is GroupRequest.RequestOneofCase.Send && SendGate is { } hold)
+                    await hold.Task.WaitAsync(context.CancellationToken);
                 if (request.RequestCase is GroupRequest.RequestOneofCase.Join && JoinGate is { } joins)
                 {
                     WaitingJoinCount++;
                     await joins.Task.WaitAsync(context.CancellationToken);
                 }
                 lock (_gate) Handle(session, request);
-                if (request.RequestCase is GroupRequest.RequestOneofCase.Open) writing = responseStream.WriteAllAsync(session.OutgoingResponses.Reader, context.CancellationToken);
+                if (request.RequestCase is GroupRequest.RequestOneofCase.Open)
+                    writing = responseStream.WriteAllAsync(session.OutgoingResponses.Reader, context.CancellationToken);
                 if (session.IsDisconnected) break;
             }
         }
@@ -144,7 +157,8 @@ internal sealed partial class FakeGroupService(string incarnationId) : GroupServ
                 Join(session, request.Join);
                 break;
             case GroupRequest.RequestOneofCase.Leave:
-                if (session.Groups.Remove(request.Leave.Handle, out string? left)) Leave(session, request.Leave.Handle, left, GroupReason.Leave);
+                if (session.Groups.Remove(request.Leave.Handle, out string? left))
+                    Leave(session, request.Leave.Handle, left, GroupReason.Leave);
                 break;
             case GroupRequest.RequestOneofCase.Send:
                 SendRequestCount++;
@@ -166,14 +180,21 @@ internal sealed partial class FakeGroupService(string incarnationId) : GroupServ
         session.Self = new GroupMember { Node = 1, Pid = 77, Session = ++_lastSession };
         session.InFlightChanged = inFlight => InFlightBytesMax = Math.Max(InFlightBytesMax, inFlight);
         _sessions.Add(session);
-        session.Write(new GroupEvent { Opened = new SessionOpened { Self = session.Self, Boot = incarnationId, MessageBytesMax = MessageBytesMax, SendWindow = SendWindow } });
+        session.Write(new GroupEvent
+        {
+            Opened =
+                new SessionOpened { Self = session.Self, Boot = incarnationId, MessageBytesMax = MessageBytesMax, SendWindow = SendWindow },
+        });
     }
 
     private void Join(FakeGroupSession session, JoinGroup join)
     {
         if (join.Group == GroupThatRejectsJoins)
         {
-            session.Write(new GroupEvent { Refused = new GroupRefused { Handle = join.Handle, Reason = "GROUP_NAME", Message = "nobody may join it" } });
+            session.Write(new GroupEvent
+            {
+                Refused = new GroupRefused { Handle = join.Handle, Reason = "GROUP_NAME", Message = "nobody may join it" },
+            });
             return;
         }
         if (!_groups.TryGetValue(join.Group, out var members)) _groups[join.Group] = members = [];
@@ -203,8 +224,18 @@ internal sealed partial class FakeGroupService(string incarnationId) : GroupServ
         _change++;
         foreach (var (session, handle) in _groups[group])
         {
-            var membership = new GroupMembership { Handle = handle, Group = group, View = new View { Id = $"1.1.{incarnationId[..8]}", Number = 1 }, Reason = reason, Change = _change };
-            membership.Members.AddRange(_groups[group].Select(member => member.Session.Self).Where(member => !member.Equals(left)).OrderBy(member => member.Session));
+            var membership = new GroupMembership
+            {
+                Handle = handle,
+                Group = group,
+                View = new View { Id = $"1.1.{incarnationId[..8]}", Number = 1 },
+                Reason = reason,
+                Change = _change,
+            };
+            membership.Members.AddRange(
+                _groups[group].Select(member => member.Session.Self)
+                    .Where(member => !member.Equals(left))
+                    .OrderBy(member => member.Session));
             if (joined is not null) membership.Joined.Add(joined);
             if (left is not null) membership.Left.Add(left);
             session.EnqueueEvent(new GroupEvent { Position = _change, Membership = membership });
@@ -213,9 +244,11 @@ internal sealed partial class FakeGroupService(string incarnationId) : GroupServ
 
     private void Send(FakeGroupSession session, SendToGroup send, ByteString payload)
     {
-        if (!session.Groups.TryGetValue(send.Handle, out string? group) || (RejectedPayload is not null && payload.ToStringUtf8() == RejectedPayload))
+        if (!session.Groups.TryGetValue(send.Handle, out string? group)
+            || (RejectedPayload is not null && payload.ToStringUtf8() == RejectedPayload))
         {
-            session.Write(new GroupEvent { Receipts = new SendReceipts { Receipts = { new Receipt { Failure = "the message is not wanted" } } } });
+            session.Write(
+                new GroupEvent { Receipts = new SendReceipts { Receipts = { new Receipt { Failure = "the message is not wanted" } } } });
             return;
         }
         MessageCount++;
@@ -238,7 +271,10 @@ internal sealed partial class FakeGroupService(string incarnationId) : GroupServ
             member.IsFirstMessage = false;
             member.EnqueueEvent(new GroupEvent { Position = _seq, Message = message });
         }
-        session.Write(new GroupEvent { Receipts = new SendReceipts { Receipts = { new Receipt { Counter = _seq, RingId = $"1.1.{incarnationId[..8]}", Seq = _seq } } } });
+        session.Write(new GroupEvent
+        {
+            Receipts = new SendReceipts { Receipts = { new Receipt { Counter = _seq, RingId = $"1.1.{incarnationId[..8]}", Seq = _seq } } },
+        });
     }
 }
 

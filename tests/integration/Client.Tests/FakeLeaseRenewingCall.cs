@@ -3,7 +3,9 @@ using Grpc.Core;
 
 namespace Membership.Client.Tests;
 
-/// <summary>A streaming call in which a client keeps renewing its lease. The test acts as the daemon and receives all requests other than renewals.</summary>
+/// <summary>
+/// A streaming call in which a client keeps renewing its lease. The test acts as the daemon and receives all requests other than renewals.
+/// </summary>
 internal abstract class FakeLeaseRenewingCall<TRequest, TResponse>(IServerStreamWriter<TResponse> responses) : IDisposable
 {
     private readonly Channel<TRequest> _requests = Channel.CreateUnbounded<TRequest>();

@@ -18,10 +18,14 @@ internal sealed class FakeLockService : LockService.LockServiceBase
     /// <summary>The lease duration that the next session grants to renewal requests.</summary>
     public TimeSpan LeaseDuration { get; set; } = TimeSpan.FromMinutes(1);
 
-    public override async Task Hold(IAsyncStreamReader<HoldRequest> requestStream, IServerStreamWriter<HoldResponse> responseStream, ServerCallContext context)
+    public override async Task Hold(
+        IAsyncStreamReader<HoldRequest> requestStream, IServerStreamWriter<HoldResponse> responseStream, ServerCallContext context)
     {
         using var call = new FakeLockSession(responseStream) { LeaseDuration = LeaseDuration };
-        await call.WriteAsync(new HoldResponse { Opened = new LockOpened { Session = $"session {Interlocked.Increment(ref _sessionCount)} of {DaemonName}" } });
+        await call.WriteAsync(new HoldResponse
+        {
+            Opened = new LockOpened { Session = $"session {Interlocked.Increment(ref _sessionCount)} of {DaemonName}" },
+        });
         var reading = ReadAsync(requestStream, call, context.CancellationToken);
         await Task.WhenAny(reading, call.Aborted);
         if (call.Aborted.IsCompleted) throw new RpcException(new Status(StatusCode.Aborted, "the locks of this client are lost"));
@@ -49,7 +53,8 @@ internal sealed class FakeLockService : LockService.LockServiceBase
 }
 
 /// <summary>The daemon's side of one client's lock session.</summary>
-internal sealed class FakeLockSession(IServerStreamWriter<HoldResponse> responses) : FakeLeaseRenewingCall<HoldRequest, HoldResponse>(responses)
+internal sealed class FakeLockSession(IServerStreamWriter<HoldResponse> responses)
+    : FakeLeaseRenewingCall<HoldRequest, HoldResponse>(responses)
 {
     private readonly TaskCompletionSource _aborted = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
@@ -57,7 +62,9 @@ internal sealed class FakeLockSession(IServerStreamWriter<HoldResponse> response
 
     public Task Aborted => _aborted.Task;
 
-    /// <summary>Waits until the client ends the call. Returns true for a graceful close, after which a daemon releases the locks at once.</summary>
+    /// <summary>
+    /// Waits until the client ends the call. Returns true for a graceful close, after which a daemon releases the locks at once.
+    /// </summary>
     public Task<bool> WaitForCloseAsync() => _closed.Task.WaitAsync(TimeSpan.FromSeconds(20));
 
     public void OnClosed(bool isGraceful) => _closed.TrySetResult(isGraceful);
@@ -66,11 +73,24 @@ internal sealed class FakeLockSession(IServerStreamWriter<HoldResponse> response
     public void Abort() => _aborted.TrySetResult();
 
     public Task GrantAsync(HoldRequest request, ulong token, uint takings = 0) =>
-        WriteAsync(new HoldResponse { Granted = new LockGranted { Request = request.Acquire.Request, Mode = request.Acquire.Mode, Token = token, Takings = takings } });
+        WriteAsync(new HoldResponse
+        {
+            Granted = new LockGranted { Request = request.Acquire.Request, Mode = request.Acquire.Mode, Token = token, Takings = takings },
+        });
 
-    public Task RejectAsync(HoldRequest request, LockRefusal reason) => WriteAsync(new HoldResponse { Refused = new LockRefused { Request = request.Acquire?.Request ?? request.Write.Request, Reason = reason, Message = "rejected by the test" } });
+    public Task RejectAsync(HoldRequest request, LockRefusal reason) =>
+        WriteAsync(new HoldResponse
+        {
+            Refused = new LockRefused
+            {
+                Request = request.Acquire?.Request ?? request.Write.Request,
+                Reason = reason,
+                Message = "rejected by the test",
+            },
+        });
 
-    public Task NotifyWantedAsync(HoldRequest request) => WriteAsync(new HoldResponse { Wanted = new LockWanted { Request = request.Acquire.Request, Mode = LockMode.Exclusive } });
+    public Task NotifyWantedAsync(HoldRequest request) =>
+        WriteAsync(new HoldResponse { Wanted = new LockWanted { Request = request.Acquire.Request, Mode = LockMode.Exclusive } });
 
     public async Task HandleRequestAsync(HoldRequest request)
     {
@@ -79,5 +99,6 @@ internal sealed class FakeLockSession(IServerStreamWriter<HoldResponse> response
     }
 
     /// <summary>Grants a lease of the given duration, counted from the timestamp at which the renewal request was sent.</summary>
-    public Task GrantLeaseAsync(ulong sent, TimeSpan duration) => WriteAsync(new HoldResponse { Time = new LockTime { Sent = sent, RunMs = (uint)duration.TotalMilliseconds } });
+    public Task GrantLeaseAsync(ulong sent, TimeSpan duration) =>
+        WriteAsync(new HoldResponse { Time = new LockTime { Sent = sent, RunMs = (uint)duration.TotalMilliseconds } });
 }

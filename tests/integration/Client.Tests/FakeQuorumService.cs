@@ -17,7 +17,15 @@ internal sealed class FakeQuorumService(string incarnationId) : QuorumService.Qu
         lock (_gate)
         {
             ulong revision = (ulong)_records.Count + 1;
-            _records.Add(new V1.Quorum { Quorate = quorate, Votes = votes, VotesNeeded = 2, VotesExpected = 3, Reason = $"{votes} of 3 votes, need 2", Revision = revision });
+            _records.Add(new V1.Quorum
+            {
+                Quorate = quorate,
+                Votes = votes,
+                VotesNeeded = 2,
+                VotesExpected = 3,
+                Reason = $"{votes} of 3 votes, need 2",
+                Revision = revision,
+            });
             var changed = _changed;
             _changed = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
             changed.TrySetResult();
@@ -27,15 +35,19 @@ internal sealed class FakeQuorumService(string incarnationId) : QuorumService.Qu
     /// <summary>Sets for how long the latest state stays quorate and when its exclusive time begins, both in milliseconds.</summary>
     public void SetLeaseTimes(long quorateForMs, long exclusiveInMs)
     {
-        lock (_gate) (_records[^1].QuorateUntilNs, _records[^1].ExclusiveFromNs, _records[^1].QuorateForMs, _records[^1].ExclusiveInMs) = (2, 1, quorateForMs, exclusiveInMs);
+        lock (_gate)
+            (_records[^1].QuorateUntilNs, _records[^1].ExclusiveFromNs, _records[^1].QuorateForMs, _records[^1].ExclusiveInMs) =
+                (2, 1, quorateForMs, exclusiveInMs);
     }
 
     public override Task<GetQuorumResponse> GetQuorum(GetQuorumRequest request, ServerCallContext context)
     {
-        lock (_gate) return Task.FromResult(new GetQuorumResponse { Quorum = _records.LastOrDefault() ?? new V1.Quorum { Reason = "not started" } });
+        lock (_gate)
+            return Task.FromResult(new GetQuorumResponse { Quorum = _records.LastOrDefault() ?? new V1.Quorum { Reason = "not started" } });
     }
 
-    public override async Task WatchQuorum(WatchQuorumRequest request, IServerStreamWriter<WatchQuorumResponse> responseStream, ServerCallContext context)
+    public override async Task WatchQuorum(
+        WatchQuorumRequest request, IServerStreamWriter<WatchQuorumResponse> responseStream, ServerCallContext context)
     {
         lock (_gate) WatchRequests.Add(request);
         bool continues = request.AfterRevision > 0 && (request.Boot.Length == 0 || request.Boot == incarnationId);

@@ -10,7 +10,8 @@ internal sealed partial class FakeResourceService
     /// <summary>Yields each call once its offer has arrived.</summary>
     public Channel<FakeServeResourceCall> Calls { get; } = Channel.CreateUnbounded<FakeServeResourceCall>();
 
-    public override async Task Serve(IAsyncStreamReader<ServeRequest> requestStream, IServerStreamWriter<ServeResponse> responseStream, ServerCallContext context)
+    public override async Task Serve(
+        IAsyncStreamReader<ServeRequest> requestStream, IServerStreamWriter<ServeResponse> responseStream, ServerCallContext context)
     {
         if (!await requestStream.MoveNext(context.CancellationToken)) return;
         var offer = requestStream.Current.Offer;
@@ -23,7 +24,8 @@ internal sealed partial class FakeResourceService
 }
 
 /// <summary>The daemon's side of one call in which a client serves a resource.</summary>
-internal sealed class FakeServeResourceCall(ServeOffer offer, IServerStreamWriter<ServeResponse> responses) : FakeLeaseRenewingCall<ServeRequest, ServeResponse>(responses)
+internal sealed class FakeServeResourceCall(ServeOffer offer, IServerStreamWriter<ServeResponse> responses)
+    : FakeLeaseRenewingCall<ServeRequest, ServeResponse>(responses)
 {
     public ServeOffer Offer { get; } = offer;
 
@@ -34,6 +36,16 @@ internal sealed class FakeServeResourceCall(ServeOffer offer, IServerStreamWrite
     public async Task HandleRequestAsync(ServeRequest request)
     {
         if (request.Ask is not { } renewal) Enqueue(request);
-        else if (LeaseDuration is { } duration) await WriteAsync(new ServeResponse { Time = new ServeTime { Hold = renewal.Hold, Sent = renewal.Sent, RunMs = (uint)duration.TotalMilliseconds, EndMs = (uint)duration.TotalMilliseconds } });
+        else if (LeaseDuration is { } duration)
+            await WriteAsync(new ServeResponse
+            {
+                Time = new ServeTime
+                {
+                    Hold = renewal.Hold,
+                    Sent = renewal.Sent,
+                    RunMs = (uint)duration.TotalMilliseconds,
+                    EndMs = (uint)duration.TotalMilliseconds,
+                },
+            });
     }
 }

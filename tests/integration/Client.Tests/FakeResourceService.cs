@@ -9,7 +9,19 @@ internal sealed partial class FakeResourceService : ResourceService.ResourceServ
     private readonly Lock _gate = new();
     private ResourceTable _table = new()
     {
-        Resources = { new ResourceStatus { Name = "web", Type = "process", State = ResourceState.Running, Owner = 1, Wanted = 1, Hold = 1, Reason = "n1 is the first node it prefers" } },
+        Resources =
+        {
+            new ResourceStatus
+            {
+                Name = "web",
+                Type = "process",
+                State = ResourceState.Running,
+                Owner = 1,
+                Wanted = 1,
+                Hold = 1,
+                Reason = "n1 is the first node it prefers",
+            },
+        },
         Nodes = { new ResourceNode { Node = 1, Name = "n1", Present = true }, new ResourceNode { Node = 2, Name = "n2", Present = true } },
         Quorate = true,
         Clear = true,
@@ -45,7 +57,8 @@ internal sealed partial class FakeResourceService : ResourceService.ResourceServ
         lock (_gate) return Task.FromResult(new GetResourcesResponse { Table = _table });
     }
 
-    public override async Task WatchResources(WatchResourcesRequest request, IServerStreamWriter<WatchResourcesResponse> responseStream, ServerCallContext context)
+    public override async Task WatchResources(
+        WatchResourcesRequest request, IServerStreamWriter<WatchResourcesResponse> responseStream, ServerCallContext context)
     {
         lock (_gate) WatchCount++;
         while (true)
@@ -64,7 +77,8 @@ internal sealed partial class FakeResourceService : ResourceService.ResourceServ
         lock (_gate) Requests.Add(request);
         var table = UpdateTable((_, web) =>
         {
-            if (request.Action is ResourceAction.Move) (web.State, web.Wanted, web.MovedTo) = (ResourceState.Stopping, request.Node, request.Node);
+            if (request.Action is ResourceAction.Move)
+                (web.State, web.Wanted, web.MovedTo) = (ResourceState.Stopping, request.Node, request.Node);
         });
         return Task.FromResult(new ActOnResourceResponse { Resource = table.Resources[0], Era = table.Era, Place = table.Place });
     }
@@ -72,17 +86,28 @@ internal sealed partial class FakeResourceService : ResourceService.ResourceServ
     public override Task<SetNodeStandbyResponse> SetNodeStandby(SetNodeStandbyRequest request, ServerCallContext context)
     {
         lock (_gate) Requests.Add(request);
-        return Task.FromResult(new SetNodeStandbyResponse { Table = UpdateTable((table, _) => table.Nodes.Single(node => node.Node == request.Node).Standby = request.Standby) });
+        return Task.FromResult(new SetNodeStandbyResponse
+        {
+            Table = UpdateTable((table, _) => table.Nodes.Single(node => node.Node == request.Node).Standby = request.Standby),
+        });
     }
 
     public override Task<ConfirmNodeDownResponse> ConfirmNodeDown(ConfirmNodeDownRequest request, ServerCallContext context)
     {
         lock (_gate) Requests.Add(request);
-        return Task.FromResult(new ConfirmNodeDownResponse { Table = UpdateTable((table, _) => table.Nodes.Single(node => node.Node == request.Node).ConfirmedDown = true) });
+        return Task.FromResult(new ConfirmNodeDownResponse
+        {
+            Table = UpdateTable((table, _) => table.Nodes.Single(node => node.Node == request.Node).ConfirmedDown = true),
+        });
     }
 
     public override Task<ExplainResourceResponse> ExplainResource(ExplainResourceRequest request, ServerCallContext context)
     {
-        lock (_gate) return Task.FromResult(new ExplainResourceResponse { Resource = _table.Resources[0], Decision = $"{request.Name} runs on n1, the first node it prefers" });
+        lock (_gate)
+            return Task.FromResult(new ExplainResourceResponse
+            {
+                Resource = _table.Resources[0],
+                Decision = $"{request.Name} runs on n1, the first node it prefers",
+            });
     }
 }

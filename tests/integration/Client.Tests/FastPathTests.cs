@@ -39,13 +39,15 @@ public sealed class FastPathTests
         await using var client = CreateClient(cluster);
         await using var group = await client.JoinAsync("g");
         var random = new Random(1);
-        int[] sizes = [.. Enumerable.Range(0, 140), .. Enumerable.Range(16_320, 70), 70_000, 1, 300_000, 900_000, 400_000, 2, 200_000, 200_000, 3];
+        int[] sizes =
+            [.. Enumerable.Range(0, 140), .. Enumerable.Range(16_320, 70), 70_000, 1, 300_000, 900_000, 400_000, 2, 200_000, 200_000, 3];
         byte[][] sent = [.. sizes.Select(size => random.GetItems<byte>([1, 2, 3, 4], size))];
         var reading = group.ReadAllAsync().OfType<GroupUpdate.Message>().Take(sent.Length).ToListAsync().AsTask();
 
         await Task.WhenAll(sent.Select(payload => group.SendAsync(payload))).WaitAsync(TestTimeout);
 
-        Assert.All((await reading.WaitAsync(TestTimeout)).Zip(sent), pair => Assert.True(pair.First.Payload.Span.SequenceEqual(pair.Second), $"the message of {pair.Second.Length} bytes"));
+        Assert.All((await reading.WaitAsync(TestTimeout)).Zip(sent), pair =>
+            Assert.True(pair.First.Payload.Span.SequenceEqual(pair.Second), $"the message of {pair.Second.Length} bytes"));
     }
 
     // Send buffers are reused, and a handler's sends are deferred until the response that it is handling has been dispatched.
@@ -70,7 +72,8 @@ public sealed class FastPathTests
         }
 
         while (receipts.Count < InFlight) SendNext();
-        await Assert.ThrowsAnyAsync<OperationCanceledException>(async () => await group.ReadInPlaceAsync(HandleMessage, stop.Token).CountAsync());
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(
+            async () => await group.ReadInPlaceAsync(HandleMessage, stop.Token).CountAsync());
 
         Assert.Equal(Count, read);
         await Task.WhenAll(receipts).WaitAsync(TestTimeout);
@@ -110,9 +113,12 @@ public sealed class FastPathTests
         Assert.True(Assert.IsType<GroupUpdate.MembersChanged>(updates.Current).IsOwnJoin);
     }
 
-    private static MembershipClient CreateClient(LoopbackCluster cluster) => MembershipClient.Create(new MembershipClientOptions { Endpoint = cluster.GetSocketPath(1), ConnectFor = TestTimeout, ReconnectFor = TestTimeout });
+    private static MembershipClient CreateClient(LoopbackCluster cluster) =>
+        MembershipClient.Create(
+            new MembershipClientOptions { Endpoint = cluster.GetSocketPath(1), ConnectFor = TestTimeout, ReconnectFor = TestTimeout });
 
-    // Replies to twenty requests. Each reply's receipt is awaited either by blocking the thread, as synchronous code would, or asynchronously.
+    // Replies to twenty requests. Each reply's receipt is awaited either by blocking the thread, as synchronous code would, or
+    // asynchronously.
     private static async Task<int> ReplyAsync(ProcessGroup group, string reply, bool blocks)
     {
         var replies = 0;

@@ -16,7 +16,9 @@ public sealed class GroupFailureTests
     {
         var folder = Directory.CreateTempSubdirectory("client-").FullName;
         var socket = Path.Combine(folder, "api.sock");
-        await using (await GrpcServer.StartAsync(new GrpcServerSettings { SocketPath = socket }, endpoints => endpoints.MapGrpcService(new DenyingGroupService()), CancellationToken.None))
+        await using (await GrpcServer.StartAsync(
+            new GrpcServerSettings { SocketPath = socket }, endpoints => endpoints.MapGrpcService(new DenyingGroupService()),
+            CancellationToken.None))
         {
             for (int attempt = 0; attempt < 300; attempt++)   // The race reports a lost connection in about one of thirty attempts.
             {
@@ -30,7 +32,8 @@ public sealed class GroupFailureTests
 
     private sealed class DenyingGroupService : GroupService.GroupServiceBase
     {
-        public override Task Session(IAsyncStreamReader<GroupRequest> requestStream, IServerStreamWriter<GroupResponse> responseStream, ServerCallContext context) =>
+        public override Task Session(
+            IAsyncStreamReader<GroupRequest> requestStream, IServerStreamWriter<GroupResponse> responseStream, ServerCallContext context) =>
             throw new RpcException(new Status(StatusCode.PermissionDenied, "no role"));
     }
 
@@ -79,7 +82,8 @@ public sealed class GroupFailureTests
     {
         await using var daemon = await FakeDaemon.StartAsync();
         int lost = 0;
-        await using var client = daemon.CreateClient(options => options with { ConnectionChanged = state => Interlocked.Add(ref lost, state.IsConnected ? 0 : 1) });
+        await using var client = daemon.CreateClient(
+            options => options with { ConnectionChanged = state => Interlocked.Add(ref lost, state.IsConnected ? 0 : 1) });
         await using var group = await client.JoinAsync("orders");
         await daemon.StopAsync();
         await EventuallyAsync(() => Volatile.Read(ref lost) > 0);
@@ -128,7 +132,8 @@ public sealed class GroupFailureTests
     {
         await using var daemon = await FakeDaemon.StartAsync();
         daemon.Groups.SendGate = new TaskCompletionSource();
-        await using var client = daemon.CreateClient(options => options with { SendTimeout = TimeSpan.FromMilliseconds(300), CallTimeout = TimeSpan.FromMilliseconds(500) });
+        await using var client = daemon.CreateClient(
+            options => options with { SendTimeout = TimeSpan.FromMilliseconds(300), CallTimeout = TimeSpan.FromMilliseconds(500) });
         await using var group = await client.JoinAsync("orders");
 
         var slow = await Assert.ThrowsAsync<GroupSendException>(() => group.SendAsync(Bytes("a")).WaitAsync(TestTimeout));
@@ -153,7 +158,8 @@ public sealed class GroupFailureTests
         daemon.Groups.SendGate.SetResult();
         await Task.WhenAll(first, third).WaitAsync(TestTimeout);
 
-        Assert.Equal(["+1 =1", "first", "third"], (await GroupUpdateReader.ReadAsync(group, 3, TestTimeout)).Select(GroupUpdateReader.Describe));
+        Assert.Equal(
+            ["+1 =1", "first", "third"], (await GroupUpdateReader.ReadAsync(group, 3, TestTimeout)).Select(GroupUpdateReader.Describe));
     }
 
     [Fact]
@@ -175,7 +181,8 @@ public sealed class GroupFailureTests
     public async Task ConnectionChanged_throwing_on_disconnect_ends_the_groups_but_a_later_join_succeeds()
     {
         await using var daemon = await FakeDaemon.StartAsync();
-        await using var client = daemon.CreateClient(options => options with { ConnectionChanged = state => Assert.True(state.IsConnected, "the callback broke") });
+        await using var client = daemon.CreateClient(
+            options => options with { ConnectionChanged = state => Assert.True(state.IsConnected, "the callback broke") });
         await using var group = await client.JoinAsync("orders");
 
         await daemon.StopAsync();
@@ -192,7 +199,8 @@ public sealed class GroupFailureTests
     public async Task ConnectionChanged_throwing_on_connect_fails_the_join_without_a_retry()
     {
         await using var daemon = await FakeDaemon.StartAsync();
-        await using var client = daemon.CreateClient(options => options with { ConnectionChanged = static _ => throw new InvalidOperationException("the callback broke") });
+        await using var client = daemon.CreateClient(
+            options => options with { ConnectionChanged = static _ => throw new InvalidOperationException("the callback broke") });
 
         var refused = await Assert.ThrowsAsync<MembershipException>(() => client.JoinAsync("orders").WaitAsync(TestTimeout));
 
@@ -216,7 +224,9 @@ public sealed class GroupFailureTests
         Assert.True(slow.GroupBytesUnread is > window / 2 and <= window, $"{slow.GroupBytesUnread} bytes unread");
 
         var seen = await GroupUpdateReader.ReadAsync(reading, 202, TestTimeout);
-        Assert.Equal(Enumerable.Range(0, 200), seen.OfType<GroupUpdate.Message>().Select(message => int.Parse(message.Text, CultureInfo.InvariantCulture)));
+        Assert.Equal(
+            Enumerable.Range(0, 200),
+            seen.OfType<GroupUpdate.Message>().Select(message => int.Parse(message.Text, CultureInfo.InvariantCulture)));
         await EventuallyAsync(() => daemon.Groups.InFlightBytes == 0);
         Assert.Equal(0, slow.GroupBytesUnread);
     }
@@ -231,7 +241,8 @@ public sealed class GroupFailureTests
         await using var reading = await slow.JoinAsync("orders");
         await using (var sending = await sender.JoinAsync("orders", new GroupOptions { WithoutUpdates = true }))
         {
-            for (int number = 0; number < 200; number++) await sending.SendAsync(CreateNumberedPayload(number, 1000)).WaitAsync(TestTimeout);
+            for (int number = 0; number < 200; number++)
+                await sending.SendAsync(CreateNumberedPayload(number, 1000)).WaitAsync(TestTimeout);
         }
         await sender.DisposeAsync();
         await EventuallyAsync(() => slow.GroupBytesUnread > window * 9 / 10);
@@ -275,7 +286,8 @@ public sealed class GroupFailureTests
     public async Task Leaving_a_group_with_a_full_window_discards_unread_updates_and_completes(bool isBusy)
     {
         await using var daemon = await FakeDaemon.StartAsync();
-        await using var slow = daemon.CreateClient(options => options with { GroupWindowBytes = 64 * 1024, CallTimeout = TimeSpan.FromMinutes(10) });
+        await using var slow = daemon.CreateClient(
+            options => options with { GroupWindowBytes = 64 * 1024, CallTimeout = TimeSpan.FromMinutes(10) });
         await using var sender = daemon.CreateClient();
         var unread = await slow.JoinAsync("orders");
         await using var sending = await sender.JoinAsync("orders", new GroupOptions { WithoutUpdates = true });
@@ -305,10 +317,11 @@ public sealed class GroupFailureTests
         await EventuallyAsync(() => daemon.Groups.InFlightBytes < before);
     }
 
-    private static Task<MembershipException> ReadUntilFailureAsync(ProcessGroup group) => Assert.ThrowsAsync<MembershipException>(async () =>
-    {
-        await foreach (var _ in group.ReadAllAsync()) { }
-    });
+    private static Task<MembershipException> ReadUntilFailureAsync(ProcessGroup group) =>
+        Assert.ThrowsAsync<MembershipException>(async () =>
+        {
+            await foreach (var _ in group.ReadAllAsync()) { }
+        });
 
     private static byte[] Bytes(string text) => Encoding.UTF8.GetBytes(text);
 

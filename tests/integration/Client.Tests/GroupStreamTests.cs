@@ -26,7 +26,9 @@ public sealed class GroupStreamTests
         var completedReceipts = await Task.WhenAll(receipts).WaitAsync(TestTimeout);
         var seen = (await reading).OfType<GroupUpdate.Message>().ToList();
 
-        Assert.Equal(Enumerable.Range(0, count).Select(number => number.ToString(CultureInfo.InvariantCulture)), seen.Select(message => message.Text));
+        Assert.Equal(
+            Enumerable.Range(0, count).Select(number => number.ToString(CultureInfo.InvariantCulture)),
+            seen.Select(message => message.Text));
         Assert.Equal(completedReceipts.Select(receipt => receipt.Position), seen.Select(message => message.Position));
         Assert.True(daemon.Groups.SendRequestCount < count / 2, $"{daemon.Groups.SendRequestCount} requests for {count} messages");
     }
@@ -43,7 +45,8 @@ public sealed class GroupStreamTests
         var seen = await GroupUpdateReader.ReadAsync(group, count + 1, TestTimeout);
         await Task.WhenAll(sends).WaitAsync(TestTimeout);
 
-        Assert.Equal(Enumerable.Range(0, count).Select(number => $"{number}"), seen.OfType<GroupUpdate.Message>().Select(message => message.Text));
+        Assert.Equal(
+            Enumerable.Range(0, count).Select(number => $"{number}"), seen.OfType<GroupUpdate.Message>().Select(message => message.Text));
     }
 
     [Fact]

@@ -182,7 +182,8 @@ public sealed class GroupTests
 
     private static string Describe(GroupUpdate update) => GroupUpdateReader.Describe(update);
 
-    private static Task<List<GroupUpdate>> ReadAsync(ProcessGroup group, int count) => GroupUpdateReader.ReadAsync(group, count, TestTimeout);
+    private static Task<List<GroupUpdate>> ReadAsync(ProcessGroup group, int count) =>
+        GroupUpdateReader.ReadAsync(group, count, TestTimeout);
 }
 
 /// <summary>Test helpers that read and format the updates of a group.</summary>

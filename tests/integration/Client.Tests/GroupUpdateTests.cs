@@ -14,7 +14,8 @@ public sealed class GroupUpdateTests
     {
         GroupUpdate[] updates =
         [
-            new GroupUpdate.MembersChanged([FirstMember, SecondMember], [SecondMember], [], GroupReason.Join, FirstMember, "1.2a.9f3c51d0", 42, 7),
+            new GroupUpdate.MembersChanged(
+                [FirstMember, SecondMember], [SecondMember], [], GroupReason.Join, FirstMember, "1.2a.9f3c51d0", 42, 7),
             new GroupUpdate.MembersChanged([FirstMember], [], [SecondMember], GroupReason.NodeDown, FirstMember, "1.2b.9f3c51d0", 43, 8),
             new GroupUpdate.Message(FirstMember, "hello"u8.ToArray(), default, DeliveryLevel.Agreed, 1, 42, 0),
             new GroupUpdate.Interrupted(new MembershipException(MembershipReason.Unavailable, "Groups: the daemon ended the session.")),

@@ -36,7 +36,8 @@ public sealed class GroupWatchTests
             read++;
         }
 
-        Assert.All(daemon.Groups.WatchRequests.Skip(1), request => Assert.Equal(("g", true, "00000000000000a1"), (request.Group, request.Payloads, request.Boot)));
+        Assert.All(daemon.Groups.WatchRequests.Skip(1), request =>
+            Assert.Equal(("g", true, "00000000000000a1"), (request.Group, request.Payloads, request.Boot)));
         Assert.InRange(daemon.Groups.WatchRequests.Count, 2, 40);
     }
 
@@ -56,7 +57,8 @@ public sealed class GroupWatchTests
 
         Assert.Equal((2UL, 2UL, MembershipReason.CutOff), (disconnect.ResumePosition, disconnect.LastPosition, disconnect.Reason));
         Assert.Contains("read too slowly", disconnect.Message, StringComparison.Ordinal);
-        await using var again = client.WatchGroupAsync("g", new GroupWatchOptions { AfterPosition = disconnect.ResumePosition }).GetAsyncEnumerator();
+        await using var again = client.WatchGroupAsync("g", new GroupWatchOptions { AfterPosition = disconnect.ResumePosition })
+            .GetAsyncEnumerator();
         Assert.Equal("b", Assert.IsType<GroupUpdate.Message>(await NextAsync(again)).Text);
     }
 
@@ -155,7 +157,8 @@ public sealed class GroupWatchTests
         daemon.Groups.DisconnectAll();
         var interrupted = Assert.IsType<GroupUpdate.Interrupted>(await NextAsync(updates));
 
-        Assert.Equal((last, "00000000000000a1", MembershipReason.CutOff), (interrupted.StreamPosition, interrupted.Boot, interrupted.Cause.Reason));
+        Assert.Equal(
+            (last, "00000000000000a1", MembershipReason.CutOff), (interrupted.StreamPosition, interrupted.Boot, interrupted.Cause.Reason));
         Assert.NotEqual(0UL, last);
         Assert.True(Assert.IsType<GroupUpdate.MembersChanged>(await NextAsync(updates)).IsOwnJoin);
     }

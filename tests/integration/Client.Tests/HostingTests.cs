@@ -47,7 +47,9 @@ public sealed class HostingTests
     {
         var errors = new MembershipClientOptions { Endpoint = "https://10.0.0.1:7801", Tls = null }.Check();
 
-        Assert.Equal("Tls is not set; https://10.0.0.1:7801 needs certificates. Set it, or all of MBR_TLS_CA, MBR_TLS_CERT and MBR_TLS_KEY.", Assert.Single(errors));
+        Assert.Equal(
+            "Tls is not set; https://10.0.0.1:7801 needs certificates. Set it, or all of MBR_TLS_CA, MBR_TLS_CERT and MBR_TLS_KEY.",
+            Assert.Single(errors));
     }
 
     [Fact]
@@ -101,11 +103,14 @@ public sealed class HostingTests
     {
         await using var daemon = await FakeDaemon.StartAsync();
         daemon.Quorum.PublishQuorumState(true, 3);
-        daemon.MembershipFake.Problems.Add(new V1.Problem { Id = "disk-full:n2", Level = V1.ProblemLevel.Critical, Text = "The disk of n2 is full." });
-        daemon.MembershipFake.Problems.Add(new V1.Problem { Id = "node-lost:n3", Level = V1.ProblemLevel.Warning, Text = "n3 was stopped.", HiddenMs = 1 });
+        daemon.MembershipFake.Problems
+            .Add(new V1.Problem { Id = "disk-full:n2", Level = V1.ProblemLevel.Critical, Text = "The disk of n2 is full." });
+        daemon.MembershipFake.Problems
+            .Add(new V1.Problem { Id = "node-lost:n3", Level = V1.ProblemLevel.Warning, Text = "n3 was stopped.", HiddenMs = 1 });
         await using var provider = CreateServices(daemon).BuildServiceProvider();
 
-        var entry = (await provider.GetRequiredService<HealthCheckService>().CheckHealthAsync()).Entries[MembershipServiceCollectionExtensions.QuorateCheck];
+        var entry = (await provider.GetRequiredService<HealthCheckService>()
+            .CheckHealthAsync()).Entries[MembershipServiceCollectionExtensions.QuorateCheck];
 
         Assert.Equal(HealthStatus.Healthy, entry.Status);
         Assert.EndsWith(" The disk of n2 is full.", entry.Description, StringComparison.Ordinal);
@@ -121,8 +126,10 @@ public sealed class HostingTests
 
         var report = await provider.GetRequiredService<HealthCheckService>().CheckHealthAsync();
 
-        Assert.All(report.Entries.Values, static entry => Assert.Equal(MembershipReason.Unavailable, Assert.IsType<MembershipException>(entry.Exception).Reason));
-        Assert.All(report.Entries.Values, static entry => Assert.DoesNotContain('\n', entry.Exception!.ToString()));   // A logger writes the result of ToString.
+        Assert.All(report.Entries.Values, static entry =>
+            Assert.Equal(MembershipReason.Unavailable, Assert.IsType<MembershipException>(entry.Exception).Reason));
+        // A logger writes the result of ToString.
+        Assert.All(report.Entries.Values, static entry => Assert.DoesNotContain('\n', entry.Exception!.ToString()));
     }
 
     [Fact]
@@ -147,7 +154,8 @@ public sealed class HostingTests
     private static async Task<(HealthStatus Connected, HealthStatus Quorate)> RunHealthChecksAsync(IServiceProvider provider)
     {
         var report = await provider.GetRequiredService<HealthCheckService>().CheckHealthAsync();
-        return (report.Entries[MembershipServiceCollectionExtensions.ConnectedCheck].Status, report.Entries[MembershipServiceCollectionExtensions.QuorateCheck].Status);
+        return (report.Entries[MembershipServiceCollectionExtensions.ConnectedCheck].Status,
+            report.Entries[MembershipServiceCollectionExtensions.QuorateCheck].Status);
     }
 
     /// <summary>A clock that advances only when the test advances it. Its timers still use real time.</summary>

@@ -6,7 +6,9 @@ using Xunit;
 
 namespace Membership.Client.Tests;
 
-/// <summary>Tests zero-copy reading of a group. Messages go to a handler and all other updates go to the read loop, in one common order.</summary>
+/// <summary>
+/// Tests zero-copy reading of a group. Messages go to a handler and all other updates go to the read loop, in one common order.
+/// </summary>
 public sealed class InPlaceTests
 {
     private static readonly TimeSpan TestTimeout = TimeSpan.FromSeconds(20);
@@ -31,7 +33,8 @@ public sealed class InPlaceTests
         {
             await using var visitor = daemon.CreateClient();
             await using var visit = await visitor.JoinAsync("orders");
-            await Task.WhenAll(Enumerable.Range(0, 20).Select(number => visit.SendAsync(Encoding.UTF8.GetBytes($"{round}.{number}".PadRight(500)))));
+            await Task.WhenAll(
+                Enumerable.Range(0, 20).Select(number => visit.SendAsync(Encoding.UTF8.GetBytes($"{round}.{number}".PadRight(500)))));
         }
 
         await reading;
@@ -58,9 +61,12 @@ public sealed class InPlaceTests
         await using var updates = group.ReadInPlaceAsync(message => _seen.Add(Text(message)), limit.Token).GetAsyncEnumerator();
         Assert.True(await updates.MoveNextAsync());
         var next = updates.MoveNextAsync().AsTask();
-        static GroupEvent Change(ulong position) => new() { Position = position, Membership = new GroupMembership { Handle = 1, View = new View() } };
+        static GroupEvent Change(ulong position) =>
+            new() { Position = position, Membership = new GroupMembership { Handle = 1, View = new View() } };
 
-        daemon.Groups.SendEventsInOneResponse(new GroupEvent { Position = 20, Message = CreateBatch("before") }, Change(21), new GroupEvent { Position = 22, Message = CreateBatch("behind") }, Change(23));
+        daemon.Groups.SendEventsInOneResponse(
+            new GroupEvent { Position = 20, Message = CreateBatch("before") }, Change(21),
+            new GroupEvent { Position = 22, Message = CreateBatch("behind") }, Change(23));
 
         Assert.True(await next);
         Assert.Equal(["before"], _seen);
@@ -75,7 +81,10 @@ public sealed class InPlaceTests
         await using var client = daemon.CreateClient();
         await using var group = await client.JoinAsync("orders");
         using var limit = new CancellationTokenSource(TestTimeout);
-        await using var updates = group.ReadInPlaceAsync(message => _seen.Add(message.Payload is [(byte)'b'] ? throw new FormatException("no b") : Text(message)), limit.Token).GetAsyncEnumerator();
+        await using var updates = group
+            .ReadInPlaceAsync(
+                message => _seen.Add(message.Payload is [(byte)'b'] ? throw new FormatException("no b") : Text(message)), limit.Token)
+            .GetAsyncEnumerator();
         Assert.True(await updates.MoveNextAsync());
         var next = updates.MoveNextAsync().AsTask();
 
@@ -84,7 +93,8 @@ public sealed class InPlaceTests
         Assert.Equal("no b", (await Assert.ThrowsAsync<FormatException>(() => next)).Message);
         var rest = await group.ReadAllAsync(limit.Token).Cast<GroupUpdate.Message>().Take(2).ToListAsync();
         Assert.Equal(["a"], _seen);
-        Assert.Equal([("c", 22UL, 2U), ("d", 23UL, 3U)], rest.Select(message => (message.Text, message.StreamPosition, message.Position.Index)));
+        Assert.Equal(
+            [("c", 22UL, 2U), ("d", 23UL, 3U)], rest.Select(message => (message.Text, message.StreamPosition, message.Position.Index)));
         Assert.Equal(0, client.GroupBytesUnread);
     }
 
@@ -92,10 +102,12 @@ public sealed class InPlaceTests
     [InlineData(false, long.MaxValue, 0)]
     [InlineData(true, long.MaxValue, 3)]
     [InlineData(false, 0, 3)]
-    public async Task Reader_thread_calls_the_handler_only_with_an_empty_queue_and_before_its_deadline(bool hasQueuedUpdate, long deadline, int remaining)
+    public async Task Reader_thread_calls_the_handler_only_with_an_empty_queue_and_before_its_deadline(
+        bool hasQueuedUpdate, long deadline, int remaining)
     {
         var handler = new InlineMessageHandler(_updates.Reader, _signal);
-        var waiting = handler.WaitAsync(message => _seen.Add($"{Text(message)} {message.Position} {message.Counter} {message.StreamPosition}"));
+        var waiting = handler.WaitAsync(
+            message => _seen.Add($"{Text(message)} {message.Position} {message.Counter} {message.StreamPosition}"));
         if (hasQueuedUpdate) _updates.Writer.TryWrite(default);
 
         Assert.Equal(remaining, DispatchBatch(handler, deadline));
@@ -127,15 +139,27 @@ public sealed class InPlaceTests
     // Dispatches a batch of three messages and returns how many of them did not reach the handler.
     private static int DispatchBatch(InlineMessageHandler handler, long deadline)
     {
-        var batch = new SessionDecoder().DecodeMessages(new SessionEvent(new GroupEvent { Position = 20, Message = CreateBatch("a", "", "c") }.ToByteArray()));
+        var batch = new SessionDecoder()
+            .DecodeMessages(new SessionEvent(new GroupEvent { Position = 20, Message = CreateBatch("a", "", "c") }.ToByteArray()));
         handler.Dispatch(ref batch, deadline);
         return batch.UndispatchedCount;
     }
 
     private static GroupMessage CreateBatch(params string[] texts) =>
-        new() { Handle = 1, Counter = 50, RingId = "r", Seq = 9, Payload = ByteString.CopyFromUtf8(texts[0]), Following = { texts[1..].Select(ByteString.CopyFromUtf8) } };
+        new()
+        {
+            Handle = 1,
+            Counter = 50,
+            RingId = "r",
+            Seq = 9,
+            Payload = ByteString.CopyFromUtf8(texts[0]),
+            Following = { texts[1..].Select(ByteString.CopyFromUtf8) },
+        };
 
     private static string Text(MessageInPlace message) => Encoding.UTF8.GetString(message.Payload);
 
-    private static string Describe(GroupUpdate update) => update is GroupUpdate.Message message ? $"{message} {message.Position} {message.Level} {message.Counter} {message.ViewNumber}" : $"{update}";
+    private static string Describe(GroupUpdate update) =>
+        update is GroupUpdate.Message message
+            ? $"{message} {message.Position} {message.Level} {message.Counter} {message.ViewNumber}"
+            : $"{update}";
 }

@@ -5,7 +5,9 @@ using Xunit;
 
 namespace Membership.Client.Tests;
 
-/// <summary>Tests a daemon that accepts every stream and then fails with an internal error. Each reconnect loop must give up and report that error.</summary>
+/// <summary>
+/// Tests a daemon that accepts every stream and then fails with an internal error. Each reconnect loop must give up and report that error.
+/// </summary>
 public sealed class InternalErrorTests : IAsyncLifetime
 {
     private static readonly TimeSpan TestTimeout = TimeSpan.FromSeconds(20);
@@ -52,7 +54,8 @@ public sealed class InternalErrorTests : IAsyncLifetime
     {
         await using var client = CreateClient($"{Socket},{Socket}");
 
-        AssertReportsInternalError(await Assert.ThrowsAsync<MembershipException>(() => client.Locks.AcquireAsync("orders").WaitAsync(TestTimeout)));
+        AssertReportsInternalError(
+            await Assert.ThrowsAsync<MembershipException>(() => client.Locks.AcquireAsync("orders").WaitAsync(TestTimeout)));
     }
 
     [Fact]
@@ -112,7 +115,8 @@ public sealed class InternalErrorTests : IAsyncLifetime
                 await responseStream.WriteAsync(request switch
                 {
                     { Ask: { } ask } => new HoldResponse { Time = new LockTime { Sent = ask.Sent, RunMs = 60_000 } },
-                    { Acquire: { Name: GrantedName } acquire } => new HoldResponse { Granted = new() { Request = acquire.Request, Token = 1 } },
+                    { Acquire: { Name: GrantedName } acquire } =>
+                        new HoldResponse { Granted = new() { Request = acquire.Request, Token = 1 } },
                     _ => throw fail(),
                 });
             }

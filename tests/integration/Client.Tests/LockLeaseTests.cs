@@ -17,7 +17,8 @@ public sealed class LockLeaseTests
         await using var daemon = await FakeDaemon.StartAsync();
         await using var other = await FakeDaemon.StartAsync();
         (daemon.Locks.LeaseDuration, other.Locks.LeaseDuration) = (Lease, Lease);
-        await using var client = daemon.CreateClient(options => options with { Endpoint = $"{daemon.SocketPath},{other.SocketPath}", TimeProvider = _time });
+        await using var client = daemon.CreateClient(
+            options => options with { Endpoint = $"{daemon.SocketPath},{other.SocketPath}", TimeProvider = _time });
         var acquiring = client.Locks.AcquireAsync("orders");
         var call = await NextCallAsync(daemon);
         var request = await call.NextRequestAsync();
@@ -44,7 +45,8 @@ public sealed class LockLeaseTests
         await using var daemon = await FakeDaemon.StartAsync();
         await using var other = await FakeDaemon.StartAsync();
         (daemon.Locks.LeaseDuration, other.Locks.LeaseDuration) = (Lease, Lease);
-        await using var client = daemon.CreateClient(options => options with { Endpoint = $"{daemon.SocketPath},{other.SocketPath}", TimeProvider = _time });
+        await using var client = daemon.CreateClient(
+            options => options with { Endpoint = $"{daemon.SocketPath},{other.SocketPath}", TimeProvider = _time });
         var acquiring = client.Locks.AcquireAsync("orders");
         var call = await NextCallAsync(daemon);
         await call.GrantAsync(await call.NextRequestAsync(), 7);
@@ -83,7 +85,8 @@ public sealed class LockLeaseTests
         Assert.Equal(Lease, (await acquiring.WaitAsync(TestTimeout)).RemainingLease);
     }
 
-    private static async Task<FakeLockSession> NextCallAsync(FakeDaemon daemon) => await daemon.Locks.Calls.Reader.ReadAsync().AsTask().WaitAsync(TestTimeout);
+    private static async Task<FakeLockSession> NextCallAsync(FakeDaemon daemon) =>
+        await daemon.Locks.Calls.Reader.ReadAsync().AsTask().WaitAsync(TestTimeout);
 
     private static async Task WaitUntilAsync(Func<bool> condition)
     {

@@ -32,7 +32,8 @@ public sealed class LockLossTests
         await using var daemon = await FakeDaemon.StartAsync();
         await using var client = daemon.CreateClient();
         var call = await OpenSessionAsync(daemon, client);
-        var (slow, quick, released) = (await AcquireAsync(client, call, "slow", 7), await AcquireAsync(client, call, "quick", 8), await AcquireAsync(client, call, "given back", 9));
+        var (slow, quick, released) = (await AcquireAsync(client, call, "slow", 7), await AcquireAsync(client, call, "quick", 8),
+            await AcquireAsync(client, call, "given back", 9));
         using var mayFinish = new ManualResetEventSlim();
         await using var writing = slow.Lost.Register(() => mayFinish.Wait(TestTimeout));
         var releasedToken = released.Lost;
@@ -123,7 +124,8 @@ public sealed class LockLossTests
         var call = await OpenSessionAsync(daemon, client);
         foreach (var (grant, acquisitionLimit) in ((ulong, uint)[])[(1024, 3), (2048, 1), (3072, 0)])
         {
-            await using (var held = await AcquireAsync(client, call, "orders", grant, acquisitionLimit)) Assert.Equal(grant, held.FencingToken);
+            await using (var held = await AcquireAsync(client, call, "orders", grant, acquisitionLimit))
+                Assert.Equal(grant, held.FencingToken);
             for (var acquisition = 1U; acquisition < acquisitionLimit; acquisition++)
             {
                 await using var held = await client.Locks.AcquireAsync("orders").WaitAsync(TestTimeout);
@@ -227,7 +229,8 @@ public sealed class LockLossTests
         return call;
     }
 
-    private static async Task<HeldLock> AcquireAsync(MembershipClient client, FakeLockSession call, string name, ulong token, uint acquisitionLimit = 0)
+    private static async Task<HeldLock> AcquireAsync(
+        MembershipClient client, FakeLockSession call, string name, ulong token, uint acquisitionLimit = 0)
     {
         var acquiring = client.Locks.AcquireAsync(name);
         var request = await call.NextRequestAsync();

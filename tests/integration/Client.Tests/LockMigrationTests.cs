@@ -7,7 +7,8 @@ using Xunit;
 namespace Membership.Client.Tests;
 
 /// <summary>Tests lock sessions that migrate between the daemons of a real cluster, over streams and over unary calls.</summary>
-public sealed class LockMigrationTests(LockMigrationTests.SharedClusterFixture fixture) : IClassFixture<LockMigrationTests.SharedClusterFixture>
+public sealed class LockMigrationTests(LockMigrationTests.SharedClusterFixture fixture)
+    : IClassFixture<LockMigrationTests.SharedClusterFixture>
 {
     private static readonly TimeSpan TestTimeout = TimeSpan.FromSeconds(30);
     private readonly LoopbackCluster _cluster = fixture.Cluster;
@@ -15,7 +16,8 @@ public sealed class LockMigrationTests(LockMigrationTests.SharedClusterFixture f
     [Fact]
     public async Task Client_keeps_its_lock_during_a_rolling_restart_of_the_daemons()
     {
-        await using var client = MembershipClient.Create($"{_cluster.GetSocketPath(1)},{_cluster.GetSocketPath(2)},{_cluster.GetSocketPath(3)}");
+        await using var client = MembershipClient.Create(
+            $"{_cluster.GetSocketPath(1)},{_cluster.GetSocketPath(2)},{_cluster.GetSocketPath(3)}");
         await using var other = MembershipClient.Create(_cluster.GetSocketPath(3));
         await using var held = await client.Locks.AcquireAsync("orders").WaitAsync(TestTimeout);
         for (var node = 1; node <= 2; node++)
@@ -48,10 +50,12 @@ public sealed class LockMigrationTests(LockMigrationTests.SharedClusterFixture f
         await there.UnlockAsync(new UnlockRequest { Session = extended.Session, Request = acquired.Request });
         Assert.True((await waiting).Granted.Token > acquired.Granted.Token);
 
-        var invalid = await Assert.ThrowsAsync<RpcException>(async () => await here.ExtendLocksAsync(new ExtendLocksRequest { Session = "mine" }));
+        var invalid = await Assert.ThrowsAsync<RpcException>(
+            async () => await here.ExtendLocksAsync(new ExtendLocksRequest { Session = "mine" }));
         Assert.Equal(StatusCode.InvalidArgument, invalid.StatusCode);
         await there.UnlockAsync(new UnlockRequest { Session = extended.Session });
-        var aborted = await Assert.ThrowsAsync<RpcException>(async () => await here.ExtendLocksAsync(new ExtendLocksRequest { Session = extended.Session }));
+        var aborted = await Assert.ThrowsAsync<RpcException>(
+            async () => await here.ExtendLocksAsync(new ExtendLocksRequest { Session = extended.Session }));
         Assert.Equal(StatusCode.Aborted, aborted.StatusCode);
     }
 
@@ -61,13 +65,15 @@ public sealed class LockMigrationTests(LockMigrationTests.SharedClusterFixture f
         using var channel = UnixChannel.Open(_cluster.GetSocketPath(1));
         var service = new LockService.LockServiceClient(channel);
         var other = await service.TryLockAsync(new TryLockRequest { Name = "again" });
-        var refused = await service.TryLockAsync(new TryLockRequest { Name = "again" });   // The daemon keeps no session for a rejected request.
+        // The daemon keeps no session for a rejected request.
+        var refused = await service.TryLockAsync(new TryLockRequest { Name = "again" });
         Assert.Equal(LockRefusal.Busy, refused.Refused.Reason);
         await service.UnlockAsync(new UnlockRequest { Session = other.Session });
 
         var acquired = await service.TryLockAsync(new TryLockRequest { Session = refused.Session, Name = "again", Request = 77 });
         Assert.Equal((77UL, true), (acquired.Request, acquired.Granted is not null));
-        var twice = await Assert.ThrowsAsync<RpcException>(async () => await service.TryLockAsync(new TryLockRequest { Session = refused.Session, Name = "more", Request = 77 }));
+        var twice = await Assert.ThrowsAsync<RpcException>(
+            async () => await service.TryLockAsync(new TryLockRequest { Session = refused.Session, Name = "more", Request = 77 }));
         Assert.Equal(StatusCode.InvalidArgument, twice.StatusCode);
         await service.UnlockAsync(new UnlockRequest { Session = refused.Session, Request = 77 });
         Assert.NotNull((await service.TryLockAsync(new TryLockRequest { Session = refused.Session, Name = "again" })).Granted);
@@ -81,19 +87,22 @@ public sealed class LockMigrationTests(LockMigrationTests.SharedClusterFixture f
         var service = new LockService.LockServiceClient(channel);
         var other = await service.TryLockAsync(new TryLockRequest { Name = "b" });
         var holder = await service.TryLockAsync(new TryLockRequest { Name = "a" });
-        var behind = service.TryLockAsync(new TryLockRequest { Name = "b", WaitMs = 600_000 });   // This session holds no lock, so it may keep waiting.
+        // This session holds no lock, so it may keep waiting.
+        var behind = service.TryLockAsync(new TryLockRequest { Name = "b", WaitMs = 600_000 });
 
         // The client acts as if frozen. Without the lease check it would wait for ten minutes while holding its other lock.
         var silent = await service.TryLockAsync(new TryLockRequest { Session = holder.Session, Name = "b", WaitMs = 600_000 });
         Assert.Contains("ExtendLocks", silent.Refused.Message, StringComparison.Ordinal);
         Assert.False(behind.ResponseAsync.IsCompleted);
-        foreach (var session in (string[])[holder.Session, other.Session]) await service.UnlockAsync(new UnlockRequest { Session = session });
+        foreach (var session in (string[])[holder.Session, other.Session])
+            await service.UnlockAsync(new UnlockRequest { Session = session });
         var waited = await behind;
         Assert.InRange(waited.LeftMs, 1U, waited.RunMs - 1000);   // The wait used up at least a second of the lease.
         await service.UnlockAsync(new UnlockRequest { Session = waited.Session });
     }
 
-    // Node 2 holds the first call until it has quorum. The second call must not find the session before node 2 has learned that the session brought no locks.
+    // Node 2 holds the first call until it has quorum. The second call must not find the session before node 2 has learned that the session
+    // brought no locks.
     [Fact]
     public async Task Session_of_a_lost_node_cannot_obtain_a_lease_by_sending_requests_to_another_node()
     {
@@ -108,7 +117,8 @@ public sealed class LockMigrationTests(LockMigrationTests.SharedClusterFixture f
         var more = there.TryLockAsync(new TryLockRequest { Session = acquired.Session, Name = "more", WaitMs = 600_000 });
         _cluster.Start(3);
 
-        Assert.Equal(StatusCode.Aborted, (await Assert.ThrowsAsync<RpcException>(async () => await extended).WaitAsync(TestTimeout)).StatusCode);
+        Assert.Equal(
+            StatusCode.Aborted, (await Assert.ThrowsAsync<RpcException>(async () => await extended).WaitAsync(TestTimeout)).StatusCode);
         await Assert.ThrowsAsync<RpcException>(async () => await more).WaitAsync(TestTimeout);
         _cluster.Start(1);
         await _cluster.WaitForQuorateViewAsync();
@@ -120,14 +130,19 @@ public sealed class LockMigrationTests(LockMigrationTests.SharedClusterFixture f
         using var channel = UnixChannel.Open(_cluster.GetSocketPath(1));
         var service = new LockService.LockServiceClient(channel);
         var session = (await service.TryLockAsync(new TryLockRequest { Name = "kept" })).Session;
-        await service.UnlockAsync(new UnlockRequest { Session = session, Request = 7 });   // Simulates an unlock that overtakes the cancelled call.
-        Assert.Equal(LockRefusal.Invalid, (await service.TryLockAsync(new TryLockRequest { Session = session, Name = "given up", Request = 7 })).Refused.Reason);
+        // Simulates an unlock that overtakes the cancelled call.
+        await service.UnlockAsync(new UnlockRequest { Session = session, Request = 7 });
+        Assert.Equal(
+            LockRefusal.Invalid,
+            (await service.TryLockAsync(new TryLockRequest { Session = session, Name = "given up", Request = 7 })).Refused.Reason);
 
         var random = new Random(1);
         for (var request = 100UL; request < 300; request++)
         {
             using var cancellation = new CancellationTokenSource();
-            using var call = service.TryLockAsync(new TryLockRequest { Session = session, Name = $"given up {request}", Request = request }, cancellationToken: cancellation.Token);
+            using var call = service.TryLockAsync(
+                new TryLockRequest { Session = session, Name = $"given up {request}", Request = request },
+                cancellationToken: cancellation.Token);
             for (var turns = random.Next(100); turns > 0; turns--) await Task.Yield();
             await cancellation.CancelAsync();
             await Task.WhenAny(call.ResponseAsync);
@@ -135,8 +150,10 @@ public sealed class LockMigrationTests(LockMigrationTests.SharedClusterFixture f
         }
 
         using var limit = new CancellationTokenSource(TestTimeout);
-        while ((await service.ListLocksAsync(new ListLocksRequest { After = "given" }, cancellationToken: limit.Token)).Locks.Any(static one => one.Name.StartsWith("given up", StringComparison.Ordinal)))
-            await service.ExtendLocksAsync(new ExtendLocksRequest { Session = session }, cancellationToken: limit.Token);   // Keeps the session alive, so a leaked lock would stay held.
+        while ((await service.ListLocksAsync(new ListLocksRequest { After = "given" }, cancellationToken: limit.Token)).Locks
+            .Any(static one => one.Name.StartsWith("given up", StringComparison.Ordinal)))
+            // Keeps the session alive, so a leaked lock would stay held.
+            await service.ExtendLocksAsync(new ExtendLocksRequest { Session = session }, cancellationToken: limit.Token);
         await service.UnlockAsync(new UnlockRequest { Session = session });
     }
 

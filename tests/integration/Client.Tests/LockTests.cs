@@ -43,7 +43,8 @@ public sealed class LockTests
         var request = await call.NextRequestAsync();
         await call.GrantAsync(request, 7);
         await call.NotifyWantedAsync(request);
-        Assert.Equal(request.Acquire.Request, (await call.NextRequestAsync()).Use.Request);   // This request shows that the client has processed the grant.
+        // This request shows that the client has processed the grant.
+        Assert.Equal(request.Acquire.Request, (await call.NextRequestAsync()).Use.Request);
         Assert.False(acquiring.IsCompleted);
 
         call.LeaseDuration = TimeSpan.FromMinutes(1);
@@ -130,7 +131,8 @@ public sealed class LockTests
         Assert.Null(await trying.WaitAsync(TestTimeout));
         trying = client.Locks.TryAcquireAsync("orders");
         await call.RejectAsync(await call.NextRequestAsync(), LockRefusal.NotQuorate);
-        Assert.Equal(MembershipReason.NotPossibleNow, (await Assert.ThrowsAsync<MembershipException>(() => trying.WaitAsync(TestTimeout))).Reason);
+        Assert.Equal(
+            MembershipReason.NotPossibleNow, (await Assert.ThrowsAsync<MembershipException>(() => trying.WaitAsync(TestTimeout))).Reason);
         await Assert.ThrowsAsync<ArgumentException>(() => client.Locks.AcquireAsync(new string('a', LockClient.NameBytesMax + 1)));
     }
 
@@ -158,7 +160,8 @@ public sealed class LockTests
     {
         await using var daemon = await FakeDaemon.StartAsync();
         await using var other = await FakeDaemon.StartAsync();
-        (other.Locks.DaemonName, daemon.Locks.LeaseDuration, other.Locks.LeaseDuration) = ("b", TimeSpan.FromSeconds(10), TimeSpan.FromSeconds(10));
+        (other.Locks.DaemonName, daemon.Locks.LeaseDuration, other.Locks.LeaseDuration) =
+            ("b", TimeSpan.FromSeconds(10), TimeSpan.FromSeconds(10));
         await using var client = daemon.CreateClient(options => options with { Endpoint = $"{daemon.SocketPath},{other.SocketPath}" });
         var (call, request, held) = await AcquireAsync(daemon, client);
         var waiting = client.Locks.AcquireAsync("mail");
@@ -254,7 +257,9 @@ public sealed class LockTests
         await using var daemon = await FakeDaemon.StartAsync();
         var work = new WorkerLog();
         var builder = Host.CreateApplicationBuilder();
-        builder.Services.AddMembership(options => (options.Endpoint, options.ReconnectDelayMin, options.ReconnectDelayMax) = (daemon.SocketPath, TimeSpan.FromMilliseconds(1), TimeSpan.FromMilliseconds(1)));
+        builder.Services.AddMembership(options =>
+            (options.Endpoint, options.ReconnectDelayMin, options.ReconnectDelayMax) =
+                (daemon.SocketPath, TimeSpan.FromMilliseconds(1), TimeSpan.FromMilliseconds(1)));
         builder.Services.AddSingleton(work).AddClusterSingleton<RecordingSingleton>("mailer");
         using var host = builder.Build();
         await host.StartAsync();
@@ -297,7 +302,8 @@ public sealed class LockTests
         await using var silent = await FakeDaemon.StartAsync();
         await using var daemon = await FakeDaemon.StartAsync();
         await silent.StopAsync();
-        await using var client = MembershipClient.Create(new MembershipClientOptions { Endpoint = $"unix://{silent.SocketPath},unix://{daemon.SocketPath}" });
+        await using var client = MembershipClient.Create(
+            new MembershipClientOptions { Endpoint = $"unix://{silent.SocketPath},unix://{daemon.SocketPath}" });
 
         var (_, request, _) = await AcquireAsync(daemon, client);
 
@@ -305,7 +311,8 @@ public sealed class LockTests
     }
 
     /// <summary>Makes the client acquire the lock "orders" with fencing token 7.</summary>
-    private static async Task<(FakeLockSession Call, HoldRequest Request, HeldLock Held)> AcquireAsync(FakeDaemon daemon, MembershipClient client, uint acquisitionLimit = 0)
+    private static async Task<(FakeLockSession Call, HoldRequest Request, HeldLock Held)> AcquireAsync(
+        FakeDaemon daemon, MembershipClient client, uint acquisitionLimit = 0)
     {
         var acquiring = client.Locks.AcquireAsync("orders");
         var call = await NextCallAsync(daemon);
@@ -314,7 +321,8 @@ public sealed class LockTests
         return (call, request, await acquiring.WaitAsync(TestTimeout));
     }
 
-    private static async Task<FakeLockSession> NextCallAsync(FakeDaemon daemon) => await daemon.Locks.Calls.Reader.ReadAsync().AsTask().WaitAsync(TestTimeout);
+    private static async Task<FakeLockSession> NextCallAsync(FakeDaemon daemon) =>
+        await daemon.Locks.Calls.Reader.ReadAsync().AsTask().WaitAsync(TestTimeout);
 
     private static async Task WaitForLossAsync(CancellationToken lost)
     {

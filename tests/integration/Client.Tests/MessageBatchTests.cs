@@ -16,7 +16,17 @@ public sealed class MessageBatchTests
         await using var client = daemon.CreateClient();
         await using var group = await client.JoinAsync("orders");
         string[] texts = ["first", "", new string('x', 200), "last"];
-        var batch = new GroupMessage { Handle = 1, Sender = new GroupMember { Node = 2, Pid = 3, Session = 4 }, Counter = 50, Level = DeliveryLevel.Safe, RingId = "r", Seq = 9, Index = 2, ViewNumber = 6 };
+        var batch = new GroupMessage
+        {
+            Handle = 1,
+            Sender = new GroupMember { Node = 2, Pid = 3, Session = 4 },
+            Counter = 50,
+            Level = DeliveryLevel.Safe,
+            RingId = "r",
+            Seq = 9,
+            Index = 2,
+            ViewNumber = 6,
+        };
         batch.Payload = ByteString.CopyFromUtf8(texts[0]);
         batch.Following.Add(texts[1..].Select(ByteString.CopyFromUtf8));
         Assert.IsType<GroupUpdate.MembersChanged>(await ReadOneAsync(group));
@@ -26,8 +36,12 @@ public sealed class MessageBatchTests
         for (uint offset = 0; offset < texts.Length; offset++)
         {
             var message = Assert.IsType<GroupUpdate.Message>(await ReadOneAsync(group));
-            Assert.Equal((texts[offset], (uint)texts[offset].Length, 20 + offset), (message.Text, message.Size, (uint)message.StreamPosition));
-            Assert.Equal(new GroupUpdate.Message(new Member(2, 3, 4), default, new OrderPosition("r", 9, 2 + offset), DeliveryLevel.Safe, 50 + offset, 6, 77), message with { Payload = default, Size = 0, StreamPosition = 0 });
+            Assert.Equal(
+                (texts[offset], (uint)texts[offset].Length, 20 + offset), (message.Text, message.Size, (uint)message.StreamPosition));
+            Assert.Equal(
+                new GroupUpdate.Message(
+                    new Member(2, 3, 4), default, new OrderPosition("r", 9, 2 + offset), DeliveryLevel.Safe, 50 + offset, 6, 77),
+                message with { Payload = default, Size = 0, StreamPosition = 0 });
             unread.Add(client.GroupBytesUnread);
         }
         daemon.Groups.DisconnectAll();
@@ -50,10 +64,21 @@ public sealed class MessageBatchTests
         while (daemon.Groups.MessageCount < 3) await Task.Delay(5, limit.Token);
         Assert.IsType<GroupUpdate.MembersChanged>(await ReadOneAsync(group));
 
-        daemon.Groups.SendEvent(new GroupEvent { Receipts = new SendReceipts { Receipts = { new Receipt { Counter = 50, RingId = "r", Seq = 9, Index = 2, TNs = 77, Following = following } } } });
+        daemon.Groups.SendEvent(new GroupEvent
+        {
+            Receipts = new SendReceipts
+            {
+                Receipts = { new Receipt { Counter = 50, RingId = "r", Seq = 9, Index = 2, TNs = 77, Following = following } },
+            },
+        });
 
-        Assert.Equal([new(new("r", 9, 2), 50, 77), new(new("r", 9, 3), 51, 77), new GroupReceipt(new("r", 9, 4), 52, 77)], await sent.WaitAsync(TestTimeout));
-        if (following > 2) Assert.Contains("a message that was not sent", Assert.IsType<GroupUpdate.Interrupted>(await ReadOneAsync(group)).Cause.Message, StringComparison.Ordinal);
+        Assert.Equal(
+            [new(new("r", 9, 2), 50, 77), new(new("r", 9, 3), 51, 77), new GroupReceipt(new("r", 9, 4), 52, 77)],
+            await sent.WaitAsync(TestTimeout));
+        if (following > 2)
+            Assert.Contains(
+                "a message that was not sent", Assert.IsType<GroupUpdate.Interrupted>(await ReadOneAsync(group)).Cause.Message,
+                StringComparison.Ordinal);
     }
 
     private static async Task<GroupUpdate> ReadOneAsync(ProcessGroup group)

@@ -23,7 +23,9 @@ public sealed class MulticastTests
         Assert.Equal(Enumerable.Range(1, 10_000).Select(number => (long)number), receipts.Select(receipt => receipt.Number));
         Assert.Equal(receipts.Select(receipt => (ulong)receipt.Number), receipts.Select(receipt => receipt.Seq));
         Assert.Equal(10_000, daemon.MembershipFake.MulticastMessageCount);
-        Assert.True(daemon.MembershipFake.MulticastRequestCount < 5_000, $"{daemon.MembershipFake.MulticastRequestCount} requests for 10000 messages");
+        Assert.True(
+            daemon.MembershipFake.MulticastRequestCount < 5_000,
+            $"{daemon.MembershipFake.MulticastRequestCount} requests for 10000 messages");
     }
 
     [Fact]

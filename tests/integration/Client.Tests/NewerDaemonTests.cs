@@ -8,7 +8,9 @@ using Xunit;
 
 namespace Membership.Client.Tests;
 
-/// <summary>Tests forward compatibility with a newer daemon. The client reads the fields that it knows, skips the others and keeps its streams open.</summary>
+/// <summary>
+/// Tests forward compatibility with a newer daemon. The client reads the fields that it knows, skips the others and keeps its streams open.
+/// </summary>
 public sealed class NewerDaemonTests : IAsyncLifetime, IDisposable
 {
     private const GroupReason UnknownReason = (GroupReason)99;
@@ -19,7 +21,17 @@ public sealed class NewerDaemonTests : IAsyncLifetime, IDisposable
     {
         Cluster = "web",
         View = View(1),
-        Nodes = { new NodeStatus { Node = 2, Name = "n2", State = NodeState.Member, Links = { new LinkStatus { Name = "A", State = LinkState.OneWay, RttUs = 180 } }, Hears = { 1, 3 } } },
+        Nodes =
+        {
+            new NodeStatus
+            {
+                Node = 2,
+                Name = "n2",
+                State = NodeState.Member,
+                Links = { new LinkStatus { Name = "A", State = LinkState.OneWay, RttUs = 180 } },
+                Hears = { 1, 3 },
+            },
+        },
         Counters = { ["tokens"] = 5 },
         Quorate = true,
     };
@@ -101,12 +113,15 @@ public sealed class NewerDaemonTests : IAsyncLifetime, IDisposable
 
     private sealed class NewerMembershipService : MembershipService.MembershipServiceBase
     {
-        public override Task<GetStatusResponse> GetStatus(GetStatusRequest request, ServerCallContext context) => Task.FromResult(UnknownFieldInjector.WithUnknownFields(Status));
+        public override Task<GetStatusResponse> GetStatus(GetStatusRequest request, ServerCallContext context) =>
+            Task.FromResult(UnknownFieldInjector.WithUnknownFields(Status));
 
-        public override async Task WatchViews(WatchViewsRequest request, IServerStreamWriter<WatchViewsResponse> responseStream, ServerCallContext context)
+        public override async Task WatchViews(
+            WatchViewsRequest request, IServerStreamWriter<WatchViewsResponse> responseStream, ServerCallContext context)
         {
             await responseStream.WriteAsync(UnknownFieldInjector.WithUnknownFields(new WatchViewsResponse { Boot = "00000000000000a1" }));
-            for (ulong revision = 1; revision <= 3; revision++) await responseStream.WriteAsync(UnknownFieldInjector.WithUnknownFields(new WatchViewsResponse { View = View(revision) }));
+            for (ulong revision = 1; revision <= 3; revision++)
+                await responseStream.WriteAsync(UnknownFieldInjector.WithUnknownFields(new WatchViewsResponse { View = View(revision) }));
         }
     }
 
@@ -114,25 +129,51 @@ public sealed class NewerDaemonTests : IAsyncLifetime, IDisposable
     {
         private static readonly GroupMember Self = new() { Node = 1, Pid = 7, Session = 1 };
 
-        public override async Task Session(IAsyncStreamReader<GroupRequest> requestStream, IServerStreamWriter<GroupResponse> responseStream, ServerCallContext context)
+        public override async Task Session(
+            IAsyncStreamReader<GroupRequest> requestStream, IServerStreamWriter<GroupResponse> responseStream, ServerCallContext context)
         {
             while (await requestStream.MoveNext(context.CancellationToken))
             {
-                foreach (var response in CreateResponses(requestStream.Current)) await responseStream.WriteAsync(UnknownFieldInjector.WithUnknownFields(new GroupResponse { Events = { response } }), context.CancellationToken);
+                foreach (var response in CreateResponses(requestStream.Current))
+                    await responseStream.WriteAsync(
+                        UnknownFieldInjector.WithUnknownFields(new GroupResponse { Events = { response } }), context.CancellationToken);
             }
         }
 
         private static GroupEvent[] CreateResponses(GroupRequest request) => request.RequestCase switch
         {
-            GroupRequest.RequestOneofCase.Open => [new GroupEvent { Opened = new SessionOpened { Self = Self, Boot = "00000000000000a1" } }],
+            GroupRequest.RequestOneofCase.Open =>
+                [new GroupEvent { Opened = new SessionOpened { Self = Self, Boot = "00000000000000a1" } }],
             GroupRequest.RequestOneofCase.Join =>
             [
-                new GroupEvent { Position = 1, Membership = new GroupMembership { Handle = 1, Members = { Self }, Joined = { Self }, Reason = UnknownReason } },
+                new GroupEvent
+                {
+                    Position = 1,
+                    Membership = new GroupMembership { Handle = 1, Members = { Self }, Joined = { Self }, Reason = UnknownReason },
+                },
                 new GroupEvent { TNs = 5 },   // An event of a kind that this client does not know.
-                new GroupEvent { Position = 2, Message = new GroupMessage { Handle = 1, Sender = Self, Level = UnknownLevel, Payload = ByteString.CopyFromUtf8("still here") } },
+                new GroupEvent
+                {
+                    Position = 2,
+                    Message = new GroupMessage
+                    {
+                        Handle = 1,
+                        Sender = Self,
+                        Level = UnknownLevel,
+                        Payload = ByteString.CopyFromUtf8("still here"),
+                    },
+                },
             ],
-            GroupRequest.RequestOneofCase.Send => [new GroupEvent { Receipts = new SendReceipts { Receipts = { new Receipt { Counter = 1 } } } }],
-            GroupRequest.RequestOneofCase.Leave => [new GroupEvent { Position = 3, Membership = new GroupMembership { Handle = 1, Left = { Self }, Reason = GroupReason.Leave } }],
+            GroupRequest.RequestOneofCase.Send =>
+                [new GroupEvent { Receipts = new SendReceipts { Receipts = { new Receipt { Counter = 1 } } } }],
+            GroupRequest.RequestOneofCase.Leave =>
+            [
+                new GroupEvent
+                {
+                    Position = 3,
+                    Membership = new GroupMembership { Handle = 1, Left = { Self }, Reason = GroupReason.Leave },
+                },
+            ],
             _ => [],
         };
     }
@@ -151,7 +192,8 @@ internal static class UnknownFieldInjector
         return response;
     }
 
-    public static byte[] SerializeWithUnknownFields(IMessage message) => SerializeWithUnknownFields(message.ToByteArray(), message.Descriptor);
+    public static byte[] SerializeWithUnknownFields(IMessage message) =>
+        SerializeWithUnknownFields(message.ToByteArray(), message.Descriptor);
 
     private static byte[] SerializeWithUnknownFields(ReadOnlySpan<byte> message, MessageDescriptor descriptor)
     {

@@ -32,7 +32,13 @@ public sealed class OverflowTests
         foreach (var limit in new[] { TimeSpan.FromHours(1), TimeSpan.FromDays(60), TimeSpan.MaxValue, Timeout.InfiniteTimeSpan })
         {
             await using var client = MembershipClient.Create(
-                new MembershipClientOptions { Endpoint = cluster.GetSocketPath(1), CallTimeout = limit, SendTimeout = limit, ConnectFor = limit });
+                new MembershipClientOptions
+                {
+                    Endpoint = cluster.GetSocketPath(1),
+                    CallTimeout = limit,
+                    SendTimeout = limit,
+                    ConnectFor = limit,
+                });
 
             await UseAsync(client).WaitAsync(TimeSpan.FromSeconds(30));
         }

@@ -23,7 +23,8 @@ public sealed class QuorumTests
     [InlineData(60_000, 0, true)]
     [InlineData(60_000, 30_000, false)]
     [InlineData(0, 0, false)]
-    public async Task Exclusive_time_is_active_only_after_it_has_begun_and_before_it_expires(long quorateForMs, long exclusiveInMs, bool isNow)
+    public async Task Exclusive_time_is_active_only_after_it_has_begun_and_before_it_expires(
+        long quorateForMs, long exclusiveInMs, bool isNow)
     {
         await using var daemon = await FakeDaemon.StartAsync();
         daemon.Quorum.PublishQuorumState(true, 3);

@@ -18,7 +18,9 @@ public sealed class ReconnectPolicyTests
     {
         var reconnect = new ReconnectPolicy(Options, new Random(7));
 
-        var delays = Enumerable.Range(0, 7).Select(_ => reconnect.OnFailed(TimeSpan.Zero, MembershipReason.Unavailable)!.Value.TotalMilliseconds).ToList();
+        var delays = Enumerable.Range(0, 7)
+            .Select(_ => reconnect.OnFailed(TimeSpan.Zero, MembershipReason.Unavailable)!.Value.TotalMilliseconds)
+            .ToList();
 
         double[] longest = [100, 200, 400, 800, 1000, 1000, 1000];
         for (int index = 0; index < delays.Count; index++) Assert.InRange(delays[index], longest[index] / 2, longest[index]);

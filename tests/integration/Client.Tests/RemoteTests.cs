@@ -9,7 +9,8 @@ public sealed class RemoteTests : IAsyncLifetime, IAsyncDisposable
 {
     private const int NodeCount = 2;
     private static readonly TimeSpan TestTimeout = TimeSpan.FromSeconds(30);
-    private readonly LoopbackCluster _cluster = new(NodeCount, "api: { tcp: \"{api}\", roles: { app: [\"cert:program\"], read: [\"cert:reader\"] } }\n");
+    private readonly LoopbackCluster _cluster =
+        new(NodeCount, "api: { tcp: \"{api}\", roles: { app: [\"cert:program\"], read: [\"cert:reader\"] } }\n");
 
     public Task InitializeAsync()
     {
@@ -63,7 +64,8 @@ public sealed class RemoteTests : IAsyncLifetime, IAsyncDisposable
         var refused = await Assert.ThrowsAsync<MembershipException>(() => client.JoinAsync("orders").WaitAsync(TestTimeout));
 
         Assert.Equal("n1", status.NodeName);
-        Assert.Equal((MembershipReason.Denied, "PERMISSION_DENIED", "app"), (refused.Reason, refused.Word, refused.Metadata["role_needed"]));
+        Assert.Equal(
+            (MembershipReason.Denied, "PERMISSION_DENIED", "app"), (refused.Reason, refused.Word, refused.Metadata["role_needed"]));
         Assert.Equal("cert:reader", refused.Metadata["identity"]);
     }
 
@@ -71,7 +73,8 @@ public sealed class RemoteTests : IAsyncLifetime, IAsyncDisposable
     public async Task Client_rejects_a_daemon_whose_certificate_is_from_an_untrusted_ca()
     {
         var files = _cluster.IssueClientCertificate("program");
-        var other = CertificateAuthority.Create("loopback authority", DateTimeOffset.UtcNow, TimeSpan.FromDays(1));   // A different CA with the same name.
+        // A different CA with the same name.
+        var other = CertificateAuthority.Create("loopback authority", DateTimeOffset.UtcNow, TimeSpan.FromDays(1));
         var authorities = Path.Combine(_cluster.Folder, "other.pem");
         await File.WriteAllTextAsync(authorities, other.CertificatePem);
         await using var client = CreateRemoteClient(1, files with { Authorities = authorities });

@@ -76,7 +76,8 @@ public sealed class ResourceTests
         await using var client = daemon.CreateClient();
 
         var change = await client.Resources.MoveAsync("web", 2).WaitAsync(TestTimeout);
-        daemon.Resources.UpdateTable((_, web) => (web.State, web.NeedsOperator, web.Reason) = (ResourceState.Blocked, true, "n1 is lost and may still run it"));
+        daemon.Resources.UpdateTable(
+            (_, web) => (web.State, web.NeedsOperator, web.Reason) = (ResourceState.Blocked, true, "n1 is lost and may still run it"));
 
         Assert.Equal(ResourceState.Blocked, (await client.Resources.WaitAsync(change).WaitAsync(TestTimeout)).State);
     }

@@ -10,7 +10,9 @@ public sealed class ResponseSpinPolicyTests
 
     [Fact]
     public void Client_spins_only_while_responses_arrive_within_the_spin_limit() =>
-        Assert.Equal([false, true, true, false, false, true], ((double[])[0.5, 0.5, 2, 2, 0.5, 0.5]).Select(elapsed => SimulateWait(_policy, hasSentRequest: true, MaxSpin * elapsed)));
+        Assert.Equal(
+            [false, true, true, false, false, true],
+            ((double[])[0.5, 0.5, 2, 2, 0.5, 0.5]).Select(elapsed => SimulateWait(_policy, hasSentRequest: true, MaxSpin * elapsed)));
 
     [Fact]
     public void Spinning_stops_at_the_spin_limit()
@@ -35,14 +37,18 @@ public sealed class ResponseSpinPolicyTests
     {
         var never = new ResponseSpinPolicy(TimeSpan.Zero);
 
-        Assert.Equal([false, false], [SimulateWait(never, hasSentRequest: true, TimeSpan.Zero), SimulateWait(never, hasSentRequest: true, TimeSpan.Zero)]);
+        Assert.Equal(
+            [false, false],
+            [SimulateWait(never, hasSentRequest: true, TimeSpan.Zero), SimulateWait(never, hasSentRequest: true, TimeSpan.Zero)]);
     }
 
     [Theory]
     [InlineData(-1)]
     [InlineData(11)]
     public void LockPollMax_outside_the_allowed_range_is_rejected(int milliseconds) =>
-        Assert.StartsWith("LockPollMax is", Assert.Single(new MembershipClientOptions { LockPollMax = TimeSpan.FromMilliseconds(milliseconds) }.Check()), StringComparison.Ordinal);
+        Assert.StartsWith(
+            "LockPollMax is", Assert.Single(new MembershipClientOptions { LockPollMax = TimeSpan.FromMilliseconds(milliseconds) }.Check()),
+            StringComparison.Ordinal);
 
     // Simulates one wait and returns true if the wait began by spinning.
     private static bool SimulateWait(ResponseSpinPolicy policy, bool hasSentRequest, TimeSpan elapsed)

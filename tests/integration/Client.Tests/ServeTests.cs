@@ -61,7 +61,8 @@ public sealed class ServeTests
         await using var daemon = await FakeDaemon.StartAsync();
         await using var client = daemon.CreateClient();
         using var stop = new CancellationTokenSource();
-        var serving = client.Resources.ServeAsync("report", (_, _) => throw new InvalidOperationException("the consumer must not start"), stop.Token);
+        var serving = client.Resources.ServeAsync(
+            "report", (_, _) => throw new InvalidOperationException("the consumer must not start"), stop.Token);
         var call = await NextCallAsync(daemon);
 
         call.LeaseDuration = TimeSpan.Zero;
@@ -101,7 +102,10 @@ public sealed class ServeTests
     {
         var minute = new ServeTime { Hold = 7, Sent = (ulong)TimeProvider.System.GetTimestamp(), RunMs = 60_000, EndMs = 60_000 };
         var begins = new TaskCompletionSource();
-        using var run = new ConsumerResourceRun(new FailoverHold("report", 7), (_, token) => Task.WhenAll(Task.Delay(Timeout.Infinite, token), Task.Run(begins.SetResult, token)), Task.CompletedTask, static () => { }, TimeProvider.System);
+        using var run = new ConsumerResourceRun(
+            new FailoverHold("report", 7),
+            (_, token) => Task.WhenAll(Task.Delay(Timeout.Infinite, token), Task.Run(begins.SetResult, token)), Task.CompletedTask,
+            static () => { }, TimeProvider.System);
 
         run.RenewLease(minute);
         await begins.Task.WaitAsync(TestTimeout);
@@ -116,7 +120,8 @@ public sealed class ServeTests
     {
         var previousRun = new TaskCompletionSource();
         var ready = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-        using var run = new ConsumerResourceRun(new FailoverHold("report", 8), (_, _) => Task.CompletedTask, previousRun.Task, () => ready.TrySetResult(), TimeProvider.System);
+        using var run = new ConsumerResourceRun(
+            new FailoverHold("report", 8), (_, _) => Task.CompletedTask, previousRun.Task, () => ready.TrySetResult(), TimeProvider.System);
         Assert.False(run.IsReadyToStart);
 
         previousRun.SetResult();
@@ -133,15 +138,21 @@ public sealed class ServeTests
         await using var daemon = await FakeDaemon.StartAsync();
         await using var client = daemon.CreateClient();
         using var stop = new CancellationTokenSource();
-        var serving = client.Resources.ServeAsync("report", (hold, _) => hold.Number == 7 ? throw new InvalidOperationException("the database is unavailable") : Task.CompletedTask, stop.Token);
+        var serving = client.Resources.ServeAsync(
+            "report",
+            (hold, _) => hold.Number == 7 ? throw new InvalidOperationException("the database is unavailable") : Task.CompletedTask,
+            stop.Token);
         var call = await NextCallAsync(daemon);
 
         await call.StartAsync(7);
         Assert.Equal(7UL, (await call.NextRequestAsync()).Started.Hold);
-        Assert.Equal(new ServeEnded { Hold = 7, Failed = true, Reason = "the database is unavailable" }, (await call.NextRequestAsync()).Ended);
+        Assert.Equal(
+            new ServeEnded { Hold = 7, Failed = true, Reason = "the database is unavailable" }, (await call.NextRequestAsync()).Ended);
         await call.StartAsync(8);
         Assert.Equal(8UL, (await call.NextRequestAsync()).Started.Hold);
-        Assert.Equal(new ServeEnded { Hold = 8, Failed = true, Reason = "it returned without being asked to stop" }, (await call.NextRequestAsync()).Ended);
+        Assert.Equal(
+            new ServeEnded { Hold = 8, Failed = true, Reason = "it returned without being asked to stop" },
+            (await call.NextRequestAsync()).Ended);
 
         await stop.CancelAsync();
         await serving.WaitAsync(TestTimeout);
@@ -153,7 +164,8 @@ public sealed class ServeTests
         await using var daemon = await FakeDaemon.StartAsync();
         await using var client = daemon.CreateClient();
 
-        var unknown = await Assert.ThrowsAsync<MembershipException>(() => client.Resources.ServeAsync("mail", (_, _) => Task.CompletedTask).WaitAsync(TestTimeout));
+        var unknown = await Assert.ThrowsAsync<MembershipException>(
+            () => client.Resources.ServeAsync("mail", (_, _) => Task.CompletedTask).WaitAsync(TestTimeout));
 
         Assert.Equal((MembershipReason.NotFound, "Serving mail: resource mail not found"), (unknown.Reason, unknown.Message));
         using var host = CreateHost(daemon, new WorkerLog(), "mail");
@@ -161,7 +173,8 @@ public sealed class ServeTests
         await host.StopAsync().WaitAsync(TestTimeout);
     }
 
-    private static async Task<FakeServeResourceCall> NextCallAsync(FakeDaemon daemon) => await daemon.Resources.Calls.Reader.ReadAsync().AsTask().WaitAsync(TestTimeout);
+    private static async Task<FakeServeResourceCall> NextCallAsync(FakeDaemon daemon) =>
+        await daemon.Resources.Calls.Reader.ReadAsync().AsTask().WaitAsync(TestTimeout);
 
     private static async Task RunUntilCancelledAsync(TaskCompletionSource cancelled, CancellationToken cancellationToken)
     {

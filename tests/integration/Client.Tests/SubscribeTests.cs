@@ -58,12 +58,14 @@ public sealed class SubscribeTests
         for (int number = 2; number <= 10; number++) daemon.MembershipFake.Deliver($"{number}");
         daemon.MembershipFake.LastOverwrittenPosition = 7;
         await daemon.ListenAsync();
-        var disconnect = await Assert.ThrowsAsync<SubscriptionCutException>(async () => await batches.MoveNextAsync().AsTask().WaitAsync(TestTimeout));
+        var disconnect = await Assert.ThrowsAsync<SubscriptionCutException>(
+            async () => await batches.MoveNextAsync().AsTask().WaitAsync(TestTimeout));
 
         Assert.Equal(7UL, disconnect.ResumePosition);
         Assert.Equal(1UL, disconnect.LastPosition);
         Assert.Contains("read too slowly", disconnect.Message, StringComparison.Ordinal);
-        await using var resumed = client.SubscribeAsync(new SubscribeOptions { AfterPosition = disconnect.ResumePosition }).GetAsyncEnumerator();
+        await using var resumed = client.SubscribeAsync(new SubscribeOptions { AfterPosition = disconnect.ResumePosition })
+            .GetAsyncEnumerator();
         Assert.True(await resumed.MoveNextAsync().AsTask().WaitAsync(TestTimeout));
         Assert.Equal([8UL, 9UL, 10UL], resumed.Current.Select(item => item.Position));
     }

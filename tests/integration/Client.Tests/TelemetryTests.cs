@@ -19,8 +19,10 @@ public sealed class TelemetryTests
                 if (instrument.Meter.Name == ClientTelemetry.Name) self.EnableMeasurementEvents(instrument);
             },
         };
-        listener.SetMeasurementEventCallback<long>((instrument, value, _, _) => seen.AddOrUpdate(instrument.Name, value, (_, sum) => sum + value));
-        listener.SetMeasurementEventCallback<double>((instrument, _, _, _) => seen.AddOrUpdate(instrument.Name, 1, (_, count) => count + 1));
+        listener.SetMeasurementEventCallback<long>(
+            (instrument, value, _, _) => seen.AddOrUpdate(instrument.Name, value, (_, sum) => sum + value));
+        listener.SetMeasurementEventCallback<double>(
+            (instrument, _, _, _) => seen.AddOrUpdate(instrument.Name, 1, (_, count) => count + 1));
         listener.Start();
 
         await using var daemon = await FakeDaemon.StartAsync();
@@ -56,7 +58,10 @@ public sealed class TelemetryTests
         await using var group = await client.JoinAsync("traced");
         await Assert.ThrowsAsync<MembershipException>(() => client.JoinAsync("traced-closed"));
 
-        Assert.Contains(spans, span => span.OperationName == "membership join" && (string?)span.GetTagItem("membership.group") == "traced" && (string?)span.GetTagItem("outcome") == "ok");
+        Assert.Contains(
+            spans,
+            span => span.OperationName == "membership join" && (string?)span.GetTagItem("membership.group") == "traced"
+                && (string?)span.GetTagItem("outcome") == "ok");
         var failed = Assert.Single(spans, span => (string?)span.GetTagItem("membership.group") == "traced-closed");
         Assert.Equal(("invalid", ActivityStatusCode.Error), ((string?)failed.GetTagItem("outcome"), failed.Status));
     }

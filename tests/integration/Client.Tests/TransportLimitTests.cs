@@ -144,7 +144,8 @@ public sealed class TransportLimitTests(DualTransportCluster cluster) : IClassFi
         await Task.WhenAll(sent.Select(payload => sending.SendAsync(payload))).WaitAsync(TestTimeout);
         var refused = await Assert.ThrowsAsync<GroupSendException>(() => sending.SendAsync(new byte[MessageBytesMax + 1]));
 
-        Assert.All((await received.WaitAsync(TestTimeout)).Zip(sent), pair => Assert.True(pair.First.Payload.Span.SequenceEqual(pair.Second)));
+        Assert.All(
+            (await received.WaitAsync(TestTimeout)).Zip(sent), pair => Assert.True(pair.First.Payload.Span.SequenceEqual(pair.Second)));
         Assert.Equal(MembershipReason.LimitReached, refused.Reason);
     }
 

@@ -10,11 +10,13 @@ public sealed class WaitForGraphTests
     {
         LockStatus[] locks =
         [
-            Lock("a", holder: 1, 2, 5), Lock("b", holder: 2, 3), Lock("c", holder: 3, 1, 6),   // 1 waits for 3, which waits for 2, which waits for 1
+            // 1 waits for 3, which waits for 2, which waits for 1.
+            Lock("a", holder: 1, 2, 5), Lock("b", holder: 2, 3), Lock("c", holder: 3, 1, 6),
             Lock("d", holder: 7, 8), Lock("e", holder: 8, 7),
             Lock("f", holder: 9, 10), Lock("g", holder: 10, 11),                               // A chain without a cycle.
         ];
-        var cycles = WaitForGraph.FindCycles(locks).Select(static cycle => string.Join(" ", cycle.Select(static wait => $"{wait.Waiter.Session}:{wait.Name}")));
+        var cycles = WaitForGraph.FindCycles(locks)
+            .Select(static cycle => string.Join(" ", cycle.Select(static wait => $"{wait.Waiter.Session}:{wait.Name}")));
         Assert.Equal(["1:c 3:b 2:a", "7:e 8:d"], cycles);
     }
 
@@ -56,9 +58,15 @@ public sealed class WaitForGraphTests
     {
         var all = new ListLocksResponse { Quorate = true, Locks = { Lock("mailer", holder: 1, 2), Lock("order", holder: 2, 1) } };
 
-        Assert.Contains(expected, WaitForGraph.ExplainUnavailableLock("order", all, all.Locks[0].Holders[0], [election]), StringComparison.Ordinal);
+        Assert.Contains(
+            expected, WaitForGraph.ExplainUnavailableLock("order", all, all.Locks[0].Holders[0], [election]), StringComparison.Ordinal);
     }
 
     private static LockStatus Lock(string name, uint holder, params uint[] waiting) =>
-        new() { Name = name, Holders = { new V1.LockPlace { Node = 1, Session = holder } }, Waiting = { waiting.Select(static session => new V1.LockPlace { Node = 1, Session = session }) } };
+        new()
+        {
+            Name = name,
+            Holders = { new V1.LockPlace { Node = 1, Session = holder } },
+            Waiting = { waiting.Select(static session => new V1.LockPlace { Node = 1, Session = session }) },
+        };
 }

@@ -6,7 +6,9 @@ using Microsoft.Extensions.Logging;
 
 namespace Membership.Daemon.Tests;
 
-/// <summary>Disables parallel execution: background failures are reported process-wide, so no other test's daemon may run at the same time.</summary>
+/// <summary>
+/// Disables parallel execution: background failures are reported process-wide, so no other test's daemon may run at the same time.
+/// </summary>
 [CollectionDefinition(nameof(BackgroundLogTests), DisableParallelization = true)]
 public sealed class BackgroundLogIsolation;
 
@@ -19,7 +21,8 @@ public sealed class BackgroundLogTests : IDisposable
     private readonly InvalidOperationException _bug = new("a bug");
     private readonly IDisposable _watch;
 
-    public BackgroundLogTests() => _watch = BackgroundTaskSupervisor.SubscribeToFailures(_log, _stop, static exception => exception is TimeoutException);
+    public BackgroundLogTests() =>
+        _watch = BackgroundTaskSupervisor.SubscribeToFailures(_log, _stop, static exception => exception is TimeoutException);
 
     public void Dispose() => _watch.Dispose();
 
@@ -53,7 +56,9 @@ public sealed class BackgroundLogTests : IDisposable
         Task.FromException(shutdown).StopProcessOnFailure("a loop");
         Task.FromCanceled(new CancellationToken(true)).StopProcessOnFailure("a loop");
 
-        Assert.Equal((false, false, false), (_log.WaitUntilLoggedAsync(lost).IsCompleted, _log.WaitUntilLoggedAsync(shutdown).IsCompleted, _stop.Task.IsCompleted));
+        Assert.Equal(
+            (false, false, false),
+            (_log.WaitUntilLoggedAsync(lost).IsCompleted, _log.WaitUntilLoggedAsync(shutdown).IsCompleted, _stop.Task.IsCompleted));
     }
 
     [Fact]
@@ -96,6 +101,7 @@ public sealed class BackgroundLogTests : IDisposable
             if (logLevel == LogLevel.Error && eventId.Id == 6920 && exception is not null) GetCompletionSource(exception).TrySetResult();
         }
 
-        private TaskCompletionSource GetCompletionSource(Exception exception) => _errors.GetOrAdd(exception, static _ => new TaskCompletionSource());
+        private TaskCompletionSource GetCompletionSource(Exception exception) =>
+            _errors.GetOrAdd(exception, static _ => new TaskCompletionSource());
     }
 }

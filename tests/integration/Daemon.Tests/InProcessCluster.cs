@@ -48,20 +48,23 @@ internal sealed class InProcessCluster : IAsyncDisposable
     /// <param name="quorum">The value of <c>quorum</c> in the configuration, or null to omit the key.</param>
     /// <param name="absent">The number of additional nodes that are configured but not started.</param>
     /// <param name="maxMemberships">The maximum number of local group memberships per node, or null for the daemon's default.</param>
-    public static async Task<InProcessCluster> StartAsync(int count, TimeProvider? time = null, string? quorum = null, int absent = 0, int? maxMemberships = null)
+    public static async Task<InProcessCluster> StartAsync(
+        int count, TimeProvider? time = null, string? quorum = null, int absent = 0, int? maxMemberships = null)
     {
         var daemons = new InProcessCluster([]);
         using var free = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
         free.Bind(new IPEndPoint(IPAddress.Loopback, 0));
         var port = ((IPEndPoint)free.LocalEndPoint!).Port;   // not null after Bind
         var text = new StringBuilder($"cluster: web\nkey_file: k\ntiming: lan\n{(quorum is null ? "" : $"quorum: {quorum}\n")}nodes:\n");
-        for (var id = 1; id <= count + absent; id++) text.Append(CultureInfo.InvariantCulture, $"  - {{ name: n{id}, id: {id}, links: [\"127.0.0.{id}:{port}\"] }}\n");
+        for (var id = 1; id <= count + absent; id++)
+            text.Append(CultureInfo.InvariantCulture, $"  - {{ name: n{id}, id: {id}, links: [\"127.0.0.{id}:{port}\"] }}\n");
         var list = new List<InProcessDaemon>();
         for (var id = 1; id <= count; id++)
         {
             var file = Path.Combine(daemons._directory.FullName, "m.yaml");
             await File.WriteAllTextAsync(file, text.ToString());
-            await InProcessDaemon.WriteKeysAsync(Path.Combine(daemons._directory.FullName, "k"), $"1 active {InProcessDaemon.DeriveKeySecret("k")}");
+            await InProcessDaemon.WriteKeysAsync(
+                Path.Combine(daemons._directory.FullName, "k"), $"1 active {InProcessDaemon.DeriveKeySecret("k")}");
             var result = ConfigurationReader.ReadFile(file, $"n{id}");
             var configuration = result.Configuration ?? throw new InvalidOperationException(string.Join('\n', result.Errors));
             list.Add(await InProcessDaemon.StartAsync(configuration, configuration.Nodes[id - 1],
@@ -134,7 +137,12 @@ internal sealed class InProcessDaemon : IAsyncDisposable
         TimeProvider time, UnexpectedErrorCollector errors, int? maxMemberships = null)
     {
         Directory.CreateDirectory(directory);
-        var daemon = new InProcessDaemon(errors) { Id = self.Id.Value, ConfigurationPath = configuration.FilePath, Socket = Path.Combine(directory, "api.sock") };
+        var daemon = new InProcessDaemon(errors)
+        {
+            Id = self.Id.Value,
+            ConfigurationPath = configuration.FilePath,
+            Socket = Path.Combine(directory, "api.sock"),
+        };
         daemon._state = StateDirectory.Open(Path.Combine(directory, "state"), acceptNewIdentity: false);
         var incarnation = new IncarnationId(self.Id.Value, (ulong)Random.Shared.NextInt64());
         var states = new NodeStateTracker(self.Id);
@@ -147,21 +155,35 @@ internal sealed class InProcessDaemon : IAsyncDisposable
         var groups = ClusterConfiguration.CreateGroupOptions(self.Id);
         if (maxMemberships is { } max) groups = groups with { LocalMembershipsMax = max };
         var start = new NodeStartOptions(
-            configuration.CreateLinkOptions(self.Id, keys), configuration.CreateTotemOptions(self.Id), configuration.CreateQuorumOptions(self.Id), null, groups, incarnation,
+            configuration.CreateLinkOptions(self.Id, keys), configuration.CreateTotemOptions(self.Id),
+            configuration.CreateQuorumOptions(self.Id), null, groups, incarnation,
             daemon._state.RingSequence, daemon._state.RingSequence, self.Id.Value);
         var options = new RingHostOptions { Peers = [.. configuration.Nodes.Select(n => new RingPeer(n.Id, n.Links))], Self = self.Id };
         daemon.Host = RingHost.Start(options, start, new AesGcmSuite(), observer, daemon._state);
 
-        daemon._fastPath = new FastPathListener(daemon.Socket + FastPathListener.SocketPathSuffix, ApiSocket.GetSocketMode(allowsOtherUsers: false), daemon.Host.Clients!, 64 * 1024 * 1024);   // Clients is not null: this host uses real sockets
-        daemon.Groups = new GroupApi(new GroupClientDependencies(self.Id, incarnation.ShortId, daemon.Host, router, daemon._log, receipts, configuration.Ring.MessageBytesMax, time, new SlowClientLog(daemon.Log, time)) { FastPath = daemon._fastPath }, daemon._leaving.Token);
+        // Clients is not null: this host uses real sockets.
+        daemon._fastPath = new FastPathListener(
+            daemon.Socket + FastPathListener.SocketPathSuffix, ApiSocket.GetSocketMode(allowsOtherUsers: false), daemon.Host.Clients!,
+            64 * 1024 * 1024);
+        daemon.Groups = new GroupApi(
+            new GroupClientDependencies(
+                self.Id, incarnation.ShortId, daemon.Host, router, daemon._log, receipts, configuration.Ring.MessageBytesMax, time,
+                new SlowClientLog(daemon.Log, time)) { FastPath = daemon._fastPath },
+            daemon._leaving.Token);
         var current = new CurrentConfiguration(configuration);
         var protoQuorum = new QuorumProtoMapper(current, new ViewProtoMapper(current));
         daemon.Reload = new ConfigurationReloader(daemon.Host, configuration, self.Name, keys, current);
         var admin = new AdminApi(
-            daemon.Host, current, records, protoQuorum, daemon.Reload, () => daemon.LeaveRequested.TrySetResult(), (_, _) => new Proto.WhoAmIResponse { Identity = "test" }, time);
+            daemon.Host, current, records, protoQuorum, daemon.Reload, () => daemon.LeaveRequested.TrySetResult(),
+            (_, _) => new Proto.WhoAmIResponse { Identity = "test" }, time);
         daemon._clientMonitor = daemon.Groups.MonitorClientsAsync(daemon._shutdown.Token);
         daemon._server = await GrpcServer.StartAsync(
-            new GrpcServerSettings { SocketPath = daemon.Socket, LoggerFactory = UnexpectedErrorLogger.Create(errors), Options = new GrpcServerOptions { MaxReceiveBytes = 64 * 1024 * 1024 } },
+            new GrpcServerSettings
+            {
+                SocketPath = daemon.Socket,
+                LoggerFactory = UnexpectedErrorLogger.Create(errors),
+                Options = new GrpcServerOptions { MaxReceiveBytes = 64 * 1024 * 1024 },
+            },
             map =>
             {
                 map.MapGrpcService(daemon.Groups);
@@ -184,7 +206,8 @@ internal sealed class InProcessDaemon : IAsyncDisposable
     }
 
     /// <summary>Waits for a regular view with the given number of members.</summary>
-    public Task WaitForMembersAsync(int count) => _views.WaitUntilAsync(() => _views.LastRegularView?.View.Members.Count == count, InProcessCluster.WaitTimeout);
+    public Task WaitForMembersAsync(int count) =>
+        _views.WaitUntilAsync(() => _views.LastRegularView?.View.Members.Count == count, InProcessCluster.WaitTimeout);
 
     /// <summary>Leaves the cluster as SIGTERM does.</summary>
     public async Task LeaveAsync()

@@ -11,7 +11,8 @@ internal sealed class ManualTimeProvider : TimeProvider
 
     public override long GetTimestamp() => Volatile.Read(ref _now);
 
-    public override DateTimeOffset GetUtcNow() => new(GetTimestamp() + new DateTime(2026, 1, 1).Ticks + WallClockOffset.Ticks, TimeSpan.Zero);
+    public override DateTimeOffset GetUtcNow() =>
+        new(GetTimestamp() + new DateTime(2026, 1, 1).Ticks + WallClockOffset.Ticks, TimeSpan.Zero);
 
     /// <summary>The offset added to the wall clock, to simulate a host whose clock is set ahead.</summary>
     public TimeSpan WallClockOffset { get; set; }

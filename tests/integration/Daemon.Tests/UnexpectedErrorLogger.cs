@@ -18,7 +18,8 @@ internal sealed class UnexpectedErrorLogger(UnexpectedErrorCollector errors) : I
     });
 
     /// <summary>Waits for a ring thread to exit and inspects the exit message that a real daemon would log.</summary>
-    public static async Task InspectExitAsync(RingHost host, UnexpectedErrorCollector errors) => errors.InspectLogLine((await host.Completion).Message);
+    public static async Task InspectExitAsync(RingHost host, UnexpectedErrorCollector errors) =>
+        errors.InspectLogLine((await host.Completion).Message);
 
     public ILogger CreateLogger(string categoryName) => this;
 

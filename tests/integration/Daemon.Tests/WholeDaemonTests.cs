@@ -38,7 +38,10 @@ public sealed class WholeDaemonTests : IAsyncLifetime
             api: { tcp: "127.0.0.1:{{_tcpPort}}", tls: { ca: ca.pem, certificate: node.pem, key: node.key } }
             """);
         _daemon = DaemonProcess.RunAsync(CommandLine.Parse(
-            ["--config", GetPath("m.yaml"), "--node", "n1", "--state-dir", GetPath("state"), "--socket", GetPath("api.sock"), "--page", $"127.0.0.1:{_httpPort}", "--log-level", "error"]));
+            [
+                "--config", GetPath("m.yaml"), "--node", "n1", "--state-dir", GetPath("state"), "--socket", GetPath("api.sock"), "--page",
+                $"127.0.0.1:{_httpPort}", "--log-level", "error",
+            ]));
         _localChannel = UnixChannel.Open(GetPath("api.sock"));
         using var limit = new CancellationTokenSource(WaitTimeout);
         while (!await IsListeningAsync())
@@ -59,12 +62,17 @@ public sealed class WholeDaemonTests : IAsyncLifetime
     [Fact]
     public async Task Denied_call_is_counted_once_with_its_method_and_the_callers_role()
     {
-        using var channel = TlsChannel.Open(new Uri($"https://127.0.0.1:{_tcpPort}"), new TlsFiles { Authorities = GetPath("ca.pem"), Certificate = GetPath("stranger.pem"), Key = GetPath("stranger.key") });
+        using var channel = TlsChannel.Open(
+            new Uri($"https://127.0.0.1:{_tcpPort}"),
+            new TlsFiles { Authorities = GetPath("ca.pem"), Certificate = GetPath("stranger.pem"), Key = GetPath("stranger.key") });
 
-        var refused = await Assert.ThrowsAsync<RpcException>(async () => await new AdminService.AdminServiceClient(channel).LeaveAsync(new LeaveRequest()));
+        var refused = await Assert.ThrowsAsync<RpcException>(
+            async () => await new AdminService.AdminServiceClient(channel).LeaveAsync(new LeaveRequest()));
 
         Assert.Equal(StatusCode.PermissionDenied, refused.StatusCode);
-        Assert.Equal(["membership_auth_denied_total{rpc=\"membership.v1.AdminService/Leave\",role=\"none\"} 1"], await GetMetricLinesAsync("membership_auth_denied_total"));
+        Assert.Equal(
+            ["membership_auth_denied_total{rpc=\"membership.v1.AdminService/Leave\",role=\"none\"} 1"],
+            await GetMetricLinesAsync("membership_auth_denied_total"));
     }
 
     private async Task<bool> IsListeningAsync()

@@ -6,7 +6,9 @@ using Xunit;
 
 namespace Membership.Grpc.Tests;
 
-/// <summary>Tests the four kinds of gRPC call (unary, server, client and duplex streaming) and how they end, over a Unix socket and TCP.</summary>
+/// <summary>
+/// Tests the four kinds of gRPC call (unary, server, client and duplex streaming) and how they end, over a Unix socket and TCP.
+/// </summary>
 public sealed class CallTests
 {
     private static readonly TimeSpan WaitLimit = TimeSpan.FromSeconds(20);
@@ -57,7 +59,8 @@ public sealed class CallTests
     {
         await using var server = await TestGrpcServer.StartAsync();
 
-        var failure = await Assert.ThrowsAsync<RpcException>(async () => await server.CreateClient().UnaryAsync(new Order { Text = "throw" }));
+        var failure = await Assert.ThrowsAsync<RpcException>(
+            async () => await server.CreateClient().UnaryAsync(new Order { Text = "throw" }));
 
         Assert.Equal(StatusCode.Unknown, failure.StatusCode);
         Assert.Contains(nameof(InvalidOperationException), failure.Status.Detail, StringComparison.Ordinal);
@@ -94,7 +97,8 @@ public sealed class CallTests
     {
         await using var server = await TestGrpcServer.StartAsync();
 
-        var failure = await Assert.ThrowsAsync<RpcException>(async () => await server.CreateClient().UnaryAsync(new Order { ReplyBytes = 5 << 20 }));
+        var failure = await Assert.ThrowsAsync<RpcException>(
+            async () => await server.CreateClient().UnaryAsync(new Order { ReplyBytes = 5 << 20 }));
 
         Assert.Equal(StatusCode.ResourceExhausted, failure.StatusCode);
     }
@@ -124,7 +128,10 @@ public sealed class CallTests
         using var cancel = new CancellationTokenSource();
 
         var order = new Order { Text = cause, Wait = cause != TestGrpcService.RevokeAuthorizationText, IgnoreCancel = true };
-        var call = server.CreateClient().UnaryAsync(order, deadline: cause == "deadline expired" ? DateTime.UtcNow.AddMilliseconds(100) : null, cancellationToken: cancel.Token);
+        var call = server.CreateClient()
+            .UnaryAsync(
+                order, deadline: cause == "deadline expired" ? DateTime.UtcNow.AddMilliseconds(100) : null,
+                cancellationToken: cancel.Token);
         if (cause == "client cancelled")
         {
             await server.Service.WaitReached.Task.WaitAsync(WaitLimit);
@@ -216,7 +223,13 @@ public sealed class CallTests
     {
         await using var server = await TestGrpcServer.StartAsync();
         using var call = server.CreateClient().Collect();
-        var order = new Order { Count = 10, Status = (uint)StatusCode.OutOfRange, Detail = "enough", Payload = ByteString.CopyFrom(new byte[1000]) };
+        var order = new Order
+        {
+            Count = 10,
+            Status = (uint)StatusCode.OutOfRange,
+            Detail = "enough",
+            Payload = ByteString.CopyFrom(new byte[1000]),
+        };
 
         // A failed write only shows that the call has ended. The response carries the reason.
         await Assert.ThrowsAsync<RpcException>(async () =>

@@ -4,7 +4,9 @@ using Xunit;
 
 namespace Membership.Grpc.Tests;
 
-/// <summary>Tests a real daemon's API with third-party gRPC clients: status, views, a group session, a denied call and an unknown group.</summary>
+/// <summary>
+/// Tests a real daemon's API with third-party gRPC clients: status, views, a group session, a denied call and an unknown group.
+/// </summary>
 public sealed class DaemonInteropTests : IAsyncLifetime, IAsyncDisposable
 {
     private const int CaseCount = 13;
@@ -15,7 +17,8 @@ public sealed class DaemonInteropTests : IAsyncLifetime, IAsyncDisposable
     public Task InitializeAsync()
     {
         _cluster.CreateCertificates();
-        File.SetUnixFileMode(_cluster.Folder, File.GetUnixFileMode(_cluster.Folder) | UnixFileMode.OtherExecute);   // lets other users reach the daemon's socket
+        // Lets other users reach the daemon's socket.
+        File.SetUnixFileMode(_cluster.Folder, File.GetUnixFileMode(_cluster.Folder) | UnixFileMode.OtherExecute);
         return _cluster.StartAllAsync();
     }
 
@@ -25,19 +28,26 @@ public sealed class DaemonInteropTests : IAsyncLifetime, IAsyncDisposable
 
     [InteropAsOtherUserFact(GrpcImplementation.Grpcio)]
     public Task Grpcio_uses_a_daemon_over_its_socket() =>
-        InteropScript.AssertPassesAsync(CaseCount, GrpcImplementation.Grpcio, "daemon.py", $"unix:{_cluster.GetSocketPath(1)}", NobodyUserId);
+        InteropScript.AssertPassesAsync(
+            CaseCount, GrpcImplementation.Grpcio, "daemon.py", $"unix:{_cluster.GetSocketPath(1)}", NobodyUserId);
 
     [InteropFact(GrpcImplementation.Grpcio)]
     public Task Grpcio_uses_a_daemon_over_mutual_tls() =>
-        InteropScript.AssertPassesAsync(CaseCount, GrpcImplementation.Grpcio, "daemon.py", [_cluster.GetRemoteApiUri(1).Authority, CurrentUser, .. CreateClientTlsFiles()]);
+        InteropScript.AssertPassesAsync(
+            CaseCount, GrpcImplementation.Grpcio, "daemon.py",
+            [_cluster.GetRemoteApiUri(1).Authority, CurrentUser, .. CreateClientTlsFiles()]);
 
     [InteropAsOtherUserFact(GrpcImplementation.GrpcJs)]
     public Task Grpc_js_uses_a_daemon_over_its_socket() =>
-        InteropScript.AssertPassesAsync(CaseCount, GrpcImplementation.GrpcJs, "daemon.cjs", $"unix:{_cluster.GetSocketPath(1)}", InteropScript.ProtoDirectory, NobodyUserId);
+        InteropScript.AssertPassesAsync(
+            CaseCount, GrpcImplementation.GrpcJs, "daemon.cjs", $"unix:{_cluster.GetSocketPath(1)}", InteropScript.ProtoDirectory,
+            NobodyUserId);
 
     [InteropFact(GrpcImplementation.GrpcJs)]
     public Task Grpc_js_uses_a_daemon_over_mutual_tls() =>
-        InteropScript.AssertPassesAsync(CaseCount, GrpcImplementation.GrpcJs, "daemon.cjs", [_cluster.GetRemoteApiUri(1).Authority, InteropScript.ProtoDirectory, CurrentUser, .. CreateClientTlsFiles()]);
+        InteropScript.AssertPassesAsync(
+            CaseCount, GrpcImplementation.GrpcJs, "daemon.cjs",
+            [_cluster.GetRemoteApiUri(1).Authority, InteropScript.ProtoDirectory, CurrentUser, .. CreateClientTlsFiles()]);
 
     private string[] CreateClientTlsFiles()
     {

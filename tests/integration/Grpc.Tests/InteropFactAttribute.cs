@@ -11,7 +11,9 @@ public enum GrpcImplementation
     GrpcJs,
 }
 
-/// <summary>Marks a test that needs a third-party gRPC implementation. If that is missing, the test is skipped with installation instructions.</summary>
+/// <summary>
+/// Marks a test that needs a third-party gRPC implementation. If that is missing, the test is skipped with installation instructions.
+/// </summary>
 [AttributeUsage(AttributeTargets.Method)]
 public class InteropFactAttribute : FactAttribute
 {

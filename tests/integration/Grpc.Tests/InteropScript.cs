@@ -2,7 +2,9 @@ using Xunit;
 
 namespace Membership.Grpc.Tests;
 
-/// <summary>Runs a third-party gRPC client script from the Interop folder. A script prints one "ok" line for each case that passes.</summary>
+/// <summary>
+/// Runs a third-party gRPC client script from the Interop folder. A script prints one "ok" line for each case that passes.
+/// </summary>
 internal static class InteropScript
 {
     private static readonly TimeSpan WaitLimit = TimeSpan.FromSeconds(60);
@@ -11,7 +13,8 @@ internal static class InteropScript
     public static string ProtoDirectory => Path.Combine(AppContext.BaseDirectory, "Protos");
 
     /// <summary>Runs a script and asserts that it exits with code 0 and passes the expected number of cases.</summary>
-    public static async Task AssertPassesAsync(int expectedCases, GrpcImplementation implementation, string script, params string[] arguments)
+    public static async Task AssertPassesAsync(
+        int expectedCases, GrpcImplementation implementation, string script, params string[] arguments)
     {
         using var client = InteropInterpreter.Start(implementation, script, arguments);
         client.StandardInput.Close();
@@ -21,6 +24,8 @@ internal static class InteropScript
 
         string allOutput = await output + await errors;
         int passed = allOutput.Split('\n').Count(line => line.StartsWith("ok ", StringComparison.Ordinal));
-        Assert.True(client.ExitCode == 0 && passed == expectedCases, $"{passed} of {expectedCases} cases passed, exit code {client.ExitCode}:\n{allOutput}");
+        Assert.True(
+            client.ExitCode == 0 && passed == expectedCases,
+            $"{passed} of {expectedCases} cases passed, exit code {client.ExitCode}:\n{allOutput}");
     }
 }

@@ -22,26 +22,35 @@ public sealed class InteropTests
 
     [InteropFact(GrpcImplementation.Grpcio)]
     public Task Grpcio_calls_the_dotnet_server_over_mutual_tls() =>
-        RunAsync(GrpcImplementation.Grpcio, server => ["client.py", server.TlsAddress.Authority, .. GetClientTlsFiles(server)], PythonCaseCount);
+        RunAsync(
+            GrpcImplementation.Grpcio, server => ["client.py", server.TlsAddress.Authority, .. GetClientTlsFiles(server)], PythonCaseCount);
 
     [InteropFact(GrpcImplementation.GrpcJs)]
     public Task Grpc_js_calls_the_dotnet_server_over_a_unix_socket() =>
-        RunAsync(GrpcImplementation.GrpcJs, server => ["client.cjs", $"unix:{server.SocketPath}", InteropScript.ProtoDirectory], NodeJsCaseCount);
+        RunAsync(
+            GrpcImplementation.GrpcJs, server => ["client.cjs", $"unix:{server.SocketPath}", InteropScript.ProtoDirectory],
+            NodeJsCaseCount);
 
     [InteropFact(GrpcImplementation.GrpcJs)]
     public Task Grpc_js_calls_the_dotnet_server_over_tcp() =>
-        RunAsync(GrpcImplementation.GrpcJs, server => ["client.cjs", server.TcpAddress.Authority, InteropScript.ProtoDirectory], NodeJsCaseCount);
+        RunAsync(
+            GrpcImplementation.GrpcJs, server => ["client.cjs", server.TcpAddress.Authority, InteropScript.ProtoDirectory],
+            NodeJsCaseCount);
 
     [InteropFact(GrpcImplementation.GrpcJs)]
     public Task Grpc_js_calls_the_dotnet_server_over_mutual_tls() =>
-        RunAsync(GrpcImplementation.GrpcJs, server => ["client.cjs", server.TlsAddress.Authority, InteropScript.ProtoDirectory, .. GetClientTlsFiles(server)], NodeJsCaseCount);
+        RunAsync(
+            GrpcImplementation.GrpcJs,
+            server => ["client.cjs", server.TlsAddress.Authority, InteropScript.ProtoDirectory, .. GetClientTlsFiles(server)],
+            NodeJsCaseCount);
 
     [InteropFact(GrpcImplementation.Grpcio)]
     public async Task Grpcio_without_a_client_certificate_fails_the_tls_handshake()
     {
         await using var server = await TestGrpcServer.StartAsync();
 
-        using var client = InteropInterpreter.Start(GrpcImplementation.Grpcio, "client.py", server.TlsAddress.Authority, server.ClientTlsFiles.Authorities);
+        using var client = InteropInterpreter.Start(
+            GrpcImplementation.Grpcio, "client.py", server.TlsAddress.Authority, server.ClientTlsFiles.Authorities);
         client.StandardInput.Close();
         string errorOutput = await client.StandardError.ReadToEndAsync().WaitAsync(WaitLimit);
         await client.WaitForExitAsync().WaitAsync(WaitLimit);
@@ -59,11 +68,13 @@ public sealed class InteropTests
         using var channel = GrpcChannel.ForAddress($"http://127.0.0.1:{port}");
         var invoker = channel.CreateCallInvoker();
 
-        using var unary = invoker.AsyncUnaryCall(Method("Unary", MethodType.Unary), null, new CallOptions(new Metadata { { "echo-b-bin", [0, 255] } }), "hällo");
+        using var unary = invoker.AsyncUnaryCall(
+            Method("Unary", MethodType.Unary), null, new CallOptions(new Metadata { { "echo-b-bin", [0, 255] } }), "hällo");
         Assert.Equal("hällo", await unary.ResponseAsync.WaitAsync(WaitLimit));
         Assert.Equal([0, 255], unary.GetTrailers().GetValueBytes("echo-b-bin"));
 
-        var failure = await Assert.ThrowsAsync<RpcException>(async () => await invoker.AsyncUnaryCall(Method("Unary", MethodType.Unary), null, default, "fail"));
+        var failure = await Assert.ThrowsAsync<RpcException>(
+            async () => await invoker.AsyncUnaryCall(Method("Unary", MethodType.Unary), null, default, "fail"));
         Assert.Equal((StatusCode.FailedPrecondition, "größer\n漢字 50%"), (failure.StatusCode, failure.Status.Detail));
         Assert.Equal([1, 250], failure.Trailers.GetValueBytes(TestGrpcService.DetailsKey));
 
@@ -80,7 +91,8 @@ public sealed class InteropTests
         await collect.RequestStream.CompleteAsync();
         Assert.Equal("1000", await collect.ResponseAsync.WaitAsync(WaitLimit));
 
-        var missing = await Assert.ThrowsAsync<RpcException>(async () => await invoker.AsyncUnaryCall(Method("Nothing", MethodType.Unary), null, default, ""));
+        var missing = await Assert.ThrowsAsync<RpcException>(
+            async () => await invoker.AsyncUnaryCall(Method("Nothing", MethodType.Unary), null, default, ""));
         Assert.Equal(StatusCode.Unimplemented, missing.StatusCode);
 
         server.StandardInput.Close();
@@ -90,7 +102,8 @@ public sealed class InteropTests
     private const int PythonCaseCount = 20;
     private const int NodeJsCaseCount = 13;
 
-    private static string[] GetClientTlsFiles(TestGrpcServer server) => [server.ClientTlsFiles.Authorities, server.ClientTlsFiles.Certificate, server.ClientTlsFiles.Key];
+    private static string[] GetClientTlsFiles(TestGrpcServer server) =>
+        [server.ClientTlsFiles.Authorities, server.ClientTlsFiles.Certificate, server.ClientTlsFiles.Key];
 
     private static Method<string, string> Method(string name, MethodType type)
     {

@@ -28,8 +28,10 @@ public sealed class MalformedRequestTests
     };
 
     [Theory]
-    [MemberData(nameof(BadBodies), DisableDiscoveryEnumeration = true)]   // test discovery would serialize 4 MiB as text, which takes 3 GiB and a minute
-    public async Task Malformed_body_gets_an_error_status_and_other_calls_on_the_connection_continue(string description, byte[] body, StatusCode expected)
+    // Test discovery would serialize 4 MiB as text, which takes 3 GiB and a minute.
+    [MemberData(nameof(BadBodies), DisableDiscoveryEnumeration = true)]
+    public async Task Malformed_body_gets_an_error_status_and_other_calls_on_the_connection_continue(
+        string description, byte[] body, StatusCode expected)
     {
         await using var server = await TestGrpcServer.StartAsync();
         using var connection = await SharedConnection.StartAsync(server);
@@ -62,7 +64,8 @@ public sealed class MalformedRequestTests
         await using var server = await TestGrpcServer.StartAsync();
         using var connection = await SharedConnection.StartAsync(server);
 
-        using var response = await connection.RequestAsync(Frame(0, []), [.. Enumerable.Range(0, fields).Select(number => ($"x-{number}", new string('a', bytes)))]);
+        using var response = await connection.RequestAsync(
+            Frame(0, []), [.. Enumerable.Range(0, fields).Select(number => ($"x-{number}", new string('a', bytes)))]);
 
         Assert.Equal(StatusCode.ResourceExhausted, SharedConnection.GetStatus(response));
         await connection.AssertHealthyAsync();
@@ -181,7 +184,8 @@ public sealed class MalformedRequestTests
             return GetStatus(response);
         }
 
-        public Task<HttpResponseMessage> RequestAsync(byte[] body, params (string Name, string Value)[] headers) => RequestAsync(body, "application/grpc", headers);
+        public Task<HttpResponseMessage> RequestAsync(byte[] body, params (string Name, string Value)[] headers) =>
+            RequestAsync(body, "application/grpc", headers);
 
         public async Task<HttpResponseMessage> RequestAsync(byte[] body, string contentType, params (string Name, string Value)[] headers)
         {
@@ -201,7 +205,9 @@ public sealed class MalformedRequestTests
 
         public static StatusCode GetStatus(HttpResponseMessage response)
         {
-            var text = response.TrailingHeaders.TryGetValues("grpc-status", out var trailerValues) ? trailerValues.Single() : response.Headers.GetValues("grpc-status").Single();
+            var text = response.TrailingHeaders.TryGetValues("grpc-status", out var trailerValues)
+                ? trailerValues.Single()
+                : response.Headers.GetValues("grpc-status").Single();
             return (StatusCode)int.Parse(text, System.Globalization.CultureInfo.InvariantCulture);
         }
 

@@ -72,7 +72,8 @@ public sealed class PolledStreamTests : IDisposable
         await _stream.DisposeAsync();
 
         await Task.WhenAny(pendingRead).WaitAsync(WaitLimit);   // the read may either fail or report the end of the stream
-        await Assert.ThrowsAsync<ObjectDisposedException>(async () => Assert.Fail($"{await _stream.ReadAsync(new byte[8])} bytes were read"));
+        await Assert.ThrowsAsync<ObjectDisposedException>(
+            async () => Assert.Fail($"{await _stream.ReadAsync(new byte[8])} bytes were read"));
         Assert.Equal(0, await _peer.ReceiveAsync(new byte[8]).WaitAsync(WaitLimit));
     }
 

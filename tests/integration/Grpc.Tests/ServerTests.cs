@@ -49,7 +49,8 @@ public sealed class ServerTests
     {
         await using var server = await TestGrpcServer.StartAsync(new GrpcServerOptions { CompressReplies = true });
 
-        var failure = await Assert.ThrowsAsync<RpcException>(async () => await server.CreateClient().UnaryAsync(new Order { ReplyBytes = 64 << 20 }));
+        var failure = await Assert.ThrowsAsync<RpcException>(
+            async () => await server.CreateClient().UnaryAsync(new Order { ReplyBytes = 64 << 20 }));
 
         Assert.Equal(StatusCode.ResourceExhausted, failure.StatusCode);
         Assert.Contains("exceeds the maximum", failure.Status.Detail, StringComparison.Ordinal);
@@ -110,7 +111,9 @@ public sealed class ServerTests
         Status? Refuse(ServerCallContext context)
         {
             authorizedPeer = context.GetUnixPeer();
-            Assert.Equal(UnixPeer.OwnUserId.ToString(System.Globalization.CultureInfo.InvariantCulture), context.AuthContext.PeerIdentity.Single().Value);
+            Assert.Equal(
+                UnixPeer.OwnUserId.ToString(System.Globalization.CultureInfo.InvariantCulture),
+                context.AuthContext.PeerIdentity.Single().Value);
             return new Status(StatusCode.PermissionDenied, "only operators");
         }
         await using var server = await TestGrpcServer.StartAsync(new GrpcServerOptions { Authorize = Refuse });
@@ -187,7 +190,10 @@ public sealed class ServerTests
         Assert.Null(kestrel.Limits.MaxRequestBodySize);
     }
 
-    /// <summary>With Kestrel's default minimum data rate, the connection is closed after 5.3 s of silence. That is real time, so the test cannot wait less.</summary>
+    /// <summary>
+    /// With Kestrel's default minimum data rate, the connection is closed after 5.3 s of silence. That is real time, so the test cannot
+    /// wait less.
+    /// </summary>
     [Fact]
     public async Task Client_stream_may_be_idle_for_longer_than_kestrel_allows_by_default()
     {
@@ -232,7 +238,10 @@ public sealed class ServerTests
         UnixChannel.VerifyServerUser("/s", new UnixPeer(1, UnixPeer.OwnUserId, 0), []);
         UnixChannel.VerifyServerUser("/s", new UnixPeer(1, otherUserId, 0), [otherUserId]);
 
-        Assert.Contains($"runs as user {otherUserId}", Assert.Throws<SecurityException>(() => UnixChannel.VerifyServerUser("/s", new UnixPeer(1, otherUserId, 0), [])).Message, StringComparison.Ordinal);
+        Assert.Contains(
+            $"runs as user {otherUserId}",
+            Assert.Throws<SecurityException>(() => UnixChannel.VerifyServerUser("/s", new UnixPeer(1, otherUserId, 0), [])).Message,
+            StringComparison.Ordinal);
         Assert.Throws<SecurityException>(() => UnixChannel.VerifyServerUser("/s", null, []));
     }
 
@@ -244,7 +253,8 @@ public sealed class ServerTests
         var failure = await Assert.ThrowsAsync<RpcException>(async () => await new Probe.ProbeClient(channel).UnaryAsync(new Order()));
 
         Assert.Equal(StatusCode.Unavailable, failure.StatusCode);
-        Assert.StartsWith("There is no socket at /nonexistent/api.sock: the daemon is not running", failure.Status.Detail, StringComparison.Ordinal);
+        Assert.StartsWith(
+            "There is no socket at /nonexistent/api.sock: the daemon is not running", failure.Status.Detail, StringComparison.Ordinal);
         Assert.DoesNotContain("localhost", failure.ToString(), StringComparison.Ordinal);
     }
 
@@ -258,7 +268,9 @@ public sealed class ServerTests
 
         var failure = await Assert.ThrowsAsync<RpcException>(async () => await new Probe.ProbeClient(channel).UnaryAsync(new Order()));
 
-        Assert.Equal((StatusCode.Unavailable, $"Connection refused at {path}: the daemon has stopped or is still starting."), (failure.StatusCode, failure.Status.Detail));
+        Assert.Equal(
+            (StatusCode.Unavailable, $"Connection refused at {path}: the daemon has stopped or is still starting."),
+            (failure.StatusCode, failure.Status.Detail));
     }
 
     [Fact]
@@ -313,7 +325,8 @@ public sealed class ServerTests
             return new Reply { Text = request.Text };
         }
 
-        public override async Task Talk(IAsyncStreamReader<Order> requestStream, IServerStreamWriter<Reply> responseStream, ServerCallContext context)
+        public override async Task Talk(
+            IAsyncStreamReader<Order> requestStream, IServerStreamWriter<Reply> responseStream, ServerCallContext context)
         {
             try
             {

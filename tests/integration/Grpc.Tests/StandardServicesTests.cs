@@ -36,7 +36,8 @@ public sealed class StandardServicesTests
     {
         var health = new global::Grpc.HealthCheck.HealthServiceImpl();
         await using var server = await TestGrpcServer.StartAsync(map: endpoints => endpoints.MapGrpcService(health));
-        using var watch = new Health.HealthClient(server.OpenChannel(Transport.Unix)).Watch(new HealthCheckRequest { Service = HealthNames.Ring });
+        using var watch = new Health.HealthClient(server.OpenChannel(Transport.Unix))
+            .Watch(new HealthCheckRequest { Service = HealthNames.Ring });
 
         Assert.Equal(HealthCheckResponse.Types.ServingStatus.ServiceUnknown, await NextAsync());
         health.SetStatus(HealthNames.Ring, HealthCheckResponse.Types.ServingStatus.NotServing);
@@ -54,7 +55,8 @@ public sealed class StandardServicesTests
     [Fact]
     public async Task Reflection_lists_services_and_returns_files_by_name_and_symbol()
     {
-        await using var server = await TestGrpcServer.StartAsync(map: endpoints => endpoints.MapGrpcReflection(ProbeReflection.Descriptor.Services));
+        await using var server = await TestGrpcServer.StartAsync(
+            map: endpoints => endpoints.MapGrpcReflection(ProbeReflection.Descriptor.Services));
         using var call = new ServerReflection.ServerReflectionClient(server.OpenChannel(Transport.Unix)).ServerReflectionInfo();
 
         var list = await QueryAsync(new ServerReflectionRequest { ListServices = "" });

@@ -9,7 +9,9 @@ using Membership.Grpc.Unix;
 
 namespace Membership.Grpc.Tests;
 
-/// <summary>A test server that hosts <see cref="TestGrpcService"/> on its own Unix socket and TCP ports, and creates clients for it.</summary>
+/// <summary>
+/// A test server that hosts <see cref="TestGrpcService"/> on its own Unix socket and TCP ports, and creates clients for it.
+/// </summary>
 internal sealed class TestGrpcServer : IAsyncDisposable
 {
     private readonly GrpcServer _server;
@@ -30,17 +32,22 @@ internal sealed class TestGrpcServer : IAsyncDisposable
 
     public string SocketPath => GetSocketPath(_directory);
 
-    public Uri TcpAddress => new(_server.Addresses.Single(address => address.StartsWith("http:", StringComparison.Ordinal) && !address.Contains("unix", StringComparison.Ordinal)));
+    public Uri TcpAddress =>
+        new(_server.Addresses.Single(
+            address => address.StartsWith("http:", StringComparison.Ordinal) && !address.Contains("unix", StringComparison.Ordinal)));
 
     public Uri TlsAddress => new(_server.Addresses.Single(address => address.StartsWith("https:", StringComparison.Ordinal)));
 
-    /// <summary>A client certificate that the server trusts, its key, and the certificate authority that issued the server's certificate.</summary>
+    /// <summary>
+    /// A client certificate that the server trusts, its key, and the certificate authority that issued the server's certificate.
+    /// </summary>
     public TlsFiles ClientTlsFiles { get; }
 
     public static Task<TestGrpcServer> StartAsync(TestGrpcService service) => StartAsync(service, null, null);
 
     public static Task<TestGrpcServer> StartAsync(
-        GrpcServerOptions? options = null, Action<Microsoft.AspNetCore.Routing.IEndpointRouteBuilder>? map = null) => StartAsync(new TestGrpcService(), options, map);
+        GrpcServerOptions? options = null, Action<Microsoft.AspNetCore.Routing.IEndpointRouteBuilder>? map = null) =>
+        StartAsync(new TestGrpcService(), options, map);
 
     private static async Task<TestGrpcServer> StartAsync(
         TestGrpcService service, GrpcServerOptions? options, Action<Microsoft.AspNetCore.Routing.IEndpointRouteBuilder>? map)
@@ -105,7 +112,12 @@ internal sealed class TestGrpcServer : IAsyncDisposable
         TlsFiles Issue(string name, CertificateUse use, string[] alternativeNames)
         {
             var issued = CertificateAuthority.Issue(authority, use, name, alternativeNames, DateTimeOffset.UtcNow, TimeSpan.FromDays(1));
-            var files = new TlsFiles { Authorities = authorities, Certificate = Path.Combine(directory, $"{name}.pem"), Key = Path.Combine(directory, $"{name}.key") };
+            var files = new TlsFiles
+            {
+                Authorities = authorities,
+                Certificate = Path.Combine(directory, $"{name}.pem"),
+                Key = Path.Combine(directory, $"{name}.key"),
+            };
             File.WriteAllText(files.Certificate, issued.CertificatePem);
             File.WriteAllText(files.Key, issued.KeyPem);
             File.SetUnixFileMode(files.Key, UnixFileMode.UserRead | UnixFileMode.UserWrite);

@@ -64,7 +64,8 @@ internal class TestGrpcService : Probe.ProbeBase
         await WaitOrFailAsRequestedAsync(request, context);
     }
 
-    public override async Task Talk(IAsyncStreamReader<Order> requestStream, IServerStreamWriter<Reply> responseStream, ServerCallContext context)
+    public override async Task Talk(
+        IAsyncStreamReader<Order> requestStream, IServerStreamWriter<Reply> responseStream, ServerCallContext context)
     {
         while (await requestStream.MoveNext(context.CancellationToken))
         {

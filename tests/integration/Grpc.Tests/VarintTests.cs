@@ -4,11 +4,16 @@ using Xunit;
 
 namespace Membership.Grpc.Tests;
 
-/// <summary>Checks that varints are written and read as Google's protobuf library does it, however much buffer space follows them.</summary>
+/// <summary>
+/// Checks that varints are written and read as Google's protobuf library does it, however much buffer space follows them.
+/// </summary>
 public sealed class VarintTests
 {
     /// <summary>Test values around every power of two, which cover each encoded length and each bit.</summary>
-    private static IEnumerable<ulong> Numbers => Enumerable.Range(0, 64).Select(static bit => 1UL << bit).SelectMany(static power => new[] { power - 1, power, power + 1, power | (power >> 3), 0UL - power });
+    private static IEnumerable<ulong> Numbers =>
+        Enumerable.Range(0, 64)
+            .Select(static bit => 1UL << bit)
+            .SelectMany(static power => new[] { power - 1, power, power + 1, power | (power >> 3), 0UL - power });
 
     [Fact]
     public void Numbers_are_written_and_read_as_protobuf_does()

@@ -55,7 +55,8 @@ public class AddressConflictTests
         await using var daemon = await keeper.ConnectDaemonAsync();
 
         await daemon.StartVirtualIpAsync(1, address);
-        await Eventually.HoldsAsync("the keeper wait for the other host", WaitTimeout, () => keeper.Log.Contains(network.GetMacAddress(2), StringComparison.Ordinal));
+        await Eventually.HoldsAsync("the keeper wait for the other host", WaitTimeout, () =>
+            keeper.Log.Contains(network.GetMacAddress(2), StringComparison.Ordinal));
         network.RemoveAddressFromNeighbour(address);
         await daemon.WaitForRunningAsync(1);
 
@@ -97,9 +98,14 @@ public class AddressConflictTests
         network.AnnounceFromNeighbour(address);
 
         await Eventually.HoldsAsync("one more announcement", TimeSpan.FromSeconds(3), () => network.GetAnnouncementCount() > before);
-        await Eventually.HoldsAsync("the keeper log the conflicting host", WaitTimeout, () => keeper.Log.Contains($"{network.GetMacAddress(2)} also claims it", StringComparison.Ordinal), () => keeper.Log);
-        var warning = Assert.Single((await daemon.WaitForEventAsync<KeeperEvent.ScanResult>(static scanResult => scanResult.Remarks!.Count > 0)).Remarks!);   // reported without another scan
-        Assert.Equal(("claimed", $"address conflict: {network.GetMacAddress(2)} also claims {address.Split('/')[0]}"), (warning.Kind, warning.Text));
+        await Eventually.HoldsAsync(
+            "the keeper log the conflicting host", WaitTimeout,
+            () => keeper.Log.Contains($"{network.GetMacAddress(2)} also claims it", StringComparison.Ordinal), () => keeper.Log);
+        // Reported without another scan.
+        var warning = Assert.Single(
+            (await daemon.WaitForEventAsync<KeeperEvent.ScanResult>(static scanResult => scanResult.Remarks!.Count > 0)).Remarks!);
+        Assert.Equal(
+            ("claimed", $"address conflict: {network.GetMacAddress(2)} also claims {address.Split('/')[0]}"), (warning.Kind, warning.Text));
         Assert.Empty(daemon.Events.OfType<KeeperEvent.Stopped>());
     }
 
@@ -116,7 +122,9 @@ public class AddressConflictTests
         await network.WaitForInitialAnnouncementsAsync();
         network.AddAddressToNeighbour(address);
         network.AnnounceFromNeighbour(address);
-        await Eventually.HoldsAsync("the keeper log the conflicting host", WaitTimeout, () => keeper.Log.Contains("also claims it", StringComparison.Ordinal), () => keeper.Log);
+        await Eventually.HoldsAsync(
+            "the keeper log the conflicting host", WaitTimeout, () => keeper.Log.Contains("also claims it", StringComparison.Ordinal),
+            () => keeper.Log);
 
         var before = network.GetAnnouncementCount();
         network.RemoveAddressFromNeighbour(address);
@@ -153,7 +161,8 @@ public class AddressConflictTests
     public void Claim_on_one_of_many_addresses_reaches_only_the_listener_for_that_address(int count)
     {
         using var network = new TwoHostNetwork();
-        var listeners = network.ListenForAddressClaims(Enumerable.Range(0, count).Select(static number => $"10.98.{number / 100}.{100 + (number % 100)}"));
+        var listeners = network.ListenForAddressClaims(
+            Enumerable.Range(0, count).Select(static number => $"10.98.{number / 100}.{100 + (number % 100)}"));
 
         network.AnnounceFromNeighbour(TwoHostNetwork.VirtualIPv4);
 
@@ -173,6 +182,7 @@ public class AddressConflictTests
 
         await daemon.StartVirtualIpAsync(1, TwoHostNetwork.VirtualIPv6);
 
-        await Eventually.HoldsAsync("the router flag in the neighbour cache", WaitTimeout, () => network.RunIpCommand(2, "neighbour", "show", "fd98::100").Contains("router", StringComparison.Ordinal));
+        await Eventually.HoldsAsync("the router flag in the neighbour cache", WaitTimeout, () =>
+            network.RunIpCommand(2, "neighbour", "show", "fd98::100").Contains("router", StringComparison.Ordinal));
     }
 }

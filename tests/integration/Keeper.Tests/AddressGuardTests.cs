@@ -20,7 +20,8 @@ public class AddressGuardTests
         await using var daemon = await keeper.ConnectDaemonAsync();
         ulong[] holds = [.. Enumerable.Range(100, 50).Select(static number => (ulong)number)];
 
-        foreach (var hold in holds) await daemon.StartResourceAsync($"ip{hold}", hold, $$"""{"address":"10.98.0.{{hold}}/24"}""", type: "ip");
+        foreach (var hold in holds)
+            await daemon.StartResourceAsync($"ip{hold}", hold, $$"""{"address":"10.98.0.{{hold}}/24"}""", type: "ip");
         foreach (var hold in holds) await daemon.WaitForRunningAsync(hold);
         var (tables, rules) = (ListGuardTables(network), network.RunProgramOnKeeperHost("nft", "list", "ruleset"));
         foreach (var hold in holds) await daemon.StopResourceAsync($"ip{hold}", hold);
@@ -40,14 +41,18 @@ public class AddressGuardTests
         await daemon.StartVirtualIpAsync(1, FirstAddress);
         await daemon.WaitForRunningAsync(1);
         var file = Path.Combine(keeper.Directory, "saved.nft");
-        await File.WriteAllTextAsync(file, $"flush ruleset\n{network.RunProgramOnKeeperHost("nft", "list", "ruleset")}\n{FormatFirstReleaseTable("0a620065")}");   // 10.98.0.101
+        // 10.98.0.101.
+        await File.WriteAllTextAsync(
+            file, $"flush ruleset\n{network.RunProgramOnKeeperHost("nft", "list", "ruleset")}\n{FormatFirstReleaseTable("0a620065")}");
         await daemon.StartResourceAsync("second", 2, $$"""{"address":"{{SecondAddress}}"}""", type: "ip");
         await daemon.WaitForRunningAsync(2);
 
         network.RunProgramOnKeeperHost("nft", "-f", file);
 
-        await Eventually.HoldsAsync("one guard for both addresses", WaitTimeout, () => network.RunProgramOnKeeperHost("nft", "list", "ruleset").Contains("10.98.0.100, 10.98.0.101", StringComparison.Ordinal));
-        await Eventually.HoldsAsync("both addresses respond", WaitTimeout, () => network.IsReachable(FirstAddress) && network.IsReachable(SecondAddress));
+        await Eventually.HoldsAsync("one guard for both addresses", WaitTimeout, () =>
+            network.RunProgramOnKeeperHost("nft", "list", "ruleset").Contains("10.98.0.100, 10.98.0.101", StringComparison.Ordinal));
+        await Eventually.HoldsAsync(
+            "both addresses respond", WaitTimeout, () => network.IsReachable(FirstAddress) && network.IsReachable(SecondAddress));
         Assert.Equal(2, ListGuardTables(network).Count);
     }
 
@@ -100,7 +105,8 @@ public class AddressGuardTests
         using var network = new TwoHostNetwork();
         await using var keeper = await KeeperHarness.StartAsync(network.KeeperNamespace);
         await using var daemon = await keeper.ConnectDaemonAsync();
-        using var owner = network.CreateOwnedNftablesTable(new GuardTableNames(FileCalls.GetDirectoryId(keeper.Directory)).GetName(keeper.Lease.ExpiryCount));
+        using var owner = network.CreateOwnedNftablesTable(
+            new GuardTableNames(FileCalls.GetDirectoryId(keeper.Directory)).GetName(keeper.Lease.ExpiryCount));
 
         await daemon.StartVirtualIpAsync(1, FirstAddress);
 
@@ -108,7 +114,12 @@ public class AddressGuardTests
         Assert.False(network.HasAddress(FirstAddress));
     }
 
-    private static List<string> ListGuardTables(TwoHostNetwork network) => [.. network.RunProgramOnKeeperHost("nft", "list", "tables").Split('\n').Where(static line => line.Contains("membership_", StringComparison.Ordinal))];
+    private static List<string> ListGuardTables(TwoHostNetwork network) =>
+    [
+        .. network.RunProgramOnKeeperHost("nft", "list", "tables")
+            .Split('\n')
+            .Where(static line => line.Contains("membership_", StringComparison.Ordinal)),
+    ];
 
     /// <summary>Returns the nftables table that the first release created for an address, in its state after lease expiry.</summary>
     private static string FormatFirstReleaseTable(string address) => $$"""

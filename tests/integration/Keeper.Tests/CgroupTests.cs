@@ -18,9 +18,12 @@ public class CgroupTests
         await using var daemon = await keeper.ConnectDaemonAsync();
         for (var hold = 1UL; hold <= StartCount; hold++) await daemon.StartShellProcessAsync($"web{hold}", hold, "sleep 1000 & sleep 0.05");
 
-        await Eventually.HoldsAsync("all resources stop", WaitTimeout, () => daemon.Events.OfType<KeeperEvent.Stopped>().Count() == StartCount);
+        await Eventually.HoldsAsync(
+            "all resources stop", WaitTimeout, () => daemon.Events.OfType<KeeperEvent.Stopped>().Count() == StartCount);
 
-        await Eventually.HoldsAsync("their cgroups be removed", WaitTimeout, () => ListCgroups($"membership-{keeper.ProcessId}-").Length == 0, () => string.Join(' ', ListCgroups($"membership-{keeper.ProcessId}-")));
+        await Eventually.HoldsAsync(
+            "their cgroups be removed", WaitTimeout, () => ListCgroups($"membership-{keeper.ProcessId}-").Length == 0,
+            () => string.Join(' ', ListCgroups($"membership-{keeper.ProcessId}-")));
     }
 
     [CgroupFact]

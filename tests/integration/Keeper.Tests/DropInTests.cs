@@ -12,7 +12,8 @@ public class DropInTests
     [SystemdFact]
     public async Task Managed_units_get_restart_disabled_and_boot_or_timer_activation_is_reported()
     {
-        using var systemd = await PrivateSystemd.StartAsync("db.service", "[Service]\nExecStart=/bin/sleep 1000\nRestart=always\n[Install]\nWantedBy=default.target\n");
+        using var systemd = await PrivateSystemd.StartAsync(
+            "db.service", "[Service]\nExecStart=/bin/sleep 1000\nRestart=always\n[Install]\nWantedBy=default.target\n");
         systemd.AddUnit("db.timer", "[Timer]\nOnActiveSec=1h\n");
         systemd.AddUnit("other.service", "[Service]\nExecStart=/bin/sleep 1000\nRestart=always\n");
         Assert.Equal(0, systemd.Systemctl("enable", "db.service").Code);
@@ -26,8 +27,12 @@ public class DropInTests
         Assert.Equal("always", GetRestartSetting("other"));
         Assert.Equal(
             [
-                new ScanWarning("db", "starts-by-itself", "unit db.service is enabled to start at boot, but only the cluster may start it", "systemctl disable db.service"),
-                new ScanWarning("db", "starts-by-itself", "unit db.service is also triggered by db.timer, but only the cluster may start it", "systemctl disable --now db.timer"),
+                new ScanWarning(
+                    "db", "starts-by-itself", "unit db.service is enabled to start at boot, but only the cluster may start it",
+                    "systemctl disable db.service"),
+                new ScanWarning(
+                    "db", "starts-by-itself", "unit db.service is also triggered by db.timer, but only the cluster may start it",
+                    "systemctl disable --now db.timer"),
             ],
             daemon.Events.OfType<KeeperEvent.ScanResult>().Single().Remarks!);
 
@@ -51,7 +56,8 @@ public class DropInTests
         systemd.AddUnit("membershipd.service", Service);
         systemd.AddUnit("web.service", Service);
         systemd.AddUnit(@"my\x2dapp.service", $"[Unit]\nAfter=multi-user.target\n{Service}");
-        systemd.AddUnit("multi-user.target", "[Unit]\nWants=membershipd.service\n");   // the target is ordered after the daemon only implicitly
+        // The target is ordered after the daemon only implicitly.
+        systemd.AddUnit("multi-user.target", "[Unit]\nWants=membershipd.service\n");
         Assert.Equal(0, systemd.Systemctl("start", "multi-user.target").Code);
         await using var keeper = await KeeperHarness.StartAsync(wrapperCommand: systemd.WrapperCommand);
         await using var daemon = await keeper.ConnectDaemonAsync();
@@ -71,25 +77,33 @@ public class DropInTests
     {
         var responses = new Queue<string?>(["Id=db.service\nAfter=multi-user.target\n\nId=membershipd.service\nAfter=\n", null]);
 
-        Assert.Null(await Resources.SystemdUnitOrdering.ReadAsync(["db.service"], "membershipd.service", _ => Task.FromResult(responses.Dequeue())));
+        Assert.Null(await Resources.SystemdUnitOrdering.ReadAsync(
+            ["db.service"], "membershipd.service", _ => Task.FromResult(responses.Dequeue())));
     }
 
     [SystemdFact]
     public async Task At_shutdown_a_managed_unit_keeps_running_until_the_daemon_stops_it()
     {
-        using var systemd = await PrivateSystemd.StartAsync("db.service", "[Unit]\nPartOf=all.target\n[Service]\nExecStart=/bin/sleep 1000\n");
+        using var systemd = await PrivateSystemd.StartAsync(
+            "db.service", "[Unit]\nPartOf=all.target\n[Service]\nExecStart=/bin/sleep 1000\n");
         systemd.AddUnit("all.target", "[Unit]\n");
-        systemd.AddUnit("membershipd.service", "[Unit]\nPartOf=all.target\n[Service]\nType=oneshot\nRemainAfterExit=yes\nExecStart=/bin/true\nExecStop=/bin/sh -c 'while test ! -e /run/done; do sleep 0.1; done'\n");
+        systemd.AddUnit(
+            "membershipd.service",
+            "[Unit]\nPartOf=all.target\n[Service]\nType=oneshot\nRemainAfterExit=yes\nExecStart=/bin/true\nExecStop=/bin/sh -c 'while test ! -e /run/done; do sleep 0.1; done'\n");
         Assert.Equal(0, systemd.Systemctl("start", "all.target", "membershipd").Code);
         await using var keeper = await KeeperHarness.StartAsync(wrapperCommand: systemd.WrapperCommand);
         await using var daemon = await keeper.ConnectDaemonAsync();
         await daemon.StartResourceAsync(Db.Name, 1, Db.Settings, type: Db.Type);
         await daemon.WaitForRunningAsync(1);
         await daemon.ScanUnmanagedResourcesAsync(1);
-        await Eventually.HoldsAsync("systemd load the drop-in", WaitTimeout, () => systemd.Systemctl("show", "--property=Before", "db").Output.Contains("membershipd.service", StringComparison.Ordinal), () => keeper.Log);
+        await Eventually.HoldsAsync(
+            "systemd load the drop-in", WaitTimeout,
+            () => systemd.Systemctl("show", "--property=Before", "db").Output.Contains("membershipd.service", StringComparison.Ordinal),
+            () => keeper.Log);
 
         Assert.Equal(0, systemd.Systemctl("stop", "--no-block", "all.target").Code);
-        await Eventually.HoldsAsync("the daemon's unit begin to stop", WaitTimeout, () => systemd.Systemctl("is-active", "membershipd").Output.Trim() == "deactivating");
+        await Eventually.HoldsAsync("the daemon's unit begin to stop", WaitTimeout, () =>
+            systemd.Systemctl("is-active", "membershipd").Output.Trim() == "deactivating");
         Assert.Equal("active", systemd.Systemctl("is-active", "db").Output.Trim());
 
         await daemon.StopResourceAsync("db", 1);

@@ -32,7 +32,9 @@ internal sealed class FakeDaemonConnection : IAsyncDisposable
 
     /// <summary>Starts a shell script as a resource of type <c>process</c>.</summary>
     public Task StartShellProcessAsync(string name, ulong hold, string script, string extraSettings = "", int stopTimeoutMs = 10_000) =>
-        StartResourceAsync(name, hold, $$"""{"command":["/bin/sh","-c",{{System.Text.Json.JsonSerializer.Serialize(script)}}]{{extraSettings}}}""", stopTimeoutMs);
+        StartResourceAsync(
+            name, hold, $$"""{"command":["/bin/sh","-c",{{System.Text.Json.JsonSerializer.Serialize(script)}}]{{extraSettings}}}""",
+            stopTimeoutMs);
 
     public async Task StartResourceAsync(string name, ulong hold, string settings, int stopTimeoutMs = 10_000, string type = "process") =>
         Assert.True(await Connection.SendAsync(new KeeperCommand.Start(name, hold, type, settings, stopTimeoutMs), CancellationToken.None));
@@ -40,12 +42,16 @@ internal sealed class FakeDaemonConnection : IAsyncDisposable
     /// <summary>Starts a virtual IP, such as 10.0.0.100/24, as the resource web-ip.</summary>
     /// <param name="interfaceName">The network interface, or null to let the keeper choose it.</param>
     public Task StartVirtualIpAsync(ulong hold, string address, string? interfaceName = null) =>
-        StartResourceAsync("web-ip", hold, $$"""{"address":"{{address}}"{{(interfaceName is null ? "" : $",\"interface\":\"{interfaceName}\"")}}}""", type: "ip");
+        StartResourceAsync(
+            "web-ip", hold, $$"""{"address":"{{address}}"{{(interfaceName is null ? "" : $",\"interface\":\"{interfaceName}\"")}}}""",
+            type: "ip");
 
     /// <summary>Starts a simulated disk resource from the script <see cref="FakeWatchdogDevice.DiskScript"/>.</summary>
     /// <param name="isExclusive">Whether the resource is exclusive, or null to omit the field as an older daemon does.</param>
     public async Task StartDiskResourceAsync(string script, bool? isExclusive) =>
-        Assert.True(await Connection.SendAsync(new KeeperCommand.Start("disk", 1, "script", $$"""{"script":"{{script}}","arguments":["x"]}""", 500, Exclusive: isExclusive), CancellationToken.None));
+        Assert.True(await Connection.SendAsync(
+            new KeeperCommand.Start("disk", 1, "script", $$"""{"script":"{{script}}","arguments":["x"]}""", 500, Exclusive: isExclusive),
+            CancellationToken.None));
 
     /// <summary>Configures the node's watchdog device and returns the first watchdog status that the keeper reports.</summary>
     public async Task<KeeperEvent.WatchdogStatus> ConfigureWatchdogAsync(string device, bool isTrusted = false)
@@ -54,7 +60,8 @@ internal sealed class FakeDaemonConnection : IAsyncDisposable
         return await WaitForEventAsync<KeeperEvent.WatchdogStatus>();
     }
 
-    public async Task StopResourceAsync(string name, ulong hold, long? stopTimeoutMs = null) => Assert.True(await Connection.SendAsync(new KeeperCommand.Stop(name, hold, stopTimeoutMs), CancellationToken.None));
+    public async Task StopResourceAsync(string name, ulong hold, long? stopTimeoutMs = null) =>
+        Assert.True(await Connection.SendAsync(new KeeperCommand.Stop(name, hold, stopTimeoutMs), CancellationToken.None));
 
     /// <summary>Requests a scan and returns the names of the targets that are running although the keeper did not start them.</summary>
     public async Task<IReadOnlyList<string>> ScanUnmanagedResourcesAsync(ulong number, params KeeperCommand.AddScanTarget[] targets)
@@ -64,16 +71,19 @@ internal sealed class FakeDaemonConnection : IAsyncDisposable
         return (await WaitForEventAsync<KeeperEvent.ScanResult>(result => result.Number == number)).Names;
     }
 
-    public Task<KeeperEvent.Running> WaitForRunningAsync(ulong hold) => WaitForEventAsync<KeeperEvent.Running>(keeperEvent => keeperEvent.Hold == hold);
+    public Task<KeeperEvent.Running> WaitForRunningAsync(ulong hold) =>
+        WaitForEventAsync<KeeperEvent.Running>(keeperEvent => keeperEvent.Hold == hold);
 
-    public Task<KeeperEvent.Stopped> WaitForStoppedAsync(ulong hold) => WaitForEventAsync<KeeperEvent.Stopped>(keeperEvent => keeperEvent.Hold == hold);
+    public Task<KeeperEvent.Stopped> WaitForStoppedAsync(ulong hold) =>
+        WaitForEventAsync<KeeperEvent.Stopped>(keeperEvent => keeperEvent.Hold == hold);
 
     /// <summary>Waits for the first event of the given type that satisfies the condition.</summary>
     public async Task<T> WaitForEventAsync<T>(Func<T, bool>? condition = null)
         where T : KeeperEvent
     {
         T? Find() => Events.OfType<T>().FirstOrDefault(keeperEvent => condition?.Invoke(keeperEvent) ?? true);
-        await Eventually.HoldsAsync($"the keeper send {typeof(T).Name}", WaitTimeout, () => Find() is not null, () => string.Join("; ", Events));
+        await Eventually.HoldsAsync(
+            $"the keeper send {typeof(T).Name}", WaitTimeout, () => Find() is not null, () => string.Join("; ", Events));
         return Find()!;   // not null, because the wait succeeded
     }
 

@@ -7,7 +7,10 @@ namespace Membership.Keeper.Tests;
 /// <summary>A file that serves as a fake watchdog for <c>membership-watched-keeper</c> and records each operation on it.</summary>
 internal sealed class FakeWatchdogDevice
 {
-    /// <summary>A script that simulates a mounted disk with a marker file, so no signal can stop the resource. Its stop has no effect while a <c>.busy</c> file exists.</summary>
+    /// <summary>
+    /// A script that simulates a mounted disk with a marker file, so no signal can stop the resource. Its stop has no effect while a
+    /// <c>.busy</c> file exists.
+    /// </summary>
     public const string DiskScript = """
         #!/bin/sh
         case "$2" in
@@ -45,10 +48,17 @@ internal sealed class FakeWatchdogDevice
     }
 
     /// <summary>Waits until the watchdog is no longer fed but is still armed.</summary>
-    public Task WaitUntilFeedingStopsAsync() => Eventually.HoldsAsync("the feeding of the watchdog stop", WaitTimeout, () => SinceLastFeed > UnfedThreshold && !IsDisarmed, () => string.Join("; ", Lines));
+    public Task WaitUntilFeedingStopsAsync() =>
+        Eventually.HoldsAsync("the feeding of the watchdog stop", WaitTimeout, () => SinceLastFeed > UnfedThreshold && !IsDisarmed, () =>
+            string.Join("; ", Lines));
 
-    public Task WaitUntilDisarmedAsync() => Eventually.HoldsAsync("the watchdog be disarmed", WaitTimeout, () => IsDisarmed, () => string.Join("; ", Lines));
+    public Task WaitUntilDisarmedAsync() =>
+        Eventually.HoldsAsync("the watchdog be disarmed", WaitTimeout, () => IsDisarmed, () => string.Join("; ", Lines));
 
     private TimeSpan SinceLastFeed =>
-        TimeSpan.FromMicroseconds((LeasePage.MonotonicNowNs - long.Parse(Lines.Last(static line => line.StartsWith("fed ", StringComparison.Ordinal)).Split(' ')[1], CultureInfo.InvariantCulture)) / 1000);
+        TimeSpan.FromMicroseconds(
+            (LeasePage.MonotonicNowNs
+                - long.Parse(
+                    Lines.Last(static line => line.StartsWith("fed ", StringComparison.Ordinal)).Split(' ')[1],
+                    CultureInfo.InvariantCulture)) / 1000);
 }

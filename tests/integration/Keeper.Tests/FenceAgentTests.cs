@@ -42,10 +42,13 @@ public class FenceAgentTests
     [InlineData("echo Status: ON", PowerState.On, "agent reports power on")]
     [InlineData("exit 2", PowerState.Unknown,
         "did not print the required line \"Status: OFF\": the status query exited with code 2")]
-    [InlineData("exit 0", PowerState.On, "did not print \"Status: ON\": fencing will fail unless it prints \"Status: OFF\" with exit code 2")]
+    [InlineData(
+        "exit 0", PowerState.On, "did not print \"Status: ON\": fencing will fail unless it prints \"Status: OFF\" with exit code 2")]
     [InlineData("echo Status: OFF", PowerState.On, "but printed \"Status: OFF\": power off must be reported with exit code 2")]
-    [InlineData($"echo Connection refused\n{PrintPythonWarning}\nexit 1", PowerState.Unknown, "exited with code 1 and printed: Connection refused")]
-    public async Task Fence_result_explains_how_the_agent_exit_code_and_output_were_interpreted(string script, PowerState state, string ending)
+    [InlineData(
+        $"echo Connection refused\n{PrintPythonWarning}\nexit 1", PowerState.Unknown, "exited with code 1 and printed: Connection refused")]
+    public async Task Fence_result_explains_how_the_agent_exit_code_and_output_were_interpreted(
+        string script, PowerState state, string ending)
     {
         await using var keeper = await KeeperHarness.StartAsync();
         // Masking a secret whose value is "OFF" must not hide the status line from the keeper.
@@ -85,7 +88,8 @@ public class FenceAgentTests
 
         Assert.Equal(PowerState.On, result.State);
         Assert.Equal(
-            ["action=status", "network-fencing=1", "action=off", "action=status"], await File.ReadAllLinesAsync($"{keeper.Directory}/input"));
+            ["action=status", "network-fencing=1", "action=off", "action=status"],
+            await File.ReadAllLinesAsync($"{keeper.Directory}/input"));
     }
 
     [Fact]

@@ -22,7 +22,8 @@ public class FencingTests
         Assert.Equal(PowerState.Off, result.State);
         Assert.Equal(["status 1", "status 2", "off 1", "off 2", "status 1", "status 2"], device.AgentCalls);
         Assert.True(File.Exists(Path.Combine(device.Folder, "machine")));
-        Assert.Contains("fence_standin (ip pdu, plug 2) reports power off (action off exited with code 0", result.Reason, StringComparison.Ordinal);
+        Assert.Contains(
+            "fence_standin (ip pdu, plug 2) reports power off (action off exited with code 0", result.Reason, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -38,7 +39,8 @@ public class FencingTests
             echo Status: OFF
             exit 2
             """);
-        FenceDeviceSpec Device(string ip, string other) => new(agent, new Dictionary<string, string> { ["ip"] = ip, ["other"] = other }, null, 20_000);
+        FenceDeviceSpec Device(string ip, string other) =>
+            new(agent, new Dictionary<string, string> { ["ip"] = ip, ["other"] = other }, null, 20_000);
 
         Assert.Equal(PowerState.Off, (await RunFenceActionAsync(keeper, PowerAction.Status, [Device("a", "b"), Device("b", "a")])).State);
     }
@@ -51,7 +53,8 @@ public class FencingTests
 
         Assert.Equal(PowerState.Off, (await RunFenceActionAsync(PowerAction.Off, [device.CreatePlugSpec("1")])).State);
         Assert.Equal(["status 1"], device.AgentCalls);
-        Assert.Equal(PowerState.Off, (await RunFenceActionAsync(PowerAction.Off, [device.CreatePlugSpec("1"), device.CreatePlugSpec("2")])).State);
+        Assert.Equal(
+            PowerState.Off, (await RunFenceActionAsync(PowerAction.Off, [device.CreatePlugSpec("1"), device.CreatePlugSpec("2")])).State);
         Assert.DoesNotContain("off 1", device.AgentCalls);
         Assert.False(device.IsOn("2"));
     }
@@ -67,7 +70,9 @@ public class FencingTests
         var result = await RunFenceActionAsync(PowerAction.Off, [device.CreatePlugSpec("1"), device.CreatePlugSpec("2")]);
 
         Assert.Equal(PowerState.On, result.State);
-        Assert.Contains("plug 2) reports power on (action off exited with code 0 and printed: Success: Powered OFF)", result.Reason, StringComparison.Ordinal);
+        Assert.Contains(
+            "plug 2) reports power on (action off exited with code 0 and printed: Success: Powered OFF)", result.Reason,
+            StringComparison.Ordinal);
     }
 
     [Fact]
@@ -80,7 +85,9 @@ public class FencingTests
 
         Assert.Equal(PowerState.On, result.State);
         Assert.True(device.IsOn("1"));
-        Assert.Equal("fence_standin (ip pdu, plug 2) did not report the power state: the status query exited with code 1 and printed: Connection timed out", result.Silent);
+        Assert.Equal(
+            "fence_standin (ip pdu, plug 2) did not report the power state: the status query exited with code 1 and printed: Connection timed out",
+            result.Silent);
     }
 
     [Fact]
@@ -92,11 +99,13 @@ public class FencingTests
         first.WriteControlFile("dead");
         second.WriteControlFile("lies");
 
-        var result = await RunFenceActionAsync(PowerAction.Off, [first.CreatePlugSpec("1")], [second.CreatePlugSpec("1")], [third.CreatePlugSpec("1")]);
+        var result = await RunFenceActionAsync(
+            PowerAction.Off, [first.CreatePlugSpec("1")], [second.CreatePlugSpec("1")], [third.CreatePlugSpec("1")]);
 
         Assert.Equal(PowerState.Off, result.State);
         Assert.False(third.IsOn("1"));
-        Assert.Equal(PowerState.Off, (await RunFenceActionAsync(PowerAction.Off, [third.CreatePlugSpec("1")], [first.CreatePlugSpec("1")])).State);
+        Assert.Equal(
+            PowerState.Off, (await RunFenceActionAsync(PowerAction.Off, [third.CreatePlugSpec("1")], [first.CreatePlugSpec("1")])).State);
         Assert.DoesNotContain("off 1", first.AgentCalls);
     }
 
@@ -141,7 +150,8 @@ public class FencingTests
         bmc.WriteControlFile("lies");
         pdu.WriteControlFile("power.1", "off");
 
-        Assert.Equal(PowerState.Off, (await RunFenceActionAsync(PowerAction.On, [bmc.CreatePlugSpec("1")], [pdu.CreatePlugSpec("1")])).State);
+        Assert.Equal(
+            PowerState.Off, (await RunFenceActionAsync(PowerAction.On, [bmc.CreatePlugSpec("1")], [pdu.CreatePlugSpec("1")])).State);
         Assert.True(pdu.IsOn("1"));
     }
 
@@ -154,7 +164,8 @@ public class FencingTests
         using var bmc = new FakeFenceDevice("1");
         bmc.WriteControlFile("hangs");
 
-        var command = CreateFenceCommand(1, PowerAction.Status, null, [bmc.CreatePlugSpec("1", timeoutMs: 600_000)], [pdu.CreatePlugSpec("1")]);
+        var command = CreateFenceCommand(
+            1, PowerAction.Status, null, [bmc.CreatePlugSpec("1", timeoutMs: 600_000)], [pdu.CreatePlugSpec("1")]);
         Assert.True(await daemon.Connection.SendAsync(command with { Hurries = true }, CancellationToken.None));
 
         Assert.Equal(PowerState.On, (await WaitForResultAsync(daemon, 1)).State);
@@ -174,7 +185,8 @@ public class FencingTests
         var missing = new FenceDeviceSpec("fence_of_nobody", new Dictionary<string, string>(), null, 5000);
 
         var result = await RunFenceActionAsync(keeper, PowerAction.Off,
-            [device.CreatePlugSpec("1", secretFile: secret)], [device.CreatePlugSpec("2", timeoutMs: 500)], [missing], [missing with { Agent = broken }], [missing with { Agent = withoutInterpreter }], [missing with { Agent = "../fence" }]);
+            [device.CreatePlugSpec("1", secretFile: secret)], [device.CreatePlugSpec("2", timeoutMs: 500)], [missing],
+            [missing with { Agent = broken }], [missing with { Agent = withoutInterpreter }], [missing with { Agent = "../fence" }]);
 
         Assert.Equal(PowerState.Unknown, result.State);
         Assert.All(
@@ -236,11 +248,14 @@ public class FencingTests
         await using var daemon = await keeper.ConnectDaemonAsync();
         using var device = new FakeFenceDevice("1");
 
-        var underEarlierLease = await RunFenceActionAsync(daemon, 1, PowerAction.Off, keeper.Lease.ExpiryCount - 1, [device.CreatePlugSpec("1")]);
+        var underEarlierLease = await RunFenceActionAsync(
+            daemon, 1, PowerAction.Off, keeper.Lease.ExpiryCount - 1, [device.CreatePlugSpec("1")]);
         keeper.Lease.WriteDeadline(0);
         var afterExpiry = await RunFenceActionAsync(daemon, 2, PowerAction.Off, keeper.Lease.ExpiryCount, [device.CreatePlugSpec("1")]);
 
-        Assert.Equal((PowerState.Unknown, "no action was taken: this node's lease has expired"), (underEarlierLease.State, underEarlierLease.Reason));
+        Assert.Equal(
+            (PowerState.Unknown, "no action was taken: this node's lease has expired"),
+            (underEarlierLease.State, underEarlierLease.Reason));
         Assert.Equal((PowerState.Unknown, "no action was taken: this node's lease has expired"), (afterExpiry.State, afterExpiry.Reason));
         Assert.Empty(device.AgentCalls);
         Assert.Equal(PowerState.On, (await RunFenceActionAsync(daemon, 3, PowerAction.Status, null, [device.CreatePlugSpec("1")])).State);
@@ -258,7 +273,8 @@ public class FencingTests
         await SendAsync(daemon, 1, PowerAction.Off, keeper.Lease.ExpiryCount, [device.CreatePlugSpec("1", timeoutMs: 600_000)]);
         await WaitForAgentCallAsync(device, "off 1");
         await SendAsync(daemon, 2, PowerAction.Off, keeper.Lease.ExpiryCount, [device.CreatePlugSpec("1", timeoutMs: 600_000)]);
-        Assert.True(await daemon.Connection.SendAsync(CreateFenceCommand(3, PowerAction.Status, null, [device.CreatePlugSpec("1")]) with { Node = "n3" }, CancellationToken.None));
+        Assert.True(await daemon.Connection.SendAsync(
+            CreateFenceCommand(3, PowerAction.Status, null, [device.CreatePlugSpec("1")]) with { Node = "n3" }, CancellationToken.None));
         await WaitForResultAsync(daemon, 3);   // proves that the keeper has received the second request
         keeper.Lease.WriteDeadline(0);
 
@@ -301,12 +317,16 @@ public class FencingTests
         await SendAsync(daemon, 1, PowerAction.Off, keeper.Lease.ExpiryCount, [device.CreatePlugSpec("1", timeoutMs: 3000)]);
         await WaitForAgentCallAsync(device, "status 1");
         _ = ProcessCalls.Kill(keeper.ProcessId, SignalStop);
-        await Eventually.HoldsAsync("all threads of the keeper be suspended", WaitTimeout, () => Directory.GetDirectories($"/proc/{keeper.ProcessId}/task").All(static thread => File.ReadAllText($"{thread}/stat").Contains(") T ", StringComparison.Ordinal)));
+        await Eventually.HoldsAsync(
+            "all threads of the keeper be suspended", WaitTimeout,
+            () => Directory.GetDirectories($"/proc/{keeper.ProcessId}/task")
+                .All(static thread => File.ReadAllText($"{thread}/stat").Contains(") T ", StringComparison.Ordinal)));
         await SendAsync(daemon, 2, PowerAction.Off, keeper.Lease.ExpiryCount, [device.CreatePlugSpec("2", timeoutMs: 1)]);
         await keeper.WaitForNoResourceProcessesAsync();
         _ = ProcessCalls.Kill(keeper.ProcessId, SignalContinue);
 
-        Assert.Contains("received the fencing request after its deadline", (await WaitForResultAsync(daemon, 2)).Reason, StringComparison.Ordinal);
+        Assert.Contains(
+            "received the fencing request after its deadline", (await WaitForResultAsync(daemon, 2)).Reason, StringComparison.Ordinal);
         Assert.True(device.IsOn("2"));
     }
 
@@ -342,10 +362,14 @@ public class FencingTests
 
         await SendAsync(daemon, 1, PowerAction.Status, null, [device.CreatePlugSpec("1", timeoutMs: 600_000, file)]);
         await WaitForAgentCallAsync(device, "status 1");
-        var processDetails = keeper.ListResourceProcesses().Append(keeper.ProcessId).Select(process => File.ReadAllText($"/proc/{process}/cmdline") + File.ReadAllText($"/proc/{process}/environ")).ToList();
+        var processDetails = keeper.ListResourceProcesses()
+            .Append(keeper.ProcessId)
+            .Select(process => File.ReadAllText($"/proc/{process}/cmdline") + File.ReadAllText($"/proc/{process}/environ"))
+            .ToList();
         device.DeleteControlFile("hangs");
         var off = await RunFenceActionAsync(daemon, 2, PowerAction.Off, null, [device.CreatePlugSpec("1", secretFile: file)]);
-        var echoed = await RunFenceActionAsync(daemon, 3, PowerAction.Off, null, [new FenceDeviceSpec(echoingAgent, new Dictionary<string, string>(), file, 5000)]);
+        var echoed = await RunFenceActionAsync(
+            daemon, 3, PowerAction.Off, null, [new FenceDeviceSpec(echoingAgent, new Dictionary<string, string>(), file, 5000)]);
 
         Assert.True(processDetails.Count > 2);
         Assert.All(processDetails, text => Assert.DoesNotContain(Secret, text, StringComparison.Ordinal));
@@ -361,7 +385,8 @@ public class FencingTests
         await using var keeper = await KeeperHarness.StartAsync();
         using var device = new FakeFenceDevice("1");
         var file = await WriteSecretAsync(keeper, "password");
-        async Task<string> ReasonAsync(string path) => (await RunFenceActionAsync(keeper, PowerAction.Off, [device.CreatePlugSpec("1", secretFile: path)])).Reason;
+        async Task<string> ReasonAsync(string path) =>
+            (await RunFenceActionAsync(keeper, PowerAction.Off, [device.CreatePlugSpec("1", secretFile: path)])).Reason;
 
         File.SetUnixFileMode(file, UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.GroupRead);
         Assert.Contains($"Run: chmod 600 {file}", await ReasonAsync(file), StringComparison.Ordinal);
@@ -379,7 +404,9 @@ public class FencingTests
         using var device = new FakeFenceDevice("1");
         var plug = device.CreatePlugSpec("1");
 
-        var result = await RunFenceActionAsync(PowerAction.Status, [plug with { Parameters = new Dictionary<string, string>(plug.Parameters) { ["username"] = "ha\naction=off" } }]);
+        var result = await RunFenceActionAsync(
+            PowerAction.Status,
+            [plug with { Parameters = new Dictionary<string, string>(plug.Parameters) { ["username"] = "ha\naction=off" } }]);
 
         Assert.Equal(PowerState.Unknown, result.State);
         Assert.Empty(device.AgentCalls);
@@ -413,7 +440,9 @@ public class FencingTests
         await WaitForAgentCallAsync(device, "status 1");
         device.DeleteControlFile("hangs");
 
-        Assert.Equal(PowerState.Off, (await RunFenceActionAsync(daemon, 2, PowerAction.Off, keeper.Lease.ExpiryCount, [device.CreatePlugSpec("1")])).State);
+        Assert.Equal(
+            PowerState.Off,
+            (await RunFenceActionAsync(daemon, 2, PowerAction.Off, keeper.Lease.ExpiryCount, [device.CreatePlugSpec("1")])).State);
         Assert.Contains("was superseded", (await WaitForResultAsync(daemon, 1)).Reason, StringComparison.Ordinal);
     }
 
@@ -421,7 +450,8 @@ public class FencingTests
     public async Task Fence_request_requires_hello_and_continues_after_the_daemon_disconnects()
     {
         await using var keeper = await KeeperHarness.StartAsync();
-        await using var clientWithoutHello = new FakeDaemonConnection(await KeeperConnection.ConnectAsync(keeper.Directory, CancellationToken.None));
+        await using var clientWithoutHello =
+            new FakeDaemonConnection(await KeeperConnection.ConnectAsync(keeper.Directory, CancellationToken.None));
         using var device = new FakeFenceDevice("1", "2");
         device.WriteControlFile("slow", "1 off");
         await SendAsync(clientWithoutHello, 1, PowerAction.Off, null, [device.CreatePlugSpec("1")]);
@@ -440,38 +470,55 @@ public class FencingTests
     private const int SignalStop = 19;
     private const int SignalContinue = 18;
 
-    private static async Task<KeeperEvent.FenceResult> RunFenceActionAsync(PowerAction action, params IReadOnlyList<FenceDeviceSpec>[] levels)
+    private static async Task<KeeperEvent.FenceResult> RunFenceActionAsync(
+        PowerAction action, params IReadOnlyList<FenceDeviceSpec>[] levels)
     {
         await using var keeper = await KeeperHarness.StartAsync();
         return await RunFenceActionAsync(keeper, action, levels);
     }
 
-    private static async Task<KeeperEvent.FenceResult> RunFenceActionAsync(KeeperHarness keeper, PowerAction action, params IReadOnlyList<FenceDeviceSpec>[] levels)
+    private static async Task<KeeperEvent.FenceResult> RunFenceActionAsync(
+        KeeperHarness keeper, PowerAction action, params IReadOnlyList<FenceDeviceSpec>[] levels)
     {
         await using var daemon = await keeper.ConnectDaemonAsync();
         return await RunFenceActionAsync(daemon, 1, action, keeper.Lease.ExpiryCount, levels);
     }
 
-    private static async Task<KeeperEvent.FenceResult> RunFenceActionAsync(FakeDaemonConnection daemon, ulong number, PowerAction action, long? expiryCount, params IReadOnlyList<FenceDeviceSpec>[] levels)
+    private static async Task<KeeperEvent.FenceResult> RunFenceActionAsync(
+        FakeDaemonConnection daemon, ulong number, PowerAction action, long? expiryCount, params IReadOnlyList<FenceDeviceSpec>[] levels)
     {
         await SendAsync(daemon, number, action, expiryCount, levels);
         return await WaitForResultAsync(daemon, number);
     }
 
-    private static async Task SendAsync(FakeDaemonConnection daemon, ulong number, PowerAction action, long? expiryCount, params IReadOnlyList<FenceDeviceSpec>[] levels) =>
+    private static async Task SendAsync(
+        FakeDaemonConnection daemon, ulong number, PowerAction action, long? expiryCount, params IReadOnlyList<FenceDeviceSpec>[] levels) =>
         Assert.True(await daemon.Connection.SendAsync(CreateFenceCommand(number, action, expiryCount, levels), CancellationToken.None));
 
-    private static KeeperCommand.Fence CreateFenceCommand(ulong number, PowerAction action, long? expiryCount, params IReadOnlyList<FenceDeviceSpec>[] levels) =>
-        new(number, "n2", action, levels, LeasePage.MonotonicNowNs + (levels.Sum(static level => level.Max(static device => device.TimeoutMs)) * 1_000_000), expiryCount);
+    private static KeeperCommand.Fence CreateFenceCommand(
+        ulong number, PowerAction action, long? expiryCount, params IReadOnlyList<FenceDeviceSpec>[] levels) =>
+        new(
+            number, "n2", action, levels,
+            LeasePage.MonotonicNowNs + (levels.Sum(static level => level.Max(static device => device.TimeoutMs)) * 1_000_000), expiryCount);
 
-    private static Task<KeeperEvent.FenceResult> WaitForResultAsync(FakeDaemonConnection daemon, ulong number) => daemon.WaitForEventAsync<KeeperEvent.FenceResult>(keeperEvent => keeperEvent.Number == number);
+    private static Task<KeeperEvent.FenceResult> WaitForResultAsync(FakeDaemonConnection daemon, ulong number) =>
+        daemon.WaitForEventAsync<KeeperEvent.FenceResult>(keeperEvent => keeperEvent.Number == number);
 
-    private static Task WaitForAgentCallAsync(FakeFenceDevice device, string call) => Eventually.HoldsAsync($"the agent run {call}", WaitTimeout, () => device.AgentCalls.Contains(call), () => string.Join(", ", device.AgentCalls));
+    private static Task WaitForAgentCallAsync(FakeFenceDevice device, string call) =>
+        Eventually.HoldsAsync(
+            $"the agent run {call}", WaitTimeout, () => device.AgentCalls.Contains(call), () => string.Join(", ", device.AgentCalls));
 
-    /// <summary>Lists the files in the keeper's directory that contain the text. Uses grep, which skips the keeper's sockets and pipes.</summary>
+    /// <summary>
+    /// Lists the files in the keeper's directory that contain the text. Uses grep, which skips the keeper's sockets and pipes.
+    /// </summary>
     private static async Task<string[]> FindFilesContainingAsync(KeeperHarness keeper, string text)
     {
-        using var search = Process.Start(new ProcessStartInfo("grep", ["--recursive", "--devices=skip", "--files-with-matches", "--fixed-strings", text, keeper.Directory]) { RedirectStandardOutput = true })!;   // never null: Process.Start throws on failure
+        // Never null: Process.Start throws on failure.
+        using var search = Process.Start(new ProcessStartInfo(
+            "grep",
+            [
+                "--recursive", "--devices=skip", "--files-with-matches", "--fixed-strings", text, keeper.Directory,
+            ]) { RedirectStandardOutput = true })!;
         return (await search.StandardOutput.ReadToEndAsync()).Split('\n', StringSplitOptions.RemoveEmptyEntries);
     }
 

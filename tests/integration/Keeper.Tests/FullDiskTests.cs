@@ -51,7 +51,8 @@ public class FullDiskTests
         File.Delete(GetFillerPath(keeper));
         var done = Path.GetTempFileName();
 
-        await daemon.StartShellProcessAsync("loud", 1, $"head -c 3000000 /dev/zero | tr '\\\\0' 'a' | fold -w 99; echo done > {done}; exec sleep 1000");
+        await daemon.StartShellProcessAsync(
+            "loud", 1, $"head -c 3000000 /dev/zero | tr '\\\\0' 'a' | fold -w 99; echo done > {done}; exec sleep 1000");
 
         await Eventually.HoldsAsync("the process finish printing", WaitTimeout, () => new FileInfo(done).Length > 0);
         File.Delete(done);

@@ -2,7 +2,9 @@ using Membership.Namespaces;
 
 namespace Membership.Keeper.Tests;
 
-/// <summary>Tests the resource type <c>hook</c>, which runs notification commands when this node acquires or releases the resource.</summary>
+/// <summary>
+/// Tests the resource type <c>hook</c>, which runs notification commands when this node acquires or releases the resource.
+/// </summary>
 public class HookTests
 {
     private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(20);
@@ -13,7 +15,8 @@ public class HookTests
         await using var keeper = await KeeperHarness.StartAsync();
         await using var daemon = await keeper.ConnectDaemonAsync();
         var hookLog = Path.Combine(keeper.Directory, "told");
-        string Settings(string name) => $$"""{"environment":{"WHO":"is"},"started":["/bin/sh","-c","echo {{name}} $WHO master >>{{hookLog}}"],"stopped":["/bin/sh","-c","echo {{name}} backup >>{{hookLog}}"]}""";
+        string Settings(string name) =>
+            $$"""{"environment":{"WHO":"is"},"started":["/bin/sh","-c","echo {{name}} $WHO master >>{{hookLog}}"],"stopped":["/bin/sh","-c","echo {{name}} backup >>{{hookLog}}"]}""";
 
         await daemon.StartResourceAsync("one", 1, Settings("one"), type: "hook");
         await daemon.WaitForRunningAsync(1);
@@ -35,7 +38,10 @@ public class HookTests
         var hookLog = Path.Combine(keeper.Directory, "told");
         await using (var daemon = await keeper.ConnectDaemonAsync())
         {
-            await daemon.StartResourceAsync("web", 1, $$"""{"started":["/bin/sh","-c","echo begins >>{{hookLog}}; while [ ! -e {{hookLog}}.go ]; do sleep 0.01; done; echo master >>{{hookLog}}"],"stopped":["/bin/sh","-c","echo backup >>{{hookLog}}"]}""", type: "hook");
+            await daemon.StartResourceAsync(
+                "web", 1,
+                $$"""{"started":["/bin/sh","-c","echo begins >>{{hookLog}}; while [ ! -e {{hookLog}}.go ]; do sleep 0.01; done; echo master >>{{hookLog}}"],"stopped":["/bin/sh","-c","echo backup >>{{hookLog}}"]}""",
+                type: "hook");
             await Eventually.HoldsAsync("the started hook begin", WaitTimeout, () => File.Exists(hookLog));
         }
 
@@ -55,7 +61,8 @@ public class HookTests
         await using var keeper = await KeeperHarness.StartAsync();
         await using var daemon = await keeper.ConnectDaemonAsync();
 
-        await daemon.StartResourceAsync("web", 1, """{"started":["/bin/sh","-c","echo no mail today; exit 3"],"stopped":["/nonexistent"]}""", type: "hook");
+        await daemon.StartResourceAsync(
+            "web", 1, """{"started":["/bin/sh","-c","echo no mail today; exit 3"],"stopped":["/nonexistent"]}""", type: "hook");
         await daemon.WaitForRunningAsync(1);
         await daemon.StopResourceAsync("web", 1);
 

@@ -3,7 +3,9 @@ using Membership.Namespaces;
 
 namespace Membership.Keeper.Tests;
 
-/// <summary>Tests a keeper that runs as a systemd unit. It must distinguish a stop from a restart, although systemd sends SIGTERM for both.</summary>
+/// <summary>
+/// Tests a keeper that runs as a systemd unit. It must distinguish a stop from a restart, although systemd sends SIGTERM for both.
+/// </summary>
 public class KeeperAsSystemdUnitTests
 {
     private const string Unit = "keeper.service";
@@ -16,7 +18,8 @@ public class KeeperAsSystemdUnitTests
     [InlineData("0::/user.slice/user-0.slice/user@0.service/app.slice/keeper.service/membership-12-3", "keeper.service")]
     [InlineData("4:memory:/\n1:name=systemd:/system.slice/keeper.service\n0::/", "keeper.service")]
     [InlineData("0::/user.slice/user-0.slice/session-1.scope", null)]
-    public void Keeper_finds_its_unit_from_its_cgroup_or_a_child_cgroup(string cgroups, string? unit) => Assert.Equal(unit, UnitJobQuery.FindUnit(cgroups.Split('\n')));
+    public void Keeper_finds_its_unit_from_its_cgroup_or_a_child_cgroup(string cgroups, string? unit) =>
+        Assert.Equal(unit, UnitJobQuery.FindUnit(cgroups.Split('\n')));
 
     [SystemdFact]
     public async Task Keeper_unit_restart_keeps_resources_running_and_unit_stop_hands_them_over_first()
@@ -42,7 +45,8 @@ public class KeeperAsSystemdUnitTests
 
         Assert.Equal(0, systemd.Systemctl("stop", "--no-block", Unit).Code);
         await nextDaemon.WaitForEventAsync<KeeperEvent.Leaving>();
-        Assert.Equal([processId], keeper.ListResourceProcesses());   // keeps running until the daemon stops it, so that the handover is orderly
+        // Keeps running until the daemon stops it, so that the handover is orderly.
+        Assert.Equal([processId], keeper.ListResourceProcesses());
         await nextDaemon.StopResourceAsync("web", 1);
         await nextDaemon.WaitForStoppedAsync(1);
         await Eventually.HoldsAsync("the keeper exit", WaitTimeout, () => nextDaemon.IsDisconnected);

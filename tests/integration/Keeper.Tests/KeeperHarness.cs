@@ -7,7 +7,9 @@ using Membership.Namespaces;
 
 namespace Membership.Keeper.Tests;
 
-/// <summary>Runs a real keeper in a temporary directory. A test can kill and restart the keeper, and grants it a lease through the lease page.</summary>
+/// <summary>
+/// Runs a real keeper in a temporary directory. A test can kill and restart the keeper, and grants it a lease through the lease page.
+/// </summary>
 internal sealed class KeeperHarness : IAsyncDisposable
 {
     private const string Program = "membership-keeper.dll";
@@ -52,11 +54,15 @@ internal sealed class KeeperHarness : IAsyncDisposable
     /// <param name="network">The network namespace for the keeper, or null for the test's own namespace.</param>
     /// <param name="wrapperCommand">A wrapper command that execs the keeper, such as <c>setpriv</c>.</param>
     /// <param name="tmpfsSize">The size of a tmpfs to mount on the keeper's directory, or null for an ordinary directory.</param>
-    /// <param name="useFakeWatchdog">True to run the keeper variant whose watchdogs are plain files. If false, the keeper refuses to open any watchdog.</param>
-    public static async Task<KeeperHarness> StartAsync(string? network = null, string[]? wrapperCommand = null, string? tmpfsSize = null, bool useFakeWatchdog = false)
+    /// <param name="useFakeWatchdog">
+    /// True to run the keeper variant whose watchdogs are plain files. If false, the keeper refuses to open any watchdog.
+    /// </param>
+    public static async Task<KeeperHarness> StartAsync(
+        string? network = null, string[]? wrapperCommand = null, string? tmpfsSize = null, bool useFakeWatchdog = false)
     {
         // "ip netns exec" execs the program, so the process id is the keeper's.
-        var harness = new KeeperHarness([.. network is null ? [] : new[] { "ip", "netns", "exec", network }, .. wrapperCommand ?? []], tmpfsSize, useFakeWatchdog);
+        var harness = new KeeperHarness(
+            [.. network is null ? [] : new[] { "ip", "netns", "exec", network }, .. wrapperCommand ?? []], tmpfsSize, useFakeWatchdog);
         harness.GrantLease(TimeSpan.FromMinutes(1));
         await harness.StartKeeperAsync();
         return harness;
@@ -172,13 +178,20 @@ internal sealed class KeeperHarness : IAsyncDisposable
     }
 
     /// <summary>Waits until all processes started by this directory's keepers have exited.</summary>
-    public Task WaitForNoResourceProcessesAsync() => Eventually.HoldsAsync("all resource processes exit", WaitTimeout, () => ListResourceProcesses().Count == 0, () => string.Join(' ', ListResourceProcesses()));
+    public Task WaitForNoResourceProcessesAsync() =>
+        Eventually.HoldsAsync("all resource processes exit", WaitTimeout, () => ListResourceProcesses().Count == 0, () =>
+            string.Join(' ', ListResourceProcesses()));
 
     /// <summary>Lists the live processes started by this directory's keepers, identified by the marker in their environment.</summary>
     public IReadOnlyList<int> ListResourceProcesses()
     {
         var marker = Encoding.UTF8.GetBytes($"@{Directory}\0");
-        return [.. ProcessEntry.EnumerateAll().Where(entry => !entry.IsZombie && ProcessMarker.HasMarker(entry, marker)).Select(static entry => entry.Key.Id)];
+        return
+        [
+            .. ProcessEntry.EnumerateAll()
+                .Where(entry => !entry.IsZombie && ProcessMarker.HasMarker(entry, marker))
+                .Select(static entry => entry.Key.Id),
+        ];
     }
 
     /// <summary>Expires the lease, which stops all resources, and then kills the keeper.</summary>
@@ -203,7 +216,8 @@ internal sealed class KeeperHarness : IAsyncDisposable
 
     private static string[] BuildCommand(string program, string[] arguments)
     {
-        var runtime = new DirectoryInfo(RuntimeEnvironment.GetRuntimeDirectory()).Parent!.Parent!.Parent!.FullName;   // ROOT/shared/NAME/VERSION
+        // ROOT/shared/NAME/VERSION.
+        var runtime = new DirectoryInfo(RuntimeEnvironment.GetRuntimeDirectory()).Parent!.Parent!.Parent!.FullName;
         return [Path.Combine(runtime, "dotnet"), Path.Combine(AppContext.BaseDirectory, program), .. arguments];
     }
 

@@ -32,7 +32,8 @@ public class LeaseTests
 
         keeper.GrantLease(TimeSpan.FromMinutes(1));
         await daemon.StartShellProcessAsync("one", 1, IgnoresTerm);
-        await Eventually.HoldsAsync("the repeated old start be rejected", WaitTimeout, () => daemon.Events.OfType<KeeperEvent.Stopped>().Count(keeperEvent => keeperEvent.Hold == 1) == 2);
+        await Eventually.HoldsAsync("the repeated old start be rejected", WaitTimeout, () =>
+            daemon.Events.OfType<KeeperEvent.Stopped>().Count(keeperEvent => keeperEvent.Hold == 1) == 2);
         await daemon.StartShellProcessAsync("one", 3, IgnoresTerm);
         await daemon.WaitForRunningAsync(3);
 
@@ -82,7 +83,9 @@ public class LeaseTests
         await using var keeper = await KeeperHarness.StartAsync();
         await using var daemon = await keeper.ConnectDaemonAsync();
 
-        await daemon.Connection.SendAsync(new KeeperCommand.Start("web", 1, "process", """{"command":["/bin/sleep","1000"]}""", 1000, keeper.Lease.ExpiryCount - 1), CancellationToken.None);
+        await daemon.Connection.SendAsync(
+            new KeeperCommand.Start("web", 1, "process", """{"command":["/bin/sleep","1000"]}""", 1000, keeper.Lease.ExpiryCount - 1),
+            CancellationToken.None);
 
         Assert.True(await daemon.WaitForStoppedAsync(1) is { Failed: true, LeaseEnded: true });
         Assert.Empty(keeper.ListResourceProcesses());
@@ -120,10 +123,12 @@ public class LeaseTests
     [Fact]
     public void State_file_does_not_let_the_next_keeper_adopt_a_resource_whose_lease_expired()
     {
-        static (HoldRecord, long) Held(HeldState state, long expiryCount) => (new HoldRecord("web", 1, "process", "{}", 1000, state, Trace: null), expiryCount);
+        static (HoldRecord, long) Held(HeldState state, long expiryCount) =>
+            (new HoldRecord("web", 1, "process", "{}", 1000, state, Trace: null), expiryCount);
 
         Assert.Equal(1, HoldFile.Create([Held(HeldState.Running, 1), Held(HeldState.Starting, 2)], handledExpiries: 2).Breaks);
-        Assert.Equal(2, HoldFile.Create([Held(HeldState.Stopping, 1), Held(HeldState.Running, 2)], handledExpiries: 2).Breaks);   // a stopping resource is stopped in any case
+        // A stopping resource is stopped in any case.
+        Assert.Equal(2, HoldFile.Create([Held(HeldState.Stopping, 1), Held(HeldState.Running, 2)], handledExpiries: 2).Breaks);
         Assert.Equal(2, HoldFile.Create([], handledExpiries: 2).Breaks);
     }
 
@@ -154,7 +159,8 @@ public class LeaseTests
         page.WriteDeadline(LeasePage.MonotonicNowNs + 60_000_000_000);
         var previousExpiry = LeasePage.MonotonicNowNs - 1;
 
-        // Simulates a writer that froze in the middle of a renewal: the page holds the new expiry, the previous expiry and the "unconfirmed" flag.
+        // Simulates a writer that froze in the middle of a renewal: the page holds the new expiry, the previous expiry and the
+        // "unconfirmed" flag.
         using (var file = new FileStream(path, FileMode.Open, FileAccess.Write, FileShare.ReadWrite))
         {
             file.Position = 32;

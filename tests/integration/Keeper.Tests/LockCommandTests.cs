@@ -84,14 +84,17 @@ public sealed class LockCommandTests : IDisposable
         await Eventually.HoldsAsync("two processes", WaitTimeout, () => _group.ListProcessIds().Count == 2);
     }
 
-    private Task WaitForCgroupRemovalAsync() => Eventually.HoldsAsync("the cgroup be removed", WaitTimeout, () => !Directory.Exists(_group!.Path));
+    private Task WaitForCgroupRemovalAsync() =>
+        Eventually.HoldsAsync("the cgroup be removed", WaitTimeout, () => !Directory.Exists(_group!.Path));
 
     private Socket RegisterWithKeeper(KeeperHarness keeper, string killFile, params int[] connections)
     {
         var socket = new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
         socket.Connect(new UnixDomainSocketEndPoint(KeeperDirectory.GetLockCommandSocketPath(keeper.Directory)));
         using var kill = File.OpenHandle(killFile, FileMode.Open, FileAccess.Write, FileShare.ReadWrite);
-        DescriptorPassing.Send((int)socket.Handle, Encoding.UTF8.GetBytes(_group!.RelativePath), [(int)kill.DangerousGetHandle(), _commandDeadline.Descriptor, .. connections]);
+        DescriptorPassing.Send(
+            (int)socket.Handle, Encoding.UTF8.GetBytes(_group!.RelativePath),
+            [(int)kill.DangerousGetHandle(), _commandDeadline.Descriptor, .. connections]);
         return socket;
     }
 }

@@ -31,7 +31,9 @@ public class NeighbourMessageTests
 
     [Fact]
     public void Probe_has_a_link_local_source_address_so_that_the_reply_is_unicast() =>
-        Assert.Equal(IPAddress.Parse("fe80::11:22ff:fe33:4455"), new IPAddress(new NeighbourMessages(MacAddress, IPAddress.Parse("2001:db8::1")).BuildProbe().AsSpan(FrameBytes + 8, 16)));
+        Assert.Equal(
+            IPAddress.Parse("fe80::11:22ff:fe33:4455"),
+            new IPAddress(new NeighbourMessages(MacAddress, IPAddress.Parse("2001:db8::1")).BuildProbe().AsSpan(FrameBytes + 8, 16)));
 
     /// <summary>Computes the receiver's checksum (RFC 1071) over both addresses, the length, the protocol and the message.</summary>
     private static int ComputeChecksum(ReadOnlySpan<byte> packet)

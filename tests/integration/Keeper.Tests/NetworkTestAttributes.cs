@@ -2,7 +2,9 @@ using Membership.Namespaces;
 
 namespace Membership.Keeper.Tests;
 
-/// <summary>Marks a test that creates network namespaces or mounts. Where that is not possible, the test is skipped with the reason.</summary>
+/// <summary>
+/// Marks a test that creates network namespaces or mounts. Where that is not possible, the test is skipped with the reason.
+/// </summary>
 [AttributeUsage(AttributeTargets.Method)]
 internal sealed class NetworkFactAttribute : FactAttribute
 {

@@ -28,13 +28,16 @@ public class PacketRenewalTests
         var (generation, since) = (GetRulesetGeneration(network), TimeProvider.System.GetTimestamp());
         await Eventually.HoldsAsync("a whole lease pass without a transaction", WaitTimeout, () =>
         {
-            if (GetRulesetGeneration(network) is var now && now != generation) (generation, since) = (now, TimeProvider.System.GetTimestamp());
+            if (GetRulesetGeneration(network) is var now && now != generation)
+                (generation, since) = (now, TimeProvider.System.GetTimestamp());
             return TimeProvider.System.GetElapsedTime(since) > lease;
         }, () => keeper.Log);
 
         await Eventually.HoldsAsync("the virtual IP respond", WaitTimeout, () => network.IsReachable(address));
         Assert.DoesNotContain("was blocked briefly", keeper.Log, StringComparison.Ordinal);
-        network.RunProgramOnKeeperHost("nft", "-f", await keeper.WriteExecutableAsync("saved.nft", $"flush ruleset\n{network.RunProgramOnKeeperHost("nft", "list", "ruleset")}"));
+        network.RunProgramOnKeeperHost(
+            "nft", "-f",
+            await keeper.WriteExecutableAsync("saved.nft", $"flush ruleset\n{network.RunProgramOnKeeperHost("nft", "list", "ruleset")}"));
     }
 
     [NetworkFact]
@@ -70,7 +73,8 @@ public class PacketRenewalTests
         Assert.True(SpinWait.SpinUntil(() => (ticket = renewal.TryIssueTicket()) is not null, WaitTimeout));
         var expiredTicket = ticket.GetValueOrDefault();
         Assert.True(SpinWait.SpinUntil(() => filter.QueryElementRemainingMs(table.BuildTicketQuery(expiredTicket)) is null, WaitTimeout));
-        Assert.True(SpinWait.SpinUntil(() => renewal.TryIssueTicket() is not null, WaitTimeout));   // issuing a later ticket must not revive the expired one
+        // Issuing a later ticket must not revive the expired one.
+        Assert.True(SpinWait.SpinUntil(() => renewal.TryIssueTicket() is not null, WaitTimeout));
 
         Assert.False(renewal.TryRedeemTicket(expiredTicket, GuardRenewalFrames.SelectableTimeoutsMs.Count));
 
@@ -105,7 +109,10 @@ public class PacketRenewalTests
         network.RunOnKeeperHost(() =>
         {
             using var kernel = new Netlink(Netlink.NetfilterProtocol);
-            Assert.Equal(0, kernel.SendAndReceive((_, response) => generation = GuardTable.ReadGeneration(response), GuardTable.BuildGenerationQuery()));
+            Assert.Equal(
+                0,
+                kernel.SendAndReceive(
+                    (_, response) => generation = GuardTable.ReadGeneration(response), GuardTable.BuildGenerationQuery()));
         });
         return generation;
     }

@@ -4,8 +4,13 @@ using Membership.Namespaces;
 
 namespace Membership.Keeper.Tests;
 
-/// <summary>A systemd instance for one test: a user manager with a private <c>/run</c>, which <c>systemctl</c> treats as the system manager.</summary>
-/// <remarks>Systemd moves every process in its cgroup into a child cgroup. This instance therefore gets its own cgroup and sees no other hierarchy. Otherwise it would move every process on the host, including the tests.</remarks>
+/// <summary>
+/// A systemd instance for one test: a user manager with a private <c>/run</c>, which <c>systemctl</c> treats as the system manager.
+/// </summary>
+/// <remarks>
+/// Systemd moves every process in its cgroup into a child cgroup. This instance therefore gets its own cgroup and sees no other hierarchy.
+/// Otherwise it would move every process on the host, including the tests.
+/// </remarks>
 internal sealed class PrivateSystemd : IDisposable
 {
     private const string StartScript = """
@@ -17,7 +22,8 @@ internal sealed class PrivateSystemd : IDisposable
 
     private static readonly TimeSpan Deadline = TimeSpan.FromSeconds(20);
 
-    private readonly ControlGroup _group = ControlGroup.TryCreate("systemd-of-a-test-", (ulong)Stopwatch.GetTimestamp()) ?? throw new InvalidOperationException("systemd needs a cgroup (v2), but none can be created on this host");
+    private readonly ControlGroup _group = ControlGroup.TryCreate("systemd-of-a-test-", (ulong)Stopwatch.GetTimestamp())
+        ?? throw new InvalidOperationException("systemd needs a cgroup (v2), but none can be created on this host");
     private readonly Process _manager;
 
     private PrivateSystemd() => _manager = Process.Start("unshare", ["--mount", "sh", "-c", StartScript, _group.RelativePath]);
@@ -50,7 +56,8 @@ internal sealed class PrivateSystemd : IDisposable
     }
 
     /// <summary>Runs <c>systemctl</c> against this instance.</summary>
-    public (int Code, string Output, string Error) Systemctl(params string[] arguments) => ExternalCommand.Execute(WrapperCommand[0], [.. WrapperCommand[1..], "systemctl", .. arguments]);
+    public (int Code, string Output, string Error) Systemctl(params string[] arguments) =>
+        ExternalCommand.Execute(WrapperCommand[0], [.. WrapperCommand[1..], "systemctl", .. arguments]);
 
     /// <summary>Stops this systemd instance and its units.</summary>
     public void Dispose()

@@ -20,7 +20,12 @@ public class ProbeTests
         await RequestProbeAsync(daemon, 4, TimeoutMs, flood);
         await RequestProbeAsync(daemon, 5, TimeoutMs, "/usr/bin/test", "-e", keeper.Directory);
 
-        Assert.Equal([true, false, false, true], [await WaitForProbeResultAsync(daemon, 2), await WaitForProbeResultAsync(daemon, 3), await WaitForProbeResultAsync(daemon, 4), await WaitForProbeResultAsync(daemon, 5)]);
+        Assert.Equal(
+            [true, false, false, true],
+            [
+                await WaitForProbeResultAsync(daemon, 2), await WaitForProbeResultAsync(daemon, 3),
+                await WaitForProbeResultAsync(daemon, 4), await WaitForProbeResultAsync(daemon, 5),
+            ]);
         Assert.DoesNotContain(daemon.Events.OfType<KeeperEvent.ProbeResult>(), static keeperEvent => keeperEvent.Number == 1);
     }
 
@@ -41,5 +46,6 @@ public class ProbeTests
     private static async Task RequestProbeAsync(FakeDaemonConnection daemon, ulong number, int timeoutMs, params string[] command) =>
         Assert.True(await daemon.Connection.SendAsync(new KeeperCommand.Probe(number, command, timeoutMs), CancellationToken.None));
 
-    private static async Task<bool?> WaitForProbeResultAsync(FakeDaemonConnection daemon, ulong number) => (await daemon.WaitForEventAsync<KeeperEvent.ProbeResult>(keeperEvent => keeperEvent.Number == number)).Succeeded;
+    private static async Task<bool?> WaitForProbeResultAsync(FakeDaemonConnection daemon, ulong number) =>
+        (await daemon.WaitForEventAsync<KeeperEvent.ProbeResult>(keeperEvent => keeperEvent.Number == number)).Succeeded;
 }

@@ -156,7 +156,9 @@ public class ProcessResourceTests
         var files = Directory.GetFiles(Path.Combine(keeper.Directory, "log"), "loud.log*");
         Assert.InRange(files.Length, 1, 2);
         Assert.All(files, file => Assert.InRange(new FileInfo(file).Length, 1, RotatingResourceLog.FileBytesMax));
-        Assert.Contains("bytes of output were suppressed", await File.ReadAllTextAsync(Path.Combine(keeper.Directory, "log", "loud.log")), StringComparison.Ordinal);
+        Assert.Contains(
+            "bytes of output were suppressed", await File.ReadAllTextAsync(Path.Combine(keeper.Directory, "log", "loud.log")),
+            StringComparison.Ordinal);
     }
 
     [Fact]
@@ -166,7 +168,8 @@ public class ProcessResourceTests
         await using var daemon = await keeper.ConnectDaemonAsync();
         var ready = Path.Combine(keeper.Directory, "ready");
 
-        await daemon.StartShellProcessAsync("web", 1, UntilTerminated, $$""","check":["/usr/bin/test","-e","{{ready}}"],"check_interval_ms":20""");
+        await daemon.StartShellProcessAsync(
+            "web", 1, UntilTerminated, $$""","check":["/usr/bin/test","-e","{{ready}}"],"check_interval_ms":20""");
         await WaitForOutputAsync(keeper, "web", "here");
         Assert.Empty(daemon.Events.OfType<KeeperEvent.Running>());
         await File.WriteAllTextAsync(ready, "");
@@ -186,7 +189,9 @@ public class ProcessResourceTests
         await using var daemon = await keeper.ConnectDaemonAsync();
         var hang = Path.Combine(keeper.Directory, "hang");
 
-        await daemon.StartShellProcessAsync("web", 1, UntilTerminated, $$""","check":["/bin/sh","-c","if [ -e {{hang}} ]; then sleep 1000; fi"],"check_interval_ms":20,"check_timeout_ms":500""");
+        await daemon.StartShellProcessAsync(
+            "web", 1, UntilTerminated,
+            $$""","check":["/bin/sh","-c","if [ -e {{hang}} ]; then sleep 1000; fi"],"check_interval_ms":20,"check_timeout_ms":500""");
         await daemon.WaitForRunningAsync(1);
         await File.WriteAllTextAsync(hang, "");
         var stopped = await daemon.WaitForStoppedAsync(1);
@@ -203,7 +208,8 @@ public class ProcessResourceTests
         await using var keeper = await KeeperHarness.StartAsync();
         await using var daemon = await keeper.ConnectDaemonAsync();
 
-        await daemon.StartShellProcessAsync("web", 1, UntilTerminated, $$""","check":["/bin/sh","-c","{{check}}"],"check_timeout_ms":200,"start_timeout_ms":500""");
+        await daemon.StartShellProcessAsync(
+            "web", 1, UntilTerminated, $$""","check":["/bin/sh","-c","{{check}}"],"check_timeout_ms":200,"start_timeout_ms":500""");
         var stopped = await daemon.WaitForStoppedAsync(1);
 
         Assert.Contains("did not become healthy within 0.5 s", stopped.Reason, StringComparison.Ordinal);
@@ -258,7 +264,8 @@ public class ProcessResourceTests
             await daemon.WaitForStoppedAsync(hold);
         }
 
-        Assert.True(TimeProvider.System.GetElapsedTime(startedAt) >= TimeSpan.FromMilliseconds(750));   // the backoff delays are 0, 250 and 500 ms
+        // The backoff delays are 0, 250 and 500 ms.
+        Assert.True(TimeProvider.System.GetElapsedTime(startedAt) >= TimeSpan.FromMilliseconds(750));
         Assert.Empty(daemon.Events.OfType<KeeperEvent.PrerequisitesRestored>());
 
         await daemon.StartResourceAsync("web", 5, $$"""{"command":["{{keeper.Directory}}/disk/web"]}""");
@@ -280,7 +287,8 @@ public class ProcessResourceTests
         await daemon.WaitForRunningAsync(2);
 
         var events = daemon.Events.ToList();
-        Assert.True(events.FindIndex(each => each is KeeperEvent.Stopped { Hold: 1, Failed: false }) is >= 0 and var stopped && stopped < events.FindIndex(each => each is KeeperEvent.Running { Hold: 2 }));
+        Assert.True(events.FindIndex(each => each is KeeperEvent.Stopped { Hold: 1, Failed: false }) is >= 0 and var stopped
+            && stopped < events.FindIndex(each => each is KeeperEvent.Running { Hold: 2 }));
     }
 
     [Fact]
@@ -304,8 +312,12 @@ public class ProcessResourceTests
         await using var keeper = await KeeperHarness.StartAsync();
         await using var daemon = await keeper.ConnectDaemonAsync();
 
-        // Descriptor 3 is the shell's own pipe for the output of ls. Only the lowest 28 signals are checked, because the others belong to the C library.
-        await daemon.StartShellProcessAsync("web", 1, "echo \"$COLOR in $(pwd) with $(ls /proc/$$/fd | tr '\\n' ' ')$(sed -n 's/SigIgn:.*\\(.......\\)$/ignores \\1/p' /proc/$$/status)\"; sleep 1000", ""","directory":"/usr","environment":{"COLOR":"blue $HOME"}""");
+        // Descriptor 3 is the shell's own pipe for the output of ls. Only the lowest 28 signals are checked, because the others belong to
+        // the C library.
+        await daemon.StartShellProcessAsync(
+            "web", 1,
+            "echo \"$COLOR in $(pwd) with $(ls /proc/$$/fd | tr '\\n' ' ')$(sed -n 's/SigIgn:.*\\(.......\\)$/ignores \\1/p' /proc/$$/status)\"; sleep 1000",
+            ""","directory":"/usr","environment":{"COLOR":"blue $HOME"}""");
 
         await WaitForOutputAsync(keeper, "web", "blue $HOME in /usr with 0 1 2 3 ignores 0000000");
     }
@@ -313,7 +325,8 @@ public class ProcessResourceTests
     private static Task WaitForOutputAsync(KeeperHarness keeper, string name, string text)
     {
         var path = Path.Combine(keeper.Directory, "log", $"{name}.log");
-        return Eventually.HoldsAsync($"\"{text}\" in the log", WaitTimeout, () => Read().Contains(text, StringComparison.Ordinal), () => Read() is { Length: > 0 } log ? log[..Math.Min(2000, log.Length)] : "no log");
+        return Eventually.HoldsAsync($"\"{text}\" in the log", WaitTimeout, () => Read().Contains(text, StringComparison.Ordinal), () =>
+            Read() is { Length: > 0 } log ? log[..Math.Min(2000, log.Length)] : "no log");
 
         string Read()
         {

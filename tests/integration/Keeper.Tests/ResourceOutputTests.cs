@@ -29,7 +29,8 @@ public class ResourceOutputTests
         Assert.False((await daemon.WaitForStoppedAsync(1)).Failed);
 
         process.Refresh();
-        Assert.InRange(process.TotalProcessorTime - before, TimeSpan.Zero, TimeSpan.FromSeconds(1));   // even in the worst case of one character per line
+        // Even in the worst case of one character per line.
+        Assert.InRange(process.TotalProcessorTime - before, TimeSpan.Zero, TimeSpan.FromSeconds(1));
     }
 
     [Fact]
@@ -38,7 +39,8 @@ public class ResourceOutputTests
         await using var keeper = await KeeperHarness.StartAsync();
         await using var daemon = await keeper.ConnectDaemonAsync();
 
-        await daemon.StartShellProcessAsync("web", 1, "printf '\\033[2J\\033[31mHEALTHY\\r\\342\\200\\256 '; head -c 3000 /dev/zero | tr '\\0' a; echo; exit 1");
+        await daemon.StartShellProcessAsync(
+            "web", 1, "printf '\\033[2J\\033[31mHEALTHY\\r\\342\\200\\256 '; head -c 3000 /dev/zero | tr '\\0' a; echo; exit 1");
         var reason = (await daemon.WaitForStoppedAsync(1)).Reason;
 
         Assert.Contains(@"last output: \u{1b}[2J\u{1b}[31mHEALTHY\u{d}\u{202e} aaa", reason, StringComparison.Ordinal);

@@ -4,7 +4,9 @@ using Membership.Linux;
 
 namespace Membership.Keeper.Tests;
 
-/// <summary>Runs the shared keeper scenarios against the real keeper. tests/tools/Simulation runs the same ones against the simulated keeper.</summary>
+/// <summary>
+/// Runs the shared keeper scenarios against the real keeper. tests/tools/Simulation runs the same ones against the simulated keeper.
+/// </summary>
 public class ScenarioTests
 {
     private const string ResourceScript = "trap 'exit 0' TERM; while :; do sleep 0.02; done";
@@ -44,18 +46,23 @@ public class ScenarioTests
             case "keeper freezes": _ = ProcessCalls.Kill(keeper.ProcessId, SignalStop); break;
             case "keeper wakes": _ = ProcessCalls.Kill(keeper.ProcessId, SignalContinue); break;
             case "keeper dies": await keeper.KillKeeperAsync(); break;
-            case "holds nothing": Assert.DoesNotContain((await daemon.WaitForEventAsync<KeeperEvent.Inventory>()).Resources, IsActive); break;
+            case "holds nothing":
+                Assert.DoesNotContain((await daemon.WaitForEventAsync<KeeperEvent.Inventory>()).Resources, IsActive);
+                break;
             case "left": Assert.NotEmpty(keeper.ListResourceProcesses()); break;
             case "nothing left": await keeper.WaitForNoResourceProcessesAsync(); break;
             case var _ when words[0] == "start": await daemon.StartShellProcessAsync(words[1], holdNumber, ResourceScript); break;
             case var _ when words[0] == "stop": await daemon.StopResourceAsync(words[1], holdNumber); break;
             case var _ when words[0] == "runs": await daemon.WaitForRunningAsync(holdNumber); break;
-            case var _ when words[0] == "holds": Assert.Equal(holdNumber, Assert.Single((await daemon.WaitForEventAsync<KeeperEvent.Inventory>()).Resources, IsActive).Hold); break;
+            case var _ when words[0] == "holds":
+                Assert.Equal(holdNumber, Assert.Single((await daemon.WaitForEventAsync<KeeperEvent.Inventory>()).Resources, IsActive).Hold);
+                break;
             case var _ when words[0] == "stopped": Assert.False((await daemon.WaitForStoppedAsync(holdNumber)).LeaseEnded); break;
             case var _ when words[0] == "let": Assert.True((await daemon.WaitForStoppedAsync(holdNumber)).LeaseEnded); break;
             default: throw new InvalidOperationException($"unknown scenario step: {step}");
         }
     }
 
-    private static bool IsActive(HeldResourceStatus resource) => resource.State is HeldState.Starting or HeldState.Running or HeldState.Stopping;
+    private static bool IsActive(HeldResourceStatus resource) =>
+        resource.State is HeldState.Starting or HeldState.Running or HeldState.Stopping;
 }

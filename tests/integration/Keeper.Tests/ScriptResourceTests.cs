@@ -6,12 +6,17 @@ using Membership.Namespaces;
 
 namespace Membership.Keeper.Tests;
 
-/// <summary>Tests the resource type <c>script</c>: services that an init script or a heartbeat resource script starts in the background.</summary>
+/// <summary>
+/// Tests the resource type <c>script</c>: services that an init script or a heartbeat resource script starts in the background.
+/// </summary>
 public class ScriptResourceTests
 {
     private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(20);
 
-    /// <summary>An init-style script that stores its service's process id in a file next to itself. The argument before the action is that file's extension.</summary>
+    /// <summary>
+    /// An init-style script that stores its service's process id in a file next to itself. The argument before the action is that file's
+    /// extension.
+    /// </summary>
     private const string ServiceInitScript = """
         #!/bin/sh
         file="$0.$1"
@@ -36,7 +41,9 @@ public class ScriptResourceTests
             await daemon.WaitForRunningAsync(1);
         }
 
-        Assert.Contains("starts for web, systemd is not asked", await File.ReadAllTextAsync(Path.Combine(keeper.Directory, "log", "web.log")), StringComparison.Ordinal);
+        Assert.Contains(
+            "starts for web, systemd is not asked", await File.ReadAllTextAsync(Path.Combine(keeper.Directory, "log", "web.log")),
+            StringComparison.Ordinal);
         var service = await ReadServiceProcessIdAsync(script);
         await keeper.KillKeeperAsync();
         await keeper.StartKeeperAsync();
@@ -53,7 +60,8 @@ public class ScriptResourceTests
     {
         await using var keeper = await KeeperHarness.StartAsync();
         await using var daemon = await keeper.ConnectDaemonAsync();
-        var script = await keeper.WriteExecutableAsync("service", ServiceInitScript.Replace("exit 3", "exit 32", StringComparison.Ordinal));   // mountpoint exits with this code
+        // Mountpoint exits with this code.
+        var script = await keeper.WriteExecutableAsync("service", ServiceInitScript.Replace("exit 3", "exit 32", StringComparison.Ordinal));
 
         await StartAsync(daemon, script, "");
         await daemon.WaitForRunningAsync(1);
@@ -75,7 +83,8 @@ public class ScriptResourceTests
         var stopped = await daemon.WaitForStoppedAsync(1);
 
         Assert.True(stopped.Failed);
-        Assert.Contains("the status action exited with code 3 and printed: service is not running", stopped.Reason, StringComparison.Ordinal);
+        Assert.Contains(
+            "the status action exited with code 3 and printed: service is not running", stopped.Reason, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -92,10 +101,13 @@ public class ScriptResourceTests
         await daemon.WaitForStoppedAsync(1);
 
         Assert.Empty(keeper.ListResourceProcesses());
-        Assert.Contains("the disk is busy", await File.ReadAllTextAsync(Path.Combine(keeper.Directory, "log", "web.log")), StringComparison.Ordinal);
+        Assert.Contains(
+            "the disk is busy", await File.ReadAllTextAsync(Path.Combine(keeper.Directory, "log", "web.log")), StringComparison.Ordinal);
     }
 
-    /// <summary>A resource without processes, such as a mounted disk, cannot be killed. No other node may start it until its script has released it.</summary>
+    /// <summary>
+    /// A resource without processes, such as a mounted disk, cannot be killed. No other node may start it until its script has released it.
+    /// </summary>
     [Theory]
     [InlineData("exit 0")]
     [InlineData("exit 4")]            // "status unknown" in the Linux Standard Base
@@ -118,7 +130,10 @@ public class ScriptResourceTests
         await File.WriteAllTextAsync($"{script}.stuck", "");
 
         await daemon.StopResourceAsync("web", 1);
-        await Eventually.HoldsAsync("a second stop attempt", WaitTimeout, () => daemon.Events.OfType<KeeperEvent.Stopped>().Any() || (File.Exists($"{script}.stops") && File.ReadAllLines($"{script}.stops").Length == 2));
+        await Eventually.HoldsAsync(
+            "a second stop attempt", WaitTimeout,
+            () => daemon.Events.OfType<KeeperEvent.Stopped>().Any()
+                || (File.Exists($"{script}.stops") && File.ReadAllLines($"{script}.stops").Length == 2));
         Assert.Empty(daemon.Events.OfType<KeeperEvent.Stopped>());
 
         File.Delete($"{script}.stuck");
@@ -147,11 +162,14 @@ public class ScriptResourceTests
         Assert.False(File.Exists($"{script}.mounted"));
     }
 
-    /// <summary>Simulates a container without cgroups, where only the environment marker identifies the processes that a script started.</summary>
+    /// <summary>
+    /// Simulates a container without cgroups, where only the environment marker identifies the processes that a script started.
+    /// </summary>
     [NetworkFact]
     public async Task Lease_expiry_stops_a_script_resource_with_a_hanging_status_and_no_cgroups()
     {
-        await using var keeper = await KeeperHarness.StartAsync(wrapperCommand: ["unshare", "--mount", "sh", "-c", "mount -t tmpfs tmpfs /sys/fs/cgroup && exec \"$@\"", "sh"]);
+        await using var keeper = await KeeperHarness.StartAsync(
+            wrapperCommand: ["unshare", "--mount", "sh", "-c", "mount -t tmpfs tmpfs /sys/fs/cgroup && exec \"$@\"", "sh"]);
         await using var daemon = await keeper.ConnectDaemonAsync();
         var script = await keeper.WriteExecutableAsync("service", """
             #!/bin/sh
@@ -267,12 +285,15 @@ public class ScriptResourceTests
 
         await File.WriteAllTextAsync($"{script}.hangs", "");
 
-        Assert.Contains("did not respond to a status query within 1000 ms", (await daemon.WaitForStoppedAsync(1)).Reason, StringComparison.Ordinal);
+        Assert.Contains(
+            "did not respond to a status query within 1000 ms", (await daemon.WaitForStoppedAsync(1)).Reason, StringComparison.Ordinal);
         Assert.Single((await File.ReadAllTextAsync($"{script}.stops")).Trim().Split('\n'));
     }
 
     [Theory]
-    [InlineData("""{"script":"no-such-script"}""", "script no-such-script not found in /etc/membership/resource.d, /etc/ha.d/resource.d, /etc/init.d")]
+    [InlineData(
+        """{"script":"no-such-script"}""",
+        "script no-such-script not found in /etc/membership/resource.d, /etc/ha.d/resource.d, /etc/init.d")]
     [InlineData("""{"script":"etc/init.d/x"}""", "script must be an absolute path or a name without a slash")]
     [InlineData("""{"script":"/bin/false"}""", "script /bin/false failed to start: the start command exited with code 1")]
     public async Task Script_start_failure_is_reported_with_its_reason(string settings, string reason)
@@ -290,5 +311,6 @@ public class ScriptResourceTests
     private static Task StartAsync(FakeDaemonConnection daemon, string script, string extraSettings, int stopTimeoutMs = 10_000) =>
         daemon.StartResourceAsync("web", 1, $$"""{"script":"{{script}}","arguments":["pid"]{{extraSettings}}}""", stopTimeoutMs, "script");
 
-    private static async Task<int> ReadServiceProcessIdAsync(string script) => int.Parse(await File.ReadAllTextAsync($"{script}.pid"), System.Globalization.CultureInfo.InvariantCulture);
+    private static async Task<int> ReadServiceProcessIdAsync(string script) =>
+        int.Parse(await File.ReadAllTextAsync($"{script}.pid"), System.Globalization.CultureInfo.InvariantCulture);
 }

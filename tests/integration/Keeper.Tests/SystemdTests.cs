@@ -10,7 +10,8 @@ public class SystemdTests
     [SystemdFact]
     public async Task Unit_survives_a_keeper_crash_and_the_restarted_keeper_stops_it()
     {
-        using var systemd = await PrivateSystemd.StartAsync(Unit, "[Service]\nExecStart=/bin/sleep 1000\n[Install]\nWantedBy=default.target\n");
+        using var systemd = await PrivateSystemd.StartAsync(
+            Unit, "[Service]\nExecStart=/bin/sleep 1000\n[Install]\nWantedBy=default.target\n");
         Assert.Equal(0, systemd.Systemctl("enable", Unit).Code);
         await using var keeper = await KeeperHarness.StartAsync(wrapperCommand: systemd.WrapperCommand);
         await using (var daemon = await keeper.ConnectDaemonAsync())
@@ -20,7 +21,9 @@ public class SystemdTests
             await daemon.ScanUnmanagedResourcesAsync(1);
         }
 
-        Assert.Contains("web: unit web.service is enabled to start at boot, but only the cluster may start it. Run: systemctl disable web.service", keeper.Log, StringComparison.Ordinal);
+        Assert.Contains(
+            "web: unit web.service is enabled to start at boot, but only the cluster may start it. Run: systemctl disable web.service",
+            keeper.Log, StringComparison.Ordinal);
         await keeper.KillKeeperAsync();
         await keeper.StartKeeperAsync();
         Assert.Equal(0, systemd.Systemctl("is-active", Unit).Code);
@@ -37,7 +40,8 @@ public class SystemdTests
         var before = await File.ReadAllTextAsync("/proc/self/cgroup");
         using var systemd = await PrivateSystemd.StartAsync(Unit, "[Service]\nExecStart=/bin/sleep 1000\n");
 
-        Assert.Contains("/systemd-of-a-test-", systemd.Systemctl("show", "--property=ControlGroup", "init.scope").Output, StringComparison.Ordinal);
+        Assert.Contains(
+            "/systemd-of-a-test-", systemd.Systemctl("show", "--property=ControlGroup", "init.scope").Output, StringComparison.Ordinal);
         Assert.Equal(before, await File.ReadAllTextAsync("/proc/self/cgroup"));
     }
 
@@ -60,7 +64,8 @@ public class SystemdTests
     [SystemdFact]
     public async Task Lease_expiry_kills_a_unit_that_ignores_sigterm()
     {
-        using var systemd = await PrivateSystemd.StartAsync(Unit, "[Service]\nExecStart=/bin/sh -c \"trap '' TERM; while :; do sleep 1; done\"\nRestart=always\nRestartSec=10ms\n");
+        using var systemd = await PrivateSystemd.StartAsync(
+            Unit, "[Service]\nExecStart=/bin/sh -c \"trap '' TERM; while :; do sleep 1; done\"\nRestart=always\nRestartSec=10ms\n");
         await using var keeper = await KeeperHarness.StartAsync(wrapperCommand: systemd.WrapperCommand);
         await using var daemon = await keeper.ConnectDaemonAsync();
         await StartAsync(daemon);
@@ -75,7 +80,9 @@ public class SystemdTests
     [SystemdFact]
     public async Task Lease_expiry_kills_a_unit_started_by_an_init_script_without_waiting_for_its_stop()
     {
-        using var systemd = await PrivateSystemd.StartAsync(Unit, "[Service]\nExecStart=/bin/sleep 1000\nExecStop=/usr/bin/tail --pid=$MAINPID --sleep-interval=0.1 -f /dev/null\nTimeoutStopSec=60\n");
+        using var systemd = await PrivateSystemd.StartAsync(
+            Unit,
+            "[Service]\nExecStart=/bin/sleep 1000\nExecStop=/usr/bin/tail --pid=$MAINPID --sleep-interval=0.1 -f /dev/null\nTimeoutStopSec=60\n");
         systemd.WriteInitScript("web", """
             #!/bin/sh
             case "$1" in
@@ -98,8 +105,10 @@ public class SystemdTests
     [SystemdFact]
     public async Task Umbrella_unit_fails_with_its_member_units_and_is_stopped_only_when_they_are()
     {
-        using var systemd = await PrivateSystemd.StartAsync(Unit, "[Unit]\nWants=main.service\n[Service]\nType=oneshot\nRemainAfterExit=yes\nExecStart=/bin/true\n");
-        systemd.AddUnit("main.service", $"[Unit]\nPartOf={Unit}\nBefore={Unit}\n[Service]\nExecStart=/bin/sleep 1000\nExecStop=/bin/sleep 1\n");
+        using var systemd = await PrivateSystemd.StartAsync(
+            Unit, "[Unit]\nWants=main.service\n[Service]\nType=oneshot\nRemainAfterExit=yes\nExecStart=/bin/true\n");
+        systemd.AddUnit(
+            "main.service", $"[Unit]\nPartOf={Unit}\nBefore={Unit}\n[Service]\nExecStart=/bin/sleep 1000\nExecStop=/bin/sleep 1\n");
         await using var keeper = await KeeperHarness.StartAsync(wrapperCommand: systemd.WrapperCommand);
         await using var daemon = await keeper.ConnectDaemonAsync();
         await StartAsync(daemon);
@@ -112,13 +121,15 @@ public class SystemdTests
         await daemon.StartResourceAsync("web", 2, $$"""{"unit":"{{Unit}}","check_interval_ms":100}""", type: "systemd");
         await daemon.WaitForRunningAsync(2);
         systemd.Systemctl("kill", "--signal=SIGKILL", "main.service");
-        Assert.Contains("its member unit main.service is failed (signal)", (await daemon.WaitForStoppedAsync(2)).Reason, StringComparison.Ordinal);
+        Assert.Contains(
+            "its member unit main.service is failed (signal)", (await daemon.WaitForStoppedAsync(2)).Reason, StringComparison.Ordinal);
     }
 
     [SystemdFact]
     public async Task Processes_that_systemd_leaves_behind_are_killed_before_the_stop_is_reported()
     {
-        using var systemd = await PrivateSystemd.StartAsync(Unit, "[Service]\nKillMode=process\nExecStart=/bin/sh -c \"/bin/sleep 98765 & exec /bin/sleep 1000\"\n");
+        using var systemd = await PrivateSystemd.StartAsync(
+            Unit, "[Service]\nKillMode=process\nExecStart=/bin/sh -c \"/bin/sleep 98765 & exec /bin/sleep 1000\"\n");
         await using var keeper = await KeeperHarness.StartAsync(wrapperCommand: systemd.WrapperCommand);
         await using var daemon = await keeper.ConnectDaemonAsync();
         await StartAsync(daemon);
@@ -130,12 +141,14 @@ public class SystemdTests
         Assert.NotEqual(0, ExternalCommand.Execute("pgrep", "-f", "^/bin/sleep 98765$").Code);
     }
 
-    private static Task StartAsync(FakeDaemonConnection daemon) => daemon.StartResourceAsync("web", 1, $$"""{"unit":"{{Unit}}","check_interval_ms":100}""", type: "systemd");
+    private static Task StartAsync(FakeDaemonConnection daemon) =>
+        daemon.StartResourceAsync("web", 1, $$"""{"unit":"{{Unit}}","check_interval_ms":100}""", type: "systemd");
 }
 
 /// <summary>Marks a test that starts a private systemd. Where that is not possible, the test is skipped with the reason.</summary>
 [AttributeUsage(AttributeTargets.Method)]
 internal sealed class SystemdFactAttribute : FactAttribute
 {
-    public SystemdFactAttribute() => Skip = NamespaceTestRequirements.DescribeMissing("unshare", "nsenter", "systemctl") ?? new CgroupFactAttribute().Skip;
+    public SystemdFactAttribute() =>
+        Skip = NamespaceTestRequirements.DescribeMissing("unshare", "nsenter", "systemctl") ?? new CgroupFactAttribute().Skip;
 }

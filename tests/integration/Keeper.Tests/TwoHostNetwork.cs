@@ -28,32 +28,43 @@ internal sealed partial class TwoHostNetwork : IDisposable
     public string KeeperNamespace => _network.GetNamespaceName(1);
 
     /// <summary>Runs <c>ip</c> in a host's network namespace and returns its output.</summary>
-    public string RunIpCommand(int host, params string[] arguments) => ExternalCommand.Run("ip", ["-n", _network.GetNamespaceName(host), .. arguments]);
+    public string RunIpCommand(int host, params string[] arguments) =>
+        ExternalCommand.Run("ip", ["-n", _network.GetNamespaceName(host), .. arguments]);
 
     /// <summary>Runs a program on the keeper's host.</summary>
-    public string RunProgramOnKeeperHost(params string[] command) => ExternalCommand.Run("ip", ["netns", "exec", KeeperNamespace, .. command]);
+    public string RunProgramOnKeeperHost(params string[] command) =>
+        ExternalCommand.Run("ip", ["netns", "exec", KeeperNamespace, .. command]);
 
     /// <summary>Runs code in the network namespace of the keeper's host.</summary>
     public void RunOnKeeperHost(Action action) => _network.RunInNamespace(1, action);
 
     /// <summary>Returns a host's MAC address.</summary>
-    public string GetMacAddress(int host) => ExternalCommand.Run("ip", "netns", "exec", _network.GetNamespaceName(host), "cat", "/sys/class/net/l0/address").Trim();
+    public string GetMacAddress(int host) =>
+        ExternalCommand.Run("ip", "netns", "exec", _network.GetNamespaceName(host), "cat", "/sys/class/net/l0/address").Trim();
 
     public void UnplugKeeperHost() => _network.SetAllLinksPlugged(1, plugged: false);
 
     /// <summary>Adds another interface on the same network to the keeper's host.</summary>
     public void AddInterface(string name)
     {
-        ExternalCommand.Run("ip", "link", "add", name, "netns", KeeperNamespace, "type", "veth", "peer", "name", $"v1{name}", "netns", _network.BridgeNamespace);
+        ExternalCommand.Run(
+            "ip", "link", "add", name, "netns", KeeperNamespace, "type", "veth", "peer", "name", $"v1{name}", "netns",
+            _network.BridgeNamespace);
         ExternalCommand.Run("ip", "-n", _network.BridgeNamespace, "link", "set", $"v1{name}", "master", "br0", "up");
         RunIpCommand(1, "link", "set", name, "up");
     }
 
-    /// <summary>Gives the neighbour a permanent cache entry that maps the address to an interface of the keeper's host, so it sends no ARP request.</summary>
+    /// <summary>
+    /// Gives the neighbour a permanent cache entry that maps the address to an interface of the keeper's host, so it sends no ARP request.
+    /// </summary>
     public void AddPermanentNeighbourEntry(string address, string nic) =>
-        RunIpCommand(2, "neighbour", "replace", address.Split('/')[0], "lladdr", RunProgramOnKeeperHost("cat", $"/sys/class/net/{nic}/address").Trim(), "dev", "l0", "nud", "permanent");
+        RunIpCommand(
+            2, "neighbour", "replace", address.Split('/')[0], "lladdr",
+            RunProgramOnKeeperHost("cat", $"/sys/class/net/{nic}/address").Trim(), "dev", "l0", "nud", "permanent");
 
-    /// <summary>Flushes the neighbour cache of the keeper's host. Returns a function that counts the host's later ARP requests from this address.</summary>
+    /// <summary>
+    /// Flushes the neighbour cache of the keeper's host. Returns a function that counts the host's later ARP requests from this address.
+    /// </summary>
     public Func<int> StartCountingArpRequests(string address)
     {
         var bareAddress = address.Split('/')[0];
@@ -64,7 +75,8 @@ internal sealed partial class TwoHostNetwork : IDisposable
     }
 
     /// <summary>Adds the address to the neighbour, or removes it again.</summary>
-    public void AddAddressToNeighbour(string address) => RunIpCommand(2, ["address", "add", address, "dev", "l0", .. address.Contains(':') ? new[] { "nodad" } : []]);
+    public void AddAddressToNeighbour(string address) =>
+        RunIpCommand(2, ["address", "add", address, "dev", "l0", .. address.Contains(':') ? new[] { "nodad" } : []]);
 
     /// <inheritdoc cref="AddAddressToNeighbour"/>
     public void RemoveAddressFromNeighbour(string address) => RunIpCommand(2, "address", "delete", address, "dev", "l0");
@@ -72,7 +84,8 @@ internal sealed partial class TwoHostNetwork : IDisposable
     /// <summary>Makes the neighbour announce that it owns the address.</summary>
     public void AnnounceFromNeighbour(string address) => _network.RunInNamespace(2, () =>
     {
-        using var neighbours = new NeighbourChannel(new NeighbourListenerPool(static _ => true), _neighbour, IPAddress.Parse(address.Split('/')[0]));
+        using var neighbours =
+            new NeighbourChannel(new NeighbourListenerPool(static _ => true), _neighbour, IPAddress.Parse(address.Split('/')[0]));
         neighbours.AnnounceAddress();
     });
 
@@ -94,7 +107,8 @@ internal sealed partial class TwoHostNetwork : IDisposable
     {
         var bareAddress = address.Split('/')[0];
         ExternalCommand.Run("ip", "netns", "exec", _network.GetNamespaceName(2), "nft", address.Contains(':')
-            ? $"add table ip6 test; add chain ip6 test in {{ type filter hook prerouting priority -300; }}; add rule ip6 test in ip6 saddr {bareAddress} icmpv6 type nd-neighbor-advert @th,208,48 0x{GetMacAddress(1).Replace(":", "", StringComparison.Ordinal)} counter"   // filters by MAC address, because a sender also receives its own advertisements
+            // Filters by MAC address, because a sender also receives its own advertisements.
+            ? $"add table ip6 test; add chain ip6 test in {{ type filter hook prerouting priority -300; }}; add rule ip6 test in ip6 saddr {bareAddress} icmpv6 type nd-neighbor-advert @th,208,48 0x{GetMacAddress(1).Replace(":", "", StringComparison.Ordinal)} counter"
             : $"add table arp test; add chain arp test in {{ type filter hook input priority 0; }}; add rule arp test in arp saddr ip {bareAddress} counter");
     }
 
@@ -113,26 +127,45 @@ internal sealed partial class TwoHostNetwork : IDisposable
         {
             owner = new Netlink(Netlink.NetfilterProtocol);
             byte[] owned = [0, 0, 0, 2];
-            Assert.Equal(0, owner.SendAndReceive(GuardTable.BuildTransaction([Netlink.BuildMessage(10 << 8, Netlink.RequestFlag | Netlink.AcknowledgeFlag | Netlink.CreateFlag, [2, 0, 0, 0],
-                Netlink.BuildAttribute(1, System.Text.Encoding.ASCII.GetBytes(name + '\0')), Netlink.BuildAttribute(2, owned))])));
+            Assert.Equal(
+                0,
+                owner.SendAndReceive(
+                    GuardTable.BuildTransaction(
+                        [Netlink.BuildMessage(10 << 8, Netlink.RequestFlag | Netlink.AcknowledgeFlag | Netlink.CreateFlag, [2, 0, 0, 0],
+                            Netlink.BuildAttribute(1, System.Text.Encoding.ASCII.GetBytes(name + '\0')),
+                            Netlink.BuildAttribute(2, owned))])));
         });
         return owner!;   // assigned in the callback above
     }
 
-    /// <summary>Waits for the first five announcements after a start, which take two seconds. The sixth follows on its own six seconds later.</summary>
-    public Task WaitForInitialAnnouncementsAsync() => Eventually.HoldsAsync("five announcements", TimeSpan.FromSeconds(20), () => GetAnnouncementCount() >= 5);
+    /// <summary>
+    /// Waits for the first five announcements after a start, which take two seconds. The sixth follows on its own six seconds later.
+    /// </summary>
+    public Task WaitForInitialAnnouncementsAsync() =>
+        Eventually.HoldsAsync("five announcements", TimeSpan.FromSeconds(20), () => GetAnnouncementCount() >= 5);
 
     /// <summary>Returns whether the address is configured on the keeper's host.</summary>
     public bool HasAddress(string address) => RunIpCommand(1, "address").Contains($" {address} ", StringComparison.Ordinal);
 
-    /// <summary>Returns whether the address responds to a TCP connection attempt from the neighbour. "Connection refused" is the expected response.</summary>
+    /// <summary>
+    /// Returns whether the address responds to a TCP connection attempt from the neighbour. "Connection refused" is the expected response.
+    /// </summary>
     public bool IsReachable(string address) =>
-        ExternalCommand.Execute("ip", "netns", "exec", _network.GetNamespaceName(2), "timeout", "0.5", "bash", "-c", $"exec 3<>/dev/tcp/{address.Split('/')[0]}/9").Error.Contains("refused", StringComparison.Ordinal);
+        ExternalCommand
+            .Execute(
+                "ip", "netns", "exec", _network.GetNamespaceName(2), "timeout", "0.5", "bash", "-c",
+                $"exec 3<>/dev/tcp/{address.Split('/')[0]}/9").Error
+            .Contains("refused", StringComparison.Ordinal);
 
     public void Dispose() => _network.Dispose();
 
-    private HostInterface GetInterface(int host) => new("l0", int.Parse(RunIpCommand(host, "-o", "link", "show", "l0").Split(':')[0], CultureInfo.InvariantCulture),
-        [.. GetMacAddress(host).Split(':').Select(static part => byte.Parse(part, NumberStyles.HexNumber, CultureInfo.InvariantCulture))]);
+    private HostInterface GetInterface(int host) =>
+        new("l0", int.Parse(RunIpCommand(host, "-o", "link", "show", "l0").Split(':')[0], CultureInfo.InvariantCulture),
+            [
+                .. GetMacAddress(host)
+                    .Split(':')
+                    .Select(static part => byte.Parse(part, NumberStyles.HexNumber, CultureInfo.InvariantCulture)),
+            ]);
 
     [GeneratedRegex(@"counter packets (\d+)")]
     private static partial Regex PacketCounterRegex();

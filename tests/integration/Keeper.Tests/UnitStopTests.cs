@@ -3,8 +3,12 @@ using Membership.Namespaces;
 
 namespace Membership.Keeper.Tests;
 
-/// <summary>Tests units whose workload runs outside their cgroup. Such a unit counts as stopped only after its stop commands have succeeded.</summary>
-/// <remarks>A file represents the workload, so no signal can stop it. <c>DIR/docker</c> simulates the client of a container engine.</remarks>
+/// <summary>
+/// Tests units whose workload runs outside their cgroup. Such a unit counts as stopped only after its stop commands have succeeded.
+/// </summary>
+/// <remarks>
+/// A file represents the workload, so no signal can stop it. <c>DIR/docker</c> simulates the client of a container engine.
+/// </remarks>
 public class UnitStopTests
 {
     private const string OneshotUnitLines = "Type=oneshot\nRemainAfterExit=yes\nExecStart=DIR/workload start\n";
@@ -12,8 +16,11 @@ public class UnitStopTests
     private const string DaemonUnitLine = "ExecStart=DIR/workload run\n";
     private const string ExecStopLine = "ExecStop=DIR/workload stop\n";
 
-    /// <summary>A container client that forwards SIGTERM. With the default KillMode, systemd could send SIGTERM to its <c>rm</c> as well.</summary>
-    private const string SignalForwardingUnitLine = "ExecStart=/bin/sh -c 'trap \"rm DIR/running\" TERM; DIR/docker run & wait'\nKillMode=mixed\n";
+    /// <summary>
+    /// A container client that forwards SIGTERM. With the default KillMode, systemd could send SIGTERM to its <c>rm</c> as well.
+    /// </summary>
+    private const string SignalForwardingUnitLine =
+        "ExecStart=/bin/sh -c 'trap \"rm DIR/running\" TERM; DIR/docker run & wait'\nKillMode=mixed\n";
 
     /// <summary>The script that simulates the workload. Its stop action blocks while the file <c>slow</c> exists.</summary>
     private const string WorkloadScript = """
@@ -60,7 +67,8 @@ public class UnitStopTests
     [InlineData(AttachedContainerUnitLine + "ExecStop=/bin/false", "ExecStop failed with exit code 1", false)]
     [InlineData(AttachedContainerUnitLine + "ExecStop=/bin/false", "ExecStop failed with exit code 1", true)]
     [InlineData(DaemonUnitLine + "ExecStop=/bin/false\nEnvironment=MEMBERSHIP_WORKLOAD=external", "ExecStop failed with exit code 1", true)]
-    public async Task Unit_with_a_failed_stop_is_not_reported_stopped_until_the_operator_resets_it(string unit, string reason, bool leaseExpires)
+    public async Task Unit_with_a_failed_stop_is_not_reported_stopped_until_the_operator_resets_it(
+        string unit, string reason, bool leaseExpires)
     {
         await using var node = await SystemdTestNode.StartAsync(unit);
 
@@ -154,7 +162,8 @@ public class UnitStopTests
     [SystemdFact]
     public async Task Failed_unit_start_is_not_treated_as_a_failed_stop()
     {
-        await using var node = await SystemdTestNode.StartAsync("Type=oneshot\nRemainAfterExit=yes\nExecStart=/bin/false\n" + ExecStopLine, waitForRunning: false);
+        await using var node = await SystemdTestNode.StartAsync(
+            "Type=oneshot\nRemainAfterExit=yes\nExecStart=/bin/false\n" + ExecStopLine, waitForRunning: false);
 
         Assert.True((await node.Daemon.WaitForStoppedAsync(1)).Failed);
     }
@@ -163,7 +172,8 @@ public class UnitStopTests
     [SystemdFact]
     public async Task Unit_start_interrupted_by_lease_expiry_is_not_reported_stopped()
     {
-        await using var node = await SystemdTestNode.StartAsync("Type=oneshot\nRemainAfterExit=yes\n" + DaemonUnitLine + ExecStopLine, waitForRunning: false);
+        await using var node = await SystemdTestNode.StartAsync(
+            "Type=oneshot\nRemainAfterExit=yes\n" + DaemonUnitLine + ExecStopLine, waitForRunning: false);
         await node.AwaitFileAsync("running");
 
         node.Keeper.Lease.WriteDeadline(0);
@@ -186,7 +196,8 @@ public class UnitStopTests
         else node.Systemd.Systemctl("kill", "--signal=SIGKILL", "app");
 
         await node.Daemon.WaitForStoppedAsync(1);
-        Assert.DoesNotContain(node.Daemon.Events, static keeperEvent => keeperEvent is KeeperEvent.Troubled { Trouble: HeldResourceProblem.Stuck });
+        Assert.DoesNotContain(
+            node.Daemon.Events, static keeperEvent => keeperEvent is KeeperEvent.Troubled { Trouble: HeldResourceProblem.Stuck });
         Assert.Equal("0", node.GetUnitProperty("MainPID"));
     }
 
@@ -256,7 +267,8 @@ public class UnitStopTests
             var node = new SystemdTestNode(systemd, keeper, await keeper.ConnectDaemonAsync());
             try
             {
-                foreach (var name in new[] { "workload", "docker", "supervisord", "supervisorctl" }) await keeper.WriteExecutableAsync(name, WorkloadScript);
+                foreach (var name in new[] { "workload", "docker", "supervisord", "supervisorctl" })
+                    await keeper.WriteExecutableAsync(name, WorkloadScript);
                 string Text(string lines) => $"[Service]\n{lines.Replace("DIR", keeper.Directory, StringComparison.Ordinal)}\n";
                 if (part is not null) systemd.AddUnit("part.service", Text(part));
                 systemd.AddUnit("app.service", Text(unit));
@@ -277,7 +289,8 @@ public class UnitStopTests
         public Task AwaitFileAsync(string file) =>
             Eventually.HoldsAsync($"the file {file} appear", WaitTimeout, () => HasFile(file), () => keeper.Log);
 
-        public string GetUnitProperty(string property) => systemd.Systemctl("show", $"--property={property}", "--value", "app").Output.Trim();
+        public string GetUnitProperty(string property) =>
+            systemd.Systemctl("show", $"--property={property}", "--value", "app").Output.Trim();
 
         public async Task RestartKeeperAsync()
         {

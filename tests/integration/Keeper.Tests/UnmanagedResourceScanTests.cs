@@ -32,7 +32,8 @@ public class UnmanagedResourceScanTests
         Assert.Equal(0, systemd.Systemctl("start", "db").Code);
         await using var keeper = await KeeperHarness.StartAsync(wrapperCommand: systemd.WrapperCommand);
         await using var daemon = await keeper.ConnectDaemonAsync();
-        KeeperCommand.AddScanTarget[] targets = [.. Units.Select(static unit => new KeeperCommand.AddScanTarget(unit, "systemd", $$"""{"unit":"{{unit}}.service"}"""))];
+        KeeperCommand.AddScanTarget[] targets =
+            [.. Units.Select(static unit => new KeeperCommand.AddScanTarget(unit, "systemd", $$"""{"unit":"{{unit}}.service"}"""))];
 
         Assert.Equal(["db"], await daemon.ScanUnmanagedResourcesAsync(1, targets));
 

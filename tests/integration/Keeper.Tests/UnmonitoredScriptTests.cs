@@ -37,7 +37,8 @@ public class UnmonitoredScriptTests
         await using var daemon = await keeper.ConnectDaemonAsync();
         var script = await WriteAsync(keeper, "echo running");
 
-        Assert.Empty(await daemon.ScanUnmanagedResourcesAsync(1, new KeeperCommand.AddScanTarget("helper", "script", Settings(script, ""))));
+        Assert.Empty(
+            await daemon.ScanUnmanagedResourcesAsync(1, new KeeperCommand.AddScanTarget("helper", "script", Settings(script, ""))));
         Assert.False(File.Exists($"{script}.calls"));
     }
 
@@ -70,7 +71,8 @@ public class UnmonitoredScriptTests
         await daemon.StopResourceAsync("disk", 1);
 
         // The second stop is the last one within the stop timeout, so a third shows that the keeper did not accept the result.
-        await Eventually.HoldsAsync("a third stop", WaitTimeout, () => File.ReadAllLines($"{script}.calls").Count(static call => call == "stop") >= 3);
+        await Eventually.HoldsAsync(
+            "a third stop", WaitTimeout, () => File.ReadAllLines($"{script}.calls").Count(static call => call == "stop") >= 3);
         await File.WriteAllTextAsync($"{script}.repaired", "");
         Assert.False((await daemon.WaitForStoppedAsync(1)).Failed);
     }
@@ -105,7 +107,8 @@ public class UnmonitoredScriptTests
         await using (var daemon = await keeper.ConnectDaemonAsync())
         {
             await daemon.StartResourceAsync("helper", 1, Settings(script, ""), type: "script");
-            await Eventually.HoldsAsync("the start action begin", WaitTimeout, () => File.Exists($"{script}.calls") && File.ReadAllLines($"{script}.calls").Contains("start"));
+            await Eventually.HoldsAsync("the start action begin", WaitTimeout, () =>
+                File.Exists($"{script}.calls") && File.ReadAllLines($"{script}.calls").Contains("start"));
         }
 
         await keeper.KillKeeperAsync();
@@ -116,7 +119,8 @@ public class UnmonitoredScriptTests
     }
 
     // The script has no #! line, like the helper script in the common NFS setup for heartbeat.
-    private static Task<string> WriteAsync(KeeperHarness keeper, string body) => keeper.WriteExecutableAsync("helper", $"echo \"$1\" >>\"$0.calls\"\n{body}\n");
+    private static Task<string> WriteAsync(KeeperHarness keeper, string body) =>
+        keeper.WriteExecutableAsync("helper", $"echo \"$1\" >>\"$0.calls\"\n{body}\n");
 
     private static string Settings(string script, string extraSettings) =>
         $$"""{"script":"{{script}}","status_is_text":true,"monitor":false,"check_interval_ms":1{{extraSettings}}}""";

@@ -22,14 +22,18 @@ public class UnreliableStatusTests
                 status) [ ! -e "$0.hangs" ] || sleep 1000; test -e "$0.up" ;;
             esac
             """);
-        await daemon.StartResourceAsync("web", 1, $$"""{"script":"{{script}}","check_interval_ms":20,"check_timeout_ms":1000}""", type: "script");
+        await daemon.StartResourceAsync(
+            "web", 1, $$"""{"script":"{{script}}","check_interval_ms":20,"check_timeout_ms":1000}""", type: "script");
         await daemon.WaitForRunningAsync(1);
 
         await File.WriteAllTextAsync($"{script}.hangs", "");
         var problem = await daemon.WaitForEventAsync<KeeperEvent.Troubled>();
-        Assert.Equal((HeldResourceProblem.Unknown, $"script {script} did not respond to a status query within 1000 ms"), (problem.Trouble, problem.Reason));
+        Assert.Equal(
+            (HeldResourceProblem.Unknown, $"script {script} did not respond to a status query within 1000 ms"),
+            (problem.Trouble, problem.Reason));
         File.Delete($"{script}.hangs");
-        await Eventually.HoldsAsync("the resource be reported as running again", WaitTimeout, () => daemon.Events.OfType<KeeperEvent.Running>().Count() == 2);
+        await Eventually.HoldsAsync(
+            "the resource be reported as running again", WaitTimeout, () => daemon.Events.OfType<KeeperEvent.Running>().Count() == 2);
 
         // The stop cannot complete either while it is unknown whether any part of the service still runs.
         await File.WriteAllTextAsync($"{script}.hangs", "");
@@ -44,11 +48,15 @@ public class UnreliableStatusTests
     {
         await using var keeper = await KeeperHarness.StartAsync();
         await using var daemon = await keeper.ConnectDaemonAsync(version: null);
-        var script = await keeper.WriteExecutableAsync("service", "#!/bin/sh\n[ \"$1\" != status ] || [ ! -e \"$0.hangs\" ] || sleep 1000\n[ \"$1\" != stop ] || touch \"$0.gone\"\n[ \"$1\" != status ] || [ ! -e \"$0.gone\" ]\n");
-        await daemon.StartResourceAsync("web", 1, $$"""{"script":"{{script}}","check_interval_ms":20,"check_timeout_ms":1000}""", type: "script");
+        var script = await keeper.WriteExecutableAsync(
+            "service",
+            "#!/bin/sh\n[ \"$1\" != status ] || [ ! -e \"$0.hangs\" ] || sleep 1000\n[ \"$1\" != stop ] || touch \"$0.gone\"\n[ \"$1\" != status ] || [ ! -e \"$0.gone\" ]\n");
+        await daemon.StartResourceAsync(
+            "web", 1, $$"""{"script":"{{script}}","check_interval_ms":20,"check_timeout_ms":1000}""", type: "script");
         await daemon.WaitForRunningAsync(1);
         await File.WriteAllTextAsync($"{script}.hangs", "");
-        await Eventually.HoldsAsync("the keeper log the status timeout", WaitTimeout, () => keeper.Log.Contains("did not respond to a status query within", StringComparison.Ordinal));
+        await Eventually.HoldsAsync("the keeper log the status timeout", WaitTimeout, () =>
+            keeper.Log.Contains("did not respond to a status query within", StringComparison.Ordinal));
         File.Delete($"{script}.hangs");
 
         await daemon.StopResourceAsync("web", 1);
@@ -72,14 +80,16 @@ public class UnreliableStatusTests
 
         Assert.Equal(0, systemd.Systemctl("restart", Unit).Code);
         await daemon.WaitForEventAsync<KeeperEvent.Troubled>(static keeperEvent => keeperEvent.Trouble == HeldResourceProblem.Starting);
-        await Eventually.HoldsAsync("the resource be reported as running again", WaitTimeout, () => daemon.Events[^1] is KeeperEvent.Running);
+        await Eventually.HoldsAsync(
+            "the resource be reported as running again", WaitTimeout, () => daemon.Events[^1] is KeeperEvent.Running);
         Assert.Empty(daemon.Events.OfType<KeeperEvent.Stopped>());
     }
 
     [SystemdFact]
     public async Task Unit_that_systemd_auto_restarts_is_reported_as_failed_before_the_next_health_check()
     {
-        using var systemd = await PrivateSystemd.StartAsync(Unit, "[Service]\nExecStart=/bin/sh -c 'test ! -e /run/broken && exec sleep 1000'\nRestart=always\nRestartSec=5\n");
+        using var systemd = await PrivateSystemd.StartAsync(
+            Unit, "[Service]\nExecStart=/bin/sh -c 'test ! -e /run/broken && exec sleep 1000'\nRestart=always\nRestartSec=5\n");
         await using var keeper = await KeeperHarness.StartAsync(wrapperCommand: systemd.WrapperCommand);
         await using var daemon = await keeper.ConnectDaemonAsync();
         await daemon.StartResourceAsync("web", 1, $$"""{"unit":"{{Unit}}","check_interval_ms":1000000}""", type: "systemd");
@@ -102,7 +112,9 @@ public class UnreliableStatusTests
 
         await daemon.StartResourceAsync("old", 1, """{"script":"old"}""", type: "script");
 
-        Assert.Contains("its unit old.service is masked on this node, so its init.d script does nothing. Run: systemctl unmask old.service", (await daemon.WaitForStoppedAsync(1)).Reason, StringComparison.Ordinal);
+        Assert.Contains(
+            "its unit old.service is masked on this node, so its init.d script does nothing. Run: systemctl unmask old.service",
+            (await daemon.WaitForStoppedAsync(1)).Reason, StringComparison.Ordinal);
         Assert.Empty(await daemon.ScanUnmanagedResourcesAsync(1, new KeeperCommand.AddScanTarget("old", "script", """{"script":"old"}""")));
     }
 
@@ -152,7 +164,8 @@ public class UnreliableStatusTests
 
         Assert.Equal(0, systemd.Systemctl("mask", "--runtime", "disk").Code);
         await daemon.StopResourceAsync("disk", 1);
-        await daemon.WaitForEventAsync<KeeperEvent.Troubled>(static keeperEvent => keeperEvent.Reason.Contains("Run: systemctl unmask disk.service", StringComparison.Ordinal));
+        await daemon.WaitForEventAsync<KeeperEvent.Troubled>(
+            static keeperEvent => keeperEvent.Reason.Contains("Run: systemctl unmask disk.service", StringComparison.Ordinal));
         Assert.Empty(daemon.Events.OfType<KeeperEvent.Stopped>());
 
         Assert.Equal(0, systemd.Systemctl("unmask", "--runtime", "disk").Code);

@@ -6,7 +6,9 @@ namespace Membership.Keeper.Tests;
 /// <summary>Tests a resource whose executable is on an unresponsive disk.</summary>
 public class UnresponsiveDiskTests
 {
-    /// <summary>A Python script that holds a write lease on a file, so that the kernel blocks any open or exec of it (fcntl(2), "Leases").</summary>
+    /// <summary>
+    /// A Python script that holds a write lease on a file, so that the kernel blocks any open or exec of it (fcntl(2), "Leases").
+    /// </summary>
     private const string FileLeaseScript = """
         import fcntl, signal, sys
         signal.signal(signal.SIGIO, signal.SIG_IGN)
@@ -23,15 +25,23 @@ public class UnresponsiveDiskTests
     {
         await using var keeper = await KeeperHarness.StartAsync();
         await using var daemon = await keeper.ConnectDaemonAsync();
-        var program = await keeper.WriteExecutableAsync("far", "#!/bin/sh\necho \"$$ $0 $1 $(pwd) $(tr '\\0' '\\n' </proc/$$/environ | grep '^a[.]b=')\" >\"$0.said\"\nexec sleep 1000\n");
+        var program = await keeper.WriteExecutableAsync(
+            "far",
+            "#!/bin/sh\necho \"$$ $0 $1 $(pwd) $(tr '\\0' '\\n' </proc/$$/environ | grep '^a[.]b=')\" >\"$0.said\"\nexec sleep 1000\n");
         await daemon.StartShellProcessAsync("web", 1, $"while [ ! -e {program}.end ]; do sleep 0.01; done; exit 3");
         await daemon.WaitForRunningAsync(1);
-        var startInfo = new ProcessStartInfo("python3", ["-c", FileLeaseScript, program]) { RedirectStandardInput = true, RedirectStandardOutput = true };
+        var startInfo = new ProcessStartInfo("python3", ["-c", FileLeaseScript, program])
+        {
+            RedirectStandardInput = true,
+            RedirectStandardOutput = true,
+        };
         using var holder = Process.Start(startInfo)!;   // never null: Process.Start throws on failure
         Assert.Equal("held", await holder.StandardOutput.ReadLineAsync());
 
-        await daemon.StartResourceAsync("far", 2, $$$"""{"command":["{{{program}}}","one two"],"directory":"/usr","environment":{"a.b":"c"}}""");
-        await Eventually.HoldsAsync("the output pipe be opened, just before the process is spawned", WaitTimeout, () => File.Exists(Path.Combine(keeper.Directory, "output", "2")));
+        await daemon.StartResourceAsync(
+            "far", 2, $$$"""{"command":["{{{program}}}","one two"],"directory":"/usr","environment":{"a.b":"c"}}""");
+        await Eventually.HoldsAsync("the output pipe be opened, just before the process is spawned", WaitTimeout, () =>
+            File.Exists(Path.Combine(keeper.Directory, "output", "2")));
         await daemon.StartShellProcessAsync("other", 3, "exec sleep 1000");
         await daemon.WaitForRunningAsync(3);
         await daemon.StopResourceAsync("other", 3);
@@ -41,12 +51,17 @@ public class UnresponsiveDiskTests
 
         holder.StandardInput.Close();
         await holder.WaitForExitAsync();
-        await Eventually.HoldsAsync("the blocked process start", WaitTimeout, () => File.Exists($"{program}.said") && File.ReadAllText($"{program}.said").EndsWith('\n'));
-        Assert.Equal($"{Assert.Single(keeper.ListResourceProcesses())} {program} one two /usr a.b=c\n", await File.ReadAllTextAsync($"{program}.said"));
+        await Eventually.HoldsAsync("the blocked process start", WaitTimeout, () =>
+            File.Exists($"{program}.said") && File.ReadAllText($"{program}.said").EndsWith('\n'));
+        Assert.Equal(
+            $"{Assert.Single(keeper.ListResourceProcesses())} {program} one two /usr a.b=c\n",
+            await File.ReadAllTextAsync($"{program}.said"));
     }
 }
 
-/// <summary>Marks a test that blocks a file with a kernel file lease. This needs Python; without it, the test is skipped with the reason.</summary>
+/// <summary>
+/// Marks a test that blocks a file with a kernel file lease. This needs Python; without it, the test is skipped with the reason.
+/// </summary>
 [AttributeUsage(AttributeTargets.Method)]
 internal sealed class FileLeaseFactAttribute : FactAttribute
 {

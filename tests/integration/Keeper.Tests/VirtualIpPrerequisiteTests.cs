@@ -25,7 +25,8 @@ public class VirtualIpPrerequisiteTests
     public async Task Start_failure_names_the_missing_network_capability(string capability, string reason)
     {
         using var network = new TwoHostNetwork();
-        await using var keeper = await KeeperHarness.StartAsync(network.KeeperNamespace, ["setpriv", $"--bounding-set=-{capability}", $"--inh-caps=-{capability}"]);
+        await using var keeper = await KeeperHarness.StartAsync(
+            network.KeeperNamespace, ["setpriv", $"--bounding-set=-{capability}", $"--inh-caps=-{capability}"]);
         await using var daemon = await keeper.ConnectDaemonAsync();
 
         await daemon.StartVirtualIpAsync(1, TwoHostNetwork.VirtualIPv4);

@@ -44,7 +44,8 @@ public class VirtualIpTests
 
         // Freeze the keeper only after it has passed the shorter lease to the kernel.
         keeper.GrantLease(TimeSpan.FromSeconds(3));
-        await Eventually.HoldsAsync("the nftables guard be renewed", WaitTimeout, () => !network.RunProgramOnKeeperHost("nft", "list", "ruleset").Contains("expires 5", StringComparison.Ordinal));
+        await Eventually.HoldsAsync("the nftables guard be renewed", WaitTimeout, () =>
+            !network.RunProgramOnKeeperHost("nft", "list", "ruleset").Contains("expires 5", StringComparison.Ordinal));
         LinuxSystemCalls.Signal(keeper.ProcessId, LinuxSystemCalls.SignalStop);
         try
         {
@@ -97,7 +98,9 @@ public class VirtualIpTests
         await daemon.StartVirtualIpAsync(1, address);
 
         string ShowNeighbourEntry() => network.RunIpCommand(2, "neighbour", "show", bareAddress);
-        await Eventually.HoldsAsync("the neighbour learn the new MAC address", WaitTimeout, () => ShowNeighbourEntry().Contains(macAddress, StringComparison.Ordinal), ShowNeighbourEntry);
+        await Eventually.HoldsAsync(
+            "the neighbour learn the new MAC address", WaitTimeout,
+            () => ShowNeighbourEntry().Contains(macAddress, StringComparison.Ordinal), ShowNeighbourEntry);
     }
 
     [NetworkTheory]
@@ -112,7 +115,8 @@ public class VirtualIpTests
         await daemon.WaitForRunningAsync(1);
 
         network.RunProgramOnKeeperHost("nft", "flush", "ruleset");
-        await Eventually.HoldsAsync("the nftables guard be restored", WaitTimeout, () => network.RunProgramOnKeeperHost("nft", "list", "ruleset").Contains("expires", StringComparison.Ordinal));
+        await Eventually.HoldsAsync("the nftables guard be restored", WaitTimeout, () =>
+            network.RunProgramOnKeeperHost("nft", "list", "ruleset").Contains("expires", StringComparison.Ordinal));
         await Eventually.HoldsAsync("the virtual IP respond", WaitTimeout, () => network.IsReachable(address));
 
         Assert.Empty(daemon.Events.OfType<KeeperEvent.Stopped>());
@@ -154,7 +158,8 @@ public class VirtualIpTests
         network.RunIpCommand(1, "address", "delete", address, "dev", "l0");
 
         await Eventually.HoldsAsync("the virtual IP respond again", WaitTimeout, () => network.IsReachable(address));
-        await Eventually.HoldsAsync("the keeper log the cause", WaitTimeout, () => keeper.Log.Contains("after another program removed it from l0", StringComparison.Ordinal));
+        await Eventually.HoldsAsync("the keeper log the cause", WaitTimeout, () =>
+            keeper.Log.Contains("after another program removed it from l0", StringComparison.Ordinal));
         Assert.Empty(daemon.Events.OfType<KeeperEvent.Stopped>());
         await daemon.StopResourceAsync("web-ip", 1);
         await daemon.WaitForStoppedAsync(1);
@@ -195,10 +200,13 @@ public class VirtualIpTests
         string Route() => network.RunIpCommand(1, "-6", "route", "get", "fd98::2");
         Assert.Contains("src fd98::1 ", Route(), StringComparison.Ordinal);
         await keeper.KillKeeperAsync();
-        network.RunIpCommand(1, "address", "change", IPv6, "dev", "l0", "preferred_lft", "forever", "valid_lft", "forever");   // an earlier version added the address with these lifetimes
+        // An earlier version added the address with these lifetimes.
+        network.RunIpCommand(1, "address", "change", IPv6, "dev", "l0", "preferred_lft", "forever", "valid_lft", "forever");
         Assert.Contains("src fd98::100 ", Route(), StringComparison.Ordinal);
         await keeper.StartKeeperAsync();
-        await Eventually.HoldsAsync("the route use the host's own source address", WaitTimeout, () => Route().Contains("src fd98::1 ", StringComparison.Ordinal), Route);
+        await Eventually.HoldsAsync(
+            "the route use the host's own source address", WaitTimeout, () => Route().Contains("src fd98::1 ", StringComparison.Ordinal),
+            Route);
     }
 
     [NetworkFact]

@@ -16,7 +16,8 @@ public class WatchdogDescriptorStoreTests
         using var systemd = await PrivateSystemd.StartAsync("other.service", "[Service]\nExecStart=/bin/true\n");
         await using var keeper = await StartUnitAsync(systemd);
         var watchdog = new FakeWatchdogDevice(keeper);
-        await using (var daemon = await keeper.ConnectDaemonWhenListeningAsync()) Assert.Equal(10_000, (await daemon.ConfigureWatchdogAsync(watchdog.Path, isTrusted: true)).WatchdogMs);
+        await using (var daemon = await keeper.ConnectDaemonWhenListeningAsync())
+            Assert.Equal(10_000, (await daemon.ConfigureWatchdogAsync(watchdog.Path, isTrusted: true)).WatchdogMs);
 
         Assert.Equal(0, systemd.Systemctl("kill", "--signal=KILL", Unit).Code);
         await Eventually.HoldsAsync("the keeper stop listening", WaitTimeout, async () => !await IsListeningAsync(keeper));
@@ -72,7 +73,9 @@ public class WatchdogDescriptorStoreTests
     {
         var keeper = await KeeperHarness.StartAsync(wrapperCommand: systemd.WrapperCommand, useFakeWatchdog: true);
         await keeper.TerminateKeeperAsync();
-        systemd.AddUnit(Unit, $"[Service]\nType=exec\nExecStart={keeper.CommandLine}\nKillMode=process\nRestart=always\nRestartSec=100ms\nNotifyAccess=main\nFileDescriptorStoreMax=1\n");
+        systemd.AddUnit(
+            Unit,
+            $"[Service]\nType=exec\nExecStart={keeper.CommandLine}\nKillMode=process\nRestart=always\nRestartSec=100ms\nNotifyAccess=main\nFileDescriptorStoreMax=1\n");
         Assert.Equal(0, systemd.Systemctl("start", Unit).Code);
         return keeper;
     }

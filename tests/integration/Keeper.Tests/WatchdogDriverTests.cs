@@ -43,7 +43,8 @@ public sealed class WatchdogDriverTests : IDisposable
     [InlineData("power_off", "N", true, false)]
     [InlineData("none", "N", false, false)]
     [InlineData(null, "N", false, false)]
-    public void Ipmi_watchdog_eligibility_depends_on_its_module_parameters(string? action, string nowayout, bool isEligible, bool isNoWayOut)
+    public void Ipmi_watchdog_eligibility_depends_on_its_module_parameters(
+        string? action, string nowayout, bool isEligible, bool isNoWayOut)
     {
         if (action is not null) Write("module/ipmi_watchdog/parameters/action", action);
         Write("module/ipmi_watchdog/parameters/nowayout", nowayout);
@@ -52,7 +53,8 @@ public sealed class WatchdogDriverTests : IDisposable
         var traits = new WatchdogDrivers(_sysfs).GetTraits("IPMI", options: 0, "/dev/watchdog");
 
         Assert.Equal(isEligible,
-            WatchdogEligibility.GetIneligibleReason(traits, WatchdogEligibility.TimeoutMin, isStored: true, hypervisor: null, isTrusted: false) is null);
+            WatchdogEligibility.GetIneligibleReason(
+                traits, WatchdogEligibility.TimeoutMin, isStored: true, hypervisor: null, isTrusted: false) is null);
         Assert.Equal(isNoWayOut, traits.IsNoWayOut);
     }
 

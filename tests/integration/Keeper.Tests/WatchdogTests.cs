@@ -22,7 +22,9 @@ public class WatchdogTests
         var status = await daemon.ConfigureWatchdogAsync(watchdog.Path);
 
         Assert.Equal(0, status.WatchdogMs);
-        Assert.StartsWith($"{watchdog.Path} (timer) resets this host {seconds} s after it was last fed; other nodes cannot rely on it for self-fencing: nothing keeps the device open", status.Reason, StringComparison.Ordinal);
+        Assert.StartsWith(
+            $"{watchdog.Path} (timer) resets this host {seconds} s after it was last fed; other nodes cannot rely on it for self-fencing: nothing keeps the device open",
+            status.Reason, StringComparison.Ordinal);
         await watchdog.WaitUntilFedAsync();
     }
 
@@ -125,7 +127,8 @@ public class WatchdogTests
         await daemon.WaitForRunningAsync(1);
 
         await daemon.Connection.SendAsync(new KeeperCommand.ConfigureWatchdog(other.Path, false), CancellationToken.None);
-        await daemon.WaitForEventAsync<KeeperEvent.WatchdogStatus>(keeperEvent => keeperEvent.Reason == $"{one.Path} stays armed until all exclusive resources on this node have stopped");
+        await daemon.WaitForEventAsync<KeeperEvent.WatchdogStatus>(
+            keeperEvent => keeperEvent.Reason == $"{one.Path} stays armed until all exclusive resources on this node have stopped");
         await one.WaitUntilFedAsync();
         await daemon.StopResourceAsync("disk", 1);
 
@@ -133,7 +136,10 @@ public class WatchdogTests
         await other.WaitUntilFedAsync();
         await daemon.Connection.SendAsync(new KeeperCommand.ConfigureWatchdog(null, false), CancellationToken.None);
         await other.WaitUntilDisarmedAsync();
-        Assert.Equal(0, (await daemon.WaitForEventAsync<KeeperEvent.WatchdogStatus>(static keeperEvent => keeperEvent.Reason == "no watchdog is armed on this node")).WatchdogMs);
+        Assert.Equal(
+            0,
+            (await daemon.WaitForEventAsync<KeeperEvent.WatchdogStatus>(
+                static keeperEvent => keeperEvent.Reason == "no watchdog is armed on this node")).WatchdogMs);
     }
 
     [Fact]
@@ -145,10 +151,12 @@ public class WatchdogTests
         await using (var daemon = await second.ConnectDaemonAsync()) await daemon.ConfigureWatchdogAsync(watchdog.Path);
 
         await using var lateDaemon = await keeper.ConnectDaemonAsync();
-        Assert.Contains("in use by another program", (await lateDaemon.ConfigureWatchdogAsync(watchdog.Path)).Reason, StringComparison.Ordinal);
+        Assert.Contains(
+            "in use by another program", (await lateDaemon.ConfigureWatchdogAsync(watchdog.Path)).Reason, StringComparison.Ordinal);
         Assert.Equal(0, await second.TerminateKeeperAsync());
 
-        await lateDaemon.WaitForEventAsync<KeeperEvent.WatchdogStatus>(static keeperEvent => keeperEvent.Reason.Contains("resets this host 10 s", StringComparison.Ordinal));
+        await lateDaemon.WaitForEventAsync<KeeperEvent.WatchdogStatus>(
+            static keeperEvent => keeperEvent.Reason.Contains("resets this host 10 s", StringComparison.Ordinal));
         await watchdog.WaitUntilFedAsync();
     }
 
@@ -156,18 +164,29 @@ public class WatchdogTests
     public void Watchdog_is_eligible_for_self_fencing_only_if_it_reliably_resets_the_host()
     {
         var time = WatchdogEligibility.TimeoutMin;
-        string? GetIneligibleReason(WatchdogTraits traits, bool isStored = true, string? hypervisor = null, bool isTrusted = false) => WatchdogEligibility.GetIneligibleReason(traits, time, isStored, hypervisor, isTrusted);
+        string? GetIneligibleReason(WatchdogTraits traits, bool isStored = true, string? hypervisor = null, bool isTrusted = false) =>
+            WatchdogEligibility.GetIneligibleReason(traits, time, isStored, hypervisor, isTrusted);
         var software = HardwareWatchdog with { Identity = "Software Watchdog" };
 
         Assert.Null(GetIneligibleReason(HardwareWatchdog));
         Assert.Contains("softdog", GetIneligibleReason(software), StringComparison.Ordinal);
-        Assert.Contains("can be paused together with its watchdog (kvm)", GetIneligibleReason(HardwareWatchdog, hypervisor: "kvm"), StringComparison.Ordinal);
+        Assert.Contains(
+            "can be paused together with its watchdog (kvm)", GetIneligibleReason(HardwareWatchdog, hypervisor: "kvm"),
+            StringComparison.Ordinal);
         Assert.Null(GetIneligibleReason(software, hypervisor: "kvm", isTrusted: true));
 
-        Assert.Contains("alarm", GetIneligibleReason(HardwareWatchdog with { IsAlarmOnly = true }, isTrusted: true), StringComparison.Ordinal);
-        Assert.Contains("stops it when the keeper dies", GetIneligibleReason(HardwareWatchdog with { OutlivesClose = false }, isTrusted: true), StringComparison.Ordinal);
-        Assert.Contains("FileDescriptorStoreMax=", GetIneligibleReason(HardwareWatchdog, isStored: false, isTrusted: true), StringComparison.Ordinal);
-        Assert.Contains("below 10 s", WatchdogEligibility.GetIneligibleReason(HardwareWatchdog, time - TimeSpan.FromSeconds(1), isStored: true, hypervisor: null, isTrusted: true), StringComparison.Ordinal);
+        Assert.Contains(
+            "alarm", GetIneligibleReason(HardwareWatchdog with { IsAlarmOnly = true }, isTrusted: true), StringComparison.Ordinal);
+        Assert.Contains(
+            "stops it when the keeper dies", GetIneligibleReason(HardwareWatchdog with { OutlivesClose = false }, isTrusted: true),
+            StringComparison.Ordinal);
+        Assert.Contains(
+            "FileDescriptorStoreMax=", GetIneligibleReason(HardwareWatchdog, isStored: false, isTrusted: true), StringComparison.Ordinal);
+        Assert.Contains(
+            "below 10 s",
+            WatchdogEligibility.GetIneligibleReason(
+                HardwareWatchdog, time - TimeSpan.FromSeconds(1), isStored: true, hypervisor: null, isTrusted: true),
+            StringComparison.Ordinal);
     }
 
     /// <summary>Uses a device path that exists on no host, so even a broken safeguard could not arm a real watchdog.</summary>
@@ -176,13 +195,16 @@ public class WatchdogTests
     {
         var exception = Assert.Throws<ResourceException>(static () => new KernelWatchdogProvider().Open("/dev/watchdog-of-no-machine"));
 
-        Assert.Equal("/dev/watchdog-of-no-machine was not opened because MEMBERSHIP_NO_WATCHDOG is set in the keeper's environment", exception.Message);
+        Assert.Equal(
+            "/dev/watchdog-of-no-machine was not opened because MEMBERSHIP_NO_WATCHDOG is set in the keeper's environment",
+            exception.Message);
     }
 
     [Fact]
     public void Device_that_is_not_a_watchdog_is_rejected()
     {
-        var exception = Assert.Throws<ResourceException>(static () => KernelWatchdog.FromDescriptor(FileCalls.Open("/dev/null", FileCalls.ReadWrite | FileCalls.CloseOnExec, 0)));
+        var exception = Assert.Throws<ResourceException>(
+            static () => KernelWatchdog.FromDescriptor(FileCalls.Open("/dev/null", FileCalls.ReadWrite | FileCalls.CloseOnExec, 0)));
 
         Assert.StartsWith("/dev/null is not a watchdog device: ", exception.Message, StringComparison.Ordinal);
     }

@@ -5,7 +5,10 @@ using Xunit;
 
 namespace Membership.Packages.Tests;
 
-/// <summary>Tests that a compiled program, a script and a state directory from commit 6c4d0cd still work unchanged. Data/README.md describes how each was created.</summary>
+/// <summary>
+/// Tests that a compiled program, a script and a state directory from commit 6c4d0cd still work unchanged. Data/README.md describes how
+/// each was created.
+/// </summary>
 public sealed class EarlierReleaseTests(OldStateDirectoryFixture daemon) : IClassFixture<OldStateDirectoryFixture>
 {
     // This timeout only catches hangs. It is long because the script starts mbr more than twenty times.
@@ -29,11 +32,14 @@ public sealed class EarlierReleaseTests(OldStateDirectoryFixture daemon) : IClas
         var folder = Directory.CreateTempSubdirectory("membership-old-program-").FullName;
         try
         {
-            foreach (var file in Directory.GetFiles(GetDataPath("program"), "OldProgram.*")) File.Copy(file, Path.Combine(folder, Path.GetFileName(file)));
+            foreach (var file in Directory.GetFiles(GetDataPath("program"), "OldProgram.*"))
+                File.Copy(file, Path.Combine(folder, Path.GetFileName(file)));
             foreach (var prefix in new[] { "Membership", "Grpc", "Google", "Microsoft.Extensions" })
-                foreach (var file in Directory.GetFiles(AppContext.BaseDirectory, $"{prefix}.*.dll")) File.Copy(file, Path.Combine(folder, Path.GetFileName(file)));
+                foreach (var file in Directory.GetFiles(AppContext.BaseDirectory, $"{prefix}.*.dll"))
+                    File.Copy(file, Path.Combine(folder, Path.GetFileName(file)));
 
-            var (code, output, error) = ExternalCommand.Execute("dotnet", ProgramTimeout, Path.Combine(folder, "OldProgram.dll"), daemon.Socket);
+            var (code, output, error) = ExternalCommand.Execute(
+                "dotnet", ProgramTimeout, Path.Combine(folder, "OldProgram.dll"), daemon.Socket);
 
             Assert.True(code == 0 && error.Length == 0, $"exit {code}\n{error}");
             Assert.Equal(File.ReadAllText(Path.Combine(GetDataPath("program"), "expected.txt")), output);
@@ -50,7 +56,8 @@ public sealed class EarlierReleaseTests(OldStateDirectoryFixture daemon) : IClas
         var path = $"PATH={Path.GetDirectoryName(ExecutablesUnderTest.CliPath)}:{Environment.GetEnvironmentVariable("PATH")}";
 
         var (code, output, error) = ExternalCommand.Execute(
-            "env", ProgramTimeout, path, $"DOTNET_ROOT={ExecutablesUnderTest.DotnetRoot}", $"MBR_SOCKET={daemon.Socket}", "bash", Path.Combine(GetDataPath("script"), "night-watch.sh"), daemon.Configuration);
+            "env", ProgramTimeout, path, $"DOTNET_ROOT={ExecutablesUnderTest.DotnetRoot}", $"MBR_SOCKET={daemon.Socket}", "bash",
+            Path.Combine(GetDataPath("script"), "night-watch.sh"), daemon.Configuration);
 
         Assert.True(code == 0 && error.Length == 0, $"exit {code}\n{error}");
         Assert.Equal(File.ReadAllText(Path.Combine(GetDataPath("script"), "expected.txt")), output);

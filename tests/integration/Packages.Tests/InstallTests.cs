@@ -9,7 +9,8 @@ namespace Membership.Packages.Tests;
 /// <summary>Tests installing and using the NuGet packages as a user would, starting from an empty folder.</summary>
 public sealed class InstallTests(NuGetPackageFixture packages) : IClassFixture<NuGetPackageFixture>
 {
-    private static readonly Guid EmbeddedSource = new("0E8A571B-6926-466E-B4AD-8AB04611F5FE");   // The "Embedded Source" kind of the portable PDB format.
+    // The "Embedded Source" kind of the portable PDB format.
+    private static readonly Guid EmbeddedSource = new("0E8A571B-6926-466E-B4AD-8AB04611F5FE");
 
     [Fact]
     public void Project_with_its_own_grpc_dependency_upgrades_the_client_package_builds_and_runs()
@@ -41,7 +42,9 @@ public sealed class InstallTests(NuGetPackageFixture packages) : IClassFixture<N
 
         packages.RunDotnet(program, "package", "add", "Membership.Client");
 
-        var added = XDocument.Load(Path.Combine(program, "Beside.csproj")).Descendants("PackageReference").Single(each => each.Attribute("Include")!.Value == "Membership.Client");
+        var added = XDocument.Load(Path.Combine(program, "Beside.csproj"))
+            .Descendants("PackageReference")
+            .Single(each => each.Attribute("Include")!.Value == "Membership.Client");
         Assert.Equal(packages.Version, added.Attribute("Version")!.Value);
         Assert.Equal("Idle Aborted 10\nUnavailable Unavailable\n", packages.RunDotnet(program, "run", "--no-restore"));
     }
@@ -69,17 +72,22 @@ public sealed class InstallTests(NuGetPackageFixture packages) : IClassFixture<N
     {
         using var package = ZipFile.OpenRead(packages.GetPackagePath("Membership.Client"));
 
-        foreach (var (assembly, type) in new[] { ("Client", "Client.MembershipClient"), ("Grpc", "Grpc.Tls.TlsFiles"), ("Proto", "V1.Role") })
+        foreach (var (assembly, type) in new[]
+        {
+            ("Client", "Client.MembershipClient"), ("Grpc", "Grpc.Tls.TlsFiles"), ("Proto", "V1.Role"),
+        })
         {
             Assert.NotNull(package.GetEntry($"lib/net10.0/Membership.{assembly}.dll"));
             using var comments = package.GetEntry($"lib/net10.0/Membership.{assembly}.xml")!.Open();
-            Assert.Contains(XDocument.Load(comments).Descendants("member"), member => member.Attribute("name")!.Value.StartsWith($"T:Membership.{type}", StringComparison.Ordinal));
+            Assert.Contains(XDocument.Load(comments).Descendants("member"), member =>
+                member.Attribute("name")!.Value.StartsWith($"T:Membership.{type}", StringComparison.Ordinal));
             using var symbols = new MemoryStream();
             using (var file = package.GetEntry($"lib/net10.0/Membership.{assembly}.pdb")!.Open()) file.CopyTo(symbols);
             symbols.Position = 0;
             using var provider = MetadataReaderProvider.FromPortablePdbStream(symbols);
             var reader = provider.GetMetadataReader();
-            var sources = reader.CustomDebugInformation.Count(each => reader.GetGuid(reader.GetCustomDebugInformation(each).Kind) == EmbeddedSource);
+            var sources = reader.CustomDebugInformation.Count(
+                each => reader.GetGuid(reader.GetCustomDebugInformation(each).Kind) == EmbeddedSource);
             Assert.Equal(reader.Documents.Count, sources);
         }
     }
@@ -95,6 +103,8 @@ public sealed class InstallTests(NuGetPackageFixture packages) : IClassFixture<N
         packages.RunDotnet(clone, "msbuild", "src/Client", "-t:GenerateSourceLinkFile");
 
         var commit = ExternalCommand.Run("git", "-C", clone, "rev-parse", "HEAD").Trim();
-        Assert.Contains($"/example/membership/{commit}/*", File.ReadAllText(Path.Combine(outputFolder, "Membership.Client.sourcelink.json")), StringComparison.Ordinal);
+        Assert.Contains(
+            $"/example/membership/{commit}/*", File.ReadAllText(Path.Combine(outputFolder, "Membership.Client.sourcelink.json")),
+            StringComparison.Ordinal);
     }
 }

@@ -3,12 +3,18 @@ using Membership.Namespaces;
 
 namespace Membership.Packages.Tests;
 
-/// <summary>Packs the current build into NuGet packages, and provides an empty folder outside the repository in which tests install them as a user would.</summary>
+/// <summary>
+/// Packs the current build into NuGet packages, and provides an empty folder outside the repository in which tests install them as a user
+/// would.
+/// </summary>
 public sealed class NuGetPackageFixture : IDisposable
 {
     private static readonly TimeSpan CommandTimeout = TimeSpan.FromMinutes(3);
     private static readonly string Configuration =
-        typeof(NuGetPackageFixture).Assembly.GetCustomAttributes<AssemblyMetadataAttribute>().Single(attribute => attribute.Key == nameof(Configuration)).Value!;   // Set in the project file.
+        // Set in the project file.
+        typeof(NuGetPackageFixture).Assembly
+            .GetCustomAttributes<AssemblyMetadataAttribute>()
+            .Single(attribute => attribute.Key == nameof(Configuration)).Value!;
 
     private readonly string _packages;
 
@@ -21,7 +27,8 @@ public sealed class NuGetPackageFixture : IDisposable
         Pack("Client", "-p:PackageVersion=" + OldVersion);
         Pack("Client");
         Pack("Testing");
-        Version = System.IO.Path.GetFileNameWithoutExtension(Directory.GetFiles(_packages, "Membership.Testing.*").Single())["Membership.Testing.".Length..];
+        Version = System.IO.Path.GetFileNameWithoutExtension(
+            Directory.GetFiles(_packages, "Membership.Testing.*").Single())["Membership.Testing.".Length..];
     }
 
     /// <summary>The version number of the client package that stands in for an older release.</summary>
@@ -58,7 +65,11 @@ public sealed class NuGetPackageFixture : IDisposable
     /// <exception cref="CommandFailedException">The command failed. The message contains its output.</exception>
     public string RunDotnet(string folder, params string[] arguments)
     {
-        string[] environment = [$"NUGET_PACKAGES={System.IO.Path.Combine(Path, "unpacked")}", "MSBUILDDISABLENODEREUSE=1", "UseSharedCompilation=false", "DOTNET_CLI_USE_MSBUILD_SERVER=0"];
+        string[] environment =
+        [
+            $"NUGET_PACKAGES={System.IO.Path.Combine(Path, "unpacked")}", "MSBUILDDISABLENODEREUSE=1", "UseSharedCompilation=false",
+            "DOTNET_CLI_USE_MSBUILD_SERVER=0",
+        ];
         var (code, output, error) = ExternalCommand.Execute("env", CommandTimeout, ["-C", folder, .. environment, "dotnet", .. arguments]);
         if (code != 0) throw new CommandFailedException($"dotnet {string.Join(' ', arguments)}: exit {code}:\n{output}{error}");
         return output;
@@ -68,9 +79,15 @@ public sealed class NuGetPackageFixture : IDisposable
     public void Dispose() => Directory.Delete(Path, recursive: true);
 
     private void Pack(string project, params string[] more) =>
-        RunDotnet(Path, ["pack", System.IO.Path.Combine(ExecutablesUnderTest.RepositoryRoot, "src", project), "-c", Configuration, "--no-build", "-o", _packages, .. more]);
+        RunDotnet(
+            Path,
+            [
+                "pack", System.IO.Path.Combine(ExecutablesUnderTest.RepositoryRoot, "src", project), "-c", Configuration, "--no-build",
+                "-o", _packages, .. more,
+            ]);
 
-    // Restores Membership packages from the folder just packed, and their dependencies from this build's package cache. No registry is contacted.
+    // Restores Membership packages from the folder just packed, and their dependencies from this build's package cache. No registry is
+    // contacted.
     private void WriteOfflineNuGetConfig()
     {
         var packageCache = Environment.GetEnvironmentVariable("NUGET_PACKAGES") is { Length: > 0 } configured

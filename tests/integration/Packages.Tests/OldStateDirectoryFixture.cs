@@ -27,7 +27,8 @@ public sealed class OldStateDirectoryFixture : IAsyncLifetime, IAsyncDisposable
     /// <inheritdoc/>
     public async Task InitializeAsync()
     {
-        var state = Directory.CreateDirectory(Path.Combine(_cluster.Folder, "state1"), UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute).FullName;
+        var state = Directory.CreateDirectory(
+            Path.Combine(_cluster.Folder, "state1"), UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute).FullName;
         foreach (var recorded in Directory.GetFiles(Path.Combine(AppContext.BaseDirectory, "Data", "state")))
         {
             var file = Path.Combine(state, Path.GetFileName(recorded));

@@ -5,21 +5,28 @@ using Xunit;
 
 namespace Membership.Packages.Tests;
 
-/// <summary>Tests binary compatibility. Every public type and member of the assemblies of commits 6c4d0cd and cafea3b must still exist with the same name and signature.</summary>
+/// <summary>
+/// Tests binary compatibility. Every public type and member of the assemblies of commits 6c4d0cd and cafea3b must still exist with the same
+/// name and signature.
+/// </summary>
 public sealed class SurfaceTests
 {
-    /// <summary>The accepted breaking changes from replacing this project's gRPC types with the official gRPC packages, each with its reason.</summary>
+    /// <summary>
+    /// The accepted breaking changes from replacing this project's gRPC types with the official gRPC packages, each with its reason.
+    /// </summary>
     private static readonly string[] AcceptedBreakingChanges =
     [
         // This type checked for bugs in Google.Protobuf 3.25 that the current version does not have.
         "Membership.Grpc.Messages.WireCheck",
-        // The official constructor has two more parameters. A program that creates CallOptions or uses its own generated stubs must be recompiled.
+        // The official constructor has two more parameters. A program that creates CallOptions or uses its own generated stubs must be
+        // recompiled.
         "System.Void Grpc.Core.CallOptions::.ctor(Grpc.Core.Metadata,System.Nullable`1<System.DateTime>,System.Threading.CancellationToken,Grpc.Core.WriteOptions)",
         // A new abstract method that subclasses must implement. Only servers derive from this class.
         "Grpc.Core.ContextPropagationToken Grpc.Core.ServerCallContext::CreatePropagationTokenCore(Grpc.Core.ContextPropagationOptions)",
     ];
 
-    private static readonly string[] PackagedAssemblies = ["Membership.Client", "Membership.Grpc", "Membership.Proto", "Membership.Testing"];
+    private static readonly string[] PackagedAssemblies =
+        ["Membership.Client", "Membership.Grpc", "Membership.Proto", "Membership.Testing"];
 
     public static IEnumerable<object[]> Released =>
         from folder in new[] { "assemblies", "cafea3b/assemblies" } from name in PackagedAssemblies select new object[] { folder, name };
@@ -28,7 +35,8 @@ public sealed class SurfaceTests
     public void ApiCompat_finds_no_breaking_change_since_the_last_release()
     {
         var (code, output, error) = ExternalCommand.Execute(
-            "dotnet", ProgramsUnderTest.HangTimeout, "msbuild", ProgramsUnderTest.GetDataPath("ApiCompat.proj"), "-t:Compare", "-nologo", "-nodeReuse:false",
+            "dotnet", ProgramsUnderTest.HangTimeout, "msbuild", ProgramsUnderTest.GetDataPath("ApiCompat.proj"), "-t:Compare", "-nologo",
+            "-nodeReuse:false",
             $"-p:Current={Path.TrimEndingDirectorySeparator(AppContext.BaseDirectory)}",
             $"-p:Runtime={Path.GetDirectoryName(typeof(object).Assembly.Location)}");
 
@@ -53,7 +61,8 @@ public sealed class SurfaceTests
         resolver.AddSearchDirectory(AppContext.BaseDirectory);
         resolver.AddSearchDirectory(Path.GetDirectoryName(typeof(object).Assembly.Location));
         using var before = AssemblyDefinition.ReadAssembly(Path.Combine(AppContext.BaseDirectory, "Data", folder, $"{name}.dll"));
-        using var now = AssemblyDefinition.ReadAssembly(Path.Combine(AppContext.BaseDirectory, $"{name}.dll"), new ReaderParameters { AssemblyResolver = resolver });
+        using var now = AssemblyDefinition.ReadAssembly(
+            Path.Combine(AppContext.BaseDirectory, $"{name}.dll"), new ReaderParameters { AssemblyResolver = resolver });
         var types = before.MainModule.GetTypes().Where(IsVisible).ToList();
 
         Assert.NotEmpty(types);
@@ -77,28 +86,39 @@ public sealed class SurfaceTests
     private static IEnumerable<string> FindBreakingChanges(TypeDefinition before, TypeDefinition? now)
     {
         if (now is null || !IsVisible(now)) return [before.FullName];
-        var methods = WithBaseTypes(now).SelectMany(type => type.Methods).Where(method => IsVisible(method.Attributes)).Select(Signature).ToHashSet();
+        var methods = WithBaseTypes(now)
+            .SelectMany(type => type.Methods)
+            .Where(method => IsVisible(method.Attributes))
+            .Select(Signature)
+            .ToHashSet();
         var fields = now.Fields.Where(field => field.IsPublic).Select(DescribeField).ToHashSet();
         var known = before.Methods.Select(Signature).ToHashSet();
-        return before.Methods.Where(method => IsVisible(method.Attributes) && !methods.Contains(Signature(method))).Select(method => method.FullName)
+        return before.Methods.Where(method => IsVisible(method.Attributes) && !methods.Contains(Signature(method)))
+            .Select(method => method.FullName)
             .Concat(before.Fields.Where(field => field.IsPublic && !fields.Contains(DescribeField(field))).Select(DescribeField))
-            .Concat(now.Methods.Where(method => method.IsAbstract && !before.IsSealed && !known.Contains(Signature(method))).Select(method => method.FullName));
+            .Concat(now.Methods.Where(method => method.IsAbstract && !before.IsSealed && !known.Contains(Signature(method)))
+                .Select(method => method.FullName));
     }
 
     private static TypeDefinition? Find(AssemblyDefinition assembly, string name) =>
-        assembly.MainModule.GetTypes().FirstOrDefault(type => type.FullName == name) ?? assembly.MainModule.ExportedTypes.FirstOrDefault(type => type.FullName == name)?.Resolve();
+        assembly.MainModule.GetTypes().FirstOrDefault(type => type.FullName == name)
+        ?? assembly.MainModule.ExportedTypes.FirstOrDefault(type => type.FullName == name)?.Resolve();
 
     private static IEnumerable<TypeDefinition> WithBaseTypes(TypeDefinition type)
     {
         for (var at = type; at is not null; at = at.BaseType?.Resolve()) yield return at;
     }
 
-    private static bool IsVisible(TypeDefinition type) => type.IsPublic || ((type.IsNestedPublic || type.IsNestedFamily) && IsVisible(type.DeclaringType));
+    private static bool IsVisible(TypeDefinition type) =>
+        type.IsPublic || ((type.IsNestedPublic || type.IsNestedFamily) && IsVisible(type.DeclaringType));
 
-    private static bool IsVisible(MethodAttributes method) => (method & MethodAttributes.MemberAccessMask) is MethodAttributes.Public or MethodAttributes.Family or MethodAttributes.FamORAssem;
+    private static bool IsVisible(MethodAttributes method) =>
+        (method & MethodAttributes.MemberAccessMask) is MethodAttributes.Public or MethodAttributes.Family or MethodAttributes.FamORAssem;
 
-    private static string Signature(MethodDefinition method) => method.FullName.Replace($"{method.DeclaringType.FullName}::", "", StringComparison.Ordinal);
+    private static string Signature(MethodDefinition method) =>
+        method.FullName.Replace($"{method.DeclaringType.FullName}::", "", StringComparison.Ordinal);
 
     // Includes the value of a constant, because the compiler copies it into the programs that use it.
-    private static string DescribeField(FieldDefinition field) => field.HasConstant ? $"{field.FullName} = {field.Constant}" : field.FullName;
+    private static string DescribeField(FieldDefinition field) =>
+        field.HasConstant ? $"{field.FullName} = {field.Constant}" : field.FullName;
 }

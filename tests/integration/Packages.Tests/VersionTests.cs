@@ -17,8 +17,11 @@ public sealed class VersionTests : IDisposable
     {
         _tree = Path.Combine(_root, "tree");
         foreach (var folder in new[] { "scripts", "src", "proto" }) Directory.CreateDirectory(Path.Combine(_tree, folder));
-        File.Copy(Path.Combine(ExecutablesUnderTest.RepositoryRoot, "scripts", "last-change.sh"), Path.Combine(_tree, "scripts", "last-change.sh"));
-        foreach (var file in new[] { "src/one.cs", "src/two.cs", "proto/one.proto", "Directory.Build.props" }) Write(file, FirstCommitTime - 60);
+        File.Copy(
+            Path.Combine(ExecutablesUnderTest.RepositoryRoot, "scripts", "last-change.sh"),
+            Path.Combine(_tree, "scripts", "last-change.sh"));
+        foreach (var file in new[] { "src/one.cs", "src/two.cs", "proto/one.proto", "Directory.Build.props" })
+            Write(file, FirstCommitTime - 60);
     }
 
     [Fact]
@@ -67,7 +70,9 @@ public sealed class VersionTests : IDisposable
     private void Commit(long time)
     {
         Git("add", "--all");
-        ExternalCommand.Run("env", $"GIT_COMMITTER_DATE=@{time} +0000", "git", "-C", _tree, "-c", "user.name=test", "-c", "user.email=test@localhost", "commit", "--quiet", "--message", "change");
+        ExternalCommand.Run(
+            "env", $"GIT_COMMITTER_DATE=@{time} +0000", "git", "-C", _tree, "-c", "user.name=test", "-c", "user.email=test@localhost",
+            "commit", "--quiet", "--message", "change");
     }
 
     private void Git(params string[] arguments) => ExternalCommand.Run("git", ["-C", _tree, .. arguments]);
@@ -81,5 +86,8 @@ public sealed class VersionTests : IDisposable
 
     private static DateTime Time(long seconds) => DateTimeOffset.FromUnixTimeSeconds(seconds).UtcDateTime;
 
-    private static long LastChange(string tree) => long.Parse(ExternalCommand.Run(Path.Combine(tree, "scripts", "last-change.sh")), NumberStyles.AllowTrailingWhite, CultureInfo.InvariantCulture);
+    private static long LastChange(string tree) =>
+        long.Parse(
+            ExternalCommand.Run(Path.Combine(tree, "scripts", "last-change.sh")), NumberStyles.AllowTrailingWhite,
+            CultureInfo.InvariantCulture);
 }

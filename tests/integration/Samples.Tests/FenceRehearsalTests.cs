@@ -5,7 +5,9 @@ using Xunit;
 
 namespace Membership.Samples.Tests;
 
-/// <summary>Runs the fencing rehearsal from docs/operating/fence-agents.md as written, with the sample agent and three real daemons.</summary>
+/// <summary>
+/// Runs the fencing rehearsal from docs/operating/fence-agents.md as written, with the sample agent and three real daemons.
+/// </summary>
 public sealed partial class FenceRehearsalTests : IDisposable
 {
     /// <summary>Shell traps that kill the daemons however the script exits. Only jobs of this shell are signalled.</summary>
@@ -25,7 +27,8 @@ public sealed partial class FenceRehearsalTests : IDisposable
         var root = ExecutablesUnderTest.RepositoryRoot;
         File.Copy(Path.Combine(root, "samples/FenceAgent/fence_rehearsal"), Path.Combine(_folder, "fence_rehearsal"));
         var blocks = ShellBlock().Matches(File.ReadAllText(Path.Combine(root, "docs/operating/fence-agents.md")));
-        var network = string.Create(CultureInfo.InvariantCulture, $"127.77.{Random.Shared.Next(256)}.");   // a random subnet avoids conflicts with concurrent test runs
+        // A random subnet avoids conflicts with concurrent test runs.
+        var network = string.Create(CultureInfo.InvariantCulture, $"127.77.{Random.Shared.Next(256)}.");
         var commands = string.Concat(blocks.Select(static block => block.Groups["text"].Value))
             .Replace("127.0.77.", network, StringComparison.Ordinal);
         var path = $"{Path.GetDirectoryName(ExecutablesUnderTest.CliPath)}:{Path.GetDirectoryName(ExecutablesUnderTest.DaemonPath)}:"

@@ -15,10 +15,12 @@ public sealed partial class ReadmeProjectFixture : IDisposable
     public ReadmeProjectFixture() => _projectFolder = new(Prepare);
 
     /// <summary>Returns the first C# code block under a heading of a document.</summary>
-    public static string ReadProgram(string document, string heading) => ReadCodeBlocks(document, heading).First(static block => block.Language == "csharp").Text.TrimEnd();
+    public static string ReadProgram(string document, string heading) =>
+        ReadCodeBlocks(document, heading).First(static block => block.Language == "csharp").Text.TrimEnd();
 
     /// <summary>Returns the shell commands under a heading of a document, which are the code blocks without a language tag.</summary>
-    public static string[] ReadCommands(string document, string heading) => [.. ReadCodeBlocks(document, heading).Where(static block => block.Language.Length == 0).Select(static block => block.Text)];
+    public static string[] ReadCommands(string document, string heading) =>
+        [.. ReadCodeBlocks(document, heading).Where(static block => block.Language.Length == 0).Select(static block => block.Text)];
 
     /// <summary>Writes a program into the folder and starts it.</summary>
     /// <param name="file">The file name within the folder.</param>
@@ -39,21 +41,27 @@ public sealed partial class ReadmeProjectFixture : IDisposable
         var text = File.ReadAllText(Path.Combine(ExecutablesUnderTest.RepositoryRoot, document));
         var section = text[text.IndexOf(heading, StringComparison.Ordinal)..];
         var end = section.IndexOf("\n## ", StringComparison.Ordinal);
-        return CodeFenceRegex().Matches(end < 0 ? section : section[..end]).Select(static block => (block.Groups["language"].Value, block.Groups["text"].Value));
+        return CodeFenceRegex()
+            .Matches(end < 0 ? section : section[..end])
+            .Select(static block => (block.Groups["language"].Value, block.Groups["text"].Value));
     }
 
     private string Prepare()
     {
         WriteOfflineNuGetConfig();
         var folder = Path.Combine(_parentFolder, "hello");
-        var commands = ReadCommands("README.md", ReadmeTests.GroupExampleHeading)[0].Replace("/tmp/hello", folder, StringComparison.Ordinal);
-        var (code, output, error) = ExternalCommand.Execute("env", BuildTimeout, "-C", ExecutablesUnderTest.RepositoryRoot, "MSBUILDDISABLENODEREUSE=1", "bash", "-euc", commands);
+        var commands = ReadCommands("README.md", ReadmeTests.GroupExampleHeading)[0]
+            .Replace("/tmp/hello", folder, StringComparison.Ordinal);
+        var (code, output, error) = ExternalCommand.Execute(
+            "env", BuildTimeout, "-C", ExecutablesUnderTest.RepositoryRoot, "MSBUILDDISABLENODEREUSE=1", "bash", "-euc", commands);
         Assert.True(code == 0, output + error);
         return folder;
     }
 
-    // Writes a nuget.config into the parent of the project folder, so that no registry is contacted. The SDK package's dependencies come from the test build's package cache.
-    // The SDK package itself comes from the freshly built source (under the name that the README's command gives it), never from a copy unpacked earlier on this host.
+    // Writes a nuget.config into the parent of the project folder, so that no registry is contacted. The SDK package's dependencies come
+    // from the test build's package cache.
+    // The SDK package itself comes from the freshly built source (under the name that the README's command gives it), never from a copy
+    // unpacked earlier on this host.
     private void WriteOfflineNuGetConfig()
     {
         var packageCache = Environment.GetEnvironmentVariable("NUGET_PACKAGES") is { Length: > 0 } configuredPath

@@ -5,7 +5,8 @@ using Xunit;
 namespace Membership.Samples.Tests;
 
 /// <summary>Runs the README's example programs and their shell commands in the documented order.</summary>
-public sealed class ReadmeTests(SampleCluster cluster, ReadmeProjectFixture folder) : IClassFixture<SampleCluster>, IClassFixture<ReadmeProjectFixture>
+public sealed class ReadmeTests(SampleCluster cluster, ReadmeProjectFixture folder)
+    : IClassFixture<SampleCluster>, IClassFixture<ReadmeProjectFixture>
 {
     /// <summary>The README heading above the example that joins a group.</summary>
     public const string GroupExampleHeading = "## From C#";
@@ -30,7 +31,8 @@ public sealed class ReadmeTests(SampleCluster cluster, ReadmeProjectFixture fold
     [Fact]
     public async Task Readme_lock_example_waits_until_the_other_instance_releases_the_lock()
     {
-        var (program, command) = (ReadmeProjectFixture.ReadProgram("README.md", LockExampleHeading), ReadmeProjectFixture.ReadCommands("README.md", LockExampleHeading)[0]);
+        var (program, command) = (ReadmeProjectFixture.ReadProgram("README.md", LockExampleHeading),
+            ReadmeProjectFixture.ReadCommands("README.md", LockExampleHeading)[0]);
 
         await using var first = folder.Start("orders.cs", program, command, cluster.Socket(1));
         await first.WaitForLineAsync("its token", static line => ParseFencingToken(line) > 0);
@@ -46,12 +48,17 @@ public sealed class ReadmeTests(SampleCluster cluster, ReadmeProjectFixture fold
     [Fact]
     public void Package_readme_shows_the_same_example_as_the_main_readme()
     {
-        var withoutDirectives = string.Join('\n', ReadmeProjectFixture.ReadProgram("README.md", GroupExampleHeading).Split('\n').Where(static line => !line.StartsWith("#:", StringComparison.Ordinal)));
+        var withoutDirectives = string.Join(
+            '\n',
+            ReadmeProjectFixture.ReadProgram("README.md", GroupExampleHeading)
+                .Split('\n')
+                .Where(static line => !line.StartsWith("#:", StringComparison.Ordinal)));
 
         Assert.Equal(withoutDirectives, ReadmeProjectFixture.ReadProgram("src/Client/PACKAGE.md", ""));
     }
 
     private static Regex HelloFromNode(int node) => new($"^n{node}/[0-9]+\\.[0-9]+: hello$");
 
-    private static ulong ParseFencingToken(string line) => line.StartsWith("mine, with token ", StringComparison.Ordinal) ? ulong.Parse(line.Split(' ')[^1], CultureInfo.InvariantCulture) : 0;
+    private static ulong ParseFencingToken(string line) =>
+        line.StartsWith("mine, with token ", StringComparison.Ordinal) ? ulong.Parse(line.Split(' ')[^1], CultureInfo.InvariantCulture) : 0;
 }

@@ -7,7 +7,8 @@ namespace Membership.Samples.Tests;
 /// <summary>A cluster of three daemons that all tests of a class share.</summary>
 public sealed class SampleCluster : IAsyncLifetime, IAsyncDisposable
 {
-    private readonly LoopbackCluster _daemons = new(extraConfiguration: "resources:\n  - { name: report, type: consumer, stop_timeout: 5s }\n");
+    private readonly LoopbackCluster _daemons =
+        new(extraConfiguration: "resources:\n  - { name: report, type: consumer, stop_timeout: 5s }\n");
 
     /// <summary>The daemons' temporary folder, which is deleted with the cluster.</summary>
     public string Folder => _daemons.Folder;
@@ -38,7 +39,8 @@ public sealed class SampleCluster : IAsyncLifetime, IAsyncDisposable
     public async Task WaitForLockWaiterAsync(string name)
     {
         await using var client = MembershipClient.Create(new MembershipClientOptions { Endpoint = Socket(3) });
-        await Eventually.HoldsAsync($"a client waiting for the lock {name}", TimeSpan.FromSeconds(60), async () => (await client.Locks.ListAsync(name)).Locks.Any(static listedLock => listedLock.Waiting.Count > 0));
+        await Eventually.HoldsAsync($"a client waiting for the lock {name}", TimeSpan.FromSeconds(60), async () =>
+            (await client.Locks.ListAsync(name)).Locks.Any(static listedLock => listedLock.Waiting.Count > 0));
     }
 
     public Task WaitForQuorateViewAsync() => _daemons.WaitForQuorateViewAsync();

@@ -5,7 +5,9 @@ using Membership.Namespaces;
 
 namespace Membership.Samples.Tests;
 
-/// <summary>A sample process that is connected to one daemon. Records its output line by line and can write to its standard input.</summary>
+/// <summary>
+/// A sample process that is connected to one daemon. Records its output line by line and can write to its standard input.
+/// </summary>
 internal sealed class SampleProcess : IAsyncDisposable
 {
     private static readonly TimeSpan WaitLimit = TimeSpan.FromSeconds(60);
@@ -38,8 +40,14 @@ internal sealed class SampleProcess : IAsyncDisposable
     /// <summary>Starts a C# sample from the samples folder.</summary>
     public static SampleProcess Start(string sample, string socket, params string[] arguments)
     {
-        string program = Path.Combine(ExecutablesUnderTest.RepositoryRoot, "samples", sample, "bin", GetBuildMetadata("Configuration"), "net10.0", $"{sample}.dll");
-        return Start(sample, new ProcessStartInfo("dotnet", [program, .. arguments]) { Environment = { [MembershipClientOptions.EndpointVariable] = $"unix://{socket}" } });
+        string program = Path.Combine(
+            ExecutablesUnderTest.RepositoryRoot, "samples", sample, "bin", GetBuildMetadata("Configuration"), "net10.0", $"{sample}.dll");
+        return Start(
+            sample,
+            new ProcessStartInfo("dotnet", [program, .. arguments])
+            {
+                Environment = { [MembershipClientOptions.EndpointVariable] = $"unix://{socket}" },
+            });
     }
 
     /// <summary>Runs a shell command in a folder. The command itself must select the daemon.</summary>
@@ -54,20 +62,29 @@ internal sealed class SampleProcess : IAsyncDisposable
     public static SampleProcess StartPython(string script, string modules, string socket, params string[] arguments) =>
         Start(script, new ProcessStartInfo(Python, [Path.Combine(ExecutablesUnderTest.RepositoryRoot, "samples", script), .. arguments])
         {
-            Environment = { [MembershipClientOptions.EndpointVariable] = $"unix://{socket}", ["PYTHONPATH"] = modules, ["PYTHONDONTWRITEBYTECODE"] = "1" },
+            Environment =
+            {
+                [MembershipClientOptions.EndpointVariable] = $"unix://{socket}",
+                ["PYTHONPATH"] = modules,
+                ["PYTHONDONTWRITEBYTECODE"] = "1",
+            },
         });
 
     private static SampleProcess Start(string name, ProcessStartInfo start)
     {
         start.RedirectStandardInput = start.RedirectStandardOutput = start.RedirectStandardError = true;
         // Environment variables set by the test's own build must not affect a build that the sample starts.
-        foreach (string variable in start.Environment.Keys.Where(key => key.StartsWith("MSBUILD", StringComparison.OrdinalIgnoreCase)).ToList()) start.Environment.Remove(variable);
+        foreach (string variable in start.Environment.Keys.Where(key => key.StartsWith("MSBUILD", StringComparison.OrdinalIgnoreCase))
+            .ToList())
+            start.Environment.Remove(variable);
         start.Environment.Remove("NUGET_PACKAGES");
         return new SampleProcess(name, Process.Start(start) ?? throw new InvalidOperationException($"{name} did not start"));
     }
 
     /// <summary>Returns an assembly metadata value that the build recorded in the test assembly.</summary>
-    public static string GetBuildMetadata(string key) => typeof(SampleProcess).Assembly.GetCustomAttributes<AssemblyMetadataAttribute>().Single(attribute => attribute.Key == key).Value ?? "";
+    public static string GetBuildMetadata(string key) =>
+        typeof(SampleProcess).Assembly.GetCustomAttributes<AssemblyMetadataAttribute>().Single(attribute => attribute.Key == key).Value
+        ?? "";
 
     public async Task WriteLineAsync(string line)
     {
@@ -78,17 +95,20 @@ internal sealed class SampleProcess : IAsyncDisposable
     /// <summary>Waits until the output contains the line. A line that was printed earlier also counts.</summary>
     public Task WaitForLineAsync(string line) => WaitForLineAsync($"\"{line}\"", printed => printed == line);
 
-    public Task WaitForLineAsync(string description, Func<string, bool> condition) => WaitForOutputAsync(description, lines => lines.Any(condition));
+    public Task WaitForLineAsync(string description, Func<string, bool> condition) =>
+        WaitForOutputAsync(description, lines => lines.Any(condition));
 
     /// <summary>Waits until the given line is the last line of the output.</summary>
-    public Task WaitForLastLineAsync(string line) => WaitForOutputAsync($"\"{line}\" last", lines => lines is [.., var last] && last == line);
+    public Task WaitForLastLineAsync(string line) =>
+        WaitForOutputAsync($"\"{line}\" last", lines => lines is [.., var last] && last == line);
 
     /// <summary>Sends SIGTERM and waits for the process to exit. Throws if the exit code is not 0.</summary>
     public async Task StopAsync()
     {
         Signal("TERM");
         await _process.WaitForExitAsync().WaitAsync(WaitLimit);
-        if (_process.ExitCode != 0) throw new InvalidOperationException($"{_name} exited with code {_process.ExitCode}: {string.Join('\n', Lines)}");
+        if (_process.ExitCode != 0)
+            throw new InvalidOperationException($"{_name} exited with code {_process.ExitCode}: {string.Join('\n', Lines)}");
     }
 
     /// <summary>Sends a signal, given by its name without the SIG prefix.</summary>

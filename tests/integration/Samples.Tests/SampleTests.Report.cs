@@ -29,21 +29,31 @@ public sealed partial class SampleTests
 
         var starts = programs.SelectMany(ParseWorkSteps).GroupBy(step => step.Number).OrderBy(start => start.Key).ToList();
         Assert.True(starts.Count >= 3, $"{starts.Count} starts");
-        Assert.All(starts.Zip(starts.Skip(1)), pair => Assert.True(pair.First.Max(step => step.At) < pair.Second.Min(step => step.At), $"{pair.First.Key} and {pair.Second.Key} were active at the same time"));
+        Assert.All(
+            starts.Zip(starts.Skip(1)),
+            pair => Assert.True(
+                pair.First.Max(step => step.At) < pair.Second.Min(step => step.At),
+                $"{pair.First.Key} and {pair.Second.Key} were active at the same time"));
     }
 
     /// <summary>Waits until one of the processes is doing the work, and returns it.</summary>
     private static async Task<SampleProcess> WaitForActiveProcessAsync(SampleProcess[] programs)
     {
-        await Eventually.HoldsAsync("one of the processes start working", WaitLimit, () => programs.Any(program => ParseWorkSteps(program).Any()), () => string.Join("\n---\n", programs.Select(program => string.Join('\n', program.Lines))));
+        await Eventually.HoldsAsync(
+            "one of the processes start working", WaitLimit, () => programs.Any(program => ParseWorkSteps(program).Any()),
+            () => string.Join("\n---\n", programs.Select(program => string.Join('\n', program.Lines))));
         return programs.First(program => ParseWorkSteps(program).Any());
     }
 
-    /// <summary>Generates Python modules from an API proto file, with the command given in the script's header. Returns their directory.</summary>
+    /// <summary>
+    /// Generates Python modules from an API proto file, with the command given in the script's header. Returns their directory.
+    /// </summary>
     private string GeneratePythonModules(string api)
     {
         var modules = Directory.CreateDirectory(Path.Combine(cluster.Folder, "python")).FullName;
-        var (code, _, error) = ExternalCommand.Execute("protoc", WaitLimit, "-I", Path.Combine(ExecutablesUnderTest.RepositoryRoot, "proto"), $"--python_out={modules}", $"membership/v1/{api}.proto", "membership/v1/access.proto");
+        var (code, _, error) = ExternalCommand.Execute(
+            "protoc", WaitLimit, "-I", Path.Combine(ExecutablesUnderTest.RepositoryRoot, "proto"), $"--python_out={modules}",
+            $"membership/v1/{api}.proto", "membership/v1/access.proto");
         Assert.True(code == 0, error);
         return modules;
     }

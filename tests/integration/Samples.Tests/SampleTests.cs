@@ -9,7 +9,8 @@ public sealed partial class SampleTests(SampleCluster cluster) : IClassFixture<S
     public async Task PrintViews_shows_members_and_quorum_and_resumes_after_a_daemon_restart()
     {
         await using var sample = SampleProcess.Start("PrintViews", cluster.Socket(3));
-        await sample.WaitForLineAsync("a view with all nodes", line => line.StartsWith("view ", StringComparison.Ordinal) && line.EndsWith("members=n1,n2,n3", StringComparison.Ordinal));
+        await sample.WaitForLineAsync("a view with all nodes", line =>
+            line.StartsWith("view ", StringComparison.Ordinal) && line.EndsWith("members=n1,n2,n3", StringComparison.Ordinal));
         await sample.WaitForLineAsync("that it is quorate", line => line.StartsWith("quorum yes votes=3/3", StringComparison.Ordinal));
 
         cluster.Kill(3);
@@ -17,7 +18,8 @@ public sealed partial class SampleTests(SampleCluster cluster) : IClassFixture<S
         int before = sample.Lines.Count;
         cluster.Start(3);
         await cluster.WaitForQuorateViewAsync();
-        await sample.WaitForLineAsync("a new view with all nodes", line => line.EndsWith("members=n1,n2,n3", StringComparison.Ordinal) && sample.Lines.Skip(before).Contains(line));
+        await sample.WaitForLineAsync("a new view with all nodes", line =>
+            line.EndsWith("members=n1,n2,n3", StringComparison.Ordinal) && sample.Lines.Skip(before).Contains(line));
         await sample.StopAsync();
 
         Assert.Equal("stopped", sample.Lines[^1]);
@@ -29,7 +31,8 @@ public sealed partial class SampleTests(SampleCluster cluster) : IClassFixture<S
         await using var ada = SampleProcess.Start("Chat", cluster.Socket(1), "ada");
         await ada.WaitForLineAsync("that it has joined", line => line.StartsWith("* 1 here", StringComparison.Ordinal));
         await using var bob = SampleProcess.Start("Chat", cluster.Socket(2), "bob");
-        await ada.WaitForLineAsync("that a second member joined", line => line.StartsWith("* 2 here, joined: n2/", StringComparison.Ordinal));
+        await ada.WaitForLineAsync(
+            "that a second member joined", line => line.StartsWith("* 2 here, joined: n2/", StringComparison.Ordinal));
 
         for (int number = 0; number < 20; number++)
         {
@@ -80,7 +83,8 @@ public sealed partial class SampleTests(SampleCluster cluster) : IClassFixture<S
         await cluster.RunWhileNodeFrozenAsync(1, async () =>
         {
             await second.WaitForLineAsync("leading");
-            Assert.Equal("not leading: the lock is lost", first.Lines[^1]);   // the old leader stops a fifth of a lease before the new one starts
+            // The old leader stops a fifth of a lease before the new one starts.
+            Assert.Equal("not leading: the lock is lost", first.Lines[^1]);
         });
         await cluster.WaitForLockWaiterAsync("leader");
 
@@ -115,11 +119,14 @@ public sealed partial class SampleTests(SampleCluster cluster) : IClassFixture<S
         async Task WaitForLinesAsync(string[] lines)
         {
             foreach (string line in lines)
-                await Namespaces.Eventually.HoldsAsync(line, TimeSpan.FromSeconds(30), () => new[] { first, second, submitter }.Any(run => run.Lines.Contains(line)));
+                await Namespaces.Eventually.HoldsAsync(
+                    line, TimeSpan.FromSeconds(30), () => new[] { first, second, submitter }.Any(run => run.Lines.Contains(line)));
         }
     }
 
-    private static List<string> GetChatLines(SampleProcess chat) => [.. chat.Lines.Where(line => line.Contains(": line ", StringComparison.Ordinal))];
+    private static List<string> GetChatLines(SampleProcess chat) =>
+        [.. chat.Lines.Where(line => line.Contains(": line ", StringComparison.Ordinal))];
 
-    private static IEnumerable<string> GetCompletedTasks(SampleProcess run) => run.Lines.Where(line => line.StartsWith("did ", StringComparison.Ordinal));
+    private static IEnumerable<string> GetCompletedTasks(SampleProcess run) =>
+        run.Lines.Where(line => line.StartsWith("did ", StringComparison.Ordinal));
 }

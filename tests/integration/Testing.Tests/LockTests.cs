@@ -70,13 +70,16 @@ public sealed class LockTests
         Assert.Equal("stock: the lock is free.", await one.WhyAsync("stock"));
         await using var orders = await one.AcquireAsync("orders").WaitAsync(TestTimeout);
         await using var stock = await other.AcquireAsync("stock").WaitAsync(TestTimeout);
-        Assert.EndsWith("on node 2, which is not waiting for any lock of this client.", await one.WhyAsync("stock"), StringComparison.Ordinal);
+        Assert.EndsWith(
+            "on node 2, which is not waiting for any lock of this client.", await one.WhyAsync("stock"), StringComparison.Ordinal);
         Assert.Contains("this client already holds it", await one.WhyAsync("orders"), StringComparison.Ordinal);
 
         using var limit = new CancellationTokenSource();
         var (stockToo, ordersToo) = (one.AcquireAsync("stock", limit.Token), other.AcquireAsync("orders", limit.Token));
         await WaitForWaitersAsync(cluster, 2);
-        Assert.Contains("which waits for orders, held by this client. The clients wait for each other (deadlock)", await one.WhyAsync("stock"), StringComparison.Ordinal);
+        Assert.Contains(
+            "which waits for orders, held by this client. The clients wait for each other (deadlock)", await one.WhyAsync("stock"),
+            StringComparison.Ordinal);
         await limit.CancelAsync();
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() => stockToo.WaitAsync(TestTimeout));
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() => ordersToo.WaitAsync(TestTimeout));
@@ -121,10 +124,16 @@ public sealed class LockTests
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() => second.WaitAsync(TestTimeout));
     }
 
-    /// <summary>Waits until the given number of clients wait for locks whose holders have reported them as in use. Before that report, a lock may be merely cached and released at once.</summary>
+    /// <summary>
+    /// Waits until the given number of clients wait for locks whose holders have reported them as in use. Before that report, a lock may be
+    /// merely cached and released at once.
+    /// </summary>
     private static async Task WaitForWaitersAsync(TestCluster cluster, int count)
     {
         using var limit = new CancellationTokenSource(TestTimeout);
-        while ((await cluster.Client(1).Locks.ListAsync(cancellationToken: limit.Token)).Locks.Where(static name => !name.Holders.Any(static holder => holder.Keeps)).Sum(static name => name.Waiting.Count) != count) await cluster.AdvanceAsync(TimeSpan.FromMilliseconds(1));
+        while ((await cluster.Client(1).Locks.ListAsync(cancellationToken: limit.Token)).Locks
+            .Where(static name => !name.Holders.Any(static holder => holder.Keeps))
+            .Sum(static name => name.Waiting.Count) != count)
+            await cluster.AdvanceAsync(TimeSpan.FromMilliseconds(1));
     }
 }

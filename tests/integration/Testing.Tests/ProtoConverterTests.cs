@@ -25,7 +25,9 @@ public sealed class ProtoConverterTests
     {
         var view = View(isTransitional);
 
-        Assert.Equal(Json(new ViewProtoMapper(new CurrentConfiguration(Configuration)).ToProto(Installed(view))), Json(ProtoConverter.ToProtoView(view, Revision, new Instant(Time))));
+        Assert.Equal(
+            Json(new ViewProtoMapper(new CurrentConfiguration(Configuration)).ToProto(Installed(view))),
+            Json(ProtoConverter.ToProtoView(view, Revision, new Instant(Time))));
     }
 
     [Theory]
@@ -36,11 +38,14 @@ public sealed class ProtoConverterTests
         var view = hasView ? View(isTransitional: false) : null;
         QuorumMember[] members = [new(new NodeId(1), 1, true), new(new NodeId(2), 5, true), new(new NodeId(3), 1, false)];
         var state = new QuorumState(
-            view, true, 6, 4, 7, $"6 of 7 votes of nodes {members[0].Node} and {members[1].Node}, need 4; node {members[2].Node} is missing", members, 12, IsSynchronizing: hasView, WitnessGranted: false, ["wait-for-all"]);
+            view, true, 6, 4, 7,
+            $"6 of 7 votes of nodes {members[0].Node} and {members[1].Node}, need 4; node {members[2].Node} is missing", members, 12,
+            IsSynchronizing: hasView, WitnessGranted: false, ["wait-for-all"]);
         var views = new ViewProtoMapper(new CurrentConfiguration(Configuration));
         var shown = view is null ? null : ProtoConverter.ToProtoView(view, 3, new Instant(5));
 
-        var daemon = new QuorumProtoMapper(new CurrentConfiguration(Configuration), views).ToProto(new QuorumHistoryEntry(state, view is null ? null : new InstalledView(view, 3, 0, 5), Revision, Time));
+        var daemon = new QuorumProtoMapper(new CurrentConfiguration(Configuration), views)
+            .ToProto(new QuorumHistoryEntry(state, view is null ? null : new InstalledView(view, 3, 0, 5), Revision, Time));
         var testCluster = ProtoConverter.ToProtoQuorum(state, shown, Revision, new Instant(Time));
 
         Assert.Equal(Json(daemon), Json(testCluster));
@@ -60,7 +65,8 @@ public sealed class ProtoConverterTests
     }
 
     private static View View(bool isTransitional) => new(
-        isTransitional ? new ViewId(Ring, new RingId(new NodeId(1), 38, 0)) : ViewId.Regular(Ring), Members, ViewId.Regular(new RingId(new NodeId(1), 38, 0)), [Members[1]], [Member(3, 1)]);
+        isTransitional ? new ViewId(Ring, new RingId(new NodeId(1), 38, 0)) : ViewId.Regular(Ring), Members,
+        ViewId.Regular(new RingId(new NodeId(1), 38, 0)), [Members[1]], [Member(3, 1)]);
 
     private static InstalledView Installed(View view) => new(view, Revision, 0, Time);
 

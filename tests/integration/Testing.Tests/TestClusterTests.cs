@@ -16,7 +16,10 @@ public sealed class TestClusterTests
         var groups = new List<ProcessGroup>();
         foreach (int node in cluster.Nodes) groups.Add(await cluster.Client(node).JoinAsync("orders").WaitAsync(TestTimeout));
 
-        await Task.WhenAll(groups.SelectMany((group, index) => Enumerable.Range(0, 20).Select(number => group.SendAsync(Bytes($"{index}.{number}"))))).WaitAsync(TestTimeout);
+        await Task
+            .WhenAll(
+                groups.SelectMany((group, index) => Enumerable.Range(0, 20).Select(number => group.SendAsync(Bytes($"{index}.{number}")))))
+            .WaitAsync(TestTimeout);
         var seen = new List<List<GroupUpdate>>();
         foreach (var group in groups) seen.Add(await ReadUntilAsync(group, updates => updates.OfType<GroupUpdate.Message>().Count() == 60));
 
@@ -65,7 +68,9 @@ public sealed class TestClusterTests
 
         Assert.False((await cluster.Client(2).GetExclusiveTimeAsync()).IsNow);
         await cluster.AdvanceAsync(TimeSpan.FromSeconds(5));
-        Assert.Equal((false, true), ((await cluster.Client(1).GetExclusiveTimeAsync()).IsNow, (await cluster.Client(2).GetExclusiveTimeAsync()).IsNow));
+        Assert.Equal(
+            (false, true),
+            ((await cluster.Client(1).GetExclusiveTimeAsync()).IsNow, (await cluster.Client(2).GetExclusiveTimeAsync()).IsNow));
     }
 
     [Fact]
@@ -81,7 +86,10 @@ public sealed class TestClusterTests
         var lost = await ReadUntilAsync(three, updates => updates[^1] is GroupUpdate.Interrupted);
         cluster.Start(3);
         await cluster.SettleAsync();
-        var back = await ReadUntilAsync(three, updates => updates.Exists(update => update is GroupUpdate.MembersChanged { IsOwnJoin: true }) && updates[^1] is GroupUpdate.MembersChanged { Members.Count: 2 });
+        var back = await ReadUntilAsync(
+            three,
+            updates => updates.Exists(update => update is GroupUpdate.MembersChanged { IsOwnJoin: true })
+                && updates[^1] is GroupUpdate.MembersChanged { Members.Count: 2 });
 
         Assert.Equal(MembershipReason.Unavailable, ((GroupUpdate.Interrupted)lost[^1]).Cause.Reason);
         Assert.NotEmpty(back);
@@ -103,7 +111,8 @@ public sealed class TestClusterTests
         cluster.Crash(3);
         await cluster.SettleAsync();
 
-        while (views.Current.Transitional || views.Current.Members.Count != 2) Assert.True(await views.MoveNextAsync().AsTask().WaitAsync(TestTimeout));
+        while (views.Current.Transitional || views.Current.Members.Count != 2)
+            Assert.True(await views.MoveNextAsync().AsTask().WaitAsync(TestTimeout));
         do Assert.True(await quorum.MoveNextAsync().AsTask().WaitAsync(TestTimeout));
         while (quorum.Current.Quorate);
         Assert.Equal((2UL, 3UL), (quorum.Current.Votes, quorum.Current.VotesNeeded));
@@ -189,7 +198,8 @@ public sealed class TestClusterTests
         using var limit = new CancellationTokenSource(TestTimeout);
         await foreach (var update in member.Group.ReadAllAsync(limit.Token))
         {
-            if (member.Replica.Apply(update) is { } snapshot) await (await member.Group.PostAsync(System.Text.Json.JsonSerializer.SerializeToUtf8Bytes(snapshot)));
+            if (member.Replica.Apply(update) is { } snapshot)
+                await (await member.Group.PostAsync(System.Text.Json.JsonSerializer.SerializeToUtf8Bytes(snapshot)));
             if (member.Replica.HasFullState && member.Replica.ToString() == state && member.Group.Members.Count >= members) return;
         }
     }
@@ -199,7 +209,8 @@ public sealed class TestClusterTests
 
     private static byte[] Bytes(string text) => Encoding.UTF8.GetBytes(text);
 
-    private static List<string> Messages(IEnumerable<GroupUpdate> updates) => [.. updates.OfType<GroupUpdate.Message>().Select(message => $"{message.Text} {message.Position}")];
+    private static List<string> Messages(IEnumerable<GroupUpdate> updates) =>
+        [.. updates.OfType<GroupUpdate.Message>().Select(message => $"{message.Text} {message.Position}")];
 
     private static async Task<List<GroupUpdate>> ReadUntilAsync(ProcessGroup group, Func<List<GroupUpdate>, bool> condition)
     {

@@ -7,7 +7,9 @@ using Xunit;
 
 namespace Membership.Testing.Tests;
 
-/// <summary>Tests that a test cluster rejects group requests with the same error codes as the daemon, because users' tests depend on those codes.</summary>
+/// <summary>
+/// Tests that a test cluster rejects group requests with the same error codes as the daemon, because users' tests depend on those codes.
+/// </summary>
 public sealed class TestSessionTests
 {
     private static readonly TimeSpan TestTimeout = TimeSpan.FromSeconds(30);
@@ -18,7 +20,8 @@ public sealed class TestSessionTests
         await using var cluster = await TestCluster.StartAsync(1);
         using var session = await OpenAsync(cluster);
 
-        await session.RequestStream.WriteAsync(new GroupRequest { Send = new SendToGroup { Handle = 7, Payloads = { ByteString.CopyFromUtf8("a") } } });
+        await session.RequestStream.WriteAsync(
+            new GroupRequest { Send = new SendToGroup { Handle = 7, Payloads = { ByteString.CopyFromUtf8("a") } } });
 
         var receipt = Assert.Single((await NextAsync(session)).Receipts.Receipts);
         var refused = (await NextAsync(session)).Refused;

@@ -76,7 +76,10 @@ internal sealed class GroupViewPeriod(IncarnationRecord owner, RingRecord ring, 
     /// <summary>The incarnations whose group members the owner already knew when the view began.</summary>
     public HashSet<ViewMember> KnownIncarnations { get; } = known;
 
-    /// <summary>Whether the owner observed a group member on a node that it did not know when the view began. This implies that all join lists had arrived.</summary>
+    /// <summary>
+    /// Whether the owner observed a group member on a node that it did not know when the view began. This implies that all join lists had
+    /// arrived.
+    /// </summary>
     public bool HasSeenUnknownNode { get; set; }
 
     /// <summary>Whether the owner reported that it knew the group members of all nodes when the regular view ended.</summary>

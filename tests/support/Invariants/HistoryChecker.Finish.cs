@@ -23,7 +23,9 @@ public sealed partial class HistoryChecker
 
     private IEnumerable<IncarnationRecord> HealthyNodes => _incarnations.Where(node => node.IsObserved && node.StopReason is null);
 
-    /// <summary>Checks I10: a member of a transitional view that enters the following ring must have installed that transitional view.</summary>
+    /// <summary>
+    /// Checks I10: a member of a transitional view that enters the following ring must have installed that transitional view.
+    /// </summary>
     private void CheckTransitionalViewsInstalled()
     {
         foreach (var view in _views.Values.Where(view => view.Id.IsTransitional).OrderBy(view => view.GraphIndex))
@@ -48,7 +50,8 @@ public sealed partial class HistoryChecker
             {
                 if (historyEvent.Kind == HistoryEventKind.View) positions.TryAdd(historyEvent.Subject, positions.Count);
             }
-            for (var second = first + 1; second < _incarnations.Count; second++) CompareInstalls(_incarnations[first], positions, _incarnations[second]);
+            for (var second = first + 1; second < _incarnations.Count; second++)
+                CompareInstalls(_incarnations[first], positions, _incarnations[second]);
         }
     }
 
@@ -60,14 +63,19 @@ public sealed partial class HistoryChecker
             if (historyEvent.Kind != HistoryEventKind.View || !positions.TryGetValue(historyEvent.Subject, out var position)) continue;
             if (position < highest)
             {
-                ReportViolation("I12", $"{second} installed {_graph[highestView]} before {_graph[historyEvent.Subject]}, but {first} installed them in the opposite order");
+                ReportViolation(
+                    "I12",
+                    $"{second} installed {_graph[highestView]} before {_graph[historyEvent.Subject]}, but {first} installed them in the opposite order");
                 return;
             }
             (highest, highestView) = (position, historyEvent.Subject);
         }
     }
 
-    /// <summary>Checks I16: one total order covers the deliveries and views of all nodes. The graph that links consecutive events of each node must be acyclic.</summary>
+    /// <summary>
+    /// Checks I16: one total order covers the deliveries and views of all nodes. The graph that links consecutive events of each node must
+    /// be acyclic.
+    /// </summary>
     private void CheckTotalOrderIsAcyclic()
     {
         var edges = new HashSet<(int From, int To)>();
@@ -99,10 +107,13 @@ public sealed partial class HistoryChecker
         }
         if (sorted == _graph.Count) return;
         var cycle = FindCycle(incoming, outgoing);
-        ReportViolation("I16", $"no total order of events is consistent with all nodes: found a cycle of {cycle.Length} events", [.. cycle.Take(20)]);
+        ReportViolation(
+            "I16", $"no total order of events is consistent with all nodes: found a cycle of {cycle.Length} events", [.. cycle.Take(20)]);
     }
 
-    /// <summary>Finds a cycle among the vertices that the topological sort left over, by following edges backwards until a vertex repeats.</summary>
+    /// <summary>
+    /// Finds a cycle among the vertices that the topological sort left over, by following edges backwards until a vertex repeats.
+    /// </summary>
     private string[] FindCycle(int[] incoming, List<int>?[] outgoing)
     {
         var before = new Dictionary<int, int>();
@@ -126,7 +137,10 @@ public sealed partial class HistoryChecker
         }
     }
 
-    /// <summary>Checks I21 across views: a node that delivers a message that node p sent in a later ring must have delivered what p delivered in an earlier ring that both were in.</summary>
+    /// <summary>
+    /// Checks I21 across views: a node that delivers a message that node p sent in a later ring must have delivered what p delivered in an
+    /// earlier ring that both were in.
+    /// </summary>
     private void CheckCausality()
     {
         foreach (var sender in _incarnations)
@@ -167,12 +181,18 @@ public sealed partial class HistoryChecker
         {
             if (!message.DeliveredBy.Contains(seen.Owner.Index) || message.DeliveredBy.Contains(epoch.Owner.Index)) continue;
             if (epoch.TransitionalView?.MemberSet.Contains(message.Sender.Index) != true) continue;
-            ReportViolation("I21", $"{epoch.Owner} delivered a message that {seen.Owner} sent after {message}, but not {message} itself, although its sender is in the transitional view", DescribeDeliveries(message));
+            ReportViolation(
+                "I21",
+                $"{epoch.Owner} delivered a message that {seen.Owner} sent after {message}, but not {message} itself, although its sender is in the transitional view",
+                DescribeDeliveries(message));
             return;
         }
     }
 
-    /// <summary>Checks I25 and I28: if a message was delivered in a view that includes a node, and that node is obliged to deliver it, the node must deliver it or stop.</summary>
+    /// <summary>
+    /// Checks I25 and I28: if a message was delivered in a view that includes a node, and that node is obliged to deliver it, the node must
+    /// deliver it or stop.
+    /// </summary>
     private void CheckDeliveryObligations(RingRecord ring, bool isQuiesced)
     {
         foreach (var epoch in ring.Epochs)
@@ -194,12 +214,20 @@ public sealed partial class HistoryChecker
         var owner = epoch.Owner;
         if (message.Level == DeliveryLevel.Safe && message.DeliveredInRegularView)
         {
-            ReportViolation("I25", $"{owner} did not deliver safe {message}, although it was a member of {epoch.Ring.RegularView}, in which the message was delivered", DescribeDeliveries(message));
+            ReportViolation(
+                "I25",
+                $"{owner} did not deliver safe {message}, although it was a member of {epoch.Ring.RegularView}, in which the message was delivered",
+                DescribeDeliveries(message));
             return true;
         }
-        if (message.TransitionalDeliveryViews?.Find(view => view.MemberSet.Contains(owner.Index) && view != epoch.TransitionalView) is not { } elsewhere) return false;
+        if (message.TransitionalDeliveryViews?.Find(view => view.MemberSet.Contains(owner.Index) && view != epoch.TransitionalView)
+            is not { } elsewhere)
+            return false;
         var invariant = message.Level == DeliveryLevel.Safe ? "I25" : "I28";
-        ReportViolation(invariant, $"{owner} is a member of {elsewhere}, in which {message} was delivered, but did not deliver it in {epoch.TransitionalView?.ToString() ?? "its ring"}", DescribeDeliveries(message));
+        ReportViolation(
+            invariant,
+            $"{owner} is a member of {elsewhere}, in which {message} was delivered, but did not deliver it in {epoch.TransitionalView?.ToString() ?? "its ring"}",
+            DescribeDeliveries(message));
         return true;
     }
 
@@ -210,7 +238,9 @@ public sealed partial class HistoryChecker
             foreach (var historyEvent in node.Events)
             {
                 if (historyEvent.Kind != HistoryEventKind.View || historyEvent.At <= since) continue;
-                ReportViolation("I15", $"{node} installed {_graph[historyEvent.Subject]} {(historyEvent.At - since) / 1e6:F0} ms after the last event that could justify a view change");
+                ReportViolation(
+                    "I15",
+                    $"{node} installed {_graph[historyEvent.Subject]} {(historyEvent.At - since) / 1e6:F0} ms after the last event that could justify a view change");
                 return;
             }
         }
@@ -246,7 +276,8 @@ public sealed partial class HistoryChecker
                 var absent = HealthyNodes.FirstOrDefault(node => node.Epoch?.Ring == message.Ring && node.View == sender.View &&
                     !node.Epoch!.IsPartial && !message.DeliveredBy.Contains(node.Index));
                 if (absent is null || sender.Epoch?.Ring != message.Ring) continue;
-                ReportViolation("I24", $"{absent} remained in the same view as {sender} but never delivered {message}", DescribeDeliveries(message));
+                ReportViolation(
+                    "I24", $"{absent} remained in the same view as {sender} but never delivered {message}", DescribeDeliveries(message));
                 return;
             }
         }
@@ -263,7 +294,9 @@ public sealed partial class HistoryChecker
                 var fits = node.View is { Id.IsTransitional: false } view && view.Members.Length == members.Count &&
                     members.TrueForAll(member => view.MemberSet.Contains(member.Index));
                 if (fits && node.View == members[0].View) continue;
-                ReportViolation("I14", $"{node} ended in {node.View?.ToString() ?? "no view"}; expected one common view with members ({string.Join(' ', members)})");
+                ReportViolation(
+                    "I14",
+                    $"{node} ended in {node.View?.ToString() ?? "no view"}; expected one common view with members ({string.Join(' ', members)})");
                 return;
             }
         }

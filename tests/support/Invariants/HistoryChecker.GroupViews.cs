@@ -11,7 +11,8 @@ public sealed partial class HistoryChecker
         var groups = node.Groups;
         if (view.Id.IsTransitional)
         {
-            if (groups.Epoch is { } ending) ending.SharedCountsAtTransitional = ending.SharedEvents.ToDictionary(shared => shared.Key, shared => shared.Value.Count);
+            if (groups.Epoch is { } ending)
+                ending.SharedCountsAtTransitional = ending.SharedEvents.ToDictionary(shared => shared.Key, shared => shared.Value.Count);
             return;
         }
 
@@ -34,27 +35,37 @@ public sealed partial class HistoryChecker
         _groupEpochs.Add(next);
     }
 
-    /// <summary>Checks I33: nodes that pass through the same transitional view have observed the same group changes and messages, and have the same group members.</summary>
+    /// <summary>
+    /// Checks I33: nodes that pass through the same transitional view have observed the same group changes and messages, and have the same
+    /// group members.
+    /// </summary>
     private void CloseGroupEpoch(IncarnationRecord node, GroupViewPeriod epoch, ViewRecord transitional)
     {
         CheckDepartedMembersRemoved(node, epoch, "the next view");
-        if (epoch.HasSeenUnknownNode && !epoch.HasAllJoinLists) ReportViolation("I36", $"{node} observed group members of nodes in {epoch.Ring.RegularView} without having their join lists");
+        if (epoch.HasSeenUnknownNode && !epoch.HasAllJoinLists)
+            ReportViolation("I36", $"{node} observed group members of nodes in {epoch.Ring.RegularView} without having their join lists");
         epoch.MembersHash = node.Groups.MembersHash;
-        if (!_groupEpochsByTransitionalView.TryGetValue(transitional.Id, out var others)) _groupEpochsByTransitionalView.Add(transitional.Id, others = []);
+        if (!_groupEpochsByTransitionalView.TryGetValue(transitional.Id, out var others))
+            _groupEpochsByTransitionalView.Add(transitional.Id, others = []);
         foreach (var other in others)
         {
             // Two nodes that were new to each other, and lacked some join lists when the view ended, have no common events to compare yet.
-            if (epoch.HasAllJoinLists != other.HasAllJoinLists) ReportViolation("I33", $"{other.Owner} and {epoch.Owner} both installed {transitional}, but only one of them had all join lists");
+            if (epoch.HasAllJoinLists != other.HasAllJoinLists)
+                ReportViolation(
+                    "I33", $"{other.Owner} and {epoch.Owner} both installed {transitional}, but only one of them had all join lists");
             if (!KnowEachOther(epoch, other) && !epoch.HasAllJoinLists) continue;
             var (mine, theirs) = (EventsSharedWith(epoch, other), EventsSharedWith(other, epoch));
             if (!mine.SequenceEqual(theirs))
             {
-                ReportViolation("I33", $"{other.Owner} and {epoch.Owner} both installed {transitional} but observed {theirs.Count} and {mine.Count} group events in ring " +
-                    $"{epoch.Ring.Id}, of which the first {mine.Zip(theirs).TakeWhile(pair => pair.First == pair.Second).Count()} match");
+                ReportViolation(
+                    "I33",
+                    $"{other.Owner} and {epoch.Owner} both installed {transitional} but observed {theirs.Count} and {mine.Count} group events in ring " +
+                        $"{epoch.Ring.Id}, of which the first {mine.Zip(theirs).TakeWhile(pair => pair.First == pair.Second).Count()} match");
             }
             else if (epoch.MembersHash != other.MembersHash)
             {
-                ReportViolation("I33", $"{other.Owner} and {epoch.Owner} both installed {transitional} but their groups have different members");
+                ReportViolation(
+                    "I33", $"{other.Owner} and {epoch.Owner} both installed {transitional} but their groups have different members");
             }
         }
 
@@ -80,7 +91,9 @@ public sealed partial class HistoryChecker
         }
     }
 
-    /// <summary>Checks I33 within one regular view: whatever failures occur, the group events of one member are a prefix of those of the other.</summary>
+    /// <summary>
+    /// Checks I33 within one regular view: whatever failures occur, the group events of one member are a prefix of those of the other.
+    /// </summary>
     private void CheckGroupEventsArePrefix(GroupViewPeriod first, GroupViewPeriod second)
     {
         if (!KnowEachOther(first, second) && !(first.HasSeenUnknownNode && second.HasSeenUnknownNode)) return;
@@ -103,19 +116,28 @@ public sealed partial class HistoryChecker
         foreach (var (counter, sent) in node.Groups.SentMessages)
         {
             if (sent.Outcome is not null) continue;
-            ReportViolation("I39", $"{node} was never notified of the outcome of its message {counter} to group {node.Groups.JoinRequestsBySlot[sent.Slot].Group}");
+            ReportViolation(
+                "I39",
+                $"{node} was never notified of the outcome of its message {counter} to group {node.Groups.JoinRequestsBySlot[sent.Slot].Group}");
             return;
         }
     }
 
-    /// <summary>Checks that, once the cluster is quiescent, a node's groups contain exactly the active memberships of the nodes in its view.</summary>
+    /// <summary>
+    /// Checks that, once the cluster is quiescent, a node's groups contain exactly the active memberships of the nodes in its view.
+    /// </summary>
     private void CheckFinalGroupMembers(IncarnationRecord node)
     {
         if (node.View is not { } view || node.Groups.Epoch is not { } epoch) return;
         CheckDepartedMembersRemoved(node, epoch, "the end of the history");
         var owners = view.Members.Select(GetOrAddIncarnation).ToList();
         if (owners.Exists(owner => !owner.IsObserved)) return;
-        var wanted = owners.SelectMany(owner => owner.Groups.JoinRequestsBySlot.Values.Where(request => request.IsActive).Select(request => (request.Group, request.Member))).ToHashSet();
+        var wanted = owners
+            .SelectMany(owner =>
+                owner.Groups.JoinRequestsBySlot.Values
+                    .Where(request => request.IsActive)
+                    .Select(request => (request.Group, request.Member)))
+            .ToHashSet();
         var seen = node.Groups.Groups.Values.SelectMany(group => group.Members.Select(member => (group.Name, member))).ToHashSet();
         if (wanted.SetEquals(seen)) return;
         var (missing, surplus) = (wanted.Except(seen).Order().ToList(), seen.Except(wanted).Order().ToList());
@@ -127,5 +149,6 @@ public sealed partial class HistoryChecker
     private static bool KnowEachOther(GroupViewPeriod first, GroupViewPeriod second) =>
         first.KnownIncarnations.Contains(second.Owner.Name) && second.KnownIncarnations.Contains(first.Owner.Name);
 
-    private static List<ulong> EventsSharedWith(GroupViewPeriod epoch, GroupViewPeriod other) => epoch.SharedEvents.GetValueOrDefault(other.Owner.Name.Node) ?? [];
+    private static List<ulong> EventsSharedWith(GroupViewPeriod epoch, GroupViewPeriod other) =>
+        epoch.SharedEvents.GetValueOrDefault(other.Owner.Name.Node) ?? [];
 }

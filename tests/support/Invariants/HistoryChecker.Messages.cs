@@ -32,8 +32,10 @@ public sealed partial class HistoryChecker
             return ReportDeliveryViolation("I2", $"{node} delivered {message} twice", message);
         if (message.IsSent && (message.Hash != hash || message.Size != size || message.Level != delivery.Level))
         {
-            return ReportDeliveryViolation("I5", $"{node} delivered {message} with {size} bytes, hash {hash:x16}, level {delivery.Level}, but it was sent with {message.Size} bytes, hash " +
-                $"{message.Hash:x16}, level {message.Level}", message);
+            return ReportDeliveryViolation(
+                "I5",
+                $"{node} delivered {message} with {size} bytes, hash {hash:x16}, level {delivery.Level}, but it was sent with {message.Size} bytes, hash " +
+                    $"{message.Hash:x16}, level {message.Level}", message);
         }
         if (message.IsSent) return true;
 
@@ -50,11 +52,18 @@ public sealed partial class HistoryChecker
             return ReportDeliveryViolation("I3", $"{node} delivered {message}, ordered by ring {delivery.Ring}, in {node.View}", message);
         if (message.IsFailed) return ReportDeliveryViolation("I24", $"{node} delivered {message}, which its sender had withdrawn", message);
         if (message.Ring is { } ring && ring != epoch.Ring)
-            return ReportDeliveryViolation("I4", $"{node} delivered {message} as ordered by ring {delivery.Ring}, but another node delivered it as ordered by ring {ring.Id}", message);
+            return ReportDeliveryViolation(
+                "I4",
+                $"{node} delivered {message} as ordered by ring {delivery.Ring}, but another node delivered it as ordered by ring {ring.Id}",
+                message);
         if (!epoch.Ring.RegularView!.MemberSet.Contains(message.Sender.Index))
-            return ReportDeliveryViolation("I6", $"{node} delivered {message} in {node.View}, but the sender is not a member of that ring", message);
+            return ReportDeliveryViolation(
+                "I6", $"{node} delivered {message} in {node.View}, but the sender is not a member of that ring", message);
         if (message.Ring is null && message.Sender.IsObserved && !WasSenderInRing(message, epoch.Ring))
-            return ReportDeliveryViolation("I4", $"{node} delivered {message} in ring {delivery.Ring}, but the sender was not in that ring at or after the time of sending", message);
+            return ReportDeliveryViolation(
+                "I4",
+                $"{node} delivered {message} in ring {delivery.Ring}, but the sender was not in that ring at or after the time of sending",
+                message);
         return true;
     }
 
@@ -64,26 +73,36 @@ public sealed partial class HistoryChecker
         return message.Sender.Epochs.IndexOf(epoch) + 1 >= message.SenderViewCountAtSend;
     }
 
-    /// <summary>Inserts a message into its ring's total order on first delivery. On later deliveries, checks that its log position is the same.</summary>
+    /// <summary>
+    /// Inserts a message into its ring's total order on first delivery. On later deliveries, checks that its log position is the same.
+    /// </summary>
     private bool CheckLogPosition(IncarnationRecord node, MessageRecord message, in Delivery delivery)
     {
         var ring = node.Epoch!.Ring;
         if (message.Ring is not null)
         {
             return message.CompareOrder(delivery.Seq.Value, delivery.Index) == 0 ||
-                ReportDeliveryViolation("I17", $"{node} delivered {message} at a different position, seq {delivery.Seq}.{delivery.Index}", message);
+                ReportDeliveryViolation(
+                    "I17", $"{node} delivered {message} at a different position, seq {delivery.Seq}.{delivery.Index}", message);
         }
         var position = ring.OrderedMessages.Count;
-        if (position > 0 && ring.OrderedMessages[^1].CompareOrder(delivery.Seq.Value, delivery.Index) >= 0) position = ring.FindPositionAtOrAfter(delivery.Seq.Value, delivery.Index);
+        if (position > 0 && ring.OrderedMessages[^1].CompareOrder(delivery.Seq.Value, delivery.Index) >= 0)
+            position = ring.FindPositionAtOrAfter(delivery.Seq.Value, delivery.Index);
         if (position < ring.OrderedMessages.Count && ring.OrderedMessages[position].CompareOrder(delivery.Seq.Value, delivery.Index) == 0)
-            return ReportDeliveryViolation("I17", $"{node} delivered {message} at seq {delivery.Seq}.{delivery.Index}, which is the position of {ring.OrderedMessages[position]}", message);
+            return ReportDeliveryViolation(
+                "I17",
+                $"{node} delivered {message} at seq {delivery.Seq}.{delivery.Index}, which is the position of {ring.OrderedMessages[position]}",
+                message);
 
         (message.Ring, message.Seq, message.Index) = (ring, delivery.Seq.Value, delivery.Index);
         ring.OrderedMessages.Insert(position, message);
         if (position < ring.OrderedMessages.Count - 1) HandleLateInsertion(ring, message, position, node);
         if (message.PredecessorRing == ring && message.CompareOrder(message.PredecessorSeq, message.PredecessorIndex) <= 0)
         {
-            ReportViolation("I21", $"{message} was sent after its sender had delivered seq {message.PredecessorSeq}.{message.PredecessorIndex}, but is ordered before that message", DescribeDeliveries(message));
+            ReportViolation(
+                "I21",
+                $"{message} was sent after its sender had delivered seq {message.PredecessorSeq}.{message.PredecessorIndex}, but is ordered before that message",
+                DescribeDeliveries(message));
         }
         if (message.Sender.EpochOf(ring) is { IsClosed: true, IsPartial: false } own && message.Sender != node)
         {
@@ -92,7 +111,9 @@ public sealed partial class HistoryChecker
         return true;
     }
 
-    /// <summary>Handles a message whose first delivery is at a position that other nodes have already passed, which shows that they skipped it.</summary>
+    /// <summary>
+    /// Handles a message whose first delivery is at a position that other nodes have already passed, which shows that they skipped it.
+    /// </summary>
     private void HandleLateInsertion(RingRecord ring, MessageRecord message, int position, IncarnationRecord node)
     {
         foreach (var epoch in ring.Epochs)
@@ -107,7 +128,8 @@ public sealed partial class HistoryChecker
             if (passedInRegular) continue;
             for (var later = position + 1; later < epoch.Position; later++)
             {
-                if (ring.OrderedMessages[later].DeliveredBy.Contains(epoch.Owner.Index)) CheckDeliveryAfterGap(epoch, ring.OrderedMessages[later], later);
+                if (ring.OrderedMessages[later].DeliveredBy.Contains(epoch.Owner.Index))
+                    CheckDeliveryAfterGap(epoch, ring.OrderedMessages[later], later);
             }
         }
     }
@@ -148,24 +170,38 @@ public sealed partial class HistoryChecker
         if (inRegular)
         {
             var invariant = skipped.Level == DeliveryLevel.Safe ? "I27" : "I18";
-            ReportViolation(invariant, $"{epoch.Owner} skipped {skipped} in the regular view of ring {epoch.Ring.Id}", DescribeDeliveries(skipped));
+            ReportViolation(
+                invariant, $"{epoch.Owner} skipped {skipped} in the regular view of ring {epoch.Ring.Id}", DescribeDeliveries(skipped));
             return;
         }
         if (epoch.FirstSkippedPosition < 0 || position < epoch.FirstSkippedPosition) epoch.FirstSkippedPosition = position;
         if (epoch.TransitionalView is { } view && view.MemberSet.Contains(skipped.Sender.Index))
-            ReportViolation("I19", $"{epoch.Owner} skipped {skipped} in {view}, although the sender is a member of that view", DescribeDeliveries(skipped));
+            ReportViolation(
+                "I19", $"{epoch.Owner} skipped {skipped} in {view}, although the sender is a member of that view",
+                DescribeDeliveries(skipped));
     }
 
-    /// <summary>Checks that after a gap a node delivers only messages from members of the transitional view, or from nodes that took part in a failed recovery with one of those members (I28).</summary>
+    /// <summary>
+    /// Checks that after a gap a node delivers only messages from members of the transitional view, or from nodes that took part in a
+    /// failed recovery with one of those members (I28).
+    /// </summary>
     private void CheckDeliveryAfterGap(RingMembershipPeriod epoch, MessageRecord message, int position)
     {
         if (epoch.FirstSkippedPosition < 0 || position < epoch.FirstSkippedPosition || epoch.TransitionalView is not { } view) return;
         if (!options.RecoveriesRecorded || view.MemberSet.Contains(message.Sender.Index)) return;
-        if (epoch.Ring.Epochs.Exists(other => view.MemberSet.Contains(other.Owner.Index) && other.RecoveryPeers.Contains(message.Sender.Name.Node))) return;   // members of one transitional view deliver the same messages (I23)
-        ReportViolation("I19", $"{epoch.Owner} delivered {message} in {view} after a gap, although the sender is not a member of that view", DescribeDeliveries(message), DescribeDeliveries(epoch.Ring.OrderedMessages[epoch.FirstSkippedPosition]));
+        // Members of one transitional view deliver the same messages (I23).
+        if (epoch.Ring.Epochs.Exists(
+            other => view.MemberSet.Contains(other.Owner.Index) && other.RecoveryPeers.Contains(message.Sender.Name.Node)))
+            return;
+        ReportViolation(
+            "I19", $"{epoch.Owner} delivered {message} in {view} after a gap, although the sender is not a member of that view",
+            DescribeDeliveries(message), DescribeDeliveries(epoch.Ring.OrderedMessages[epoch.FirstSkippedPosition]));
     }
 
-    /// <summary>Checks I20 (FIFO order): a sender's counters increase, and no sent message is missing while sender and receiver remain in the same view.</summary>
+    /// <summary>
+    /// Checks I20 (FIFO order): a sender's counters increase, and no sent message is missing while sender and receiver remain in the same
+    /// view.
+    /// </summary>
     private void CheckFifo(IncarnationRecord node, MessageRecord message)
     {
         var sender = message.Sender;
@@ -182,7 +218,9 @@ public sealed partial class HistoryChecker
         {
             if (sender.SentMessages.GetValueOrDefault(missing) is { IsSent: true, IsFailed: false } hole)
             {
-                ReportViolation("I20", $"{node} delivered {message} without first delivering {hole} from the same sender", DescribeDeliveries(message), DescribeDeliveries(hole));
+                ReportViolation(
+                    "I20", $"{node} delivered {message} without first delivering {hole} from the same sender", DescribeDeliveries(message),
+                    DescribeDeliveries(hole));
                 return;
             }
         }
@@ -197,7 +235,9 @@ public sealed partial class HistoryChecker
             var incarnation = GetOrAddIncarnation(member);
             if (incarnation.IsObserved && !incarnation.HasInstalled(ring))
             {
-                ReportViolation("I26", $"{node} delivered safe {message} in {ring.RegularView}, which {incarnation} had not installed", DescribeDeliveries(message));
+                ReportViolation(
+                    "I26", $"{node} delivered safe {message} in {ring.RegularView}, which {incarnation} had not installed",
+                    DescribeDeliveries(message));
                 return;
             }
         }

@@ -12,10 +12,16 @@ public sealed partial class HistoryChecker
     private readonly HashSet<RingId> _primaries = [];
     private View? _lastPrimary;
 
-    /// <summary>Whether I29 and I30 apply: the configuration guarantees at most one quorate partition at any time, and no exception to that guarantee has occurred.</summary>
+    /// <summary>
+    /// Whether I29 and I30 apply: the configuration guarantees at most one quorate partition at any time, and no exception to that
+    /// guarantee has occurred.
+    /// </summary>
     public bool RequiresSingleQuoratePartition { get; set; } = true;
 
-    /// <summary>Whether each primary view must share a member with the previous one (I30). This does not hold with a witness, which may grant its votes to a disjoint partition once no other partition counts them.</summary>
+    /// <summary>
+    /// Whether each primary view must share a member with the previous one (I30). This does not hold with a witness, which may grant its
+    /// votes to a disjoint partition once no other partition counts them.
+    /// </summary>
     public bool RequiresPrimaryViewOverlap { get; set; } = true;
 
     /// <summary>The number of reported quorum states, summed over all incarnations.</summary>
@@ -31,8 +37,10 @@ public sealed partial class HistoryChecker
         if (state.View is not { } view) return;
         var node = _incarnations[incarnation];
         _quorumStates[incarnation] = (view, state.IsQuorate);
-        if (!view.Members.Contains(node.Name)) ReportViolation("I32", $"{node} reported a quorum state for view {view.Id}, of which it is not a member");
-        if (state.IsQuorate && state.IsSynchronizing) ReportViolation("I32", $"{node} reported quorum in view {view.Id} before all members' quorum reports had arrived");
+        if (!view.Members.Contains(node.Name))
+            ReportViolation("I32", $"{node} reported a quorum state for view {view.Id}, of which it is not a member");
+        if (state.IsQuorate && state.IsSynchronizing)
+            ReportViolation("I32", $"{node} reported quorum in view {view.Id} before all members' quorum reports had arrived");
         if (!state.IsSynchronizing) CheckQuorumStateAgreement(node, view, state);
         if (state.IsQuorate) CheckSingleQuoratePartition(node, view, at);
     }
@@ -46,7 +54,10 @@ public sealed partial class HistoryChecker
         var position = _quorumReportCounts.GetValueOrDefault((node.Index, ring));
         _quorumReportCounts[(node.Index, ring)] = position + 1;
         if (position == ringStates.Count) ringStates.Add(reported);
-        else if (ringStates[position] != reported) ReportViolation("I32", $"quorum state {position + 1} of ring {ring} differs: {node} reported '{reported}', another member reported '{ringStates[position]}'");
+        else if (ringStates[position] != reported)
+            ReportViolation(
+                "I32",
+                $"quorum state {position + 1} of ring {ring} differs: {node} reported '{reported}', another member reported '{ringStates[position]}'");
     }
 
     private void CheckSingleQuoratePartition(IncarnationRecord node, View view, long at)
@@ -55,15 +66,20 @@ public sealed partial class HistoryChecker
         foreach (var (other, reported) in _quorumStates)
         {
             if (!reported.IsQuorate || _incarnations[other].StopReason is not null || HaveCommonNode(reported.View, view)) continue;
-            ReportViolation("I29", $"split brain at {at / 1e6:F3} ms: {node} is quorate in {FormatViewMembers(view)} while {_incarnations[other]} is quorate in {FormatViewMembers(reported.View)}");
+            ReportViolation(
+                "I29",
+                $"split brain at {at / 1e6:F3} ms: {node} is quorate in {FormatViewMembers(view)} while {_incarnations[other]} is quorate in {FormatViewMembers(reported.View)}");
         }
 
         if (!_primaries.Add(view.Id.Ring)) return;
-        if (RequiresPrimaryViewOverlap && _lastPrimary is { } last && !HaveCommonNode(last, view)) ReportViolation("I30", $"primary view {FormatViewMembers(view)} shares no member with the previous primary view {FormatViewMembers(last)}");
+        if (RequiresPrimaryViewOverlap && _lastPrimary is { } last && !HaveCommonNode(last, view))
+            ReportViolation(
+                "I30", $"primary view {FormatViewMembers(view)} shares no member with the previous primary view {FormatViewMembers(last)}");
         _lastPrimary = view;
     }
 
-    private static bool HaveCommonNode(View left, View right) => left.Members.Any(member => right.Members.Any(other => other.Node == member.Node));
+    private static bool HaveCommonNode(View left, View right) =>
+        left.Members.Any(member => right.Members.Any(other => other.Node == member.Node));
 
     private static string FormatViewMembers(View view) => $"({string.Join(',', view.Members.Select(member => member.Node))})";
 }

@@ -8,10 +8,15 @@ public sealed partial class HistoryChecker
     /// <summary>The number of events, messages and views that this segment holds.</summary>
     public int SegmentItemCount => _graph.Count + _incarnations.Sum(static node => node.Events.Count);
 
-    /// <summary>Whether the segment can end now. No view is partly installed and no message is partly delivered, so the next segment does not need this segment's message order.</summary>
+    /// <summary>
+    /// Whether the segment can end now. No view is partly installed and no message is partly delivered, so the next segment does not need
+    /// this segment's message order.
+    /// </summary>
     public bool CanEndSegment => HealthyNodes.All(IsCaughtUpWithRing);
 
-    /// <summary>Runs the whole-history checks on this segment and returns the checker for the next one. Requires <see cref="CanEndSegment"/>.</summary>
+    /// <summary>
+    /// Runs the whole-history checks on this segment and returns the checker for the next one. Requires <see cref="CanEndSegment"/>.
+    /// </summary>
     /// <remarks>
     /// The next segment starts with each node's current view, groups, quorum state and undelivered messages. Incarnations get new indexes,
     /// which <see cref="IndexOf"/> returns.
@@ -46,7 +51,8 @@ public sealed partial class HistoryChecker
         if (view.Id.IsTransitional || node.Epoch is not { } epoch || node.Groups.Epoch is not { } groups) return false;
         if (epoch.Position != epoch.Ring.OrderedMessages.Count) return false;
         return view.Members.Select(GetOrAddIncarnation).Where(static member => member.StopReason is null).All(member =>
-            member.View == view && member.Groups.Epoch is { } other && EventsSharedWith(groups, other).Count == EventsSharedWith(other, groups).Count);
+            member.View == view && member.Groups.Epoch is { } other
+            && EventsSharedWith(groups, other).Count == EventsSharedWith(other, groups).Count);
     }
 
     private void CarryOverView(IncarnationRecord old)
@@ -98,7 +104,8 @@ public sealed partial class HistoryChecker
         foreach (var (slot, request) in from.JoinRequestsBySlot) to.JoinRequestsBySlot.Add(slot, request);
         foreach (var (member, requests) in from.ByMember) to.ByMember.Add(member, requests);
         foreach (var (name, group) in from.Groups) to.Groups.Add(name, group);
-        foreach (var (counter, sent) in from.SentMessages.Where(static pair => pair.Value.Outcome is null)) to.SentMessages.Add(counter, sent);
+        foreach (var (counter, sent) in from.SentMessages.Where(static pair => pair.Value.Outcome is null))
+            to.SentMessages.Add(counter, sent);
     }
 
     private void CarryOverQuorum(IncarnationRecord old, HistoryChecker before)
@@ -108,7 +115,8 @@ public sealed partial class HistoryChecker
         foreach (var ring in new[] { quorumState.View?.Id.Ring, old.Epoch?.Ring.Id }.OfType<RingId>())
         {
             if (before._quorumStatesByRing.TryGetValue(ring, out var ringStates)) _quorumStatesByRing[ring] = ringStates;
-            if (before._quorumReportCounts.TryGetValue((old.Index, ring), out var reportCount)) _quorumReportCounts[(index, ring)] = reportCount;
+            if (before._quorumReportCounts.TryGetValue((old.Index, ring), out var reportCount))
+                _quorumReportCounts[(index, ring)] = reportCount;
             if (before._primaries.Contains(ring)) _primaries.Add(ring);
         }
     }

@@ -30,7 +30,9 @@ public sealed partial class HistoryChecker
         if (exists)
         {
             if (!members.SequenceEqual(known!.Members))
-                ReportViolation("I7", $"{node} installed {id} with members ({string.Join(',', members.Select(member => member.Node.Value))}), but other nodes installed {known}");
+                ReportViolation(
+                    "I7",
+                    $"{node} installed {id} with members ({string.Join(',', members.Select(member => member.Node.Value))}), but other nodes installed {known}");
             return known;
         }
         known = new ViewRecord(_graph.Count, id, [.. members]);
@@ -49,14 +51,16 @@ public sealed partial class HistoryChecker
     {
         var mustBeRegular = before is null || before.Id.IsTransitional;
         if (mustBeRegular != view.Id.IsTransitional) return true;
-        ReportViolation("I9", before is null ? $"{node} installed {view} as its first view" : $"{node} installed {view} directly after {before}");
+        ReportViolation(
+            "I9", before is null ? $"{node} installed {view} as its first view" : $"{node} installed {view} directly after {before}");
         return false;
     }
 
     private void EnterTransitionalView(IncarnationRecord node, ViewRecord before, ViewRecord view)
     {
         node.Epoch!.TransitionalView = view;
-        if (view.Id.OldRing != before.Id.Ring) ReportViolation("I10", $"{node} installed {view}, whose old ring is not the ring of {before}");
+        if (view.Id.OldRing != before.Id.Ring)
+            ReportViolation("I10", $"{node} installed {view}, whose old ring is not the ring of {before}");
         CheckTransitionalIsSubset(node, view, before);
     }
 
@@ -87,7 +91,9 @@ public sealed partial class HistoryChecker
         foreach (var member in transitional.Members)
         {
             if (!regular.MemberSet.Contains(GetOrAddIncarnation(member).Index))
-                ReportViolation("I10", $"{node} installed {transitional} with {member.Node}/{(ushort)member.Incarnation:x4}, which is not in {regular}");
+                ReportViolation(
+                    "I10",
+                    $"{node} installed {transitional} with {member.Node}/{(ushort)member.Incarnation:x4}, which is not in {regular}");
         }
     }
 
@@ -103,7 +109,8 @@ public sealed partial class HistoryChecker
             return;
         }
         if (first.Count == epoch.Count && first.DeliveryHash == epoch.DeliveryHash) return;
-        var difference = epoch.Ring.OrderedMessages.Find(message => message.DeliveredBy.Contains(first.Owner.Index) != message.DeliveredBy.Contains(epoch.Owner.Index));
+        var difference = epoch.Ring.OrderedMessages.Find(
+            message => message.DeliveredBy.Contains(first.Owner.Index) != message.DeliveredBy.Contains(epoch.Owner.Index));
         ReportViolation(
             "I23",
             $"{first.Owner} and {epoch.Owner} both installed {transitional} but delivered {first.Count} and {epoch.Count} messages of ring {epoch.Ring.Id}",
@@ -113,15 +120,20 @@ public sealed partial class HistoryChecker
     private void CheckOwnMessages(RingMembershipPeriod epoch)
     {
         var order = epoch.Ring.OrderedMessages;
-        for (var position = epoch.FirstSkippedPosition >= 0 ? epoch.FirstSkippedPosition : epoch.Position; position < order.Count; position++)
+        for (var position = epoch.FirstSkippedPosition >= 0 ? epoch.FirstSkippedPosition : epoch.Position; position < order.Count;
+            position++)
         {
             if (order[position].Sender != epoch.Owner || order[position].DeliveredBy.Contains(epoch.Owner.Index)) continue;
-            ReportViolation("I22", $"{epoch.Owner} left ring {epoch.Ring.Id} without delivering its own {order[position]}", DescribeDeliveries(order[position]));
+            ReportViolation(
+                "I22", $"{epoch.Owner} left ring {epoch.Ring.Id} without delivering its own {order[position]}",
+                DescribeDeliveries(order[position]));
             return;
         }
     }
 
-    /// <summary>Resets the FIFO gap check (I20) for senders outside the view, because they may send messages that this node never receives.</summary>
+    /// <summary>
+    /// Resets the FIFO gap check (I20) for senders outside the view, because they may send messages that this node never receives.
+    /// </summary>
     private static void ForgetAbsentSenders(IncarnationRecord node, ViewRecord view)
     {
         for (var sender = 0; sender < node.FifoStateBySender.Count; sender++)

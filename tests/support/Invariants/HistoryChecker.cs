@@ -7,31 +7,46 @@ namespace Membership.Invariants;
 /// <summary>Describes how completely a history was recorded.</summary>
 public sealed record HistoryOptions
 {
-    /// <summary>Whether every incarnation in the cluster records its events in this checker. If so, a message from an unknown incarnation violates I1.</summary>
+    /// <summary>
+    /// Whether every incarnation in the cluster records its events in this checker. If so, a message from an unknown incarnation violates
+    /// I1.
+    /// </summary>
     public bool AllIncarnationsObserved { get; init; } = true;
 
-    /// <summary>Whether <see cref="HistoryChecker.RecordRecovery"/> is called for each recovery. If so, the check of I19 can be strict about delivery obligations (I28).</summary>
+    /// <summary>
+    /// Whether <see cref="HistoryChecker.RecordRecovery"/> is called for each recovery. If so, the check of I19 can be strict about
+    /// delivery obligations (I28).
+    /// </summary>
     public bool RecoveriesRecorded { get; init; } = true;
 }
 
 /// <summary>Describes the state of the cluster at the end of a history, which determines the liveness checks that apply.</summary>
 public sealed record HistoryEnding
 {
-    /// <summary>Whether the liveness invariants apply: no message is in flight, and no fault was active for twice the sum of the token and consensus timeouts.</summary>
+    /// <summary>
+    /// Whether the liveness invariants apply: no message is in flight, and no fault was active for twice the sum of the token and consensus
+    /// timeouts.
+    /// </summary>
     public bool IsQuiesced { get; init; }
 
-    /// <summary>The sets of incarnations that can reach each other and no other node, as indexes from <see cref="HistoryChecker.AddIncarnation"/>. Null if unknown.</summary>
+    /// <summary>
+    /// The sets of incarnations that can reach each other and no other node, as indexes from <see cref="HistoryChecker.AddIncarnation"/>.
+    /// Null if unknown.
+    /// </summary>
     public IReadOnlyList<IReadOnlyList<int>>? ConnectedPartitions { get; init; }
 
     /// <summary>The time after which no event justifies a new view (I15). Null if there is no such time.</summary>
     public long? StableSince { get; init; }
 }
 
-/// <summary>The test oracle for a cluster history. It receives the events of all incarnations in time order and checks the invariants I1 to I40.</summary>
+/// <summary>
+/// The test oracle for a cluster history. It receives the events of all incarnations in time order and checks the invariants I1 to I40.
+/// </summary>
 /// <remarks>
-/// The invariants are defined in docs/protocol/invariants.md (Moser, Amir, Melliar-Smith, Agarwal: Extended Virtual Synchrony, and TOCS'95).
-/// Safety properties that a single event can violate are checked immediately, in constant time per delivery. <see cref="RunFinalChecks"/> checks the rest.
-/// Not thread-safe. Used by the simulator, by the schedule tests and for end-to-end histories (<see cref="JsonHistoryReader"/>).
+/// The invariants are defined in docs/protocol/invariants.md (Moser, Amir, Melliar-Smith, Agarwal: Extended Virtual Synchrony, and
+/// TOCS'95). Safety properties that a single event can violate are checked immediately, in constant time per delivery.
+/// <see cref="RunFinalChecks"/> checks the rest. Not thread-safe. Used by the simulator, by the schedule tests and for end-to-end histories
+/// (<see cref="JsonHistoryReader"/>).
 /// </remarks>
 public sealed partial class HistoryChecker(HistoryOptions options)
 {
@@ -66,21 +81,26 @@ public sealed partial class HistoryChecker(HistoryOptions options)
     /// <param name="node">The node id and incarnation id. The pair is never reused.</param>
     /// <param name="hasDisk">False if the node starts without the disk of its previous run, which makes it a new identity for I11.</param>
     /// <param name="joinsLate">True if recording starts after the incarnation has already been running.</param>
-    /// <param name="recordsSends">False if only its deliveries are recorded. The first delivery of each of its messages then counts as the send.</param>
+    /// <param name="recordsSends">
+    /// False if only its deliveries are recorded. The first delivery of each of its messages then counts as the send.
+    /// </param>
     public int AddIncarnation(ViewMember node, bool hasDisk = true, bool joinsLate = false, bool recordsSends = true)
     {
         var incarnation = GetOrAddIncarnation(node);
         incarnation.IsObserved = true;
         incarnation.RecordsSends = recordsSends;
         incarnation.JoinsLate = joinsLate;
-        if (hasDisk && _incarnations.FindLast(other => other.IsObserved && other.Name.Node == node.Node && other != incarnation) is { } earlier)
+        if (hasDisk
+            && _incarnations.FindLast(other => other.IsObserved && other.Name.Node == node.Node && other != incarnation) is { } earlier)
         {
             incarnation.Identity = earlier.Identity;
         }
         return incarnation.Index;
     }
 
-    /// <summary>Returns the index of an incarnation that <see cref="AddIncarnation"/> registered or that another node's events mention.</summary>
+    /// <summary>
+    /// Returns the index of an incarnation that <see cref="AddIncarnation"/> registered or that another node's events mention.
+    /// </summary>
     public int IndexOf(ViewMember node) => GetOrAddIncarnation(node).Index;
 
     /// <summary>Returns the events of one incarnation in the order in which they occurred.</summary>
@@ -119,10 +139,13 @@ public sealed partial class HistoryChecker(HistoryOptions options)
         message.IsFailed = true;
         if (sender.Groups.SentMessages.ContainsKey(counter)) RecordOutcome(sender, counter, "failed");
         sender.Events.Add(new HistoryEvent(HistoryEventKind.Failed, at, message.GraphIndex));
-        if (message.Ring is not null) ReportViolation("I24", $"{sender} withdrew {message}, but it was delivered", DescribeDeliveries(message));
+        if (message.Ring is not null)
+            ReportViolation("I24", $"{sender} withdrew {message}, but it was delivered", DescribeDeliveries(message));
     }
 
-    /// <summary>Records that a node took part in a recovery of its old ring with the given members, whether or not the recovery completed.</summary>
+    /// <summary>
+    /// Records that a node took part in a recovery of its old ring with the given members, whether or not the recovery completed.
+    /// </summary>
     public void RecordRecovery(int incarnation, RingId old, IReadOnlyList<NodeId> members)
     {
         if (_incarnations[incarnation].Epoch is not { } epoch || epoch.Ring.Id != old) return;
@@ -139,7 +162,8 @@ public sealed partial class HistoryChecker(HistoryOptions options)
     public void RecordGracefulLeave(int incarnation, long at) => RecordStop(incarnation, at, HistoryEventKind.Leave);
 
     /// <summary>Records that the recording of a healthy node ends.</summary>
-    public void RecordEndOfObservation(int incarnation, long at) => _incarnations[incarnation].Events.Add(new HistoryEvent(HistoryEventKind.End, at, -1));
+    public void RecordEndOfObservation(int incarnation, long at) =>
+        _incarnations[incarnation].Events.Add(new HistoryEvent(HistoryEventKind.End, at, -1));
 
     private void RecordStop(int incarnation, long at, HistoryEventKind kind)
     {
@@ -178,7 +202,8 @@ public sealed partial class HistoryChecker(HistoryOptions options)
 
     private string DescribeDeliveries(MessageRecord message)
     {
-        var nodes = _incarnations.Where(incarnation => message.DeliveredBy.Contains(incarnation.Index)).Select(incarnation => incarnation.ToString());
+        var nodes = _incarnations.Where(incarnation => message.DeliveredBy.Contains(incarnation.Index))
+            .Select(incarnation => incarnation.ToString());
         return $"{message}, delivered by {string.Join(' ', nodes)}";
     }
 }

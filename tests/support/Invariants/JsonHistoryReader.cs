@@ -7,8 +7,9 @@ namespace Membership.Invariants;
 
 /// <summary>Reads the event streams of <c>mbr ring tail --json</c> and <c>mbr ring send --json</c> into a history checker.</summary>
 /// <remarks>
-/// All daemons must run on one host, so that they share a monotonic clock. A send is reported only after it was ordered, so all sends are recorded first.
-/// I1 then checks only that a message was sent, not that it was sent before delivery. A stream with a <c>cut</c> line is rejected because it is incomplete.
+/// All daemons must run on one host, so that they share a monotonic clock. A send is reported only after it was ordered, so all sends are
+/// recorded first. I1 then checks only that a message was sent, not that it was sent before delivery. A stream with a <c>cut</c> line is
+/// rejected because it is incomplete.
 /// </remarks>
 public sealed class JsonHistoryReader
 {
@@ -27,7 +28,8 @@ public sealed class JsonHistoryReader
         {
             number++;
             var kind = jsonEvent.GetProperty("event").GetString();
-            if (kind == "cut") throw new FormatException($"the ring tail stream of node {node} was interrupted at line {number} and is incomplete");
+            if (kind == "cut")
+                throw new FormatException($"the ring tail stream of node {node} was interrupted at line {number} and is incomplete");
             if (self is null && kind == "view") self = ReadMembers(jsonEvent).Find(member => member.Node == node);
             _events.Add((jsonEvent.GetProperty("t_ns").GetInt64(), _streams.Count, number, jsonEvent));
         }
@@ -42,14 +44,18 @@ public sealed class JsonHistoryReader
         _levels[sender] = level;
     }
 
-    /// <summary>Feeds all events to a new checker in time order. Sends are not checked for senders whose <c>ring send</c> output was not added.</summary>
+    /// <summary>
+    /// Feeds all events to a new checker in time order. Sends are not checked for senders whose <c>ring send</c> output was not added.
+    /// </summary>
     public HistoryChecker BuildChecker(bool tailsJoinLate)
     {
         var checker = new HistoryChecker(new HistoryOptions { AllIncarnationsObserved = false, RecoveriesRecorded = false });
         var senders = _sends.Select(send => send.Sender).ToHashSet();
         foreach (var stream in _streams) checker.AddIncarnation(stream, joinsLate: tailsJoinLate, recordsSends: senders.Contains(stream));
         foreach (var (sender, jsonEvent) in _sends) ReadSend(checker, checker.IndexOf(sender), sender, jsonEvent);
-        foreach (var (at, stream, _, jsonEvent) in _events.OrderBy(entry => entry.At).ThenBy(entry => entry.Stream).ThenBy(entry => entry.Line))
+        foreach (var (at, stream, _, jsonEvent) in _events.OrderBy(entry => entry.At)
+            .ThenBy(entry => entry.Stream)
+            .ThenBy(entry => entry.Line))
         {
             ReadTail(checker, checker.IndexOf(_streams[stream]), at, jsonEvent);
         }
@@ -120,7 +126,11 @@ public sealed class JsonHistoryReader
     }
 
     private static List<ViewMember> ReadMembers(JsonElement view) =>
-        [.. view.GetProperty("members").EnumerateArray().Select(member => new ViewMember(new NodeId(member.GetProperty("node").GetUInt16()), ReadIncarnation(member)))];
+        [
+            .. view.GetProperty("members")
+                .EnumerateArray()
+                .Select(member => new ViewMember(new NodeId(member.GetProperty("node").GetUInt16()), ReadIncarnation(member))),
+        ];
 
     private static ulong ReadIncarnation(JsonElement element)
     {

@@ -37,7 +37,9 @@ public enum HistoryEventKind
     End,
 }
 
-/// <summary>One event of one incarnation. <c>Subject</c> is the index of its message or view in the ordering graph, or -1 if it has neither.</summary>
+/// <summary>
+/// One event of one incarnation. <c>Subject</c> is the index of its message or view in the ordering graph, or -1 if it has neither.
+/// </summary>
 /// <param name="At">The time in nanoseconds, on the clock that all incarnations in the history share.</param>
 public readonly record struct HistoryEvent(HistoryEventKind Kind, long At, int Subject);
 
@@ -66,7 +68,10 @@ internal sealed class MessageRecord(int graphIndex, IncarnationRecord sender, ul
     /// <summary>The number of regular views that the sender had installed when it sent the message.</summary>
     public int SenderViewCountAtSend { get; set; }
 
-    /// <summary>The ring of the last message that the sender delivered before sending this one. The next two properties hold that message's position.</summary>
+    /// <summary>
+    /// The ring of the last message that the sender delivered before sending this one. The next two properties hold that message's
+    /// position.
+    /// </summary>
     public RingRecord? PredecessorRing { get; set; }
 
     public ulong PredecessorSeq { get; set; }
@@ -91,7 +96,8 @@ internal sealed class MessageRecord(int graphIndex, IncarnationRecord sender, ul
     public int CompareOrder(ulong seq, int index) => Seq != seq ? Seq.CompareTo(seq) : Index.CompareTo(index);
 
     public override string ToString() =>
-        $"message {Sender}#{Counter}" + (Ring is null ? "" : $" ({Ring.Id} seq {Seq}.{Index}{(Level == DeliveryLevel.Safe ? " safe" : "")})");
+        $"message {Sender}#{Counter}"
+        + (Ring is null ? "" : $" ({Ring.Id} seq {Seq}.{Index}{(Level == DeliveryLevel.Safe ? " safe" : "")})");
 }
 
 /// <summary>A view as reported by the first incarnation that installed it.</summary>
@@ -107,7 +113,9 @@ internal sealed class ViewRecord(int graphIndex, ViewId id, ViewMember[] members
 
     public IncarnationSet InstalledBy;
 
-    /// <summary>For a transitional view, the first epoch that ended with it. Later epochs are compared with this one to check I23.</summary>
+    /// <summary>
+    /// For a transitional view, the first epoch that ended with it. Later epochs are compared with this one to check I23.
+    /// </summary>
     public RingMembershipPeriod? FirstClosedPeriod { get; set; }
 
     public override string ToString() =>
@@ -142,7 +150,9 @@ internal sealed class RingRecord(RingId id)
     }
 }
 
-/// <summary>The period that one incarnation spends in one ring: from its regular view to the next regular view, including the transitional view.</summary>
+/// <summary>
+/// The period that one incarnation spends in one ring: from its regular view to the next regular view, including the transitional view.
+/// </summary>
 internal sealed class RingMembershipPeriod(IncarnationRecord owner, RingRecord ring, bool isPartial)
 {
     public IncarnationRecord Owner { get; } = owner;
@@ -223,7 +233,10 @@ internal sealed class IncarnationRecord(int index, ViewMember name, PersistentNo
     public override string ToString() => $"{Name.Node}/{(ushort)Name.Incarnation:x4}";
 }
 
-/// <summary>A node together with its disk, across restarts. I11 requires increasing ring sequence numbers per identity. A restart without the disk creates a new identity.</summary>
+/// <summary>
+/// A node together with its disk, across restarts. I11 requires increasing ring sequence numbers per identity. A restart without the disk
+/// creates a new identity.
+/// </summary>
 internal sealed class PersistentNodeIdentity
 {
     public ulong LastSequence { get; set; }

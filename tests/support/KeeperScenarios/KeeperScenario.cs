@@ -13,7 +13,10 @@ public sealed record KeeperScenario(string Name, IReadOnlyList<string> Steps)
 
     private static IEnumerable<KeeperScenario> Read([CallerFilePath] string sourcePath = "")
     {
-        var lines = File.ReadLines(Path.Combine(Path.GetDirectoryName(sourcePath)!, "scenarios.txt")).Where(static line => line.Length > 0 && line[0] != '#').ToList();   // scenarios.txt is in the same folder as this source file
+        // scenarios.txt is in the same folder as this source file.
+        var lines = File.ReadLines(Path.Combine(Path.GetDirectoryName(sourcePath)!, "scenarios.txt"))
+            .Where(static line => line.Length > 0 && line[0] != '#')
+            .ToList();
         for (var first = 0; first < lines.Count;)
         {
             var steps = lines.Skip(first + 1).TakeWhile(static line => line[0] == ' ').Select(static line => line.Trim()).ToList();

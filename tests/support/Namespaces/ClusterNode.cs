@@ -30,7 +30,9 @@ public sealed class ClusterNode : IDisposable
     /// <summary>The node's name in the configuration.</summary>
     public string Name => $"{_cluster.Options.NodeNamePrefix}{Id}";
 
-    /// <summary>The configuration file that the daemon starts with: the cluster's shared file, or a copy in a directory with node-specific files.</summary>
+    /// <summary>
+    /// The configuration file that the daemon starts with: the cluster's shared file, or a copy in a directory with node-specific files.
+    /// </summary>
     public string ConfigurationPath { get; set; }
 
     /// <summary>The directory for the daemon's persistent state.</summary>

@@ -20,13 +20,17 @@ public sealed class DaemonProcess : IDisposable
     private DaemonProcess(Process process, UnexpectedErrorCollector? errors) =>
         (_process, _errors, _ownsErrors) = (process, errors ?? new(), errors is null);
 
-    /// <summary>Starts the daemon in the given network namespace, or in the current one if <paramref name="networkNamespace"/> is null.</summary>
+    /// <summary>
+    /// Starts the daemon in the given network namespace, or in the current one if <paramref name="networkNamespace"/> is null.
+    /// </summary>
     /// <remarks>Disposing the result throws if the daemon has logged an unexpected exception.</remarks>
     public static DaemonProcess Start(string? networkNamespace, params ReadOnlySpan<string> arguments) =>
         StartProgram(ExecutablesUnderTest.DaemonPath, networkNamespace, errors: null, arguments);
 
     /// <summary>Starts a specific daemon executable, for example one from another build.</summary>
-    /// <param name="errors">Collects the daemon's unexpected exceptions for the caller to check. If null, disposing the process checks them.</param>
+    /// <param name="errors">
+    /// Collects the daemon's unexpected exceptions for the caller to check. If null, disposing the process checks them.
+    /// </param>
     public static DaemonProcess StartProgram(string program, string? networkNamespace, UnexpectedErrorCollector? errors,
         params ReadOnlySpan<string> arguments)
     {
@@ -93,7 +97,9 @@ public sealed class DaemonProcess : IDisposable
     }
 
     /// <summary>Waits for the process to exit and returns its exit code.</summary>
-    /// <exception cref="TimeoutException">The process is still running at the deadline. The message includes the end of its log.</exception>
+    /// <exception cref="TimeoutException">
+    /// The process is still running at the deadline. The message includes the end of its log.
+    /// </exception>
     public async Task<int> WaitForExitAsync(TimeSpan deadline)
     {
         using var limit = new CancellationTokenSource(deadline);
@@ -103,7 +109,8 @@ public sealed class DaemonProcess : IDisposable
         }
         catch (OperationCanceledException)
         {
-            throw new TimeoutException($"daemon {ProcessId} is still running after {deadline.TotalSeconds} s; last log lines:\n{string.Join('\n', LogLines.TakeLast(10).Select(line => line.Text))}");
+            throw new TimeoutException(
+                $"daemon {ProcessId} is still running after {deadline.TotalSeconds} s; last log lines:\n{string.Join('\n', LogLines.TakeLast(10).Select(line => line.Text))}");
         }
 
         return _process.ExitCode;
@@ -138,7 +145,8 @@ public sealed class DaemonProcess : IDisposable
             Kill();
         }
 
-        _process.WaitForExit(int.MaxValue);   // Without a timeout, this would also wait for the output pipe, which the daemon's keeper keeps open.
+        // Without a timeout, this would also wait for the output pipe, which the daemon's keeper keeps open.
+        _process.WaitForExit(int.MaxValue);
     }
 
     /// <summary>Stops the process and reads the rest of its log.</summary>

@@ -9,14 +9,18 @@ public static class Eventually
 
     /// <summary>Polls until the condition holds and returns the elapsed time.</summary>
     /// <param name="description">A description of the expected state, for the timeout message.</param>
-    /// <exception cref="TimeoutException">The deadline passed. The message includes <paramref name="description"/> and the result of <paramref name="describeState"/>.</exception>
-    public static async Task<TimeSpan> HoldsAsync(string description, TimeSpan deadline, Func<Task<bool>> condition, Func<string>? describeState = null)
+    /// <exception cref="TimeoutException">
+    /// The deadline passed. The message includes <paramref name="description"/> and the result of <paramref name="describeState"/>.
+    /// </exception>
+    public static async Task<TimeSpan> HoldsAsync(
+        string description, TimeSpan deadline, Func<Task<bool>> condition, Func<string>? describeState = null)
     {
         var started = Stopwatch.GetTimestamp();
         while (!await condition())
         {
             if (Stopwatch.GetElapsedTime(started) > deadline)
-                throw new TimeoutException($"timed out after {deadline.TotalSeconds:0.##} s waiting for: {description}{(describeState is null ? "" : $"; last observed: {describeState()}")}");
+                throw new TimeoutException(
+                    $"timed out after {deadline.TotalSeconds:0.##} s waiting for: {description}{(describeState is null ? "" : $"; last observed: {describeState()}")}");
             await Task.Delay(PollInterval);
         }
 
@@ -24,6 +28,7 @@ public static class Eventually
     }
 
     /// <inheritdoc cref="HoldsAsync(string, TimeSpan, Func{Task{bool}}, Func{string}?)"/>
-    public static Task<TimeSpan> HoldsAsync(string description, TimeSpan deadline, Func<bool> condition, Func<string>? describeState = null) =>
+    public static Task<TimeSpan> HoldsAsync(
+        string description, TimeSpan deadline, Func<bool> condition, Func<string>? describeState = null) =>
         HoldsAsync(description, deadline, () => Task.FromResult(condition()), describeState);
 }

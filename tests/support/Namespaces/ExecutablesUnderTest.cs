@@ -2,12 +2,16 @@ using System.Reflection;
 
 namespace Membership.Namespaces;
 
-/// <summary>Locates the executables under test, which are the ones that <c>./membershipd</c> and <c>./mbr</c> run. Rebuilds them if the sources are newer.</summary>
+/// <summary>
+/// Locates the executables under test, which are the ones that <c>./membershipd</c> and <c>./mbr</c> run. Rebuilds them if the sources are
+/// newer.
+/// </summary>
 public static class ExecutablesUnderTest
 {
     /// <summary>The root of the repository in which this assembly was built.</summary>
     public static string RepositoryRoot { get; } = typeof(ExecutablesUnderTest).Assembly.GetCustomAttributes<AssemblyMetadataAttribute>()
-        .Single(attribute => attribute.Key == nameof(RepositoryRoot)).Value ?? throw new InvalidOperationException("the build did not record the repository root");
+        .Single(attribute => attribute.Key == nameof(RepositoryRoot)).Value
+        ?? throw new InvalidOperationException("the build did not record the repository root");
 
     private static readonly Lazy<string> Build = new(() =>
     {
@@ -17,7 +21,8 @@ public static class ExecutablesUnderTest
     });
 
     /// <summary>The path of <c>membershipd</c>. The environment variable MEMBERSHIPD overrides it.</summary>
-    public static string DaemonPath => Environment.GetEnvironmentVariable("MEMBERSHIPD") ?? Path.Combine(Build.Value, "membershipd", "membershipd");
+    public static string DaemonPath =>
+        Environment.GetEnvironmentVariable("MEMBERSHIPD") ?? Path.Combine(Build.Value, "membershipd", "membershipd");
 
     /// <summary>The path of <c>mbr</c>. The environment variable MBR overrides it.</summary>
     public static string CliPath => Environment.GetEnvironmentVariable("MBR") ?? Path.Combine(Build.Value, "mbr", "mbr");

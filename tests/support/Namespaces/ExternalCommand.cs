@@ -8,7 +8,9 @@ public static class ExternalCommand
     private static readonly TimeSpan DefaultTimeout = TimeSpan.FromSeconds(20);
 
     /// <summary>Runs a program to completion and returns its standard output.</summary>
-    /// <exception cref="CommandFailedException">The program failed to start, exited with a non-zero code, or ran longer than 20 s.</exception>
+    /// <exception cref="CommandFailedException">
+    /// The program failed to start, exited with a non-zero code, or ran longer than 20 s.
+    /// </exception>
     public static string Run(string program, params ReadOnlySpan<string> arguments)
     {
         var (code, output, error) = Execute(program, arguments);
@@ -33,7 +35,8 @@ public static class ExternalCommand
         if (!process.WaitForExit(limit))
         {
             process.Kill();
-            throw new CommandFailedException($"{program} {string.Join(' ', arguments.ToArray())}: still running after {limit.TotalSeconds} s, killed");
+            throw new CommandFailedException(
+                $"{program} {string.Join(' ', arguments.ToArray())}: still running after {limit.TotalSeconds} s, killed");
         }
 
         return (process.ExitCode, output.GetAwaiter().GetResult(), error.GetAwaiter().GetResult());
@@ -41,7 +44,10 @@ public static class ExternalCommand
 
     /// <summary>Returns the full path of a program in PATH, /usr/sbin or /sbin, or null if it is not found.</summary>
     public static string? FindExecutable(string program) =>
-        (Environment.GetEnvironmentVariable("PATH") ?? "").Split(':', StringSplitOptions.RemoveEmptyEntries).Append("/usr/sbin").Append("/sbin")
+        (Environment.GetEnvironmentVariable("PATH") ?? "")
+            .Split(':', StringSplitOptions.RemoveEmptyEntries)
+            .Append("/usr/sbin")
+            .Append("/sbin")
             .Select(folder => Path.Combine(folder, program)).FirstOrDefault(File.Exists);
 }
 

@@ -29,7 +29,9 @@ public sealed class LoopbackCluster : IAsyncDisposable
 
     /// <summary>Writes the configuration and the cluster key. Does not start any daemon.</summary>
     /// <param name="nodes">The number of nodes, from 1 to 40. They are named n1, n2 and so on.</param>
-    /// <param name="extraConfiguration">Additional top-level YAML lines. <c>{api}</c> is replaced with the network and port for <c>api.tcp</c>.</param>
+    /// <param name="extraConfiguration">
+    /// Additional top-level YAML lines. <c>{api}</c> is replaced with the network and port for <c>api.tcp</c>.
+    /// </param>
     /// <param name="timing">The value of <c>timing</c> in the configuration file.</param>
     public LoopbackCluster(int nodes = 3, string extraConfiguration = "", string timing = "lan")
     {
@@ -43,14 +45,19 @@ public sealed class LoopbackCluster : IAsyncDisposable
         RewriteConfiguration([.. Enumerable.Range(1, nodes)]);
     }
 
-    /// <summary>Rewrites the configuration file with the given nodes. Running daemons keep the old configuration until they reload it.</summary>
+    /// <summary>
+    /// Rewrites the configuration file with the given nodes. Running daemons keep the old configuration until they reload it.
+    /// </summary>
     public void RewriteConfiguration(params int[] nodes) => RewriteConfiguration(nodes, firstNodeVotes: 1);
 
     /// <inheritdoc cref="RewriteConfiguration(int[])"/>
     public void RewriteConfiguration(IEnumerable<int> nodes, int firstNodeVotes)
     {
         var yaml = new StringBuilder(_configurationHeader);
-        foreach (var node in nodes) yaml.Append(CultureInfo.InvariantCulture, $"  - {{ name: n{node}, id: {node}, votes: {(node == 1 ? firstNodeVotes : 1)}, links: [\"{Address(node)}:{_port}\"] }}\n");
+        foreach (var node in nodes)
+            yaml.Append(
+                CultureInfo.InvariantCulture,
+                $"  - {{ name: n{node}, id: {node}, votes: {(node == 1 ? firstNodeVotes : 1)}, links: [\"{Address(node)}:{_port}\"] }}\n");
         WritePrivate("membership.yaml", yaml.Append(_extraConfiguration).ToString());
     }
 
@@ -105,7 +112,8 @@ public sealed class LoopbackCluster : IAsyncDisposable
         var state = Path.Combine(Folder, $"state{node}");
         Directory.CreateDirectory(state, UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute);
         var daemon = _daemons[node] = DaemonProcess.StartProgram(
-            DaemonExecutablePath, null, Errors, ["--config", Path.Combine(Folder, "membership.yaml"), "--node", $"n{node}", "--state-dir", state,
+            DaemonExecutablePath, null, Errors,
+            ["--config", Path.Combine(Folder, "membership.yaml"), "--node", $"n{node}", "--state-dir", state,
                 "--socket", GetSocketPath(node), .. ExtraArguments(node)]);
         lock (_runs) _runs.Add(daemon);
     }
@@ -124,9 +132,13 @@ public sealed class LoopbackCluster : IAsyncDisposable
         _daemons[node] = null;
     }
 
-    /// <summary>Isolates a node from all others in one or both directions, or reconnects it. The daemon must run with <c>--allow-fault-injection</c>.</summary>
+    /// <summary>
+    /// Isolates a node from all others in one or both directions, or reconnects it. The daemon must run with
+    /// <c>--allow-fault-injection</c>.
+    /// </summary>
     public async Task IsolateAsync(int node, bool isIsolated = true, Direction direction = Direction.Unspecified) =>
-        await Api(node).Faults.SetFaultsAsync(new SetFaultsRequest { Faults = { isIsolated ? [new Fault { Loss = 1, Direction = direction }] : Array.Empty<Fault>() } });
+        await Api(node).Faults.SetFaultsAsync(
+            new SetFaultsRequest { Faults = { isIsolated ? [new Fault { Loss = 1, Direction = direction }] : Array.Empty<Fault>() } });
 
     /// <summary>Waits until all running nodes are members of the same quorate view.</summary>
     public async Task WaitForQuorateViewAsync()
@@ -135,7 +147,9 @@ public sealed class LoopbackCluster : IAsyncDisposable
         await Eventually.HoldsAsync($"one quorate view of {running.Length} nodes", FormationTimeout, async () =>
         {
             var views = await Task.WhenAll(running.Select(GetStatusAsync));
-            return views.All(status => status is { Quorate: true, View: { Transitional: false } view } && view.Id == views[0]?.View.Id && view.Members.Count == running.Length);
+            return views.All(status =>
+                status is { Quorate: true, View: { Transitional: false } view } && view.Id == views[0]?.View.Id
+                && view.Members.Count == running.Length);
         }, () => Log);
     }
 
@@ -170,7 +184,12 @@ public sealed class LoopbackCluster : IAsyncDisposable
         var authority = _authority ?? throw new InvalidOperationException($"call {nameof(CreateCertificates)} first");
         using var signer = X509Certificate2.CreateFromPem(authority.CertificatePem, authority.KeyPem);
         var issued = CertificateAuthority.Issue(signer, use, name, alternativeNames, DateTimeOffset.UtcNow, TimeSpan.FromDays(1));
-        var files = new TlsFiles { Authorities = Path.Combine(Folder, "tls", "ca.pem"), Certificate = Path.Combine(Folder, "tls", $"{name}.pem"), Key = Path.Combine(Folder, "tls", $"{name}.key") };
+        var files = new TlsFiles
+        {
+            Authorities = Path.Combine(Folder, "tls", "ca.pem"),
+            Certificate = Path.Combine(Folder, "tls", $"{name}.pem"),
+            Key = Path.Combine(Folder, "tls", $"{name}.key"),
+        };
         WritePrivate(files.Certificate, issued.CertificatePem);
         WritePrivate(files.Key, issued.KeyPem);
         return files;

@@ -7,7 +7,9 @@ namespace Membership.Namespaces;
 /// <remarks>Use with <c>await using</c>. Disposal removes everything that the cluster created, and throws if anything is left.</remarks>
 public sealed class NamespaceCluster : IAsyncDisposable
 {
-    /// <summary>The timeout for the first view. It covers runtime startup and one membership consensus, which are slow on two busy cores.</summary>
+    /// <summary>
+    /// The timeout for the first view. It covers runtime startup and one membership consensus, which are slow on two busy cores.
+    /// </summary>
     public static readonly TimeSpan FormationTimeout = TimeSpan.FromSeconds(20);
 
     private readonly List<RingRecorder> _recorders = [];
@@ -45,7 +47,8 @@ public sealed class NamespaceCluster : IAsyncDisposable
     public string KeyPath => Path.Combine(Folder, "cluster.key");
 
     /// <summary>Creates the network and the files without starting any daemon.</summary>
-    public static NamespaceCluster CreateWithoutStarting(NamespaceClusterOptions? plan = null) => new(plan ?? new NamespaceClusterOptions());
+    public static NamespaceCluster CreateWithoutStarting(NamespaceClusterOptions? plan = null) =>
+        new(plan ?? new NamespaceClusterOptions());
 
     /// <summary>Creates the cluster, starts all daemons and waits until they are in the same view.</summary>
     public static async Task<NamespaceCluster> StartAsync(NamespaceClusterOptions? plan = null)
@@ -78,22 +81,26 @@ public sealed class NamespaceCluster : IAsyncDisposable
         await Eventually.HoldsAsync($"one view of nodes {string.Join(',', wanted)}", deadline, async () =>
         {
             views = await Task.WhenAll(members.Select(node => node.GetCurrentViewAsync()));
-            return views.All(view => view is not null && view.Id == views[0]?.Id && view.Members.Select(member => member.Node).SequenceEqual(wanted));
+            return views.All(
+                view => view is not null && view.Id == views[0]?.Id && view.Members.Select(member => member.Node).SequenceEqual(wanted));
         }, () => Describe(members, views));
         return views[0] ?? throw new InvalidOperationException("the view is missing although the wait for it succeeded");
     }
 
     /// <summary>Starts recording the totally ordered event stream of each given node, beginning with its current view.</summary>
-    public Task<IReadOnlyList<RingRecorder>> StartRecordingAsync(params IReadOnlyList<ClusterNode> nodes) => StartRecordingAsync(viewsOnly: false, nodes);
+    public Task<IReadOnlyList<RingRecorder>> StartRecordingAsync(params IReadOnlyList<ClusterNode> nodes) =>
+        StartRecordingAsync(viewsOnly: false, nodes);
 
     /// <summary>Starts recording only the view changes of each given node, beginning with its current view.</summary>
-    public Task<IReadOnlyList<RingRecorder>> StartRecordingViewsAsync(params IReadOnlyList<ClusterNode> nodes) => StartRecordingAsync(viewsOnly: true, nodes);
+    public Task<IReadOnlyList<RingRecorder>> StartRecordingViewsAsync(params IReadOnlyList<ClusterNode> nodes) =>
+        StartRecordingAsync(viewsOnly: true, nodes);
 
     private async Task<IReadOnlyList<RingRecorder>> StartRecordingAsync(bool viewsOnly, IReadOnlyList<ClusterNode> nodes)
     {
         var recorders = nodes.Select(node => new RingRecorder(node, viewsOnly)).ToArray();
         _recorders.AddRange(recorders);
-        await Eventually.HoldsAsync("a first view from each recorder", TimeSpan.FromSeconds(10), () => recorders.All(recorder => recorder.Views.Count > 0));
+        await Eventually.HoldsAsync(
+            "a first view from each recorder", TimeSpan.FromSeconds(10), () => recorders.All(recorder => recorder.Views.Count > 0));
         return recorders;
     }
 
@@ -107,7 +114,9 @@ public sealed class NamespaceCluster : IAsyncDisposable
         return text.ToString();
     }
 
-    /// <summary>Stops all daemons and removes the network and the files. A failed cleanup step does not prevent the remaining steps.</summary>
+    /// <summary>
+    /// Stops all daemons and removes the network and the files. A failed cleanup step does not prevent the remaining steps.
+    /// </summary>
     /// <exception cref="AggregateException">The cleanup was incomplete.</exception>
     /// <exception cref="InvalidOperationException">A daemon has logged an unexpected exception.</exception>
     public async ValueTask DisposeAsync()
@@ -154,7 +163,8 @@ public sealed class NamespaceCluster : IAsyncDisposable
 
     private void WriteConfiguration(string path, NamespaceClusterOptions plan)
     {
-        var text = new StringBuilder($"cluster: {plan.ClusterName}\nkey_file: cluster.key\ntiming: {plan.Timing}\nquorum: {plan.Quorum}\nnodes:\n");
+        var text = new StringBuilder(
+            $"cluster: {plan.ClusterName}\nkey_file: cluster.key\ntiming: {plan.Timing}\nquorum: {plan.Quorum}\nnodes:\n");
         for (var id = 1; id <= plan.NodeCount; id++)
         {
             var links = Enumerable.Range(0, plan.LinkCount).Select(link => $"\"{VirtualNetwork.Address(id, link)}:{plan.Port}\"");

@@ -6,7 +6,10 @@ using Membership.V1;
 
 namespace Membership.Namespaces;
 
-/// <summary>A gRPC client for one daemon that keeps working across daemon restarts. It uses the Unix socket, which is reachable from any network namespace.</summary>
+/// <summary>
+/// A gRPC client for one daemon that keeps working across daemon restarts. It uses the Unix socket, which is reachable from any network
+/// namespace.
+/// </summary>
 public sealed class NodeApiClient : IDisposable
 {
     private static readonly TimeSpan CallTimeout = TimeSpan.FromSeconds(5);
@@ -72,11 +75,17 @@ public sealed class NodeApiClient : IDisposable
     {
         var (receipts, broken) = await TrySendAsync(payloads, level);
         if (broken is not null) throw broken;
-        return receipts.Count == payloads.Count ? receipts : throw new InvalidOperationException($"{receipts.Count} receipts for {payloads.Count} messages");
+        return receipts.Count == payloads.Count
+            ? receipts
+            : throw new InvalidOperationException($"{receipts.Count} receipts for {payloads.Count} messages");
     }
 
-    /// <summary>Multicasts messages in a single streaming call and waits for all receipts. If the call fails, returns the receipts so far and the error.</summary>
-    public async Task<(IReadOnlyList<Receipt> Receipts, RpcException? Broken)> TrySendAsync(IReadOnlyList<byte[]> payloads, DeliveryLevel level = DeliveryLevel.Agreed)
+    /// <summary>
+    /// Multicasts messages in a single streaming call and waits for all receipts. If the call fails, returns the receipts so far and the
+    /// error.
+    /// </summary>
+    public async Task<(IReadOnlyList<Receipt> Receipts, RpcException? Broken)> TrySendAsync(
+        IReadOnlyList<byte[]> payloads, DeliveryLevel level = DeliveryLevel.Agreed)
     {
         using var call = MembershipRpc.Multicast();
         var receipts = new List<Receipt>();

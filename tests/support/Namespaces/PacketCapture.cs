@@ -30,7 +30,11 @@ public sealed class PacketCapture : IAsyncDisposable
     public static async Task<PacketCapture> StartAsync(VirtualNetwork network, int link, string path)
     {
         var start = new ProcessStartInfo("ip") { RedirectStandardError = true };
-        foreach (var argument in new[] { "netns", "exec", network.BridgeNamespace, "tcpdump", "-i", $"br{link}", "-U", "--immediate-mode", "-n", "-s", "0", "-B", "16384", "-Z", "root", "-w", path })
+        foreach (var argument in new[]
+        {
+            "netns", "exec", network.BridgeNamespace, "tcpdump", "-i", $"br{link}", "-U", "--immediate-mode", "-n", "-s", "0", "-B",
+            "16384", "-Z", "root", "-w", path,
+        })
             start.ArgumentList.Add(argument);
         var process = Process.Start(start) ?? throw new CommandFailedException("cannot start tcpdump");
         for (string? line; (line = await process.StandardError.ReadLineAsync()) is not null;)
@@ -53,7 +57,8 @@ public sealed class PacketCapture : IAsyncDisposable
     /// <summary>Extracts the IPv4 UDP datagrams from a pcap file. Skips fragments and truncated packets.</summary>
     public static IReadOnlyList<CapturedDatagram> ParseDatagrams(ReadOnlySpan<byte> file)
     {
-        if (BinaryPrimitives.ReadUInt32LittleEndian(file) != FileMagicMicroseconds || BinaryPrimitives.ReadInt32LittleEndian(file[20..]) != EthernetLinkType)
+        if (BinaryPrimitives.ReadUInt32LittleEndian(file) != FileMagicMicroseconds
+            || BinaryPrimitives.ReadInt32LittleEndian(file[20..]) != EthernetLinkType)
             throw new InvalidDataException("not an Ethernet pcap file with microsecond timestamps");
         var datagrams = new List<CapturedDatagram>();
         for (var rest = file[FileHeaderBytes..]; rest.Length >= RecordHeaderBytes;)
@@ -80,7 +85,8 @@ public sealed class PacketCapture : IAsyncDisposable
         if (frame.Length < EthernetHeaderBytes + 28 || BinaryPrimitives.ReadUInt16BigEndian(frame[12..]) != Ipv4) return null;
         var ip = frame[EthernetHeaderBytes..];
         var ipHeader = (ip[0] & 0x0f) * 4;
-        if (ip[9] != UdpProtocol || (BinaryPrimitives.ReadUInt16BigEndian(ip[6..]) & FragmentMask) != 0 || ip.Length < ipHeader + 8) return null;
+        if (ip[9] != UdpProtocol || (BinaryPrimitives.ReadUInt16BigEndian(ip[6..]) & FragmentMask) != 0 || ip.Length < ipHeader + 8)
+            return null;
         var udp = ip[ipHeader..];
         var length = BinaryPrimitives.ReadUInt16BigEndian(udp[4..]);
         if (length < 8 || length > udp.Length) return null;

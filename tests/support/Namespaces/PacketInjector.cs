@@ -48,7 +48,10 @@ public sealed class PacketInjector : IDisposable
         SentDatagramCount++;
     }
 
-    /// <summary>Calls <paramref name="sendPacket"/> at a steady rate on a dedicated thread for the given duration. Returns the achieved calls per second.</summary>
+    /// <summary>
+    /// Calls <paramref name="sendPacket"/> at a steady rate on a dedicated thread for the given duration. Returns the achieved calls per
+    /// second.
+    /// </summary>
     public static Task<double> RunAtRateAsync(int perSecond, TimeSpan duration, Action<long> sendPacket) => Task.Factory.StartNew(() =>
     {
         var started = Stopwatch.GetTimestamp();

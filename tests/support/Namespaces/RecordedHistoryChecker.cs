@@ -11,7 +11,9 @@ namespace Membership.Namespaces;
 public static class RecordedHistoryChecker
 {
     /// <summary>Returns the invariant violations in the recordings, or an empty list if there are none.</summary>
-    /// <remarks>Each recording covers one daemon incarnation and starts after that daemon did. All timestamps come from the host's monotonic clock.</remarks>
+    /// <remarks>
+    /// Each recording covers one daemon incarnation and starts after that daemon did. All timestamps come from the host's monotonic clock.
+    /// </remarks>
     public static IReadOnlyList<Violation> Check(IReadOnlyList<RingRecorder> recorders)
     {
         var checker = new HistoryChecker(new HistoryOptions { AllIncarnationsObserved = false, RecoveriesRecorded = false });

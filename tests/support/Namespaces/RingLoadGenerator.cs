@@ -5,7 +5,9 @@ using Membership.V1;
 
 namespace Membership.Namespaces;
 
-/// <summary>A load generator that multicasts through one daemon at a steady rate until stopped, and counts the delivered and rejected messages.</summary>
+/// <summary>
+/// A load generator that multicasts through one daemon at a steady rate until stopped, and counts the delivered and rejected messages.
+/// </summary>
 public sealed class RingLoadGenerator : IAsyncDisposable
 {
     private static readonly TimeSpan SendInterval = TimeSpan.FromMilliseconds(5);

@@ -68,7 +68,8 @@ public sealed class RingRecorder : IAsyncDisposable
         var incarnations = new Dictionary<uint, string>();
         try
         {
-            using var call = api.MembershipRpc.Subscribe(new SubscribeRequest { HeadersOnly = true, ViewsOnly = viewsOnly }, cancellationToken: _stop.Token);
+            using var call = api.MembershipRpc.Subscribe(
+                new SubscribeRequest { HeadersOnly = true, ViewsOnly = viewsOnly }, cancellationToken: _stop.Token);
             while (await call.ResponseStream.MoveNext(_stop.Token))
             {
                 lock (_events)

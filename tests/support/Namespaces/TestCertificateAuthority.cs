@@ -35,7 +35,8 @@ public sealed class TestCertificateAuthority : IDisposable
         Write(folder, name, ClientAuthentication, names => names.AddUri(new Uri($"membership://{cluster}/node/{node}")));
 
     /// <summary>Writes a server certificate for an IP address and its private key to NAME.pem and NAME.key.</summary>
-    public void WriteServerCertificate(string folder, string name, IPAddress address) => Write(folder, name, ServerAuthentication, names => names.AddIpAddress(address));
+    public void WriteServerCertificate(string folder, string name, IPAddress address) =>
+        Write(folder, name, ServerAuthentication, names => names.AddIpAddress(address));
 
     /// <inheritdoc/>
     public void Dispose()
@@ -52,7 +53,8 @@ public sealed class TestCertificateAuthority : IDisposable
         add(names);
         request.CertificateExtensions.Add(names.Build());
         request.CertificateExtensions.Add(new X509EnhancedKeyUsageExtension([new Oid(purpose)], false));
-        using var certificate = request.Create(_certificate, DateTimeOffset.UtcNow.AddHours(-1), DateTimeOffset.UtcNow.AddHours(12), RandomNumberGenerator.GetBytes(12));
+        using var certificate = request.Create(
+            _certificate, DateTimeOffset.UtcNow.AddHours(-1), DateTimeOffset.UtcNow.AddHours(12), RandomNumberGenerator.GetBytes(12));
         File.WriteAllText(Path.Combine(folder, $"{name}.pem"), certificate.ExportCertificatePem());
         var keyFile = Path.Combine(folder, $"{name}.key");
         File.WriteAllText(keyFile, key.ExportPkcs8PrivateKeyPem());

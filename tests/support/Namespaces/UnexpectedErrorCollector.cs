@@ -17,7 +17,8 @@ public sealed partial class UnexpectedErrorCollector
     private readonly List<string> _declared = [];
 
     /// <summary>Whether the line reports an unexpected exception, in any log format.</summary>
-    public static bool IsErrorReport(string line) => ErrorReportRegex().IsMatch(line) || (StackFrameRegex().IsMatch(line) && !BelowWarningRegex().IsMatch(line));
+    public static bool IsErrorReport(string line) =>
+        ErrorReportRegex().IsMatch(line) || (StackFrameRegex().IsMatch(line) && !BelowWarningRegex().IsMatch(line));
 
     /// <summary>Checks a complete log for unexpected exceptions.</summary>
     /// <exception cref="InvalidOperationException">The log reports an unexpected exception.</exception>

@@ -5,7 +5,9 @@ using System.Net.Sockets;
 
 namespace Membership.Namespaces;
 
-/// <summary>A virtual network with fault injection. Nodes 1 to N each have a network namespace, and each link has a bridge that connects them.</summary>
+/// <summary>
+/// A virtual network with fault injection. Nodes 1 to N each have a network namespace, and each link has a bridge that connects them.
+/// </summary>
 /// <remarks>Not thread-safe. <see cref="Dispose"/> removes all namespaces and throws if anything is left behind.</remarks>
 public sealed class VirtualNetwork : IDisposable
 {
@@ -27,7 +29,9 @@ public sealed class VirtualNetwork : IDisposable
     /// <summary>Creates the namespaces, bridges and interfaces.</summary>
     /// <param name="nodes">Number of nodes, 1 to 200.</param>
     /// <param name="links">Number of links per node, 1 to 8.</param>
-    /// <param name="externalHosts">Number of extra hosts on the same bridges that are not cluster nodes. They are numbered from <see cref="FirstExternalHost"/>.</param>
+    /// <param name="externalHosts">
+    /// Number of extra hosts on the same bridges that are not cluster nodes. They are numbered from <see cref="FirstExternalHost"/>.
+    /// </param>
     public VirtualNetwork(int nodes, int links, int externalHosts = 0)
     {
         ArgumentOutOfRangeException.ThrowIfLessThan(nodes, 1);
@@ -77,14 +81,19 @@ public sealed class VirtualNetwork : IDisposable
     public void SetLinkPlugged(int host, int link, bool plugged) =>
         ExternalCommand.Run("ip", "-n", BridgeNamespace, "link", "set", $"v{host}l{link}", plugged ? "up" : "down");
 
-    /// <summary>Simulates a power loss: unplugs the host's cables, then kills all its processes. In the reverse order, peers would see the connections close.</summary>
+    /// <summary>
+    /// Simulates a power loss: unplugs the host's cables, then kills all its processes. In the reverse order, peers would see the
+    /// connections close.
+    /// </summary>
     public void PowerOff(int host)
     {
         SetAllLinksPlugged(host, plugged: false);
         KillAllProcesses(GetNamespaceName(host));
     }
 
-    /// <summary>Creates a one-way partition: on all links, <paramref name="host"/> drops the packets that come from <paramref name="source"/>.</summary>
+    /// <summary>
+    /// Creates a one-way partition: on all links, <paramref name="host"/> drops the packets that come from <paramref name="source"/>.
+    /// </summary>
     public void DropPacketsFrom(int host, int source)
     {
         for (var link = 0; link < LinkCount; link++) AddInputRule(host, $"ip saddr {Address(source, link)} drop");
@@ -97,10 +106,14 @@ public sealed class VirtualNetwork : IDisposable
         DropPacketsFrom(other, one);
     }
 
-    /// <summary>Partitions the network on all links, so that nodes receive nothing from other partitions. Installs one filter rule per node, all in parallel.</summary>
+    /// <summary>
+    /// Partitions the network on all links, so that nodes receive nothing from other partitions. Installs one filter rule per node, all in
+    /// parallel.
+    /// </summary>
     public void Partition(params int[][] partitions)
     {
-        var cuts = partitions.SelectMany((part, index) => part.Select(host => (Host: host, Others: partitions.Where((_, other) => other != index).SelectMany(other => other).ToArray())));
+        var cuts = partitions.SelectMany((part, index) =>
+            part.Select(host => (Host: host, Others: partitions.Where((_, other) => other != index).SelectMany(other => other).ToArray())));
         Task.WaitAll([.. cuts.Where(cut => cut.Others.Length > 0).Select(cut => Task.Run(() =>
         {
             var sources = Enumerable.Range(0, LinkCount).SelectMany(link => cut.Others.Select(other => Address(other, link)));
@@ -111,18 +124,28 @@ public sealed class VirtualNetwork : IDisposable
     /// <summary>Randomly drops a percentage of a host's incoming packets on all links.</summary>
     public void AddPacketLoss(int host, int percent) => AddInputRule(host, $"iifname \"l*\" numgen random mod 100 < {percent} drop");
 
-    /// <summary>Overwrites one payload byte, after the cleartext header, in a percentage of a host's incoming UDP packets. nftables fixes the checksum.</summary>
+    /// <summary>
+    /// Overwrites one payload byte, after the cleartext header, in a percentage of a host's incoming UDP packets. nftables fixes the
+    /// checksum.
+    /// </summary>
     public void AddCorruption(int host, int percent) =>
-        AddRule(host, "spoil", "type filter hook prerouting priority -300;", $"iifname \"l*\" meta l4proto udp numgen random mod 100 < {percent} @th,320,8 set 0xff");
+        AddRule(
+            host, "spoil", "type filter hook prerouting priority -300;",
+            $"iifname \"l*\" meta l4proto udp numgen random mod 100 < {percent} @th,320,8 set 0xff");
 
     /// <summary>Duplicates a percentage of the UDP packets that a host sends on a link.</summary>
     public void AddDuplication(int host, int link, int percent)
     {
-        RunNft(host, $"add table netdev faults; add chain netdev faults out{link} {{ type filter hook egress device \"l{link}\" priority 0; }}; "
-            + $"add rule netdev faults out{link} ip protocol udp numgen random mod 100 < {percent} dup to \"l{link}\"");
+        RunNft(
+            host,
+            $"add table netdev faults; add chain netdev faults out{link} {{ type filter hook egress device \"l{link}\" priority 0; }}; "
+                + $"add rule netdev faults out{link} ip protocol udp numgen random mod 100 < {percent} dup to \"l{link}\"");
     }
 
-    /// <summary>Removes all rules that <see cref="DropPacketsFrom"/>, <see cref="AddPacketLoss"/>, <see cref="AddCorruption"/> and <see cref="AddDuplication"/> added to a host.</summary>
+    /// <summary>
+    /// Removes all rules that <see cref="DropPacketsFrom"/>, <see cref="AddPacketLoss"/>, <see cref="AddCorruption"/> and
+    /// <see cref="AddDuplication"/> added to a host.
+    /// </summary>
     public void RemoveFaultRules(int host)
     {
         foreach (var family in new[] { "inet", "netdev" })
@@ -179,11 +202,13 @@ public sealed class VirtualNetwork : IDisposable
         });
         thread.Start();
         thread.Join();
-        if (failure is not null) throw new InvalidOperationException($"action failed in namespace {GetNamespaceName(host)}: {failure.Message}", failure);
+        if (failure is not null)
+            throw new InvalidOperationException($"action failed in namespace {GetNamespaceName(host)}: {failure.Message}", failure);
     }
 
     /// <summary>Returns true if the IPv4 address is configured on the host.</summary>
-    public bool HasAddress(int host, string address) => ExternalCommand.Run("ip", "-n", GetNamespaceName(host), "address").Contains($" {address}/", StringComparison.Ordinal);
+    public bool HasAddress(int host, string address) =>
+        ExternalCommand.Run("ip", "-n", GetNamespaceName(host), "address").Contains($" {address}/", StringComparison.Ordinal);
 
     /// <summary>Removes the namespaces.</summary>
     /// <exception cref="InvalidOperationException">A namespace still contains a process or could not be removed.</exception>
@@ -198,7 +223,10 @@ public sealed class VirtualNetwork : IDisposable
         }
 
         _namespaces.Clear();
-        problems.AddRange(ListNamespaces().Where(name => name.StartsWith(_tag, StringComparison.Ordinal)).Select(name => $"namespace {name} is left behind"));
+        problems.AddRange(
+            ListNamespaces()
+                .Where(name => name.StartsWith(_tag, StringComparison.Ordinal))
+                .Select(name => $"namespace {name} is left behind"));
         if (problems.Count > 0) throw new InvalidOperationException(string.Join("; ", problems));
     }
 
@@ -209,7 +237,9 @@ public sealed class VirtualNetwork : IDisposable
             "for f in /proc/sys/net/bridge/bridge-nf-call-*; do if [ -e \"$f\" ]; then echo 0 > \"$f\"; fi; done");
         for (var link = 0; link < LinkCount; link++)
         {
-            ExternalCommand.Run("ip", "-n", BridgeNamespace, "link", "add", $"br{link}", "type", "bridge", "stp_state", "0", "forward_delay", "0", "mcast_snooping", "0");
+            ExternalCommand.Run(
+                "ip", "-n", BridgeNamespace, "link", "add", $"br{link}", "type", "bridge", "stp_state", "0", "forward_delay", "0",
+                "mcast_snooping", "0");
             ExternalCommand.Run("ip", "-n", BridgeNamespace, "link", "set", $"br{link}", "mtu", $"{MtuBytes}", "up");
         }
 
@@ -244,27 +274,32 @@ public sealed class VirtualNetwork : IDisposable
 
     private void RunNft(int host, string commands) => ExternalCommand.Run("ip", "netns", "exec", GetNamespaceName(host), "nft", commands);
 
-    private static string[] ListProcesses(string name) => ExternalCommand.Execute("ip", "netns", "pids", name).Output.Split('\n', StringSplitOptions.RemoveEmptyEntries);
+    private static string[] ListProcesses(string name) =>
+        ExternalCommand.Execute("ip", "netns", "pids", name).Output.Split('\n', StringSplitOptions.RemoveEmptyEntries);
 
     // Repeats until the namespace is empty, because a process may fork just before it is killed.
     private static void KillAllProcesses(string name)
     {
         var began = Stopwatch.GetTimestamp();
         while (ListProcesses(name) is { Length: > 0 } processes && Stopwatch.GetElapsedTime(began) < KillTimeout)
-            foreach (var process in processes) LinuxSystemCalls.Signal(int.Parse(process, CultureInfo.InvariantCulture), LinuxSystemCalls.SignalKill);
+            foreach (var process in processes)
+                LinuxSystemCalls.Signal(int.Parse(process, CultureInfo.InvariantCulture), LinuxSystemCalls.SignalKill);
     }
 
     private static IEnumerable<string> ListNamespaces() => Directory.Exists(NamedNamespaceDirectory)
         ? Directory.EnumerateFiles(NamedNamespaceDirectory).Select(path => Path.GetFileName(path))
         : [];
 
-    /// <summary>Removes the namespaces that a killed test run left behind. They are recognized by a process id that no longer exists.</summary>
+    /// <summary>
+    /// Removes the namespaces that a killed test run left behind. They are recognized by a process id that no longer exists.
+    /// </summary>
     private static void RemoveStaleNamespaces()
     {
         foreach (var name in ListNamespaces().Where(name => name.StartsWith(Prefix, StringComparison.Ordinal)))
         {
             var digits = name[Prefix.Length..].TakeWhile(char.IsAsciiDigit).ToArray();
-            if (!int.TryParse(digits, NumberStyles.None, CultureInfo.InvariantCulture, out var pid) || Directory.Exists($"/proc/{pid}")) continue;
+            if (!int.TryParse(digits, NumberStyles.None, CultureInfo.InvariantCulture, out var pid) || Directory.Exists($"/proc/{pid}"))
+                continue;
             KillAllProcesses(name);
             ExternalCommand.Execute("ip", "netns", "delete", name);
         }

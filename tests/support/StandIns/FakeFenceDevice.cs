@@ -2,7 +2,9 @@ using Membership.KeeperContract;
 
 namespace Membership.StandIns;
 
-/// <summary>A fake fence device for tests, controlled through files in a temporary directory. The README.md in this folder lists the files.</summary>
+/// <summary>
+/// A fake fence device for tests, controlled through files in a temporary directory. The README.md in this folder lists the files.
+/// </summary>
 internal sealed class FakeFenceDevice : IDisposable
 {
     private const UnixFileMode Executable = UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute;
@@ -20,7 +22,8 @@ internal sealed class FakeFenceDevice : IDisposable
     public string Folder { get; } = Directory.CreateTempSubdirectory("power").FullName;
 
     /// <summary>The agent's calls so far, each as action and plug, for example <c>off 1</c>.</summary>
-    public IReadOnlyList<string> AgentCalls => File.Exists(Path.Combine(Folder, "log")) ? File.ReadAllLines(Path.Combine(Folder, "log")) : [];
+    public IReadOnlyList<string> AgentCalls =>
+        File.Exists(Path.Combine(Folder, "log")) ? File.ReadAllLines(Path.Combine(Folder, "log")) : [];
 
     /// <summary>Writes a control file, which changes the device's behaviour from now on.</summary>
     public void WriteControlFile(string name, string content = "") => File.WriteAllText(Path.Combine(Folder, name), content);

@@ -42,20 +42,27 @@ public sealed class CommandOptions
     public string? GetString(string name) => _values.GetValueOrDefault(name);
 
     /// <summary>Returns the option's value as a whole number, or the given default if the option is absent.</summary>
-    public ulong GetUInt64(string name, ulong defaultValue, ulong min = 0, ulong max = ulong.MaxValue) => GetString(name) is { } text ? GetUInt64(name, text, min, max) : defaultValue;
+    public ulong GetUInt64(string name, ulong defaultValue, ulong min = 0, ulong max = ulong.MaxValue) =>
+        GetString(name) is { } text ? GetUInt64(name, text, min, max) : defaultValue;
 
     /// <summary>Returns the option's value as a non-negative <see cref="int"/>, or the given default if the option is absent.</summary>
-    public int GetInt32(string name, int defaultValue, int min = 0, int max = int.MaxValue) => (int)GetUInt64(name, (ulong)defaultValue, (ulong)min, (ulong)max);
+    public int GetInt32(string name, int defaultValue, int min = 0, int max = int.MaxValue) =>
+        (int)GetUInt64(name, (ulong)defaultValue, (ulong)min, (ulong)max);
 
     /// <summary>Returns the option's value as a comma-separated list of whole numbers, or null if the option is absent.</summary>
     public IReadOnlyList<ulong>? GetUInt64List(string name, ulong max = ulong.MaxValue) =>
-        GetString(name) is { } text ? [.. text.Split(',', StringSplitOptions.RemoveEmptyEntries).Select(part => GetUInt64(name, part, 0, max))] : null;
+        GetString(name) is { } text
+            ? [.. text.Split(',', StringSplitOptions.RemoveEmptyEntries).Select(part => GetUInt64(name, part, 0, max))]
+            : null;
 
-    /// <summary>Returns the option's value as a duration in the given unit (fractions are allowed), or null if the option is absent.</summary>
+    /// <summary>
+    /// Returns the option's value as a duration in the given unit (fractions are allowed), or null if the option is absent.
+    /// </summary>
     public TimeSpan? GetDuration(string name, TimeSpan unit)
     {
         if (GetString(name) is not { } text) return null;
-        return double.TryParse(text, NumberStyles.AllowDecimalPoint, CultureInfo.InvariantCulture, out var number) && number <= TimeSpan.MaxValue / unit / 2
+        return double.TryParse(text, NumberStyles.AllowDecimalPoint, CultureInfo.InvariantCulture, out var number)
+            && number <= TimeSpan.MaxValue / unit / 2
             ? unit * number
             : throw new UsageException($"--{name} {text}: expected a non-negative number, such as 1.5");
     }
@@ -78,5 +85,6 @@ public sealed class CommandOptions
     private static ulong GetUInt64(string name, string text, ulong min, ulong max) =>
         ulong.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var number) && number >= min && number <= max
             ? number
-            : throw new UsageException(string.Create(CultureInfo.InvariantCulture, $"--{name} {text}: expected a whole number from {min} to {max}"));
+            : throw new UsageException(
+                string.Create(CultureInfo.InvariantCulture, $"--{name} {text}: expected a whole number from {min} to {max}"));
 }

@@ -1,6 +1,9 @@
 namespace Membership.Virtual;
 
-/// <summary>The content type of a datagram, numbered as in docs/protocol/wire.md. Link-layer bodies are below 100; ring packets are 100 plus their type.</summary>
+/// <summary>
+/// The content type of a datagram, numbered as in docs/protocol/wire.md. Link-layer bodies are below 100; ring packets are 100 plus their
+/// type.
+/// </summary>
 public enum DatagramKind
 {
     /// <summary>The datagram is too short or does not belong to this protocol.</summary>

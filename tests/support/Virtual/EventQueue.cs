@@ -28,8 +28,12 @@ public enum ScheduledEventKind : byte
     Call,
 }
 
-/// <summary>A simulation event scheduled for a virtual time. The meaning of <c>Node</c>, <c>Argument</c> and <c>Generation</c> depends on the event's kind.</summary>
-public readonly record struct ScheduledEvent(long At, ulong TieBreaker, ScheduledEventKind Kind, int Node, int Generation, long Argument, SimulatedDatagram? Datagram);
+/// <summary>
+/// A simulation event scheduled for a virtual time. The meaning of <c>Node</c>, <c>Argument</c> and <c>Generation</c> depends on the
+/// event's kind.
+/// </summary>
+public readonly record struct ScheduledEvent(
+    long At, ulong TieBreaker, ScheduledEventKind Kind, int Node, int Generation, long Argument, SimulatedDatagram? Datagram);
 
 /// <summary>Holds the pending simulation events. The simulator takes them in time order; schedule exploration chooses among them.</summary>
 public interface IEventScheduler
@@ -41,11 +45,16 @@ public interface IEventScheduler
 
     void Push(in ScheduledEvent due);
 
-    /// <summary>Removes and returns the first event, ordered by time and then by tie-breaker. Valid only if <see cref="Count"/> is not 0.</summary>
+    /// <summary>
+    /// Removes and returns the first event, ordered by time and then by tie-breaker. Valid only if <see cref="Count"/> is not 0.
+    /// </summary>
     ScheduledEvent Pop();
 }
 
-/// <summary>A priority queue of events, ordered by time and then by tie-breaker. It is a binary heap of structs, so scheduling an event allocates nothing.</summary>
+/// <summary>
+/// A priority queue of events, ordered by time and then by tie-breaker. It is a binary heap of structs, so scheduling an event allocates
+/// nothing.
+/// </summary>
 public sealed class EventQueue : IEventScheduler
 {
     private ScheduledEvent[] _heap = new ScheduledEvent[1024];
@@ -87,5 +96,6 @@ public sealed class EventQueue : IEventScheduler
         return first;
     }
 
-    private static bool IsBefore(in ScheduledEvent left, in ScheduledEvent right) => left.At != right.At ? left.At < right.At : left.TieBreaker < right.TieBreaker;
+    private static bool IsBefore(in ScheduledEvent left, in ScheduledEvent right) =>
+        left.At != right.At ? left.At < right.At : left.TieBreaker < right.TieBreaker;
 }

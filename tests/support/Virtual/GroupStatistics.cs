@@ -4,5 +4,7 @@ namespace Membership.Virtual;
 public readonly record struct GroupStatistics(long Changes, long Deliveries, long Synchronisations, long AbortedSynchronisations)
 {
     public GroupStatistics Plus(GroupStatistics other) =>
-        new(Changes + other.Changes, Deliveries + other.Deliveries, Synchronisations + other.Synchronisations, AbortedSynchronisations + other.AbortedSynchronisations);
+        new(
+            Changes + other.Changes, Deliveries + other.Deliveries, Synchronisations + other.Synchronisations,
+            AbortedSynchronisations + other.AbortedSynchronisations);
 }

@@ -2,7 +2,10 @@ using Membership.Dlm;
 
 namespace Membership.Virtual;
 
-/// <summary>A simulated lock client, as seen by its host and by the invariant checks. It either acts at random (<see cref="RandomLockClient"/>) or is scripted.</summary>
+/// <summary>
+/// A simulated lock client, as seen by its host and by the invariant checks. It either acts at random (<see cref="RandomLockClient"/>) or
+/// is scripted.
+/// </summary>
 internal interface ISimulatedLockClient
 {
     /// <summary>The number of locks that this client has held.</summary>

@@ -4,8 +4,13 @@ using Membership.Links;
 
 namespace Membership.Virtual;
 
-/// <summary>A cheap replacement for AES-GCM. The content stays unencrypted, and the tag is a 128-bit keyed hash of the nonce, header and content.</summary>
-/// <remarks>The suite provides neither secrecy nor collision resistance. It detects corrupted datagrams and datagrams sealed with another key, at a tenth of the cost.</remarks>
+/// <summary>
+/// A cheap replacement for AES-GCM. The content stays unencrypted, and the tag is a 128-bit keyed hash of the nonce, header and content.
+/// </summary>
+/// <remarks>
+/// The suite provides neither secrecy nor collision resistance. It detects corrupted datagrams and datagrams sealed with another key, at a
+/// tenth of the cost.
+/// </remarks>
 public sealed class KeyedHashCipherSuite : ICipherSuite
 {
     public ICipher Create(ReadOnlySpan<byte> key) => new Cipher(key);
@@ -23,7 +28,8 @@ public sealed class KeyedHashCipherSuite : ICipherSuite
             BinaryPrimitives.WriteUInt64LittleEndian(sealedBytes[(plaintext.Length + 8)..], right);
         }
 
-        public bool TryOpen(ReadOnlySpan<byte> nonce, ReadOnlySpan<byte> associatedData, ReadOnlySpan<byte> sealedBytes, Span<byte> plaintext)
+        public bool TryOpen(
+            ReadOnlySpan<byte> nonce, ReadOnlySpan<byte> associatedData, ReadOnlySpan<byte> sealedBytes, Span<byte> plaintext)
         {
             if (sealedBytes.Length < ICipher.TagBytes) return false;
             var text = sealedBytes[..^ICipher.TagBytes];

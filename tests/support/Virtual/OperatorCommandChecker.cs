@@ -3,7 +3,9 @@ using Membership.Replication;
 
 namespace Membership.Virtual;
 
-/// <summary>Records operator start and stop commands, and checks that every later resource table reflects the acknowledged ones (I43).</summary>
+/// <summary>
+/// Records operator start and stop commands, and checks that every later resource table reflects the acknowledged ones (I43).
+/// </summary>
 /// <param name="world">The simulation that provides the clock.</param>
 internal sealed class OperatorCommandChecker(SimulatedCluster world)
 {
@@ -29,25 +31,36 @@ internal sealed class OperatorCommandChecker(SimulatedCluster world)
 
     public void OnAcknowledged(SimulatedHost host, ulong number, LogPosition position)
     {
-        if (_commands.Find(command => command.Host == host && command.Generation == host.DaemonGeneration && command.Number == number) is { } done) (done.SettledAt, done.Era) = (world.Now, position.Era);
+        if (_commands.Find(command => command.Host == host && command.Generation == host.DaemonGeneration && command.Number == number)
+            is { } done)
+            (done.SettledAt, done.Era) = (world.Now, position.Era);
     }
 
     /// <summary>Records that a daemon has ended, so the outcome of its pending commands will never be reported.</summary>
     public void OnDaemonEnded(SimulatedHost host)
     {
-        foreach (var command in _commands.Where(command => command.Host == host && command.SettledAt == long.MaxValue)) command.SettledAt = world.Now + LateOrderingWindow;
+        foreach (var command in _commands.Where(command => command.Host == host && command.SettledAt == long.MaxValue))
+            command.SettledAt = world.Now + LateOrderingWindow;
     }
 
-    /// <summary>Checks at the start of a primary view that the table reflects the commands acknowledged in earlier views, unless a later or concurrent command may have overridden them.</summary>
+    /// <summary>
+    /// Checks at the start of a primary view that the table reflects the commands acknowledged in earlier views, unless a later or
+    /// concurrent command may have overridden them.
+    /// </summary>
     public void CheckCommandsAreDurable(SimulatedHost host, FailoverState state)
     {
         foreach (var resource in state.Resources)
         {
             var commands = _commands.Where(command => command.Resource == resource.Spec.Name).ToList();
-            if (commands.Where(command => command.Era > 0 && command.Era < state.Place.Era).MaxBy(command => command.SubmittedAt) is not { } last) continue;
-            if (resource.IsStopped == last.IsStopped || commands.Exists(command => command.IsStopped != last.IsStopped && command.SettledAt > last.SubmittedAt)) continue;
+            if (commands.Where(command => command.Era > 0 && command.Era < state.Place.Era).MaxBy(command => command.SubmittedAt)
+                is not { } last)
+                continue;
+            if (resource.IsStopped == last.IsStopped
+                || commands.Exists(command => command.IsStopped != last.IsStopped && command.SettledAt > last.SubmittedAt))
+                continue;
             throw new InvariantViolationException(
-                "I43", $"node {host.Id} has {resource.Spec.Name} {(resource.IsStopped ? "stopped" : "enabled")} in era {state.Place.Era:x}, but node {last.Host.Id} acknowledged the opposite command in era {last.Era:x}");
+                "I43",
+                $"node {host.Id} has {resource.Spec.Name} {(resource.IsStopped ? "stopped" : "enabled")} in era {state.Place.Era:x}, but node {last.Host.Id} acknowledged the opposite command in era {last.Era:x}");
         }
     }
 }

@@ -3,9 +3,15 @@ using Membership.Node;
 
 namespace Membership.Virtual;
 
-/// <summary>A simulated client process that uses locks at random. It runs on its host's clock, freezes occasionally, and uses a lock for as long as the daemon's lease allows.</summary>
-/// <param name="migrates">Whether the client occasionally abandons its daemon and resumes its session, with its lock, on another node.</param>
-internal sealed class RandomLockClient(SimulatedCluster world, SimulatedHost host, SeededRandom random, bool migrates) : ISimulatedLockClient
+/// <summary>
+/// A simulated client process that uses locks at random. It runs on its host's clock, freezes occasionally, and uses a lock for as long as
+/// the daemon's lease allows.
+/// </summary>
+/// <param name="migrates">
+/// Whether the client occasionally abandons its daemon and resumes its session, with its lock, on another node.
+/// </param>
+internal sealed class RandomLockClient(SimulatedCluster world, SimulatedHost host, SeededRandom random, bool migrates)
+    : ISimulatedLockClient
 {
     private const long CallDelay = 200_000;
     private const long StepInterval = 40_000_000;
@@ -18,7 +24,11 @@ internal sealed class RandomLockClient(SimulatedCluster world, SimulatedHost hos
     private const string SemaphoreName = "workers";
 
     private static readonly string[] LockNames = ["orders", "invoices", "mail", SemaphoreName];
-    private static readonly LockMode[] Modes = [LockMode.Exclusive, LockMode.Exclusive, LockMode.Exclusive, LockMode.ProtectedRead, LockMode.ProtectedWrite, LockMode.ConcurrentWrite, LockMode.ConcurrentRead, LockMode.Null];
+    private static readonly LockMode[] Modes =
+    [
+        LockMode.Exclusive, LockMode.Exclusive, LockMode.Exclusive, LockMode.ProtectedRead, LockMode.ProtectedWrite,
+        LockMode.ConcurrentWrite, LockMode.ConcurrentRead, LockMode.Null,
+    ];
 
     private readonly SeededRandom _migrationRandom = random.Fork(1);
     private SimulatedHost? _remoteDaemon;   // null if the client uses its own host's daemon
@@ -51,7 +61,8 @@ internal sealed class RandomLockClient(SimulatedCluster world, SimulatedHost hos
     private SimulatedHost Daemon => _remoteDaemon ?? host;
 
     /// <inheritdoc/>
-    public bool OwnsSession(SimulatedHost daemon, uint session, int generation) => Daemon == daemon && _sessionNumber == session && _generation == generation;
+    public bool OwnsSession(SimulatedHost daemon, uint session, int generation) =>
+        Daemon == daemon && _sessionNumber == session && _generation == generation;
 
     /// <inheritdoc/>
     public void Stop() => _isStopping = true;
@@ -69,7 +80,8 @@ internal sealed class RandomLockClient(SimulatedCluster world, SimulatedHost hos
 
         ChooseAction();
         if (!_isStopping && random.Chance(0.002)) _frozenUntil = world.Now + (long)random.NextLogUniform(0.05e9, 5e9);
-        if (!_isStopping || _sessionNumber != 0 || _isOpening) world.ScheduleAt(world.Now + StepInterval + random.Between(0, StepInterval / 4), Step);
+        if (!_isStopping || _sessionNumber != 0 || _isOpening)
+            world.ScheduleAt(world.Now + StepInterval + random.Between(0, StepInterval / 4), Step);
     }
 
     /// <inheritdoc/>
@@ -78,14 +90,16 @@ internal sealed class RandomLockClient(SimulatedCluster world, SimulatedHost hos
         if (lockEvent.Session != _sessionId) return;
         if (lockEvent.Request != 0 && (lockEvent.Request != _requestNumber || _lockName is null))
         {
-            if (migrates && lockEvent.Kind == LockEventKind.Granted) ReleaseRequest(lockEvent.Request);   // the release sent to the previous daemon may have arrived too late
+            // The release sent to the previous daemon may have arrived too late.
+            if (migrates && lockEvent.Kind == LockEventKind.Granted) ReleaseRequest(lockEvent.Request);
             return;
         }
 
         switch (lockEvent.Kind)
         {
             case LockEventKind.Resumed: CompleteMigration(); break;
-            case LockEventKind.Granted when _migrationDeadline is not null && _heldMode is not null: _isConfirmedByNewDaemon = true; break;   // a pending mode conversion stays pending
+            // A pending mode conversion stays pending.
+            case LockEventKind.Granted when _migrationDeadline is not null && _heldMode is not null: _isConfirmedByNewDaemon = true; break;
             case LockEventKind.Granted:
                 (_grantedMode, _fencingToken, _isConverting, _isConfirmedByNewDaemon) = (lockEvent.Mode, lockEvent.Token, false, true);
                 StartUsingLock();
@@ -114,7 +128,8 @@ internal sealed class RandomLockClient(SimulatedCluster world, SimulatedHost hos
 
         if (_generation != Daemon.DaemonGeneration || !Daemon.IsRunning)
         {
-            if (_heldMode is null || world.Now >= _validUntil) DropSession();   // the daemon has ended, but a held lock stays usable until its lease expires
+            // The daemon has ended, but a held lock stays usable until its lease expires.
+            if (_heldMode is null || world.Now >= _validUntil) DropSession();
             if (_sessionNumber != 0 || !Daemon.IsRunning) return;
         }
 
@@ -148,10 +163,12 @@ internal sealed class RandomLockClient(SimulatedCluster world, SimulatedHost hos
             var id = node.Locks.GetSessionId(session);
             RunWhenAwake(() =>
             {
-                if (Daemon == daemon && _migrationDeadline is null && _sessionNumber == 0) (_sessionNumber, _generation, _sessionId, _isOpening) = (session, generation, id, false);
+                if (Daemon == daemon && _migrationDeadline is null && _sessionNumber == 0)
+                    (_sessionNumber, _generation, _sessionId, _isOpening) = (session, generation, id, false);
             });
         });
-        RunWhenAwake(() => _isOpening = false);   // retry if the daemon is dead or frozen; the first response wins, and an unused session expires
+        // Retry if the daemon is dead or frozen; the first response wins, and an unused session expires.
+        RunWhenAwake(() => _isOpening = false);
     }
 
     private void CloseSession()
@@ -161,7 +178,10 @@ internal sealed class RandomLockClient(SimulatedCluster world, SimulatedHost hos
         DropSession();
     }
 
-    /// <summary>Migrates the session and ignores the old daemon from now on, dead or alive. A held lock stays usable until its lease expires, and longer only if the new daemon confirms it in time.</summary>
+    /// <summary>
+    /// Migrates the session and ignores the old daemon from now on, dead or alive. A held lock stays usable until its lease expires, and
+    /// longer only if the new daemon confirms it in time.
+    /// </summary>
     private void MigrateSession()
     {
         var (former, to, limit) = (_sessionId, world.Hosts[_migrationRandom.Next(world.Hosts.Count)], world.Now + MigrationTimeout);
@@ -171,7 +191,8 @@ internal sealed class RandomLockClient(SimulatedCluster world, SimulatedHost hos
         world.ScheduleAt(world.Now + CallDelay, () => to.DeliverToNode(generation, node =>
         {
             var session = node.OpenLocks(to.LocalTime, to);
-            if (_migrationDeadline == limit) (_remoteDaemon, _sessionNumber, _generation, _sessionId) = (to, session, generation, node.Locks.GetSessionId(session));
+            if (_migrationDeadline == limit)
+                (_remoteDaemon, _sessionNumber, _generation, _sessionId) = (to, session, generation, node.Locks.GetSessionId(session));
             node.ResumeLocks(to.LocalTime, session, former, to);
         }));
     }
@@ -222,7 +243,13 @@ internal sealed class RandomLockClient(SimulatedCluster world, SimulatedHost hos
         (_lockName, _requestNumber, _grantedMode, _heldMode, _isConverting) = (name, _requestNumber + 1, null, null, false);
         var (session, request) = (_sessionNumber, _requestNumber);
         Trace($"requests {name} {mode} (request {request})");
-        SendToDaemon((node, daemon) => node.AcquireLocks(daemon.LocalTime, session, [new LockOperation.Acquire(session, request, name, mode, waits, keeps, (ushort)(IsSemaphore(name) ? SemaphoreSlotCount : 1))], daemon));
+        SendToDaemon((node, daemon) =>
+            node.AcquireLocks(
+                daemon.LocalTime, session,
+                [
+                    new LockOperation.Acquire(
+                        session, request, name, mode, waits, keeps, (ushort)(IsSemaphore(name) ? SemaphoreSlotCount : 1)),
+                ], daemon));
     }
 
     private void Release()
@@ -233,7 +260,9 @@ internal sealed class RandomLockClient(SimulatedCluster world, SimulatedHost hos
         SendToDaemon((node, daemon) => node.ReleaseLock(daemon.LocalTime, session, request, daemon));
     }
 
-    /// <summary>Responds when another client wants the lock: either releases it, as if it were only cached, or reports that it is in use.</summary>
+    /// <summary>
+    /// Responds when another client wants the lock: either releases it, as if it were only cached, or reports that it is in use.
+    /// </summary>
     private void HandleLockWanted()
     {
         var (session, request) = (_sessionNumber, _requestNumber);
@@ -245,9 +274,11 @@ internal sealed class RandomLockClient(SimulatedCluster world, SimulatedHost hos
     {
         var (session, request, mode, waits) = (_sessionNumber, _requestNumber, Modes[random.Next(Modes.Length)], random.Chance(0.8));
         _isConverting = true;
-        _heldMode = LockModes.ModeDuringConversion(_heldMode!.Value, mode);   // during a conversion only what both modes allow may be used; not null: the lock is held
+        // During a conversion only what both modes allow may be used; not null: the lock is held.
+        _heldMode = LockModes.ModeDuringConversion(_heldMode!.Value, mode);
         Trace($"converts {_lockName} to {mode}, and uses {_heldMode} meanwhile");
-        SendToDaemon((node, daemon) => node.ConvertLock(daemon.LocalTime, session, new LockOperation.Convert(session, request, mode, waits), daemon));
+        SendToDaemon((node, daemon) =>
+            node.ConvertLock(daemon.LocalTime, session, new LockOperation.Convert(session, request, mode, waits), daemon));
     }
 
     /// <summary>Revokes the locks of a random session, as an operator would.</summary>

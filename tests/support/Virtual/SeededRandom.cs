@@ -1,6 +1,9 @@
 namespace Membership.Virtual;
 
-/// <summary>The only source of randomness in a run. It yields the same numbers on every platform and runtime. Streams are forked by ID, so that consuming more numbers in one component does not affect another.</summary>
+/// <summary>
+/// The only source of randomness in a run. It yields the same numbers on every platform and runtime. Streams are forked by ID, so that
+/// consuming more numbers in one component does not affect another.
+/// </summary>
 public sealed class SeededRandom(ulong seed)
 {
     private Xoshiro256 _stream = new(seed);

@@ -33,23 +33,33 @@ public sealed partial class SimulatedCluster
     }
 
     /// <summary>
-    /// Returns true if the hosts may legitimately grant the same lock twice. Under protocol version 0, two nodes that are each quorate alone may both grant it.
-    /// So may a two-node cluster while one node uses version 0 or recently did, because the other node may have left two-node mode meanwhile.
+    /// Returns true if the hosts may legitimately grant the same lock twice. Under protocol version 0, two nodes that are each quorate
+    /// alone may both grant it. So may a two-node cluster while one node uses version 0 or recently did, because the other node may have
+    /// left two-node mode meanwhile.
     /// </summary>
     private bool MayGrantLockTwice(List<SimulatedHost> hosts) =>
         hosts.TrueForAll(static host => host.Node is { Quorum: { ProtocolVersion: 0, NodesQuorateAlone.Count: > 0 } })
         || (_options.Quorum is { Mode: QuorumMode.TwoNode } && hosts.Exists(host => host.UsedVersion0Until >= Now - Version0LeaseDuration));
 
-    /// <summary>The time in nanoseconds after the last use of protocol version 0 by which all locks granted under it have expired.</summary>
+    /// <summary>
+    /// The time in nanoseconds after the last use of protocol version 0 by which all locks granted under it have expired.
+    /// </summary>
     private const long Version0LeaseDuration = 5_000_000_000;
 
-    /// <summary>Checks I44: no other client holds the lock in a conflicting mode. Also checks I45, if no disk is lost and only one partition at a time is quorate: the fencing token exceeds that of all earlier conflicting holders.</summary>
+    /// <summary>
+    /// Checks I44: no other client holds the lock in a conflicting mode. Also checks I45, if no disk is lost and only one partition at a
+    /// time is quorate: the fencing token exceeds that of all earlier conflicting holders.
+    /// </summary>
     internal void CheckLockExclusion(SimulatedHost host, ISimulatedLockClient client, string name, LockMode mode, ulong token)
     {
         if (RandomLockClient.IsSemaphore(name))
         {
-            var holders = Hosts.SelectMany(other => other.LockClients.Where(holder => holder.GetHeldMode(name) is not null).Select(_ => other)).ToList();
-            if (holders.Count > RandomLockClient.SemaphoreSlotCount && !MayGrantLockTwice(holders)) throw new InvariantViolationException("I44", $"{holders.Count} clients hold {name}, but the limit is {RandomLockClient.SemaphoreSlotCount}");
+            var holders = Hosts
+                .SelectMany(other => other.LockClients.Where(holder => holder.GetHeldMode(name) is not null).Select(_ => other))
+                .ToList();
+            if (holders.Count > RandomLockClient.SemaphoreSlotCount && !MayGrantLockTwice(holders))
+                throw new InvariantViolationException(
+                    "I44", $"{holders.Count} clients hold {name}, but the limit is {RandomLockClient.SemaphoreSlotCount}");
             return;
         }
 
@@ -57,8 +67,10 @@ public sealed partial class SimulatedCluster
         {
             foreach (var holder in other.LockClients)
             {
-                if (holder != client && holder.GetHeldMode(name) is { } held && !LockModes.AreCompatible(held, mode) && !MayGrantLockTwice([host, other]))
-                    throw new InvariantViolationException("I44", $"a client on node {host.Id} holds {name} ({mode}) while a client on node {other.Id} holds it ({held})");
+                if (holder != client && holder.GetHeldMode(name) is { } held && !LockModes.AreCompatible(held, mode)
+                    && !MayGrantLockTwice([host, other]))
+                    throw new InvariantViolationException(
+                        "I44", $"a client on node {host.Id} holds {name} ({mode}) while a client on node {other.Id} holds it ({held})");
             }
         }
 
@@ -71,8 +83,13 @@ public sealed partial class SimulatedCluster
         if (!LockModes.HasFencingToken(mode)) return;
         foreach (var earlier in Enum.GetValues<LockMode>())
         {
-            if (CommandDurabilityChecker is null || LockModes.AreCompatible(earlier, mode) || !_lastFencingTokens.TryGetValue((name, earlier), out var last)) continue;
-            if (token < last.Token || (token == last.Token && last.Program != client)) throw new InvariantViolationException("I45", $"a client on node {host.Id} holds {name} ({mode}) with token {token:x}, but an earlier holder ({earlier}) had token {last.Token:x}");
+            if (CommandDurabilityChecker is null || LockModes.AreCompatible(earlier, mode)
+                || !_lastFencingTokens.TryGetValue((name, earlier), out var last))
+                continue;
+            if (token < last.Token || (token == last.Token && last.Program != client))
+                throw new InvariantViolationException(
+                    "I45",
+                    $"a client on node {host.Id} holds {name} ({mode}) with token {token:x}, but an earlier holder ({earlier}) had token {last.Token:x}");
         }
 
         if (_lastFencingTokens.GetValueOrDefault((name, mode)).Token <= token) _lastFencingTokens[(name, mode)] = (token, client);

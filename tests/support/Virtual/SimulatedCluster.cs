@@ -29,7 +29,9 @@ public sealed record SimulatedClusterOptions
 
     public int PostTokenBytes { get; init; }
 
-    /// <summary>If true, events due at the same instant run in a seeded random order instead of the order in which they were scheduled.</summary>
+    /// <summary>
+    /// If true, events due at the same instant run in a seeded random order instead of the order in which they were scheduled.
+    /// </summary>
     public bool ShufflesSimultaneousEvents { get; init; }
 
     public IReadOnlyList<ulong> Votes { get; init; } = [];
@@ -37,7 +39,10 @@ public sealed record SimulatedClusterOptions
     /// <summary>The largest datagram size that the nodes try, in bytes.</summary>
     public int DatagramBytesMax { get; init; } = 8952;
 
-    /// <summary>The maximum number of frames that are in flight and not yet stable; a power of two. Half the window must hold the frames of one token visit and two rotations.</summary>
+    /// <summary>
+    /// The maximum number of frames that are in flight and not yet stable; a power of two. Half the window must hold the frames of one
+    /// token visit and two rotations.
+    /// </summary>
     public int WindowFrames { get; init; } = 16384;
 
     /// <summary>The number of bytes that all members together may send in one token rotation.</summary>
@@ -84,10 +89,15 @@ public sealed record HistoryDistortion
 /// <summary>A callback for each message that a host delivers.</summary>
 public delegate void DeliveryListener(SimulatedHost host, in Delivery delivery);
 
-/// <summary>A complete simulated cluster that runs in virtual time on one thread: the hosts, the network and the recorded history. The seed determines the whole run.</summary>
+/// <summary>
+/// A complete simulated cluster that runs in virtual time on one thread: the hosts, the network and the recorded history. The seed
+/// determines the whole run.
+/// </summary>
 public sealed partial class SimulatedCluster
 {
-    /// <summary>The number of proposed rings that are kept when a history segment ends, because one of them may be about to start recovery.</summary>
+    /// <summary>
+    /// The number of proposed rings that are kept when a history segment ends, because one of them may be about to start recovery.
+    /// </summary>
     private const int MaxProposedRingsKept = 256;
 
     private static readonly byte[] ClusterSecret = [.. Enumerable.Range(1, 32).Select(value => (byte)value)];
@@ -112,7 +122,11 @@ public sealed partial class SimulatedCluster
         _random = new SeededRandom(seed);
         Nodes = new NodeTable(Enumerable.Range(1, options.NodeCount).Select(number => new NodeId((ushort)number)));
         Network = new SimulatedNetwork(options.NodeCount, options.LinkCount, _random.Fork(1));
-        Hosts = [.. Enumerable.Range(0, options.NodeCount).Select(position => new SimulatedHost(this, position, Nodes[position], _random.Fork(100 + (ulong)position)))];
+        Hosts =
+        [
+            .. Enumerable.Range(0, options.NodeCount)
+                .Select(position => new SimulatedHost(this, position, Nodes[position], _random.Fork(100 + (ulong)position))),
+        ];
     }
 
     public NodeTable Nodes { get; }
@@ -128,7 +142,9 @@ public sealed partial class SimulatedCluster
     /// <summary>True if the run has resources for the keepers to manage.</summary>
     public bool HasResources => _options.Resources.Count > 0;
 
-    /// <summary>Checks that operator commands are durable. Null in runs where a disk may be lost or two partitions may be quorate.</summary>
+    /// <summary>
+    /// Checks that operator commands are durable. Null in runs where a disk may be lost or two partitions may be quorate.
+    /// </summary>
     internal OperatorCommandChecker? CommandDurabilityChecker { get; private set; }
 
     /// <summary>Starts checking that every resource table reflects the acknowledged operator commands (I43).</summary>
@@ -136,13 +152,17 @@ public sealed partial class SimulatedCluster
 
     public HistoryChecker History { get; private set; } = new();
 
-    /// <summary>Checks the history so far and discards it, so that a run of several days needs bounded memory. Returns false if the cluster is currently too busy for that.</summary>
+    /// <summary>
+    /// Checks the history so far and discards it, so that a run of several days needs bounded memory. Returns false if the cluster is
+    /// currently too busy for that.
+    /// </summary>
     public bool TryEndHistorySegment()
     {
         if (!History.CanEndSegment) return false;
         History = History.EndSegment();
         foreach (var host in Hosts) host.UpdateIncarnationIndex();
-        foreach (var ring in _proposedRings.Keys.OrderBy(static ring => ring.Sequence).SkipLast(MaxProposedRingsKept).ToList()) _proposedRings.Remove(ring);
+        foreach (var ring in _proposedRings.Keys.OrderBy(static ring => ring.Sequence).SkipLast(MaxProposedRingsKept).ToList())
+            _proposedRings.Remove(ring);
         return true;
     }
 
@@ -155,7 +175,10 @@ public sealed partial class SimulatedCluster
     public long EventsProcessed { get; private set; }
 
     /// <summary>Counters of process group activity over all daemon runs.</summary>
-    public GroupStatistics GroupStatistics => new(History.GroupChangeCount, History.GroupDeliveryCount, Hosts.Sum(host => host.JoinListExchangeCount), Hosts.Sum(host => host.AbortedJoinListExchangeCount));
+    public GroupStatistics GroupStatistics =>
+        new(
+            History.GroupChangeCount, History.GroupDeliveryCount, Hosts.Sum(host => host.JoinListExchangeCount),
+            Hosts.Sum(host => host.AbortedJoinListExchangeCount));
 
     /// <summary>If set, receives one trace line for each event.</summary>
     public Action<string>? TraceSink { get; set; }
@@ -204,7 +227,9 @@ public sealed partial class SimulatedCluster
             case ScheduledEventKind.Tick when IsForCurrentDaemonRun(due): Hosts[due.Node].Tick(due.Argument); break;
             case ScheduledEventKind.Wake when IsForCurrentDaemonRun(due): Hosts[due.Node].Wake(); break;
             case ScheduledEventKind.DiskWrite when IsForCurrentDaemonRun(due): Hosts[due.Node].CompleteDiskWrite(); break;
-            case ScheduledEventKind.Hint when IsForCurrentDaemonRun(due): Hosts[due.Node].ReceiveLinkHint(Nodes[(int)(due.Argument >> 8)], (CrashHint)(byte)due.Argument); break;
+            case ScheduledEventKind.Hint when IsForCurrentDaemonRun(due):
+                Hosts[due.Node].ReceiveLinkHint(Nodes[(int)(due.Argument >> 8)], (CrashHint)(byte)due.Argument);
+                break;
             case ScheduledEventKind.Step: FaultStepBeganOrEnded?.Invoke(due.Node, true); break;
             case ScheduledEventKind.Call: TakeCallback(due.Argument)(); break;
             case ScheduledEventKind.StepEnd: FaultStepBeganOrEnded?.Invoke(due.Node, false); break;
@@ -263,26 +288,46 @@ public sealed partial class SimulatedCluster
     /// <summary>Creates a node with the same configuration but a different cluster key, to simulate an intruder.</summary>
     internal MembershipNode CreateNodeWithWrongKey(NodeId id) =>
         new(new NodeStartOptions(
-            CreateLinkOptions(id, Nodes, _options.LinkDownTimeout, [new ClusterKey(1, true, [.. ForeignSecret])]), CreateTotemOptions(id, Nodes, GetInitialConfiguration(id)), GetInitialConfiguration(id), null, new CpgOptions { Self = id },
+            CreateLinkOptions(id, Nodes, _options.LinkDownTimeout, [new ClusterKey(1, true, [.. ForeignSecret])]),
+            CreateTotemOptions(id, Nodes, GetInitialConfiguration(id)), GetInitialConfiguration(id), null, new CpgOptions { Self = id },
             new IncarnationId(_random.NextUInt64(), _random.NextUInt64()), 0, 0, 1), _ciphers);
 
     private NodeStartOptions CreateStartOptions(SimulatedHost host, ulong ringSequence)
     {
-        var (record, activeOptions) = (host.QuorumRecordOnDisk, host.QuorumRecordOnDisk?.Voting.VoterSet?.Options ?? host.ConfigurationFile);
-        host.KnownNodes = new NodeTable((record?.Pending ?? []).Select(voting => voting.VoterSet!.Options).Append(activeOptions).Append(host.ConfigurationFile).SelectMany(each => each.Voters).Select(voter => voter.Node).Distinct());
+        var (record, activeOptions) =
+            (host.QuorumRecordOnDisk, host.QuorumRecordOnDisk?.Voting.VoterSet?.Options ?? host.ConfigurationFile);
+        host.KnownNodes = new NodeTable(
+            (record?.Pending ?? [])
+                .Select(voting => voting.VoterSet!.Options)
+                .Append(activeOptions)
+                .Append(host.ConfigurationFile)
+                .SelectMany(each => each.Voters)
+                .Select(voter => voter.Node)
+                .Distinct());
         return new NodeStartOptions(
-            CreateLinkOptions(host.Id, host.KnownNodes, activeOptions.LinkDownTimeout, host.Keys), CreateTotemOptions(host.Id, host.KnownNodes, activeOptions), host.ConfigurationFile with { Self = host.Id, SupportedProtocolVersion = host.SupportedProtocolVersion }, record, new CpgOptions { Self = host.Id }, host.IncarnationId, ringSequence,
+            CreateLinkOptions(host.Id, host.KnownNodes, activeOptions.LinkDownTimeout, host.Keys),
+            CreateTotemOptions(host.Id, host.KnownNodes, activeOptions),
+            host.ConfigurationFile with { Self = host.Id, SupportedProtocolVersion = host.SupportedProtocolVersion }, record,
+            new CpgOptions { Self = host.Id }, host.IncarnationId, ringSequence,
             ringSequence, (int)(_random.NextUInt64() >> 33))
-        { Resources = _options.Resources, SnapshotChunkBytes = 100, PendingLockOperationsMax = _options.LockOperationsMax, DecisionRecorder = host.StartDecisionLog() };   // small chunks, so that a simulated table snapshot spans several
+        // Small chunks, so that a simulated table snapshot spans several.
+        {
+            Resources = _options.Resources,
+            SnapshotChunkBytes = 100,
+            PendingLockOperationsMax = _options.LockOperationsMax,
+            DecisionRecorder = host.StartDecisionLog(),
+        };
     }
 
     /// <summary>Returns the initial configuration file of a node.</summary>
-    public QuorumOptions GetInitialConfiguration(NodeId id) => (_options.Quorum ?? new QuorumOptions { Self = id, Voters = [.. Nodes.ToNodeIds(Nodes.All).Select(node => new Voter(node, 1))] }) with
-    {
-        Self = id,
-        LeaseDuration = _options.TokenTimeout + _options.ConsensusTimeout,
-        LinkDownTimeout = _options.LinkDownTimeout,
-    };
+    public QuorumOptions GetInitialConfiguration(NodeId id) =>
+        (_options.Quorum
+            ?? new QuorumOptions { Self = id, Voters = [.. Nodes.ToNodeIds(Nodes.All).Select(node => new Voter(node, 1))] }) with
+        {
+            Self = id,
+            LeaseDuration = _options.TokenTimeout + _options.ConsensusTimeout,
+            LinkDownTimeout = _options.LinkDownTimeout,
+        };
 
     internal LinkOptions CreateLinkOptions(NodeId id, NodeTable nodes, TimeSpan linkDown, IReadOnlyList<ClusterKey> keys) => new()
     {
@@ -297,10 +342,15 @@ public sealed partial class SimulatedCluster
         DatagramBytesMax = _options.DatagramBytesMax,
     };
 
-    /// <summary>Creates the ring options with the run's timeouts. After a reload has changed the lease, the consensus timeout is 1.2 x the token timeout.</summary>
+    /// <summary>
+    /// Creates the ring options with the run's timeouts. After a reload has changed the lease, the consensus timeout is 1.2 x the token
+    /// timeout.
+    /// </summary>
     internal TotemOptions CreateTotemOptions(NodeId id, NodeTable nodes, QuorumOptions activeOptions)
     {
-        var token = activeOptions.LeaseDuration == _options.TokenTimeout + _options.ConsensusTimeout ? _options.TokenTimeout : activeOptions.LeaseDuration / 2.2;
+        var token = activeOptions.LeaseDuration == _options.TokenTimeout + _options.ConsensusTimeout
+            ? _options.TokenTimeout
+            : activeOptions.LeaseDuration / 2.2;
         return new TotemOptions
         {
             Nodes = nodes,
@@ -311,17 +361,26 @@ public sealed partial class SimulatedCluster
             BytesPerTokenVisitMax = _options.BytesPerTokenVisit,
             MessageBytesMax = _options.MessageBytesMax,
             SendQueueBytesMax = _options.QueueBytesMax,
-            Votes = _options.Votes.Count == 0 ? [] : [.. nodes.ToNodeIds(nodes.All).Select(node => _options.Votes[Nodes.GetPosition(node)])],
+            Votes = _options.Votes.Count == 0
+                ? []
+                : [.. nodes.ToNodeIds(nodes.All).Select(node => _options.Votes[Nodes.GetPosition(node)])],
         }.WithTimingProfile(token, activeOptions.LeaseDuration - token, activeOptions.LinkDownTimeout);
     }
 
-    /// <summary>Closes the tripwires (idle TCP connections that detect a crash) of an ended daemon's ring neighbours, unless a partition hides the close from them.</summary>
+    /// <summary>
+    /// Closes the tripwires (idle TCP connections that detect a crash) of an ended daemon's ring neighbours, unless a partition hides the
+    /// close from them.
+    /// </summary>
     internal void CloseTripwires(SimulatedHost endedHost)
     {
         foreach (var host in Hosts)
         {
-            if (!host.IsRunning || !host.TripwireNeighbours.Contains(endedHost.NodeIndex) || Network.IsBlocked(endedHost.NodeIndex, host.NodeIndex)) continue;
-            Schedule(Now + Network.Options.Latency, ScheduledEventKind.Hint, host.NodeIndex, host.DaemonGeneration, ((long)endedHost.NodeIndex << 8) | (byte)CrashHint.TripwireClosed, null);
+            if (!host.IsRunning || !host.TripwireNeighbours.Contains(endedHost.NodeIndex)
+                || Network.IsBlocked(endedHost.NodeIndex, host.NodeIndex))
+                continue;
+            Schedule(
+                Now + Network.Options.Latency, ScheduledEventKind.Hint, host.NodeIndex, host.DaemonGeneration,
+                ((long)endedHost.NodeIndex << 8) | (byte)CrashHint.TripwireClosed, null);
         }
     }
 
@@ -330,13 +389,17 @@ public sealed partial class SimulatedCluster
         if (datagram.SenderIndex < 0 || !_random.Chance(Network.Options.PortUnreachableProbability)) return;
         if (Network.IsBlocked(dead.NodeIndex, datagram.SenderIndex, datagram.Link)) return;
         var sender = Hosts[datagram.SenderIndex];
-        Schedule(Now + Network.Options.Latency, ScheduledEventKind.Hint, sender.NodeIndex, sender.DaemonGeneration, ((long)dead.NodeIndex << 8) | (byte)CrashHint.PortUnreachable, null);
+        Schedule(
+            Now + Network.Options.Latency, ScheduledEventKind.Hint, sender.NodeIndex, sender.DaemonGeneration,
+            ((long)dead.NodeIndex << 8) | (byte)CrashHint.PortUnreachable, null);
     }
 
     internal void OnLogEvent(SimulatedHost host, NodeLogEvent logEvent)
     {
-        if (logEvent is NodeLogEvent.Ring { Event: TotemLogEvent.ConsensusReached consensus }) _proposedRings[consensus.Ring] = host.KnownNodes.ToNodeIds(consensus.Members);
-        if (logEvent is NodeLogEvent.Ring { Event: TotemLogEvent.Recovering recovering } && _proposedRings.TryGetValue(recovering.Ring, out var members))
+        if (logEvent is NodeLogEvent.Ring { Event: TotemLogEvent.ConsensusReached consensus })
+            _proposedRings[consensus.Ring] = host.KnownNodes.ToNodeIds(consensus.Members);
+        if (logEvent is NodeLogEvent.Ring { Event: TotemLogEvent.Recovering recovering }
+            && _proposedRings.TryGetValue(recovering.Ring, out var members))
             History.RecordRecovery(host.IncarnationIndex, recovering.OldRing, members);
         if (logEvent is NodeLogEvent.Ring { Event: TotemLogEvent.Committing committing } && committing.Members != committing.Proposal)
             throw new InvariantViolationException("D7", $"node {host.Id}: {NodeEventFormatter.Format(committing, host.KnownNodes)}");
@@ -367,7 +430,8 @@ public sealed partial class SimulatedCluster
     private void UpdateTraceHash(in ScheduledEvent due)
     {
         var hash = TraceHash ^ (ulong)due.At ^ ((ulong)due.Kind << 56) ^ ((ulong)(uint)due.Node << 48);
-        if (due.Datagram is { Length: > 0 } datagram) hash ^= (ulong)datagram.Length << 32 ^ datagram.Bytes[^1] ^ ((ulong)datagram.Bytes[datagram.Length / 2] << 8);
+        if (due.Datagram is { Length: > 0 } datagram)
+            hash ^= (ulong)datagram.Length << 32 ^ datagram.Bytes[^1] ^ ((ulong)datagram.Bytes[datagram.Length / 2] << 8);
         TraceHash = Math.BigMul(hash ^ 0x9E3779B97F4A7C15, 0xA0761D6478BD642F, out var low) ^ low;
     }
 }

@@ -1,6 +1,8 @@
 namespace Membership.Virtual;
 
-/// <summary>A datagram in flight. All recipients share one reference-counted copy, which returns to its pool when the last of them releases it.</summary>
+/// <summary>
+/// A datagram in flight. All recipients share one reference-counted copy, which returns to its pool when the last of them releases it.
+/// </summary>
 public sealed class SimulatedDatagram
 {
     private int _referenceCount;
@@ -46,7 +48,8 @@ public sealed class DatagramPool
     internal SimulatedDatagram Rent(int from, byte link, ReadOnlySpan<byte> bytes)
     {
         var pool = bytes.Length <= SmallBytes ? _smallDatagrams : _largeDatagrams;
-        if (!pool.TryPop(out var datagram) || datagram.Buffer.Length < bytes.Length) datagram = new SimulatedDatagram(bytes.Length <= SmallBytes ? SmallBytes : Math.Max(LargeBytes, bytes.Length));
+        if (!pool.TryPop(out var datagram) || datagram.Buffer.Length < bytes.Length)
+            datagram = new SimulatedDatagram(bytes.Length <= SmallBytes ? SmallBytes : Math.Max(LargeBytes, bytes.Length));
         datagram.Initialize(this, from, link, bytes.Length);
         bytes.CopyTo(datagram.Buffer);
         return datagram;

@@ -4,7 +4,9 @@ using Membership.Quorum;
 
 namespace Membership.Virtual;
 
-/// <summary>Holds a simulated host's configuration file, and applies the cluster's active configuration to the ring as the daemon does.</summary>
+/// <summary>
+/// Holds a simulated host's configuration file, and applies the cluster's active configuration to the ring as the daemon does.
+/// </summary>
 public sealed partial class SimulatedHost
 {
     private const long ReconfigureDelay = 2_000_000;
@@ -15,7 +17,9 @@ public sealed partial class SimulatedHost
     /// <summary>The configuration file that the daemon reads at its next start.</summary>
     public QuorumOptions ConfigurationFile { get; private set; }
 
-    /// <summary>The newest cluster protocol version that the installed software supports. It takes effect at the next daemon start.</summary>
+    /// <summary>
+    /// The newest cluster protocol version that the installed software supports. It takes effect at the next daemon start.
+    /// </summary>
     public uint SupportedProtocolVersion { get; set; } = ProtocolVersions.Newest;
 
     /// <summary>The nodes that the running daemon knows. The daemon's node sets are indexed by this table.</summary>
@@ -25,11 +29,15 @@ public sealed partial class SimulatedHost
         set
         {
             field = value.HasSameNodes(_world.Nodes) ? _world.Nodes : value;
-            _linkDownTimeout = QuorumRecordOnDisk?.Voting.VoterSet?.Options.LinkDownTimeout ?? ConfigurationFile?.LinkDownTimeout ?? _world.LinkDownTimeout;
+            _linkDownTimeout = QuorumRecordOnDisk?.Voting.VoterSet?.Options.LinkDownTimeout ?? ConfigurationFile?.LinkDownTimeout
+                ?? _world.LinkDownTimeout;
         }
     }
 
-    /// <summary>Replaces the configuration file, as an administrator would. A host that the new file does not list keeps its old file for its next start.</summary>
+    /// <summary>
+    /// Replaces the configuration file, as an administrator would. A host that the new file does not list keeps its old file for its next
+    /// start.
+    /// </summary>
     public void ReplaceConfigurationFile(QuorumOptions file)
     {
         if (file.Voters.Any(voter => voter.Node == Id)) ConfigurationFile = file;
@@ -40,18 +48,23 @@ public sealed partial class SimulatedHost
     {
         ReplaceConfigurationFile(file);
         if (GetAwakeNode() is not { } node) return;
-        _world.Trace(this, $"reloads a configuration with voters {string.Join(' ', file.Voters)}, lease {file.LeaseDuration.TotalMilliseconds} ms");
+        _world.Trace(
+            this, $"reloads a configuration with voters {string.Join(' ', file.Voters)}, lease {file.LeaseDuration.TotalMilliseconds} ms");
         node.OnFileRead(LocalTime, new VoterSet(file, ""), "", null, this);
         AfterInput();
     }
 
     void INodeObserver.ConfigurationChanged(ClusterConfigurationState state)
     {
-        if (_world.TraceSink is not null) _world.Trace(this, $"configuration: {string.Join(' ', state.Active.Options.Voters)}, nodes {string.Join(',', state.RequiredNodes)} {state.WaitReason}");
+        if (_world.TraceSink is not null)
+            _world.Trace(
+                this,
+                $"configuration: {string.Join(' ', state.Active.Options.Voters)}, nodes {string.Join(',', state.RequiredNodes)} {state.WaitReason}");
         ScheduleReconfigure();
     }
 
-    private NodeSet ToClusterNodeSet(NodeSet set) => ReferenceEquals(KnownNodes, _world.Nodes) ? set : _world.Nodes.TranslateSetFrom(set, KnownNodes);
+    private NodeSet ToClusterNodeSet(NodeSet set) =>
+        ReferenceEquals(KnownNodes, _world.Nodes) ? set : _world.Nodes.TranslateSetFrom(set, KnownNodes);
 
     private void ScheduleReconfigure()
     {
@@ -62,7 +75,8 @@ public sealed partial class SimulatedHost
     }
 
     private bool IsActiveConfigurationApplied(MembershipNode node) =>
-        node.Configuration.Active.Options.LinkDownTimeout == _linkDownTimeout && node.RequiredNodes.SequenceEqual(KnownNodes.ToNodeIds(KnownNodes.All));
+        node.Configuration.Active.Options.LinkDownTimeout == _linkDownTimeout
+        && node.RequiredNodes.SequenceEqual(KnownNodes.ToNodeIds(KnownNodes.All));
 
     private void ApplyActiveConfiguration(int generation)
     {
@@ -79,8 +93,11 @@ public sealed partial class SimulatedHost
         var (options, requiredNodes) = (Node.Configuration.Active.Options, Node.RequiredNodes);
         DetectOversleep();
         var table = new NodeTable(requiredNodes);
-        var (links, totem) = (_world.CreateLinkOptions(Id, table, options.LinkDownTimeout, Keys), _world.CreateTotemOptions(Id, table, options));
-        _world.Trace(this, $"reconfigures the ring with nodes {string.Join(',', requiredNodes)}, link_down {options.LinkDownTimeout.TotalMilliseconds} ms");
+        var (links, totem) =
+            (_world.CreateLinkOptions(Id, table, options.LinkDownTimeout, Keys), _world.CreateTotemOptions(Id, table, options));
+        _world.Trace(
+            this,
+            $"reconfigures the ring with nodes {string.Join(',', requiredNodes)}, link_down {options.LinkDownTimeout.TotalMilliseconds} ms");
         KnownNodes = table;
         _linkDownTimeout = options.LinkDownTimeout;
         Node.Reconfigure(LocalTime, links, totem, this);

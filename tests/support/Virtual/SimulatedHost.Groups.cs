@@ -66,7 +66,8 @@ public sealed partial class SimulatedHost
         {
             if (key.Place != sessionIndex) continue;
             var sent = node.SendToGroup(LocalTime, slot, payload, level, this);
-            if (sent.Status == GroupRequestStatus.Accepted) _world.History.RecordGroupSend(IncarnationIndex, sent.Counter, slot, hash, payload.Length, level);
+            if (sent.Status == GroupRequestStatus.Accepted)
+                _world.History.RecordGroupSend(IncarnationIndex, sent.Counter, slot, hash, payload.Length, level);
         }
         node.OnSubmitted(LocalTime, this);
         AfterInput();
@@ -76,11 +77,14 @@ public sealed partial class SimulatedHost
     private void ResetSessions()
     {
         _groupSlots.Clear();
-        for (var sessionIndex = 0; sessionIndex < _groupSessions.Length; sessionIndex++) _groupSessions[sessionIndex] = (uint)sessionIndex + 1;
+        for (var sessionIndex = 0; sessionIndex < _groupSessions.Length; sessionIndex++)
+            _groupSessions[sessionIndex] = (uint)sessionIndex + 1;
         _lastSession = SessionCount;
     }
 
-    /// <summary>Checks and saves the group counters when the daemon ends. A membership that its own node did not confirm indicates a bug.</summary>
+    /// <summary>
+    /// Checks and saves the group counters when the daemon ends. A membership that its own node did not confirm indicates a bug.
+    /// </summary>
     private void SaveGroupCounters()
     {
         if (Node is null) return;
@@ -88,12 +92,17 @@ public sealed partial class SimulatedHost
         (_joinListExchangeCount, _abortedJoinListExchangeCount) = (JoinListExchangeCount, AbortedJoinListExchangeCount);
     }
 
-    /// <summary>Checks that no group membership was unconfirmed and no group message was dropped. Correct nodes send nothing that must be dropped, except leftovers from a short-lived view.</summary>
+    /// <summary>
+    /// Checks that no group membership was unconfirmed and no group message was dropped. Correct nodes send nothing that must be dropped,
+    /// except leftovers from a short-lived view.
+    /// </summary>
     internal void CheckGroupCounters()
     {
         if (Node is not { } node) return;
         var counters = node.Groups.Counters;
-        if (counters.UnconfirmedMembershipCount > 0) throw new InvariantViolationException("D18", $"node {Id} had {counters.UnconfirmedMembershipCount} group memberships that the member's own node did not confirm");
+        if (counters.UnconfirmedMembershipCount > 0)
+            throw new InvariantViolationException(
+                "D18", $"node {Id} had {counters.UnconfirmedMembershipCount} group memberships that the member's own node did not confirm");
         foreach (var error in Enum.GetValues<GroupError>())
         {
             if (error is GroupError.StaleJoinList or GroupError.NotSynchronised || counters.GetDroppedCount(error) == 0) continue;
@@ -111,14 +120,16 @@ public sealed partial class SimulatedHost
     void INodeObserver.GroupChanged(GroupChange change)
     {
         CheckDeliveryAfterOversleep(isRegularView: false);
-        if (_world.HistoryDistortion?.RecordsGroupChange?.Invoke(this, change) != false) _world.History.RecordGroupChange(IncarnationIndex, _world.Now, change);
+        if (_world.HistoryDistortion?.RecordsGroupChange?.Invoke(this, change) != false)
+            _world.History.RecordGroupChange(IncarnationIndex, _world.Now, change);
         if (_world.TraceSink is not null) _world.Trace(this, NodeEventFormatter.Format(change));
     }
 
     void INodeObserver.GroupMessage(in GroupDelivery message, ReadOnlySpan<byte> payload)
     {
         CheckDeliveryAfterOversleep(isRegularView: false);
-        _world.History.RecordGroupDelivery(IncarnationIndex, _world.Now, message, KeyedHashCipherSuite.ComputeHash(0, payload), payload.Length);
+        _world.History.RecordGroupDelivery(
+            IncarnationIndex, _world.Now, message, KeyedHashCipherSuite.ComputeHash(0, payload), payload.Length);
         if (_world.TraceSink is not null) _world.Trace(this, NodeEventFormatter.Format(message, payload.Length));
     }
 

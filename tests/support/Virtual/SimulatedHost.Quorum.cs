@@ -5,7 +5,9 @@ using Membership.Replication;
 
 namespace Membership.Virtual;
 
-/// <summary>Simulates a host's quorum inputs: persistence of the quorum record and the replicated tables, witness responses and operator requests.</summary>
+/// <summary>
+/// Simulates a host's quorum inputs: persistence of the quorum record and the replicated tables, witness responses and operator requests.
+/// </summary>
 public sealed partial class SimulatedHost
 {
     private const long WriteRetryDelay = 1_000_000_000;
@@ -26,10 +28,16 @@ public sealed partial class SimulatedHost
     /// <summary>The replicated tables that the next daemon start reads, or null on a new disk.</summary>
     public PersistedTableState? TablesOnDisk { get; private set; }
 
-    /// <summary>True if the cluster counts this node as a voter but its disk has no quorum record, because the state directory was lost or the first record is not written yet. Such a node can only rely on its configuration file.</summary>
+    /// <summary>
+    /// True if the cluster counts this node as a voter but its disk has no quorum record, because the state directory was lost or the first
+    /// record is not written yet. Such a node can only rely on its configuration file.
+    /// </summary>
     public bool HasNoQuorumRecord { get; private set; }
 
-    /// <summary>The last time at which this node's quorum state used protocol version 0. It stays set after the daemon ends, because clients keep using what that version granted.</summary>
+    /// <summary>
+    /// The last time at which this node's quorum state used protocol version 0. It stays set after the daemon ends, because clients keep
+    /// using what that version granted.
+    /// </summary>
     internal long UsedVersion0Until { get; private set; } = long.MinValue;
 
     /// <summary>The last time at which this node reported that it has no quorum.</summary>
@@ -46,11 +54,17 @@ public sealed partial class SimulatedHost
         AfterInput();
     }
 
-    /// <summary>Passes the current witness response to the node. Null means that there is no response or that the witness lease has expired.</summary>
+    /// <summary>
+    /// Passes the current witness response to the node. Null means that there is no response or that the witness lease has expired.
+    /// </summary>
     public void DeliverWitnessResponse(WitnessResponse? response)
     {
         if (GetAwakeNode() is not { } node) return;
-        _world.Trace(this, response is null ? "has no witness response" : $"receives witness response: {(response.IsGranted ? "granted" : "refused")} for {response.Ring}: {response.Reason}");
+        _world.Trace(
+            this,
+            response is null
+                ? "has no witness response"
+                : $"receives witness response: {(response.IsGranted ? "granted" : "refused")} for {response.Ring}: {response.Reason}");
         node.OnWitness(LocalTime, response, this);
         AfterInput();
     }
@@ -68,25 +82,39 @@ public sealed partial class SimulatedHost
 
     void INodeObserver.EraBegan(ulong era) => HighestTableEra = Math.Max(HighestTableEra, era);
 
-    /// <summary>Checks that, at rest, the node is quorate in its current view, uses its configuration file and has responded to every quorum change request.</summary>
+    /// <summary>
+    /// Checks that, at rest, the node is quorate in its current view, uses its configuration file and has responded to every quorum change
+    /// request.
+    /// </summary>
     internal void CheckQuorumAtRest()
     {
         if (Node is not { } node) return;
         var state = node.Quorum;
         if (state.IsSynchronizing || state.View?.Id != LastRegularView?.Id || !state.IsQuorate)
-            throw new InvariantViolationException("I32", $"at rest, node {Id} is {(state.IsSynchronizing ? "still synchronizing" : "not quorate")} in view {state.View?.Id} of {LastRegularView?.Id}: {state.Reason}");
-        if (ConfigurationFile is { TrackExpectedVotes: true } && state.Expected > QuorumRule.DecideWithAllPresent(ConfigurationFile).Expected && node.Configuration.WaitReason.Contains("would not have quorum", StringComparison.Ordinal))
-            throw new OutsideGuaranteesException("operators left expected votes higher than the configuration file provides, and expected votes are tracked: the node waits for an operator to lower them");
-        if (node.Configuration is not { WaitReason: "", Upcoming.Count: 0 } configuration || configuration.Active != new VoterSet(ConfigurationFile, ""))
-            throw new InvariantViolationException("I32", $"at rest, node {Id} has not activated the configuration file that all nodes have: {node.Configuration.WaitReason}");
+            throw new InvariantViolationException(
+                "I32",
+                $"at rest, node {Id} is {(state.IsSynchronizing ? "still synchronizing" : "not quorate")} in view {state.View?.Id} of {LastRegularView?.Id}: {state.Reason}");
+        if (ConfigurationFile is { TrackExpectedVotes: true }
+            && state.Expected > QuorumRule.DecideWithAllPresent(ConfigurationFile).Expected
+            && node.Configuration.WaitReason.Contains("would not have quorum", StringComparison.Ordinal))
+            throw new OutsideGuaranteesException(
+                "operators left expected votes higher than the configuration file provides, and expected votes are tracked: the node waits for an operator to lower them");
+        if (node.Configuration is not { WaitReason: "", Upcoming.Count: 0 } configuration
+            || configuration.Active != new VoterSet(ConfigurationFile, ""))
+            throw new InvariantViolationException(
+                "I32", $"at rest, node {Id} has not activated the configuration file that all nodes have: {node.Configuration.WaitReason}");
         var waiting = _quorumChangeResults.Count(change => change.Value is { Length: 0 });
-        if (waiting > 0) throw new InvariantViolationException("I32", $"at rest, {waiting} quorum change requests to node {Id} have no response");
+        if (waiting > 0)
+            throw new InvariantViolationException("I32", $"at rest, {waiting} quorum change requests to node {Id} have no response");
     }
 
-    /// <summary>Records in the history, in global time, the interval in which the node currently claims the exclusive right to act.</summary>
+    /// <summary>
+    /// Records in the history, in global time, the interval in which the node currently claims the exclusive right to act.
+    /// </summary>
     private void RecordLease(MembershipNode node)
     {
-        if (node.Quorum.Lease is not { } lease || (ReferenceEquals(lease, _recordedLease) && lease.QuorateUntil == _recordedQuorateUntil)) return;
+        if (node.Quorum.Lease is not { } lease || (ReferenceEquals(lease, _recordedLease) && lease.QuorateUntil == _recordedQuorateUntil))
+            return;
         if (!ReferenceEquals(lease, _recordedLease)) _exclusiveFrom = ToGlobalTime(lease.ExclusiveFrom);
         (_recordedLease, _recordedQuorateUntil) = (lease, lease.QuorateUntil);
         if (lease.QuorateUntil == default) return; // the lease has no expiry yet
@@ -103,7 +131,9 @@ public sealed partial class SimulatedHost
 
     /// <summary>Writes a record to the disk, retrying while the disk fails, and then notifies the node.</summary>
     /// <param name="generation">The daemon run that issued the write.</param>
-    /// <param name="store">Stores the record. Returns false if a newer record of the same type was stored while this write was failing.</param>
+    /// <param name="store">
+    /// Stores the record. Returns false if a newer record of the same type was stored while this write was failing.
+    /// </param>
     /// <param name="notify">Notifies the node that the record is durable.</param>
     private void WriteRecord(int generation, Func<bool> store, Action<MembershipNode> notify)
     {
@@ -141,10 +171,13 @@ public sealed partial class SimulatedHost
     void INodeObserver.QuorumChanged(QuorumState state)
     {
         if (!state.IsQuorate) LastTimeWithoutQuorum = _world.Now;
-        if (state is { IsQuorate: true, Votes: 0, ProtocolVersion: 0 }) throw new OutsideGuaranteesException("protocol version 0, which stays active until all nodes have met, can grant quorum with zero votes");
+        if (state is { IsQuorate: true, Votes: 0, ProtocolVersion: 0 })
+            throw new OutsideGuaranteesException(
+                "protocol version 0, which stays active until all nodes have met, can grant quorum with zero votes");
         if (state.ProtocolVersion == 0) UsedVersion0Until = long.MaxValue;
         else if (UsedVersion0Until == long.MaxValue) UsedVersion0Until = _world.Now;
-        _world.History.RecordQuorumState(IncarnationIndex, _world.Now, _world.HistoryDistortion?.RecordedQuorumOverride?.Invoke(this, state) ?? state);
+        _world.History.RecordQuorumState(
+            IncarnationIndex, _world.Now, _world.HistoryDistortion?.RecordedQuorumOverride?.Invoke(this, state) ?? state);
         if (_world.TraceSink is not null) _world.Trace(this, NodeEventFormatter.Format(state));
     }
 
@@ -152,13 +185,15 @@ public sealed partial class SimulatedHost
     {
         HasNoQuorumRecord |= _quorumOnDisk is null;
         var (generation, write) = (DaemonGeneration, ++_diskWriteCount);
-        _world.ScheduleAt(_world.Now + DiskLatency, () => WriteRecord(generation, () => StoreQuorumRecord(write, record), node => node.OnQuorumPersisted(LocalTime, record, this)));
+        _world.ScheduleAt(_world.Now + DiskLatency, () =>
+            WriteRecord(generation, () => StoreQuorumRecord(write, record), node => node.OnQuorumPersisted(LocalTime, record, this)));
     }
 
     void INodeEffects.PersistTables(PersistedTableState record)
     {
         var (generation, write) = (DaemonGeneration, ++_diskWriteCount);
-        _world.ScheduleAt(_world.Now + DiskLatency, () => WriteRecord(generation, () => StoreTableRecord(write, record), node => node.OnTablesPersisted(LocalTime, record, this)));
+        _world.ScheduleAt(_world.Now + DiskLatency, () =>
+            WriteRecord(generation, () => StoreTableRecord(write, record), node => node.OnTablesPersisted(LocalTime, record, this)));
     }
 
     private bool StoreQuorumRecord(long write, QuorumRecord record)
@@ -178,7 +213,8 @@ public sealed partial class SimulatedHost
     void INodeObserver.QuorumChangeDone(ulong tag, NodeText? error)
     {
         _world.Trace(this, $"quorum change {tag}: {error ?? "done"}");
-        if (!_quorumChangeResults.TryGetValue(tag, out var known) || known is not { Length: 0 }) throw new InvariantViolationException("I32", $"node {Id} responded twice to quorum change {tag}");
+        if (!_quorumChangeResults.TryGetValue(tag, out var known) || known is not { Length: 0 })
+            throw new InvariantViolationException("I32", $"node {Id} responded twice to quorum change {tag}");
         _quorumChangeResults[tag] = error?.ToString();
     }
 }

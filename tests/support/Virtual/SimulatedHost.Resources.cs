@@ -5,13 +5,18 @@ using Membership.Totem;
 
 namespace Membership.Virtual;
 
-/// <summary>Simulates the protocol between a host's daemon and its keeper, as src/Daemon/Resources implements it, and operator commands for resources.</summary>
+/// <summary>
+/// Simulates the protocol between a host's daemon and its keeper, as src/Daemon/Resources implements it, and operator commands for
+/// resources.
+/// </summary>
 public sealed partial class SimulatedHost
 {
     /// <summary>A keeper that has not reported its resources within this time (in nanoseconds) counts as unresponsive.</summary>
     private const long KeeperTimeout = 3_000_000_000;
 
-    /// <summary>How long a restarting daemon waits, in nanoseconds, for the other nodes to learn and persist that its resources keep running.</summary>
+    /// <summary>
+    /// How long a restarting daemon waits, in nanoseconds, for the other nodes to learn and persist that its resources keep running.
+    /// </summary>
     private const long RestartAnnouncementTimeout = 3_000_000_000;
 
     private int _keeperSession;
@@ -29,11 +34,14 @@ public sealed partial class SimulatedHost
     /// <summary>The number of resource starts on this host since the run began.</summary>
     public int ResourceStartCount => Keeper.ResourceStartCount;
 
-    /// <summary>Returns true if this host's keeper currently holds the resource under a valid lease, whatever the state of the daemon.</summary>
+    /// <summary>
+    /// Returns true if this host's keeper currently holds the resource under a valid lease, whatever the state of the daemon.
+    /// </summary>
     public bool HoldsResource(string resource) => Keeper.GetLeaseExpiry(resource) is not null;
 
     /// <summary>Returns true if the resource has finished starting on this host and the lease covers it.</summary>
-    public bool ServesResource(string resource) => HoldsResource(resource) && Keeper.HeldResources.Any(held => held.Name == resource && held.Runs);
+    public bool ServesResource(string resource) =>
+        HoldsResource(resource) && Keeper.HeldResources.Any(held => held.Name == resource && held.Runs);
 
     /// <summary>Submits an operator command to this node.</summary>
     public void SubmitOperatorCommand(Operation operation)
@@ -45,16 +53,23 @@ public sealed partial class SimulatedHost
         AfterInput();
     }
 
-    /// <summary>Submits an operator command like <see cref="SubmitOperatorCommand(Operation)"/>, and withdraws it if it has not completed within the timeout (in nanoseconds).</summary>
+    /// <summary>
+    /// Submits an operator command like <see cref="SubmitOperatorCommand(Operation)"/>, and withdraws it if it has not completed within the
+    /// timeout (in nanoseconds).
+    /// </summary>
     public void SubmitOperatorCommand(Operation operation, long timeout)
     {
         if (GetAwakeNode() is not { } targetNode) return;
         var (generation, number) = (DaemonGeneration, targetNode.Replication.NextOperationNumber);
         SubmitOperatorCommand(operation);
-        _world.ScheduleAt(_world.Now + timeout, () => DeliverToNode(generation, node => { if (node.Replication.LastCompletedOperation < number) node.CancelOperation(number); }));
+        _world.ScheduleAt(_world.Now + timeout, () =>
+            DeliverToNode(generation, node => { if (node.Replication.LastCompletedOperation < number) node.CancelOperation(number); }));
     }
 
-    /// <summary>Makes the daemon leave for a restart. Its resources keep running for the given time (in nanoseconds), provided that the other nodes learn of this in time.</summary>
+    /// <summary>
+    /// Makes the daemon leave for a restart. Its resources keep running for the given time (in nanoseconds), provided that the other nodes
+    /// learn of this in time.
+    /// </summary>
     public void LeaveForRestart(long time)
     {
         if (GetAwakeNode() is not { } node) return;
@@ -72,7 +87,10 @@ public sealed partial class SimulatedHost
         LeaveCluster();
     }
 
-    /// <summary>Extends the keeper's lease and leaves, in the same input that confirms the restart announcement. A later view could contain nodes that do not know of it.</summary>
+    /// <summary>
+    /// Extends the keeper's lease and leaves, in the same input that confirms the restart announcement. A later view could contain nodes
+    /// that do not know of it.
+    /// </summary>
     private void LeaveIfRestartConfirmed(MembershipNode node)
     {
         if (_restartGraceUntil == 0 || _isRestartGraceActive || !node.IsRestartAcknowledged) return;
@@ -99,22 +117,36 @@ public sealed partial class SimulatedHost
     public void WakeKeeper() => Keeper.Wake();
 
     /// <summary>
-    /// Returns the nodes that an operator on this node can truthfully confirm as down: they have been powered off at some time since this node lost them, or since this daemon started.
-    /// Nodes that could be quorate alone under an earlier voting configuration are excluded. Confirming one promises that it stays off until it can reach the others, and the simulation does not enforce that.
+    /// Returns the nodes that an operator on this node can truthfully confirm as down: they have been powered off at some time since this
+    /// node lost them, or since this daemon started. Nodes that could be quorate alone under an earlier voting configuration are excluded.
+    /// Confirming one promises that it stays off until it can reach the others, and the simulation does not enforce that.
     /// </summary>
     public IReadOnlyList<NodeId> GetConfirmableDownNodes()
     {
         if (LastRegularView is null || Node is not { Quorum: var quorum }) return [];
         var mustStayOff = !quorum.Flags.Contains("two-node");
-        return [.. _world.Hosts.Where(host => _absentSince.TryGetValue(host.Id, out var since) && host.WasOffSince(Math.Max(since, GetAbsenceWaitStartTime(host.Id))) && !(mustStayOff && quorum.NodesQuorateAlone.Contains(host.Id))).Select(host => host.Id)];
+        return
+        [
+            .. _world.Hosts
+                .Where(host =>
+                    _absentSince.TryGetValue(host.Id, out var since) && host.WasOffSince(Math.Max(since, GetAbsenceWaitStartTime(host.Id)))
+                    && !(mustStayOff && quorum.NodesQuorateAlone.Contains(host.Id)))
+                .Select(host => host.Id),
+        ];
     }
 
-    /// <summary>Returns the time since which this node's resource table has waited for the absent node. Other current members may have seen that node later than this node did.</summary>
-    private long GetAbsenceWaitStartTime(NodeId node) => _awaitedSince.Where(absence => absence.Key.Node == node).Select(static absence => absence.Value).DefaultIfEmpty().Max();
+    /// <summary>
+    /// Returns the time since which this node's resource table has waited for the absent node. Other current members may have seen that
+    /// node later than this node did.
+    /// </summary>
+    private long GetAbsenceWaitStartTime(NodeId node) =>
+        _awaitedSince.Where(absence => absence.Key.Node == node).Select(static absence => absence.Value).DefaultIfEmpty().Max();
 
     private void TrackAwaitedNodes(FailoverState state)
     {
-        if (state.Awaited.Count > 0 || _awaitedSince.Count > 0) _awaitedSince = state.Awaited.ToDictionary(static absence => absence, absence => _awaitedSince.GetValueOrDefault(absence, _world.Now));
+        if (state.Awaited.Count > 0 || _awaitedSince.Count > 0)
+            _awaitedSince = state.Awaited.ToDictionary(
+                static absence => absence, absence => _awaitedSince.GetValueOrDefault(absence, _world.Now));
     }
 
     private void TrackAbsentNodes(View view)
@@ -131,16 +163,23 @@ public sealed partial class SimulatedHost
     {
         if (Node is not { } node || node.Resources.Resources.Count == 0) return;
         var state = node.Resources;
-        if (!state.IsPrimary || !state.IsClear) throw new InvariantViolationException("I42", $"at rest, node {Id} {(state.IsPrimary ? "has not confirmed that all earlier leases have expired" : "has no resource table")}");
+        if (!state.IsPrimary || !state.IsClear)
+            throw new InvariantViolationException(
+                "I42",
+                $"at rest, node {Id} {(state.IsPrimary ? "has not confirmed that all earlier leases have expired" : "has no resource table")}");
         foreach (var resource in state.Resources)
         {
             var owner = _world.Hosts.FirstOrDefault(host => host.HoldsResource(resource.Spec.Name))?.Id;
             if (resource.Owner != owner || (resource.State != ResourceState.Running))
-                throw new InvariantViolationException("I42", $"at rest, node {Id} reports {resource.Spec.Name} as {resource.State} on {resource.Owner} ({resource.Reason}), but the actual owner is {owner}");
+                throw new InvariantViolationException(
+                    "I42",
+                    $"at rest, node {Id} reports {resource.Spec.Name} as {resource.State} on {resource.Owner} ({resource.Reason}), but the actual owner is {owner}");
         }
     }
 
-    /// <summary>Connects the daemon to the keeper after either of them has restarted. The keeper reports its resources as soon as it can.</summary>
+    /// <summary>
+    /// Connects the daemon to the keeper after either of them has restarted. The keeper reports its resources as soon as it can.
+    /// </summary>
     private void ConnectKeeper()
     {
         if (!_world.HasResources || !IsRunning) return;
@@ -176,11 +215,14 @@ public sealed partial class SimulatedHost
         _world.Trace(this, "timed out waiting for its keeper");
         DeliverToNode(generation, node =>
         {
-            if (_respondedKeeperSession != session) node.OnKeeper(LocalTime, null, this);   // a daemon that was frozen may have received the response first
+            // A daemon that was frozen may have received the response first.
+            if (_respondedKeeperSession != session) node.OnKeeper(LocalTime, null, this);
         });
     }
 
-    /// <summary>Delivers an input to the given daemon run as soon as the daemon is not paused. The input is dropped if that run has ended.</summary>
+    /// <summary>
+    /// Delivers an input to the given daemon run as soon as the daemon is not paused. The input is dropped if that run has ended.
+    /// </summary>
     internal void DeliverToNode(int generation, Action<MembershipNode> input)
     {
         if (generation != DaemonGeneration || Node is not { } node) return;
@@ -195,12 +237,16 @@ public sealed partial class SimulatedHost
         AfterInput();
     }
 
-    /// <summary>True if commands reach the keeper. They reach only a keeper that has reported its resources; a new keeper is sent the commands that its report shows to be missing.</summary>
+    /// <summary>
+    /// True if commands reach the keeper. They reach only a keeper that has reported its resources; a new keeper is sent the commands that
+    /// its report shows to be missing.
+    /// </summary>
     private bool IsKeeperConnected => _world.KeeperTiming is null || _respondedKeeperSession == _keeperSession;
 
     void INodeObserver.StartResource(ResourceSpec spec, ulong hold)
     {
-        if (IsKeeperConnected) Keeper.HandleStartCommand(spec, hold, Node!.Quorum.ProtocolVersion, _leaseExpiry);   // not null: the node is the caller
+        // Not null: the node is the caller.
+        if (IsKeeperConnected) Keeper.HandleStartCommand(spec, hold, Node!.Quorum.ProtocolVersion, _leaseExpiry);
     }
 
     void INodeObserver.StopResource(string name, ulong hold, TimeSpan? within)
@@ -222,7 +268,9 @@ public sealed partial class SimulatedHost
         if (_hasKeeperReported || _world.KeeperTiming is null) Keeper.RenewLease(_leaseExpiry);
     }
 
-    void INodeObserver.OperationDone(ulong number) => _world.CommandDurabilityChecker?.OnAcknowledged(this, number, Node!.Replication.Position);   // not null: the node is the caller
+    // Not null: the node is the caller.
+    void INodeObserver.OperationDone(ulong number) =>
+        _world.CommandDurabilityChecker?.OnAcknowledged(this, number, Node!.Replication.Position);
 
     void INodeObserver.ResourcesChanged(FailoverState state)
     {
@@ -233,6 +281,8 @@ public sealed partial class SimulatedHost
         _world.ResourcesChanged?.Invoke(this, state);
         if (_world.TraceSink is null) return;
         var resources = state.Resources.Select(resource => $"{resource.Spec.Name}={resource.State}@{resource.Owner}");
-        _world.Trace(this, $"resources {(state.IsPrimary ? state.IsClear ? "earlier leases expired" : "awaiting lease expiry" : "unknown")} {state.Place.Era}.{state.Place.Step}: {string.Join(' ', resources)}");
+        _world.Trace(
+            this,
+            $"resources {(state.IsPrimary ? state.IsClear ? "earlier leases expired" : "awaiting lease expiry" : "unknown")} {state.Place.Era}.{state.Place.Step}: {string.Join(' ', resources)}");
     }
 }

@@ -7,7 +7,9 @@ namespace Membership.Virtual;
 /// <summary>A simulated host with its clock, disk, socket queue and, while it runs, the daemon process.</summary>
 public sealed partial class SimulatedHost : INodeEffects, INodeObserver
 {
-    /// <summary>The maximum number of datagrams that the socket queues while the daemon does not read. Further datagrams are dropped.</summary>
+    /// <summary>
+    /// The maximum number of datagrams that the socket queues while the daemon does not read. Further datagrams are dropped.
+    /// </summary>
     public const int MaxQueuedDatagrams = 1000;
 
     /// <summary>The maximum number of datagrams passed to the node in one batch, as in the daemon.</summary>
@@ -31,10 +33,12 @@ public sealed partial class SimulatedHost : INodeEffects, INodeObserver
 
     internal SimulatedHost(SimulatedCluster world, int position, NodeId id, SeededRandom random)
     {
-        (_world, NodeIndex, Id, _random, KnownNodes, ConfigurationFile) = (world, position, id, random, world.Nodes, world.GetInitialConfiguration(id));
+        (_world, NodeIndex, Id, _random, KnownNodes, ConfigurationFile) =
+            (world, position, id, random, world.Nodes, world.GetInitialConfiguration(id));
         Keeper = new VirtualKeeper(world, this, random.Fork(400));
         if (world.FencingOptions is not { } power) return;
-        if (power.PowerSupplyCounts[position] > 0) Outlets = new SimulatedPowerOutlets(world, this, power, power.PowerSupplyCounts[position], random.Fork(401));
+        if (power.PowerSupplyCounts[position] > 0)
+            Outlets = new SimulatedPowerOutlets(world, this, power, power.PowerSupplyCounts[position], random.Fork(401));
         if (power.WatchdogTimeouts[position] > 0) Watchdog = new SimulatedWatchdog(world, this, power.WatchdogTimeouts[position]);
     }
 
@@ -95,7 +99,9 @@ public sealed partial class SimulatedHost : INodeEffects, INodeObserver
     /// <summary>The current time on this host's clock.</summary>
     public Instant LocalTime => new(ClockOffset + _world.Now + DriftAt(_world.Now));
 
-    /// <summary>Updates the incarnation index after the history has started a new segment, which numbers incarnations differently.</summary>
+    /// <summary>
+    /// Updates the incarnation index after the history has started a new segment, which numbers incarnations differently.
+    /// </summary>
     internal void UpdateIncarnationIndex()
     {
         if (IncarnationIndex >= 0) IncarnationIndex = _world.History.IndexOf(new ViewMember(Id, IncarnationId.ShortId));
@@ -127,16 +133,19 @@ public sealed partial class SimulatedHost : INodeEffects, INodeObserver
             Disk.ReplaceWithEmptyDisk();
             Keeper.ClearStateAndProcesses();
             _isWithoutPower = true;
-            if (_world.KeeperTiming is not null) foreach (var program in LockClients) program.LosePower();   // a new disk means replaced hardware, so operators may confirm the old host as down
+            // A new disk means replaced hardware, so operators may confirm the old host as down.
+            if (_world.KeeperTiming is not null) foreach (var program in LockClients) program.LosePower();
         }
 
         if (_isWithoutPower) (_isWithoutPower, PoweredOnAt) = (false, _world.Now);
         DaemonGeneration++;
         IncarnationId = new IncarnationId(_random.NextUInt64(), _random.NextUInt64());
         IncarnationIndex = _world.History.AddIncarnation(new ViewMember(Id, IncarnationId.ShortId), hasDisk && !isOlderDisk);
-        (LastRegularView, InstalledViewCount, BusyUntil, BatchDelay, _nextTickAt, TripwireNeighbours) = (null, 0, 0, 0, long.MaxValue, NodeSet.Empty);
+        (LastRegularView, InstalledViewCount, BusyUntil, BatchDelay, _nextTickAt, TripwireNeighbours) =
+            (null, 0, 0, 0, long.MaxValue, NodeSet.Empty);
         (_isLeaving, _pausedSince, _oversleptView, _deliveredAfterSleep) = (false, null, null, null);
-        (_isReconfigureScheduled, _hasKeeperReported, _leaseExpiry, _restartGraceUntil, _isRestartGraceActive) = (false, false, 0, 0, false);
+        (_isReconfigureScheduled, _hasKeeperReported, _leaseExpiry, _restartGraceUntil, _isRestartGraceActive) =
+            (false, false, 0, 0, false);
         _absentSince.Clear();
         _awaitedSince.Clear();
         LastCheckedLockPosition = default;
@@ -300,7 +309,9 @@ public sealed partial class SimulatedHost : INodeEffects, INodeObserver
         AfterInput();
     }
 
-    /// <summary>Runs the daemon's event loop until the socket queue is empty: a batch of datagrams, the end of the batch, then the timer.</summary>
+    /// <summary>
+    /// Runs the daemon's event loop until the socket queue is empty: a batch of datagrams, the end of the batch, then the timer.
+    /// </summary>
     private void RunEventLoop()
     {
         DetectOversleep();
@@ -330,20 +341,25 @@ public sealed partial class SimulatedHost : INodeEffects, INodeObserver
         if (LocalTime - awake >= _linkDownTimeout && !_isLeaving) (_oversleptView, _deliveredAfterSleep) = (LastRegularView, null);
     }
 
-    /// <summary>Checks D15: a node that overslept in a view delivers nothing more in that view, except at the instant at which it leaves the view.</summary>
+    /// <summary>
+    /// Checks D15: a node that overslept in a view delivers nothing more in that view, except at the instant at which it leaves the view.
+    /// </summary>
     private void CheckDeliveryAfterOversleep(bool isRegularView)
     {
         if (_oversleptView is null || _isLeaving) return;
         if (_deliveredAfterSleep < _world.Now)
         {
             throw new InvariantViolationException(
-                "D15", $"node {Id} was paused longer than link_down in view {_oversleptView.Id} but continued to deliver in that view, {(_world.Now - _deliveredAfterSleep) / 1e6:F3} ms before it left the view");
+                "D15",
+                $"node {Id} was paused longer than link_down in view {_oversleptView.Id} but continued to deliver in that view, {(_world.Now - _deliveredAfterSleep) / 1e6:F3} ms before it left the view");
         }
         if (isRegularView) _oversleptView = null;
         else _deliveredAfterSleep = _world.Now;
     }
 
-    /// <summary>Counts the events at one instant and throws if there are too many. A node that never lets time advance would hang its daemon.</summary>
+    /// <summary>
+    /// Counts the events at one instant and throws if there are too many. A node that never lets time advance would hang its daemon.
+    /// </summary>
     private void CheckForLivelock(long now, ref (long At, int Count) seen, int max, string what)
     {
         seen = seen.At == now ? (now, seen.Count + 1) : (now, 1);
@@ -375,12 +391,17 @@ public sealed partial class SimulatedHost : INodeEffects, INodeObserver
     {
         var elapsed = local.Nanoseconds - ClockOffset;
         if (ClockDriftPpm == 0) return elapsed;
-        var at = elapsed is > -MaxInt64SafeTime and < MaxInt64SafeTime ? elapsed * 1_000_000 / (1_000_000 + ClockDriftPpm) : (long)((Int128)elapsed * 1_000_000 / (1_000_000 + ClockDriftPpm));
+        var at = elapsed is > -MaxInt64SafeTime and < MaxInt64SafeTime
+            ? elapsed * 1_000_000 / (1_000_000 + ClockDriftPpm)
+            : (long)((Int128)elapsed * 1_000_000 / (1_000_000 + ClockDriftPpm));
         while (at + DriftAt(at) < elapsed) at++;
         return at;
     }
 
-    /// <summary>Returns the accumulated clock drift at a time. It is computed in two parts, because nanoseconds times parts per million overflows after a day.</summary>
+    /// <summary>
+    /// Returns the accumulated clock drift at a time. It is computed in two parts, because nanoseconds times parts per million overflows
+    /// after a day.
+    /// </summary>
     private long DriftAt(long time) => (time / 1_000_000 * ClockDriftPpm) + (time % 1_000_000 * ClockDriftPpm / 1_000_000);
 
     /// <summary>Below this time (a few hours), 64-bit arithmetic cannot overflow and is much faster than 128-bit arithmetic.</summary>
@@ -412,7 +433,8 @@ public sealed partial class SimulatedHost : INodeEffects, INodeObserver
         CheckDeliveryAfterOversleep(isRegularView: false);
         for (var times = _world.HistoryDistortion?.TimesDelivered?.Invoke(this, delivery) ?? 1; times > 0; times--)
         {
-            _world.History.RecordDelivery(IncarnationIndex, _world.Now, delivery, KeyedHashCipherSuite.ComputeHash(0, payload), payload.Length);
+            _world.History.RecordDelivery(
+                IncarnationIndex, _world.Now, delivery, KeyedHashCipherSuite.ComputeHash(0, payload), payload.Length);
         }
         _world.OnDelivered(this, delivery, payload);
     }
@@ -421,7 +443,8 @@ public sealed partial class SimulatedHost : INodeEffects, INodeObserver
     {
         CheckForLivelock(_world.Now, ref _viewsAtCurrentInstant, MaxViewsPerInstant, "views");
         if (!view.IsTransitional) CheckDeliveryAfterOversleep(isRegularView: true);
-        if (view.IsTransitional) _world.History.RecordJoinListStatus(IncarnationIndex, !Node!.Groups.IsExchangingJoinLists); // not null: only a running node installs a view
+        // Not null: only a running node installs a view.
+        if (view.IsTransitional) _world.History.RecordJoinListStatus(IncarnationIndex, !Node!.Groups.IsExchangingJoinLists);
         _world.History.RecordViewInstall(IncarnationIndex, _world.Now, view.Id, view.Members);
         InstalledViewCount++;
         if (!view.IsTransitional) TrackAbsentNodes(view);

@@ -52,7 +52,9 @@ public sealed class SimulatedNetwork(int nodes, int links, SeededRandom random)
     /// <summary>A temporary additional loss probability on all paths.</summary>
     public double ExtraLossProbability { get; set; }
 
-    /// <summary>An optional filter for scenarios. It is called with each datagram and its recipient, and returns true to drop the datagram.</summary>
+    /// <summary>
+    /// An optional filter for scenarios. It is called with each datagram and its recipient, and returns true to drop the datagram.
+    /// </summary>
     public Func<SimulatedDatagram, int, bool>? DropFilter { get; set; }
 
     public long SentDatagramCount { get; private set; }
@@ -72,7 +74,10 @@ public sealed class SimulatedNetwork(int nodes, int links, SeededRandom random)
     /// <summary>Blocks (+1) or unblocks (-1) one direction of one link. Blocks are counted, so each must be removed separately.</summary>
     public void ChangeLinkBlockCount(int from, int to, int link, int change) => _linkBlockCounts[GetPathIndex(from, to, link)] += change;
 
-    /// <summary>Starts (+1) or stops (-1) dropping a node's data frames, while its other datagrams still arrive. Calls are counted. Has no effect on encrypted datagrams.</summary>
+    /// <summary>
+    /// Starts (+1) or stops (-1) dropping a node's data frames, while its other datagrams still arrive. Calls are counted. Has no effect on
+    /// encrypted datagrams.
+    /// </summary>
     public void ChangeFrameLossFaultCount(int from, int change) => _frameLossFaultCounts[from] += change;
 
     public bool IsBlocked(int from, int to, int link) => _linkBlockCounts[GetPathIndex(from, to, link)] > 0;
@@ -136,8 +141,11 @@ public sealed class SimulatedNetwork(int nodes, int links, SeededRandom random)
         SentDatagramCount++;
         SentByteCount += datagram.Length;
         var path = GetPathIndex(datagram.SenderIndex, to, datagram.Link);
-        if (_linkBlockCounts[path] > 0 || datagram.Length > Options.PathMtuBytes || (ReducedPathMtuBytes > 0 && datagram.Length > ReducedPathMtuBytes) ||
-            (_frameLossFaultCounts[datagram.SenderIndex] > 0 && DatagramInspector.GetKind(datagram.Bytes) is DatagramKind.Data or DatagramKind.Fragment) || random.Chance(Options.LossProbability + ExtraLossProbability) || DropFilter?.Invoke(datagram, to) == true)
+        if (_linkBlockCounts[path] > 0 || datagram.Length > Options.PathMtuBytes ||
+            (ReducedPathMtuBytes > 0 && datagram.Length > ReducedPathMtuBytes) ||
+            (_frameLossFaultCounts[datagram.SenderIndex] > 0
+                && DatagramInspector.GetKind(datagram.Bytes) is DatagramKind.Data or DatagramKind.Fragment) ||
+            random.Chance(Options.LossProbability + ExtraLossProbability) || DropFilter?.Invoke(datagram, to) == true)
         {
             LostDatagramCount++;
             return;

@@ -3,7 +3,9 @@ namespace Membership.Virtual;
 /// <summary>A node's simulated ring sequence file. It has two generations, and a crash can corrupt the one that is being written.</summary>
 public sealed class VirtualDisk
 {
-    /// <summary>How many ring sequences a start skips if a generation is unreadable, because that generation may hold a reservation that was used.</summary>
+    /// <summary>
+    /// How many ring sequences a start skips if a generation is unreadable, because that generation may hold a reservation that was used.
+    /// </summary>
     public const ulong SequencesSkippedIfUnreadable = 2 * 1024;
 
     private readonly ulong?[] _generations = [0, 0];

@@ -2,7 +2,9 @@ using System.Numerics;
 
 namespace Membership.Virtual;
 
-/// <summary>The xoshiro256** generator (Blackman and Vigna), seeded by SplitMix64. It yields the same numbers on every platform and runtime.</summary>
+/// <summary>
+/// The xoshiro256** generator (Blackman and Vigna), seeded by SplitMix64. It yields the same numbers on every platform and runtime.
+/// </summary>
 /// <remarks>This is a mutable struct: a copy continues independently from the same position in the stream.</remarks>
 public struct Xoshiro256
 {
@@ -12,7 +14,8 @@ public struct Xoshiro256
     private ulong _a, _b, _c, _d;
 
     /// <summary>Creates the random stream for a seed.</summary>
-    public Xoshiro256(ulong seed) => (_a, _b, _c, _d) = (SplitMix64(ref seed), SplitMix64(ref seed), SplitMix64(ref seed), SplitMix64(ref seed));
+    public Xoshiro256(ulong seed) =>
+        (_a, _b, _c, _d) = (SplitMix64(ref seed), SplitMix64(ref seed), SplitMix64(ref seed), SplitMix64(ref seed));
 
     /// <summary>Creates one of the numbered streams of a seed. Each stream can be reproduced without the others.</summary>
     public Xoshiro256(ulong seed, ulong number)

@@ -8,7 +8,10 @@ using Membership.Witness;
 
 namespace Membership.Virtual.Witness;
 
-/// <summary>A simulated witness. It runs the daemon's real arbitration and lease code, and schedules each message between them as a simulation event.</summary>
+/// <summary>
+/// A simulated witness. It runs the daemon's real arbitration and lease code, and schedules each message between them as a simulation
+/// event.
+/// </summary>
 public sealed class VirtualWitness
 {
     private const long Latency = 2_000_000;
@@ -56,8 +59,11 @@ public sealed class VirtualWitness
         _arbiter = new WitnessClusterState(Now, _persistedGrant);
     }
 
-    /// <summary>Stalls a node's witness client, as if it were waiting for a disk. Meanwhile it receives nothing, sends nothing and expires no lease.</summary>
-    public void StallClient(int position, long duration) => _clients[position].StalledUntil = Math.Max(_clients[position].StalledUntil, _world.Now + duration);
+    /// <summary>
+    /// Stalls a node's witness client, as if it were waiting for a disk. Meanwhile it receives nothing, sends nothing and expires no lease.
+    /// </summary>
+    public void StallClient(int position, long duration) =>
+        _clients[position].StalledUntil = Math.Max(_clients[position].StalledUntil, _world.Now + duration);
 
     /// <summary>Resumes all stalled witness clients.</summary>
     public void ResumeStalledClients()
@@ -65,7 +71,9 @@ public sealed class VirtualWitness
         foreach (var client in _clients) client.StalledUntil = 0;
     }
 
-    /// <summary>Runs a witness client's periodic work: observes the view, expires the lease, drops a silent session and sends a due report.</summary>
+    /// <summary>
+    /// Runs a witness client's periodic work: observes the view, expires the lease, drops a silent session and sends a due report.
+    /// </summary>
     private void Tick(ClientState client)
     {
         if (_world.Now >= client.StalledUntil) RunClient(client);
@@ -83,7 +91,13 @@ public sealed class VirtualWitness
         }
         if (client.Generation != host.DaemonGeneration) client.Start(host.DaemonGeneration);
         var lease = client.Lease!; // not null: the client has been started
-        if (host.LastRegularView is { } view && lease.RecordObservation(new ViewObservation(view, client.WasQuorate, node.Quorum) { Era = host.HighestTableEra, VotingConfigurationNumber = GetVotingNumber(host) })) client.HasNotified = false;
+        if (host.LastRegularView is { } view
+            && lease.RecordObservation(new ViewObservation(view, client.WasQuorate, node.Quorum)
+            {
+                Era = host.HighestTableEra,
+                VotingConfigurationNumber = GetVotingNumber(host),
+            }))
+            client.HasNotified = false;
         client.WasQuorate = node.Quorum.IsQuorate;
         lease.DropGrantIfExpired(Now + WitnessClient.TickInterval);
         if (client.Session is not null && lease.IsWitnessUnresponsive(Now)) DropSession(client);
@@ -93,7 +107,10 @@ public sealed class VirtualWitness
     }
 
     /// <summary>Returns the newest voting configuration number on a host's disk.</summary>
-    private static ulong GetVotingNumber(SimulatedHost host) => host.QuorumRecordOnDisk is { } record ? record.Pending.Aggregate(record.Voting.Number, (newest, pending) => Math.Max(newest, pending.Number)) : 0;
+    private static ulong GetVotingNumber(SimulatedHost host) =>
+        host.QuorumRecordOnDisk is { } record
+            ? record.Pending.Aggregate(record.Voting.Number, (newest, pending) => Math.Max(newest, pending.Number))
+            : 0;
 
     private void NotifyNode(ClientState client, WitnessLease lease)
     {
@@ -103,12 +120,17 @@ public sealed class VirtualWitness
         client.Host.DeliverWitnessVotingNumber(lease.VotingConfigurationNumber);
     }
 
-    /// <summary>Passes the witness response to the node when it changes, and after each renewal, because the node expires a grant on its own clock.</summary>
+    /// <summary>
+    /// Passes the witness response to the node when it changes, and after each renewal, because the node expires a grant on its own clock.
+    /// </summary>
     private void NotifyResponse(ClientState client, WitnessLease lease)
     {
         if (client.HasNotified && client.NotifiedResponse == (lease.CurrentResponse, lease.ExpiresAt)) return;
         (client.HasNotified, client.NotifiedResponse) = (true, (lease.CurrentResponse, lease.ExpiresAt));
-        client.Host.DeliverWitnessResponse(lease.CurrentResponse is { IsGranted: true } granted ? granted with { ExpiresAt = client.Host.LocalTime + (lease.ExpiresAt - Now) } : lease.CurrentResponse);
+        client.Host.DeliverWitnessResponse(
+            lease.CurrentResponse is { IsGranted: true } granted
+                ? granted with { ExpiresAt = client.Host.LocalTime + (lease.ExpiresAt - Now) }
+                : lease.CurrentResponse);
     }
 
     private void Connect(ClientState client, WitnessLease lease)
@@ -137,7 +159,10 @@ public sealed class VirtualWitness
 
     private void OnReport(ClientState client, ulong session, WitnessReport report)
     {
-        if (WitnessCodec.FromProto(report, client.Hello!, out _) is { } read && _arbiter.RecordNodeReport(Now, session, report.Number, read, report.GrantEpoch) is not null) _arbiter.CloseSession(session); // not null: the client has been started
+        // Not null: the client has been started.
+        if (WitnessCodec.FromProto(report, client.Hello!, out _) is { } read
+            && _arbiter.RecordNodeReport(Now, session, report.Number, read, report.GrantEpoch) is not null)
+            _arbiter.CloseSession(session);
         RunArbitration();
     }
 
@@ -151,7 +176,9 @@ public sealed class VirtualWitness
             var wire = WitnessCodec.ToProto(response);
             Send(client, () => HandleResponse(client, response.Session, wire));
         }
-        if (_arbiter.NextDeadline is var next && next != Instant.Never) _world.ScheduleAt(_world.Now + Math.Max(Latency, (next - Now).Ticks * 100), () => { if (_arbiter.NextDeadline <= Now) RunArbitration(); });
+        if (_arbiter.NextDeadline is var next && next != Instant.Never)
+            _world.ScheduleAt(
+                _world.Now + Math.Max(Latency, (next - Now).Ticks * 100), () => { if (_arbiter.NextDeadline <= Now) RunArbitration(); });
     }
 
     private void HandleResponse(ClientState client, ulong session, V1.WitnessAnswer response)
@@ -198,7 +225,9 @@ public sealed class VirtualWitness
         public void Start(int generation)
         {
             Generation = generation;
-            Hello = new WitnessSessionHello(Host.Id, Host.IncarnationId.ShortId, "same", algorithm, votes, WitnessTieBreaker.Lowest, VirtualWitness.LeaseDuration, SettleTime) { ReportsVotingNumber = true };
+            Hello = new WitnessSessionHello(
+                Host.Id, Host.IncarnationId.ShortId, "same", algorithm, votes, WitnessTieBreaker.Lowest, VirtualWitness.LeaseDuration,
+                SettleTime) { ReportsVotingNumber = true };
             Lease = new WitnessLease(Hello, voters);
             (Session, WasQuorate, HasNotified, NotifiedResponse, NotifiedVotingNumber) = (null, false, false, default, default);
         }

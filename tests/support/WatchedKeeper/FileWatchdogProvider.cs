@@ -5,7 +5,10 @@ using Membership.Linux;
 
 namespace Membership.WatchedKeeper;
 
-/// <summary>Provides fake watchdogs that never reset the host. Each is a file that describes the driver and logs all operations (see <see cref="FileWatchdog"/>).</summary>
+/// <summary>
+/// Provides fake watchdogs that never reset the host. Each is a file that describes the driver and logs all operations (see
+/// <see cref="FileWatchdog"/>).
+/// </summary>
 internal sealed partial class FileWatchdogProvider : IWatchdogProvider
 {
     private const int OpenAppendFlag = 0x400;

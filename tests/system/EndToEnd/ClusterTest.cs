@@ -5,7 +5,9 @@ using Xunit.Abstractions;
 
 namespace Membership.EndToEnd;
 
-/// <summary>The base class for tests that run a cluster. Always removes the cluster afterwards, and shows its logs if the test failed.</summary>
+/// <summary>
+/// The base class for tests that run a cluster. Always removes the cluster afterwards, and shows its logs if the test failed.
+/// </summary>
 public abstract class ClusterTest(ITestOutputHelper output) : IAsyncLifetime
 {
     private NamespaceCluster? _cluster;

@@ -10,7 +10,10 @@ namespace Membership.EndToEnd;
 /// <remarks>The timeouts here are generous enough for a busy host. bench/detect measures the documented detection times.</remarks>
 public class DaemonFailureTests(ITestOutputHelper output) : ClusterTest(output)
 {
-    /// <summary>The token and consensus timeouts of the lan profile, plus 500 ms. This bound holds even if link-level failure detection does not work.</summary>
+    /// <summary>
+    /// The token and consensus timeouts of the lan profile, plus 500 ms. This bound holds even if link-level failure detection does not
+    /// work.
+    /// </summary>
     private static readonly TimeSpan DetectionTimeout = TimeSpan.FromMilliseconds(2700);
 
     private static readonly TimeSpan RestartTimeout = TimeSpan.FromSeconds(8);
@@ -55,7 +58,8 @@ public class DaemonFailureTests(ITestOutputHelper output) : ClusterTest(output)
         await Node(3).Daemon.WaitForExitAsync(DetectionTimeout);
         Node(3).Start();
         await Eventually.HoldsAsync("a view with the new incarnation", RestartTimeout, async () =>
-            await Node(1).GetCurrentViewAsync() is { } view && view.Members.Any(member => member.Node == 3 && member.Boot != IncarnationOf(before, 3)));
+            await Node(1).GetCurrentViewAsync() is { } view
+            && view.Members.Any(member => member.Node == 3 && member.Boot != IncarnationOf(before, 3)));
         var after = await Cluster.WaitForViewAsync(RestartTimeout);
 
         Assert.NotEqual(IncarnationOf(before, 3), IncarnationOf(after, 3));
@@ -83,7 +87,8 @@ public class DaemonFailureTests(ITestOutputHelper output) : ClusterTest(output)
         await StartAsync();
         var survivors = await Cluster.StartRecordingAsync(NodesOf(1, 2));
 
-        var sending = Node(3).Api.TrySendAsync([.. Enumerable.Range(0, QueuedMessageCount).Select(number => Encoding.ASCII.GetBytes($"{number,64}"))]);
+        var sending = Node(3).Api
+            .TrySendAsync([.. Enumerable.Range(0, QueuedMessageCount).Select(number => Encoding.ASCII.GetBytes($"{number,64}"))]);
         await Eventually.HoldsAsync("the first messages", DetectionTimeout, () => survivors[0].MessageCount > 0);
         Node(3).Daemon.Terminate();
         var (receipts, broken) = await sending;
@@ -92,8 +97,10 @@ public class DaemonFailureTests(ITestOutputHelper output) : ClusterTest(output)
 
         // No outcome is in doubt: the survivors delivered exactly the messages that were confirmed to the sender.
         var confirmed = receipts.Where(receipt => receipt.Failure.Length == 0).Select(receipt => receipt.Counter).Order().ToArray();
-        Output.WriteLine($"{receipts.Count} receipts, {confirmed.Length} of them confirmations; survivors have {survivors[0].MessageCount}; {broken?.Status.Detail}");
-        foreach (var refused in receipts.Where(receipt => receipt.Failure.Length > 0).GroupBy(receipt => (IsTaken: receipt.Counter > 0, receipt.Failure)))
+        Output.WriteLine(
+            $"{receipts.Count} receipts, {confirmed.Length} of them confirmations; survivors have {survivors[0].MessageCount}; {broken?.Status.Detail}");
+        foreach (var refused in receipts.Where(receipt => receipt.Failure.Length > 0)
+            .GroupBy(receipt => (IsTaken: receipt.Counter > 0, receipt.Failure)))
             Output.WriteLine($"{refused.Count()} {(refused.Key.IsTaken ? "accepted and then" : "")} rejected: {refused.Key.Failure}");
         await Eventually.HoldsAsync("exactly the confirmed messages at each survivor", DetectionTimeout, () =>
             survivors.All(survivor => survivor.Messages.Select(item => item.Event.Message.Counter).Order().SequenceEqual(confirmed)),

@@ -11,8 +11,14 @@ namespace Membership.EndToEnd;
 /// <param name="IsRepeated">True if the commands are retried until they succeed.</param>
 internal sealed record DocumentationCodeBlock(string Section, IReadOnlyList<string> Hosts, string? File, bool IsRepeated, string Text);
 
-/// <summary>Simulated hosts that run the commands of a manual page verbatim. Each has its own network, host name, <c>/etc</c>, <c>/run</c>, <c>/var/lib</c> and <c>/usr/local/sbin</c>.</summary>
-/// <remarks>A small shell script replaces <c>systemctl</c> and runs the ExecStart= line of the packaged unit. <c>scp</c> is replaced by a local copy.</remarks>
+/// <summary>
+/// Simulated hosts that run the commands of a manual page verbatim. Each has its own network, host name, <c>/etc</c>, <c>/run</c>,
+/// <c>/var/lib</c> and <c>/usr/local/sbin</c>.
+/// </summary>
+/// <remarks>
+/// A small shell script replaces <c>systemctl</c> and runs the ExecStart= line of the packaged unit. <c>scp</c> is replaced by a local
+/// copy.
+/// </remarks>
 internal sealed partial class DocumentationTestHosts : IDisposable
 {
     private static readonly TimeSpan CommandTimeout = TimeSpan.FromSeconds(60);
@@ -20,7 +26,9 @@ internal sealed partial class DocumentationTestHosts : IDisposable
     private static readonly TimeSpan RetryInterval = TimeSpan.FromMilliseconds(500);   // Each attempt starts a process.
     private static readonly string[] PerHostDirectories = ["etc", "run", "var/lib", "var/log", "usr/local/sbin"];
 
-    /// <summary>The directory into which test.sh unpacks the products that operators migrate from: heartbeat, keepalived and ucarp.</summary>
+    /// <summary>
+    /// The directory into which test.sh unpacks the products that operators migrate from: heartbeat, keepalived and ucarp.
+    /// </summary>
     public static readonly string LegacyProductsDirectory = Path.Combine(ExecutablesUnderTest.RepositoryRoot, ".build/old");
 
     private readonly string _rootDirectory = Directory.CreateTempSubdirectory("membership-doc.").FullName;
@@ -39,7 +47,9 @@ internal sealed partial class DocumentationTestHosts : IDisposable
         {
             foreach (var folder in PerHostDirectories) Directory.CreateDirectory(Path.Combine(_rootDirectory, name, folder));
             ExternalCommand.Run("cp", "-a", "/etc/.", Path.Combine(_rootDirectory, name, "etc"));
-            File.AppendAllLines(Path.Combine(_rootDirectory, name, "etc/hosts"), names.Select((host, index) => $"{VirtualNetwork.Address(index + 1)} {host}"));
+            File.AppendAllLines(
+                Path.Combine(_rootDirectory, name, "etc/hosts"),
+                names.Select((host, index) => $"{VirtualNetwork.Address(index + 1)} {host}"));
             WriteProgram(name, "systemctl", SystemctlScript);
             WriteProgram(name, "killall", KillallScript);
             WriteProgram(name, "scp", $"shift; to=${{!#}}; cp -p \"${{@:1:$#-1}}\" \"{_rootDirectory}/${{to%%:*}}${{to#*:}}\"");
@@ -52,7 +62,10 @@ internal sealed partial class DocumentationTestHosts : IDisposable
     /// <summary>The virtual network that connects the hosts.</summary>
     public VirtualNetwork Network { get; }
 
-    /// <summary>A replacement for <c>killall</c>. All hosts share one process table, so it kills only the processes in the caller's network namespace.</summary>
+    /// <summary>
+    /// A replacement for <c>killall</c>. All hosts share one process table, so it kills only the processes in the caller's network
+    /// namespace.
+    /// </summary>
     private const string KillallScript = """
         for process in $(pidof "$1"); do
             [[ $(readlink /proc/$process/ns/net) != $(readlink /proc/self/ns/net) ]] || kill "$process"
@@ -95,8 +108,12 @@ internal sealed partial class DocumentationTestHosts : IDisposable
         {
             var words = match.Groups["info"].Value.Split(' ', StringSplitOptions.RemoveEmptyEntries);
             if (match.Groups["title"].Success) section = match.Groups["title"].Value;
-            else if (words is ["ini", var file]) blocks.Add(new DocumentationCodeBlock(section, [], file["file=".Length..], false, match.Groups["text"].Value));
-            else blocks.Add(new DocumentationCodeBlock(section, [.. words.Skip(1).TakeWhile(static word => word != "until")], null, words.Contains("until"), match.Groups["text"].Value));
+            else if (words is ["ini", var file])
+                blocks.Add(new DocumentationCodeBlock(section, [], file["file=".Length..], false, match.Groups["text"].Value));
+            else
+                blocks.Add(new DocumentationCodeBlock(
+                    section, [.. words.Skip(1).TakeWhile(static word => word != "until")], null, words.Contains("until"),
+                    match.Groups["text"].Value));
         }
 
         return blocks;
@@ -117,7 +134,9 @@ internal sealed partial class DocumentationTestHosts : IDisposable
     public async Task<string> RunAsync(string machine, string script, bool isRepeated = false)
     {
         var (code, stdout, error) = Execute(machine, script);
-        for (var from = Stopwatch.GetTimestamp(); isRepeated && code != 0 && Stopwatch.GetElapsedTime(from) < RetryTimeout; (code, stdout, error) = Execute(machine, script)) await Task.Delay(RetryInterval);
+        for (var from = Stopwatch.GetTimestamp(); isRepeated && code != 0 && Stopwatch.GetElapsedTime(from) < RetryTimeout;
+            (code, stdout, error) = Execute(machine, script))
+            await Task.Delay(RetryInterval);
         _output($"{machine}$ {script.Trim()}\n{stdout}{error}");
         Assert.True(code == 0, $"{machine}: exit {code}: {script}\n{stdout}{error}");
         return stdout;
@@ -133,7 +152,8 @@ internal sealed partial class DocumentationTestHosts : IDisposable
     }
 
     /// <summary>Returns the lines of a file on a host, or an empty list if the file does not exist.</summary>
-    public IReadOnlyList<string> ReadLines(string machine, string path) => Path.Combine(_rootDirectory, machine, path.TrimStart('/')) is var file && File.Exists(file) ? File.ReadAllLines(file) : [];
+    public IReadOnlyList<string> ReadLines(string machine, string path) =>
+        Path.Combine(_rootDirectory, machine, path.TrimStart('/')) is var file && File.Exists(file) ? File.ReadAllLines(file) : [];
 
     /// <summary>Simulates a power loss. The host loses its processes, <c>/run</c>, its virtual IP and its nftables rules.</summary>
     public void PowerOff(string machine)
@@ -141,7 +161,10 @@ internal sealed partial class DocumentationTestHosts : IDisposable
         Network.PowerOff(GetHostNumber(machine));
         Directory.Delete(Path.Combine(_rootDirectory, machine, "run"), recursive: true);
         Directory.CreateDirectory(Path.Combine(_rootDirectory, machine, "run"));
-        if (Network.HasAddress(GetHostNumber(machine), MapToTestNetwork("10.0.0.100"))) ExternalCommand.Run("ip", "-n", Network.GetNamespaceName(GetHostNumber(machine)), "address", "delete", $"{MapToTestNetwork("10.0.0.100")}/24", "dev", "l0");
+        if (Network.HasAddress(GetHostNumber(machine), MapToTestNetwork("10.0.0.100")))
+            ExternalCommand.Run(
+                "ip", "-n", Network.GetNamespaceName(GetHostNumber(machine)), "address", "delete", $"{MapToTestNetwork("10.0.0.100")}/24",
+                "dev", "l0");
         ExternalCommand.Execute("ip", "netns", "exec", Network.GetNamespaceName(GetHostNumber(machine)), "nft", "flush", "ruleset");
     }
 
@@ -152,10 +175,15 @@ internal sealed partial class DocumentationTestHosts : IDisposable
         return RunAsync(machine, "systemctl start membershipd");
     }
 
-    /// <summary>Blocks or unblocks traffic between the first two hosts at the switch. Both keep their carrier and can still reach all other hosts.</summary>
+    /// <summary>
+    /// Blocks or unblocks traffic between the first two hosts at the switch. Both keep their carrier and can still reach all other hosts.
+    /// </summary>
     public void SetPartitioned(bool isPartitioned = true)
     {
-        foreach (var host in (int[])[1, 2]) ExternalCommand.Run("ip", "-n", Network.BridgeNamespace, "link", "set", $"v{host}l0", "type", "bridge_slave", "isolated", isPartitioned ? "on" : "off");
+        foreach (var host in (int[])[1, 2])
+            ExternalCommand.Run(
+                "ip", "-n", Network.BridgeNamespace, "link", "set", $"v{host}l0", "type", "bridge_slave", "isolated",
+                isPartitioned ? "on" : "off");
     }
 
     /// <summary>Returns true if the host has an IP address, given as it is written in the manual.</summary>
@@ -171,7 +199,8 @@ internal sealed partial class DocumentationTestHosts : IDisposable
         {
             Network.PowerOff(GetHostNumber(name));
             foreach (var line in ReadLines(name, "/var/lib/log")) _output($"{name}: {line}");
-            foreach (var log in Directory.EnumerateFiles(Path.Combine(_rootDirectory, name, "var/log"), "*", SearchOption.AllDirectories))   // The legacy products log here.
+            // The legacy products log here.
+            foreach (var log in Directory.EnumerateFiles(Path.Combine(_rootDirectory, name, "var/log"), "*", SearchOption.AllDirectories))
                 foreach (var line in File.ReadLines(log)) _output($"{name} {Path.GetFileName(log)}: {line}");
         }
 
@@ -181,31 +210,43 @@ internal sealed partial class DocumentationTestHosts : IDisposable
         UnexpectedErrorCollector.ThrowIfAnyIn(logged);
     }
 
-    /// <summary>Installs the legacy packages' files outside /usr, and creates the accounts and directories that their installation would create.</summary>
+    /// <summary>
+    /// Installs the legacy packages' files outside /usr, and creates the accounts and directories that their installation would create.
+    /// </summary>
     private void InstallLegacyProducts(string machine)
     {
         foreach (var folder in (string[])["etc", "var/lib"])
-            if (Directory.Exists(Path.Combine(LegacyProductsDirectory, folder))) ExternalCommand.Run("cp", "-a", Path.Combine(LegacyProductsDirectory, folder, "."), Path.Combine(_rootDirectory, machine, folder));
+            if (Directory.Exists(Path.Combine(LegacyProductsDirectory, folder)))
+                ExternalCommand.Run(
+                    "cp", "-a", Path.Combine(LegacyProductsDirectory, folder, "."), Path.Combine(_rootDirectory, machine, folder));
         File.AppendAllText(Path.Combine(_rootDirectory, machine, "etc/passwd"), "hacluster:x:797:797::/var/lib/heartbeat:/bin/false\n");
         File.AppendAllText(Path.Combine(_rootDirectory, machine, "etc/group"), "haclient:x:797:\n");
-        var (code, _, error) = Execute(machine, "mkdir -p /run/lock /run/resource-agents /run/heartbeat/ccm /run/heartbeat/crm /run/heartbeat/dopd; chown -R hacluster:haclient /run/heartbeat /var/lib/heartbeat");
+        var (code, _, error) = Execute(
+            machine,
+            "mkdir -p /run/lock /run/resource-agents /run/heartbeat/ccm /run/heartbeat/crm /run/heartbeat/dopd; chown -R hacluster:haclient /run/heartbeat /var/lib/heartbeat");
         Assert.True(code == 0, error);
     }
 
     private (int Code, string Output, string Error) Execute(string machine, string script)
     {
         var programs = _hasLegacyProducts ? $"mount -t overlay overlay -o lowerdir={LegacyProductsDirectory}/usr:/usr /usr\n" : "";
-        var binds = programs + string.Concat(PerHostDirectories.Select(folder => $"mount --bind {_rootDirectory}/{machine}/{folder} /{folder}\n"));
+        var binds = programs
+            + string.Concat(PerHostDirectories.Select(folder => $"mount --bind {_rootDirectory}/{machine}/{folder} /{folder}\n"));
         return ExternalCommand.Execute(
-            "ip", CommandTimeout, "netns", "exec", Network.GetNamespaceName(GetHostNumber(machine)), "env", $"DOTNET_ROOT={ExecutablesUnderTest.DotnetRoot}", "unshare", "--uts", "bash", "-euo", "pipefail", "-c",
+            "ip", CommandTimeout, "netns", "exec", Network.GetNamespaceName(GetHostNumber(machine)), "env",
+            $"DOTNET_ROOT={ExecutablesUnderTest.DotnetRoot}", "unshare", "--uts", "bash", "-euo", "pipefail", "-c",
             $"hostname {machine}\n{binds}export PATH=/usr/local/sbin:$PATH\n{MapToTestNetwork(script)}");
     }
 
     private void WriteProgram(string machine, string name, string script) =>
-        WriteFile(machine, $"/usr/local/sbin/{name}", $"#!/bin/bash\n{script}\n", UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute);
+        WriteFile(
+            machine, $"/usr/local/sbin/{name}", $"#!/bin/bash\n{script}\n",
+            UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute);
 
-    private static string MapToTestNetwork(string text) => text.Replace("10.0.0.", "10.98.0.", StringComparison.Ordinal).Replace("eth0", "l0", StringComparison.Ordinal);
+    private static string MapToTestNetwork(string text) =>
+        text.Replace("10.0.0.", "10.98.0.", StringComparison.Ordinal).Replace("eth0", "l0", StringComparison.Ordinal);
 
-    [GeneratedRegex(@"^## (?<title>[^\n]+)$|^```(?<info>(?:sh|ini) [^\n]+)\n(?<text>.*?)^```$", RegexOptions.Multiline | RegexOptions.Singleline)]
+    [GeneratedRegex(
+        @"^## (?<title>[^\n]+)$|^```(?<info>(?:sh|ini) [^\n]+)\n(?<text>.*?)^```$", RegexOptions.Multiline | RegexOptions.Singleline)]
     private static partial Regex CodeBlockOrHeadingPattern();
 }

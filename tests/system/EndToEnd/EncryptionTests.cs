@@ -26,7 +26,9 @@ public class EncryptionTests(ITestOutputHelper output) : ClusterTest(output)
         Node(3).Daemon.Terminate();
         await Cluster.WaitForViewAsync(NamespaceCluster.FormationTimeout, NodesOf(1, 2));
         using var injector = new PacketInjector(Cluster.Network, VirtualNetwork.FirstExternalHost);
-        injector.Send(new IPEndPoint(VirtualNetwork.Address(VirtualNetwork.FirstExternalHost), 1), new IPEndPoint(VirtualNetwork.Address(1), 1), Encoding.ASCII.GetBytes(ControlMarker));
+        injector.Send(
+            new IPEndPoint(VirtualNetwork.Address(VirtualNetwork.FirstExternalHost), 1), new IPEndPoint(VirtualNetwork.Address(1), 1),
+            Encoding.ASCII.GetBytes(ControlMarker));
 
         await Eventually.HoldsAsync("the control marker in the capture", TimeSpan.FromSeconds(5),
             () => Contains(File.ReadAllBytes(Path.Combine(Cluster.Folder, "capture")), Encoding.ASCII.GetBytes(ControlMarker)));
@@ -37,7 +39,9 @@ public class EncryptionTests(ITestOutputHelper output) : ClusterTest(output)
         Assert.False(Contains(wire, Encoding.ASCII.GetBytes(NodeMarker)), "the capture contains a node name");
         Assert.False(Contains(wire, Encoding.ASCII.GetBytes(PayloadMarker)), "the capture contains a payload");
         Assert.False(Contains(wire, plan.ClusterKeyBytes), "the capture contains the key");
-        Assert.False(Contains(wire, Encoding.ASCII.GetBytes(Convert.ToBase64String(plan.ClusterKeyBytes)[..40])), "the capture contains the key in base64");
+        Assert.False(
+            Contains(wire, Encoding.ASCII.GetBytes(Convert.ToBase64String(plan.ClusterKeyBytes)[..40])),
+            "the capture contains the key in base64");
         Assert.False(Contains(wire, plan.ClusterKeyBytes.AsSpan(0, 16)), "the capture contains half of the key");
     }
 

@@ -10,7 +10,10 @@ using ViewMember = Membership.Totem.ViewMember;
 
 namespace Membership.EndToEnd;
 
-/// <summary>Polls one node for its exclusive period, in which no other partition may act, as a failover script would. A frozen daemon responds when it resumes.</summary>
+/// <summary>
+/// Polls one node for its exclusive period, in which no other partition may act, as a failover script would. A frozen daemon responds when
+/// it resumes.
+/// </summary>
 internal sealed class ExclusivePeriodRecorder : IAsyncDisposable
 {
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(20);
@@ -38,7 +41,10 @@ internal sealed class ExclusivePeriodRecorder : IAsyncDisposable
         }
     }
 
-    /// <summary>Returns true if the latest response shows a quorate view of exactly these nodes, with an exclusive period that includes the current time.</summary>
+    /// <summary>
+    /// Returns true if the latest response shows a quorate view of exactly these nodes, with an exclusive period that includes the current
+    /// time.
+    /// </summary>
     public bool IsExclusive(params int[] members) =>
         Samples is [.., var last] && last.QuorumState is { Quorate: true, View: { } view } verdict
         && view.Members.Select(member => (int)member.Node).SequenceEqual(members)
@@ -51,11 +57,15 @@ internal sealed class ExclusivePeriodRecorder : IAsyncDisposable
         _stop.Dispose();
     }
 
-    /// <summary>Checks all responses against invariant I31 and returns the checker. Times are comparable because all daemons share this host's clock.</summary>
+    /// <summary>
+    /// Checks all responses against invariant I31 and returns the checker. Times are comparable because all daemons share this host's
+    /// clock.
+    /// </summary>
     public static HistoryChecker CheckNoOverlap(params IReadOnlyList<ExclusivePeriodRecorder> recorders)
     {
         var checker = new HistoryChecker(new HistoryOptions { AllIncarnationsObserved = false });
-        var samples = recorders.SelectMany(recorder => recorder.Samples.Select(sample => (Node: recorder.Node.Id, sample.At, sample.QuorumState)));
+        var samples = recorders.SelectMany(
+            recorder => recorder.Samples.Select(sample => (Node: recorder.Node.Id, sample.At, sample.QuorumState)));
         foreach (var (node, at, verdict) in samples.Where(sample => sample.QuorumState.QuorateUntilNs != 0).OrderBy(sample => sample.At))
         {
             var view = ConvertView(verdict.View);
@@ -67,7 +77,12 @@ internal sealed class ExclusivePeriodRecorder : IAsyncDisposable
     }
 
     private static View ConvertView(V1.View view) => new(
-        JsonHistoryReader.ParseViewId(view.Id), [.. view.Members.Select(member => new ViewMember(new NodeId((ushort)member.Node), ulong.Parse(member.Boot, NumberStyles.HexNumber, CultureInfo.InvariantCulture)))], null, [], []);
+        JsonHistoryReader.ParseViewId(view.Id),
+        [
+            .. view.Members.Select(member =>
+                new ViewMember(
+                    new NodeId((ushort)member.Node), ulong.Parse(member.Boot, NumberStyles.HexNumber, CultureInfo.InvariantCulture))),
+        ], null, [], []);
 
     private async Task ReadAsync()
     {
@@ -77,7 +92,8 @@ internal sealed class ExclusivePeriodRecorder : IAsyncDisposable
             {
                 try
                 {
-                    var response = await Node.Api.Quorum.GetQuorumAsync(new GetQuorumRequest(), deadline: DateTime.UtcNow + CallTimeout, cancellationToken: _stop.Token);
+                    var response = await Node.Api.Quorum.GetQuorumAsync(
+                        new GetQuorumRequest(), deadline: DateTime.UtcNow + CallTimeout, cancellationToken: _stop.Token);
                     lock (_samples) _samples.Add(new Sample(Stopwatch.GetTimestamp(), response.Quorum));
                 }
                 catch (RpcException e) when (e.StatusCode is StatusCode.Unavailable or StatusCode.DeadlineExceeded)
@@ -88,7 +104,8 @@ internal sealed class ExclusivePeriodRecorder : IAsyncDisposable
                 await Task.Delay(PollInterval, _stop.Token);
             }
         }
-        catch (Exception e) when (_stop.IsCancellationRequested && e is OperationCanceledException or RpcException { StatusCode: StatusCode.Cancelled })
+        catch (Exception e)
+            when (_stop.IsCancellationRequested && e is OperationCanceledException or RpcException { StatusCode: StatusCode.Cancelled })
         {
             // The test has stopped the recording.
         }

@@ -5,7 +5,9 @@ using Xunit.Abstractions;
 
 namespace Membership.EndToEnd;
 
-/// <summary>Tests that the exclusive periods of different partitions never overlap (I31), with real daemons that are partitioned or frozen.</summary>
+/// <summary>
+/// Tests that the exclusive periods of different partitions never overlap (I31), with real daemons that are partitioned or frozen.
+/// </summary>
 public sealed class ExclusivePeriodTests(ITestOutputHelper output) : QuorumTest(output)
 {
     private static readonly int[] AllNodes = [1, 2, 3, 4, 5];
@@ -24,8 +26,10 @@ public sealed class ExclusivePeriodTests(ITestOutputHelper output) : QuorumTest(
         var partitionedAt = Stopwatch.GetTimestamp();
         Cluster.Network.Partition(Majority, [4, 5]);
         await WaitForExclusivePeriodAsync(Majority);
-        Output.WriteLine($"the majority's exclusive period began {Stopwatch.GetElapsedTime(partitionedAt).TotalMilliseconds:0} ms after the partition");
-        await Eventually.HoldsAsync("mbr check quorum --exclusive succeeds", SettleTimeout, () => RunExclusiveCheck(1) == QuorateExitCode);   // On a busy host, another node may briefly drop out.
+        Output.WriteLine(
+            $"the majority's exclusive period began {Stopwatch.GetElapsedTime(partitionedAt).TotalMilliseconds:0} ms after the partition");
+        // On a busy host, another node may briefly drop out.
+        await Eventually.HoldsAsync("mbr check quorum --exclusive succeeds", SettleTimeout, () => RunExclusiveCheck(1) == QuorateExitCode);
         Assert.Equal(NotQuorateExitCode, RunExclusiveCheck(4));
 
         Cluster.Network.Heal();
@@ -42,14 +46,18 @@ public sealed class ExclusivePeriodTests(ITestOutputHelper output) : QuorumTest(
 
         Node(5).Daemon.Pause();
         var frozen = _exclusiveRecorders[4].Samples[^1].QuorumState;
-        await Eventually.HoldsAsync("an exclusive period of the other nodes without node 5", SettleTimeout, () => AllButNode5.All(node => _exclusiveRecorders[node - 1].IsExclusive(AllButNode5)));
-        Assert.True(Stopwatch.GetTimestamp() > frozen.QuorateUntilNs, "the other nodes' exclusive period began before the frozen node's had ended");
+        await Eventually.HoldsAsync("an exclusive period of the other nodes without node 5", SettleTimeout, () =>
+            AllButNode5.All(node => _exclusiveRecorders[node - 1].IsExclusive(AllButNode5)));
+        Assert.True(
+            Stopwatch.GetTimestamp() > frozen.QuorateUntilNs, "the other nodes' exclusive period began before the frozen node's had ended");
         var resumedAt = Stopwatch.GetTimestamp();
         Node(5).Daemon.Resume();
 
         await WaitForExclusivePeriodAsync(AllNodes);
         var first = _exclusiveRecorders[4].Samples.First(sample => sample.At > resumedAt).QuorumState;
-        Assert.True(first.QuorateUntilNs <= resumedAt || first.View.Id != frozen.View.Id, $"the resumed daemon reported quorum in its old view until {first.QuorateUntilNs}, although it resumed at {resumedAt}");
+        Assert.True(
+            first.QuorateUntilNs <= resumedAt || first.View.Id != frozen.View.Id,
+            $"the resumed daemon reported quorum in its old view until {first.QuorateUntilNs}, although it resumed at {resumedAt}");
         await AssertNoOverlapAsync();
     }
 
@@ -60,11 +68,13 @@ public sealed class ExclusivePeriodTests(ITestOutputHelper output) : QuorumTest(
     }
 
     private Task WaitForExclusivePeriodAsync(int[] nodes) => Eventually.HoldsAsync(
-        $"an exclusive period of nodes {string.Join(',', nodes)}", SettleTimeout * 2, () => nodes.All(node => _exclusiveRecorders[node - 1].IsExclusive(nodes)));
+        $"an exclusive period of nodes {string.Join(',', nodes)}", SettleTimeout * 2,
+        () => nodes.All(node => _exclusiveRecorders[node - 1].IsExclusive(nodes)));
 
     private int RunExclusiveCheck(int node)
     {
-        var result = ExternalCommand.Execute(ExecutablesUnderTest.CliPath, "check", "quorum", "--exclusive", "--socket", Node(node).SocketPath);
+        var result = ExternalCommand.Execute(
+            ExecutablesUnderTest.CliPath, "check", "quorum", "--exclusive", "--socket", Node(node).SocketPath);
         Output.WriteLine($"n{node}: exit {result.Code}: {result.Output.Trim()} {result.Error.Trim()}");
         return result.Code;
     }

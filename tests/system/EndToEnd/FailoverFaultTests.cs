@@ -5,7 +5,9 @@ using Xunit.Abstractions;
 
 namespace Membership.EndToEnd;
 
-/// <summary>Tests faults on nodes that run resources. Each fault must be reported with a state and a reason, and must not move other resources.</summary>
+/// <summary>
+/// Tests faults on nodes that run resources. Each fault must be reported with a state and a reason, and must not move other resources.
+/// </summary>
 public class FailoverFaultTests(ITestOutputHelper output) : ClusterTest(output)
 {
     private const string KeeperProcessName = "membership-keeper";
@@ -15,7 +17,8 @@ public class FailoverFaultTests(ITestOutputHelper output) : ClusterTest(output)
     [RootFact]
     public async Task Each_resource_fault_is_reported_with_its_reason_and_moves_no_other_resource()
     {
-        var conflictingAddress = VirtualNetwork.Address(VirtualNetwork.FirstExternalHost);   // This address belongs to a host outside the cluster.
+        // This address belongs to a host outside the cluster.
+        var conflictingAddress = VirtualNetwork.Address(VirtualNetwork.FirstExternalHost);
         await StartAsync(new NamespaceClusterOptions
         {
             ExternalHostCount = 1,
@@ -46,7 +49,8 @@ public class FailoverFaultTests(ITestOutputHelper output) : ClusterTest(output)
         ExternalCommand.Run("ip", "netns", "exec", Cluster.Network.GetNamespaceName(node), "nft", "flush", "ruleset");
         await Eventually.HoldsAsync("the restored nftables guard", WaitTimeout, () => HasNftablesGuard(node));
         ExternalCommand.Run("kill", "-KILL", $"{keeper}");
-        await Eventually.HoldsAsync("a restarted keeper", WaitTimeout, () => FindProcessId(node, KeeperProcessName) is not 0 and var later && later != keeper);
+        await Eventually.HoldsAsync(
+            "a restarted keeper", WaitTimeout, () => FindProcessId(node, KeeperProcessName) is not 0 and var later && later != keeper);
         await WaitForStateAsync("web", "running");
 
         Assert.Equal(program, FindProcessId(node, "sleep"));
@@ -55,7 +59,8 @@ public class FailoverFaultTests(ITestOutputHelper output) : ClusterTest(output)
         Assert.Empty(address.GetProperty("failures").EnumerateArray());
     }
 
-    private string RunMbr(params string[] arguments) => ExternalCommand.Run(ExecutablesUnderTest.CliPath, [.. arguments, "--timeout", "15s", "--socket", Node(3).SocketPath]);
+    private string RunMbr(params string[] arguments) =>
+        ExternalCommand.Run(ExecutablesUnderTest.CliPath, [.. arguments, "--timeout", "15s", "--socket", Node(3).SocketPath]);
 
     private JsonElement ExplainResource(string resource)
     {
@@ -66,16 +71,24 @@ public class FailoverFaultTests(ITestOutputHelper output) : ClusterTest(output)
     private async Task<JsonElement> WaitForStateAsync(string resource, string state)
     {
         JsonElement seen = default;
-        await Eventually.HoldsAsync($"{resource} {state}", WaitTimeout, () => (seen = ExplainResource(resource)).GetProperty("state").GetString() == state, () => seen.ToString());
+        await Eventually.HoldsAsync(
+            $"{resource} {state}", WaitTimeout, () => (seen = ExplainResource(resource)).GetProperty("state").GetString() == state,
+            () => seen.ToString());
         return seen;
     }
 
     private async Task AssertFailedAsync(string resource, string reason) =>
-        Assert.Contains(reason, (await WaitForStateAsync(resource, "failed")).GetProperty("decision").GetString(), StringComparison.Ordinal);
+        Assert.Contains(
+            reason, (await WaitForStateAsync(resource, "failed")).GetProperty("decision").GetString(), StringComparison.Ordinal);
 
-    private bool HasNftablesGuard(int node) => ExternalCommand.Run("ip", "netns", "exec", Cluster.Network.GetNamespaceName(node), "nft", "list", "ruleset").Contains("expires", StringComparison.Ordinal);
+    private bool HasNftablesGuard(int node) =>
+        ExternalCommand.Run("ip", "netns", "exec", Cluster.Network.GetNamespaceName(node), "nft", "list", "ruleset")
+            .Contains("expires", StringComparison.Ordinal);
 
     /// <summary>Returns the id of the only process with this executable name on a node, or 0 if there is none.</summary>
-    private int FindProcessId(int node, string program) => ExternalCommand.Run("ip", "netns", "pids", Cluster.Network.GetNamespaceName(node)).Split('\n', StringSplitOptions.RemoveEmptyEntries)
-        .Select(int.Parse).SingleOrDefault(id => new FileInfo($"/proc/{id}/exe").LinkTarget?.EndsWith($"/{program}", StringComparison.Ordinal) == true);
+    private int FindProcessId(int node, string program) =>
+        ExternalCommand.Run("ip", "netns", "pids", Cluster.Network.GetNamespaceName(node))
+            .Split('\n', StringSplitOptions.RemoveEmptyEntries)
+            .Select(int.Parse).SingleOrDefault(
+                id => new FileInfo($"/proc/{id}/exe").LinkTarget?.EndsWith($"/{program}", StringComparison.Ordinal) == true);
 }

@@ -49,7 +49,11 @@ public class FailoverTests(ITestOutputHelper output) : ClusterTest(output)
 
     private async Task StartAsync()
     {
-        await StartAsync(new NamespaceClusterOptions { ExternalHostCount = 1, ExtraConfiguration = $"resources:\n  - {{ name: web-ip, type: ip, address: {VirtualIp}/24 }}\n" });
+        await StartAsync(new NamespaceClusterOptions
+        {
+            ExternalHostCount = 1,
+            ExtraConfiguration = $"resources:\n  - {{ name: web-ip, type: ip, address: {VirtualIp}/24 }}\n",
+        });
         await Eventually.HoldsAsync("an owner", WaitTimeout, () => FindOwner() != 0);
     }
 
@@ -73,7 +77,9 @@ public class FailoverTests(ITestOutputHelper output) : ClusterTest(output)
             await pinging;
         }
 
-        var lines = ExternalCommand.Run("tcpdump", "-r", file, "-e", "-n", "-tt", $"icmp[icmptype] == icmp-echoreply and src host {VirtualIp}").Split('\n', StringSplitOptions.RemoveEmptyEntries);
+        var lines = ExternalCommand
+            .Run("tcpdump", "-r", file, "-e", "-n", "-tt", $"icmp[icmptype] == icmp-echoreply and src host {VirtualIp}")
+            .Split('\n', StringSplitOptions.RemoveEmptyEntries);
         return [.. lines.Select(line => line.Split(' ')).Select(words => (double.Parse(words[0], CultureInfo.InvariantCulture), words[1]))];
     }
 
@@ -86,7 +92,8 @@ public class FailoverTests(ITestOutputHelper output) : ClusterTest(output)
         for (ushort number = 1; !cancellationToken.IsCancellationRequested; number++)
         {
             BinaryPrimitives.WriteUInt16BigEndian(packet, EchoRequest);
-            BinaryPrimitives.WriteUInt16BigEndian(packet.AsSpan(2), (ushort)~(EchoRequest + number));   // the Internet checksum; the sum stays below 65536
+            // The Internet checksum; the sum stays below 65536.
+            BinaryPrimitives.WriteUInt16BigEndian(packet.AsSpan(2), (ushort)~(EchoRequest + number));
             BinaryPrimitives.WriteUInt16BigEndian(packet.AsSpan(6), number);
             socket.SendTo(packet, new IPEndPoint(IPAddress.Parse(VirtualIp), 0));
             await timer.WaitForNextTickAsync(CancellationToken.None);
@@ -100,7 +107,10 @@ public class FailoverTests(ITestOutputHelper output) : ClusterTest(output)
         await Eventually.HoldsAsync("an echo reply", WaitTimeout, () => socket.Available > 0 && ReceiveIsEchoReply(socket));
     }
 
-    /// <summary>Receives one ICMP message and returns true if it is an echo reply. The local kernel also sends ICMP messages while no node has the address.</summary>
+    /// <summary>
+    /// Receives one ICMP message and returns true if it is an echo reply. The local kernel also sends ICMP messages while no node has the
+    /// address.
+    /// </summary>
     private static bool ReceiveIsEchoReply(Socket socket)
     {
         const int EchoReply = 0, HeaderWords = 0x0F;
@@ -113,7 +123,8 @@ public class FailoverTests(ITestOutputHelper output) : ClusterTest(output)
     private void AssertOwnersDoNotOverlap(IReadOnlyList<(double At, string MacAddress)> replies, int owners)
     {
         var changes = replies.Zip(replies.Skip(1)).Where(pair => pair.First.MacAddress != pair.Second.MacAddress).ToList();
-        foreach (var (last, first) in changes) Output.WriteLine($"downtime of {(first.At - last.At) * 1000:F0} ms between {last.MacAddress} and {first.MacAddress}");
+        foreach (var (last, first) in changes)
+            Output.WriteLine($"downtime of {(first.At - last.At) * 1000:F0} ms between {last.MacAddress} and {first.MacAddress}");
         Assert.Equal(owners, replies.Select(reply => reply.MacAddress).Distinct().Count());
         Assert.Equal(owners - 1, changes.Count);   // No previous owner replied after its successor had started.
     }

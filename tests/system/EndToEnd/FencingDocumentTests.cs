@@ -22,23 +22,36 @@ public sealed partial class FencingDocumentTests(ITestOutputHelper output)
     [Trait("Depth", "system")]
     public async Task Configuration_and_commands_in_the_fencing_manual_work_as_written()
     {
-        var document = await System.IO.File.ReadAllTextAsync(Path.Combine(ExecutablesUnderTest.RepositoryRoot, "docs/operating/fencing.md"));
+        var document = await System.IO.File.ReadAllTextAsync(
+            Path.Combine(ExecutablesUnderTest.RepositoryRoot, "docs/operating/fencing.md"));
         var kind = new ClusterTopology(["n1", "n2", "n3"], 1, "{ mode: majority }");
         await using var machines = new SystemdHosts(kind.HostNames, kind.LinkCount, output.WriteLine);
-        await using var bmcs = new FakeFenceDevices(machines, kind.HostNames.ToDictionary(static name => name, static name => new[] { new Outlet($"10.98.9.1{name[1..]}", 1) }), "fence_ipmilan", "ipmi.secret");
+        await using var bmcs = new FakeFenceDevices(
+            machines, kind.HostNames.ToDictionary(static name => name, static name => new[] { new Outlet($"10.98.9.1{name[1..]}", 1) }),
+            "fence_ipmilan", "ipmi.secret");
         kind.WriteHostFiles(machines);
         foreach (var name in kind.HostNames) machines.WriteFile(name, "/etc/systemd/user/postgresql.service", DatabaseUnit);
         await Task.WhenAll(kind.HostNames.Select(machines.BootAsync));
-        await Eventually.HoldsAsync("a healthy cluster", FencedCluster.WaitTimeout, () => kind.HostNames.All(name => StatusScreen.Capture(machines, name).State == "healthy"), () => string.Join('\n', kind.HostNames.Select(name => StatusScreen.Capture(machines, name))));
+        await Eventually.HoldsAsync(
+            "a healthy cluster", FencedCluster.WaitTimeout,
+            () => kind.HostNames.All(name => StatusScreen.Capture(machines, name).State == "healthy"),
+            () => string.Join('\n', kind.HostNames.Select(name => StatusScreen.Capture(machines, name))));
 
-        foreach (var name in kind.HostNames) machines.RunOrFail(name, $"sed -i '/^nodes:/,$d' {ConfigurationPath}; cat >>{ConfigurationPath} <<'END'\n{MapToTestNetwork(YamlBlock().Match(document).Groups["text"].Value)}END");
+        foreach (var name in kind.HostNames)
+            machines.RunOrFail(
+                name,
+                $"sed -i '/^nodes:/,$d' {ConfigurationPath}; cat >>{ConfigurationPath} <<'END'\n{MapToTestNetwork(YamlBlock().Match(document).Groups["text"].Value)}END");
         var blocks = DocumentationTestHosts.ReadCodeBlocks("fencing.md");
         Assert.Equal(3, blocks.Count);
         foreach (var block in blocks)
             foreach (var name in block.Hosts) machines.RunOrFail(name, block.Text);
 
-        await Eventually.HoldsAsync("db running", FencedCluster.WaitTimeout, () => machines.Execute("n1", "mbr resource show db").Output.Contains("running", StringComparison.Ordinal));
-        string[] commands = [.. InlineCommand().Matches(CommonCommandsSection().Match(document).Value).Select(static match => match.Groups["command"].Value)];
+        await Eventually.HoldsAsync("db running", FencedCluster.WaitTimeout, () =>
+            machines.Execute("n1", "mbr resource show db").Output.Contains("running", StringComparison.Ordinal));
+        string[] commands =
+        [
+            .. InlineCommand().Matches(CommonCommandsSection().Match(document).Value).Select(static match => match.Groups["command"].Value),
+        ];
         Assert.Equal(5, commands.Length);
         foreach (var command in commands) machines.RunOrFail("n1", command);
         Assert.Equal(["off 1", "on 1"], bmcs.GetRequests("10.98.9.13").Where(static line => line.StartsWith('o')));

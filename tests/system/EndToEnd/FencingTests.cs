@@ -12,11 +12,13 @@ public sealed class FencingTests(ITestOutputHelper output)
     private const int MillisecondsPerMinute = 60_000;
 
     [RootFact(RequiredTools, Timeout = 4 * MillisecondsPerMinute)]
-    public Task Exclusive_resource_fails_over_once_its_node_is_fenced_or_confirmed_down() => Task.WhenAll(TestThreeNodesAsync(), TestTwoNodesAsync());
+    public Task Exclusive_resource_fails_over_once_its_node_is_fenced_or_confirmed_down() =>
+        Task.WhenAll(TestThreeNodesAsync(), TestTwoNodesAsync());
 
     [Trait("Depth", "system")]
     [RootFact(RequiredTools, Timeout = 10 * MillisecondsPerMinute)]
-    public Task Lying_slow_or_partly_unreachable_fence_devices_never_cause_a_second_owner() => Task.WhenAll(TestFalseSuccessAsync(), TestSlowAndUnreachableDevicesAsync());
+    public Task Lying_slow_or_partly_unreachable_fence_devices_never_cause_a_second_owner() =>
+        Task.WhenAll(TestFalseSuccessAsync(), TestSlowAndUnreachableDevicesAsync());
 
     [Trait("Depth", "system")]
     [RootFact(RequiredTools, Timeout = 10 * MillisecondsPerMinute)]
@@ -24,8 +26,10 @@ public sealed class FencingTests(ITestOutputHelper output)
     {
         await using var pair = await FencedCluster.StartAsync(FencedCluster.TwoNodes, output.WriteLine);
         var startCount = pair.CountStarts("db");
-        await AssertFailoverAsync(pair, "disk", "the link between the two nodes failed", _ => RunAsync(pair, SystemdHosts.SwitchHostName, $"{TwoNodeFaultScenarios.IsolatePortsCommandPrefix} on; done"));
-        await Eventually.HoldsAsync("n2 is powered on again", FencedCluster.WaitTimeout, () => pair.FenceDevices.GetRequests(FencedCluster.PduAddress).Contains("on 2"));
+        await AssertFailoverAsync(pair, "disk", "the link between the two nodes failed", _ =>
+            RunAsync(pair, SystemdHosts.SwitchHostName, $"{TwoNodeFaultScenarios.IsolatePortsCommandPrefix} on; done"));
+        await Eventually.HoldsAsync("n2 is powered on again", FencedCluster.WaitTimeout, () =>
+            pair.FenceDevices.GetRequests(FencedCluster.PduAddress).Contains("on 2"));
         await RunAsync(pair, SystemdHosts.SwitchHostName, $"{TwoNodeFaultScenarios.IsolatePortsCommandPrefix} off; done");
         await pair.WaitUntilHealthyAsync();
         Assert.Equal(startCount, pair.CountStarts("db"));   // The node that ran db kept running it.
@@ -44,16 +48,21 @@ public sealed class FencingTests(ITestOutputHelper output)
         await AssertFailoverAsync(cluster, "db", "its node was isolated", machine => IsolateAsync(cluster, machine));
         await cluster.WaitUntilHealthyAsync();
 
-        await AssertFailoverAsync(cluster, "disk", "it failed to stop on its node", machine => RunAsync(cluster, machine, $"touch /run/busy; mbr node standby {machine} --wait 0"));
+        await AssertFailoverAsync(cluster, "disk", "it failed to stop on its node", machine =>
+            RunAsync(cluster, machine, $"touch /run/busy; mbr node standby {machine} --wait 0"));
         await cluster.WaitUntilHealthyAsync();
         cluster.AssertNoSecondOwner();
     }
 
-    /// <summary>Tests a two-node cluster. The PDU still reports power for a host that has died, so each node waits for its turn to fence.</summary>
+    /// <summary>
+    /// Tests a two-node cluster. The PDU still reports power for a host that has died, so each node waits for its turn to fence.
+    /// </summary>
     private async Task TestTwoNodesAsync()
     {
         await using var pair = await FencedCluster.StartAsync(FencedCluster.TwoNodes, output.WriteLine);
-        await AssertFailoverAsync(pair, "db", $"its host lost power, in a two-node cluster with a fencing delay of {FencedCluster.FencingDelay.TotalSeconds} s", pair.Hosts.PowerOffAsync);
+        await AssertFailoverAsync(
+            pair, "db", $"its host lost power, in a two-node cluster with a fencing delay of {FencedCluster.FencingDelay.TotalSeconds} s",
+            pair.Hosts.PowerOffAsync);
         await pair.WaitUntilHealthyAsync();
 
         await TestHostAndFenceDeviceFailureAsync(pair);
@@ -67,16 +76,18 @@ public sealed class FencingTests(ITestOutputHelper output)
         var lost = cluster.OwnerOf("db");
         var other = cluster.Hosts.Names.First(name => name != lost);
         cluster.FenceDevices.SetBehavior(FencedCluster.PduAddress, $"dead.{lost[1..]}");
-        await AssertFailoverAsync(cluster, "db", "its host and fence device failed, and an operator confirmed that it is down", async machine =>
-        {
-            await cluster.Hosts.PowerOffAsync(machine);
-            var problem = await cluster.WaitForProblemAsync(other, "db", machine, "do not answer");
-            Assert.Equal($"mbr node confirm-down {machine}", problem.Command);
-            await RunAsync(cluster, other, problem.Command);
-        });
+        await AssertFailoverAsync(
+            cluster, "db", "its host and fence device failed, and an operator confirmed that it is down", async machine =>
+            {
+                await cluster.Hosts.PowerOffAsync(machine);
+                var problem = await cluster.WaitForProblemAsync(other, "db", machine, "do not answer");
+                Assert.Equal($"mbr node confirm-down {machine}", problem.Command);
+                await RunAsync(cluster, other, problem.Command);
+            });
         cluster.FenceDevices.ClearBehavior(FencedCluster.PduAddress, $"dead.{lost[1..]}");
         await cluster.Hosts.BootAsync(lost);
-        await RunAsync(cluster, other, $"mbr fence test {lost}");   // Otherwise its fence devices are reported as a problem until their next check.
+        // Otherwise its fence devices are reported as a problem until their next check.
+        await RunAsync(cluster, other, $"mbr fence test {lost}");
     }
 
     /// <summary>Tests a fence device that reports success without switching off the power.</summary>
@@ -100,7 +111,8 @@ public sealed class FencingTests(ITestOutputHelper output)
     {
         await using var cluster = await FencedCluster.StartAsync(FencedCluster.ThreeNodes, output.WriteLine);
         cluster.FenceDevices.SetBehavior(FencedCluster.PduAddress, "slow", "2 off");
-        await AssertFailoverAsync(cluster, "db", "its node was isolated and the fence device took 2 s", machine => IsolateAsync(cluster, machine));
+        await AssertFailoverAsync(
+            cluster, "db", "its node was isolated and the fence device took 2 s", machine => IsolateAsync(cluster, machine));
         cluster.FenceDevices.ClearBehavior(FencedCluster.PduAddress, "slow");
         await cluster.WaitUntilHealthyAsync();
 
@@ -129,7 +141,9 @@ public sealed class FencingTests(ITestOutputHelper output)
         Assert.NotEqual(lost, next.Machine);
     }
 
-    private static Task IsolateAsync(FencedCluster cluster, string machine) => Task.Run(() => cluster.Hosts.Network.SetAllLinksPlugged(int.Parse(machine[1..], null), plugged: false));
+    private static Task IsolateAsync(FencedCluster cluster, string machine) =>
+        Task.Run(() => cluster.Hosts.Network.SetAllLinksPlugged(int.Parse(machine[1..], null), plugged: false));
 
-    private static Task RunAsync(FencedCluster cluster, string machine, string line) => Task.Run(() => cluster.Hosts.RunOrFail(machine, line));
+    private static Task RunAsync(FencedCluster cluster, string machine, string line) =>
+        Task.Run(() => cluster.Hosts.RunOrFail(machine, line));
 }

@@ -36,9 +36,11 @@ public class FormationTests(ITestOutputHelper output) : ClusterTest(output)
         var recorders = await Cluster.StartRecordingAsync([.. Cluster.Nodes]);
 
         var receipts = await Task.WhenAll(Cluster.Nodes.Select(node =>
-            node.Api.SendAsync([.. Enumerable.Range(0, MessagesPerNode).Select(number => Encoding.ASCII.GetBytes($"{node.Name} {number}"))])));
+            node.Api.SendAsync(
+                [.. Enumerable.Range(0, MessagesPerNode).Select(number => Encoding.ASCII.GetBytes($"{node.Name} {number}"))])));
         var wanted = MessagesPerNode * Cluster.Nodes.Count;
-        await Eventually.HoldsAsync($"{wanted} messages at each node", DeliveryTimeout, () => recorders.All(recorder => recorder.MessageCount >= wanted),
+        await Eventually.HoldsAsync(
+            $"{wanted} messages at each node", DeliveryTimeout, () => recorders.All(recorder => recorder.MessageCount >= wanted),
             () => string.Join(", ", recorders.Select(recorder => recorder.MessageCount)));
 
         Assert.All(receipts.SelectMany(all => all), receipt => Assert.Equal("", receipt.Failure));
@@ -65,11 +67,18 @@ public class FormationTests(ITestOutputHelper output) : ClusterTest(output)
         });
 
         Assert.Equal("", Assert.Single(largest).Failure);
-        Assert.True(error is null or RpcException { StatusCode: StatusCode.ResourceExhausted or StatusCode.InvalidArgument or StatusCode.OutOfRange }, $"{error}");
-        await Eventually.HoldsAsync("the largest message at each node", DeliveryTimeout, () => recorders.All(recorder => recorder.MessageCount == 1));
+        Assert.True(
+            error is null
+                or RpcException { StatusCode: StatusCode.ResourceExhausted or StatusCode.InvalidArgument or StatusCode.OutOfRange },
+            $"{error}");
+        await Eventually.HoldsAsync(
+            "the largest message at each node", DeliveryTimeout, () => recorders.All(recorder => recorder.MessageCount == 1));
         Assert.All(recorders, recorder => Assert.Equal((uint)MessageBytesMax, recorder.Messages[0].Event.Message.Size));
     }
 
     private static List<(string, ulong, uint, uint, ulong)> LogPositions(RingRecorder recorder) =>
-        [.. recorder.Messages.Select(item => (item.RingId, item.Event.Message.Seq, item.Event.Message.Index, item.Event.Message.Sender, item.Event.Message.Counter))];
+        [
+            .. recorder.Messages.Select(item =>
+                (item.RingId, item.Event.Message.Seq, item.Event.Message.Index, item.Event.Message.Sender, item.Event.Message.Counter)),
+        ];
 }

@@ -26,7 +26,8 @@ public class GroupWatchTests(ITestOutputHelper output) : ClusterTest(output)
         stopped.Signal("STOP");
 
         var sent = Send(2, OverflowingMessageCount);
-        await Eventually.HoldsAsync("the daemon disconnects the watch", WaitTimeout, () => Node(1).Daemon.LogLines.Any(line => line.Text.Contains("its watch of group g", StringComparison.Ordinal)));
+        await Eventually.HoldsAsync("the daemon disconnects the watch", WaitTimeout, () =>
+            Node(1).Daemon.LogLines.Any(line => line.Text.Contains("its watch of group g", StringComparison.Ordinal)));
         sent.AddRange(Send(2, SmallMessageCount));
         stopped.Signal("CONT");
         Assert.Equal(1, await stopped.WaitForExitAsync(WaitTimeout));
@@ -36,23 +37,35 @@ public class GroupWatchTests(ITestOutputHelper output) : ClusterTest(output)
         Output.WriteLine($"{before.Count} lines before the disconnect, {before[^1]}");
 
         var resume = disconnectEvent.GetProperty("resume").GetUInt64().ToString(CultureInfo.InvariantCulture);
-        using var resumed = new MbrProcess(Node(1), "group", "watch", "g", "--json", "--after", resume, "--boot", disconnectEvent.GetProperty("boot").GetString()!);   // The values are passed on exactly as the disconnect event reported them.
-        await Eventually.HoldsAsync("the leave event of the last sender", WaitTimeout, () => MembershipChanges(before[1..^1].Concat(resumed.Lines)).Count == 4);
+        // The values are passed on exactly as the disconnect event reported them.
+        using var resumed = new MbrProcess(
+            Node(1), "group", "watch", "g", "--json", "--after", resume, "--boot", disconnectEvent.GetProperty("boot").GetString()!);
+        await Eventually.HoldsAsync(
+            "the leave event of the last sender", WaitTimeout, () => MembershipChanges(before[1..^1].Concat(resumed.Lines)).Count == 4);
         var lines = before[1..^1].Concat(resumed.Lines).ToList();
 
         Assert.InRange(before.Count, 2, OverflowingMessageCount);
-        Assert.Equal(sent, lines.Where(line => EventType(line) == "message").Select(line => JsonDocument.Parse(line).RootElement.GetProperty("counter").GetUInt64()));
+        Assert.Equal(
+            sent,
+            lines.Where(line => EventType(line) == "message")
+                .Select(line => JsonDocument.Parse(line).RootElement.GetProperty("counter").GetUInt64()));
         Assert.Equal(["join", "leave", "join", "leave"], MembershipChanges(lines));
     }
 
     // Sends messages through a node and returns the message counters from its receipts.
     private List<ulong> Send(int node, int count) =>
-        [.. ExternalCommand.Run(ExecutablesUnderTest.CliPath, "group", "send", "g", "--json", "--size", "16", "--count", count.ToString(CultureInfo.InvariantCulture), "--socket", Node(node).SocketPath)
-            .Split('\n', StringSplitOptions.RemoveEmptyEntries).Select(line => JsonDocument.Parse(line).RootElement)
-            .Where(line => line.GetProperty("event").GetString() == "sent").Select(line => line.GetProperty("counter").GetUInt64())];
+        [
+            .. ExternalCommand.Run(
+                ExecutablesUnderTest.CliPath, "group", "send", "g", "--json", "--size", "16", "--count",
+                count.ToString(CultureInfo.InvariantCulture), "--socket", Node(node).SocketPath)
+                .Split('\n', StringSplitOptions.RemoveEmptyEntries).Select(line => JsonDocument.Parse(line).RootElement)
+                .Where(line => line.GetProperty("event").GetString() == "sent").Select(line => line.GetProperty("counter").GetUInt64())];
 
     private static List<string> MembershipChanges(IEnumerable<string> lines) =>
-        [.. lines.Where(line => EventType(line) == "membership").Select(line => JsonDocument.Parse(line).RootElement.GetProperty("reason").GetString() ?? "")];
+        [
+            .. lines.Where(line => EventType(line) == "membership")
+                .Select(line => JsonDocument.Parse(line).RootElement.GetProperty("reason").GetString() ?? ""),
+        ];
 
     private static string? EventType(string line) => JsonDocument.Parse(line).RootElement.GetProperty("event").GetString();
 
@@ -64,7 +77,8 @@ public class GroupWatchTests(ITestOutputHelper output) : ClusterTest(output)
 
         public MbrProcess(ClusterNode node, params string[] arguments)
         {
-            var start = new ProcessStartInfo(ExecutablesUnderTest.CliPath, [.. arguments, "--socket", node.SocketPath]) { RedirectStandardOutput = true };
+            var start = new ProcessStartInfo(
+                ExecutablesUnderTest.CliPath, [.. arguments, "--socket", node.SocketPath]) { RedirectStandardOutput = true };
             _process = Process.Start(start) ?? throw new InvalidOperationException("cannot start mbr");
             _process.OutputDataReceived += (_, line) =>
             {

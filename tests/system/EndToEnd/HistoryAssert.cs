@@ -19,7 +19,9 @@ public static class HistoryAssert
         foreach (var recorder in recorders)
         {
             Assert.Null(recorder.EndReason);
-            Assert.True(recorder.Views.Count == 1, $"node {recorder.Node} went through {string.Join(" -> ", recorder.Views.Select(view => view.Id))}");
+            Assert.True(
+                recorder.Views.Count == 1,
+                $"node {recorder.Node} went through {string.Join(" -> ", recorder.Views.Select(view => view.Id))}");
         }
     }
 }

@@ -17,7 +17,9 @@ public class HostilePacketTests(ITestOutputHelper output) : ClusterTest(output)
     private static readonly TimeSpan RecordingLength = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan RestartTimeout = TimeSpan.FromSeconds(8);
 
-    /// <summary>The minimum share of hostile packets that the daemons must count. The kernel may drop some before a daemon reads them.</summary>
+    /// <summary>
+    /// The minimum share of hostile packets that the daemons must count. The kernel may drop some before a daemon reads them.
+    /// </summary>
     private const double MinCountedPacketShare = 0.5;
 
     [RootFact]
@@ -110,10 +112,17 @@ public class HostilePacketTests(ITestOutputHelper output) : ClusterTest(output)
         HistoryAssert.NoViewChange(recorders);
         Assert.Equal((load.SentCount, 0, null), (load.DeliveredCount, load.RejectedCount, load.Error));
         HistoryAssert.InvariantsHold(recorders);
-        Assert.True(TotalDropped(after) - TotalDropped(before) >= injector.SentDatagramCount * MinCountedPacketShare, $"{TotalDropped(after) - TotalDropped(before)} of {injector.SentDatagramCount} counted");
-        Assert.All(reasons, reason => Assert.True(after.Sum(status => status.Dropped.GetValueOrDefault(reason)) > before.Sum(status => status.Dropped.GetValueOrDefault(reason)), reason));
+        Assert.True(
+            TotalDropped(after) - TotalDropped(before) >= injector.SentDatagramCount * MinCountedPacketShare,
+            $"{TotalDropped(after) - TotalDropped(before)} of {injector.SentDatagramCount} counted");
+        Assert.All(
+            reasons,
+            reason => Assert.True(
+                after.Sum(status => status.Dropped.GetValueOrDefault(reason))
+                > before.Sum(status => status.Dropped.GetValueOrDefault(reason)), reason));
         for (var i = 0; i < Cluster.Nodes.Count; i++)
-            Assert.InRange(Cluster.Nodes[i].Daemon.LogLines.Count - linesBefore[i], 0, (int)(LogLinesPerSecondMax * AttackDuration.TotalSeconds));
+            Assert.InRange(
+                Cluster.Nodes[i].Daemon.LogLines.Count - linesBefore[i], 0, (int)(LogLinesPerSecondMax * AttackDuration.TotalSeconds));
     }
 
     /// <summary>Captures the packets that the daemons exchange under load.</summary>
@@ -122,7 +131,8 @@ public class HostilePacketTests(ITestOutputHelper output) : ClusterTest(output)
         await using var capture = await PacketCapture.StartAsync(Cluster.Network, link: 0, Path.Combine(Cluster.Folder, "capture"));
         await using (var load = new RingLoadGenerator(Node(1), perSecond: 300, sizeBytes: 300)) await Task.Delay(RecordingLength);
         var recording = PacketCapture.ParseDatagrams(await capture.StopAsync())
-            .Where(datagram => datagram.To.Port == Cluster.Options.Port && datagram.Payload.Length is > 0 and <= PacketInjector.PayloadBytesMax).ToArray();
+            .Where(datagram =>
+                datagram.To.Port == Cluster.Options.Port && datagram.Payload.Length is > 0 and <= PacketInjector.PayloadBytesMax).ToArray();
         Assert.True(recording.Length > 500, $"only {recording.Length} datagrams recorded");
         return recording;
     }

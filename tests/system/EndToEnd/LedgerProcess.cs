@@ -10,7 +10,11 @@ namespace Membership.EndToEnd;
 internal sealed class LedgerProcess : IDisposable
 {
     private static readonly string ExecutablePath = Path.Combine(
-        ExecutablesUnderTest.RepositoryRoot, "samples", "Ledger", "bin", typeof(LedgerProcess).Assembly.GetCustomAttributes<AssemblyMetadataAttribute>().Single(static one => one.Key == "Configuration").Value!, "net10.0", "Ledger.dll");
+        ExecutablesUnderTest.RepositoryRoot, "samples", "Ledger", "bin",
+        typeof(LedgerProcess).Assembly
+            .GetCustomAttributes<AssemblyMetadataAttribute>()
+            .Single(static one => one.Key == "Configuration").Value!,
+        "net10.0", "Ledger.dll");
 
     private readonly string _socket;
     private readonly string _file;
@@ -32,7 +36,9 @@ internal sealed class LedgerProcess : IDisposable
         }
     }
 
-    /// <summary>True if the process has exited by itself, because its daemon was unavailable for longer than its reconnect timeout.</summary>
+    /// <summary>
+    /// True if the process has exited by itself, because its daemon was unavailable for longer than its reconnect timeout.
+    /// </summary>
     public bool HasExited => _process.HasExited;
 
     public async Task FreezeAsync(TimeSpan time)
@@ -59,7 +65,12 @@ internal sealed class LedgerProcess : IDisposable
     {
         var process = new Process
         {
-            StartInfo = new ProcessStartInfo("dotnet", [ExecutablePath, _file]) { RedirectStandardOutput = true, RedirectStandardError = true, Environment = { [MembershipClientOptions.EndpointVariable] = $"unix://{_socket}" } },
+            StartInfo = new ProcessStartInfo("dotnet", [ExecutablePath, _file])
+            {
+                RedirectStandardOutput = true,
+                RedirectStandardError = true,
+                Environment = { [MembershipClientOptions.EndpointVariable] = $"unix://{_socket}" },
+            },
         };
         process.OutputDataReceived += (_, line) => RecordBalance(line.Data);
         process.ErrorDataReceived += static (_, _) => { };   // The sample may exit with an exception while its daemon is down.

@@ -26,19 +26,22 @@ public class LedgerTests(ITestOutputHelper output) : ClusterTest(output)
         var random = new Random(seed);
 
         var longFreeze = _clients[^1].FreezeAsync(FaultDuration / 2);
-        for (var began = Stopwatch.GetTimestamp(); Stopwatch.GetElapsedTime(began) < FaultDuration;) await Task.WhenAll(FailNodeAsync(random), FailClientAsync(random));
+        for (var began = Stopwatch.GetTimestamp(); Stopwatch.GetElapsedTime(began) < FaultDuration;)
+            await Task.WhenAll(FailNodeAsync(random), FailClientAsync(random));
         await longFreeze;
         await Cluster.WaitForViewAsync(WaitTimeout);
         foreach (var client in _clients.Where(static client => client.HasExited)) client.Restart();
         var before = ReadLedger(file).Count;
-        await Eventually.HoldsAsync("twenty more entries after all nodes are back", WaitTimeout, () => ReadLedger(file).Count >= before + 20);
+        await Eventually.HoldsAsync(
+            "twenty more entries after all nodes are back", WaitTimeout, () => ReadLedger(file).Count >= before + 20);
 
         List<LedgerProcess> clients = [.. _clients];
         BeforeClusterDisposal();
         var entries = ReadLedger(file);
         var acknowledged = clients.SelectMany(static client => client.AcknowledgedBalances).Order().ToList();
         Output.WriteLine($"{entries.Count} entries, {acknowledged.Count} of them acknowledged");
-        Assert.Equal(Enumerable.Range(1, entries.Count).Select(static balance => (long)balance), entries.Select(static entry => entry.Balance));
+        Assert.Equal(
+            Enumerable.Range(1, entries.Count).Select(static balance => (long)balance), entries.Select(static entry => entry.Balance));
         Assert.Equal(entries.Select(static entry => entry.Token).Order(), entries.Select(static entry => entry.Token));
         Assert.Equal(acknowledged.Distinct(), acknowledged);
         Assert.Subset(entries.Select(static entry => entry.Balance).ToHashSet(), acknowledged.ToHashSet());
@@ -89,7 +92,13 @@ public class LedgerTests(ITestOutputHelper output) : ClusterTest(output)
 
     private static List<(long Token, long Balance)> ReadLedger(string file)
     {
-        var lines = ExternalCommand.Run("cat", file).Split('\n')[..^1];   // cat takes no file lock. The text after the last newline may be a partial entry.
-        return [.. lines.Select(static line => line.Split(' ')).Select(static words => (long.Parse(words[0], CultureInfo.InvariantCulture), long.Parse(words[1], CultureInfo.InvariantCulture)))];
+        // Cat takes no file lock. The text after the last newline may be a partial entry.
+        var lines = ExternalCommand.Run("cat", file).Split('\n')[..^1];
+        return
+        [
+            .. lines.Select(static line => line.Split(' '))
+                .Select(static words =>
+                    (long.Parse(words[0], CultureInfo.InvariantCulture), long.Parse(words[1], CultureInfo.InvariantCulture))),
+        ];
     }
 }

@@ -3,7 +3,9 @@ using Xunit;
 
 namespace Membership.EndToEnd;
 
-/// <summary>Marks a migration test that needs a legacy product such as heartbeat. If the product is missing, the test is skipped with a reason.</summary>
+/// <summary>
+/// Marks a migration test that needs a legacy product such as heartbeat. If the product is missing, the test is skipped with a reason.
+/// </summary>
 public sealed class LegacyProductFactAttribute : FactAttribute
 {
     /// <summary>Decides during test discovery whether to skip the test.</summary>
@@ -11,7 +13,8 @@ public sealed class LegacyProductFactAttribute : FactAttribute
     public LegacyProductFactAttribute(string program)
     {
         if (NamespaceTestRequirements.DescribeMissing([]) is { } reason) Skip = reason;
-        else if (!File.Exists(Path.Combine(DocumentationTestHosts.LegacyProductsDirectory, program))) Skip = $"{program} is not in .build/old. Run ./test.sh as root to fetch it from Debian's packages.";
+        else if (!File.Exists(Path.Combine(DocumentationTestHosts.LegacyProductsDirectory, program)))
+            Skip = $"{program} is not in .build/old. Run ./test.sh as root to fetch it from Debian's packages.";
         Timeout = TestTimeoutMilliseconds;
     }
 

@@ -12,7 +12,8 @@ internal sealed class LockRunProcess : IDisposable
 
     public LockRunProcess(params IReadOnlyList<string> arguments)
     {
-        _process = new Process { StartInfo = new ProcessStartInfo(ExecutablesUnderTest.CliPath, arguments) { RedirectStandardOutput = true } };
+        _process =
+            new Process { StartInfo = new ProcessStartInfo(ExecutablesUnderTest.CliPath, arguments) { RedirectStandardOutput = true } };
         _process.OutputDataReceived += (_, line) =>
         {
             if (line.Data is not { } text) return;

@@ -11,7 +11,9 @@ public class LockTests(ITestOutputHelper output) : ClusterTest(output)
 {
     private const int ClientsPerNode = 2;
     private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(20);
-    private static readonly TimeSpan FreezeDuration = Environment.GetEnvironmentVariable("MEMBERSHIP_TEST_DEPTH") == "system" ? TimeSpan.FromSeconds(30) : TimeSpan.Zero;
+    private static readonly TimeSpan FreezeDuration = Environment.GetEnvironmentVariable("MEMBERSHIP_TEST_DEPTH") == "system"
+        ? TimeSpan.FromSeconds(30)
+        : TimeSpan.Zero;
 
     [RootFact]
     public async Task Lock_protected_counter_loses_no_update_when_nodes_freeze_crash_or_are_partitioned()
@@ -19,7 +21,11 @@ public class LockTests(ITestOutputHelper output) : ClusterTest(output)
         await StartAsync();
         var counter = new GuardedCounter();
         using var stop = new CancellationTokenSource();
-        Task[] clients = [.. Cluster.Nodes.SelectMany(node => Enumerable.Range(0, ClientsPerNode).Select(_ => IncrementUnderLockAsync(node, counter, stop.Token)))];
+        Task[] clients =
+        [
+            .. Cluster.Nodes.SelectMany(
+                node => Enumerable.Range(0, ClientsPerNode).Select(_ => IncrementUnderLockAsync(node, counter, stop.Token))),
+        ];
         await WaitForProgressAsync(counter, "at first");
 
         Node(1).Daemon.Pause();
@@ -48,7 +54,10 @@ public class LockTests(ITestOutputHelper output) : ClusterTest(output)
         using var first = StartLockRun(1);
         await Eventually.HoldsAsync("a holder", WaitTimeout, () => first.Timestamps.Count > 0);
         using var second = StartLockRun(2);
-        await Eventually.HoldsAsync("a waiting command", WaitTimeout, () => ExternalCommand.Run(ExecutablesUnderTest.CliPath, "lock", "list", "orders", "--json", "--socket", Node(3).SocketPath).Contains("\"waiting\":[{", StringComparison.Ordinal));
+        await Eventually.HoldsAsync(
+            "a waiting command", WaitTimeout,
+            () => ExternalCommand.Run(ExecutablesUnderTest.CliPath, "lock", "list", "orders", "--json", "--socket", Node(3).SocketPath)
+                .Contains("\"waiting\":[{", StringComparison.Ordinal));
         Assert.Empty(second.Timestamps);
 
         first.Kill();
@@ -71,21 +80,34 @@ public class LockTests(ITestOutputHelper output) : ClusterTest(output)
     private static async Task AssertHandoverAsync(LockRunProcess former, LockRunProcess next, string why)
     {
         await Eventually.HoldsAsync($"the next holder when {why}", WaitTimeout, () => next.Timestamps.Count > 10);
-        Assert.True(former.Timestamps[^1] < next.Timestamps[0], string.Create(CultureInfo.InvariantCulture, $"{why}: the previous command ran until {former.Timestamps[^1]:F3}, the next one began at {next.Timestamps[0]:F3}"));
+        Assert.True(
+            former.Timestamps[^1] < next.Timestamps[0],
+            string.Create(
+                CultureInfo.InvariantCulture,
+                $"{why}: the previous command ran until {former.Timestamps[^1]:F3}, the next one began at {next.Timestamps[0]:F3}"));
     }
 
     /// <summary>Starts <c>mbr lock run</c> on a node. The command does its work in an orphaned process in a separate session.</summary>
-    private LockRunProcess StartLockRun(int node) => new("lock", "run", "orders", "--socket", Node(node).SocketPath, "--", "sh", "-c", "setsid -f sh -c 'while :; do date +%s.%N; sleep 0.01; done'; sleep 300");
+    private LockRunProcess StartLockRun(int node) =>
+        new(
+            "lock", "run", "orders", "--socket", Node(node).SocketPath, "--", "sh", "-c",
+            "setsid -f sh -c 'while :; do date +%s.%N; sleep 0.01; done'; sleep 300");
 
     private static async Task WaitForProgressAsync(GuardedCounter counter, string when)
     {
         var before = counter.Value;
-        await Eventually.HoldsAsync($"ten critical sections {when}", WaitTimeout, () => counter.Value >= before + 10, () => $"{counter.Value - before}");
+        await Eventually.HoldsAsync(
+            $"ten critical sections {when}", WaitTimeout, () => counter.Value >= before + 10, () => $"{counter.Value - before}");
     }
 
     private static async Task IncrementUnderLockAsync(ClusterNode node, GuardedCounter counter, CancellationToken cancellationToken)
     {
-        await using var client = MembershipClient.Create(new MembershipClientOptions { Endpoint = node.SocketPath, ReconnectFor = Timeout.InfiniteTimeSpan, CallTimeout = TimeSpan.FromSeconds(1) });
+        await using var client = MembershipClient.Create(new MembershipClientOptions
+        {
+            Endpoint = node.SocketPath,
+            ReconnectFor = Timeout.InfiniteTimeSpan,
+            CallTimeout = TimeSpan.FromSeconds(1),
+        });
         while (!cancellationToken.IsCancellationRequested)
         {
             try
@@ -100,7 +122,10 @@ public class LockTests(ITestOutputHelper output) : ClusterTest(output)
         }
     }
 
-    /// <summary>A counter with a delay between read and write, so that it loses updates without a lock. Rejects fencing tokens older than the newest one seen.</summary>
+    /// <summary>
+    /// A counter with a delay between read and write, so that it loses updates without a lock. Rejects fencing tokens older than the newest
+    /// one seen.
+    /// </summary>
     private sealed class GuardedCounter
     {
         private readonly Lock _gate = new();
@@ -119,7 +144,9 @@ public class LockTests(ITestOutputHelper output) : ClusterTest(output)
             int seen;
             lock (_gate)
             {
-                if (_currentHolder is { IsHeld: true } other && held.IsHeld) _violations.Add($"token {held.FencingToken} entered the critical section while token {other.FencingToken} was still in it");
+                if (_currentHolder is { IsHeld: true } other && held.IsHeld)
+                    _violations.Add(
+                        $"token {held.FencingToken} entered the critical section while token {other.FencingToken} was still in it");
                 if (held.FencingToken < _lastFencingToken) return;   // The lock was lost before this point.
                 (_currentHolder, _lastFencingToken, seen) = (held, held.FencingToken, Value);
             }

@@ -12,27 +12,33 @@ public sealed partial class MovingTests
 
     [LegacyProductFact("usr/sbin/keepalived")]
     [Trait("Depth", "system")]
-    public Task Migration_from_running_keepalived_and_rollback_work_as_documented() => MigrateAndRollBackAsync("from-keepalived.md", "lb1", "lb2", static async pair =>
-    {
-        await pair.RunAsync("lb2", "sed -i 's/MASTER/BACKUP/; s/priority 150/priority 100/' /etc/keepalived/keepalived.conf");
-        foreach (var machine in (string[])["lb2", "lb1"]) await pair.RunAsync(machine, "touch /run/haproxy.sock; systemctl enable --now keepalived");
-    });
+    public Task Migration_from_running_keepalived_and_rollback_work_as_documented() =>
+        MigrateAndRollBackAsync("from-keepalived.md", "lb1", "lb2", static async pair =>
+        {
+            await pair.RunAsync("lb2", "sed -i 's/MASTER/BACKUP/; s/priority 150/priority 100/' /etc/keepalived/keepalived.conf");
+            foreach (var machine in (string[])["lb2", "lb1"])
+                await pair.RunAsync(machine, "touch /run/haproxy.sock; systemctl enable --now keepalived");
+        });
 
     [LegacyProductFact("usr/sbin/ucarp")]
     [Trait("Depth", "system")]
-    public Task Migration_from_running_ucarp_and_rollback_work_as_documented() => MigrateAndRollBackAsync("from-ucarp.md", "gate1", "gate2", static async pair =>
-    {
-        await pair.RunAsync("gate2", "sed -i 's/--srcip=10.0.0.1/--srcip=10.0.0.2/; s/ --preempt//' /etc/rc.ucarp");
-        foreach (var machine in (string[])["gate1", "gate2"]) await pair.RunAsync(machine, "sh /etc/rc.ucarp");
-    });
+    public Task Migration_from_running_ucarp_and_rollback_work_as_documented() =>
+        MigrateAndRollBackAsync("from-ucarp.md", "gate1", "gate2", static async pair =>
+        {
+            await pair.RunAsync("gate2", "sed -i 's/--srcip=10.0.0.1/--srcip=10.0.0.2/; s/ --preempt//' /etc/rc.ucarp");
+            foreach (var machine in (string[])["gate1", "gate2"]) await pair.RunAsync(machine, "sh /etc/rc.ucarp");
+        });
 
     /// <summary>Runs a migration guide and its rollback on two hosts. The first host is the preferred owner of the virtual IP.</summary>
     /// <param name="startLegacyProduct">Starts the legacy product on both hosts, after the guide's files have been installed.</param>
-    private async Task MigrateAndRollBackAsync(string document, string first, string second, Func<DocumentationTestHosts, Task> startLegacyProduct)
+    private async Task MigrateAndRollBackAsync(
+        string document, string first, string second, Func<DocumentationTestHosts, Task> startLegacyProduct)
     {
         using var pair = new DocumentationTestHosts([first, second], output.WriteLine, hasLegacyProducts: true);
         var blocks = DocumentationTestHosts.ReadCodeBlocks(document);
-        Task WaitUntilFirstIsSoleOwnerAsync() => Eventually.HoldsAsync($"only {first} has the virtual IP", WaitTimeout, () => pair.HasAddress(first, VirtualIp) && !pair.HasAddress(second, VirtualIp));
+        Task WaitUntilFirstIsSoleOwnerAsync() =>
+            Eventually.HoldsAsync($"only {first} has the virtual IP", WaitTimeout, () =>
+                pair.HasAddress(first, VirtualIp) && !pair.HasAddress(second, VirtualIp));
 
         foreach (var block in blocks.Where(static block => block.File is not null)) await pair.RunBlockAsync(block);
         await startLegacyProduct(pair);
@@ -44,8 +50,10 @@ public sealed partial class MovingTests
         {
             await pair.RunBlockAsync(block);
 
-            // Watch for two owners only once the legacy product has stopped, because on a busy host it briefly has the address on both. The watch needs its own thread, because running a block blocks this one.
-            if (StopsLegacyProduct().IsMatch(block.Text)) overlapCount ??= Task.Run(() => CountOverlapsAsync(pair, first, second, stopWatching.Token), CancellationToken.None);
+            // Watch for two owners only once the legacy product has stopped, because on a busy host it briefly has the address on both. The
+            // watch needs its own thread, because running a block blocks this one.
+            if (StopsLegacyProduct().IsMatch(block.Text))
+                overlapCount ??= Task.Run(() => CountOverlapsAsync(pair, first, second, stopWatching.Token), CancellationToken.None);
         }
 
         Assert.NotNull(overlapCount);
@@ -67,7 +75,8 @@ public sealed partial class MovingTests
     /// Counts how often both hosts had the virtual IP at once. The address may move between two queries, so an overlap counts only if
     /// the first host has the address both before and after the query of the second.
     /// </summary>
-    private static async Task<int> CountOverlapsAsync(DocumentationTestHosts pair, string one, string other, CancellationToken cancellationToken)
+    private static async Task<int> CountOverlapsAsync(
+        DocumentationTestHosts pair, string one, string other, CancellationToken cancellationToken)
     {
         var times = 0;
         for (; !cancellationToken.IsCancellationRequested; await Task.Delay(PollInterval, CancellationToken.None))

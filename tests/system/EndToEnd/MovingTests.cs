@@ -5,7 +5,9 @@ using Xunit.Abstractions;
 
 namespace Membership.EndToEnd;
 
-/// <summary>Runs the guides for migrating from other products from start to finish, and tests the migrated pair under host and network failures.</summary>
+/// <summary>
+/// Runs the guides for migrating from other products from start to finish, and tests the migrated pair under host and network failures.
+/// </summary>
 public sealed partial class MovingTests(ITestOutputHelper output)
 {
     private const string VirtualIp = "10.0.0.100";
@@ -38,7 +40,8 @@ public sealed partial class MovingTests(ITestOutputHelper output)
         setsid nohup membershipd --witness >>/var/lib/log 2>&1 </dev/null &
         """;
 
-    private const string WitnessQuorumConfiguration = "quorum: { mode: majority, witness: { address: \"10.0.0.3:5403\", algorithm: ffsplit, ca_file: ca.pem, certificate_file: node.pem, key_file: node.key, timeout: 1s } }";
+    private const string WitnessQuorumConfiguration =
+        "quorum: { mode: majority, witness: { address: \"10.0.0.3:5403\", algorithm: ffsplit, ca_file: ca.pem, certificate_file: node.pem, key_file: node.key, timeout: 1s } }";
 
     [RootFact]
     public async Task Classic_heartbeat_pair_migrates_as_documented_and_survives_host_and_link_failures()
@@ -52,7 +55,13 @@ public sealed partial class MovingTests(ITestOutputHelper output)
 
         var blocks = DocumentationTestHosts.ReadCodeBlocks("from-heartbeat.md");
         foreach (var block in blocks.Where(static block => block.Section != "The way back"))
-            await pair.RunBlockAsync(block with { Text = block.Text.Replace("keepalive 2", "keepalive 200ms", StringComparison.Ordinal).Replace("deadtime 10", "deadtime 1", StringComparison.Ordinal).Replace("initdead 60", "initdead 3", StringComparison.Ordinal) });
+            await pair.RunBlockAsync(
+                block with
+                {
+                    Text = block.Text.Replace("keepalive 2", "keepalive 200ms", StringComparison.Ordinal)
+                        .Replace("deadtime 10", "deadtime 1", StringComparison.Ordinal)
+                        .Replace("initdead 60", "initdead 3", StringComparison.Ordinal),
+                });
         await WaitForSoleOwnerAsync(pair, "clustnode1", "clustnode2");
 
         PowerOff(pair, "clustnode1", "httpd");
@@ -68,7 +77,8 @@ public sealed partial class MovingTests(ITestOutputHelper output)
         AssertSingleOwner(pair, "httpd", "clustnode1", "clustnode2");
 
         pair.SetPartitioned();
-        await Eventually.HoldsAsync("both nodes run the service", WaitTimeout, () => IsRunning(pair, "httpd", "clustnode1") && IsRunning(pair, "httpd", "clustnode2"));
+        await Eventually.HoldsAsync("both nodes run the service", WaitTimeout, () =>
+            IsRunning(pair, "httpd", "clustnode1") && IsRunning(pair, "httpd", "clustnode2"));
         Assert.Contains("may run it too", await pair.RunAsync("clustnode1", "mbr why httpd"), StringComparison.Ordinal);
         pair.SetPartitioned(false);
         await WaitForSoleOwnerAsync(pair, "clustnode1", "clustnode2");
@@ -82,25 +92,40 @@ public sealed partial class MovingTests(ITestOutputHelper output)
     [Trait("Depth", "system")]
     public Task Migrated_pair_with_a_witness_never_runs_a_service_twice_during_failures() => Task.WhenAll(
         Task.Run(() => TestFailuresWithWitnessAsync(new ResourceGroup("node1", VirtualIp, "httpd"))),
-        Task.Run(() => TestFailuresWithWitnessAsync(new ResourceGroup("node1", VirtualIp, "mysql"), new ResourceGroup("node2", "10.0.0.101", "ldap", "cyrus"))));
+        Task.Run(() =>
+            TestFailuresWithWitnessAsync(
+                new ResourceGroup("node1", VirtualIp, "mysql"), new ResourceGroup("node2", "10.0.0.101", "ldap", "cyrus"))));
 
     private async Task TestFailuresWithWitnessAsync(params ResourceGroup[] groups)
     {
         using var pair = new DocumentationTestHosts(["node1", "node2", "witness"], output.WriteLine);
         foreach (var machine in (string[])["node1", "node2"])
         {
-            foreach (var service in groups.SelectMany(static group => group.Services)) pair.WriteFile(machine, $"/etc/init.d/{service}", InitScript, ExecutableFileMode);
+            foreach (var service in groups.SelectMany(static group => group.Services))
+                pair.WriteFile(machine, $"/etc/init.d/{service}", InitScript, ExecutableFileMode);
             pair.WriteFile(machine, "/etc/ha.d/authkeys", "auth 1\n1 crc\n");
-            pair.WriteFile(machine, "/etc/ha.d/ha.cf", "keepalive 200ms\ndeadtime 1\nucast eth0 10.0.0.1\nucast eth0 10.0.0.2\nnode node1 node2\nauto_failback on\n");
-            pair.WriteFile(machine, "/etc/ha.d/haresources", string.Concat(groups.Select(static group => $"{group.PreferredNode} {group.Address} {string.Join(' ', group.Services)}\n")));
+            pair.WriteFile(
+                machine, "/etc/ha.d/ha.cf",
+                "keepalive 200ms\ndeadtime 1\nucast eth0 10.0.0.1\nucast eth0 10.0.0.2\nnode node1 node2\nauto_failback on\n");
+            pair.WriteFile(
+                machine, "/etc/ha.d/haresources",
+                string.Concat(
+                    groups.Select(static group => $"{group.PreferredNode} {group.Address} {string.Join(' ', group.Services)}\n")));
         }
 
-        await pair.RunAsync("node1", $"mkdir -p /etc/membership; mbr config import /etc/ha.d --out /etc/membership; sed -i 's|^quorum:.*|{WitnessQuorumConfiguration}|; s/, split: serve-both//' /etc/membership/membership.yaml");
+        await pair.RunAsync(
+            "node1",
+            $"mkdir -p /etc/membership; mbr config import /etc/ha.d --out /etc/membership; sed -i 's|^quorum:.*|{WitnessQuorumConfiguration}|; s/, split: serve-both//' /etc/membership/membership.yaml");
         await pair.RunAsync("node2", "mkdir -p /etc/membership");
         await pair.RunAsync("node1", "scp -p /etc/membership/membership.yaml /etc/membership/linux-ha.key node2:/etc/membership/");
         await pair.RunAsync("witness", WitnessSetupScript);
-        foreach (var machine in (string[])["node1", "node2"]) await pair.RunAsync(machine, "systemctl enable --now membershipd; ln -s $(command -v mbr) /usr/local/sbin/hb_standby; ln -s $(command -v mbr) /usr/local/sbin/hb_takeover");
-        bool IsAt(ResourceGroup group, string owner) => group.Services.All(service => RunsOnlyOn(pair, service, owner, Other(owner))) && pair.HasAddress(owner, group.Address) && !pair.HasAddress(Other(owner), group.Address);
+        foreach (var machine in (string[])["node1", "node2"])
+            await pair.RunAsync(
+                machine,
+                "systemctl enable --now membershipd; ln -s $(command -v mbr) /usr/local/sbin/hb_standby; ln -s $(command -v mbr) /usr/local/sbin/hb_takeover");
+        bool IsAt(ResourceGroup group, string owner) =>
+            group.Services.All(service => RunsOnlyOn(pair, service, owner, Other(owner))) && pair.HasAddress(owner, group.Address)
+            && !pair.HasAddress(Other(owner), group.Address);
         bool AllOnPreferredNode() => groups.All(group => IsAt(group, group.PreferredNode));
         bool AllOn(string owner) => groups.All(group => IsAt(group, owner));
         await Eventually.HoldsAsync("each group on its preferred node", WaitTimeout, AllOnPreferredNode);
@@ -124,11 +149,14 @@ public sealed partial class MovingTests(ITestOutputHelper output)
     }
 
     private static Task WaitForSoleOwnerAsync(DocumentationTestHosts pair, string owner, string other) =>
-        Eventually.HoldsAsync($"only {owner} runs the service", WaitTimeout, () => pair.HasAddress(owner, VirtualIp) && !pair.HasAddress(other, VirtualIp) && RunsOnlyOn(pair, "httpd", owner, other));
+        Eventually.HoldsAsync($"only {owner} runs the service", WaitTimeout, () =>
+            pair.HasAddress(owner, VirtualIp) && !pair.HasAddress(other, VirtualIp) && RunsOnlyOn(pair, "httpd", owner, other));
 
-    private static bool RunsOnlyOn(DocumentationTestHosts pair, string service, string owner, string other) => IsRunning(pair, service, owner) && !IsRunning(pair, service, other);
+    private static bool RunsOnlyOn(DocumentationTestHosts pair, string service, string owner, string other) =>
+        IsRunning(pair, service, owner) && !IsRunning(pair, service, other);
 
-    private static bool IsRunning(DocumentationTestHosts pair, string service, string machine) => pair.ReadLines(machine, $"/run/{service}.pid").Count > 0;
+    private static bool IsRunning(DocumentationTestHosts pair, string service, string machine) =>
+        pair.ReadLines(machine, $"/run/{service}.pid").Count > 0;
 
     /// <summary>Simulates a power loss, and logs the stop of each running service, which the init script can no longer do.</summary>
     private static void PowerOff(DocumentationTestHosts pair, string machine, params string[] services)
@@ -136,16 +164,22 @@ public sealed partial class MovingTests(ITestOutputHelper output)
         var now = File.ReadAllText("/proc/uptime").Split(' ')[0];
         string[] ran = [.. services.Where(service => IsRunning(pair, service, machine))];
         pair.PowerOff(machine);
-        foreach (var service in ran) pair.WriteFile(machine, $"/var/lib/{service}", string.Join('\n', pair.ReadLines(machine, $"/var/lib/{service}").Append($"stop {now}")) + "\n");
+        foreach (var service in ran)
+            pair.WriteFile(
+                machine, $"/var/lib/{service}",
+                string.Join('\n', pair.ReadLines(machine, $"/var/lib/{service}").Append($"stop {now}")) + "\n");
     }
 
     /// <summary>Asserts from the start and stop logs that a service never ran on two hosts at once.</summary>
     private static void AssertSingleOwner(DocumentationTestHosts pair, string service, params string[] machines)
     {
         var runs = machines.SelectMany(machine => pair.ReadLines(machine, $"/var/lib/{service}").Chunk(2).Select(run => (
-            Machine: machine, From: At(run[0]), To: run.Length > 1 ? At(run[1]) : double.MaxValue))).OrderBy(static run => run.From).ToList();
+            Machine: machine, From: At(run[0]), To: run.Length > 1 ? At(run[1]) : double.MaxValue)))
+            .OrderBy(static run => run.From)
+            .ToList();
         Assert.True(runs.Count > 2, $"{service} has too few logged runs");
-        Assert.All(runs.Zip(runs.Skip(1)), pair => Assert.True(pair.First.To <= pair.Second.From, $"{service}: {pair.First} and {pair.Second}"));
+        Assert.All(
+            runs.Zip(runs.Skip(1)), pair => Assert.True(pair.First.To <= pair.Second.From, $"{service}: {pair.First} and {pair.Second}"));
 
         static double At(string line) => double.Parse(line.Split(' ')[1], CultureInfo.InvariantCulture);
     }

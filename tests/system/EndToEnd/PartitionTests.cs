@@ -42,11 +42,13 @@ public class PartitionTests(ITestOutputHelper output) : ClusterTest(output)
         await using var load = new RingLoadGenerator(Node(1), perSecond: 200, sizeBytes: 200);
 
         Cluster.Network.SetLinkPlugged(3, link: 0, plugged: false);
-        await Eventually.HoldsAsync("the first link of node 3 down at node 1", DetectionTimeout, () => HasLinkStateAsync(0, LinkState.Down));
+        await Eventually.HoldsAsync(
+            "the first link of node 3 down at node 1", DetectionTimeout, () => HasLinkStateAsync(0, LinkState.Down));
         Cluster.Network.SetLinkPlugged(3, link: 0, plugged: true);
         await Eventually.HoldsAsync("the first link up again", HealTimeout, () => HasLinkStateAsync(0, LinkState.Up));
         Cluster.Network.SetLinkPlugged(3, link: 1, plugged: false);
-        await Eventually.HoldsAsync("the second link of node 3 down at node 1", DetectionTimeout, () => HasLinkStateAsync(1, LinkState.Down));
+        await Eventually.HoldsAsync(
+            "the second link of node 3 down at node 1", DetectionTimeout, () => HasLinkStateAsync(1, LinkState.Down));
         await load.StopAsync();
 
         HistoryAssert.NoViewChange(recorders);
@@ -97,10 +99,14 @@ public class PartitionTests(ITestOutputHelper output) : ClusterTest(output)
         await Cluster.WaitForViewAsync(HealTimeout);
     }
 
-    /// <summary>Asserts that the views stabilize while nodes 1 and 2 cannot communicate. The cliques {1,3} and {2,3} tie in votes and size, so the lower id list wins.</summary>
+    /// <summary>
+    /// Asserts that the views stabilize while nodes 1 and 2 cannot communicate. The cliques {1,3} and {2,3} tie in votes and size, so the
+    /// lower id list wins.
+    /// </summary>
     private async Task AssertViewsStabilizeAsync()
     {
-        var settled = Task.Delay(SettleTimeout);   // The expected view may form again, because the nodes detect the partition at different times.
+        // The expected view may form again, because the nodes detect the partition at different times.
+        var settled = Task.Delay(SettleTimeout);
         await Cluster.WaitForViewAsync(SettleTimeout, NodesOf(1, 3));
         await Cluster.WaitForViewAsync(SettleTimeout, Node(2));
         await settled;

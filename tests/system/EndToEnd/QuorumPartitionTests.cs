@@ -5,7 +5,9 @@ using Xunit.Abstractions;
 
 namespace Membership.EndToEnd;
 
-/// <summary>Tests quorum under network partitions. At most one partition may have quorum, and each must report its state and the missing nodes.</summary>
+/// <summary>
+/// Tests quorum under network partitions. At most one partition may have quorum, and each must report its state and the missing nodes.
+/// </summary>
 public class QuorumPartitionTests(ITestOutputHelper output) : QuorumTest(output)
 {
     /// <summary>The timeout for starting five daemons at once, which is slow on a busy host.</summary>
@@ -16,7 +18,10 @@ public class QuorumPartitionTests(ITestOutputHelper output) : QuorumTest(output)
     /// <summary>Detects a hang. The system tests start five daemons up to twelve times in one test.</summary>
     private const int StartupTestTimeoutMilliseconds = 600_000;
 
-    /// <summary>The step between tested partition times: 1 in the system tests, otherwise 10. The simulator suite start-split always covers all of them, in virtual time.</summary>
+    /// <summary>
+    /// The step between tested partition times: 1 in the system tests, otherwise 10. The simulator suite start-split always covers all of
+    /// them, in virtual time.
+    /// </summary>
     private static readonly int PartitionTimeStride = Environment.GetEnvironmentVariable("MEMBERSHIP_TEST_DEPTH") == "system" ? 1 : 10;
 
     [RootFact]
@@ -110,11 +115,14 @@ public class QuorumPartitionTests(ITestOutputHelper output) : QuorumTest(output)
         StartRecording();
 
         Cluster.Network.Partition([1], [2]);
-        await Eventually.HoldsAsync("both quorate alone", SettleTimeout, () => Recorders.All(recorder => recorder.Current is { Quorate: true, View.Members.Count: 1 }));
+        await Eventually.HoldsAsync("both quorate alone", SettleTimeout, () =>
+            Recorders.All(recorder => recorder.Current is { Quorate: true, View.Members.Count: 1 }));
 
         var failure = await Assert.ThrowsAsync<Xunit.Sdk.XunitException>(AssertNoSplitBrainAsync);
 
-        Assert.Matches("^two partitions were quorate for [0-9.]+ ms: node (?<one>[12]) in \\S+ of \\k<one>/\\S+ \\(.+\\) from [0-9]+ and node (?!\\k<one>)(?<other>[12]) in \\S+ of \\k<other>/\\S+ \\(.+\\) from [0-9]+$", failure.Message);
+        Assert.Matches(
+            "^two partitions were quorate for [0-9.]+ ms: node (?<one>[12]) in \\S+ of \\k<one>/\\S+ \\(.+\\) from [0-9]+ and node (?!\\k<one>)(?<other>[12]) in \\S+ of \\k<other>/\\S+ \\(.+\\) from [0-9]+$",
+            failure.Message);
     }
 
     [RootFact(Timeout = StartupTestTimeoutMilliseconds)]
@@ -129,8 +137,9 @@ public class QuorumPartitionTests(ITestOutputHelper output) : QuorumTest(output)
     public Task Partition_two_to_three_seconds_after_startup_never_causes_split_brain() => PartitionDuringStartupAsync(20, 31);
 
     /// <summary>
-    /// Restarts all five daemons of a previously quorate cluster, and partitions them 3|2 at a multiple of 100 ms after the start. Only the three
-    /// nodes may gain quorum, and there must be no split brain. (At the very first start, no node has quorum until all nodes have met.)
+    /// Restarts all five daemons of a previously quorate cluster, and partitions them 3|2 at a multiple of 100 ms after the start. Only the
+    /// three nodes may gain quorum, and there must be no split brain. (At the very first start, no node has quorum until all nodes have
+    /// met.)
     /// </summary>
     private async Task PartitionDuringStartupAsync(int first, int end)
     {
@@ -145,7 +154,8 @@ public class QuorumPartitionTests(ITestOutputHelper output) : QuorumTest(output)
             var rest = (PartitionTimeStep * step) - Stopwatch.GetElapsedTime(started);
             if (rest > TimeSpan.Zero) await Task.Delay(rest);
             Cluster.Network.Partition([1, 2, 3], [4, 5]);
-            Output.WriteLine($"the partition scheduled for {step * 100} ms after the start took effect after at most {Stopwatch.GetElapsedTime(started).TotalMilliseconds:0} ms");
+            Output.WriteLine(
+                $"the partition scheduled for {step * 100} ms after the start took effect after at most {Stopwatch.GetElapsedTime(started).TotalMilliseconds:0} ms");
             await WaitForQuorumAsync(quorate: [1, 2, 3], inquorate: [4, 5], StartTimeout);
 
             await KillAllAsync();
@@ -159,6 +169,7 @@ public class QuorumPartitionTests(ITestOutputHelper output) : QuorumTest(output)
     {
         foreach (var node in Cluster.Nodes) node.Daemon.Kill();
         foreach (var node in Cluster.Nodes) await node.Daemon.WaitForExitAsync(SettleTimeout);
-        await Eventually.HoldsAsync("all killed daemons are recorded as unreachable", SettleTimeout, () => Recorders.All(recorder => recorder.Current is null));
+        await Eventually.HoldsAsync(
+            "all killed daemons are recorded as unreachable", SettleTimeout, () => Recorders.All(recorder => recorder.Current is null));
     }
 }

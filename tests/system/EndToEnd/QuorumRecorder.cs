@@ -5,7 +5,9 @@ using Membership.V1;
 
 namespace Membership.EndToEnd;
 
-/// <summary>Records every quorum state that one node reports, across daemon restarts, with timestamps from the host's monotonic clock.</summary>
+/// <summary>
+/// Records every quorum state that one node reports, across daemon restarts, with timestamps from the host's monotonic clock.
+/// </summary>
 internal sealed class QuorumRecorder : IAsyncDisposable
 {
     private static readonly TimeSpan RetryInterval = TimeSpan.FromMilliseconds(20);
@@ -87,7 +89,9 @@ internal sealed class QuorumRecorder : IAsyncDisposable
 /// <summary>Assertions on the recorded quorum states of all nodes.</summary>
 internal static class QuorumAssert
 {
-    /// <summary>Asserts that two disjoint views never had quorum at the same time (invariant I29). A restarted daemon counts as a different member.</summary>
+    /// <summary>
+    /// Asserts that two disjoint views never had quorum at the same time (invariant I29). A restarted daemon counts as a different member.
+    /// </summary>
     public static void NoSplitBrain(params IReadOnlyList<QuorumRecorder> recorders)
     {
         var intervals = recorders.SelectMany(GetQuorateIntervals).OrderBy(span => span.From).ToArray();
@@ -96,13 +100,17 @@ internal static class QuorumAssert
             for (var j = i + 1; j < intervals.Length && intervals[j].From < intervals[i].To; j++)
             {
                 if (intervals[i].Members.Overlaps(intervals[j].Members)) continue;
-                throw new Xunit.Sdk.XunitException($"two partitions were quorate for {(Math.Min(intervals[i].To, intervals[j].To) - intervals[j].From) / 1e6:0.0} ms: {intervals[i]} and {intervals[j]}");
+                throw new Xunit.Sdk.XunitException(
+                    $"two partitions were quorate for {(Math.Min(intervals[i].To, intervals[j].To) - intervals[j].From) / 1e6:0.0} ms: {intervals[i]} and {intervals[j]}");
             }
         }
     }
 
     /// <summary>Returns the longest time, in milliseconds, for which two nodes reported quorum in different views.</summary>
-    /// <remarks>Quorum states may overlap until a node detects that the others have left its view. Exclusive periods must not overlap (I31, <see cref="ExclusivePeriodTests"/>).</remarks>
+    /// <remarks>
+    /// Quorum states may overlap until a node detects that the others have left its view. Exclusive periods must not overlap (I31,
+    /// <see cref="ExclusivePeriodTests"/>).
+    /// </remarks>
     public static double LongestOverlapMs(params IReadOnlyList<QuorumRecorder> recorders)
     {
         var longest = 0L;
@@ -125,7 +133,9 @@ internal static class QuorumAssert
         {
             if (entries[i].State is not { Quorate: true, View: { } view } state) continue;
             var to = i + 1 < entries.Count ? entries[i + 1].Time : long.MaxValue;
-            yield return new QuorateInterval(recorder.Node.Id, entries[i].Time, to, view.Id, [.. view.Members.Select(member => $"{member.Node}/{member.Boot}")], state.Reason);
+            yield return new QuorateInterval(
+                recorder.Node.Id, entries[i].Time, to, view.Id, [.. view.Members.Select(member => $"{member.Node}/{member.Boot}")],
+                state.Reason);
         }
     }
 

@@ -6,7 +6,9 @@ using Xunit.Abstractions;
 
 namespace Membership.EndToEnd;
 
-/// <summary>The base class for quorum tests. It records the quorum states of all nodes and queries <c>mbr</c> as an operator would.</summary>
+/// <summary>
+/// The base class for quorum tests. It records the quorum states of all nodes and queries <c>mbr</c> as an operator would.
+/// </summary>
 public abstract class QuorumTest(ITestOutputHelper output) : ClusterTest(output)
 {
     /// <summary>Exit codes of <c>mbr quorum status</c>.</summary>
@@ -27,11 +29,15 @@ public abstract class QuorumTest(ITestOutputHelper output) : ClusterTest(output)
     protected async Task AssertNoSplitBrainAsync()
     {
         foreach (var recorder in Recorders) await recorder.DisposeAsync();
-        Output.WriteLine($"longest time for which a partition that had not yet detected the split reported quorum alongside another: {QuorumAssert.LongestOverlapMs(Recorders):0.0} ms");
+        Output.WriteLine(
+            $"longest time for which a partition that had not yet detected the split reported quorum alongside another: {QuorumAssert.LongestOverlapMs(Recorders):0.0} ms");
         QuorumAssert.NoSplitBrain(Recorders);
     }
 
-    /// <summary>Waits until the nodes in <paramref name="quorate"/> share a quorate view and the nodes in <paramref name="inquorate"/> have no quorum.</summary>
+    /// <summary>
+    /// Waits until the nodes in <paramref name="quorate"/> share a quorate view and the nodes in <paramref name="inquorate"/> have no
+    /// quorum.
+    /// </summary>
     protected Task WaitForQuorumAsync(int[] quorate, int[] inquorate) => WaitForQuorumAsync(quorate, inquorate, SettleTimeout);
 
     /// <inheritdoc cref="WaitForQuorumAsync(int[], int[])"/>
@@ -40,12 +46,17 @@ public abstract class QuorumTest(ITestOutputHelper output) : ClusterTest(output)
         () => Recorders.All(recorder => recorder.Current is { Synchronizing: false } state
             && (quorate.Contains(recorder.Node.Id)
                 ? state.Quorate && state.View.Members.Select(member => (int)member.Node).SequenceEqual(quorate)
-                : !state.Quorate && inquorate.Contains(recorder.Node.Id) && !state.View.Members.Any(member => quorate.Contains((int)member.Node)))),
-        () => string.Join("; ", Recorders.Select(recorder => $"{recorder.Node.Name}: {recorder.Current?.Quorate.ToString() ?? "unreachable"} {recorder.Current?.Reason}")));
+                : !state.Quorate && inquorate.Contains(recorder.Node.Id)
+                    && !state.View.Members.Any(member => quorate.Contains((int)member.Node)))),
+        () => string.Join(
+            "; ",
+            Recorders.Select(
+                recorder => $"{recorder.Node.Name}: {recorder.Current?.Quorate.ToString() ?? "unreachable"} {recorder.Current?.Reason}")));
 
     /// <summary>Waits until all nodes have quorum. Queries the daemons directly, so it can be used before recording starts.</summary>
     protected Task WaitUntilAllQuorateAsync(int nodes) => Eventually.HoldsAsync($"{nodes} quorate nodes", SettleTimeout, async () =>
-        (await Task.WhenAll(Cluster.Nodes.Select(async node => (await node.Api.Quorum.GetQuorumAsync(new GetQuorumRequest())).Quorum))).All(state => state.Quorate));
+        (await Task.WhenAll(Cluster.Nodes.Select(async node => (await node.Api.Quorum.GetQuorumAsync(new GetQuorumRequest())).Quorum)))
+            .All(state => state.Quorate));
 
     /// <summary>Runs <c>mbr quorum status</c> on a node, and asserts its exit code and the nodes that it reports as missing.</summary>
     protected void AssertQuorumStatus(int node, int code, string[] missing)
@@ -56,8 +67,10 @@ public abstract class QuorumTest(ITestOutputHelper output) : ClusterTest(output)
         Assert.Equal(code, result.Code);
         var reason = JsonDocument.Parse(result.Output).RootElement.GetProperty("reason").GetString();
         Assert.NotNull(reason);
-        var missingClause = reason.Split(';').First(clause => clause.EndsWith("missing", StringComparison.Ordinal)); // A later clause may report the tie-breaker node as missing too.
+        // A later clause may report the tie-breaker node as missing too.
+        var missingClause = reason.Split(';').First(clause => clause.EndsWith("missing", StringComparison.Ordinal));
         Assert.All(missing, name => Assert.Contains(name, missingClause, StringComparison.Ordinal));
-        Assert.All(Cluster.Nodes.Where(other => !missing.Contains(other.Name)), other => Assert.DoesNotContain(other.Name, missingClause, StringComparison.Ordinal));
+        Assert.All(Cluster.Nodes.Where(other => !missing.Contains(other.Name)), other =>
+            Assert.DoesNotContain(other.Name, missingClause, StringComparison.Ordinal));
     }
 }

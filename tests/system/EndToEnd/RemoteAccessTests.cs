@@ -16,7 +16,9 @@ using Xunit.Abstractions;
 
 namespace Membership.EndToEnd;
 
-/// <summary>Tests access control with real users, certificates and network failures, and runs the commands in docs/operating/security.md as written.</summary>
+/// <summary>
+/// Tests access control with real users, certificates and network failures, and runs the commands in docs/operating/security.md as written.
+/// </summary>
 public partial class RemoteAccessTests(ITestOutputHelper output) : ClusterTest(output)
 {
     private const string NobodyUserId = "65534";
@@ -26,15 +28,22 @@ public partial class RemoteAccessTests(ITestOutputHelper output) : ClusterTest(o
     [RootFact("setpriv")]
     public async Task Local_user_gets_the_role_granted_to_the_user_or_group_and_is_otherwise_denied()
     {
-        await StartAsync(new NamespaceClusterOptions { NodeCount = 1, ExtraConfiguration = $"api: {{ roles: {{ read: [\"user:{NobodyUserId}\"], operate: [\"group:4712\"] }} }}\n" });
+        await StartAsync(new NamespaceClusterOptions
+        {
+            NodeCount = 1,
+            ExtraConfiguration = $"api: {{ roles: {{ read: [\"user:{NobodyUserId}\"], operate: [\"group:4712\"] }} }}\n",
+        });
         GrantAccessToOtherUsers(Cluster.Folder);
 
         var named = WhoAmI(NobodyUserId, NobodyUserId);
         var grouped = WhoAmI("4711", "4711", "--groups=4712");
         var unnamed = WhoAmI("4711", "4711");
-        File.WriteAllText(Cluster.ConfigurationPath, File.ReadAllText(Cluster.ConfigurationPath).Replace($"\"user:{NobodyUserId}\"", "", StringComparison.Ordinal));
+        File.WriteAllText(
+            Cluster.ConfigurationPath,
+            File.ReadAllText(Cluster.ConfigurationPath).Replace($"\"user:{NobodyUserId}\"", "", StringComparison.Ordinal));
         ExternalCommand.Run("kill", "-HUP", Node(1).Daemon.ProcessId.ToString(CultureInfo.InvariantCulture));
-        await Eventually.HoldsAsync("user 65534 has lost its role", WaitTimeout, () => WhoAmI(NobodyUserId, NobodyUserId).Code == PermissionDeniedExitCode);
+        await Eventually.HoldsAsync(
+            "user 65534 has lost its role", WaitTimeout, () => WhoAmI(NobodyUserId, NobodyUserId).Code == PermissionDeniedExitCode);
 
         Assert.True(named.Code == 0, named.Error);
         Assert.Contains("\"role\":\"read\"", named.Output, StringComparison.Ordinal);
@@ -62,13 +71,21 @@ public partial class RemoteAccessTests(ITestOutputHelper output) : ClusterTest(o
     [RootFact("openssl ss")]
     public async Task Connection_to_an_unreachable_client_closes_within_five_seconds_but_an_idle_one_stays_open()
     {
-        Prepare(new NamespaceClusterOptions { NodeCount = 1, ExternalHostCount = 1, ExtraConfiguration = "api: { tcp: \"10.98.0.0/24:7801\" }\n" });
+        Prepare(new NamespaceClusterOptions
+        {
+            NodeCount = 1,
+            ExternalHostCount = 1,
+            ExtraConfiguration = "api: { tcp: \"10.98.0.0/24:7801\" }\n",
+        });
         IssueCertificates("client");
         Node(1).Start();
         await Cluster.WaitForViewAsync(NamespaceCluster.FormationTimeout);
         var tls = Path.Combine(Cluster.Folder, "tls");
         using var client = Process.Start(new ProcessStartInfo(
-            "ip", ["netns", "exec", Cluster.Network.GetNamespaceName(VirtualNetwork.FirstExternalHost), "openssl", "s_client", "-tls1_3", "-alpn", "h2", "-quiet",
+            "ip",
+            [
+                "netns", "exec", Cluster.Network.GetNamespaceName(VirtualNetwork.FirstExternalHost), "openssl", "s_client", "-tls1_3",
+                "-alpn", "h2", "-quiet",
                 "-CAfile", $"{tls}/ca.pem", "-cert", $"{tls}/client.pem", "-key", $"{tls}/client.key", "-connect", "10.98.0.1:7801"])
         {
             RedirectStandardInput = true,
@@ -79,7 +96,11 @@ public partial class RemoteAccessTests(ITestOutputHelper output) : ClusterTest(o
         {
             await Eventually.HoldsAsync("the client is connected", WaitTimeout, () => CountEstablishedConnections() == 1);
             var idleFrom = Stopwatch.GetTimestamp();
-            await Eventually.HoldsAsync("eight idle seconds have passed", WaitTimeout, () => CountEstablishedConnections() == 1 ? Stopwatch.GetElapsedTime(idleFrom) >= TimeSpan.FromSeconds(8) : throw new InvalidOperationException("an idle connection was closed"));
+            await Eventually.HoldsAsync(
+                "eight idle seconds have passed", WaitTimeout,
+                () => CountEstablishedConnections() == 1
+                    ? Stopwatch.GetElapsedTime(idleFrom) >= TimeSpan.FromSeconds(8)
+                    : throw new InvalidOperationException("an idle connection was closed"));
 
             Cluster.Network.SetAllLinksPlugged(VirtualNetwork.FirstExternalHost, plugged: false);
             var took = await Eventually.HoldsAsync("the connection is gone", WaitTimeout, () => CountEstablishedConnections() == 0);
@@ -96,20 +117,26 @@ public partial class RemoteAccessTests(ITestOutputHelper output) : ClusterTest(o
     [RootFact]
     public async Task Unplugged_remote_client_is_removed_from_its_group_within_five_seconds()
     {
-        await AssertUnreachableClientLeavesGroupAsync(isBusy: false, () => Cluster.Network.SetAllLinksPlugged(VirtualNetwork.FirstExternalHost, plugged: false));
+        await AssertUnreachableClientLeavesGroupAsync(
+            isBusy: false, () => Cluster.Network.SetAllLinksPlugged(VirtualNetwork.FirstExternalHost, plugged: false));
     }
 
     [Trait("Depth", "system")]
     [RootFact]
     public async Task Remote_client_whose_packets_are_dropped_under_load_leaves_its_group_within_five_seconds()
     {
-        await AssertUnreachableClientLeavesGroupAsync(isBusy: true, () => Cluster.Network.DropPacketsFrom(1, VirtualNetwork.FirstExternalHost));
+        await AssertUnreachableClientLeavesGroupAsync(
+            isBusy: true, () => Cluster.Network.DropPacketsFrom(1, VirtualNetwork.FirstExternalHost));
     }
 
     [RootFact]
     public async Task Commands_in_the_security_manual_work_as_written()
     {
-        Prepare(new NamespaceClusterOptions { NodeCount = 1, ExtraConfiguration = "api:\n  tcp: \"10.98.0.0/24:7801\"\n  roles:\n    read: [\"cert:alice\"]\n" });
+        Prepare(new NamespaceClusterOptions
+        {
+            NodeCount = 1,
+            ExtraConfiguration = "api:\n  tcp: \"10.98.0.0/24:7801\"\n  roles:\n    read: [\"cert:alice\"]\n",
+        });
         var shell = new StringBuilder();
         var all = new StringBuilder();
         foreach (var line in ReadManualCommands())
@@ -126,19 +153,25 @@ public partial class RemoteAccessTests(ITestOutputHelper output) : ClusterTest(o
         }
         var stdout = Run(shell.ToString());
 
-        Assert.Equal(6, Regex.Count(stdout, "^cert:alice has the role read: api.roles.read\\[0\\] lists cert:alice$", RegexOptions.Multiline));
+        Assert.Equal(
+            6, Regex.Count(stdout, "^cert:alice has the role read: api.roles.read\\[0\\] lists cert:alice$", RegexOptions.Multiline));
         Assert.Contains("yes: membership.v1.QuorumService/GetQuorum requires the role read", stdout, StringComparison.Ordinal);
         await Eventually.HoldsAsync("alice has lost her role", WaitTimeout, () =>
             Execute("mbr auth whoami --socket https://10.98.0.1:7801 --tls-ca pki2/ca.pem --tls-cert pki2/alice.pem --tls-key pki2/alice.key").Code == PermissionDeniedExitCode);
         await Eventually.HoldsAsync("the certificate from the old CA is rejected", WaitTimeout, () =>
-            Execute("mbr auth whoami --socket https://10.98.0.1:7801 --tls-ca pki2/ca.pem --tls-cert pki/alice.pem --tls-key pki/alice.key").Error.StartsWith("MB1213", StringComparison.Ordinal));
+            Execute("mbr auth whoami --socket https://10.98.0.1:7801 --tls-ca pki2/ca.pem --tls-cert pki/alice.pem --tls-key pki/alice.key").Error
+                .StartsWith("MB1213", StringComparison.Ordinal));
         Assert.Contains("systemctl reload membershipd", all.ToString(), StringComparison.Ordinal);
     }
 
     [RootFact]
     public async Task Stopping_a_node_remotely_requires_the_operate_role()
     {
-        Prepare(new NamespaceClusterOptions { NodeCount = 3, ExtraConfiguration = "api: { tcp: \"10.98.0.0/24:7801\", roles: { read: [\"cert:reader\"], operate: [\"cert:operator\"] } }\n" });
+        Prepare(new NamespaceClusterOptions
+        {
+            NodeCount = 3,
+            ExtraConfiguration = "api: { tcp: \"10.98.0.0/24:7801\", roles: { read: [\"cert:reader\"], operate: [\"cert:operator\"] } }\n",
+        });
         IssueCertificates("operator", "reader");
         foreach (var node in Cluster.Nodes) node.Start();
         await Cluster.WaitForViewAsync(NamespaceCluster.FormationTimeout);
@@ -151,7 +184,8 @@ public partial class RemoteAccessTests(ITestOutputHelper output) : ClusterTest(o
 
         Assert.Equal(PermissionDeniedExitCode, denied.Code);
         Assert.Contains("\"code\":\"MB1301\"", denied.Error, StringComparison.Ordinal);
-        Assert.Contains("AdminService/Leave requires the role operate; you are cert:reader with the role read", denied.Error, StringComparison.Ordinal);
+        Assert.Contains(
+            "AdminService/Leave requires the role operate; you are cert:reader with the role read", denied.Error, StringComparison.Ordinal);
         Assert.Equal(64, other.Code);
         Assert.Contains("belongs to n2, not to n3", other.Error, StringComparison.Ordinal);
         Assert.True(stopped.Code == 0, stopped.Error);
@@ -159,14 +193,21 @@ public partial class RemoteAccessTests(ITestOutputHelper output) : ClusterTest(o
         Assert.Equal(0, await Node(2).Daemon.WaitForExitAsync(WaitTimeout));
         var view = await Cluster.WaitForViewAsync(WaitTimeout, NodesOf(1, 3));
         Assert.Equal([1U, 3U], view.Members.Select(member => member.Node));
-        Assert.Contains("audit: cert:operator (operate) called membership.v1.AdminService/Leave", Node(2).Daemon.Log, StringComparison.Ordinal);
-        Assert.Contains("audit: cert:reader (read) was denied membership.v1.AdminService/Leave", Node(2).Daemon.Log, StringComparison.Ordinal);
+        Assert.Contains(
+            "audit: cert:operator (operate) called membership.v1.AdminService/Leave", Node(2).Daemon.Log, StringComparison.Ordinal);
+        Assert.Contains(
+            "audit: cert:reader (read) was denied membership.v1.AdminService/Leave", Node(2).Daemon.Log, StringComparison.Ordinal);
     }
 
     // Joins a local and a remote client to a group, then cuts the remote client's network while its stream is idle or busy.
     private async Task AssertUnreachableClientLeavesGroupAsync(bool isBusy, Action cut)
     {
-        Prepare(new NamespaceClusterOptions { NodeCount = 1, ExternalHostCount = 1, ExtraConfiguration = "api: { tcp: \"10.98.0.0/24:7801\", roles: { app: [\"cert:client\"] } }\n" });
+        Prepare(new NamespaceClusterOptions
+        {
+            NodeCount = 1,
+            ExternalHostCount = 1,
+            ExtraConfiguration = "api: { tcp: \"10.98.0.0/24:7801\", roles: { app: [\"cert:client\"] } }\n",
+        });
         IssueCertificates("client");
         Node(1).Start();
         await Cluster.WaitForViewAsync(NamespaceCluster.FormationTimeout);
@@ -200,7 +241,8 @@ public partial class RemoteAccessTests(ITestOutputHelper output) : ClusterTest(o
     private static async Task<AsyncDuplexStreamingCall<GroupRequest, GroupResponse>> JoinAsync(GrpcChannel channel)
     {
         var call = new GroupService.GroupServiceClient(channel).Session();
-        await call.RequestStream.WriteAsync(new GroupRequest { Open = new OpenSession { Name = "test", WindowBytes = uint.MaxValue } });   // The gRPC stream's flow control is sufficient.
+        // The gRPC stream's flow control is sufficient.
+        await call.RequestStream.WriteAsync(new GroupRequest { Open = new OpenSession { Name = "test", WindowBytes = uint.MaxValue } });
         await call.RequestStream.WriteAsync(new GroupRequest { Join = new JoinGroup { Handle = 1, Group = "g" } });
         return call;
     }
@@ -209,7 +251,8 @@ public partial class RemoteAccessTests(ITestOutputHelper output) : ClusterTest(o
     {
         while (await session.ResponseStream.MoveNext(CancellationToken.None).WaitAsync(WaitTimeout))
         {
-            if (session.ResponseStream.Current.Events.LastOrDefault(groupEvent => groupEvent.Membership is not null) is { } change) return change;
+            if (session.ResponseStream.Current.Events.LastOrDefault(groupEvent => groupEvent.Membership is not null) is { } change)
+                return change;
         }
         throw new InvalidOperationException("the session ended");
     }
@@ -231,7 +274,10 @@ public partial class RemoteAccessTests(ITestOutputHelper output) : ClusterTest(o
 
     private static async Task SendAsync(AsyncDuplexStreamingCall<GroupRequest, GroupResponse> session, CancellationToken cancellationToken)
     {
-        var message = new GroupRequest { Send = new SendToGroup { Handle = 1, Payloads = { ByteString.CopyFrom(new byte[1000]) }, WithoutReceipts = true } };
+        var message = new GroupRequest
+        {
+            Send = new SendToGroup { Handle = 1, Payloads = { ByteString.CopyFrom(new byte[1000]) }, WithoutReceipts = true },
+        };
         while (!cancellationToken.IsCancellationRequested)
         {
             await session.RequestStream.WriteAsync(message, CancellationToken.None);
@@ -243,7 +289,8 @@ public partial class RemoteAccessTests(ITestOutputHelper output) : ClusterTest(o
     private GrpcChannel OpenExternalChannel(string who)
     {
         var tls = Path.Combine(Cluster.Folder, "tls");
-        var identity = TlsIdentity.Load(new TlsFiles { Authorities = $"{tls}/ca.pem", Certificate = $"{tls}/{who}.pem", Key = $"{tls}/{who}.key" });
+        var identity = TlsIdentity.Load(
+            new TlsFiles { Authorities = $"{tls}/ca.pem", Certificate = $"{tls}/{who}.pem", Key = $"{tls}/{who}.key" });
         var handler = new SocketsHttpHandler
         {
             ConnectCallback = async (_, cancellationToken) =>
@@ -272,14 +319,17 @@ public partial class RemoteAccessTests(ITestOutputHelper output) : ClusterTest(o
     // Runs a script on node 1. Only the manual's paths and address are replaced with those of the test cluster.
     private (int Code, string Output, string Error) Execute(string script)
     {
-        var localScript = script.Replace("/etc/membership", Cluster.Folder, StringComparison.Ordinal).Replace("10.0.0.1", "10.98.0.1", StringComparison.Ordinal);
+        var localScript = script.Replace("/etc/membership", Cluster.Folder, StringComparison.Ordinal)
+            .Replace("10.0.0.1", "10.98.0.1", StringComparison.Ordinal);
         var daemon = ExecutablesUnderTest.DaemonPath;
-        return ExternalCommand.Execute("ip", TimeSpan.FromSeconds(90), "netns", "exec", Cluster.Network.GetNamespaceName(1), "bash", "-euo", "pipefail", "-c",
+        return ExternalCommand.Execute(
+            "ip", TimeSpan.FromSeconds(90), "netns", "exec", Cluster.Network.GetNamespaceName(1), "bash", "-euo", "pipefail", "-c",
             $"cd '{Cluster.Folder}'; export MBR_DAEMON='{daemon}'; mbr() {{ '{ExecutablesUnderTest.CliPath}' \"$@\"; }}\n{localScript}");
     }
 
     private static IEnumerable<string> ReadManualCommands() =>
-        from Match block in ShellBlock().Matches(File.ReadAllText(Path.Combine(ExecutablesUnderTest.RepositoryRoot, "docs/operating/security.md")))
+        from Match block in ShellBlock()
+            .Matches(File.ReadAllText(Path.Combine(ExecutablesUnderTest.RepositoryRoot, "docs/operating/security.md")))
         from line in block.Groups["commands"].Value.Split('\n', StringSplitOptions.RemoveEmptyEntries)
         select line;
 
@@ -287,11 +337,15 @@ public partial class RemoteAccessTests(ITestOutputHelper output) : ClusterTest(o
         $"mbr ca init --dir tls; mbr ca issue node --node --san {string.Join(' ', Cluster.Nodes.Select(node => VirtualNetwork.Address(node.Id)))} --dir tls\n"
         + string.Join('\n', clients.Select(client => $"mbr ca issue {client} --dir tls")));
 
-    private int CountEstablishedConnections() => ExternalCommand.Run("ip", "netns", "exec", Cluster.Network.GetNamespaceName(1), "ss", "-Htn", "state", "established", "( sport = :7801 )")
-        .Split('\n', StringSplitOptions.RemoveEmptyEntries).Length;
+    private int CountEstablishedConnections() =>
+        ExternalCommand
+            .Run("ip", "netns", "exec", Cluster.Network.GetNamespaceName(1), "ss", "-Htn", "state", "established", "( sport = :7801 )")
+            .Split('\n', StringSplitOptions.RemoveEmptyEntries).Length;
 
     private (int Code, string Output, string Error) WhoAmI(string user, string group, string groups = "--clear-groups") =>
-        ExternalCommand.Execute("setpriv", $"--reuid={user}", $"--regid={group}", groups, Path.Combine(Cluster.Folder, "mbr", "mbr"), "auth", "whoami", "--json", "--socket", Node(1).SocketPath);
+        ExternalCommand.Execute(
+            "setpriv", $"--reuid={user}", $"--regid={group}", groups, Path.Combine(Cluster.Folder, "mbr", "mbr"), "auth", "whoami",
+            "--json", "--socket", Node(1).SocketPath);
 
     // Lets unprivileged users reach the socket, and gives them a copy of mbr, because they may have no access to the repository.
     private static void GrantAccessToOtherUsers(string folder)

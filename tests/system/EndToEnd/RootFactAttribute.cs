@@ -10,7 +10,8 @@ public sealed class RootFactAttribute : FactAttribute
     /// <param name="extraTools">Additional programs that the test needs, separated by spaces.</param>
     public RootFactAttribute(string extraTools = "")
     {
-        if (NamespaceTestRequirements.DescribeMissing(extraTools.Split(' ', StringSplitOptions.RemoveEmptyEntries)) is { } reason) Skip = reason;
+        if (NamespaceTestRequirements.DescribeMissing(extraTools.Split(' ', StringSplitOptions.RemoveEmptyEntries)) is { } reason)
+            Skip = reason;
         Timeout = TestTimeoutMilliseconds;
     }
 

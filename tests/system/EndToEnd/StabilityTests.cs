@@ -4,10 +4,13 @@ using Xunit.Abstractions;
 
 namespace Membership.EndToEnd;
 
-/// <summary>Tests the faults that the lan timing profile must tolerate without a view change. bench/detect has minute-long versions.</summary>
+/// <summary>
+/// Tests the faults that the lan timing profile must tolerate without a view change. bench/detect has minute-long versions.
+/// </summary>
 public class StabilityTests(ITestOutputHelper output) : ClusterTest(output)
 {
-    private static readonly TimeSpan FaultDuration = TimeSpan.FromSeconds(Environment.GetEnvironmentVariable("MEMBERSHIP_TEST_DEPTH") == "system" ? 10 : 6);
+    private static readonly TimeSpan FaultDuration = TimeSpan.FromSeconds(
+        Environment.GetEnvironmentVariable("MEMBERSHIP_TEST_DEPTH") == "system" ? 10 : 6);
     private static readonly TimeSpan PauseLength = TimeSpan.FromMilliseconds(300);
     private static readonly TimeSpan DeliveryTimeout = TimeSpan.FromSeconds(10);
     private const int Seed = 7;
@@ -71,7 +74,9 @@ public class StabilityTests(ITestOutputHelper output) : ClusterTest(output)
         HistoryAssert.NoViewChange(recorders);
         Assert.Equal((one.SentCount, null), (one.DeliveredCount, one.Error));
         Assert.Equal((other.SentCount, null), (other.DeliveredCount, other.Error));
-        await Eventually.HoldsAsync("all messages at each node", DeliveryTimeout, () => recorders.All(recorder => recorder.MessageCount == one.SentCount + other.SentCount),
+        await Eventually.HoldsAsync(
+            "all messages at each node", DeliveryTimeout,
+            () => recorders.All(recorder => recorder.MessageCount == one.SentCount + other.SentCount),
             () => $"{one.SentCount + other.SentCount} sent; {string.Join(", ", recorders.Select(recorder => recorder.MessageCount))}");
         HistoryAssert.InvariantsHold(recorders);
     }

@@ -18,7 +18,8 @@ public class StartupTests(ITestOutputHelper output) : ClusterTest(output)
     public async Task World_readable_key_file_is_rejected_with_the_chmod_command_to_fix_it()
     {
         Prepare(new NamespaceClusterOptions { NodeCount = 1 });
-        File.SetUnixFileMode(Cluster.KeyPath, UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.GroupRead | UnixFileMode.OtherRead);
+        File.SetUnixFileMode(
+            Cluster.KeyPath, UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.GroupRead | UnixFileMode.OtherRead);
 
         Node(1).Start();
 
@@ -30,7 +31,11 @@ public class StartupTests(ITestOutputHelper output) : ClusterTest(output)
     [RootFact]
     public async Task Daemon_reports_every_configuration_error_with_its_line_and_exits()
     {
-        Prepare(new NamespaceClusterOptions { NodeCount = 1, ExtraConfiguration = "quorun: { mode: majority }\napi: { socket: 7 seconds, colour: red }\n" });
+        Prepare(new NamespaceClusterOptions
+        {
+            NodeCount = 1,
+            ExtraConfiguration = "quorun: { mode: majority }\napi: { socket: 7 seconds, colour: red }\n",
+        });
 
         Node(1).Start();
 
@@ -83,7 +88,8 @@ public class StartupTests(ITestOutputHelper output) : ClusterTest(output)
     {
         var before = await StartAsync(new NamespaceClusterOptions { NodeCount = 1 });
 
-        using var second = DaemonProcess.Start(Cluster.Network.GetNamespaceName(1), "--config", Cluster.ConfigurationPath, "--node", Node(1).Name,
+        using var second = DaemonProcess.Start(
+            Cluster.Network.GetNamespaceName(1), "--config", Cluster.ConfigurationPath, "--node", Node(1).Name,
             "--state-dir", Node(1).StateDirectory, "--socket", Path.Combine(Cluster.Folder, "second.sock"));
 
         Assert.Equal(BadStateExitCode, await second.WaitForExitAsync(ExitTimeout));
@@ -109,7 +115,8 @@ public class StartupTests(ITestOutputHelper output) : ClusterTest(output)
         await StartAsync(new NamespaceClusterOptions { StateDirectorySize = "64k" });
         FillDisk();
 
-        // Every restart moves on to a new block of ring sequence numbers. The next ring is beyond node 1's reservation, so node 1 must write to disk.
+        // Every restart moves on to a new block of ring sequence numbers. The next ring is beyond node 1's reservation, so node 1 must
+        // write to disk.
         Node(3).Daemon.Terminate();
         await Node(3).Daemon.WaitForExitAsync(ExitTimeout);
         Node(3).Start();
@@ -128,7 +135,8 @@ public class StartupTests(ITestOutputHelper output) : ClusterTest(output)
     /// <summary>Returns the two generations of the ring state file, newest first. See docs/operating/state-directory.md.</summary>
     private FileInfo[] GetStateFiles()
     {
-        FileInfo[] files = [.. new DirectoryInfo(Node(1).StateDirectory).GetFiles("ring.*").OrderByDescending(file => file.LastWriteTimeUtc)];
+        FileInfo[] files =
+            [.. new DirectoryInfo(Node(1).StateDirectory).GetFiles("ring.*").OrderByDescending(file => file.LastWriteTimeUtc)];
         Assert.Equal(2, files.Length);
         return files;
     }
@@ -144,7 +152,8 @@ public class StartupTests(ITestOutputHelper output) : ClusterTest(output)
 
     private void FillDisk()
     {
-        using var filler = new FileStream(Path.Combine(Node(1).StateDirectory, "filler"), FileMode.CreateNew, FileAccess.Write, FileShare.None, bufferSize: 0);
+        using var filler = new FileStream(
+            Path.Combine(Node(1).StateDirectory, "filler"), FileMode.CreateNew, FileAccess.Write, FileShare.None, bufferSize: 0);
         try
         {
             while (true) filler.Write(new byte[4096]);

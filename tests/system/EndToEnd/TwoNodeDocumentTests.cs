@@ -6,7 +6,9 @@ using Xunit.Abstractions;
 
 namespace Membership.EndToEnd;
 
-/// <summary>Runs docs/operating/two-node.md as written: installs its files and runs its commands in order, each on the host that it names.</summary>
+/// <summary>
+/// Runs docs/operating/two-node.md as written: installs its files and runs its commands in order, each on the host that it names.
+/// </summary>
 public sealed partial class TwoNodeDocumentTests(ITestOutputHelper output) : ClusterTest(output)
 {
     private const string CertificateAuthorityHost = "authority";
@@ -19,7 +21,8 @@ public sealed partial class TwoNodeDocumentTests(ITestOutputHelper output) : Clu
     public async Task Files_and_commands_in_the_two_node_manual_work_as_written()
     {
         Prepare(new NamespaceClusterOptions { NodeCount = 2, ExternalHostCount = 1, ClusterName = "web" });
-        foreach (var machine in new[] { CertificateAuthorityHost, "n1", "n2", "witness" }) Directory.CreateDirectory(Path.Combine(FolderOf(machine), "etc"));
+        foreach (var machine in new[] { CertificateAuthorityHost, "n1", "n2", "witness" })
+            Directory.CreateDirectory(Path.Combine(FolderOf(machine), "etc"));
         var document = await File.ReadAllTextAsync(Path.Combine(ExecutablesUnderTest.RepositoryRoot, "docs", "operating", "two-node.md"));
         var run = 0;
         foreach (Match block in CodeBlock().Matches(document))
@@ -37,9 +40,11 @@ public sealed partial class TwoNodeDocumentTests(ITestOutputHelper output) : Clu
         }
 
         Assert.Equal(11, run); // A code block without annotations would not be run.
-        Assert.Equal(run, CodeBlock().Matches(document).Sum(block => GetAnnotation(block.Groups["info"].Value.Split(' '), "on").Split(',').Length));
+        Assert.Equal(
+            run, CodeBlock().Matches(document).Sum(block => GetAnnotation(block.Groups["info"].Value.Split(' '), "on").Split(',').Length));
         Assert.DoesNotContain(document.Split('\n'), line => line is "```sh" or "```yaml" or "```bash");
-        Assert.All(["n1", "n2"], (string node) => Assert.Contains("heuristics: all commands succeeded", _services[node].Log, StringComparison.Ordinal));
+        Assert.All(["n1", "n2"], (string node) =>
+            Assert.Contains("heuristics: all commands succeeded", _services[node].Log, StringComparison.Ordinal));
         Assert.All(_services, service => Assert.True(service.Value.IsRunning, $"{service.Key}: {service.Value.Log}"));
     }
 
@@ -57,20 +62,23 @@ public sealed partial class TwoNodeDocumentTests(ITestOutputHelper output) : Clu
     {
         var words = command.Split([' ', '\n'], StringSplitOptions.RemoveEmptyEntries);
         Assert.Equal("membershipd", words[0]);
-        _services.Add(machine, DaemonProcess.StartProgram(ExecutablesUnderTest.DaemonPath, NamespaceOf(machine), Cluster.Errors, words.AsSpan(1)));
+        _services.Add(
+            machine, DaemonProcess.StartProgram(ExecutablesUnderTest.DaemonPath, NamespaceOf(machine), Cluster.Errors, words.AsSpan(1)));
     }
 
     private async Task RunAsync(string machine, string script, bool retryUntilSuccess)
     {
         var (code, stdout, error) = Execute(machine, script);
-        for (var from = Stopwatch.GetTimestamp(); retryUntilSuccess && code != 0 && Stopwatch.GetElapsedTime(from) < RetryTimeout; (code, stdout, error) = Execute(machine, script))
+        for (var from = Stopwatch.GetTimestamp(); retryUntilSuccess && code != 0 && Stopwatch.GetElapsedTime(from) < RetryTimeout;
+            (code, stdout, error) = Execute(machine, script))
             await Task.Delay(TimeSpan.FromMilliseconds(200));
         Output.WriteLine($"{machine}$ {script}\n{stdout}{error}");
         Assert.True(code == 0, $"{machine}: exit {code}: {script}\n{stdout}{error}");
         if (machine != CertificateAuthorityHost) return;
         foreach (var to in new[] { "n1", "n2", "witness" })
         {
-            foreach (var file in Directory.GetFiles(Path.Combine(FolderOf(CertificateAuthorityHost), "etc", to))) File.Copy(file, Path.Combine(FolderOf(to), "etc", Path.GetFileName(file)));
+            foreach (var file in Directory.GetFiles(Path.Combine(FolderOf(CertificateAuthorityHost), "etc", to)))
+                File.Copy(file, Path.Combine(FolderOf(to), "etc", Path.GetFileName(file)));
         }
     }
 
@@ -103,7 +111,8 @@ public sealed partial class TwoNodeDocumentTests(ITestOutputHelper output) : Clu
     };
 
     private static string GetAnnotation(string[] info, string key) =>
-        info.FirstOrDefault(word => word.StartsWith($"{key}=", StringComparison.Ordinal))?[(key.Length + 1)..] ?? throw new InvalidDataException($"a code block has no {key}= annotation: {string.Join(' ', info)}");
+        info.FirstOrDefault(word => word.StartsWith($"{key}=", StringComparison.Ordinal))?[(key.Length + 1)..]
+        ?? throw new InvalidDataException($"a code block has no {key}= annotation: {string.Join(' ', info)}");
 
     [GeneratedRegex(@"^```(?<info>(?:sh|yaml) [^\n]+)\n(?<text>.*?)^```$", RegexOptions.Multiline | RegexOptions.Singleline)]
     private static partial Regex CodeBlock();

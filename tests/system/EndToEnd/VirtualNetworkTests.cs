@@ -32,7 +32,8 @@ public class VirtualNetworkTests
     {
         var network = new VirtualNetwork(nodes: 1, links: 1);
         using var sleeper = Process.Start("ip", ["netns", "exec", network.GetNamespaceName(1), "sleep", "60"]);
-        SpinWait.SpinUntil(() => ExternalCommand.Run("ip", "netns", "pids", network.GetNamespaceName(1)).Length > 0, TimeSpan.FromSeconds(5));
+        SpinWait.SpinUntil(
+            () => ExternalCommand.Run("ip", "netns", "pids", network.GetNamespaceName(1)).Length > 0, TimeSpan.FromSeconds(5));
 
         var problem = Assert.Throws<InvalidOperationException>(network.Dispose);
 
@@ -151,13 +152,17 @@ public class VirtualNetworkTests
         return socket;
     }
 
-    /// <summary>Sends <see cref="DatagramCount"/> datagrams of 64 zero bytes, and returns those that arrive until the receiver has been idle for <see cref="IdleTimeout"/>.</summary>
+    /// <summary>
+    /// Sends <see cref="DatagramCount"/> datagrams of 64 zero bytes, and returns those that arrive until the receiver has been idle for
+    /// <see cref="IdleTimeout"/>.
+    /// </summary>
     private static async Task<IReadOnlyList<byte[]>> SendAndReceiveAsync(VirtualNetwork network, int from = 1, int to = 2)
     {
         using var receiver = Listen(network, to);
         using var injector = new PacketInjector(network, from);
         for (var i = 0; i < DatagramCount; i++)
-            injector.Send(new IPEndPoint(VirtualNetwork.Address(from), 4711), new IPEndPoint(VirtualNetwork.Address(to), Port), new byte[64]);
+            injector.Send(
+                new IPEndPoint(VirtualNetwork.Address(from), 4711), new IPEndPoint(VirtualNetwork.Address(to), Port), new byte[64]);
         var arrived = new List<byte[]>();
         var buffer = new byte[2048];
         while (true)

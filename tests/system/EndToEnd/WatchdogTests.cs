@@ -8,7 +8,10 @@ using Xunit.Abstractions;
 
 namespace Membership.EndToEnd;
 
-/// <summary>Tests exclusive resources on hosts that use watchdog self-fencing and have no fence device. The test simulates each watchdog through a file (<c>tests/support/WatchedKeeper</c>).</summary>
+/// <summary>
+/// Tests exclusive resources on hosts that use watchdog self-fencing and have no fence device. The test simulates each watchdog through a
+/// file (<c>tests/support/WatchedKeeper</c>).
+/// </summary>
 public sealed class WatchdogTests(ITestOutputHelper output)
 {
     private const string RequiredTools = "perl nsenter unshare setsid systemctl";
@@ -18,10 +21,15 @@ public sealed class WatchdogTests(ITestOutputHelper output)
     private static readonly TimeSpan WatchdogTimeout = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(200);
 
-    private static readonly ClusterTopology Topology = FencedCluster.ThreeNodes with { ExtraNodeKeys = static _ => $", watchdog: {{ device: {WatchdogDevicePath}, trusted: true }}" };
+    private static readonly ClusterTopology Topology =
+        FencedCluster.ThreeNodes with { ExtraNodeKeys = static _ => $", watchdog: {{ device: {WatchdogDevicePath}, trusted: true }}" };
 
     private static string KeeperExecutablePath { get; } = Path.Combine(
-        ExecutablesUnderTest.RepositoryRoot, "tests/support/WatchedKeeper/bin", typeof(WatchdogTests).Assembly.GetCustomAttributes<AssemblyMetadataAttribute>().Single(static attribute => attribute.Key == "Configuration").Value!, "net10.0/membership-watched-keeper");
+        ExecutablesUnderTest.RepositoryRoot, "tests/support/WatchedKeeper/bin",
+        typeof(WatchdogTests).Assembly
+            .GetCustomAttributes<AssemblyMetadataAttribute>()
+            .Single(static attribute => attribute.Key == "Configuration").Value!,
+        "net10.0/membership-watched-keeper");
 
     [Trait("Depth", "system")]
     [RootFact(RequiredTools, Timeout = 10 * MillisecondsPerMinute)]
@@ -71,21 +79,27 @@ public sealed class WatchdogTests(ITestOutputHelper output)
             foreach (var machine in machines.Names)
             {
                 machines.WriteFile(machine, WatchdogDevicePath, "timer 1\n");
-                machines.WriteFile(machine, "/etc/systemd/user/membership-keeper.service.d/watched.conf", $"[Service]\nExecStart=\nExecStart={KeeperExecutablePath}\n");
+                machines.WriteFile(
+                    machine, "/etc/systemd/user/membership-keeper.service.d/watched.conf",
+                    $"[Service]\nExecStart=\nExecStart={KeeperExecutablePath}\n");
             }
         });
         foreach (var machine in cluster.Hosts.Names)
-            await Eventually.HoldsAsync($"self-fencing is active on {machine}", FencedCluster.WaitTimeout, () => cluster.Hosts.Execute(machine, $"grep 'watchdog self-fencing is active.*{WatchdogDevicePath}' /var/console").Code == 0);
+            await Eventually.HoldsAsync($"self-fencing is active on {machine}", FencedCluster.WaitTimeout, () =>
+                cluster.Hosts.Execute(machine, $"grep 'watchdog self-fencing is active.*{WatchdogDevicePath}' /var/console").Code == 0);
         return cluster;
     }
 
     private static TimeSpan TimeSinceLastFeed(FencedCluster cluster, string machine)
     {
         var fed = cluster.Hosts.RunOrFail(machine, $"grep ^fed {WatchdogDevicePath} | tail -n 1").Trim().Split(' ')[1];
-        return Stopwatch.GetElapsedTime(long.Parse(fed, CultureInfo.InvariantCulture));   // The keeper and Stopwatch use the same monotonic clock.
+        // The keeper and Stopwatch use the same monotonic clock.
+        return Stopwatch.GetElapsedTime(long.Parse(fed, CultureInfo.InvariantCulture));
     }
 
-    private static Task IsolateAsync(FencedCluster cluster, string machine) => Task.Run(() => cluster.Hosts.Network.SetAllLinksPlugged(int.Parse(machine[1..], null), plugged: false));
+    private static Task IsolateAsync(FencedCluster cluster, string machine) =>
+        Task.Run(() => cluster.Hosts.Network.SetAllLinksPlugged(int.Parse(machine[1..], null), plugged: false));
 
-    private static Task RunAsync(FencedCluster cluster, string machine, string line) => Task.Run(() => cluster.Hosts.RunOrFail(machine, line));
+    private static Task RunAsync(FencedCluster cluster, string machine, string line) =>
+        Task.Run(() => cluster.Hosts.RunOrFail(machine, line));
 }

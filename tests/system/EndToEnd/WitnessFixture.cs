@@ -30,13 +30,18 @@ internal sealed class WitnessFixture : IDisposable
 
         authority.WriteCaCertificate(Path.Combine(cluster.Folder, "ca.pem"));
         authority.WriteServerCertificate(cluster.Folder, "witness", VirtualNetwork.Address(HostNumber));
-        File.WriteAllText(ConfigurationPath, $"listen: \"{VirtualNetwork.Address(HostNumber)}:{Port}\"\ntls: {{ ca: ca.pem, certificate: witness.pem, key: witness.key }}\nclusters: any\n");
+        File.WriteAllText(
+            ConfigurationPath,
+            $"listen: \"{VirtualNetwork.Address(HostNumber)}:{Port}\"\ntls: {{ ca: ca.pem, certificate: witness.pem, key: witness.key }}\nclusters: any\n");
     }
 
     /// <summary>The time that a view needs to settle: the sum of the lan profile's token and consensus timeouts.</summary>
     public static readonly TimeSpan SettleTime = TimeSpan.FromSeconds(2.2);
 
-    /// <summary>The witness lease: twice the lan profile's settle time, allowing for clock drift. This minimum applies because the timeout in <see cref="QuorumYaml"/> is shorter.</summary>
+    /// <summary>
+    /// The witness lease: twice the lan profile's settle time, allowing for clock drift. This minimum applies because the timeout in
+    /// <see cref="QuorumYaml"/> is shorter.
+    /// </summary>
     public static readonly TimeSpan LeaseDuration = TimeSpan.FromSeconds(5.28);
 
     /// <summary>The <c>quorum</c> setting for a witness with algorithm ffsplit, which adds one vote to an even number of nodes.</summary>
@@ -44,7 +49,8 @@ internal sealed class WitnessFixture : IDisposable
 
     /// <summary>Returns the <c>quorum</c> setting for a witness with the given algorithm.</summary>
     /// <param name="algorithm">ffsplit or lms.</param>
-    public static string FormatQuorumYaml(string algorithm) => $"{{ mode: majority, witness: {{ address: \"{VirtualNetwork.Address(HostNumber)}:{Port}\", algorithm: {algorithm}, ca_file: ca.pem, certificate_file: node.pem, key_file: node.key, timeout: 2s }} }}";
+    public static string FormatQuorumYaml(string algorithm) =>
+        $"{{ mode: majority, witness: {{ address: \"{VirtualNetwork.Address(HostNumber)}:{Port}\", algorithm: {algorithm}, ca_file: ca.pem, certificate_file: node.pem, key_file: node.key, timeout: 2s }} }}";
 
     /// <summary>The running witness process, or the most recent one.</summary>
     public DaemonProcess Process => _processes[^1];
@@ -55,8 +61,10 @@ internal sealed class WitnessFixture : IDisposable
     private string ConfigurationPath => Path.Combine(_cluster.Folder, "witness.yaml");
 
     /// <summary>Starts a witness process.</summary>
-    public void Start() => _processes.Add(DaemonProcess.StartProgram(ExecutablesUnderTest.DaemonPath, _cluster.Network.GetNamespaceName(HostNumber), _cluster.Errors,
-        "--witness", "--config", ConfigurationPath, "--state-dir", Path.Combine(_cluster.Folder, "witness-state")));
+    public void Start() =>
+        _processes.Add(
+            DaemonProcess.StartProgram(ExecutablesUnderTest.DaemonPath, _cluster.Network.GetNamespaceName(HostNumber), _cluster.Errors,
+                "--witness", "--config", ConfigurationPath, "--state-dir", Path.Combine(_cluster.Folder, "witness-state")));
 
     /// <inheritdoc/>
     public void Dispose()

@@ -6,13 +6,21 @@ using Xunit.Abstractions;
 
 namespace Membership.EndToEnd;
 
-/// <summary>Tests two or four real daemons with a witness on a third site. At most one partition may keep quorum through partitions, crashes and restarts.</summary>
+/// <summary>
+/// Tests two or four real daemons with a witness on a third site. At most one partition may keep quorum through partitions, crashes and
+/// restarts.
+/// </summary>
 public partial class WitnessTests(ITestOutputHelper output) : QuorumTest(output)
 {
-    /// <summary>The timeout for the first grant. A witness without saved state waits for one lease plus one settle time, and then needs a node's request.</summary>
+    /// <summary>
+    /// The timeout for the first grant. A witness without saved state waits for one lease plus one settle time, and then needs a node's
+    /// request.
+    /// </summary>
     private static readonly TimeSpan FirstGrantTimeout = TimeSpan.FromSeconds(25);
 
-    /// <summary>The timeout for the witness's votes to move to another partition, which must wait for the full lease plus the settle time.</summary>
+    /// <summary>
+    /// The timeout for the witness's votes to move to another partition, which must wait for the full lease plus the settle time.
+    /// </summary>
     private static readonly TimeSpan TakeoverTimeout = TimeSpan.FromSeconds(25);
 
     /// <summary>The total votes with algorithm lms (last man standing): four nodes, plus three for the witness.</summary>
@@ -51,7 +59,8 @@ public partial class WitnessTests(ITestOutputHelper output) : QuorumTest(output)
         await StartWithWitnessAsync();
 
         Node(1).Daemon.Kill();
-        await Eventually.HoldsAsync("node 2 quorate alone", SettleTimeout, () => Recorders[1].Current is { Quorate: true, View.Members.Count: 1 });
+        await Eventually.HoldsAsync(
+            "node 2 quorate alone", SettleTimeout, () => Recorders[1].Current is { Quorate: true, View.Members.Count: 1 });
 
         AssertQuorumStatus(2, QuorateExitCode, missing: ["n1"]);
         await AssertNoSplitBrainAsync();
@@ -59,11 +68,13 @@ public partial class WitnessTests(ITestOutputHelper output) : QuorumTest(output)
 
     [Trait("Depth", "system")]
     [RootFact]
-    public Task Node_regains_quorum_before_the_settle_time_when_its_peer_loses_power() => AssertFastTakeoverAfterPowerLossAsync(dead: 1, survivor: 2);
+    public Task Node_regains_quorum_before_the_settle_time_when_its_peer_loses_power() =>
+        AssertFastTakeoverAfterPowerLossAsync(dead: 1, survivor: 2);
 
     [Trait("Depth", "system")]
     [RootFact]
-    public Task Tie_breaker_node_regains_quorum_before_the_settle_time_when_its_peer_loses_power() => AssertFastTakeoverAfterPowerLossAsync(dead: 2, survivor: 1);
+    public Task Tie_breaker_node_regains_quorum_before_the_settle_time_when_its_peer_loses_power() =>
+        AssertFastTakeoverAfterPowerLossAsync(dead: 2, survivor: 1);
 
     [Trait("Depth", "system")]
     [RootFact]
@@ -71,13 +82,16 @@ public partial class WitnessTests(ITestOutputHelper output) : QuorumTest(output)
     {
         await StartWithWitnessAsync();
         Node(1).Daemon.Kill();
-        await Eventually.HoldsAsync("node 2 quorate alone", SettleTimeout, () => Recorders[1].Current is { Quorate: true, View.Members.Count: 1 });
+        await Eventually.HoldsAsync(
+            "node 2 quorate alone", SettleTimeout, () => Recorders[1].Current is { Quorate: true, View.Members.Count: 1 });
 
         Cluster.Network.Partition([1], [2]);
         await Node(1).Daemon.WaitForExitAsync(SettleTimeout);
         Node(1).Start();
-        await Eventually.HoldsAsync("the witness's refusal at node 1", FirstGrantTimeout, () => Node(1).Daemon.Log.Contains("refused", StringComparison.Ordinal));
-        await AssertHoldsForAsync(WitnessFixture.LeaseDuration * 2, "node 2 quorate and node 1 not", () => Recorders[1].Current?.Quorate == true && Recorders[0].Current?.Quorate != true);
+        await Eventually.HoldsAsync(
+            "the witness's refusal at node 1", FirstGrantTimeout, () => Node(1).Daemon.Log.Contains("refused", StringComparison.Ordinal));
+        await AssertHoldsForAsync(WitnessFixture.LeaseDuration * 2, "node 2 quorate and node 1 not", () =>
+            Recorders[1].Current?.Quorate == true && Recorders[0].Current?.Quorate != true);
 
         await AssertNoSplitBrainAsync();
     }
@@ -103,8 +117,10 @@ public partial class WitnessTests(ITestOutputHelper output) : QuorumTest(output)
         await StartWithWitnessAsync();
 
         Witness.Process.Kill();
-        await Eventually.HoldsAsync("nodes without the witness's vote, but quorate", TakeoverTimeout, () => Recorders.All(recorder => recorder.Current is { Quorate: true, Votes: 2 }));
-        await AssertHoldsForAsync(WitnessFixture.LeaseDuration, "both quorate", () => Recorders.All(recorder => recorder.Current?.Quorate == true));
+        await Eventually.HoldsAsync("nodes without the witness's vote, but quorate", TakeoverTimeout, () =>
+            Recorders.All(recorder => recorder.Current is { Quorate: true, Votes: 2 }));
+        await AssertHoldsForAsync(
+            WitnessFixture.LeaseDuration, "both quorate", () => Recorders.All(recorder => recorder.Current?.Quorate == true));
         Cluster.Network.Partition([1], [2]);
         await WaitForQuorumAsync(quorate: [], inquorate: [1, 2]);
 
@@ -125,7 +141,8 @@ public partial class WitnessTests(ITestOutputHelper output) : QuorumTest(output)
         Witness.Process.Kill();
         await Witness.Process.WaitForExitAsync(SettleTimeout);
         Witness.Start();
-        await AssertHoldsForAsync(WitnessFixture.LeaseDuration * 2, "node 1 quorate and node 2 not", () => Recorders[0].Current?.Quorate == true && Recorders[1].Current?.Quorate == false);
+        await AssertHoldsForAsync(WitnessFixture.LeaseDuration * 2, "node 1 quorate and node 2 not", () =>
+            Recorders[0].Current?.Quorate == true && Recorders[1].Current?.Quorate == false);
 
         Assert.Equal(before, (await GetQuorumStateAsync(1)).Witness.Epoch);
         await AssertNoSplitBrainAsync();
@@ -161,11 +178,13 @@ public partial class WitnessTests(ITestOutputHelper output) : QuorumTest(output)
 
         Node(3).Daemon.Kill();
         Node(4).Daemon.Kill();
-        await Eventually.HoldsAsync("node 2 quorate alone", TakeoverTimeout, () => Recorders[1].Current is { Quorate: true, View.Members.Count: 1 });
+        await Eventually.HoldsAsync(
+            "node 2 quorate alone", TakeoverTimeout, () => Recorders[1].Current is { Quorate: true, View.Members.Count: 1 });
         Assert.False(Recorders[0].Current?.Quorate);
 
         Node(2).Daemon.Kill();
-        await Eventually.HoldsAsync("node 1 gains quorum after having been isolated throughout", TakeoverTimeout, () => Recorders[0].Current is { Quorate: true, View.Members.Count: 1 });
+        await Eventually.HoldsAsync("node 1 gains quorum after having been isolated throughout", TakeoverTimeout, () =>
+            Recorders[0].Current is { Quorate: true, View.Members.Count: 1 });
         await AssertNoSplitBrainAsync();
     }
 
@@ -182,20 +201,27 @@ public partial class WitnessTests(ITestOutputHelper output) : QuorumTest(output)
         Assert.Contains("membership://e2e/node/n1", Node(1).Daemon.Log, StringComparison.Ordinal);
     }
 
-    /// <summary>Powers off one node and asserts that the survivor regains quorum quickly. The cables go down first, because a host without power closes no connections.</summary>
+    /// <summary>
+    /// Powers off one node and asserts that the survivor regains quorum quickly. The cables go down first, because a host without power
+    /// closes no connections.
+    /// </summary>
     private async Task AssertFastTakeoverAfterPowerLossAsync(int dead, int survivor)
     {
         await StartWithWitnessAsync(resource: $"{{ name: web-ip, type: ip, address: {VirtualIp}/24, prefer: [n{dead}] }}");
         await Eventually.HoldsAsync($"the address on node {dead}", SettleTimeout, () => Cluster.Network.HasAddress(dead, VirtualIp));
         var from = Stopwatch.GetTimestamp();
         Cluster.Network.PowerOff(dead);
-        await Eventually.HoldsAsync($"node {survivor} quorate alone", SettleTimeout, () => Recorders[survivor - 1].Current is { Quorate: true, View.Members.Count: 1 });
+        await Eventually.HoldsAsync($"node {survivor} quorate alone", SettleTimeout, () =>
+            Recorders[survivor - 1].Current is { Quorate: true, View.Members.Count: 1 });
 
         var alone = Recorders[survivor - 1].Entries.Where(entry => entry.State?.View.Members.Count == 1 && entry.Time >= from).ToArray();
-        var wait = TimeSpan.FromMicroseconds((alone.First(entry => entry.State!.Quorate).Time - alone[0].Time) / 1000.0); // Not null, because of the filter above.
-        Output.WriteLine($"quorate {(alone.First(entry => entry.State!.Quorate).Time - from) / 1e6:0} ms after the power loss, {wait.TotalMilliseconds:0} ms after the view");
+        // Not null, because of the filter above.
+        var wait = TimeSpan.FromMicroseconds((alone.First(entry => entry.State!.Quorate).Time - alone[0].Time) / 1000.0);
+        Output.WriteLine(
+            $"quorate {(alone.First(entry => entry.State!.Quorate).Time - from) / 1e6:0} ms after the power loss, {wait.TotalMilliseconds:0} ms after the view");
         Assert.True(wait < WitnessFixture.SettleTime, $"the node waited {wait} for the witness");
-        await Eventually.HoldsAsync($"the address on node {survivor}", SettleTimeout, () => Cluster.Network.HasAddress(survivor, VirtualIp));
+        await Eventually.HoldsAsync(
+            $"the address on node {survivor}", SettleTimeout, () => Cluster.Network.HasAddress(survivor, VirtualIp));
         Output.WriteLine($"the virtual IP moved {Stopwatch.GetElapsedTime(from).TotalMilliseconds:0} ms after the power loss");
         await AssertNoSplitBrainAsync();
     }
@@ -212,16 +238,25 @@ public partial class WitnessTests(ITestOutputHelper output) : QuorumTest(output)
 
     private async Task StartWithWitnessAsync(int nodes = 2, string algorithm = "ffsplit", ulong votes = 3, string? resource = null)
     {
-        Prepare(new NamespaceClusterOptions { NodeCount = nodes, ExternalHostCount = 1, Quorum = WitnessFixture.FormatQuorumYaml(algorithm), ExtraConfiguration = resource is null ? "" : $"resources:\n  - {resource}\n" });
+        Prepare(new NamespaceClusterOptions
+        {
+            NodeCount = nodes,
+            ExternalHostCount = 1,
+            Quorum = WitnessFixture.FormatQuorumYaml(algorithm),
+            ExtraConfiguration = resource is null ? "" : $"resources:\n  - {resource}\n",
+        });
         _witnesses.Add(new WitnessFixture(Cluster));
         Witness.Start();
         StartRecording();
         foreach (var node in Cluster.Nodes) node.Start();
-        await Eventually.HoldsAsync($"{nodes} nodes quorate with the witness's votes", FirstGrantTimeout, () => Recorders.All(recorder => recorder.Current is { Quorate: true } state && state.Votes == votes),
+        await Eventually.HoldsAsync(
+            $"{nodes} nodes quorate with the witness's votes", FirstGrantTimeout,
+            () => Recorders.All(recorder => recorder.Current is { Quorate: true } state && state.Votes == votes),
             () => string.Join("; ", Recorders.Select(recorder => recorder.Current?.Reason)));
     }
 
-    private async Task<V1.Quorum> GetQuorumStateAsync(int node) => (await Node(node).Api.Quorum.GetQuorumAsync(new GetQuorumRequest())).Quorum;
+    private async Task<V1.Quorum> GetQuorumStateAsync(int node) =>
+        (await Node(node).Api.Quorum.GetQuorumAsync(new GetQuorumRequest())).Quorum;
 
     private static async Task AssertHoldsForAsync(TimeSpan time, string what, Func<bool> condition)
     {

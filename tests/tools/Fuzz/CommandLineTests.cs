@@ -17,5 +17,6 @@ public sealed class CommandLineTests
     [InlineData("--seed")]
     [InlineData("--no-such-option")]
     [InlineData("all")]
-    public void Invalid_argument_exits_with_the_usage_error_code(params string[] arguments) => Assert.Equal(CommandOptions.UsageExitCode, CommandLine.Main(arguments));
+    public void Invalid_argument_exits_with_the_usage_error_code(params string[] arguments) =>
+        Assert.Equal(CommandOptions.UsageExitCode, CommandLine.Main(arguments));
 }

@@ -45,13 +45,18 @@ public sealed class CorpusTests
 
         var result = new FuzzCampaign(createTarget, seed, 1, FuzzCorpus.ReadInputs(name)).Run(createTarget().CampaignWeight * 250, null);
 
-        Assert.Empty(result.Failures.Select(failure => $"{failure.Kind}: {failure.Text}: {Convert.ToHexStringLower(failure.Input)}; replay: --target {name} --seed {seed} --block {failure.Block}"));
+        Assert.Empty(
+            result.Failures.Select(failure =>
+                $"{failure.Kind}: {failure.Text}: {Convert.ToHexStringLower(failure.Input)}; replay: --target {name} --seed {seed} --block {failure.Block}"));
     }
 
     [Fact]
     public void Every_corpus_directory_belongs_to_a_fuzz_target()
     {
-        var folders = Directory.GetFiles(FuzzCorpus.Directory, "*", SearchOption.AllDirectories).Select(file => Path.GetRelativePath(FuzzCorpus.Directory, Path.GetDirectoryName(file)!)).Distinct(); // not null: every file has a directory
+        // Not null: every file has a directory.
+        var folders = Directory.GetFiles(FuzzCorpus.Directory, "*", SearchOption.AllDirectories)
+            .Select(file => Path.GetRelativePath(FuzzCorpus.Directory, Path.GetDirectoryName(file)!))
+            .Distinct();
 
         Assert.Empty(folders.Except(FuzzTargetCatalog.Names));
     }

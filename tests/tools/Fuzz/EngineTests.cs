@@ -3,13 +3,17 @@ using Xunit;
 
 namespace Membership.Fuzz;
 
-/// <summary>Tests the fuzzing engine itself. It must detect a faulty parser and report the failing input, and it must mark a campaign with too little coverage as void (inconclusive).</summary>
+/// <summary>
+/// Tests the fuzzing engine itself. It must detect a faulty parser and report the failing input, and it must mark a campaign with too
+/// little coverage as void (inconclusive).
+/// </summary>
 public sealed class EngineTests
 {
     [Fact]
     public void Crash_is_detected_and_its_input_is_minimized()
     {
-        var failure = Assert.Single(Run(new FaultyTarget(input => input.IndexOf((byte)0x7f) >= 0 ? throw new InvalidOperationException("0x7f") : 0)).Failures);
+        var failure = Assert.Single(
+            Run(new FaultyTarget(input => input.IndexOf((byte)0x7f) >= 0 ? throw new InvalidOperationException("0x7f") : 0)).Failures);
 
         Assert.Equal("crash", failure.Kind);
         Assert.Equal([0x7f], failure.Input);
@@ -18,7 +22,8 @@ public sealed class EngineTests
     [Fact]
     public void Allocation_proportional_to_a_declared_length_is_detected()
     {
-        var failure = Assert.Single(Run(new FaultyTarget(input => input.Length > 1 && input[0] > 200 ? new byte[input[0] * 100].Length * 0 : 0)).Failures);
+        var failure = Assert.Single(
+            Run(new FaultyTarget(input => input.Length > 1 && input[0] > 200 ? new byte[input[0] * 100].Length * 0 : 0)).Failures);
 
         Assert.Equal("allocation", failure.Kind);
         Assert.True(failure.Input.Length <= 2);
@@ -39,7 +44,8 @@ public sealed class EngineTests
     [InlineData(true)]
     public void Hang_is_reported_with_the_exact_input_that_caused_it(bool isStateful)
     {
-        // The hanging execution is neither the first of a block nor one at which the deadline is checked, because those could be reported correctly by accident.
+        // The hanging execution is neither the first of a block nor one at which the deadline is checked, because those could be reported
+        // correctly by accident.
         const int ExecutionsBeforeHang = (2 * FuzzCampaign.ExecutionsPerBlock) + 101;
         var (clock, calls, hangingInput) = (new ManualClock(), 0, Array.Empty<byte>());
         var release = new ManualResetEventSlim();
@@ -53,7 +59,8 @@ public sealed class EngineTests
         })
         { HasState = isStateful };
 
-        var failure = Assert.Single(new FuzzCampaign(() => target, 5, 1, [], hangLimit: TimeSpan.FromSeconds(2), clock).Run(100_000, null).Failures);
+        var failure = Assert.Single(
+            new FuzzCampaign(() => target, 5, 1, [], hangLimit: TimeSpan.FromSeconds(2), clock).Run(100_000, null).Failures);
         release.Set();   // lets the blocked worker thread finish
 
         Assert.Equal(("hang", "did not finish within 2 s", 2L), (failure.Kind, failure.Text, failure.Block));

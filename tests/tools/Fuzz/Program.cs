@@ -12,7 +12,8 @@ internal static class CommandLine
     private const int JobsMax = 1024;
     private const ulong SecondsMax = 365 * 24 * 3600;
 
-    private static readonly string[] ValueOptions = ["target", "executions", "seconds", "jobs", "seed", "keep", "replay", "block", "write-corpus"];
+    private static readonly string[] ValueOptions =
+        ["target", "executions", "seconds", "jobs", "seed", "keep", "replay", "block", "write-corpus"];
     private static readonly string[] FlagOptions = ["json", "list"];
 
     private const string Help = """
@@ -32,12 +33,17 @@ internal static class CommandLine
         if (options.Has("list")) return ListTargets();
         if (options.GetString("write-corpus") is { } folder)
         {
-            foreach (var createTarget in FuzzTargetCatalog.All) Console.WriteLine($"{createTarget().Name}: {FuzzCorpus.WriteSeedInputs(folder, createTarget())} seeds");
+            foreach (var createTarget in FuzzTargetCatalog.All)
+                Console.WriteLine($"{createTarget().Name}: {FuzzCorpus.WriteSeedInputs(folder, createTarget())} seeds");
             return 0;
         }
 
         var name = options.GetString("target") ?? "all";
-        List<Func<FuzzTarget>> targets = [.. FuzzTargetCatalog.All.Where(createTarget => name == "all" || createTarget().Name == name || createTarget().Name.StartsWith(name + "/", StringComparison.Ordinal))];
+        List<Func<FuzzTarget>> targets =
+        [
+            .. FuzzTargetCatalog.All.Where(createTarget =>
+                name == "all" || createTarget().Name == name || createTarget().Name.StartsWith(name + "/", StringComparison.Ordinal)),
+        ];
         if (targets.Count == 0) throw new UsageException($"--target {name}: unknown target; use --list to show all targets");
         if (options.GetString("replay") is { } file) return Replay(targets[0](), FuzzCorpus.ReadFile(file));
         return RunCampaigns(targets, options);
@@ -59,7 +65,10 @@ internal static class CommandLine
         var runner = new InputRunner(target);
         runner.WarmUp(input);
         var violation = runner.Run(input, out var reason);
-        Console.WriteLine(violation is { } found ? $"{found.Kind}: {found.Text}" : $"{target.ExpectedOutcomes[reason]}, {runner.PeakAllocatedBytes} bytes allocated for an input of {input.Length} bytes");
+        Console.WriteLine(
+            violation is { } found
+                ? $"{found.Kind}: {found.Text}"
+                : $"{target.ExpectedOutcomes[reason]}, {runner.PeakAllocatedBytes} bytes allocated for an input of {input.Length} bytes");
         return violation is null ? 0 : 1;
     }
 
@@ -69,7 +78,9 @@ internal static class CommandLine
         var jobs = options.GetInt32("jobs", 1, min: 1, JobsMax);
         var seconds = options.Has("seconds") ? options.GetUInt64("seconds", 0, max: SecondsMax) : (ulong?)null;
         var executions = options.GetUInt64("executions", seconds is null ? 2_000_000 : ulong.MaxValue >> 2, max: ulong.MaxValue >> 2);
-        var block = options.Has("block") ? (long)options.GetUInt64("block", 0, max: long.MaxValue / FuzzCampaign.ExecutionsPerBlock) : (long?)null;
+        var block = options.Has("block")
+            ? (long)options.GetUInt64("block", 0, max: long.MaxValue / FuzzCampaign.ExecutionsPerBlock)
+            : (long?)null;
         var weights = targets.Sum(createTarget => createTarget().CampaignWeight);
         var watch = Stopwatch.StartNew();
         var results = new List<FuzzTargetResult>();
@@ -104,7 +115,8 @@ internal static class CommandLine
                 allocated_bytes_max = result.PeakAllocatedBytes,
                 reasons = hits.ToDictionary(each => each.reason, each => each.hits),
                 is_void = result.IsInconclusive,
-                failures = result.Failures.Select(failure => new { failure.Kind, failure.Text, failure.Block, input = Convert.ToHexStringLower(failure.Input) }),
+                failures = result.Failures.Select(
+                    failure => new { failure.Kind, failure.Text, failure.Block, input = Convert.ToHexStringLower(failure.Input) }),
             }));
             return;
         }
@@ -112,8 +124,12 @@ internal static class CommandLine
         Console.WriteLine(string.Create(
             CultureInfo.InvariantCulture,
             $"{result.Name,-24} {result.ExecutionCount,10} executions {result.ExecutionsPerCpuSecond,9:F0}/s per core {result.PeakAllocatedBytes,8} B at most   {string.Join(", ", hits.Select(each => $"{each.reason} {each.hits}"))}"));
-        foreach (var failure in result.Failures) Console.WriteLine($"  FAILED {failure.Kind}: {failure.Text}\n    input: {Convert.ToHexStringLower(failure.Input)} (block {failure.Block})");
-        if (result.IsInconclusive) Console.WriteLine($"  VOID: outcomes reached fewer than {FuzzTargetResult.MinHitsPerOutcome} times: {string.Join(", ", result.RareOutcomes)}");
+        foreach (var failure in result.Failures)
+            Console.WriteLine(
+                $"  FAILED {failure.Kind}: {failure.Text}\n    input: {Convert.ToHexStringLower(failure.Input)} (block {failure.Block})");
+        if (result.IsInconclusive)
+            Console.WriteLine(
+                $"  VOID: outcomes reached fewer than {FuzzTargetResult.MinHitsPerOutcome} times: {string.Join(", ", result.RareOutcomes)}");
     }
 
     private static void SaveFailingInputs(FuzzTargetResult result, string folder, ulong seed)
@@ -123,8 +139,12 @@ internal static class CommandLine
             var failure = result.Failures[i];
             Directory.CreateDirectory(folder);
             var file = Path.Combine(folder, $"{failure.Target.Replace('/', '-')}-{failure.Kind}-{i}.hex");
-            File.WriteAllText(file, FuzzCorpus.ToHex(failure.Input, $"{failure.Kind}: {failure.Text.ReplaceLineEndings(" ")}, seed {seed}, block {failure.Block}"));
-            Console.WriteLine($"  saved: {file}; replay: --target {failure.Target} --replay {file} (stateful target: --target {failure.Target} --seed {seed} --block {failure.Block})");
+            File.WriteAllText(
+                file,
+                FuzzCorpus.ToHex(
+                    failure.Input, $"{failure.Kind}: {failure.Text.ReplaceLineEndings(" ")}, seed {seed}, block {failure.Block}"));
+            Console.WriteLine(
+                $"  saved: {file}; replay: --target {failure.Target} --replay {file} (stateful target: --target {failure.Target} --seed {seed} --block {failure.Block})");
         }
     }
 
@@ -132,9 +152,14 @@ internal static class CommandLine
     {
         var executions = results.Sum(result => result.ExecutionCount);
         var rate = executions / Math.Max(results.Sum(result => result.CpuTime.TotalSeconds), 1e-6);
-        var slow = results.Where(result => result.MinExecutionsPerSecond > 0 && result.ExecutionsPerCpuSecond < result.MinExecutionsPerSecond).Select(result => result.Name).ToList();
-        var (failed, voidCount) = (results.Count(result => result.Failures.Count > 0), results.Count(result => result.Failures.Count == 0 && result.IsInconclusive));
-        if (slow.Count > 0 && !json) Console.WriteLine($"slower than expected (not a failure, because speed depends on the host): {string.Join(", ", slow)}");
+        var slow = results
+            .Where(result => result.MinExecutionsPerSecond > 0 && result.ExecutionsPerCpuSecond < result.MinExecutionsPerSecond)
+            .Select(result => result.Name)
+            .ToList();
+        var (failed, voidCount) = (results.Count(result => result.Failures.Count > 0),
+            results.Count(result => result.Failures.Count == 0 && result.IsInconclusive));
+        if (slow.Count > 0 && !json)
+            Console.WriteLine($"slower than expected (not a failure, because speed depends on the host): {string.Join(", ", slow)}");
         Console.WriteLine(string.Create(
             CultureInfo.InvariantCulture,
             $"fuzzer: {executions} executions in {elapsed.TotalSeconds:F0} s ({rate:F0}/s per core), {results.Count(result => result.HasPassed)} targets well, {failed} failed, {voidCount} void"));

@@ -12,21 +12,26 @@ using Xunit;
 
 namespace Membership.Fuzz;
 
-/// <summary>Property tests (FsCheck) of encoders and decoders. FsCheck reports the seed of a failing test. Arbitrary bytes are shrunk, but values with internal constraints are not.</summary>
+/// <summary>
+/// Property tests (FsCheck) of encoders and decoders. FsCheck reports the seed of a failing test. Arbitrary bytes are shrunk, but values
+/// with internal constraints are not.
+/// </summary>
 public sealed class PropertyTests
 {
     private const int TestCaseCount = 2000;
 
     private static readonly Config BaseConfig = Config.QuickThrowOnFailure;
 
-    private static readonly Gen<ulong> Numbers = Gen.OneOf(Gen.Choose(0, 300).Select(small => (ulong)small), ArbMap.Default.GeneratorFor<ulong>(), Gen.Constant(ulong.MaxValue));
+    private static readonly Gen<ulong> Numbers = Gen.OneOf(
+        Gen.Choose(0, 300).Select(small => (ulong)small), ArbMap.Default.GeneratorFor<ulong>(), Gen.Constant(ulong.MaxValue));
 
     [Fact]
     public void Token_round_trips_and_is_rejected_if_truncated_or_extended() => Check(TokenBytes(), bytes =>
     {
         var token = new Token();
         var again = new byte[Token.BytesMax];
-        return token.TryRead(bytes) && again.AsSpan(1, token.Write(again) - 1).SequenceEqual(bytes) && RejectsTruncatedAndExtended(bytes, part => new Token().TryRead(part));
+        return token.TryRead(bytes) && again.AsSpan(1, token.Write(again) - 1).SequenceEqual(bytes)
+            && RejectsTruncatedAndExtended(bytes, part => new Token().TryRead(part));
     });
 
     [Fact]
@@ -34,7 +39,8 @@ public sealed class PropertyTests
     {
         var join = new JoinMessage(RingExamples.Table);
         var again = new byte[JoinMessage.BytesMax];
-        return join.TryRead(bytes) && again.AsSpan(1, join.Write(again) - 1).SequenceEqual(bytes) && RejectsTruncatedAndExtended(bytes, part => new JoinMessage(RingExamples.Table).TryRead(part));
+        return join.TryRead(bytes) && again.AsSpan(1, join.Write(again) - 1).SequenceEqual(bytes)
+            && RejectsTruncatedAndExtended(bytes, part => new JoinMessage(RingExamples.Table).TryRead(part));
     });
 
     [Fact]
@@ -42,16 +48,19 @@ public sealed class PropertyTests
     {
         var token = new CommitToken(RingExamples.Table);
         var again = new byte[CommitToken.BytesMax];
-        return token.TryRead(bytes) && again.AsSpan(1, token.Write(again) - 1).SequenceEqual(bytes) && RejectsTruncatedAndExtended(bytes, part => new CommitToken(RingExamples.Table).TryRead(part));
+        return token.TryRead(bytes) && again.AsSpan(1, token.Write(again) - 1).SequenceEqual(bytes)
+            && RejectsTruncatedAndExtended(bytes, part => new CommitToken(RingExamples.Table).TryRead(part));
     });
 
     [Fact]
     public void Quorum_record_round_trips_and_its_only_valid_prefix_is_the_older_format() => Check(QuorumRecords(), record =>
     {
-        // An older version wrote the same record without the voter set references: a count, one index for the file and for each voting configuration, and two times. That prefix must still parse.
+        // An older version wrote the same record without the voter set references: a count, one index for the file and for each voting
+        // configuration, and two times. That prefix must still parse.
         var bytes = record.Encode();
         var older = bytes.Length - (1 + 2 + record.Pending.Count + (2 * sizeof(ulong)));
-        return QuorumRecord.Decode(bytes) is { } read && read.Encode().AsSpan().SequenceEqual(bytes) && QuorumRecord.Decode(bytes.AsSpan(0, older)) is not null
+        return QuorumRecord.Decode(bytes) is { } read && read.Encode().AsSpan().SequenceEqual(bytes)
+            && QuorumRecord.Decode(bytes.AsSpan(0, older)) is not null
             && RejectsTruncatedAndExtended(bytes, part => part.Length != older && QuorumRecord.Decode(part) is not null);
     }, TestCaseCount / 4);   // each record has about a thousand prefixes to check
 
@@ -60,7 +69,9 @@ public sealed class PropertyTests
         from generation in Numbers from upTo in Numbers from bit in Gen.Choose(0, (56 * 8) - 1) select (generation, upTo, bit), generated =>
     {
         var bytes = StateDirectory.ReservationFileFormat.Encode(generated.generation, new RingSequenceReservation(generated.upTo));
-        if (!StateDirectory.ReservationFileFormat.TryDecode(bytes, out var generation, out var read) || (generation, read.UpTo) != (generated.generation, generated.upTo)) return false;
+        if (!StateDirectory.ReservationFileFormat.TryDecode(bytes, out var generation, out var read)
+            || (generation, read.UpTo) != (generated.generation, generated.upTo))
+            return false;
         bytes[generated.bit / 8] ^= (byte)(1 << (generated.bit % 8));
         return !StateDirectory.ReservationFileFormat.TryDecode(bytes, out _, out _);
     });
@@ -82,15 +93,25 @@ public sealed class PropertyTests
 
     [Fact]
     public void Connectivity_reports_and_handshakes_round_trip() => Check(
-        from a in Numbers from b in Numbers from c in Numbers from flag in Gen.Elements(true, false) from kind in Gen.Choose(1, 3) select (a, b, c, flag, kind), generated =>
+        from a in Numbers
+        from b in Numbers
+        from c in Numbers
+        from flag in Gen.Elements(true, false)
+        from kind in Gen.Choose(1, 3)
+        select (a, b, c, flag, kind), generated =>
     {
         Span<byte> bytes = stackalloc byte[HandshakeBody.Bytes];
-        var report = new ConnectivityReport((uint)generated.a, generated.flag, (byte)generated.b, new NodeSet(generated.c), (uint)generated.b, (uint)generated.c, (uint)generated.a);
+        var report = new ConnectivityReport(
+            (uint)generated.a, generated.flag, (byte)generated.b, new NodeSet(generated.c), (uint)generated.b, (uint)generated.c,
+            (uint)generated.a);
         report.Write(bytes);
         if (ConnectivityReport.Read(bytes) != report) return false;
         var handshake = new HandshakeBody(
-            (HandshakeKind)generated.kind, new Membership.Links.DatagramDestination(new NodeId((ushort)generated.a), generated.b, new LinkId((byte)generated.c)), (byte)generated.a, (byte)generated.b,
-            generated.flag ? AeadAlgorithm.AesGcm : AeadAlgorithm.ChaCha20Poly1305, new IncarnationId(generated.a, generated.b), generated.c, new ChallengeBits(generated.a, generated.c), new ChallengeBits(generated.b, generated.a));
+            (HandshakeKind)generated.kind,
+            new Membership.Links.DatagramDestination(new NodeId((ushort)generated.a), generated.b, new LinkId((byte)generated.c)),
+            (byte)generated.a, (byte)generated.b,
+            generated.flag ? AeadAlgorithm.AesGcm : AeadAlgorithm.ChaCha20Poly1305, new IncarnationId(generated.a, generated.b),
+            generated.c, new ChallengeBits(generated.a, generated.c), new ChallengeBits(generated.b, generated.a));
         handshake.Write(bytes, "0.1.0"u8);
         return HandshakeBody.TryRead(bytes, out var read) && read == handshake && !HandshakeBody.TryRead(bytes[1..], out _);
     });
@@ -117,11 +138,13 @@ public sealed class PropertyTests
     });
 
     [Fact]
-    public void Durations_and_sizes_round_trip_through_text() => Check(ArbMap.Default.GeneratorFor<long>().Select(Math.Abs).Where(value => value >= 0), value =>
-    {
-        var duration = TimeSpan.FromTicks(value / 10 * 10); // the smallest unit is a microsecond
-        return Units.TryParseDuration(Units.Format(duration), out var time) && time == duration && Units.TryParseSize(Units.Format(value), out var size) && size == value;
-    });
+    public void Durations_and_sizes_round_trip_through_text() =>
+        Check(ArbMap.Default.GeneratorFor<long>().Select(Math.Abs).Where(value => value >= 0), value =>
+        {
+            var duration = TimeSpan.FromTicks(value / 10 * 10); // the smallest unit is a microsecond
+            return Units.TryParseDuration(Units.Format(duration), out var time) && time == duration
+                && Units.TryParseSize(Units.Format(value), out var size) && size == value;
+        });
 
     [Fact]
     public void Arbitrary_bytes_never_make_a_parser_throw_or_exceed_its_memory_bound()
@@ -131,11 +154,13 @@ public sealed class PropertyTests
             var target = createTarget();
             var runner = new InputRunner(target);
             foreach (var seed in target.CreateSeedInputs()) runner.WarmUp(seed.Bytes);
-            Prop.ForAll(ArbMap.Default.ArbFor<byte[]>(), bytes => runner.Run(bytes, out _) is null).Check(Config.QuickThrowOnFailure.WithMaxTest(100).WithName(target.Name));
+            Prop.ForAll(ArbMap.Default.ArbFor<byte[]>(), bytes => runner.Run(bytes, out _) is null)
+                .Check(Config.QuickThrowOnFailure.WithMaxTest(100).WithName(target.Name));
         }
     }
 
-    private static void Check<T>(Gen<T> values, Func<T, bool> predicate, int testCaseCount = TestCaseCount) => Prop.ForAll(values.ToArbitrary(), predicate).Check(BaseConfig.WithMaxTest(testCaseCount));
+    private static void Check<T>(Gen<T> values, Func<T, bool> predicate, int testCaseCount = TestCaseCount) =>
+        Prop.ForAll(values.ToArbitrary(), predicate).Check(BaseConfig.WithMaxTest(testCaseCount));
 
     private static bool RejectsTruncatedAndExtended(byte[] bytes, Func<byte[], bool> tryParse)
     {
@@ -148,7 +173,10 @@ public sealed class PropertyTests
     }
 
     private static Gen<RingId> RingIds() =>
-        from node in Gen.Choose(0, ushort.MaxValue) from sequence in Numbers from incarnation in Numbers select new RingId(new NodeId((ushort)node), sequence, incarnation);
+        from node in Gen.Choose(0, ushort.MaxValue)
+        from sequence in Numbers
+        from incarnation in Numbers
+        select new RingId(new NodeId((ushort)node), sequence, incarnation);
 
     private static Gen<byte[]> TokenBytes() =>
         from ring in RingIds()
@@ -185,8 +213,15 @@ public sealed class PropertyTests
         from other in Numbers
         select WritePacketBody(JoinMessage.BytesMax, buffer =>
         {
-            var message = new JoinMessage(RingExamples.Table) { GatherEpoch = (uint)epoch, LastInstalledRing = ring, HighestRingSequence = other, ProposedMembers = new NodeSet((ulong)proposal) };
-            foreach (var position in new NodeSet((ulong)rows)) message.SetConnectivityRow(position, new ConnectivityRow(other, (uint)epoch, new NodeSet(other & 7)));
+            var message = new JoinMessage(RingExamples.Table)
+            {
+                GatherEpoch = (uint)epoch,
+                LastInstalledRing = ring,
+                HighestRingSequence = other,
+                ProposedMembers = new NodeSet((ulong)proposal),
+            };
+            foreach (var position in new NodeSet((ulong)rows))
+                message.SetConnectivityRow(position, new ConnectivityRow(other, (uint)epoch, new NodeSet(other & 7)));
             return message.Write(buffer);
         });
 
@@ -204,7 +239,11 @@ public sealed class PropertyTests
             foreach (var position in new NodeSet(members))
             {
                 token.AddMember(position, aru, (uint)high, new NodeSet(aru & 7));
-                token.SetOldRingState(position, new OldRingState(old, new Seq(Math.Min(aru, high)), new Seq(high), new Seq(Math.Min(aru, high)), new NodeSet(high & 7), new NodeSet(aru & 7)));
+                token.SetOldRingState(
+                    position,
+                    new OldRingState(
+                        old, new Seq(Math.Min(aru, high)), new Seq(high), new Seq(Math.Min(aru, high)), new NodeSet(high & 7),
+                        new NodeSet(aru & 7)));
             }
 
             token.HopCount = (ushort)Math.Min(visits, 2 * token.Members.Count);
@@ -217,7 +256,8 @@ public sealed class PropertyTests
         from voting in VotingConfigurations(Gen.Choose(0, 100).Select(number => (ulong)number))
         from pending in VotingConfigurations(Gen.Choose(101, 5000).Select(number => (ulong)number)).ArrayOf(4)
         from highest in Gen.Choose(0, int.MaxValue)
-        select new QuorumRecord(epoch, members, voting, [.. pending.DistinctBy(each => each.Number).OrderBy(each => each.Number)], (ulong)highest);
+        select new QuorumRecord(
+            epoch, members, voting, [.. pending.DistinctBy(each => each.Number).OrderBy(each => each.Number)], (ulong)highest);
 
     private static Gen<VotingConfiguration> VotingConfigurations(Gen<ulong> numbers) =>
         from number in numbers
@@ -229,7 +269,9 @@ public sealed class PropertyTests
         select new VotingConfiguration(number, [.. voters.Select(node => new Voter(node, (ulong)votes))], absent, (ulong)expected, last);
 
     private static Gen<NodeId[]> NodeLists() =>
-        from count in Gen.Choose(0, 8) from nodes in Gen.Choose(1, ushort.MaxValue).ArrayOf(count) select nodes.Distinct().Order().Select(node => new NodeId((ushort)node)).ToArray();
+        from count in Gen.Choose(0, 8)
+        from nodes in Gen.Choose(1, ushort.MaxValue).ArrayOf(count)
+        select nodes.Distinct().Order().Select(node => new NodeId((ushort)node)).ToArray();
 
     private static byte[] WritePacketBody(int capacity, Func<byte[], int> write)
     {

@@ -5,29 +5,42 @@ using Membership.Virtual;
 
 namespace Membership.Simulation;
 
-/// <summary>Checks the availability guarantee after a node fails in a quiet cluster (I52). Every resource that is allowed to run must restart in time without an operator. An exclusive resource must restart once its node is back or has been correctly confirmed down.</summary>
+/// <summary>
+/// Checks the availability guarantee after a node fails in a quiet cluster (I52). Every resource that is allowed to run must restart in
+/// time without an operator. An exclusive resource must restart once its node is back or has been correctly confirmed down.
+/// </summary>
 /// <remarks>Without this liveness check, a cluster that blocked all resources would satisfy every safety invariant.</remarks>
 internal sealed class AvailabilityCheck(SimulatedCluster world, RandomizedRunSettings swarm, ulong seed)
 {
     private const long Second = 1_000_000_000;
 
-    /// <summary>Extra time for view changes, messages and disk writes, on top of the time that leases, keepers and services need. In nanoseconds.</summary>
+    /// <summary>
+    /// Extra time for view changes, messages and disk writes, on top of the time that leases, keepers and services need. In nanoseconds.
+    /// </summary>
     private const long ExtraTimeAllowance = 2 * Second;
 
     private readonly SeededRandom _random = new SeededRandom(seed).Fork(28);
-    private readonly KeeperDelays _keeperTiming = swarm.ClusterOptions.KeeperTiming!;   // not null: this check is used only in runs with keepers
+    // Not null: this check is used only in runs with keepers.
+    private readonly KeeperDelays _keeperTiming = swarm.ClusterOptions.KeeperTiming!;
 
     /// <summary>The time until all leases outside a new view have expired, measured by the slowest clock.</summary>
-    private long LeaseExpiryDuration => (long)(ReplicationOptions.LeaseDurationFor(swarm.ClusterOptions.LinkDownTimeout).TotalNanoseconds * 1.2 * 1.1);
+    private long LeaseExpiryDuration =>
+        (long)(ReplicationOptions.LeaseDurationFor(swarm.ClusterOptions.LinkDownTimeout).TotalNanoseconds * 1.2 * 1.1);
 
-    /// <summary>The time until a witness grants its votes to the surviving node, if another node may still hold a grant or the witness has lost its record of grants.</summary>
+    /// <summary>
+    /// The time until a witness grants its votes to the surviving node, if another node may still hold a grant or the witness has lost its
+    /// record of grants.
+    /// </summary>
     private long WitnessGrantTime => swarm.TwoNodeQuorum == TwoNodeQuorumKind.WithWitness ? 10 * Second : 0;
 
     /// <summary>The time for which other nodes leave a keeper's resources in place while its daemon restarts gracefully.</summary>
     private long RestartGraceDuration => swarm.FaultKinds.Contains(StepKind.OrderlyRestart) ? 12 * Second : 0;
 
-    /// <summary>Whether a node is about to be fenced. That node is assigned no resources until the fencing operation ends, whatever its outcome.</summary>
-    private bool IsFencingInProgress => world.Hosts.Any(static host => host.Node is { } node && node.Resources.Machines.Any(static machine => machine.Shooter is not null));
+    /// <summary>
+    /// Whether a node is about to be fenced. That node is assigned no resources until the fencing operation ends, whatever its outcome.
+    /// </summary>
+    private bool IsFencingInProgress =>
+        world.Hosts.Any(static host => host.Node is { } node && node.Resources.Machines.Any(static machine => machine.Shooter is not null));
 
     /// <summary>An upper bound on the duration of a fencing operation, measured by any clock.</summary>
     private long MaxFencingDuration => (long)((swarm.ClusterOptions.Fencing?.PowerOffTimeout ?? TimeSpan.Zero) * 3).TotalNanoseconds;
@@ -35,15 +48,23 @@ internal sealed class AvailabilityCheck(SimulatedCluster world, RandomizedRunSet
     /// <summary>The time to move a chain of two dependent resources: two stops and two starts.</summary>
     private long ResourceMoveDuration => 2 * (_keeperTiming.MaxStopTime + _keeperTiming.MaxStartTime);
 
-    /// <summary>Powers off one more host, and checks that all resources run again in time. Must be called when all nodes are present and all faults have ended.</summary>
+    /// <summary>
+    /// Powers off one more host, and checks that all resources run again in time. Must be called when all nodes are present and all faults
+    /// have ended.
+    /// </summary>
     public void VerifyFailoverAfterPowerLoss()
     {
         var check = 0;
-        world.RunTo(world.Now + WitnessGrantTime, () => ++check % 16 == 0 && world.Hosts.All(static host => host.Node is { Quorum.IsQuorate: true }));
+        world.RunTo(world.Now + WitnessGrantTime, () =>
+            ++check % 16 == 0 && world.Hosts.All(static host => host.Node is { Quorum.IsQuorate: true }));
         world.RunTo(world.Now + Second);   // let operator commands that were issued without quorum be ordered first
         swarm.RevertOperatorCommands(world);
-        foreach (var spec in swarm.ClusterOptions.Resources) world.Hosts[0].SubmitOperatorCommand(new Operation.Act(spec.Name, ResourceAction.Clear, default));   // clear failures: a resource that was killed four times on a node avoids that node for a while
-        AwaitResourcesRunning(_keeperTiming.MaxResponseTime + LeaseExpiryDuration + WitnessGrantTime + (2 * ResourceMoveDuration) + ExtraTimeAllowance, "all nodes joined", static _ => true);
+        // Clear failures: a resource that was killed four times on a node avoids that node for a while.
+        foreach (var spec in swarm.ClusterOptions.Resources)
+            world.Hosts[0].SubmitOperatorCommand(new Operation.Act(spec.Name, ResourceAction.Clear, default));
+        AwaitResourcesRunning(
+            _keeperTiming.MaxResponseTime + LeaseExpiryDuration + WitnessGrantTime + (2 * ResourceMoveDuration) + ExtraTimeAllowance,
+            "all nodes joined", static _ => true);
         if (world.Hosts.Count < 2 || world.History.Violations.Count > 0) return;
         if (MaxFencingDuration > 0) world.RunTo(world.Now + MaxFencingDuration, () => !IsFencingInProgress);
         var lost = world.Hosts.FirstOrDefault(static host => host.HoldsResource("database")) ?? world.Hosts[0];
@@ -52,43 +73,61 @@ internal sealed class AvailabilityCheck(SimulatedCluster world, RandomizedRunSet
         world.RunTo(world.Now + LeaseExpiryDuration + WitnessGrantTime + ExtraTimeAllowance);
         if (survivor.Node is { Quorum.IsQuorate: true })
         {
-            AwaitResourcesRunning(_keeperTiming.MaxResponseTime + ResourceMoveDuration, $"node {lost.Id} lost power", spec => !spec.Exclusive && (swarm.TwoNodeQuorum != TwoNodeQuorumKind.TwoNode || spec.ServesBothSides));
-            if (GetTimeUntilFenced(lost, survivor.Node) is { } time) AwaitResourcesRunning(time + ResourceMoveDuration, $"node {lost.Id} was fenced", static _ => true);
+            AwaitResourcesRunning(_keeperTiming.MaxResponseTime + ResourceMoveDuration, $"node {lost.Id} lost power", spec =>
+                !spec.Exclusive && (swarm.TwoNodeQuorum != TwoNodeQuorumKind.TwoNode || spec.ServesBothSides));
+            if (GetTimeUntilFenced(lost, survivor.Node) is { } time)
+                AwaitResourcesRunning(time + ResourceMoveDuration, $"node {lost.Id} was fenced", static _ => true);
             else if (_random.Chance(0.5))
             {
                 survivor.SubmitOperatorCommand(new Operation.ConfirmDown(lost.Id));
-                AwaitResourcesRunning(ResourceMoveDuration + ExtraTimeAllowance, $"an operator confirmed that node {lost.Id} is down", static _ => true);
+                AwaitResourcesRunning(
+                    ResourceMoveDuration + ExtraTimeAllowance, $"an operator confirmed that node {lost.Id} is down", static _ => true);
             }
         }
 
         lost.Start(hasDisk: true);
         new PowerRestoreCheck(world).WaitUntilAllPoweredOn();
-        world.RunTo(world.Now + (long)(2 * (swarm.ClusterOptions.TokenTimeout + swarm.ClusterOptions.ConsensusTimeout)).TotalNanoseconds + ExtraTimeAllowance);
-        AwaitResourcesRunning(_keeperTiming.MaxResponseTime + LeaseExpiryDuration + WitnessGrantTime + (2 * ResourceMoveDuration), $"node {lost.Id} rejoined", static _ => true);
+        world.RunTo(world.Now + (long)(2 * (swarm.ClusterOptions.TokenTimeout + swarm.ClusterOptions.ConsensusTimeout)).TotalNanoseconds
+            + ExtraTimeAllowance);
+        AwaitResourcesRunning(
+            _keeperTiming.MaxResponseTime + LeaseExpiryDuration + WitnessGrantTime + (2 * ResourceMoveDuration), $"node {lost.Id} rejoined",
+            static _ => true);
     }
 
-    /// <summary>Returns the time from the expiry of all earlier leases until a fence device or watchdog proves that the failed host is off. Returns null if neither can prove it.</summary>
+    /// <summary>
+    /// Returns the time from the expiry of all earlier leases until a fence device or watchdog proves that the failed host is off. Returns
+    /// null if neither can prove it.
+    /// </summary>
     private long? GetTimeUntilFenced(SimulatedHost lost, MembershipNode survivor)
     {
         if (swarm.ClusterOptions.Fencing is not { } power || survivor.Quorum.ProtocolVersion < 2) return null;
         var fencingAttempts = survivor.Resources.Machines.FirstOrDefault(machine => machine.Node == lost.Id)?.Shots.Count ?? 0;
         if (lost.PowerStatus == PowerAnswer.Off || (lost.PowerStatus == PowerAnswer.On && fencingAttempts < MachineState.ShotsMax))
-            return (world.Hosts.Count * 6 * Second) + (long)((4 * power.PowerOffTimeout) + (3 * power.TwoNodeFencingDelay)).TotalNanoseconds;
-        var mayActAlone = survivor.Quorum.NodesQuorateAlone.Contains(lost.Id) || survivor.Quorum.PossiblyActiveAbsentNodes.Contains(lost.Id);
-        return lost.HasWatchdog && !mayActAlone ? (long)(power.WatchdogTimeouts[lost.NodeIndex] * 2.4 * 1.2) + LeaseExpiryDuration + ExtraTimeAllowance : null;
+            return (world.Hosts.Count * 6 * Second)
+                + (long)((4 * power.PowerOffTimeout) + (3 * power.TwoNodeFencingDelay)).TotalNanoseconds;
+        var mayActAlone = survivor.Quorum.NodesQuorateAlone.Contains(lost.Id)
+            || survivor.Quorum.PossiblyActiveAbsentNodes.Contains(lost.Id);
+        return lost.HasWatchdog && !mayActAlone
+            ? (long)(power.WatchdogTimeouts[lost.NodeIndex] * 2.4 * 1.2) + LeaseExpiryDuration + ExtraTimeAllowance
+            : null;
     }
 
     private void AwaitResourcesRunning(long time, string afterEvent, Func<ResourceSpec, bool> mustRun)
     {
         time += RestartGraceDuration;
         var (since, check) = (world.Now, 0);
-        if (world.RunTo(since + time, () => ++check % 16 == 0 && FindStoppedResource(mustRun) is null) || world.History.Violations.Count > 0) return;
+        if (world.RunTo(since + time, () => ++check % 16 == 0 && FindStoppedResource(mustRun) is null)
+            || world.History.Violations.Count > 0)
+            return;
         if (FindStoppedResource(mustRun) is not { } name) return;
         var reportedStates = world.Hosts.Where(static host => host.Node is { Resources.IsPrimary: true })
-            .Select(host => $"node {host.Id}: {string.Join("; ", host.Node!.Resources.Resources.Where(resource => resource.Spec.Name == name).Select(resource => $"{resource.State} on {resource.Owner}, {resource.Reason}"))}");
-        throw new InvariantViolationException("I52", $"{name} is not running {time / 1e9:F1} s after {afterEvent} ({string.Join("; ", reportedStates)})");
+            .Select(host =>
+                $"node {host.Id}: {string.Join("; ", host.Node!.Resources.Resources.Where(resource => resource.Spec.Name == name).Select(resource => $"{resource.State} on {resource.Owner}, {resource.Reason}"))}");
+        throw new InvariantViolationException(
+            "I52", $"{name} is not running {time / 1e9:F1} s after {afterEvent} ({string.Join("; ", reportedStates)})");
     }
 
     private string? FindStoppedResource(Func<ResourceSpec, bool> mustRun) =>
-        swarm.ClusterOptions.Resources.FirstOrDefault(spec => mustRun(spec) && !world.Hosts.Any(host => host.ServesResource(spec.Name)))?.Name;
+        swarm.ClusterOptions.Resources
+            .FirstOrDefault(spec => mustRun(spec) && !world.Hosts.Any(host => host.ServesResource(spec.Name)))?.Name;
 }

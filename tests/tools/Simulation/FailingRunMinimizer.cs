@@ -1,6 +1,8 @@
 namespace Membership.Simulation;
 
-/// <summary>Minimizes a failing run. Removes halves, quarters and ever smaller parts of its steps, as long as the same invariant is still violated.</summary>
+/// <summary>
+/// Minimizes a failing run. Removes halves, quarters and ever smaller parts of its steps, as long as the same invariant is still violated.
+/// </summary>
 public static class FailingRunMinimizer
 {
     /// <summary>The maximum number of simulation runs that one minimization may use.</summary>

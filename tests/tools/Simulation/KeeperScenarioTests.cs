@@ -17,7 +17,8 @@ public class KeeperScenarioTests
     public void Simulated_keeper_passes_the_shared_keeper_scenario(string name)
     {
         var timing = new KeeperDelays { MaxResponseTime = Second / 10, MaxStartTime = Second / 10, MaxStopTime = Second };
-        var world = new SimulatedCluster(new SimulatedClusterOptions { NodeCount = 1, KeeperTiming = timing }, 1, new KeyedHashCipherSuite());
+        var world =
+            new SimulatedCluster(new SimulatedClusterOptions { NodeCount = 1, KeeperTiming = timing }, 1, new KeyedHashCipherSuite());
         world.Hosts[0].Keeper.RenewLease(60 * Second);
         foreach (var step in KeeperScenario.Find(name).Steps) RunStep(step, world, world.Hosts[0].Keeper);
     }
@@ -35,10 +36,16 @@ public class KeeperScenarioTests
             case "keeper dies": keeper.Kill(1000 * Second, withProcesses: false); break;
             case "holds nothing": Assert.Empty(keeper.HeldResources); break;
             case "left": Assert.NotEmpty(keeper.Processes.All); break;
-            case "nothing left": Assert.True(world.RunTo(world.Now + (5 * Second), () => !keeper.Processes.All.Any()) || !keeper.Processes.All.Any()); break;
-            case var _ when words[0] == "start": keeper.HandleStartCommand(new ResourceSpec(words[1], "process", "{}"), startNumber, protocolVersion: 1); break;
+            case "nothing left":
+                Assert.True(world.RunTo(world.Now + (5 * Second), () => !keeper.Processes.All.Any()) || !keeper.Processes.All.Any());
+                break;
+            case var _ when words[0] == "start":
+                keeper.HandleStartCommand(new ResourceSpec(words[1], "process", "{}"), startNumber, protocolVersion: 1);
+                break;
             case var _ when words[0] == "stop": keeper.HandleStopCommand(words[1], startNumber); break;
-            case var _ when words[0] == "runs": Await(world, () => keeper.HeldResources.Any(held => held.StartNumber == startNumber && held.Runs)); break;
+            case var _ when words[0] == "runs":
+                Await(world, () => keeper.HeldResources.Any(held => held.StartNumber == startNumber && held.Runs));
+                break;
             case var _ when words[0] == "holds": Assert.Equal(startNumber, Assert.Single(keeper.HeldResources).StartNumber); break;
             case var _ when words[0] == "stopped": Await(world, () => keeper.GetEndReport(startNumber) is { LeaseEnded: false }); break;
             case var _ when words[0] == "let": Await(world, () => keeper.GetEndReport(startNumber) is { LeaseEnded: true }); break;
@@ -46,5 +53,6 @@ public class KeeperScenarioTests
         }
     }
 
-    private static void Await(SimulatedCluster world, Func<bool> condition) => Assert.True(world.RunTo(world.Now + (5 * Second), condition) || condition());
+    private static void Await(SimulatedCluster world, Func<bool> condition) =>
+        Assert.True(world.RunTo(world.Now + (5 * Second), condition) || condition());
 }

@@ -4,7 +4,10 @@ using Xunit;
 
 namespace Membership.Simulation;
 
-/// <summary>Tests complete nodes in a partitioned two-node cluster. Both nodes are quorate, and neither may reassign a lock. That must remain true when one of them switches to majority mode with a third node.</summary>
+/// <summary>
+/// Tests complete nodes in a partitioned two-node cluster. Both nodes are quorate, and neither may reassign a lock. That must remain true
+/// when one of them switches to majority mode with a third node.
+/// </summary>
 public sealed class LeavingTwoNodeModeTests
 {
     private const long Second = 1_000_000_000;
@@ -13,7 +16,13 @@ public sealed class LeavingTwoNodeModeTests
     public void Node_leaving_two_node_mode_during_a_partition_reassigns_no_lock_until_its_peer_rejoins()
     {
         Voter[] voters = [new(new(1), 1), new(new(2), 1), new(new(3), 1)];
-        var world = new SimulatedCluster(new SimulatedClusterOptions { NodeCount = 3, Quorum = new QuorumOptions { Self = new(1), Voters = voters[..2], Mode = QuorumMode.TwoNode } }, 1, new KeyedHashCipherSuite());
+        var world = new SimulatedCluster(
+            new SimulatedClusterOptions
+            {
+                NodeCount = 3,
+                Quorum = new QuorumOptions { Self = new(1), Voters = voters[..2], Mode = QuorumMode.TwoNode },
+            },
+            1, new KeyedHashCipherSuite());
         world.History.RequiresSingleQuoratePartition = false;
         foreach (var host in world.Hosts.Take(2)) host.Start(hasDisk: true);
         world.RunTo(5 * Second);
@@ -29,12 +38,14 @@ public sealed class LeavingTwoNodeModeTests
         world.Hosts[0].ReloadConfiguration(threeNodeConfiguration with { Self = new(1) });
         world.RunTo(30 * Second);
         Assert.Equal(3, world.Hosts[0].Node!.Configuration.Active.Options.Voters.Count);
-        Assert.All(world.Hosts, static host => Assert.Equal((true, false), (host.Node!.Quorum.IsQuorate, host.Node.Locks.EarlierLeasesExpired)));
+        Assert.All(
+            world.Hosts, static host => Assert.Equal((true, false), (host.Node!.Quorum.IsQuorate, host.Node.Locks.EarlierLeasesExpired)));
 
         PartitionNode2(world, -1);
         world.Hosts[1].ReloadConfiguration(threeNodeConfiguration with { Self = new(2) });
         world.RunTo(40 * Second);
-        Assert.All(world.Hosts, static host => Assert.Equal((true, true), (host.Node!.Quorum.IsQuorate, host.Node.Locks.EarlierLeasesExpired)));
+        Assert.All(
+            world.Hosts, static host => Assert.Equal((true, true), (host.Node!.Quorum.IsQuorate, host.Node.Locks.EarlierLeasesExpired)));
     }
 
     private static void PartitionNode2(SimulatedCluster world, int change)

@@ -15,7 +15,10 @@ internal sealed class PlanStepRunner
     private const int DisturbancesForHoldDown = 3;
     private const long PollInterval = 3_000_000;
 
-    /// <summary>How long a keeper waits to be adopted by a restarted daemon, in nanoseconds. The real daemon uses this value when it cannot tell whether it will be restarted.</summary>
+    /// <summary>
+    /// How long a keeper waits to be adopted by a restarted daemon, in nanoseconds. The real daemon uses this value when it cannot tell
+    /// whether it will be restarted.
+    /// </summary>
     private const long KeeperAdoptionTimeout = 10_000_000_000;
 
     private readonly SimulatedCluster _world;
@@ -51,7 +54,10 @@ internal sealed class PlanStepRunner
     /// <summary>The number of executed steps of each kind.</summary>
     public int[] StepCounts { get; } = new int[Enum.GetValues<StepKind>().Length];
 
-    /// <summary>Whether a node may be in hold-down, which excludes it for a while after its membership ends early three times within 60 s in one incarnation.</summary>
+    /// <summary>
+    /// Whether a node may be in hold-down, which excludes it for a while after its membership ends early three times within 60 s in one
+    /// incarnation.
+    /// </summary>
     public bool MayHaveNodeInHoldDown { get; private set; }
 
     /// <summary>Ends all faults: heals the network and starts or resumes every node.</summary>
@@ -62,7 +68,14 @@ internal sealed class PlanStepRunner
         _world.EndFencingFaults();
         Witness?.RestoreAllConnectivity();
         Witness?.ResumeStalledClients();
-        _world.Network.Options = _world.Network.Options with { LossProbability = 0, DuplicationProbability = 0, ReorderProbability = 0, CorruptionProbability = 0, ReplayProbability = 0 };
+        _world.Network.Options = _world.Network.Options with
+        {
+            LossProbability = 0,
+            DuplicationProbability = 0,
+            ReorderProbability = 0,
+            CorruptionProbability = 0,
+            ReplayProbability = 0,
+        };
         foreach (var host in _world.Hosts)
         {
             host.DiskFails = false;
@@ -73,9 +86,12 @@ internal sealed class PlanStepRunner
     }
 
     /// <summary>Submits messages with a randomly marked payload, so that submissions can be told apart.</summary>
-    public SubmitResult Submit(SimulatedHost host, int size, int count, DeliveryLevel level) => host.Submit(CreatePayload(size), level, count);
+    public SubmitResult Submit(SimulatedHost host, int size, int count, DeliveryLevel level) =>
+        host.Submit(CreatePayload(size), level, count);
 
-    /// <summary>Has one session on each node join a group and send to it. In a quiet cluster, all of these messages must be delivered.</summary>
+    /// <summary>
+    /// Has one session on each node join a group and send to it. In a quiet cluster, all of these messages must be delivered.
+    /// </summary>
     public void SendToGroupsWhenQuiet()
     {
         foreach (var host in _world.Hosts)
@@ -101,7 +117,9 @@ internal sealed class PlanStepRunner
     {
         var step = _steps[index];
         StepCounts[(int)step.Kind]++;
-        if (CanEndMembership(step.Kind) && (_disturbanceCount += step.Kind == StepKind.Flap ? (int)step.Value : 1) >= DisturbancesForHoldDown) MayHaveNodeInHoldDown = true;
+        if (CanEndMembership(step.Kind)
+            && (_disturbanceCount += step.Kind == StepKind.Flap ? (int)step.Value : 1) >= DisturbancesForHoldDown)
+            MayHaveNodeInHoldDown = true;
         if (!step.IsSubmit && !step.IsSessionAction && _world.TraceSink is not null) _world.TraceSink($"---- {step}");
         if (step.Duration > 0)
         {
@@ -160,7 +178,9 @@ internal sealed class PlanStepRunner
         {
             case StepKind.CutAtInstall: _stepsAwaitingInstall.Remove(index); break;
             case StepKind.LastFramesLost: EndLastFrameLoss(index, step); break;
-            case StepKind.Pause or StepKind.Garbage or StepKind.WrongKey or StepKind.Flap or StepKind.LossWhileBehind or StepKind.KeeperFreeze or StepKind.KeeperDeath or StepKind.DeviceDeath or StepKind.WitnessHang: break;
+            case StepKind.Pause or StepKind.Garbage or StepKind.WrongKey or StepKind.Flap or StepKind.LossWhileBehind
+                or StepKind.KeeperFreeze or StepKind.KeeperDeath or StepKind.DeviceDeath or StepKind.WitnessHang:
+                break;
             case StepKind.CutAndFrozen: ChangeConnectivity(IsolateNode(step), -1); break;
             case StepKind.WitnessCut: Witness?.SetReachable(step.A, true); break;
             case StepKind.Slow: host.BatchDelay = 0; break;
@@ -169,14 +189,22 @@ internal sealed class PlanStepRunner
             case StepKind.Leave or StepKind.OrderlyRestart: RestartAfterLeave(host); break;
             case StepKind.CrashWithoutDisk: StartOnNewDisk(host); break;
             case StepKind.CrashAll: foreach (var each in _world.Hosts) each.Start(hasDisk: true); break;
-            case StepKind.LossBurst: _world.Network.ExtraLossProbability = Math.Max(0, _world.Network.ExtraLossProbability - (step.Value / 1000.0)); break;
+            case StepKind.LossBurst:
+                _world.Network.ExtraLossProbability = Math.Max(0, _world.Network.ExtraLossProbability - (step.Value / 1000.0));
+                break;
             case StepKind.PathShrinks: _world.Network.ReducedPathMtuBytes = 0; break;
             default: ChangeConnectivity(step, -1); break;
         }
     }
 
-    /// <summary>Restarts a host with a replaced disk. In runs with keepers, the operator installs the current configuration file, which is the one that belongs to the newest voting configuration.</summary>
-    /// <remarks>A host keeps its old disk if that file does not list it, or if it is the only member that knows the newest voting configuration. Without that host, the voter set would be unknown and an operator would have to specify it.</remarks>
+    /// <summary>
+    /// Restarts a host with a replaced disk. In runs with keepers, the operator installs the current configuration file, which is the one
+    /// that belongs to the newest voting configuration.
+    /// </summary>
+    /// <remarks>
+    /// A host keeps its old disk if that file does not list it, or if it is the only member that knows the newest voting configuration.
+    /// Without that host, the voter set would be unknown and an operator would have to specify it.
+    /// </remarks>
     private void StartOnNewDisk(SimulatedHost host)
     {
         if (_options.KeeperTiming is null)
@@ -187,7 +215,9 @@ internal sealed class PlanStepRunner
 
         var newest = _world.Hosts.Select(static each => each.QuorumRecordOnDisk?.Voting).MaxBy(static voting => voting?.Number ?? 0);
         var currentConfiguration = newest?.VoterSet?.Options;
-        var losesDisk = currentConfiguration is not null && IsVoter(host) && _world.Hosts.Any(other => other != host && IsVoter(other) && other.QuorumRecordOnDisk?.Voting.Number == newest!.Number);   // not null: its options were found above
+        // Not null: its options were found above.
+        var losesDisk = currentConfiguration is not null && IsVoter(host)
+            && _world.Hosts.Any(other => other != host && IsVoter(other) && other.QuorumRecordOnDisk?.Voting.Number == newest!.Number);
         if (losesDisk) host.ReplaceConfigurationFile(currentConfiguration!);   // not null: checked by isLost
         host.Start(hasDisk: !losesDisk);
 
@@ -231,7 +261,9 @@ internal sealed class PlanStepRunner
         else _world.Network.ChangeFrameLossFaultCount(step.A, -1);
     }
 
-    /// <summary>Starts the pending partitions when the first member of a ring installs its view, just before the other members do.</summary>
+    /// <summary>
+    /// Starts the pending partitions when the first member of a ring installs its view, just before the other members do.
+    /// </summary>
     private void OnViewInstalled(View view)
     {
         if (_faultsEnded || view.IsTransitional || !_seenRings.Add(view.Id.Ring)) return;
@@ -243,7 +275,10 @@ internal sealed class PlanStepRunner
         }
     }
 
-    /// <summary>Polls until a lock table snapshot is in transfer, and then injects the fault. A transfer lasts several rotations, so polling does not miss it.</summary>
+    /// <summary>
+    /// Polls until a lock table snapshot is in transfer, and then injects the fault. A transfer lasts several rotations, so polling does
+    /// not miss it.
+    /// </summary>
     private void WaitForLockSnapshot(int index, PlanStep step)
     {
         if (_faultsEnded || !_isStepActive[index]) return;
@@ -269,7 +304,8 @@ internal sealed class PlanStepRunner
             var length = _random.Next(GarbageBytesMax + 1);
             for (var offset = 0; offset < length; offset++) bytes[offset] = (byte)_random.Next(256);
             if (length > 0 && _random.Chance(0.5)) bytes[0] = 1;
-            _world.Network.Inject(_world, _random.Chance(0.5) ? step.B : -1, (byte)_random.Next(_options.LinkCount), step.A, bytes[..length]);
+            _world.Network.Inject(
+                _world, _random.Chance(0.5) ? step.B : -1, (byte)_random.Next(_options.LinkCount), step.A, bytes[..length]);
         }
     }
 
@@ -300,8 +336,10 @@ internal sealed class PlanStepRunner
     };
 
     /// <summary>Returns whether this fault can end a node's membership without restarting its daemon.</summary>
-    private static bool CanEndMembership(StepKind kind) => kind is StepKind.CutOneWay or StepKind.CutPair or StepKind.Partition or StepKind.ThreeWaySplit or
-        StepKind.LinkDown or StepKind.CutAndFrozen or StepKind.Flap or StepKind.Pause or StepKind.Slow or StepKind.LossBurst or StepKind.PathShrinks;
+    private static bool CanEndMembership(StepKind kind) =>
+        kind is StepKind.CutOneWay or StepKind.CutPair or StepKind.Partition or StepKind.ThreeWaySplit or
+            StepKind.LinkDown or StepKind.CutAndFrozen or StepKind.Flap or StepKind.Pause or StepKind.Slow or StepKind.LossBurst
+            or StepKind.PathShrinks;
 
     private static int GetPartitionIndex(PlanStep step, int node) => (step.A >> node & 1) != 0 ? 0 : (step.B >> node & 1) != 0 ? 1 : 2;
 
@@ -348,7 +386,8 @@ internal sealed class PlanStepRunner
         {
         }
 
-        public void ReserveRingSequence(ulong upTo) => world.ScheduleAt(world.Now + 1, () => _node.OnReserved(new Instant(world.Now), upTo, this));
+        public void ReserveRingSequence(ulong upTo) =>
+            world.ScheduleAt(world.Now + 1, () => _node.OnReserved(new Instant(world.Now), upTo, this));
 
         public void NeighboursChanged(NodeSet neighbours)
         {

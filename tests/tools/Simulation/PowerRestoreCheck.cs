@@ -3,12 +3,18 @@ using Membership.Virtual;
 
 namespace Membership.Simulation;
 
-/// <summary>Checks that the cluster powers fenced hosts back on in time after all faults have ended (I56). If no view is able to do so, a simulated operator does.</summary>
+/// <summary>
+/// Checks that the cluster powers fenced hosts back on in time after all faults have ended (I56). If no view is able to do so, a simulated
+/// operator does.
+/// </summary>
 internal sealed class PowerRestoreCheck(SimulatedCluster world)
 {
     private const long Second = 1_000_000_000;
 
-    /// <summary>The time limit for powering a host back on. A node waits up to a minute after failed attempts, waits for nodes that have precedence, and waits for a daemon that is expected to restart.</summary>
+    /// <summary>
+    /// The time limit for powering a host back on. A node waits up to a minute after failed attempts, waits for nodes that have precedence,
+    /// and waits for a daemon that is expected to restart.
+    /// </summary>
     private const long PowerOnTimeout = 130 * Second;
 
     /// <summary>The time within which nodes that can reach each other have formed a view.</summary>
@@ -22,7 +28,8 @@ internal sealed class PowerRestoreCheck(SimulatedCluster world)
     {
         if (world.MaxBootTime == 0) return;
         var (timeWithActor, timeWithoutActor, stableTime) = (0L, 0L, world.WasAnyFencingRequested ? 0 : OperatorCommandTime);
-        while ((stableTime < OperatorCommandTime || world.Hosts.Any(static host => host.IsPoweredOffByFencing)) && world.History.Violations.Count == 0)
+        while ((stableTime < OperatorCommandTime || world.Hosts.Any(static host => host.IsPoweredOffByFencing))
+            && world.History.Violations.Count == 0)
         {
             var actor = world.Hosts.FirstOrDefault(CanPowerOnHosts);
             if (actor is not null) CancelPowerOffRequests(actor);
@@ -32,8 +39,12 @@ internal sealed class PowerRestoreCheck(SimulatedCluster world)
             stableTime = actor is null || world.Hosts.Any(static host => host.IsPoweredOffByFencing) ? 0 : stableTime + Second;
             foreach (var host in world.Hosts.Where(static host => host.IsPoweredOffByFencing))
             {
-                if (timeWithoutActor >= ViewTimeout || actor?.Node is { } node && node.Resources.GoneForGood.Contains(host.Id)) host.PowerOnManually();
-                else if (timeWithActor >= PowerOnTimeout) throw new InvariantViolationException("I56", $"node {host.Id} was fenced, and node {actor?.Id} did not power it back on within {timeWithActor / Second} s");
+                if (timeWithoutActor >= ViewTimeout || actor?.Node is { } node && node.Resources.GoneForGood.Contains(host.Id))
+                    host.PowerOnManually();
+                else if (timeWithActor >= PowerOnTimeout)
+                    throw new InvariantViolationException(
+                        "I56",
+                        $"node {host.Id} was fenced, and node {actor?.Id} did not power it back on within {timeWithActor / Second} s");
             }
         }
 
@@ -42,8 +53,10 @@ internal sealed class PowerRestoreCheck(SimulatedCluster world)
 
     private void CancelPowerOffRequests(SimulatedHost actor)
     {
-        foreach (var host in world.Hosts.Where(host => world.WasFencingRequested(host.Id))) actor.SubmitOperatorCommand(new Operation.SwitchPower(host.Id, true));
+        foreach (var host in world.Hosts.Where(host => world.WasFencingRequested(host.Id)))
+            actor.SubmitOperatorCommand(new Operation.SwitchPower(host.Id, true));
     }
 
-    private static bool CanPowerOnHosts(SimulatedHost host) => host.Node is { Quorum: { IsQuorate: true, ProtocolVersion: >= 2 }, Resources.IsPrimary: true };
+    private static bool CanPowerOnHosts(SimulatedHost host) =>
+        host.Node is { Quorum: { IsQuorate: true, ProtocolVersion: >= 2 }, Resources.IsPrimary: true };
 }

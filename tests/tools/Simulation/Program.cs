@@ -5,11 +5,18 @@ using Membership.Virtual;
 
 namespace Membership.Simulation;
 
-/// <summary>The simulator's entry point. Runs campaigns and single seeds, minimizes failing runs, and prints the table of costs by ring size.</summary>
+/// <summary>
+/// The simulator's entry point. Runs campaigns and single seeds, minimizes failing runs, and prints the table of costs by ring size.
+/// </summary>
 internal static class CommandLine
 {
-    private static readonly string[] ValueOptions = ["seeds", "first", "base", "jobs", "minutes", "cpu", "failures", "skip", "nodes", "seed", "keep", "shrink", "soak", "budget", "trace-from"];
-    private static readonly string[] FlagOptions = ["trace", "table", "speed", "contention", "no-contention", "owners", "no-owners", "fencing", "no-fencing"];
+    private static readonly string[] ValueOptions =
+    [
+        "seeds", "first", "base", "jobs", "minutes", "cpu", "failures", "skip", "nodes", "seed", "keep", "shrink", "soak", "budget",
+        "trace-from",
+    ];
+    private static readonly string[] FlagOptions =
+        ["trace", "table", "speed", "contention", "no-contention", "owners", "no-owners", "fencing", "no-fencing"];
 
     private const string Help = """
         --seeds N [--first S] [--base B] [--jobs J] [--minutes M] [--cpu SECONDS] [--failures F] [--skip 1,2,3] [--nodes K]
@@ -42,14 +49,18 @@ internal static class CommandLine
         }
         if (options.Has("soak"))
         {
-            return SoakCommand.Run(options, options.Has("seed") ? [options.GetUInt64("seed", 0)] : GenerateSeeds(options, options.GetUInt64("seeds", 1)));
+            return SoakCommand.Run(
+                options, options.Has("seed") ? [options.GetUInt64("seed", 0)] : GenerateSeeds(options, options.GetUInt64("seeds", 1)));
         }
-        var runOptions = new SimulationRunOptions(options.GetInt32("nodes", 5, min: 1, NodeTable.NodesMax), ParseToggle(options, "contention"), ParseToggle(options, "owners"), ParseToggle(options, "fencing"));
+        var runOptions = new SimulationRunOptions(
+            options.GetInt32("nodes", 5, min: 1, NodeTable.NodesMax), ParseToggle(options, "contention"), ParseToggle(options, "owners"),
+            ParseToggle(options, "fencing"));
         if (options.Has("shrink")) return Shrink(options.GetUInt64("shrink", 0), runOptions);
         return options.Has("seed") ? RunSingleSeed(options, runOptions) : RunCampaign(options, runOptions);
     }
 
-    private static bool? ParseToggle(CommandOptions options, string name) => options.Has(name) ? true : options.Has($"no-{name}") ? false : null;
+    private static bool? ParseToggle(CommandOptions options, string name) =>
+        options.Has(name) ? true : options.Has($"no-{name}") ? false : null;
 
     private static int RunCampaign(CommandOptions options, SimulationRunOptions runOptions)
     {
@@ -64,7 +75,10 @@ internal static class CommandLine
         var seeds = GenerateSeeds(options, count).Where(seed => !skipped.Contains(seed));
         campaign.Run(seeds, options.GetInt32("jobs", 1, min: 1), limit, Console.WriteLine);
         Console.WriteLine(campaign.FormatReport());
-        return campaign.FailedRuns.Count > 0 || campaign.InconclusiveRunCount > campaign.RunCount * SimulationCampaign.MaxInconclusiveRunShare ? 1 : 0;
+        return campaign.FailedRuns.Count > 0
+            || campaign.InconclusiveRunCount > campaign.RunCount * SimulationCampaign.MaxInconclusiveRunShare
+            ? 1
+            : 0;
     }
 
     private static IEnumerable<ulong> GenerateSeeds(CommandOptions options, ulong count)

@@ -12,7 +12,9 @@ public sealed partial record RandomizedRunSettings
     /// <summary>The lock contention workload, or null if the run has none.</summary>
     public LockContentionOptions? Contention { get; init; }
 
-    /// <summary>Whether many faults last about as long as a lease, so that a partitioned node returns before its lease has expired.</summary>
+    /// <summary>
+    /// Whether many faults last about as long as a lease, so that a partitioned node returns before its lease has expired.
+    /// </summary>
     public bool HasLeaseLengthFaults { get; init; }
 
     /// <summary>Whether some nodes start with an older protocol version and get a rolling upgrade while faults continue.</summary>

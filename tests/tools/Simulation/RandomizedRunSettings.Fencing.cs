@@ -25,7 +25,9 @@ public sealed partial record RandomizedRunSettings
         var nodes = swarm.ClusterOptions.NodeCount > 4 && random.Chance(0.5) ? 4 : swarm.ClusterOptions.NodeCount;
         var (haveDevices, haveWatchdogs) = random.Next(5) switch { 0 => (0, 0.9), 1 or 2 => (1.0, 0), 3 => (1.0, 0.9), _ => (0.6, 0.5) };
         var offWithin = TimeSpan.FromSeconds(random.NextLogUniform(2, 5));
-        var minimumDelay = offWithin + swarm.ClusterOptions.TokenTimeout + swarm.ClusterOptions.ConsensusTimeout - swarm.ClusterOptions.LinkDownTimeout;   // the minimum delay that the configuration check requires
+        // The minimum delay that the configuration check requires.
+        var minimumDelay = offWithin + swarm.ClusterOptions.TokenTimeout + swarm.ClusterOptions.ConsensusTimeout
+            - swarm.ClusterOptions.LinkDownTimeout;
         return swarm with
         {
             ClusterOptions = swarm.ClusterOptions with
@@ -34,19 +36,28 @@ public sealed partial record RandomizedRunSettings
                 Votes = [.. swarm.ClusterOptions.Votes.Take(nodes)],
                 Fencing = new VirtualFencingOptions
                 {
-                    PowerSupplyCounts = [.. Enumerable.Range(0, nodes).Select(_ => random.Chance(haveDevices) ? random.Chance(0.7) ? 1 : 2 : 0)],
+                    PowerSupplyCounts =
+                        [.. Enumerable.Range(0, nodes).Select(_ => random.Chance(haveDevices) ? random.Chance(0.7) ? 1 : 2 : 0)],
                     StatusAfterPowerLoss = (PowerAnswer)random.Next(3),
                     PowerOffTimeout = offWithin,
                     TwoNodeFencingDelay = minimumDelay * (random.Chance(0.5) ? 1 : 1.3),
                     MaxSwitchTime = (long)(offWithin.TotalNanoseconds * random.NextLogUniform(0.1, 2)),
                     FalseSuccessRate = random.Chance(0.3) ? 0.3 : 0,
-                    WatchdogTimeouts = [.. Enumerable.Range(0, nodes).Select(_ => random.Chance(haveWatchdogs) ? (long)random.NextLogUniform(1e9, 10e9) : 0)],
+                    WatchdogTimeouts =
+                    [
+                        .. Enumerable.Range(0, nodes).Select(_ => random.Chance(haveWatchdogs) ? (long)random.NextLogUniform(1e9, 10e9) : 0)
+                    ],
                     MaxBootTime = (long)random.NextLogUniform(0.5e9, 10e9),
                     HungStopRate = random.Chance(0.5) ? 0 : 0.5,
                 },
             },
-            FaultKinds = [.. swarm.FaultKinds, StepKind.PowerLoss, StepKind.Partition, StepKind.Partition, .. FencingFaults.Where(_ => random.Chance(0.6))],
-            FaultInterval = random.Chance(0.5) ? (long)random.NextLogUniform(5e9, 20e9) : swarm.FaultInterval,   // some failures appear only after a long time without further faults
+            FaultKinds =
+            [
+                .. swarm.FaultKinds, StepKind.PowerLoss, StepKind.Partition, StepKind.Partition,
+                .. FencingFaults.Where(_ => random.Chance(0.6)),
+            ],
+            // Some failures appear only after a long time without further faults.
+            FaultInterval = random.Chance(0.5) ? (long)random.NextLogUniform(5e9, 20e9) : swarm.FaultInterval,
             ResourceMoveInterval = random.Chance(0.5) ? (long)random.NextLogUniform(3e9, 30e9) : null,
             HasPowerCommands = random.Chance(0.4),
         };
@@ -57,17 +68,25 @@ public sealed partial record RandomizedRunSettings
     {
         if (ResourceMoveInterval is not { } meanInterval) return;
         var random = new SeededRandom(seed).Fork(32);
-        for (var at = (double)meanInterval; at < FaultPhaseDuration.TotalNanoseconds; at += -Math.Log(1 - random.NextDouble()) * meanInterval)
+        for (var at = (double)meanInterval; at < FaultPhaseDuration.TotalNanoseconds;
+            at += -Math.Log(1 - random.NextDouble()) * meanInterval)
         {
-            var (host, node, command) = (world.Hosts[random.Next(world.Hosts.Count)], world.Nodes[random.Next(world.Hosts.Count)], random.Next(HasPowerCommands ? 4 : 2));
+            var (host, node, command) = (world.Hosts[random.Next(world.Hosts.Count)], world.Nodes[random.Next(world.Hosts.Count)],
+                random.Next(HasPowerCommands ? 4 : 2));
             world.ScheduleAt((long)at, () =>
             {
                 if (command == 2) world.RecordFencingRequest(node);
-                host.SubmitOperatorCommand(command < 2 ? new Operation.Act("database", ResourceAction.Move, node) : new Operation.SwitchPower(node, IsOn: command == 3));
+                host.SubmitOperatorCommand(
+                    command < 2
+                        ? new Operation.Act("database", ResourceAction.Move, node)
+                        : new Operation.SwitchPower(node, IsOn: command == 3));
             });
         }
     }
 
-    /// <summary>Whether clocks may drift heavily. In two-node mode with fencing, each partition times its fencing turns by its own clock, which requires quartz accuracy.</summary>
+    /// <summary>
+    /// Whether clocks may drift heavily. In two-node mode with fencing, each partition times its fencing turns by its own clock, which
+    /// requires quartz accuracy.
+    /// </summary>
     private bool AllowsHeavyClockDrift => ClusterOptions.Fencing is null || TwoNodeQuorum != TwoNodeQuorumKind.TwoNode;
 }

@@ -12,13 +12,26 @@ public sealed partial record RandomizedRunSettings
     /// <summary>The mean time between quorum changes requested by operators, in nanoseconds. Null if there are none.</summary>
     public long? QuorumChangeInterval { get; init; }
 
-    /// <summary>Whether at most one partition is quorate at any instant (I29). This holds for a majority of fixed votes. If votes change, a node that has not yet noticed its exclusion may still consider itself quorate alongside the new partition (docs/operating/quorum.md).</summary>
-    public bool HasSingleQuoratePartition => QuorumChangeInterval is null && ConfigurationChangeInterval is null && ClusterOptions.Quorum is null or { Mode: QuorumMode.Majority, AllowDownscale: false, TieBreaker: TieBreakerKind.None, Witness: WitnessAlgorithm.None };
+    /// <summary>
+    /// Whether at most one partition is quorate at any instant (I29). This holds for a majority of fixed votes. If votes change, a node
+    /// that has not yet noticed its exclusion may still consider itself quorate alongside the new partition (docs/operating/quorum.md).
+    /// </summary>
+    public bool HasSingleQuoratePartition =>
+        QuorumChangeInterval is null && ConfigurationChangeInterval is null
+        && ClusterOptions.Quorum is null
+            or { Mode: QuorumMode.Majority, AllowDownscale: false, TieBreaker: TieBreakerKind.None, Witness: WitnessAlgorithm.None };
 
-    /// <summary>Whether the exclusive times of partitions never overlap (I31). This holds however votes change, unless a node loses the disk that stored its changed votes (docs/operating/quorum.md).</summary>
-    public bool HasDisjointExclusivePeriods => HasSingleQuoratePartition || !FaultKinds.Contains(StepKind.CrashWithoutDisk) || (ClusterOptions.KeeperTiming is not null && QuorumChangeInterval is null);
+    /// <summary>
+    /// Whether the exclusive times of partitions never overlap (I31). This holds however votes change, unless a node loses the disk that
+    /// stored its changed votes (docs/operating/quorum.md).
+    /// </summary>
+    public bool HasDisjointExclusivePeriods =>
+        HasSingleQuoratePartition || !FaultKinds.Contains(StepKind.CrashWithoutDisk)
+        || (ClusterOptions.KeeperTiming is not null && QuorumChangeInterval is null);
 
-    /// <summary>Whether clocks drift as much as leases tolerate (QuorumOptions.ClockMargin), which is far more than quartz clocks do.</summary>
+    /// <summary>
+    /// Whether clocks drift as much as leases tolerate (QuorumOptions.ClockMargin), which is far more than quartz clocks do.
+    /// </summary>
     public bool HasHeavyClockDrift { get; init; }
 
     /// <summary>The heavy clock drift, in parts per million. One clock this fast and one this slow differ by almost 20 %.</summary>
@@ -34,17 +47,32 @@ public sealed partial record RandomizedRunSettings
         var plain = new QuorumOptions
         {
             Self = new NodeId(1),
-            Voters = [.. Enumerable.Range(1, nodes).Select(i => new Voter(new NodeId((ushort)i), random.Chance(0.8) ? 1UL : (ulong)random.Between(0, VotesMax)))],
+            Voters =
+            [
+                .. Enumerable.Range(1, nodes)
+                    .Select(i => new Voter(new NodeId((ushort)i), random.Chance(0.8) ? 1UL : (ulong)random.Between(0, VotesMax))),
+            ],
             WaitForAll = random.Chance(0.3),
             WaitForAllTimeout = TimeSpan.FromSeconds(new SeededRandom(seed).Fork(17).Next(4)),
         };
-        if (plain.Voters.All(voter => voter.Votes == 0)) plain = plain with { Voters = [.. plain.Voters.Select(voter => voter with { Votes = 1 })] };
+        if (plain.Voters.All(voter => voter.Votes == 0))
+            plain = plain with { Voters = [.. plain.Voters.Select(voter => voter with { Votes = 1 })] };
         var quorum = random.Next(8) switch
         {
-            0 => plain with { Mode = QuorumMode.LastManStanding, LastManStandingWindow = TimeSpan.FromSeconds(random.NextLogUniform(0.1, 10)), TieBreaker = random.Chance(0.5) ? TieBreakerKind.Highest : TieBreakerKind.None },
+            0 => plain with
+            {
+                Mode = QuorumMode.LastManStanding,
+                LastManStandingWindow = TimeSpan.FromSeconds(random.NextLogUniform(0.1, 10)),
+                TieBreaker = random.Chance(0.5) ? TieBreakerKind.Highest : TieBreakerKind.None,
+            },
             1 => plain with { TieBreaker = TieBreakerKind.Lowest },
             2 => plain with { AllowDownscale = true },
-            3 => plain with { TieBreaker = TieBreakerKind.List, TieBreakerNodes = [plain.Voters[^1].Node, plain.Voters[0].Node], TrackExpectedVotes = true },
+            3 => plain with
+            {
+                TieBreaker = TieBreakerKind.List,
+                TieBreakerNodes = [plain.Voters[^1].Node, plain.Voters[0].Node],
+                TrackExpectedVotes = true,
+            },
             _ => plain,
         };
         if (swarm.TwoNodeQuorum is { } pair) quorum = CreatePairQuorumOptions(quorum, pair);
@@ -61,7 +89,8 @@ public sealed partial record RandomizedRunSettings
     {
         if (QuorumChangeInterval is not { } meanInterval) return;
         var random = new SeededRandom(seed).Fork(13);
-        for (var at = (double)meanInterval; at < FaultPhaseDuration.TotalNanoseconds; at += -Math.Log(1 - random.NextDouble()) * meanInterval)
+        for (var at = (double)meanInterval; at < FaultPhaseDuration.TotalNanoseconds;
+            at += -Math.Log(1 - random.NextDouble()) * meanInterval)
         {
             var host = world.Hosts[random.Next(world.Hosts.Count)];
             var node = world.Nodes[random.Next(world.Hosts.Count)];
@@ -72,7 +101,8 @@ public sealed partial record RandomizedRunSettings
         }
     }
 
-    // By lowering expected votes without quorum, an operator asserts that the other nodes are down. In this simulation they are running, so that command is skipped.
+    // By lowering expected votes without quorum, an operator asserts that the other nodes are down. In this simulation they are running, so
+    // that command is skipped.
     private static void RequestQuorumChange(SimulatedHost host, QuorumChange change)
     {
         if (change is QuorumChange.SetVotes || host.Node is { Quorum.IsQuorate: true }) host.ChangeQuorum(change);

@@ -20,7 +20,13 @@ public sealed partial record RandomizedRunSettings
         [
             new("address", "ip", "{}") { Prefer = [PickNode()], Failback = random.Chance(0.5) ? Failback.Always : Failback.Never },
             new("service", "process", "{}") { With = "address" },
-            new("other", "process", "{}") { ApartFrom = random.Chance(0.5) && nodes > 1 ? ["address"] : [], Failback = Failback.After, FailbackAfter = TimeSpan.FromSeconds(2), Prefer = [PickNode()] },
+            new("other", "process", "{}")
+            {
+                ApartFrom = random.Chance(0.5) && nodes > 1 ? ["address"] : [],
+                Failback = Failback.After,
+                FailbackAfter = TimeSpan.FromSeconds(2),
+                Prefer = [PickNode()],
+            },
             new("last", "process", "{}") { After = ["other"] },
         ];
         return swarm with
@@ -37,7 +43,8 @@ public sealed partial record RandomizedRunSettings
     {
         if (OperatorCommandInterval is not { } meanInterval) return;
         var random = new SeededRandom(seed).Fork(16);
-        for (var at = (double)meanInterval; at < FaultPhaseDuration.TotalNanoseconds; at += -Math.Log(1 - random.NextDouble()) * meanInterval)
+        for (var at = (double)meanInterval; at < FaultPhaseDuration.TotalNanoseconds;
+            at += -Math.Log(1 - random.NextDouble()) * meanInterval)
         {
             var host = world.Hosts[random.Next(world.Hosts.Count)];
             var operation = GenerateOperation(world, random);
@@ -50,7 +57,8 @@ public sealed partial record RandomizedRunSettings
     {
         if (OperatorCommandInterval is null) return;
         foreach (var host in world.Hosts) world.Hosts[0].SubmitOperatorCommand(new Operation.Standby(host.Id, false));
-        foreach (var resource in ClusterOptions.Resources) world.Hosts[0].SubmitOperatorCommand(new Operation.Act(resource.Name, ResourceAction.Start, default));
+        foreach (var resource in ClusterOptions.Resources)
+            world.Hosts[0].SubmitOperatorCommand(new Operation.Act(resource.Name, ResourceAction.Start, default));
     }
 
     private Operation GenerateOperation(SimulatedCluster world, SeededRandom random)

@@ -3,7 +3,10 @@ using Membership.Virtual;
 
 namespace Membership.Simulation;
 
-/// <summary>The settings of one simulation run, generated from its seed. Most runs enable only a few kinds of faults, not all of them (swarm testing).</summary>
+/// <summary>
+/// The settings of one simulation run, generated from its seed. Most runs enable only a few kinds of faults, not all of them (swarm
+/// testing).
+/// </summary>
 public sealed partial record RandomizedRunSettings
 {
     /// <summary>The virtual time by which all faults end. The cluster must then converge.</summary>
@@ -92,7 +95,10 @@ public sealed partial record RandomizedRunSettings
             LockClientsMigrate = new SeededRandom(seed).Fork(21).Chance(0.3),
             HasClockDrift = random.Chance(0.5),
             HasRealCipher = random.Chance(0.1),
-        }, seed, options.LockContention ?? (options.KeeperFaults == true || options.Fencing == true ? false : null)), seed, options.KeeperFaults, isNeeded: options.Fencing == true), seed, options.Fencing), seed), seed), seed);
+        }, seed, options.LockContention ?? (options.KeeperFaults == true || options.Fencing == true ? false : null)), seed,
+            options.KeeperFaults, isNeeded: options.Fencing == true),
+            seed, options.Fencing),
+            seed), seed), seed);
     }
 
     private static List<StepKind> PickFaultKinds(SeededRandom random)
@@ -104,9 +110,16 @@ public sealed partial record RandomizedRunSettings
 
     /// <summary>The general faults that start at a scheduled time, as opposed to being triggered by an event.</summary>
     private static readonly StepKind[] ScheduledFaults =
-        [.. SimulationPlan.FaultKinds.Where(kind => kind is not (StepKind.CutAtInstall or StepKind.LastFramesLost or StepKind.LossWhileBehind) && !KeeperFaults.Contains(kind) && !WitnessFaults.Contains(kind) && !FencingFaults.Contains(kind))];
+        [
+            .. SimulationPlan.FaultKinds.Where(kind =>
+                kind is not (StepKind.CutAtInstall or StepKind.LastFramesLost or StepKind.LossWhileBehind) && !KeeperFaults.Contains(kind)
+                && !WitnessFaults.Contains(kind) && !FencingFaults.Contains(kind)),
+        ];
 
-    /// <summary>Adds faults that disrupt recovery to some runs. They strike when only some members have installed a view, and they leave gaps by losing frames that reached no node.</summary>
+    /// <summary>
+    /// Adds faults that disrupt recovery to some runs. They strike when only some members have installed a view, and they leave gaps by
+    /// losing frames that reached no node.
+    /// </summary>
     private static List<StepKind> WithPartitionAtViewInstall(List<StepKind> kinds, SeededRandom random)
     {
         if (!random.Chance(0.2)) return kinds;

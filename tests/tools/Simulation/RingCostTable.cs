@@ -28,7 +28,9 @@ internal static class RingCostTable
         var world = new SimulatedCluster(new SimulatedClusterOptions { NodeCount = nodes }, 1, new KeyedHashCipherSuite());
         world.Network.Options = new NetworkOptions { Latency = 100_000 };
         foreach (var host in world.Hosts) host.Start(hasDisk: true);
-        var formed = world.RunTo(60 * Second, () => world.Hosts.All(host => host.LastRegularView?.Members.Count == nodes)) ? world.Now : long.MaxValue;
+        var formed = world.RunTo(60 * Second, () => world.Hosts.All(host => host.LastRegularView?.Members.Count == nodes))
+            ? world.Now
+            : long.MaxValue;
 
         world.RunTo(world.Now + (5 * Second));
         var (bytes, start) = (world.Network.SentByteCount, world.Now);
@@ -47,7 +49,8 @@ internal static class RingCostTable
 
         var crashed = world.Now;
         world.Hosts[nodes / 2].Crash();
-        world.RunTo(crashed + (60 * Second), () => world.Hosts.All(host => !host.IsRunning || host.LastRegularView?.Members.Count == nodes - 1));
+        world.RunTo(
+            crashed + (60 * Second), () => world.Hosts.All(host => !host.IsRunning || host.LastRegularView?.Members.Count == nodes - 1));
         return string.Create(
             CultureInfo.InvariantCulture,
             $"| {nodes} | {rotation:F2} ms | {formed / 1e6:F0} ms | {(world.Now - crashed) / 1e6:F0} ms | {idle:F0} | {perMessage:F0} |");

@@ -10,7 +10,9 @@ public sealed class SimulationCampaign(SimulationRunOptions options)
     /// <summary>The maximum share of void (inconclusive) runs. A campaign with more fails, because it proves too little.</summary>
     public const double MaxInconclusiveRunShare = 0.01;
 
-    /// <summary>The default number of failures after which a campaign stops. Further runs are of little use until the first failures are fixed.</summary>
+    /// <summary>
+    /// The default number of failures after which a campaign stops. Further runs are of little use until the first failures are fixed.
+    /// </summary>
     public const int FailuresMax = 100;
 
     private readonly Lock _gate = new();
@@ -46,7 +48,9 @@ public sealed class SimulationCampaign(SimulationRunOptions options)
         var began = Stopwatch.GetTimestamp();
         var cpuTimeAtStart = Environment.CpuUsage.TotalTime;
         using var source = seeds.GetEnumerator();
-        var workers = Enumerable.Range(0, jobs).Select(_ => new Thread(() => RunWorker(source, () => IsTimeUp(began, cpuTimeAtStart, limit), log))).ToList();
+        var workers = Enumerable.Range(0, jobs)
+            .Select(_ => new Thread(() => RunWorker(source, () => IsTimeUp(began, cpuTimeAtStart, limit), log)))
+            .ToList();
         workers.ForEach(worker => worker.Start());
         workers.ForEach(worker => JoinWorker(worker, log));
         _cpuTime = Environment.CpuUsage.TotalTime - cpuTimeAtStart;
@@ -119,11 +123,14 @@ public sealed class SimulationCampaign(SimulationRunOptions options)
             var isNew = _failedRuns.TrueForAll(other => other == result || other.Violations[0].Id != first.Id);
             log($"FAILED seed {result.Seed}: {(isNew ? first : $"{first.Id}: {first.Description}")}\n    replay: {ReplayCommand(result.Seed, options)}");
         }
-        if (_runCount % 200 == 0) log(string.Create(CultureInfo.InvariantCulture, $"{_runCount} runs, {_simulatedTime.TotalHours:F1} h, {_failedRuns.Count} failed"));
+        if (_runCount % 200 == 0)
+            log(string.Create(
+                CultureInfo.InvariantCulture, $"{_runCount} runs, {_simulatedTime.TotalHours:F1} h, {_failedRuns.Count} failed"));
     }
 
     /// <summary>Returns the shell command that reproduces a run with tracing.</summary>
-    public static string ReplayCommand(ulong seed, SimulationRunOptions options) => $"dotnet run -c Release --project tests/tools/Simulation -- --seed {seed}{options.CommandLineArguments} --trace";
+    public static string ReplayCommand(ulong seed, SimulationRunOptions options) =>
+        $"dotnet run -c Release --project tests/tools/Simulation -- --seed {seed}{options.CommandLineArguments} --trace";
 
     private string FailureBreakdown => _failedRuns.Count == 0
         ? ""

@@ -3,7 +3,9 @@ using Membership.Virtual;
 
 namespace Membership.Simulation;
 
-/// <summary>The action of one step of a simulation run. Each fault includes its own duration, so any subset of a plan is also a valid plan.</summary>
+/// <summary>
+/// The action of one step of a simulation run. Each fault includes its own duration, so any subset of a plan is also a valid plan.
+/// </summary>
 public enum StepKind
 {
     /// <summary>Node A submits B agreed messages of Value bytes each.</summary>
@@ -66,16 +68,27 @@ public enum StepKind
     /// <summary>Value previously recorded datagrams are replayed.</summary>
     ReplayBurst,
 
-    /// <summary>Each time that the first node installs a new view, the nodes in bit set A are partitioned for Value nanoseconds. This repeats for the duration.</summary>
+    /// <summary>
+    /// Each time that the first node installs a new view, the nodes in bit set A are partitioned for Value nanoseconds. This repeats for
+    /// the duration.
+    /// </summary>
     CutAtInstall,
 
-    /// <summary>For Value nanoseconds, node A's data frames are lost while its tokens get through. The node is then partitioned for the rest of the duration.</summary>
+    /// <summary>
+    /// For Value nanoseconds, node A's data frames are lost while its tokens get through. The node is then partitioned for the rest of the
+    /// duration.
+    /// </summary>
     LastFramesLost,
 
-    /// <summary>During the next transfer of a lock table snapshot, node A's daemon crashes briefly, and the nodes in bit set B are partitioned for Value nanoseconds.</summary>
+    /// <summary>
+    /// During the next transfer of a lock table snapshot, node A's daemon crashes briefly, and the nodes in bit set B are partitioned for
+    /// Value nanoseconds.
+    /// </summary>
     LossWhileBehind,
 
-    /// <summary>The daemon of node A crashes, and restarts at about the time when other nodes can detect that. Its keeper and services keep running.</summary>
+    /// <summary>
+    /// The daemon of node A crashes, and restarts at about the time when other nodes can detect that. Its keeper and services keep running.
+    /// </summary>
     DaemonRestart,
 
     /// <summary>The daemon of node A restarts gracefully, and instructs its keeper to keep the resources running meanwhile.</summary>
@@ -93,7 +106,9 @@ public enum StepKind
     /// <summary>The fence devices of host A do not respond for the duration.</summary>
     DeviceDeath,
 
-    /// <summary>Host A is partitioned and its keeper freezes, so its resources keep running with nothing on the host to stop them.</summary>
+    /// <summary>
+    /// Host A is partitioned and its keeper freezes, so its resources keep running with nothing on the host to stop them.
+    /// </summary>
     CutAndFrozen,
 
     /// <summary>The witness client on node A hangs for the duration, while the rest of the node keeps running.</summary>
@@ -121,13 +136,17 @@ public enum StepKind
     GroupSendSafe,
 }
 
-/// <summary>One step of a simulation plan: its start time, action, targets and duration. <see cref="StepKind"/> defines the meaning of A, B and Value.</summary>
+/// <summary>
+/// One step of a simulation plan: its start time, action, targets and duration. <see cref="StepKind"/> defines the meaning of A, B and
+/// Value.
+/// </summary>
 public readonly record struct PlanStep(long At, StepKind Kind, int A, int B, long Value, long Duration)
 {
     public bool IsSubmit => Kind is StepKind.SubmitAgreed or StepKind.SubmitSafe;
 
     /// <summary>Whether this step is an action of a client's group session.</summary>
-    public bool IsSessionAction => Kind is StepKind.GroupJoin or StepKind.GroupLeave or StepKind.SessionEnd or StepKind.GroupSendAgreed or StepKind.GroupSendSafe;
+    public bool IsSessionAction =>
+        Kind is StepKind.GroupJoin or StepKind.GroupLeave or StepKind.SessionEnd or StepKind.GroupSendAgreed or StepKind.GroupSendSafe;
 
     public override string ToString() => string.Create(
         CultureInfo.InvariantCulture,
@@ -155,7 +174,11 @@ public static class SimulationPlan
     private const long Millisecond = 1_000_000;
 
     /// <summary>The step kinds that inject faults.</summary>
-    public static readonly StepKind[] FaultKinds = [.. Enum.GetValues<StepKind>().Where(kind => kind is not (StepKind.SubmitAgreed or StepKind.SubmitSafe) && !new PlanStep(0, kind, 0, 0, 0, 0).IsSessionAction)];
+    public static readonly StepKind[] FaultKinds =
+    [
+        .. Enum.GetValues<StepKind>()
+            .Where(kind => kind is not (StepKind.SubmitAgreed or StepKind.SubmitSafe) && !new PlanStep(0, kind, 0, 0, 0, 0).IsSessionAction)
+    ];
 
     public static IReadOnlyList<PlanStep> Generate(RandomizedRunSettings swarm, ulong seed)
     {
@@ -189,21 +212,31 @@ public static class SimulationPlan
         var brief = (long)random.NextLogUniform(Millisecond, 2 * token);
         var faultDuration = (long)random.NextLogUniform(10 * Millisecond, 15 * Second);
         if (swarm.HasLeaseLengthFaults && random.Chance(0.6)) faultDuration = PickDurationNearLease(swarm, random);
-        if (swarm.ClusterOptions.Fencing is not null && random.Chance(0.5)) faultDuration = random.Between(2 * Second, 30 * Second);   // long enough for a node to be fenced
+        // Long enough for a node to be fenced.
+        if (swarm.ClusterOptions.Fencing is not null && random.Chance(0.5)) faultDuration = random.Between(2 * Second, 30 * Second);
         return kind switch
         {
-            StepKind.CutAtInstall => new PlanStep(at, kind, 1 + random.Next((1 << nodes) - 2), 0, (long)random.NextLogUniform(Millisecond, 2 * token), Math.Max(faultDuration, Second)),
-            StepKind.LossWhileBehind => new PlanStep(at, kind, a, random.Next(1 << nodes), PickDurationNearLease(swarm, random), 15 * Second),
-            StepKind.LastFramesLost => new PlanStep(at, kind, a, 0, (long)random.NextLogUniform(10 * Millisecond, 200 * Millisecond), Math.Max(faultDuration, Second)),
+            StepKind.CutAtInstall =>
+                new PlanStep(
+                    at, kind, 1 + random.Next((1 << nodes) - 2), 0, (long)random.NextLogUniform(Millisecond, 2 * token),
+                    Math.Max(faultDuration, Second)),
+            StepKind.LossWhileBehind =>
+                new PlanStep(at, kind, a, random.Next(1 << nodes), PickDurationNearLease(swarm, random), 15 * Second),
+            StepKind.LastFramesLost =>
+                new PlanStep(
+                    at, kind, a, 0, (long)random.NextLogUniform(10 * Millisecond, 200 * Millisecond), Math.Max(faultDuration, Second)),
             StepKind.Partition => new PlanStep(at, kind, 1 + random.Next((1 << nodes) - 2), 0, 0, faultDuration),
             StepKind.ThreeWaySplit => GenerateThreeWaySplit(at, nodes, faultDuration, random),
             StepKind.LinkDown => new PlanStep(at, kind, a, random.Next(swarm.ClusterOptions.LinkCount), 0, faultDuration),
             StepKind.Flap => new PlanStep(at, kind, a, 0, random.Between(2, 8), random.Between(Second, 16 * Second)),
             StepKind.Crash or StepKind.CrashWithoutDisk or StepKind.Leave or StepKind.CrashAll =>
                 new PlanStep(at, kind, a, 0, 0, random.Chance(0.3) ? random.Between(0, 100 * Millisecond) : faultDuration),
-            StepKind.DaemonRestart => new PlanStep(at, kind, a, 0, 0, (long)random.NextLogUniform(Millisecond, 3 * swarm.ClusterOptions.LinkDownTimeout.TotalNanoseconds)),
+            StepKind.DaemonRestart =>
+                new PlanStep(
+                    at, kind, a, 0, 0, (long)random.NextLogUniform(Millisecond, 3 * swarm.ClusterOptions.LinkDownTimeout.TotalNanoseconds)),
             StepKind.OrderlyRestart => new PlanStep(at, kind, a, 0, 0, (long)random.NextLogUniform(20 * Millisecond, 14 * Second)),
-            StepKind.KeeperDeath => new PlanStep(at, kind, a, 0, random.Chance(0.3) ? 1 : 0, (long)random.NextLogUniform(100 * Millisecond, 6 * Second)),
+            StepKind.KeeperDeath =>
+                new PlanStep(at, kind, a, 0, random.Chance(0.3) ? 1 : 0, (long)random.NextLogUniform(100 * Millisecond, 6 * Second)),
             StepKind.WitnessHang => new PlanStep(at, kind, a, 0, 0, random.Between(Second, 25 * Second)),
             StepKind.WitnessRestart => new PlanStep(at, kind, a, 0, random.Chance(0.4) ? 1 : 0, 0),
             StepKind.Pause => new PlanStep(at, kind, a, 0, 0, random.Chance(0.6) ? PickPauseDuration(brief, swarm) : faultDuration),
@@ -216,10 +249,17 @@ public static class SimulationPlan
         };
     }
 
-    /// <summary>Returns a duration close to the lease: long enough for a view to form without the partitioned node, which may still return before its lease expires.</summary>
-    private static long PickDurationNearLease(RandomizedRunSettings swarm, SeededRandom random) => (long)(swarm.ClusterOptions.LinkDownTimeout.TotalNanoseconds * (0.9 + random.NextDouble()));
+    /// <summary>
+    /// Returns a duration close to the lease: long enough for a view to form without the partitioned node, which may still return before
+    /// its lease expires.
+    /// </summary>
+    private static long PickDurationNearLease(RandomizedRunSettings swarm, SeededRandom random) =>
+        (long)(swarm.ClusterOptions.LinkDownTimeout.TotalNanoseconds * (0.9 + random.NextDouble()));
 
-    /// <summary>Replaces half of the brief pauses with one near the threshold for a long pause. The other nodes have then just moved on, while the paused node still processes the datagrams in its socket.</summary>
+    /// <summary>
+    /// Replaces half of the brief pauses with one near the threshold for a long pause. The other nodes have then just moved on, while the
+    /// paused node still processes the datagrams in its socket.
+    /// </summary>
     private static long PickPauseDuration(long brief, RandomizedRunSettings swarm) =>
         brief % 2 == 0 ? (long)(swarm.ClusterOptions.LinkDownTimeout.TotalNanoseconds * (0.6 + (0.6 * (brief / 2 % 1000) / 1000))) : brief;
 
@@ -264,7 +304,8 @@ public static class SimulationPlan
                 < 0.15 => new PlanStep(at, StepKind.GroupJoin, node, session, random.Next(RandomizedRunSettings.GroupCount), 0),
                 < 0.22 => new PlanStep(at, StepKind.GroupLeave, node, session, random.Next(RandomizedRunSettings.GroupCount), 0),
                 < 0.25 => new PlanStep(at, StepKind.SessionEnd, node, session, 0, 0),
-                _ => new PlanStep(at, random.Chance(swarm.SafeMessageShare) ? StepKind.GroupSendSafe : StepKind.GroupSendAgreed, node, session, size, 0),
+                _ => new PlanStep(
+                    at, random.Chance(swarm.SafeMessageShare) ? StepKind.GroupSendSafe : StepKind.GroupSendAgreed, node, session, size, 0),
             });
         }
     }

@@ -3,12 +3,19 @@ namespace Membership.Simulation;
 /// <summary>The settings of a simulation run that the caller fixes, instead of deriving them from the seed.</summary>
 /// <param name="Nodes">The number of nodes. Runs with lock contention or slow keepers may use fewer.</param>
 /// <param name="LockContention">Whether clients contend for many locks. If null, the seed decides.</param>
-/// <param name="KeeperFaults">Whether keepers and services are slow, freeze and die, and some resources are exclusive. If null, the seed decides.</param>
-/// <param name="Fencing">Whether the run has keeper faults and also fence devices and watchdogs that power off or reset hosts. If null, the seed decides.</param>
+/// <param name="KeeperFaults">
+/// Whether keepers and services are slow, freeze and die, and some resources are exclusive. If null, the seed decides.
+/// </param>
+/// <param name="Fencing">
+/// Whether the run has keeper faults and also fence devices and watchdogs that power off or reset hosts. If null, the seed decides.
+/// </param>
 public sealed record SimulationRunOptions(int Nodes = 5, bool? LockContention = null, bool? KeeperFaults = null, bool? Fencing = null)
 {
     /// <summary>These settings as command-line arguments.</summary>
-    public string CommandLineArguments => (Nodes == 5 ? "" : $" --nodes {Nodes}") + FormatToggle(LockContention, "contention") + FormatToggle(KeeperFaults, "owners") + FormatToggle(Fencing, "fencing");
+    public string CommandLineArguments =>
+        (Nodes == 5 ? "" : $" --nodes {Nodes}") + FormatToggle(LockContention, "contention") + FormatToggle(KeeperFaults, "owners")
+        + FormatToggle(Fencing, "fencing");
 
-    private static string FormatToggle(bool? isEnabled, string name) => isEnabled switch { true => $" --{name}", false => $" --no-{name}", null => "" };
+    private static string FormatToggle(bool? isEnabled, string name) =>
+        isEnabled switch { true => $" --{name}", false => $" --no-{name}", null => "" };
 }

@@ -23,9 +23,15 @@ public class SimulationTests(ITestOutputHelper output)
             var seed = ulong.Parse(fields[0], CultureInfo.InvariantCulture);
             var nodes = fields.Length > 1 && int.TryParse(fields[1], CultureInfo.InvariantCulture, out var number) ? number : 5;
             var keepIndex = Array.IndexOf(fields, "keep");
-            IReadOnlyList<int>? keep = keepIndex < 0 ? null : [.. fields[keepIndex + 1].Split(',').Select(number => int.Parse(number, CultureInfo.InvariantCulture))];
+            IReadOnlyList<int>? keep = keepIndex < 0
+                ? null
+                : [.. fields[keepIndex + 1].Split(',').Select(number => int.Parse(number, CultureInfo.InvariantCulture))];
 
-            var result = Simulator.Run(seed, new SimulationRunOptions(nodes, fields.Contains("contention"), fields.Contains("owners") ? true : fields.Contains("fencing") ? null : false, fields.Contains("fencing")), keep);
+            var result = Simulator.Run(
+                seed,
+                new SimulationRunOptions(
+                    nodes, fields.Contains("contention"), fields.Contains("owners") ? true : fields.Contains("fencing") ? null : false,
+                    fields.Contains("fencing")), keep);
 
             Assert.True(result.Outcome != RunOutcome.Failed, $"seed {seed}: {string.Join('\n', result.Violations)}");
         }
@@ -42,7 +48,9 @@ public class SimulationTests(ITestOutputHelper output)
         campaign.Run(Enumerable.Range(0, RandomSeedCount).Select(number => baseSeed + (ulong)number), 2, null, output.WriteLine);
 
         output.WriteLine(campaign.FormatReport());
-        Assert.True(campaign.FailedRuns.Count == 0, $"base seed {baseSeed}: {string.Join('\n', campaign.FailedRuns.Select(run => $"{run.Seed}: {run.Violations[0]}"))}");
+        Assert.True(
+            campaign.FailedRuns.Count == 0,
+            $"base seed {baseSeed}: {string.Join('\n', campaign.FailedRuns.Select(run => $"{run.Seed}: {run.Violations[0]}"))}");
     }
 
     [Fact]
@@ -54,7 +62,8 @@ public class SimulationTests(ITestOutputHelper output)
         campaign.Run(Enumerable.Range(0, ContentionSeedCount).Select(_ => random.NextUInt64() >> 16).ToList(), 2, null, output.WriteLine);
 
         output.WriteLine(campaign.FormatReport());
-        Assert.True(campaign.FailedRuns.Count == 0, string.Join('\n', campaign.FailedRuns.Select(run => $"{run.Seed}: {run.Violations[0]}")));
+        Assert.True(
+            campaign.FailedRuns.Count == 0, string.Join('\n', campaign.FailedRuns.Select(run => $"{run.Seed}: {run.Violations[0]}")));
     }
 
     [Fact]
@@ -66,7 +75,8 @@ public class SimulationTests(ITestOutputHelper output)
         campaign.Run(Enumerable.Range(0, KeeperFaultSeedCount).Select(_ => random.NextUInt64() >> 16).ToList(), 2, null, output.WriteLine);
 
         output.WriteLine(campaign.FormatReport());
-        Assert.True(campaign.FailedRuns.Count == 0, string.Join('\n', campaign.FailedRuns.Select(run => $"{run.Seed}: {run.Violations[0]}")));
+        Assert.True(
+            campaign.FailedRuns.Count == 0, string.Join('\n', campaign.FailedRuns.Select(run => $"{run.Seed}: {run.Violations[0]}")));
     }
 
     [Fact]
@@ -78,7 +88,8 @@ public class SimulationTests(ITestOutputHelper output)
         campaign.Run(Enumerable.Range(0, KeeperFaultSeedCount).Select(_ => random.NextUInt64() >> 16).ToList(), 2, null, output.WriteLine);
 
         output.WriteLine(campaign.FormatReport());
-        Assert.True(campaign.FailedRuns.Count == 0, string.Join('\n', campaign.FailedRuns.Select(run => $"{run.Seed}: {run.Violations[0]}")));
+        Assert.True(
+            campaign.FailedRuns.Count == 0, string.Join('\n', campaign.FailedRuns.Select(run => $"{run.Seed}: {run.Violations[0]}")));
     }
 
     [Theory]

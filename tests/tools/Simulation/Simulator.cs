@@ -23,8 +23,21 @@ public enum RunOutcome
 
 /// <summary>The outcome and statistics of one simulation run.</summary>
 public sealed record SimulationRunResult(
-    ulong Seed, RunOutcome Outcome, IReadOnlyList<Violation> Violations, ulong TraceHash, TimeSpan Simulated, TimeSpan ProcessingTime, long Events,
-    int Views, long Sends, long Deliveries, int[] Steps, long[] NetworkFaults, TimeSpan Convergence, GroupStatistics Groups, FencingStatistics Power);
+    ulong Seed,
+    RunOutcome Outcome,
+    IReadOnlyList<Violation> Violations,
+    ulong TraceHash,
+    TimeSpan Simulated,
+    TimeSpan ProcessingTime,
+    long Events,
+    int Views,
+    long Sends,
+    long Deliveries,
+    int[] Steps,
+    long[] NetworkFaults,
+    TimeSpan Convergence,
+    GroupStatistics Groups,
+    FencingStatistics Power);
 
 /// <summary>Runs the deterministic cluster simulation for one seed.</summary>
 public static class Simulator
@@ -38,15 +51,21 @@ public static class Simulator
     private const int StackFramesShown = 6;
     private const long Second = 1_000_000_000;
 
-    /// <summary>The time allowed, on top of two rotations, for the release of a held token. The request may reach the holder just before the token does, and is then repeated after 10 ms.</summary>
+    /// <summary>
+    /// The time allowed, on top of two rotations, for the release of a held token. The request may reach the holder just before the token
+    /// does, and is then repeated after 10 ms.
+    /// </summary>
     private const long TokenReleaseAllowance = 15_000_000;
 
     private static readonly TimeSpan QuietPeriod = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan MergeAllowance = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan HoldDownMax = TimeSpan.FromSeconds(60);
 
-    /// <summary>Simulates one seed. <paramref name="keep"/> lists the indexes of the plan's steps to execute; null executes all of them.</summary>
-    public static SimulationRunResult Run(ulong seed, SimulationRunOptions? options = null, IReadOnlyList<int>? keep = null, Action<string>? trace = null)
+    /// <summary>
+    /// Simulates one seed. <paramref name="keep"/> lists the indexes of the plan's steps to execute; null executes all of them.
+    /// </summary>
+    public static SimulationRunResult Run(
+        ulong seed, SimulationRunOptions? options = null, IReadOnlyList<int>? keep = null, Action<string>? trace = null)
     {
         var swarm = RandomizedRunSettings.Generate(seed, options ?? new SimulationRunOptions());
         var plan = SimulationPlan.Generate(swarm, seed);
@@ -60,7 +79,9 @@ public static class Simulator
         var world = new SimulatedCluster(swarm.ClusterOptions, seed, ciphers) { TraceSink = trace };
         world.Network.Options = swarm.Network;
         var random = new SeededRandom(seed).Fork(9);
-        var witness = swarm.ClusterOptions.Quorum is { Witness: not WitnessAlgorithm.None } quorum ? new VirtualWitness(world, quorum.Witness, quorum.WitnessVotes) : null;
+        var witness = swarm.ClusterOptions.Quorum is { Witness: not WitnessAlgorithm.None } quorum
+            ? new VirtualWitness(world, quorum.Witness, quorum.WitnessVotes)
+            : null;
         var runner = new PlanStepRunner(world, swarm.ClusterOptions, steps, random.Fork(1)) { Witness = witness };
         var convergence = TimeSpan.Zero;
         var violations = new List<Violation>();
@@ -71,7 +92,8 @@ public static class Simulator
             world.History.ChecksExclusiveIntervals = swarm.HasDisjointExclusivePeriods;
             world.History.RequiresPrimaryViewOverlap = witness is null;
             world.ChecksStartsBeforeFencing = swarm.HasSingleQuoratePartition;
-            if (swarm.HasSingleQuoratePartition && !swarm.FaultKinds.Contains(StepKind.CrashWithoutDisk)) world.EnableOperatorCommandCheck();
+            if (swarm.HasSingleQuoratePartition && !swarm.FaultKinds.Contains(StepKind.CrashWithoutDisk))
+                world.EnableOperatorCommandCheck();
             swarm.ScheduleUpgrades(world, seed);
             StartAllHosts(world, swarm, random);
             swarm.ScheduleQuorumChanges(world, seed);
@@ -81,7 +103,8 @@ public static class Simulator
             if (swarm.Contention is { } contention) world.StartLockContention(contention);
             else foreach (var host in world.Hosts) host.StartLockClients(swarm.LockClientsPerNode, swarm.LockClientsMigrate);
             swarm.ScheduleConfigurationChanges(world, seed);
-            if (world.RunTo((long)RandomizedRunSettings.FaultPhaseDuration.TotalNanoseconds)) convergence = EndFaultsAndConverge(world, swarm, runner, seed);
+            if (world.RunTo((long)RandomizedRunSettings.FaultPhaseDuration.TotalNanoseconds))
+                convergence = EndFaultsAndConverge(world, swarm, runner, seed);
         }
         catch (OutsideGuaranteesException)
         {
@@ -93,15 +116,23 @@ public static class Simulator
         }
         violations.AddRange(world.History.Violations);
         var outcome = violations.Count > 0 ? RunOutcome.Failed
-            : isVoid || world.History.DeliveryCount < DeliveriesMin || world.History.RegularViewCount < ViewsMin ? RunOutcome.Void : RunOutcome.Passed;
+            : isVoid || world.History.DeliveryCount < DeliveriesMin || world.History.RegularViewCount < ViewsMin ? RunOutcome.Void
+            : RunOutcome.Passed;
         return new SimulationRunResult(
-            seed, outcome, violations, world.TraceHash, TimeSpan.FromMicroseconds(world.Now / 1000), Stopwatch.GetElapsedTime(began), world.EventsProcessed,
+            seed, outcome, violations, world.TraceHash, TimeSpan.FromMicroseconds(world.Now / 1000), Stopwatch.GetElapsedTime(began),
+            world.EventsProcessed,
             world.History.RegularViewCount, world.History.SendCount, world.History.DeliveryCount, runner.StepCounts,
-            [world.Network.LostDatagramCount, world.Network.DuplicatedDatagramCount, world.Network.ReorderedDatagramCount, world.Network.CorruptedDatagramCount, world.Network.ReplayedDatagramCount], convergence,
+            [
+                world.Network.LostDatagramCount, world.Network.DuplicatedDatagramCount, world.Network.ReorderedDatagramCount,
+                world.Network.CorruptedDatagramCount, world.Network.ReplayedDatagramCount,
+            ], convergence,
             world.GroupStatistics, world.FencingStatistics);
     }
 
-    /// <summary>Converts an exception into a violation that is reported with the run's seed. A node must never throw, whatever it receives from the network.</summary>
+    /// <summary>
+    /// Converts an exception into a violation that is reported with the run's seed. A node must never throw, whatever it receives from the
+    /// network.
+    /// </summary>
     internal static Violation ToViolation(Exception thrown) => thrown switch
     {
         InvariantBrokenException broken => new Violation(broken.Id, $"a node stopped: {broken.Message}", GetTopStackFrames(broken)),
@@ -126,7 +157,10 @@ public static class Simulator
         }
     }
 
-    /// <summary>Ends all faults, and checks that the nodes form one view, deliver every message and then remain stable. Returns the time that convergence took.</summary>
+    /// <summary>
+    /// Ends all faults, and checks that the nodes form one view, deliver every message and then remain stable. Returns the time that
+    /// convergence took.
+    /// </summary>
     private static TimeSpan EndFaultsAndConverge(SimulatedCluster world, RandomizedRunSettings swarm, PlanStepRunner runner, ulong seed)
     {
         runner.EndAllFaults();
@@ -135,10 +169,13 @@ public static class Simulator
         new PowerRestoreCheck(world).WaitUntilAllPoweredOn();
         var began = world.Now;
         if (swarm.Contention is null) StopAllLockClients(world);
-        var bound = (3 * (swarm.ClusterOptions.TokenTimeout + swarm.ClusterOptions.ConsensusTimeout)) + MergeAllowance + (runner.MayHaveNodeInHoldDown ? HoldDownMax : TimeSpan.Zero) + (swarm.ConfigurationChangeInterval is null ? TimeSpan.Zero : MergeAllowance);
+        var bound = (3 * (swarm.ClusterOptions.TokenTimeout + swarm.ClusterOptions.ConsensusTimeout)) + MergeAllowance
+            + (runner.MayHaveNodeInHoldDown ? HoldDownMax : TimeSpan.Zero)
+            + (swarm.ConfigurationChangeInterval is null ? TimeSpan.Zero : MergeAllowance);
         var deadline = began + (long)bound.TotalNanoseconds;
 
-        // Silence that began during the faults can still cause a peer to be declared down. The calm period (I15) starts only after that timeout.
+        // Silence that began during the faults can still cause a peer to be declared down. The calm period (I15) starts only after that
+        // timeout.
         world.RunTo(began + (2 * (long)swarm.ClusterOptions.LinkDownTimeout.TotalNanoseconds));
         var check = 0;
         var settled = world.RunTo(deadline, () => ++check % 64 == 0 && IsSettled(world));
@@ -156,7 +193,8 @@ public static class Simulator
 
             world.RunTo(calmSince + Second);
             if (swarm.Contention is not null) calmSince = DrainLockContention(world, swarm);
-            foreach (var host in world.Hosts) runner.Submit(host, 100, 3, host.NodeIndex % 2 == 0 ? DeliveryLevel.Safe : DeliveryLevel.Agreed);
+            foreach (var host in world.Hosts)
+                runner.Submit(host, 100, 3, host.NodeIndex % 2 == 0 ? DeliveryLevel.Safe : DeliveryLevel.Agreed);
             runner.SendToGroupsWhenQuiet();
             swarm.RevertOperatorCommands(world);
             world.RunTo(calmSince + (QuietPeriod.Ticks * 100 / 2));
@@ -188,20 +226,29 @@ public static class Simulator
         foreach (var host in world.Hosts) host.StopLockClients();
     }
 
-    /// <summary>Lets clients contend for locks without faults, and then has them release everything. Returns the time from which all nodes should be idle.</summary>
+    /// <summary>
+    /// Lets clients contend for locks without faults, and then has them release everything. Returns the time from which all nodes should be
+    /// idle.
+    /// </summary>
     private static long DrainLockContention(SimulatedCluster world, RandomizedRunSettings swarm)
     {
         world.BeginFaultFreePhase();
         world.RunTo(world.Now + (2 * Second));
         StopAllLockClients(world);
         var check = 0;
-        world.RunTo(world.Now + (long)MergeAllowance.TotalNanoseconds, () => ++check % 64 == 0 && world.Hosts.All(static host => host.Node?.Locks.Entries.Any() is not true));   // each waiter in turn acquires its lock and releases it
-        var idleAt = world.Now + (2 * (long)swarm.ClusterOptions.LinkDownTimeout.TotalNanoseconds);   // a node that lost a member of its view waits this long
+        // Each waiter in turn acquires its lock and releases it.
+        world.RunTo(world.Now + (long)MergeAllowance.TotalNanoseconds, () =>
+            ++check % 64 == 0 && world.Hosts.All(static host => host.Node?.Locks.Entries.Any() is not true));
+        // A node that lost a member of its view waits this long.
+        var idleAt = world.Now + (2 * (long)swarm.ClusterOptions.LinkDownTimeout.TotalNanoseconds);
         world.RunTo(idleAt);
         return idleAt;
     }
 
-    /// <summary>Checks D5: the node that holds the token of an idle ring releases it on request. A message must reach all nodes within two rotations, without waiting for the hold time.</summary>
+    /// <summary>
+    /// Checks D5: the node that holds the token of an idle ring releases it on request. A message must reach all nodes within two
+    /// rotations, without waiting for the hold time.
+    /// </summary>
     private static void CheckIdleRingLatency(SimulatedCluster world, PlanStepRunner runner, SimulatedHost sender)
     {
         if (world.History.Violations.Count > 0) return;
@@ -220,7 +267,9 @@ public static class Simulator
             return;
         }
 
-        throw new InvariantViolationException("D5", $"a message from node {sender.Id} on an idle ring did not reach node {missing.Min(node => node.Value)} within {(limit - began) / 1e6:F0} ms, because the token was held");
+        throw new InvariantViolationException(
+            "D5",
+            $"a message from node {sender.Id} on an idle ring did not reach node {missing.Min(node => node.Value)} within {(limit - began) / 1e6:F0} ms, because the token was held");
     }
 
     private static bool IsSettled(SimulatedCluster world)
@@ -229,7 +278,9 @@ public static class Simulator
         if (view is null || view.Members.Count != world.Hosts.Count) return false;
         foreach (var host in world.Hosts)
         {
-            if (host.Node is not { RingState: TotemState.Operational, QueuedBytes: 0 } || host.LastRegularView is not { } own || own.Id != view.Id) return false;
+            if (host.Node is not { RingState: TotemState.Operational, QueuedBytes: 0 } || host.LastRegularView is not { } own
+                || own.Id != view.Id)
+                return false;
         }
         return true;
     }

@@ -12,7 +12,8 @@ public class SimulatorComponentTests
     {
         var queue = new EventQueue();
         var random = new SeededRandom(5);
-        for (var i = 0; i < 2000; i++) queue.Push(new ScheduledEvent(random.Next(50), (ulong)random.Next(1000), ScheduledEventKind.Call, i, 0, 0, null));
+        for (var i = 0; i < 2000; i++)
+            queue.Push(new ScheduledEvent(random.Next(50), (ulong)random.Next(1000), ScheduledEventKind.Call, i, 0, 0, null));
 
         var last = (At: -1L, Tie: 0UL);
         while (queue.Count > 0)
@@ -30,7 +31,15 @@ public class SimulatorComponentTests
     [InlineData(1000, 1200, 600)]
     public void Reduced_path_MTU_causes_no_view_change(int token, int consensus, int linkDown)
     {
-        var world = new SimulatedCluster(new SimulatedClusterOptions { NodeCount = 3, TokenTimeout = TimeSpan.FromMilliseconds(token), ConsensusTimeout = TimeSpan.FromMilliseconds(consensus), LinkDownTimeout = TimeSpan.FromMilliseconds(linkDown) }, 1, new KeyedHashCipherSuite());
+        var world = new SimulatedCluster(
+            new SimulatedClusterOptions
+            {
+                NodeCount = 3,
+                TokenTimeout = TimeSpan.FromMilliseconds(token),
+                ConsensusTimeout = TimeSpan.FromMilliseconds(consensus),
+                LinkDownTimeout = TimeSpan.FromMilliseconds(linkDown),
+            },
+            1, new KeyedHashCipherSuite());
         var views = 0;
         world.ViewInstalled = (_, _) => views++;
         foreach (var host in world.Hosts) host.Start(hasDisk: true);
@@ -57,7 +66,9 @@ public class SimulatorComponentTests
     {
         var random = new SeededRandom(33);
 
-        Assert.Equal([0x562e55bb050d2eb0, 0xa545fa7018ca9897, 0x1e9fc95e704d8a22], new[] { random.NextUInt64(), random.NextUInt64(), random.NextUInt64() });
+        Assert.Equal(
+            [0x562e55bb050d2eb0, 0xa545fa7018ca9897, 0x1e9fc95e704d8a22],
+            new[] { random.NextUInt64(), random.NextUInt64(), random.NextUInt64() });
     }
 
     [Theory]
@@ -69,7 +80,8 @@ public class SimulatorComponentTests
     [InlineData("--keep", "1,-2", "--seed", "1")]
     [InlineData("--seeds")]
     [InlineData("--no-such-option")]
-    public void Invalid_argument_exits_with_the_usage_error_code(params string[] arguments) => Assert.Equal(CommandOptions.UsageExitCode, CommandLine.Main(arguments));
+    public void Invalid_argument_exits_with_the_usage_error_code(params string[] arguments) =>
+        Assert.Equal(CommandOptions.UsageExitCode, CommandLine.Main(arguments));
 
     [Fact]
     public void Virtual_disk_loses_an_interrupted_write_and_skips_ahead_after_a_damaged_one()
@@ -129,7 +141,11 @@ public class SimulatorComponentTests
     {
         var swarm = RandomizedRunSettings.Generate(77, new SimulationRunOptions());
 
-        Assert.Equal(SimulationPlan.Generate(swarm, 77), SimulationPlan.Generate(RandomizedRunSettings.Generate(77, new SimulationRunOptions()), 77));
-        Assert.NotEqual(SimulationPlan.Generate(swarm, 77), SimulationPlan.Generate(RandomizedRunSettings.Generate(78, new SimulationRunOptions()), 78));
+        Assert.Equal(
+            SimulationPlan.Generate(swarm, 77),
+            SimulationPlan.Generate(RandomizedRunSettings.Generate(77, new SimulationRunOptions()), 77));
+        Assert.NotEqual(
+            SimulationPlan.Generate(swarm, 77),
+            SimulationPlan.Generate(RandomizedRunSettings.Generate(78, new SimulationRunOptions()), 78));
     }
 }

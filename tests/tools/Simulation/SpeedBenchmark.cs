@@ -6,7 +6,9 @@ using Membership.Virtual;
 
 namespace Membership.Simulation;
 
-/// <summary>The benchmark of the simulator's own speed: five nodes, 100 messages/s, 2 ms per hop, one core, and every event checked.</summary>
+/// <summary>
+/// The benchmark of the simulator's own speed: five nodes, 100 messages/s, 2 ms per hop, one core, and every event checked.
+/// </summary>
 internal static class SpeedBenchmark
 {
     private const int NodeCount = 5;

@@ -62,7 +62,9 @@ public sealed class AllocationTests
     private static CpgNode CreateSingleNode(NonAllocatingEffects effects)
     {
         var core = new CpgNode(new CpgOptions { Self = NonAllocatingEffects.Self.Node });
-        core.OnView(new View(ViewId.Regular(NonAllocatingEffects.Ring), [NonAllocatingEffects.Self], null, [NonAllocatingEffects.Self], []), effects);
+        core.OnView(
+            new View(ViewId.Regular(NonAllocatingEffects.Ring), [NonAllocatingEffects.Self], null, [NonAllocatingEffects.Self], []),
+            effects);
         return core;
     }
 

@@ -5,7 +5,10 @@ using Xunit.Abstractions;
 
 namespace Membership.Cpg.Tests;
 
-/// <summary>Fuzzes the group layer. Invalid messages must be counted and dropped identically on all members, without exceptions or unbounded memory use.</summary>
+/// <summary>
+/// Fuzzes the group layer. Invalid messages must be counted and dropped identically on all members, without exceptions or unbounded memory
+/// use.
+/// </summary>
 public sealed class FuzzTests(ITestOutputHelper output)
 {
     private const int Rounds = 60_000;
@@ -23,7 +26,8 @@ public sealed class FuzzTests(ITestOutputHelper output)
         channel.Settle();
         for (var round = 0; round < Rounds; round++)
         {
-            channel.Nodes[random.Next(3)].SubmitRaw(CorruptedMessage(random, channel.Nodes[0].Ring!.Id)); // not null: the ring was formed above
+            // Not null: the ring was formed above.
+            channel.Nodes[random.Next(3)].SubmitRaw(CorruptedMessage(random, channel.Nodes[0].Ring!.Id));
             if (random.Next(1000) == 0) channel.FormViews([0], [1, 2]);
             if (random.Next(500) != 0) continue;
             channel.FormViews([0, 1, 2]);
@@ -100,7 +104,10 @@ public sealed class FuzzTests(ITestOutputHelper output)
         var message = new byte[64];
         var length = GroupWire.WriteJoinListHeader(message, 0, ring);
 
-        Assert.Equal(GroupError.Malformed, lists.AddPart(new Delivery(ring, new Seq(1), 0, member.Node, member.Incarnation, 1, DeliveryLevel.Agreed, 2), message.AsSpan(0, length)));
+        Assert.Equal(
+            GroupError.Malformed,
+            lists.AddPart(
+                new Delivery(ring, new Seq(1), 0, member.Node, member.Incarnation, 1, DeliveryLevel.Agreed, 2), message.AsSpan(0, length)));
         Assert.True(lists.IsComplete);
         Assert.Empty(lists.ListsByMember[0].List.Parts);
     }

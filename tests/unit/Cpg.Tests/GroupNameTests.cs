@@ -65,7 +65,8 @@ public sealed class GroupNameTests
     [InlineData(new byte[] { (byte)'a', 0xE2, 0x82 })]
     [InlineData(new byte[] { (byte)'a', 7 })]
     [InlineData(new byte[] { 0xC2, 0x85 })]
-    public void Name_from_a_peer_is_rejected_if_empty_invalid_UTF8_or_with_control_characters(byte[] bytes) => Assert.False(GroupName.IsWellFormed(bytes));
+    public void Name_from_a_peer_is_rejected_if_empty_invalid_UTF8_or_with_control_characters(byte[] bytes) =>
+        Assert.False(GroupName.IsWellFormed(bytes));
 
     [Fact]
     public void Unassigned_character_is_rejected_locally_but_accepted_from_a_peer()

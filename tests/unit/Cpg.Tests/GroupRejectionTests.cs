@@ -8,10 +8,12 @@ public class GroupRejectionTests
     [Fact]
     public void Every_rejection_has_an_API_error_code_and_a_message()
     {
-        var rejections = Enum.GetValues<GroupRequestStatus>().Except([GroupRequestStatus.Accepted, GroupRequestStatus.QueueFull]).ToList();   // a full queue makes the sender wait and is not an error
+        // A full queue makes the sender wait and is not an error.
+        var rejections = Enum.GetValues<GroupRequestStatus>().Except([GroupRequestStatus.Accepted, GroupRequestStatus.QueueFull]).ToList();
 
         Assert.Equal(
-            ["GROUP_NAME", "ALREADY_JOINED", "NOT_JOINED", "MESSAGE_TOO_LARGE", "NODE_LEAVING", "MEMBERSHIPS_LIMIT"], rejections.Select(GroupRejection.GetErrorCode));
+            ["GROUP_NAME", "ALREADY_JOINED", "NOT_JOINED", "MESSAGE_TOO_LARGE", "NODE_LEAVING", "MEMBERSHIPS_LIMIT"],
+            rejections.Select(GroupRejection.GetErrorCode));
         Assert.All(rejections, status => Assert.EndsWith(".", GroupRejection.GetMessage(status), StringComparison.Ordinal));
     }
 }

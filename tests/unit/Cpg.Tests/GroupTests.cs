@@ -91,7 +91,9 @@ public sealed class GroupTests
         channel.Nodes[0].EndSession(1);
         channel.Settle();
 
-        Assert.Equal(["a: Leave +() -(1.1) = ()", "b: ProcessDown +() -(1.1) = (2.5)", "c: ProcessDown +() -(1.1) = ()"], channel.Nodes[1].Log[^3..]);
+        Assert.Equal(
+            ["a: Leave +() -(1.1) = ()", "b: ProcessDown +() -(1.1) = (2.5)", "c: ProcessDown +() -(1.1) = ()"],
+            channel.Nodes[1].Log[^3..]);
         channel.Nodes[0].EndSession(1);
         Assert.Equal(0, channel.Nodes[0].QueuedMessageCount);
     }

@@ -6,7 +6,9 @@ using Xunit.Abstractions;
 
 namespace Membership.Cpg.Tests;
 
-/// <summary>Runs random multi-node histories with every behaviour that extended virtual synchrony allows, and checks the invariants I33 to I40.</summary>
+/// <summary>
+/// Runs random multi-node histories with every behaviour that extended virtual synchrony allows, and checks the invariants I33 to I40.
+/// </summary>
 public sealed class ModelTests(ITestOutputHelper output)
 {
     private const int RunCount = 300;
@@ -23,8 +25,12 @@ public sealed class ModelTests(ITestOutputHelper output)
         for (var seed = first; seed < first + RunCount; seed++) total = total.Plus(Run(seed));
         output.WriteLine(total.ToString());
 
-        Assert.True(total.Deliveries > 50 * RunCount && total.Changes > 100 * RunCount, $"the runs produced too few deliveries or group changes: {total}");
-        Assert.True(total.Synchronisations > RunCount && total.AbortedSynchronisations > RunCount, $"the runs produced too few started or aborted join list exchanges: {total}");
+        Assert.True(
+            total.Deliveries > 50 * RunCount && total.Changes > 100 * RunCount,
+            $"the runs produced too few deliveries or group changes: {total}");
+        Assert.True(
+            total.Synchronisations > RunCount && total.AbortedSynchronisations > RunCount,
+            $"the runs produced too few started or aborted join list exchanges: {total}");
     }
 
     [Theory]
@@ -62,8 +68,10 @@ public sealed class ModelTests(ITestOutputHelper output)
             Assert.True(counters.TrueForAll(one => one.GetDroppedCount(error) == 0), $"seed {seed}: {error}");
         Assert.True(counters.TrueForAll(one => one.UnconfirmedMembershipCount == 0), $"seed {seed}: unconfirmed memberships were found");
         return new RunStatistics(
-            channel.History.GroupDeliveryCount, channel.History.GroupChangeCount, counters.Sum(one => one.JoinListExchangeCount), counters.Sum(one => one.AbortedJoinListExchangeCount),
-            counters.Sum(one => one.GetDroppedCount(GroupError.NotSynchronised)), counters.Sum(one => one.GetDroppedCount(GroupError.StaleJoinList)));
+            channel.History.GroupDeliveryCount, channel.History.GroupChangeCount, counters.Sum(one => one.JoinListExchangeCount),
+            counters.Sum(one => one.AbortedJoinListExchangeCount),
+            counters.Sum(one => one.GetDroppedCount(GroupError.NotSynchronised)),
+            counters.Sum(one => one.GetDroppedCount(GroupError.StaleJoinList)));
     }
 
     private static void RunRandomAction(ChannelNode node, Random random, double deliveryBurstProbability)
@@ -74,7 +82,10 @@ public sealed class ModelTests(ITestOutputHelper output)
             case 0: node.Join(node.GetSession(random.Next(3)), GroupNames[random.Next(GroupNames.Length)]); break;
             case 1: node.Leave(slot); break;
             case 2 when random.Next(6) == 0: node.EndSession(node.GetSession(random.Next(3))); break;
-            case < 8: node.Send(slot, Encoding.UTF8.GetBytes($"{random.Next()}"), random.Next(2) == 0 ? DeliveryLevel.Safe : DeliveryLevel.Agreed); break;
+            case < 8:
+                node.Send(
+                    slot, Encoding.UTF8.GetBytes($"{random.Next()}"), random.Next(2) == 0 ? DeliveryLevel.Safe : DeliveryLevel.Agreed);
+                break;
             case < 13: node.OrderNext(); break;
             default:
                 node.DeliverNext();
@@ -90,22 +101,32 @@ public sealed class ModelTests(ITestOutputHelper output)
     {
         while (random.Next(4) == 0) channel.Restart(random.Next(channel.Nodes.Count));
         var partitionCount = random.Next(1, 4);
-        var components = Enumerable.Range(0, channel.Nodes.Count).GroupBy(_ => random.Next(partitionCount)).Select(partition => partition.ToArray()).ToList();
+        var components = Enumerable.Range(0, channel.Nodes.Count)
+            .GroupBy(_ => random.Next(partitionCount))
+            .Select(partition => partition.ToArray())
+            .ToList();
         if (random.Next(4) == 0)
         {
             // Only some members install their view before the next view forms.
             foreach (var component in components) channel.FormViewOnSomeMembers(component, [.. component.Where(_ => random.Next(2) == 0)]);
             var nextPartitionCount = random.Next(1, 4);
-            components = [.. Enumerable.Range(0, channel.Nodes.Count).GroupBy(_ => random.Next(nextPartitionCount)).Select(partition => partition.ToArray())];
+            components =
+            [
+                .. Enumerable.Range(0, channel.Nodes.Count)
+                    .GroupBy(_ => random.Next(nextPartitionCount))
+                    .Select(partition => partition.ToArray()),
+            ];
         }
 
         foreach (var component in components) channel.FormViews(component);
     }
 
-    private readonly record struct RunStatistics(long Deliveries, long Changes, long Synchronisations, long AbortedSynchronisations, long NotSynchronised, long Stale)
+    private readonly record struct RunStatistics(
+        long Deliveries, long Changes, long Synchronisations, long AbortedSynchronisations, long NotSynchronised, long Stale)
     {
         public RunStatistics Plus(RunStatistics other) => new(
-            Deliveries + other.Deliveries, Changes + other.Changes, Synchronisations + other.Synchronisations, AbortedSynchronisations + other.AbortedSynchronisations,
+            Deliveries + other.Deliveries, Changes + other.Changes, Synchronisations + other.Synchronisations,
+            AbortedSynchronisations + other.AbortedSynchronisations,
             NotSynchronised + other.NotSynchronised, Stale + other.Stale);
     }
 }

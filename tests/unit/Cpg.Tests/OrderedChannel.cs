@@ -4,7 +4,9 @@ using Membership.Totem;
 
 namespace Membership.Cpg.Tests;
 
-/// <summary>A minimal model of a ring under extended virtual synchrony: one message log, of which each member has delivered a prefix.</summary>
+/// <summary>
+/// A minimal model of a ring under extended virtual synchrony: one message log, of which each member has delivered a prefix.
+/// </summary>
 internal sealed class SimulatedRing(RingId id, IReadOnlyList<ViewMember> members)
 {
     public RingId Id { get; } = id;
@@ -14,7 +16,10 @@ internal sealed class SimulatedRing(RingId id, IReadOnlyList<ViewMember> members
     public List<(Delivery Delivery, byte[] Payload)> Log { get; } = [];
 }
 
-/// <summary>Runs several group state machines over an ideal totally ordered channel. It simulates partitions, merges, restarts and views that only some members install.</summary>
+/// <summary>
+/// Runs several group state machines over an ideal totally ordered channel. It simulates partitions, merges, restarts and views that only
+/// some members install.
+/// </summary>
 /// <remarks>Every event on every node is also passed to the invariant checker.</remarks>
 internal sealed class OrderedChannel
 {
@@ -52,7 +57,9 @@ internal sealed class OrderedChannel
     public void FormViewOnSomeMembers(int[] component, int[] installing)
     {
         var nodes = component.Order().Select(position => Nodes[position]).ToList();
-        var ring = new SimulatedRing(new RingId(nodes[0].MemberIdentity.Node, ++_ringSequence, nodes[0].MemberIdentity.Incarnation), [.. nodes.Select(node => node.MemberIdentity)]);
+        var ring = new SimulatedRing(
+            new RingId(nodes[0].MemberIdentity.Node, ++_ringSequence, nodes[0].MemberIdentity.Incarnation),
+            [.. nodes.Select(node => node.MemberIdentity)]);
         foreach (var fromSameRing in nodes.GroupBy(node => node.Ring).ToList())
         {
             var old = fromSameRing.Key;
@@ -64,8 +71,8 @@ internal sealed class OrderedChannel
                 continue;
             }
 
-            // The regular view ends at the same log position for all members of the transitional view, at or after the last message that any of them
-            // delivered. Later messages may be lost, unless a member of the transitional view sent them.
+            // The regular view ends at the same log position for all members of the transitional view, at or after the last message that
+            // any of them delivered. Later messages may be lost, unless a member of the transitional view sent them.
             var regularEnd = _random.Next(fromSameRing.Max(node => node.DeliveredCount), old.Log.Count + 1);
             var firstLost = _random.Next(regularEnd, old.Log.Count + 1);
             ViewMember[] transitionalMembers = [.. fromSameRing.Select(node => node.MemberIdentity)];
@@ -157,7 +164,8 @@ internal sealed class ChannelNode : ICpgEffects
     {
         _history.RecordGroupJoinRequest(Incarnation, session, 100 + session, group);
         var result = Core.Join(session, 100 + session, group, this);
-        _history.RecordGroupJoinResult(Incarnation, session, 100 + session, group, result.Status == GroupRequestStatus.Accepted ? result.Slot : null);
+        _history.RecordGroupJoinResult(
+            Incarnation, session, 100 + session, group, result.Status == GroupRequestStatus.Accepted ? result.Slot : null);
         if (result.Status == GroupRequestStatus.Accepted) _lastSlot = result.Slot;
         return result;
     }
@@ -179,18 +187,24 @@ internal sealed class ChannelNode : ICpgEffects
     public SendResult Send(uint slot, ReadOnlySpan<byte> payload, DeliveryLevel level = DeliveryLevel.Agreed)
     {
         var result = Core.Send(slot, payload, level, this);
-        if (result.Status == GroupRequestStatus.Accepted) _history.RecordGroupSend(Incarnation, result.Counter, slot, Hash(payload), payload.Length, level);
+        if (result.Status == GroupRequestStatus.Accepted)
+            _history.RecordGroupSend(Incarnation, result.Counter, slot, Hash(payload), payload.Length, level);
         return result;
     }
 
     /// <summary>Submits raw bytes for ordering, without validation.</summary>
     public void SubmitRaw(params ReadOnlySpan<byte> message) => SubmitControl(message);
 
-    /// <summary>Simulates a token visit that orders one queued message. Returns false if the node has no ring or no queued message.</summary>
+    /// <summary>
+    /// Simulates a token visit that orders one queued message. Returns false if the node has no ring or no queued message.
+    /// </summary>
     public bool OrderNext()
     {
         if (Ring is not { } ring || !_queue.TryDequeue(out var next)) return false;
-        ring.Log.Add((new Delivery(ring.Id, new Seq((ulong)ring.Log.Count + 1), 0, MemberIdentity.Node, MemberIdentity.Incarnation, next.Counter, next.Level, 2), next.Payload));
+        ring.Log.Add(
+            (new Delivery(
+                ring.Id, new Seq((ulong)ring.Log.Count + 1), 0, MemberIdentity.Node, MemberIdentity.Incarnation, next.Counter, next.Level,
+                2), next.Payload));
         return true;
     }
 
@@ -229,7 +243,8 @@ internal sealed class ChannelNode : ICpgEffects
 
     public void SubmitControl(ReadOnlySpan<byte> payload)
     {
-        if (payload.Length > _messageBytes) throw new InvalidOperationException($"a control message of {payload.Length} bytes exceeds the ring's message size limit");
+        if (payload.Length > _messageBytes)
+            throw new InvalidOperationException($"a control message of {payload.Length} bytes exceeds the ring's message size limit");
         _queue.Enqueue((payload.ToArray(), ++_counter, DeliveryLevel.Agreed));
     }
 
@@ -257,7 +272,8 @@ internal sealed class ChannelNode : ICpgEffects
         _view = view.Id;
         if (view.IsTransitional) _history.RecordJoinListStatus(Incarnation, !Core.IsExchangingJoinLists);
         _history.RecordViewInstall(Incarnation, 0, view.Id, view.Members);
-        Log.Add($"{(view.IsTransitional ? "transitional" : "view")} ({string.Join(' ', view.Members.Select(member => member.Node.Value))})");
+        Log.Add(
+            $"{(view.IsTransitional ? "transitional" : "view")} ({string.Join(' ', view.Members.Select(member => member.Node.Value))})");
         Core.OnView(view, this);
     }
 
@@ -268,5 +284,6 @@ internal sealed class ChannelNode : ICpgEffects
         return hash;
     }
 
-    private static string FormatMembers(IEnumerable<GroupMember> members) => string.Join(' ', members.Select(member => $"{member.Node}.{member.Session}"));
+    private static string FormatMembers(IEnumerable<GroupMember> members) =>
+        string.Join(' ', members.Select(member => $"{member.Node}.{member.Session}"));
 }

@@ -15,7 +15,10 @@ public sealed class ViewTests
         channel.Settle();
 
         Assert.Equal(
-            ["transitional (1 2)", "view (1 2)", "a: NodeDown +() -(3.1) = (1.1 2.1)", "b: NodeDown +() -(3.1) = (1.1 2.1)", "b: 1.1 says before"],
+            [
+                "transitional (1 2)", "view (1 2)", "a: NodeDown +() -(3.1) = (1.1 2.1)", "b: NodeDown +() -(3.1) = (1.1 2.1)",
+                "b: 1.1 says before",
+            ],
             channel.Nodes[1].Log[^5..]);
         Assert.False(channel.Nodes[0].Core.IsExchangingJoinLists);
         Assert.Equal(0, channel.Nodes[0].QueuedMessageCount);
@@ -75,8 +78,12 @@ public sealed class ViewTests
         channel.Nodes[1].OrderNext();
         Deliver(channel);
 
-        Assert.Equal(["view (1 2)", "a: NodeUp +(2.1) -() = (1.1 2.1)", "b: Join +(1.2) -() = (1.2)", "a: 1.1 says new"], channel.Nodes[0].Log[^4..]);
-        Assert.Equal(["view (1 2)", "a: NodeUp +(1.1) -() = (1.1 2.1)", "b: Join +(1.2) -() = (1.2)", "a: 1.1 says new"], channel.Nodes[1].Log[^4..]);
+        Assert.Equal(
+            ["view (1 2)", "a: NodeUp +(2.1) -() = (1.1 2.1)", "b: Join +(1.2) -() = (1.2)", "a: 1.1 says new"],
+            channel.Nodes[0].Log[^4..]);
+        Assert.Equal(
+            ["view (1 2)", "a: NodeUp +(1.1) -() = (1.1 2.1)", "b: Join +(1.2) -() = (1.2)", "a: 1.1 says new"],
+            channel.Nodes[1].Log[^4..]);
     }
 
     [Fact]
@@ -101,7 +108,8 @@ public sealed class ViewTests
     {
         var channel = CreateJustMerged();
         channel.FormViews([0, 1]);
-        Assert.Equal(1, channel.Nodes[1].QueuedMessageCount); // the previous view's join list; the new list is submitted once that one is ordered
+        // The previous view's join list; the new list is submitted once that one is ordered.
+        Assert.Equal(1, channel.Nodes[1].QueuedMessageCount);
         channel.Nodes[1].OrderNext();
         Order(channel.Nodes[0], channel.Nodes[0].QueuedMessageCount);
         Deliver(channel);
@@ -135,7 +143,8 @@ public sealed class ViewTests
     {
         var channel = CreateJustMerged();
         var list = new byte[64];
-        var length = GroupWire.WriteJoinListHeader(list, 0, channel.Nodes[0].Ring!.Id); // not null: the two nodes have merged into this ring
+        // Not null: the two nodes have merged into this ring.
+        var length = GroupWire.WriteJoinListHeader(list, 0, channel.Nodes[0].Ring!.Id);
         list[1] = GroupWire.LastPartFlag;
         list = [.. list[..length], 1, (byte)'a', 2, 1, 9, 0, 1, 10, 0]; // assigns slot 1 twice: to session 9 and to session 10
         foreach (var node in channel.Nodes) node.Core.OnMessage(CreateDelivery(channel, 1), list, node);
@@ -197,13 +206,15 @@ public sealed class ViewTests
         channel.Settle();
         Assert.Empty(channel.Nodes[1].Core.GroupNames);
         Assert.Empty(channel.History.Violations);
-        Assert.Throws<ArgumentOutOfRangeException>(() => new CpgNode(new CpgOptions { Self = new Links.NodeId(1), MessageBytesMax = CpgOptions.MessageBytesMin - 1 }));
+        Assert.Throws<ArgumentOutOfRangeException>(
+            () => new CpgNode(new CpgOptions { Self = new Links.NodeId(1), MessageBytesMax = CpgOptions.MessageBytesMin - 1 }));
     }
 
     [Fact]
     public void Repeated_view_changes_queue_only_one_join_list()
     {
-        var channel = new OrderedChannel(2, messageBytes: CpgOptions.MessageBytesMin);   // a small message limit splits the join list into several parts
+        // A small message limit splits the join list into several parts.
+        var channel = new OrderedChannel(2, messageBytes: CpgOptions.MessageBytesMin);
         channel.FormViews([0], [1]);
         foreach (var node in channel.Nodes)
         {
@@ -223,10 +234,14 @@ public sealed class ViewTests
         Assert.Equal(partsOfOneList, channel.Nodes.Select(node => node.QueuedMessageCount));
         channel.Settle();
         Assert.All(channel.Nodes, node => Assert.False(node.Core.IsExchangingJoinLists));
-        Assert.All(channel.Nodes, node => Assert.Equal(2, node.Core.MembersOf("07 of a name that makes the list long enough for some parts").Count));
+        Assert.All(channel.Nodes, node =>
+            Assert.Equal(2, node.Core.MembersOf("07 of a name that makes the list long enough for some parts").Count));
     }
 
-    /// <summary>Creates two newly merged nodes, each with a member of group "a", before anything is ordered. Node 1 has queued a join to "b" and a message after its join list.</summary>
+    /// <summary>
+    /// Creates two newly merged nodes, each with a member of group "a", before anything is ordered. Node 1 has queued a join to "b" and a
+    /// message after its join list.
+    /// </summary>
     private static OrderedChannel CreateJustMerged()
     {
         var channel = new OrderedChannel(2);
@@ -253,7 +268,10 @@ public sealed class ViewTests
     }
 
     private static Delivery CreateDelivery(OrderedChannel channel, int sender) =>
-        new(channel.Nodes[0].Ring!.Id, new Seq(1), 0, channel.Nodes[sender].MemberIdentity.Node, channel.Nodes[sender].MemberIdentity.Incarnation, 0, DeliveryLevel.Agreed, 2); // not null: the caller has formed the ring
+        // Not null: the caller has formed the ring.
+        new(
+            channel.Nodes[0].Ring!.Id, new Seq(1), 0, channel.Nodes[sender].MemberIdentity.Node,
+            channel.Nodes[sender].MemberIdentity.Incarnation, 0, DeliveryLevel.Agreed, 2);
 
     private static void Order(ChannelNode node, int count)
     {

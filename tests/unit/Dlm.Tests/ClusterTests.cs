@@ -8,7 +8,8 @@ public sealed class ClusterTests
     [Theory]
     [InlineData(0, 1)]
     [InlineData(1, 1024)]
-    public void Fencing_tokens_reserve_a_range_for_local_acquisitions_and_increase_across_era_rollover(uint protocolVersion, uint acquisitionsAllowed)
+    public void Fencing_tokens_reserve_a_range_for_local_acquisitions_and_increase_across_era_rollover(
+        uint protocolVersion, uint acquisitionsAllowed)
     {
         var cluster = new LockCluster { ProtocolVersion = protocolVersion, MaxStepsPerEra = 10 };
         var (n1, n2) = (cluster.Start(1, 11), cluster.Start(2, 21));
@@ -28,7 +29,9 @@ public sealed class ClusterTests
         Assert.Equal(protocolVersion > 0 ? [4, 5, 6, 7] : [4], n1.StartedEras);
     }
 
-    /// <summary>The absent peer may hold locks for as long as the partition lasts, but a lock that was released on this node is known to be free.</summary>
+    /// <summary>
+    /// The absent peer may hold locks for as long as the partition lasts, but a lock that was released on this node is known to be free.
+    /// </summary>
     [Fact]
     public void Isolated_quorate_node_keeps_granting_a_released_lock_across_era_rollover()
     {
@@ -53,14 +56,17 @@ public sealed class ClusterTests
     }
 
     /// <summary>
-    /// Node 1 is partitioned for less than its lease. Its client releases the lock during the partition or right after node 1 rejoins. While the table snapshot is being sent to node 1, node 2 is killed and node 3 is partitioned. If the release was already ordered, the lock may have a new holder on node 3. Neither node 1 nor the restarted node 2 knows this.
+    /// Node 1 is partitioned for less than its lease. Its client releases the lock during the partition or right after node 1 rejoins.
+    /// While the table snapshot is being sent to node 1, node 2 is killed and node 3 is partitioned. If the release was already ordered,
+    /// the lock may have a new holder on node 3. Neither node 1 nor the restarted node 2 knows this.
     /// </summary>
     [Theory]
     [InlineData(0, false)]
     [InlineData(1, false)]
     [InlineData(0, true)]
     [InlineData(1, true)]
-    public void Lock_whose_release_is_replayed_in_a_later_view_waits_for_leases_outside_the_view(uint protocolVersion, bool releasesAfterRejoin)
+    public void Lock_whose_release_is_replayed_in_a_later_view_waits_for_leases_outside_the_view(
+        uint protocolVersion, bool releasesAfterRejoin)
     {
         var cluster = new LockCluster { ProtocolVersion = protocolVersion };
         var (n1, n2, n3) = (cluster.Start(1, 11), cluster.Start(2, 21), cluster.Start(3, 31));
@@ -69,7 +75,8 @@ public sealed class ClusterTests
         n1.Acquire(first);
         cluster.DeliverAll();
         n3.Acquire(waiting);
-        for (var request = 2UL; request < 50; request++) n3.Acquire(waiting, $"item {request}", request);   // makes the snapshot span many chunks
+        // Makes the snapshot span many chunks.
+        for (var request = 2UL; request < 50; request++) n3.Acquire(waiting, $"item {request}", request);
         cluster.DeliverAll();
         cluster.SetTime(8);
         cluster.ConfirmRing(n1, n2, n3);
@@ -87,7 +94,9 @@ public sealed class ClusterTests
         while (cluster.HasOperationsInFlight) cluster.DeliverNext();
         cluster.ConfirmRing(n1, n2, n3);
         Assert.True(n1.ReplicationCore.IsReceivingSnapshot);
-        Assert.Equal(releasesAfterRejoin, n3.Events.Exists(lockEvent => lockEvent is { Request: 1, Kind: LockEventKind.Granted } && lockEvent.Session.Number == waiting));
+        Assert.Equal(
+            releasesAfterRejoin,
+            n3.Events.Exists(lockEvent => lockEvent is { Request: 1, Kind: LockEventKind.Granted } && lockEvent.Session.Number == waiting));
         var holdsUntil = n3.ReplicationCore.LeaseExpiresAt;
         cluster.DropMessages();
 
@@ -107,16 +116,19 @@ public sealed class ClusterTests
     }
 
     /// <summary>
-    /// Node 3 releases or downgrades its lock, and node 2 acquires it. Node 4, which knows this, restarts and forms a view with nodes 1 and 5, which do not. Node 3 joins them while its own lease and that of node 2 are still valid.
+    /// Node 3 releases or downgrades its lock, and node 2 acquires it. Node 4, which knows this, restarts and forms a view with nodes 1 and
+    /// 5, which do not. Node 3 joins them while its own lease and that of node 2 are still valid.
     /// </summary>
     [Theory]
     [InlineData(LockMode.ProtectedWrite, null, LockMode.Exclusive, false)]
     [InlineData(LockMode.ProtectedWrite, null, LockMode.Exclusive, true)]
     [InlineData(LockMode.Exclusive, LockMode.ProtectedRead, LockMode.ProtectedRead, false)]
-    public void Stale_table_does_not_grant_based_on_entries_of_a_node_that_saw_a_newer_table(LockMode initialMode, LockMode? downgradeMode, LockMode outsideMode, bool isViewInterrupted)
+    public void Stale_table_does_not_grant_based_on_entries_of_a_node_that_saw_a_newer_table(
+        LockMode initialMode, LockMode? downgradeMode, LockMode outsideMode, bool isViewInterrupted)
     {
         var cluster = new LockCluster { ProtocolVersion = 3 };
-        var (n1, n2, n3, n4, n5) = (cluster.Start(1, 11), cluster.Start(2, 21), cluster.Start(3, 31), cluster.Start(4, 41), cluster.Start(5, 51));
+        var (n1, n2, n3, n4, n5) =
+            (cluster.Start(1, 11), cluster.Start(2, 21), cluster.Start(3, 31), cluster.Start(4, 41), cluster.Start(5, 51));
         var (first, second) = (n3.OpenSession(), n2.OpenSession());
         cluster.FormFirstView(n1, n2, n3, n4, n5);
         n3.Acquire(first, mode: initialMode);
@@ -129,7 +141,8 @@ public sealed class ClusterTests
         cluster.SetTime(12);
         cluster.ConfirmRing(n2, n3, n4);
         cluster.Tick(n2, n3, n4);
-        if (downgradeMode is { } weakerMode) n3.RunInput(() => n3.Locks.ConvertLockMode(first, new LockOperation.Convert(first, 1, weakerMode, Waits: true), n3));
+        if (downgradeMode is { } weakerMode)
+            n3.RunInput(() => n3.Locks.ConvertLockMode(first, new LockOperation.Convert(first, 1, weakerMode, Waits: true), n3));
         else n3.RunInput(() => n3.Locks.Release(first, 1, n3));
         n2.Acquire(second, mode: outsideMode);
         cluster.DeliverAll();
@@ -156,7 +169,8 @@ public sealed class ClusterTests
         cluster.SetTime(18);
         cluster.ConfirmRing(n1, n3, n4, n5);
         cluster.Tick(n1, n3, n4, n5);
-        Assert.Equal(downgradeMode is null, n1.Events.Exists(static lockEvent => lockEvent.Kind == LockEventKind.Granted));   // after a downgrade, node 3 holds the lock until its client's lease expires
+        // After a downgrade, node 3 holds the lock until its client's lease expires.
+        Assert.Equal(downgradeMode is null, n1.Events.Exists(static lockEvent => lockEvent.Kind == LockEventKind.Granted));
     }
 
     [Fact]
@@ -168,7 +182,13 @@ public sealed class ClusterTests
         cluster.FormFirstView(n1, n2);
         void Acquire(LockCluster.Member node, uint session, ulong request, string name, ulong firstRequestOfWorkUnit)
         {
-            node.RunInput(() => node.Locks.Acquire(session, [new LockOperation.Acquire(session, request, name, LockMode.Exclusive, Waits: true, FirstRequestOfWorkUnit: firstRequestOfWorkUnit)], node));
+            node.RunInput(() =>
+                node.Locks.Acquire(
+                    session,
+                    [
+                        new LockOperation.Acquire(
+                            session, request, name, LockMode.Exclusive, Waits: true, FirstRequestOfWorkUnit: firstRequestOfWorkUnit),
+                    ], node));
             cluster.DeliverAll();
         }
 
@@ -185,7 +205,10 @@ public sealed class ClusterTests
         Assert.Single(n1.Events.Concat(n2.Events), static lockEvent => lockEvent.Kind == LockEventKind.Deadlock);
     }
 
-    /// <summary>Node 3 runs the first release and was briefly absent while the protocol version was raised. It treats every token as a lease renewal.</summary>
+    /// <summary>
+    /// Node 3 runs the first release and was briefly absent while the protocol version was raised. It treats every token as a lease
+    /// renewal.
+    /// </summary>
     [Fact]
     public void Locks_of_a_member_unaware_of_the_protocol_upgrade_are_not_reassigned_until_it_leaves()
     {
@@ -214,7 +237,9 @@ public sealed class ClusterTests
         Assert.True(IsGrantedIn(16, 106));
     }
 
-    /// <summary>Two of three nodes restart together and briefly form a view without the third. They know of no locks and must not grant any.</summary>
+    /// <summary>
+    /// Two of three nodes restart together and briefly form a view without the third. They know of no locks and must not grant any.
+    /// </summary>
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
@@ -262,7 +287,8 @@ public sealed class ClusterTests
         var (n1, n2, n3) = (cluster.Start(1, 11), cluster.Start(2, 21), cluster.Start(3, 31));
         var session = n1.OpenSession();
         cluster.FormFirstView(n1, n2, n3);
-        foreach (var (name, request) in new[] { ("orders", 1UL), ("mail", 2UL), ("invoices", 3UL), ("rates", 4UL) }) n1.Acquire(session, name, request);
+        foreach (var (name, request) in new[] { ("orders", 1UL), ("mail", 2UL), ("invoices", 3UL), ("rates", 4UL) })
+            n1.Acquire(session, name, request);
         cluster.DeliverAll();
         cluster.InstallView(8, true, n2, n3);
         cluster.DeliverAll();
@@ -312,7 +338,9 @@ public sealed class ClusterTests
         cluster.FormFirstView(n1, n2);
         for (var first = 1; first <= 11_000; first += LockOperation.BatchLocksMax)
         {
-            var requests = Enumerable.Range(first, LockOperation.BatchLocksMax).Select(number => new LockOperation.Acquire(session, (ulong)number, $"item {number}", LockMode.Exclusive, Waits: true)).ToList();
+            var requests = Enumerable.Range(first, LockOperation.BatchLocksMax)
+                .Select(number => new LockOperation.Acquire(session, (ulong)number, $"item {number}", LockMode.Exclusive, Waits: true))
+                .ToList();
             n2.RunInput(() => n2.Locks.Acquire(session, requests, n2));
             cluster.DeliverAll();
         }

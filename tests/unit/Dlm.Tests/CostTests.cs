@@ -3,14 +3,19 @@ using Membership.Replication;
 
 namespace Membership.Dlm.Tests;
 
-/// <summary>Tests the work that one operation causes on every node when clients contend for locks. The work is counted in steps, not timed.</summary>
+/// <summary>
+/// Tests the work that one operation causes on every node when clients contend for locks. The work is counted in steps, not timed.
+/// </summary>
 public sealed class CostTests
 {
     private static readonly NodeId Node = new(1);
     private readonly LockTable _table = new();
     private ulong _step;
 
-    public CostTests() => _table.BeginView(new LogPosition(1, 0), [KeyValuePair.Create(Node, 1UL)], new HashSet<SessionId>(), new HashSet<SessionId>(), earlierLeasesExpired: true, new HashSet<NodeId>());
+    public CostTests() =>
+        _table.BeginView(
+            new LogPosition(1, 0), [KeyValuePair.Create(Node, 1UL)], new HashSet<SessionId>(), new HashSet<SessionId>(),
+            earlierLeasesExpired: true, new HashSet<NodeId>());
 
     [Theory]
     [InlineData(false)]
@@ -27,12 +32,19 @@ public sealed class CostTests
                 Apply(new LockOperation.Acquire(100 + client, 1, $"own {client}", LockMode.Exclusive, Waits: true));
             }
 
-            var requests = Enumerable.Range(2, LockOperation.BatchLocksMax).Select(number => new LockOperation.Acquire(client, (ulong)number, $"account {number}", LockMode.Exclusive, Waits: true, FirstRequestOfWorkUnit: isWaitedFor ? 1UL : number == 2 ? 0 : 2UL));
+            var requests = Enumerable.Range(2, LockOperation.BatchLocksMax)
+                .Select(number =>
+                    new LockOperation.Acquire(
+                        client, (ulong)number, $"account {number}", LockMode.Exclusive, Waits: true,
+                        FirstRequestOfWorkUnit: isWaitedFor ? 1UL : number == 2 ? 0 : 2UL));
             var steps = Apply(new LockOperation.AcquireBatch(client, [.. requests]));
             Assert.InRange(steps, 0, 4 * LockOperation.BatchLocksMax * (isWaitedFor ? clients : 1));
         }
 
-        Assert.Equal((clients - 1) * LockOperation.BatchLocksMax, _table.Queues.Where(static queue => queue.Name.StartsWith("account", StringComparison.Ordinal)).Sum(static queue => queue.Waiters.All.Count()));
+        Assert.Equal(
+            (clients - 1) * LockOperation.BatchLocksMax,
+            _table.Queues.Where(static queue => queue.Name.StartsWith("account", StringComparison.Ordinal))
+                .Sum(static queue => queue.Waiters.All.Count()));
     }
 
     [Fact]
@@ -40,9 +52,25 @@ public sealed class CostTests
     {
         const uint cachingClient = 1, other = 2;
         Apply(new LockOperation.Acquire(cachingClient, 1, "kept", LockMode.Exclusive, Waits: true, IsCached: true));
-        Apply(new LockOperation.AcquireBatch(other, [.. Enumerable.Range(1, LockOperation.BatchLocksMax).Select(number => new LockOperation.Acquire(other, (ulong)number, $"account {number}", LockMode.Exclusive, Waits: true, FirstRequestOfWorkUnit: number == 1 ? 0 : 1UL))]));
+        Apply(new LockOperation.AcquireBatch(
+            other,
+            [
+                .. Enumerable.Range(1, LockOperation.BatchLocksMax)
+                    .Select(number =>
+                        new LockOperation.Acquire(
+                            other, (ulong)number, $"account {number}", LockMode.Exclusive, Waits: true,
+                            FirstRequestOfWorkUnit: number == 1 ? 0 : 1UL)),
+            ]));
         Apply(new LockOperation.Acquire(other, 5000, "kept", LockMode.Exclusive, Waits: true, FirstRequestOfWorkUnit: 1));
-        Apply(new LockOperation.AcquireBatch(cachingClient, [.. Enumerable.Range(2, LockOperation.BatchLocksMax).Select(number => new LockOperation.Acquire(cachingClient, (ulong)number, $"account {number - 1}", LockMode.Exclusive, Waits: true, FirstRequestOfWorkUnit: 1))]));
+        Apply(new LockOperation.AcquireBatch(
+            cachingClient,
+            [
+                .. Enumerable.Range(2, LockOperation.BatchLocksMax)
+                    .Select(number =>
+                        new LockOperation.Acquire(
+                            cachingClient, (ulong)number, $"account {number - 1}", LockMode.Exclusive, Waits: true,
+                            FirstRequestOfWorkUnit: 1)),
+            ]));
         _table.PendingEvents.Clear();
 
         var steps = Apply(new LockOperation.Use(cachingClient, 1));
@@ -51,7 +79,10 @@ public sealed class CostTests
         Assert.InRange(steps, 0, 10 * LockOperation.BatchLocksMax);
     }
 
-    /// <summary>The requesting work unit holds a lock that the holder of all the requested locks is waiting for, so every request would cause a deadlock.</summary>
+    /// <summary>
+    /// The requesting work unit holds a lock that the holder of all the requested locks is waiting for, so every request would cause a
+    /// deadlock.
+    /// </summary>
     [Fact]
     public void Refusing_a_batch_of_deadlocking_requests_takes_a_linear_number_of_steps()
     {
@@ -74,7 +105,8 @@ public sealed class CostTests
         _table.ProtocolVersion = 1;
         foreach (var client in (uint[])[1, 2])
         {
-            for (var first = 1; first < count; first += LockOperation.BatchLocksMax) Apply(CreateBatch(client, first, first == 1 ? 0 : 1UL, $"item {first}"));
+            for (var first = 1; first < count; first += LockOperation.BatchLocksMax)
+                Apply(CreateBatch(client, first, first == 1 ? 0 : 1UL, $"item {first}"));
         }
 
         _table.PendingEvents.Clear();
@@ -96,7 +128,8 @@ public sealed class CostTests
     {
         const uint count = 25_000;
         _table.ProtocolVersion = 1;
-        for (var client = 0u; client <= count; client++) Apply(new LockOperation.Acquire(client, 1, "settings", client == 0 ? LockMode.Exclusive : LockMode.ProtectedRead, Waits: true));
+        for (var client = 0u; client <= count; client++)
+            Apply(new LockOperation.Acquire(client, 1, "settings", client == 0 ? LockMode.Exclusive : LockMode.ProtectedRead, Waits: true));
         _table.PendingEvents.Clear();
         Assert.InRange(Apply(new LockOperation.Release(0, 1)), 0, 3 * _table.LocksPerStepMax);
         for (var operations = 0; _table.IsSweeping; operations++)
@@ -109,7 +142,15 @@ public sealed class CostTests
     }
 
     private static LockOperation.AcquireBatch CreateBatch(uint client, int first, ulong workUnit, string name = "account") =>
-        new(client, [.. Enumerable.Range(first, LockOperation.BatchLocksMax).Select(number => new LockOperation.Acquire(client, (ulong)number, $"{name} {number}", LockMode.Exclusive, Waits: true, FirstRequestOfWorkUnit: number == first ? workUnit : workUnit > 0 ? workUnit : (ulong)first))]);
+        new(
+            client,
+            [
+                .. Enumerable.Range(first, LockOperation.BatchLocksMax)
+                    .Select(number =>
+                        new LockOperation.Acquire(
+                            client, (ulong)number, $"{name} {number}", LockMode.Exclusive, Waits: true,
+                            FirstRequestOfWorkUnit: number == first ? workUnit : workUnit > 0 ? workUnit : (ulong)first)),
+            ]);
 
     private long Apply(LockOperation operation)
     {

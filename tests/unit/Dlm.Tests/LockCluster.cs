@@ -5,7 +5,10 @@ using Membership.Totem;
 
 namespace Membership.Dlm.Tests;
 
-/// <summary>Runs the lock and replication cores of several nodes over a fake message bus, on which the test controls which node receives each message. Timeouts are those of <c>timing: wan</c>.</summary>
+/// <summary>
+/// Runs the lock and replication cores of several nodes over a fake message bus, on which the test controls which node receives each
+/// message. Timeouts are those of <c>timing: wan</c>.
+/// </summary>
 internal sealed class LockCluster
 {
     private static readonly TimeSpan LinkDown = TimeSpan.FromSeconds(3);
@@ -21,17 +24,24 @@ internal sealed class LockCluster
     /// <summary>The nodes that are quorate on their own when they lose contact with all others.</summary>
     public IReadOnlyCollection<NodeId> NodesQuorateAlone { get; init; } = [];
 
-    /// <summary>Members that are added to each new view and cannot learn of a protocol upgrade. See <see cref="QuorumState.HasPreVersioningMember"/>.</summary>
+    /// <summary>
+    /// Members that are added to each new view and cannot learn of a protocol upgrade. See
+    /// <see cref="QuorumState.HasPreVersioningMember"/>.
+    /// </summary>
     public NodeId[] MembersUnawareOfUpgrades { get; set; } = [];
 
     /// <summary>The maximum number of steps in one era, from protocol version 1 on.</summary>
     public ulong MaxStepsPerEra { get; init; } = 1000;
 
     /// <summary>Whether state reports are in flight, in the format of protocol version 0 or a later one.</summary>
-    public bool HasStateReportsInFlight => _messagesInFlight.Exists(static one => one.Payload[0] is ReplicationOptions.FirstLockMessageKind or ReplicationOptions.FirstLockMessageKind + 5);
+    public bool HasStateReportsInFlight =>
+        _messagesInFlight.Exists(
+            static one => one.Payload[0] is ReplicationOptions.FirstLockMessageKind or ReplicationOptions.FirstLockMessageKind + 5);
 
     /// <summary>Whether lock operations are in flight, in the format of protocol version 0 or a later one.</summary>
-    public bool HasOperationsInFlight => _messagesInFlight.Exists(static one => one.Payload[0] is ReplicationOptions.FirstLockMessageKind + 1 or ReplicationOptions.FirstLockMessageKind + 6);
+    public bool HasOperationsInFlight =>
+        _messagesInFlight.Exists(
+            static one => one.Payload[0] is ReplicationOptions.FirstLockMessageKind + 1 or ReplicationOptions.FirstLockMessageKind + 6);
 
     public Member Start(ushort id, ulong incarnation) => new(this, id, incarnation);
 
@@ -40,22 +50,38 @@ internal sealed class LockCluster
     public void InstallView(ulong sequence, bool isQuorate, params Member[] members)
     {
         var ring = new RingId(members[0].Id, sequence, members[0].Incarnation);
-        var view = new View(ViewId.Regular(ring), [.. members.Select(static member => new ViewMember(member.Id, member.Incarnation)), .. MembersUnawareOfUpgrades.Select(static node => new ViewMember(node, 1))], null, [], []);
-        var quorum = new QuorumState(view, isQuorate, (ulong)members.Length, 2, 3, "", [], sequence, false, false, []) { LongestLeases = new LeaseDurations(TimeSpan.FromSeconds(10), LinkDown), ProtocolVersion = ProtocolVersion, NodesQuorateAlone = NodesQuorateAlone };
+        var view = new View(
+            ViewId.Regular(ring),
+            [
+                .. members.Select(static member => new ViewMember(member.Id, member.Incarnation)),
+                .. MembersUnawareOfUpgrades.Select(static node => new ViewMember(node, 1)),
+            ], null, [], []);
+        var quorum = new QuorumState(view, isQuorate, (ulong)members.Length, 2, 3, "", [], sequence, false, false, [])
+        {
+            LongestLeases = new LeaseDurations(TimeSpan.FromSeconds(10), LinkDown),
+            ProtocolVersion = ProtocolVersion,
+            NodesQuorateAlone = NodesQuorateAlone,
+        };
         quorum = quorum with { OutdatedMembers = MembersUnawareOfUpgrades, HasPreVersioningMember = MembersUnawareOfUpgrades.Length > 0 };
         foreach (var member in members)
         {
             var before = member.Ring;
             (member.Ring, member.ViewMembers) = (ring, members);
-            if (before != default) member.RunInput(() => member.ReplicationCore.OnView(Now, view with { Id = new ViewId(ring, before) }, quorum, Now, member));
+            if (before != default)
+                member.RunInput(() => member.ReplicationCore.OnView(Now, view with { Id = new ViewId(ring, before) }, quorum, Now, member));
             member.RunInput(() => member.ReplicationCore.OnView(Now, view, quorum, Now, member));
         }
     }
 
-    /// <summary>Installs a transitional view on these members. Messages that they deliver afterwards may not have reached the other members.</summary>
+    /// <summary>
+    /// Installs a transitional view on these members. Messages that they deliver afterwards may not have reached the other members.
+    /// </summary>
     public void InstallTransitionalView(params Member[] members)
     {
-        foreach (var member in members) member.RunInput(() => member.ReplicationCore.OnView(Now, new View(new ViewId(member.Ring, member.Ring), [], null, [], []), null!, Now, member));   // the quorum state is not read for a transitional view
+        // The quorum state is not read for a transitional view.
+        foreach (var member in members)
+            member.RunInput(() =>
+                member.ReplicationCore.OnView(Now, new View(new ViewId(member.Ring, member.Ring), [], null, [], []), null!, Now, member));
     }
 
     /// <summary>Forms the first view of these members and advances time until all earlier leases have expired.</summary>
@@ -71,7 +97,8 @@ internal sealed class LockCluster
     /// <summary>Confirms the ring on each member, which renews its lease.</summary>
     public void ConfirmRing(params Member[] members)
     {
-        foreach (var member in members) member.RunInput(() => member.ReplicationCore.OnRingConfirmed(member.Ring, Now + LeaseDuration, member));
+        foreach (var member in members)
+            member.RunInput(() => member.ReplicationCore.OnRingConfirmed(member.Ring, Now + LeaseDuration, member));
     }
 
     public void Tick(params Member[] members)
@@ -93,7 +120,10 @@ internal sealed class LockCluster
     {
         var (from, payload) = _messagesInFlight[0];
         _messagesInFlight.RemoveAt(0);
-        foreach (var member in members) member.RunInput(() => member.ReplicationCore.OnMessage(Now, new Delivery(from.Ring, new Seq(1), 0, from.Id, from.Incarnation, 1, DeliveryLevel.Safe, 0), payload, member));
+        foreach (var member in members)
+            member.RunInput(() =>
+                member.ReplicationCore.OnMessage(
+                    Now, new Delivery(from.Ring, new Seq(1), 0, from.Id, from.Incarnation, 1, DeliveryLevel.Safe, 0), payload, member));
     }
 
     /// <summary>Drops all messages that are in flight.</summary>
@@ -108,7 +138,17 @@ internal sealed class LockCluster
         {
             (_cluster, Id, Incarnation) = (cluster, new NodeId(id), incarnation);
             Locks = new LockNode(Id, incarnation, new StubResourceTable());
-            ReplicationCore = new ReplicationNode(new ReplicationOptions { Self = Id, FirstMessageKind = ReplicationOptions.FirstLockMessageKind, ServesRemoteClients = true, SnapshotChunkBytes = 100, PendingOperationsMax = 1000, StepsPerEraMax = cluster.MaxStepsPerEra }, incarnation, [Locks], null);
+            ReplicationCore = new ReplicationNode(
+                new ReplicationOptions
+                {
+                    Self = Id,
+                    FirstMessageKind = ReplicationOptions.FirstLockMessageKind,
+                    ServesRemoteClients = true,
+                    SnapshotChunkBytes = 100,
+                    PendingOperationsMax = 1000,
+                    StepsPerEraMax = cluster.MaxStepsPerEra,
+                },
+                incarnation, [Locks], null);
             ReplicationCore.Start(cluster.Now);
         }
 
@@ -145,11 +185,15 @@ internal sealed class LockCluster
             Locks.IsLeaseExpired = _cluster.Now >= ReplicationCore.LeaseExpiresAt;
             if (Locks.IsLeaseExpired && Locks.HoldsAnyLock) Locks.OnLeaseExpired(this);
             input();
-            if (Locks.HasPendingWork) Locks.ProcessPendingWork(ReplicationCore.LastCompletedOperation, _cluster.Now + ReplicationCore.LeaseExpiryWait, hasLease: _cluster.Now < ReplicationCore.LeaseExpiresAt, this);
+            if (Locks.HasPendingWork)
+                Locks.ProcessPendingWork(
+                    ReplicationCore.LastCompletedOperation, _cluster.Now + ReplicationCore.LeaseExpiryWait,
+                    hasLease: _cluster.Now < ReplicationCore.LeaseExpiresAt, this);
             ReplicationCore.PersistAndAcknowledge(this);
         }
 
-        void IReplicationEffects.SubmitSafe(ReadOnlySpan<byte> payload, LatencyHint latencyHint) => _cluster._messagesInFlight.Add((this, payload.ToArray()));
+        void IReplicationEffects.SubmitSafe(ReadOnlySpan<byte> payload, LatencyHint latencyHint) =>
+            _cluster._messagesInFlight.Add((this, payload.ToArray()));
 
         void IReplicationEffects.Persist(PersistedTableState record) => throw new InvalidOperationException("locks are never persisted");
 
@@ -165,9 +209,11 @@ internal sealed class LockCluster
 
         void IReplicationEffects.EraBegan(ulong era) => StartedEras.Add(era);
 
-        void IReplicationEffects.StateDiverged(NodeId node, LogPosition position) => Assert.Fail($"the table of node {node} differs at {position}");
+        void IReplicationEffects.StateDiverged(NodeId node, LogPosition position) =>
+            Assert.Fail($"the table of node {node} differs at {position}");
 
-        ulong ILockEffects.SubmitLockOperation(ReadOnlySpan<byte> operation, LatencyHint latencyHint) => ReplicationCore.Submit(0, operation, this);
+        ulong ILockEffects.SubmitLockOperation(ReadOnlySpan<byte> operation, LatencyHint latencyHint) =>
+            ReplicationCore.Submit(0, operation, this);
 
         void ILockEffects.OnLockEvent(in LockEvent lockEvent) => Events.Add(lockEvent);
 

@@ -3,7 +3,10 @@ using Membership.Replication;
 
 namespace Membership.Dlm.Tests;
 
-/// <summary>Generates random lock table inputs for a few clients on three nodes. The clients contend for a few locks, singly and in batches, convert locks, close their sessions and migrate to other nodes. Nodes fail and rejoin.</summary>
+/// <summary>
+/// Generates random lock table inputs for a few clients on three nodes. The clients contend for a few locks, singly and in batches, convert
+/// locks, close their sessions and migrate to other nodes. Nodes fail and rejoin.
+/// </summary>
 internal sealed class LockInputGenerator(int seed)
 {
     private const int SessionsPerNode = 3;
@@ -16,7 +19,12 @@ internal sealed class LockInputGenerator(int seed)
     /// <summary>A lock table that accepts generated inputs, so that several implementations can be given the same sequence.</summary>
     internal interface ITable
     {
-        void BeginView(LogPosition position, IEnumerable<KeyValuePair<NodeId, ulong>> members, IReadOnlySet<SessionId> sessions, IReadOnlySet<SessionId> interrupted, bool earlierLeasesExpired);
+        void BeginView(
+            LogPosition position,
+            IEnumerable<KeyValuePair<NodeId, ulong>> members,
+            IReadOnlySet<SessionId> sessions,
+            IReadOnlySet<SessionId> interrupted,
+            bool earlierLeasesExpired);
 
         void OnEarlierLeasesExpired(LogPosition position);
 
@@ -33,7 +41,13 @@ internal sealed class LockInputGenerator(int seed)
     {
         public LockTable Locks { get; set; } = new();
 
-        public void BeginView(LogPosition position, IEnumerable<KeyValuePair<NodeId, ulong>> members, IReadOnlySet<SessionId> sessions, IReadOnlySet<SessionId> interrupted, bool earlierLeasesExpired) => Locks.BeginView(position, members, sessions, interrupted, earlierLeasesExpired, new HashSet<NodeId>());
+        public void BeginView(
+            LogPosition position,
+            IEnumerable<KeyValuePair<NodeId, ulong>> members,
+            IReadOnlySet<SessionId> sessions,
+            IReadOnlySet<SessionId> interrupted,
+            bool earlierLeasesExpired) =>
+            Locks.BeginView(position, members, sessions, interrupted, earlierLeasesExpired, new HashSet<NodeId>());
 
         public void OnEarlierLeasesExpired(LogPosition position) => Locks.OnEarlierLeasesExpired(position);
 
@@ -76,12 +90,14 @@ internal sealed class LockInputGenerator(int seed)
         _members.AddRange(new NodeId[] { new(1), new(2), new(3) }.Where(_ => _random.Next(4) > 0));
         if (_members.Count == 0) _members.Add(new NodeId(2));
         HashSet<SessionId> sessions = [], interrupted = [];
-        foreach (var session in _requests.Keys.Where(session => _members.Contains(session.Node)).OrderBy(static session => (session.Node.Value, session.Number)))
+        foreach (var session in _requests.Keys.Where(session => _members.Contains(session.Node))
+            .OrderBy(static session => (session.Node.Value, session.Number)))
         {
             if (_random.Next(8) > 0) (_random.Next(8) > 0 ? sessions : interrupted).Add(session);
         }
 
-        var (position, earlierLeasesExpired, members) = (new LogPosition(_era, 0), _earlierLeasesExpired, _members.Select(static node => KeyValuePair.Create(node, (ulong)node.Value)).ToList());
+        var (position, earlierLeasesExpired, members) = (new LogPosition(_era, 0), _earlierLeasesExpired,
+            _members.Select(static node => KeyValuePair.Create(node, (ulong)node.Value)).ToList());
         return table => table.BeginView(position, members, sessions, interrupted, earlierLeasesExpired);
     }
 
@@ -113,10 +129,18 @@ internal sealed class LockInputGenerator(int seed)
         if (_random.Next(6) > 0) return NextAcquire(session, requests, PickWorkUnit(requests));
         var workUnit = PickWorkUnit(requests);
         var first = _request + 1;
-        return new LockOperation.AcquireBatch(session, [.. Enumerable.Range(0, _random.Next(1, 9)).Select(index => NextAcquire(session, requests, workUnit > 0 || index == 0 ? workUnit : first))]);
+        return new LockOperation.AcquireBatch(
+            session,
+            [
+                .. Enumerable.Range(0, _random.Next(1, 9))
+                    .Select(index => NextAcquire(session, requests, workUnit > 0 || index == 0 ? workUnit : first)),
+            ]);
     }
 
-    /// <summary>Picks the first request of the work unit that a new request joins, or 0 to start a new unit. Occasionally picks a request that itself belongs to another unit or does not exist yet.</summary>
+    /// <summary>
+    /// Picks the first request of the work unit that a new request joins, or 0 to start a new unit. Occasionally picks a request that
+    /// itself belongs to another unit or does not exist yet.
+    /// </summary>
     private ulong PickWorkUnit(List<(ulong Request, ulong FirstOfWork)> requests)
     {
         if (requests.Count == 0 || _random.Next(3) == 0) return 0;
@@ -134,7 +158,10 @@ internal sealed class LockInputGenerator(int seed)
         requests.Add((++_request, workUnit));
         var (name, waits) = (_random.Next(6), _random.Next(5) > 0);
         return name == 0
-            ? new LockOperation.Acquire(session, _request, "slots", LockMode.Exclusive, waits, Slots: (ushort)_random.Next(1, 4), FirstRequestOfWorkUnit: workUnit)
-            : new LockOperation.Acquire(session, _request, $"name {name}", (LockMode)_random.Next(6), waits, IsCached: _random.Next(3) == 0, FirstRequestOfWorkUnit: workUnit);
+            ? new LockOperation.Acquire(
+                session, _request, "slots", LockMode.Exclusive, waits, Slots: (ushort)_random.Next(1, 4), FirstRequestOfWorkUnit: workUnit)
+            : new LockOperation.Acquire(
+                session, _request, $"name {name}", (LockMode)_random.Next(6), waits, IsCached: _random.Next(3) == 0,
+                FirstRequestOfWorkUnit: workUnit);
     }
 }

@@ -23,10 +23,12 @@ public sealed class ModelTests
             var operation = RandomOperation(random, model, ref request);
             table.Apply(new LogPosition(7, ++step), Node, operation);
             model.Apply(operation);
-            foreach (var lockEvent in table.PendingEvents.Where(static lockEvent => lockEvent is { Kind: LockEventKind.Granted, Mode: LockMode.Exclusive }))
+            foreach (var lockEvent in table.PendingEvents.Where(
+                static lockEvent => lockEvent is { Kind: LockEventKind.Granted, Mode: LockMode.Exclusive }))
             {
                 if (table.Find(lockEvent.Session, lockEvent.Request) is not { SemaphoreSlots: 1, Queue: var queue }) continue;
-                Assert.True(lockEvent.Token > tokens.GetValueOrDefault(queue.Name) || lockEvent.Token == table.Find(lockEvent.Session, lockEvent.Request)!.FencingToken);
+                Assert.True(lockEvent.Token > tokens.GetValueOrDefault(queue.Name)
+                    || lockEvent.Token == table.Find(lockEvent.Session, lockEvent.Request)!.FencingToken);
                 tokens[queue.Name] = lockEvent.Token;
             }
 
@@ -43,11 +45,16 @@ public sealed class ModelTests
     private static LockTable NewTable(uint protocolVersion)
     {
         var table = new LockTable { ProtocolVersion = protocolVersion };
-        table.BeginView(new LogPosition(7, 0), [KeyValuePair.Create(Node, 1UL)], new HashSet<SessionId>(), new HashSet<SessionId>(), earlierLeasesExpired: true, new HashSet<NodeId>());
+        table.BeginView(
+            new LogPosition(7, 0), [KeyValuePair.Create(Node, 1UL)], new HashSet<SessionId>(), new HashSet<SessionId>(),
+            earlierLeasesExpired: true, new HashSet<NodeId>());
         return table;
     }
 
-    /// <summary>Builds the table of a joining member: transfers a snapshot while the original keeps changing, then applies the operations that were ordered in the meantime.</summary>
+    /// <summary>
+    /// Builds the table of a joining member: transfers a snapshot while the original keeps changing, then applies the operations that were
+    /// ordered in the meantime.
+    /// </summary>
     private static LockTable CloneViaSnapshot(LockTable table, Random random, ReferenceLockModel model, ref ulong request, ref ulong step)
     {
         var (copy, digest, isLast) = (new LockTable { ProtocolVersion = table.ProtocolVersion }, table.Digest, false);
@@ -66,7 +73,10 @@ public sealed class ModelTests
         }
 
         Assert.Equal(digest, copy.Digest);
-        copy.BeginView(new LogPosition(7, 0), [KeyValuePair.Create(Node, 1UL)], Enumerable.Range(0, SessionCount).Select(number => new SessionId(Node, 1, (uint)number)).ToHashSet(), new HashSet<SessionId>(), earlierLeasesExpired: true, new HashSet<NodeId>());
+        copy.BeginView(
+            new LogPosition(7, 0), [KeyValuePair.Create(Node, 1UL)],
+            Enumerable.Range(0, SessionCount).Select(number => new SessionId(Node, 1, (uint)number)).ToHashSet(), new HashSet<SessionId>(),
+            earlierLeasesExpired: true, new HashSet<NodeId>());
         var first = step - (ulong)concurrentOperations.Count;
         foreach (var operation in concurrentOperations) copy.Apply(new LogPosition(7, ++first), Node, operation);
         Assert.Equal((table.Digest, table.EntryCount), (copy.Digest, copy.EntryCount));
@@ -82,7 +92,12 @@ public sealed class ModelTests
             var session = (uint)random.Next(SessionCount);
             if (random.Next(10) > 0) return RandomAcquire(random, model, session, ++request, mode, waits);
             var first = ++request;
-            return new LockOperation.AcquireBatch(session, [RandomAcquire(random, model, session, first, mode, waits) with { FirstRequestOfWorkUnit = 0 }, RandomAcquire(random, model, session, ++request, mode, waits) with { FirstRequestOfWorkUnit = first }]);
+            return new LockOperation.AcquireBatch(
+                session,
+                [
+                    RandomAcquire(random, model, session, first, mode, waits) with { FirstRequestOfWorkUnit = 0 },
+                    RandomAcquire(random, model, session, ++request, mode, waits) with { FirstRequestOfWorkUnit = first },
+                ]);
         }
 
         var row = model.Rows[random.Next(model.Rows.Count)];
@@ -96,19 +111,24 @@ public sealed class ModelTests
         };
     }
 
-    private static LockOperation.Acquire RandomAcquire(Random random, ReferenceLockModel model, uint session, ulong request, LockMode mode, bool waits)
+    private static LockOperation.Acquire RandomAcquire(
+        Random random, ReferenceLockModel model, uint session, ulong request, LockMode mode, bool waits)
     {
         var workUnitRow = random.Next(2) == 0 ? model.Rows.FirstOrDefault(row => row.Session == session) : null;
         var name = random.Next(5);
         return name == 4
             ? new LockOperation.Acquire(session, request, "slots", LockMode.Exclusive, waits, Slots: 3)
-            : new LockOperation.Acquire(session, request, $"name {name}", mode, waits, IsCached: random.Next(2) == 0, FirstRequestOfWorkUnit: workUnitRow?.WorkUnit.First ?? 0);
+            : new LockOperation.Acquire(
+                session, request, $"name {name}", mode, waits, IsCached: random.Next(2) == 0,
+                FirstRequestOfWorkUnit: workUnitRow?.WorkUnit.First ?? 0);
     }
 
     private static void AssertSame(LockTable table, ReferenceLockModel model)
     {
-        var expected = model.Rows.Select(row => $"{row.Name} {row.Session} {row.Request} {row.HeldMode} {row.RequestedMode}").Order(StringComparer.Ordinal);
-        var entries = table.Queues.SelectMany(queue => queue.Holders.All.Concat(queue.Waiters.All)).Select(entry => $"{entry.Queue.Name} {entry.Owner.Id.Number} {entry.RequestNumber} {entry.HeldMode} {entry.WantedMode}");
+        var expected = model.Rows.Select(row => $"{row.Name} {row.Session} {row.Request} {row.HeldMode} {row.RequestedMode}")
+            .Order(StringComparer.Ordinal);
+        var entries = table.Queues.SelectMany(queue => queue.Holders.All.Concat(queue.Waiters.All))
+            .Select(entry => $"{entry.Queue.Name} {entry.Owner.Id.Number} {entry.RequestNumber} {entry.HeldMode} {entry.WantedMode}");
         Assert.Equal(expected, entries.Order(StringComparer.Ordinal));
     }
 }

@@ -1,6 +1,9 @@
 namespace Membership.Dlm.Tests;
 
-/// <summary>A deliberately simple and slow reference model of the lock table: one list of all holders and waiters, scanned in full for each request. It assumes a view in which all earlier leases have expired.</summary>
+/// <summary>
+/// A deliberately simple and slow reference model of the lock table: one list of all holders and waiters, scanned in full for each request.
+/// It assumes a view in which all earlier leases have expired.
+/// </summary>
 internal sealed class ReferenceLockModel
 {
     // The mode compatibility matrix. Rows are held modes and columns are requested modes, both in the order of LockMode.
@@ -9,7 +12,10 @@ internal sealed class ReferenceLockModel
     private readonly List<LockRequestRow> _rows = [];
     private int _waitSequence;
 
-    /// <summary>The protocol version to model. From version 1 on, a try-lock may queue behind identical try-locks, and a conversion to the held mode cancels a pending conversion.</summary>
+    /// <summary>
+    /// The protocol version to model. From version 1 on, a try-lock may queue behind identical try-locks, and a conversion to the held mode
+    /// cancels a pending conversion.
+    /// </summary>
     public uint ProtocolVersion { get; init; }
 
     /// <summary>One session's request for one lock, either held or waiting.</summary>
@@ -47,17 +53,32 @@ internal sealed class ReferenceLockModel
         switch (operation)
         {
             case LockOperation.Acquire requested:
-                var workUnit = (requested.Session, requested.FirstRequestOfWorkUnit > 0 ? requested.FirstRequestOfWorkUnit : requested.Request);
-                RequestMode(new LockRequestRow { Session = requested.Session, Request = requested.Request, Name = requested.Name, IsCached = requested.IsCached, SemaphoreSlotCount = requested.Slots, WorkUnit = workUnit }, requested.Mode, requested.Waits);
+                var workUnit =
+                    (requested.Session, requested.FirstRequestOfWorkUnit > 0 ? requested.FirstRequestOfWorkUnit : requested.Request);
+                RequestMode(
+                    new LockRequestRow
+                    {
+                        Session = requested.Session,
+                        Request = requested.Request,
+                        Name = requested.Name,
+                        IsCached = requested.IsCached,
+                        SemaphoreSlotCount = requested.Slots,
+                        WorkUnit = workUnit,
+                    },
+                    requested.Mode, requested.Waits);
                 break;
             case LockOperation.AcquireBatch requested:
                 foreach (var one in requested.Locks) Apply(one);
                 break;
-            case LockOperation.Convert requested when ProtocolVersion > 0 && Find(requested.Session, requested.Request) is { HeldMode: { } held, RequestedMode: not null } row && held == requested.Mode:
+            case LockOperation.Convert requested
+                when ProtocolVersion > 0
+                    && Find(requested.Session, requested.Request) is { HeldMode: { } held, RequestedMode: not null } row
+                    && held == requested.Mode:
                 row.RequestedMode = null;
                 GrantToWaiters(row.Name);
                 break;
-            case LockOperation.Convert requested when Find(requested.Session, requested.Request) is { HeldMode: not null, RequestedMode: null } row:
+            case LockOperation.Convert requested
+                when Find(requested.Session, requested.Request) is { HeldMode: not null, RequestedMode: null } row:
                 RequestMode(row, requested.Mode, requested.Waits);
                 break;
             case LockOperation.Use requested when Find(requested.Session, requested.Request) is { IsCached: true } row:
@@ -83,7 +104,8 @@ internal sealed class ReferenceLockModel
     private void RequestMode(LockRequestRow row, LockMode mode, bool waits)
     {
         var isNew = !_rows.Contains(row);
-        var isFirst = !_rows.Exists(other => other.Name == row.Name && other.RequestedMode is not null && (isNew || other.HeldMode is not null));
+        var isFirst =
+            !_rows.Exists(other => other.Name == row.Name && other.RequestedMode is not null && (isNew || other.HeldMode is not null));
         if (isFirst && CanGrant(row, mode))
         {
             if (isNew) _rows.Add(row);
@@ -94,12 +116,19 @@ internal sealed class ReferenceLockModel
             return;
         }
 
-        var isDeadlock = !isNew && _rows.Exists(other => other.Name == row.Name && other is { HeldMode: not null, RequestedMode: { } wanted } && !AreCompatible(wanted, row.HeldMode!.Value));
-        var isBehindTries = ProtocolVersion > 0 && (row.SemaphoreSlotCount > 1 || AreCompatible(mode, mode)) && !_rows.Exists(other => other.Name == row.Name && other.RequestedMode is { } wanted && !(other.IsTryLock && wanted == mode && other.SemaphoreSlotCount == row.SemaphoreSlotCount));
+        var isDeadlock = !isNew
+            && _rows.Exists(other =>
+                other.Name == row.Name && other is { HeldMode: not null, RequestedMode: { } wanted }
+                && !AreCompatible(wanted, row.HeldMode!.Value));
+        var isBehindTries = ProtocolVersion > 0 && (row.SemaphoreSlotCount > 1 || AreCompatible(mode, mode))
+            && !_rows.Exists(other =>
+                other.Name == row.Name && other.RequestedMode is { } wanted
+                && !(other.IsTryLock && wanted == mode && other.SemaphoreSlotCount == row.SemaphoreSlotCount));
         if (isDeadlock || (!waits && !(isNew && (isFirst || isBehindTries) && CanGrant(row, mode, ignoresCached: true)))) return;
         (row.RequestedMode, row.WaitSequence, row.IsTryLock) = (mode, ++_waitSequence, !waits);
         if (isNew) _rows.Add(row);
-        if (waits && _rows.Exists(other => other.WorkUnit == row.WorkUnit && other.RequestedMode is not null && IsDeadlocked(other))) Refuse(row);
+        if (waits && _rows.Exists(other => other.WorkUnit == row.WorkUnit && other.RequestedMode is not null && IsDeadlocked(other)))
+            Refuse(row);
         GrantToWaiters(row.Name);
     }
 
@@ -140,7 +169,10 @@ internal sealed class ReferenceLockModel
         GrantToWaiters(name);
     }
 
-    private IEnumerable<LockRequestRow> GetWaiters(string name) => _rows.Where(row => row.Name == name && row.RequestedMode is not null).OrderBy(row => row.HeldMode is null).ThenBy(row => row.WaitSequence);
+    private IEnumerable<LockRequestRow> GetWaiters(string name) =>
+        _rows.Where(row => row.Name == name && row.RequestedMode is not null)
+            .OrderBy(row => row.HeldMode is null)
+            .ThenBy(row => row.WaitSequence);
 
     private bool IsDeadlocked(LockRequestRow row)
     {
@@ -150,25 +182,38 @@ internal sealed class ReferenceLockModel
             foreach (var blocker in _rows.Where(other => BlocksWaiter(other, waiter)))
             {
                 if (blocker.WorkUnit == row.WorkUnit) return true;
-                foreach (var next in _rows.Where(next => next.WorkUnit == blocker.WorkUnit && next.RequestedMode is not null && seen.Add(next))) open.Enqueue(next);
+                foreach (var next in _rows.Where(
+                    next => next.WorkUnit == blocker.WorkUnit && next.RequestedMode is not null && seen.Add(next)))
+                    open.Enqueue(next);
             }
         }
 
         return false;
     }
 
-    /// <summary>Returns whether another request blocks the waiter, by conflicting with it or with a request that is queued ahead of it.</summary>
+    /// <summary>
+    /// Returns whether another request blocks the waiter, by conflicting with it or with a request that is queued ahead of it.
+    /// </summary>
     private bool BlocksWaiter(LockRequestRow other, LockRequestRow waiter)
     {
         if (other == waiter || other.Name != waiter.Name || waiter is { HeldMode: null, SemaphoreSlotCount: > 1 }) return false;
         var queueUpToWaiter = GetWaiters(waiter.Name).TakeWhile(row => row != waiter).Append(waiter).ToList();
-        var holds = other is { HeldMode: { } held, IsCached: false } && queueUpToWaiter.Exists(row => !AreCompatible(held, row.RequestedMode!.Value));
-        return holds || (queueUpToWaiter.Contains(other) && queueUpToWaiter.SkipWhile(row => row != other).Skip(1).Any(row => !AreCompatible(other.RequestedMode!.Value, row.RequestedMode!.Value)));
+        var holds = other is { HeldMode: { } held, IsCached: false }
+            && queueUpToWaiter.Exists(row => !AreCompatible(held, row.RequestedMode!.Value));
+        return holds
+            || (queueUpToWaiter.Contains(other)
+                && queueUpToWaiter.SkipWhile(row => row != other)
+                    .Skip(1)
+                    .Any(row => !AreCompatible(other.RequestedMode!.Value, row.RequestedMode!.Value)));
     }
 
     private bool CanGrant(LockRequestRow row, LockMode mode, bool ignoresCached = false)
     {
-        var conflicting = _rows.Where(other => other != row && other.Name == row.Name && other.HeldMode is { } held && !AreCompatible(held, mode) && !(ignoresCached && other.IsCached)).ToList();
+        var conflicting = _rows
+            .Where(other =>
+                other != row && other.Name == row.Name && other.HeldMode is { } held && !AreCompatible(held, mode)
+                && !(ignoresCached && other.IsCached))
+            .ToList();
         var slots = row.HeldMode is null ? row.SemaphoreSlotCount : 1;
         return conflicting.Count == 0 || (conflicting.Count < slots && conflicting.TrueForAll(other => other.SemaphoreSlotCount > 1));
     }

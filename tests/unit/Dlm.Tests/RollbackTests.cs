@@ -2,7 +2,10 @@ using Membership.Links;
 
 namespace Membership.Dlm.Tests;
 
-/// <summary>Tests lock operations that are ordered while a view breaks up. Some members deliver them in the regular view, others in the transitional view, and some not at all.</summary>
+/// <summary>
+/// Tests lock operations that are ordered while a view breaks up. Some members deliver them in the regular view, others in the transitional
+/// view, and some not at all.
+/// </summary>
 public sealed class RollbackTests
 {
     [Fact]
@@ -56,16 +59,22 @@ public sealed class RollbackTests
     {
         var cluster = CreateTwoNodeCluster(out var n1, out var n2);
         var (first, second) = (n1.OpenSession(), n2.OpenSession());
-        n1.RunInput(() => n1.Locks.Acquire(first, [new LockOperation.Acquire(first, 1, "orders", LockMode.ProtectedRead, Waits: true)], n1));
+        n1.RunInput(
+            () => n1.Locks.Acquire(first, [new LockOperation.Acquire(first, 1, "orders", LockMode.ProtectedRead, Waits: true)], n1));
         cluster.DeliverAll();
         n1.RunInput(() => n1.Locks.ConvertLockMode(first, new LockOperation.Convert(first, 1, LockMode.Exclusive, Waits: true), n1));
-        n2.RunInput(() => n2.Locks.Acquire(second, [new LockOperation.Acquire(second, 1, "orders", LockMode.ProtectedRead, Waits: true)], n2));
+        n2.RunInput(
+            () => n2.Locks.Acquire(second, [new LockOperation.Acquire(second, 1, "orders", LockMode.ProtectedRead, Waits: true)], n2));
         PartitionNodes(cluster, n1, n2);
         Assert.Equal([LockMode.ProtectedRead], n1.Events.Select(static lockEvent => lockEvent.Mode));
-        Assert.Equal((LockMode.ProtectedRead, LockMode.Exclusive), n1.Locks.Entries.Select(static entry => (entry.Held, entry.Wanted)).Single());
+        Assert.Equal(
+            (LockMode.ProtectedRead, LockMode.Exclusive), n1.Locks.Entries.Select(static entry => (entry.Held, entry.Wanted)).Single());
     }
 
-    /// <summary>The client's former node sees its session expire and grants the lock to the next waiter there, so the new node must not grant it too.</summary>
+    /// <summary>
+    /// The client's former node sees its session expire and grants the lock to the next waiter there, so the new node must not grant it
+    /// too.
+    /// </summary>
     [Fact]
     public void Session_that_migrates_while_two_nodes_separate_holds_no_locks_on_the_new_node()
     {

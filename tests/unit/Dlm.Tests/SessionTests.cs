@@ -89,7 +89,8 @@ public sealed class SessionTests : ILockEffects
         _node.Release(_session, 1, this);
         ApplyAll();
         BeginView(earlierLeasesExpired: false);
-        Assert.Equal([1UL, 2UL], _events.Where(lockEvent => lockEvent.Kind == LockEventKind.Granted).Select(lockEvent => lockEvent.Request));
+        Assert.Equal(
+            [1UL, 2UL], _events.Where(lockEvent => lockEvent.Kind == LockEventKind.Granted).Select(lockEvent => lockEvent.Request));
     }
 
     [Fact]
@@ -161,7 +162,9 @@ public sealed class SessionTests : ILockEffects
             BeginView();
         }
 
-        Assert.Equal([(1UL, LockEventKind.Granted), (0UL, LockEventKind.Resumed)], _events.Where(lockEvent => lockEvent.Session.Number == next).Select(lockEvent => (lockEvent.Request, lockEvent.Kind)));
+        Assert.Equal(
+            [(1UL, LockEventKind.Granted), (0UL, LockEventKind.Resumed)],
+            _events.Where(lockEvent => lockEvent.Session.Number == next).Select(lockEvent => (lockEvent.Request, lockEvent.Kind)));
         Assert.Equal(new Instant(900), _node.RenewSessionLease(next, default, new Instant(900), Lease));
     }
 
@@ -251,7 +254,10 @@ public sealed class SessionTests : ILockEffects
 
         _inFlightLimit = 10;
         for (var request = 1UL; request <= count; request++) _node.Release(_session, request, this);
-        Assert.Equal(LockSubmitResult.TooManyInFlight, _node.Acquire(_session, [new LockOperation.Acquire(_session, count + 1, "orders", LockMode.Exclusive, Waits: true)], this));   // only new requests are refused, never releases
+        // Only new requests are refused, never releases.
+        Assert.Equal(
+            LockSubmitResult.TooManyInFlight,
+            _node.Acquire(_session, [new LockOperation.Acquire(_session, count + 1, "orders", LockMode.Exclusive, Waits: true)], this));
         while (_submitted.Count > 0) ApplyAll();
         Assert.Empty(_node.Entries);
     }
@@ -265,7 +271,8 @@ public sealed class SessionTests : ILockEffects
         _node.Release(_session, 1, this);
         _inFlightLimit = int.MaxValue;
         BeginView();
-        Assert.Equal([new LockOperation.Release(_session, 1, IsReplay: true)], _submitted.Select(static operation => LockOperation.Read(operation)));
+        Assert.Equal(
+            [new LockOperation.Release(_session, 1, IsReplay: true)], _submitted.Select(static operation => LockOperation.Read(operation)));
     }
 
     [Fact]
@@ -279,10 +286,12 @@ public sealed class SessionTests : ILockEffects
     public void Every_conversion_request_gets_a_result()
     {
         Table.SetProtocolVersion(1);
-        LockSubmitResult Convert(LockMode mode, ulong request = 1) => _node.ConvertLockMode(_session, new LockOperation.Convert(_session, request, mode, Waits: true), this);
+        LockSubmitResult Convert(LockMode mode, ulong request = 1) =>
+            _node.ConvertLockMode(_session, new LockOperation.Convert(_session, request, mode, Waits: true), this);
         Assert.Equal(LockSubmitResult.NotHeld, Convert(LockMode.Exclusive));
         var other = _node.OpenSession(default, default, Lease);
-        foreach (var session in (uint[])[_session, other]) _node.Acquire(session, [new LockOperation.Acquire(session, 1, "orders", LockMode.ProtectedRead, Waits: true)], this);
+        foreach (var session in (uint[])[_session, other])
+            _node.Acquire(session, [new LockOperation.Acquire(session, 1, "orders", LockMode.ProtectedRead, Waits: true)], this);
         Assert.Equal(LockSubmitResult.NotHeld, Convert(LockMode.Exclusive));   // the request is not granted yet
         ApplyAll();
         Assert.Equal(LockSubmitResult.Accepted, Convert(LockMode.Exclusive));
@@ -290,7 +299,8 @@ public sealed class SessionTests : ILockEffects
         Assert.Equal(LockSubmitResult.Converting, Convert(LockMode.ProtectedWrite));
         _events.Clear();
 
-        Assert.Equal(LockSubmitResult.Accepted, Convert(LockMode.ProtectedRead));   // converting to the held mode cancels the pending conversion
+        // Converting to the held mode cancels the pending conversion.
+        Assert.Equal(LockSubmitResult.Accepted, Convert(LockMode.ProtectedRead));
 
         ApplyAll();
         Assert.Equal((LockEventKind.Granted, LockMode.ProtectedRead), (Assert.Single(_events).Kind, _events[0].Mode));
@@ -302,7 +312,8 @@ public sealed class SessionTests : ILockEffects
     {
         Acquire();
         ApplyAll();
-        LockSubmitResult RequestLock(uint session, ulong request) => _node.Acquire(session, [new LockOperation.Acquire(session, request, "mail", LockMode.Exclusive, Waits: true)], this);
+        LockSubmitResult RequestLock(uint session, ulong request) =>
+            _node.Acquire(session, [new LockOperation.Acquire(session, request, "mail", LockMode.Exclusive, Waits: true)], this);
         Assert.Equal(LockSubmitResult.NumberInUse, RequestLock(_session, 1));
 
         var former = _node.OpenSession(default, default, Lease);
@@ -320,14 +331,20 @@ public sealed class SessionTests : ILockEffects
     [Theory]
     [InlineData(false, LatencyHint.NoMemberWaits, LatencyHint.SenderWaits)]
     [InlineData(true, LatencyHint.AnyMemberWaits, LatencyHint.AnyMemberWaits)]
-    public void Latency_hint_is_relaxed_only_for_a_lock_that_no_other_node_waits_for(bool isWanted, LatencyHint forRelease, LatencyHint forNext)
+    public void Latency_hint_is_relaxed_only_for_a_lock_that_no_other_node_waits_for(
+        bool isWanted, LatencyHint forRelease, LatencyHint forNext)
     {
         var (other, writer) = (new NodeId(2), new StateWriter());
         Table.WriteLocal(writer);
-        Table.BeginView(new LogPosition(++_era, 0), [new ReplicaMember(Self, 1, writer.ToArray(), 0), new ReplicaMember(other, 1, writer.ToArray(), 0)], earlierLeasesExpired: true);
+        Table.BeginView(
+            new LogPosition(++_era, 0), [new ReplicaMember(Self, 1, writer.ToArray(), 0), new ReplicaMember(other, 1, writer.ToArray(), 0)],
+            earlierLeasesExpired: true);
         Acquire();
         ApplyAll();
-        if (isWanted) Table.Apply(new LogPosition(_era, 2), other, new LockOperation.Acquire(_session, 1, "orders", LockMode.Exclusive, Waits: true).ToBytes());
+        if (isWanted)
+            Table.Apply(
+                new LogPosition(_era, 2), other,
+                new LockOperation.Acquire(_session, 1, "orders", LockMode.Exclusive, Waits: true).ToBytes());
 
         _node.Release(_session, 1, this);
         Acquire(request: 2);
@@ -355,7 +372,10 @@ public sealed class SessionTests : ILockEffects
         return next;
     }
 
-    private void Acquire(ulong request = 1, string name = "orders") => Assert.Equal(LockSubmitResult.Accepted, _node.Acquire(_session, [new LockOperation.Acquire(_session, request, name, LockMode.Exclusive, Waits: true)], this));
+    private void Acquire(ulong request = 1, string name = "orders") =>
+        Assert.Equal(
+            LockSubmitResult.Accepted,
+            _node.Acquire(_session, [new LockOperation.Acquire(_session, request, name, LockMode.Exclusive, Waits: true)], this));
 
     private void ApplyAll()
     {

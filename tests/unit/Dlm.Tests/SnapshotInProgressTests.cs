@@ -4,13 +4,16 @@ using Membership.Replication;
 
 namespace Membership.Dlm.Tests;
 
-/// <summary>Tests that a snapshot holds the state at the log position where it began, even if the table changes while the snapshot is written.</summary>
+/// <summary>
+/// Tests that a snapshot holds the state at the log position where it began, even if the table changes while the snapshot is written.
+/// </summary>
 public sealed class SnapshotInProgressTests
 {
     private static readonly SessionId Node1Session = new(new NodeId(1), 10, 1);
     private static readonly SessionId Node2Session = new(new NodeId(2), 20, 1);
 
-    public static TheoryData<LockOperation> SessionChangingOperations => [new LockOperation.Resume(Node2Session.Number, Node1Session), new LockOperation.Revoke(Node1Session.Number, Node1Session.Node)];
+    public static TheoryData<LockOperation> SessionChangingOperations =>
+        [new LockOperation.Resume(Node2Session.Number, Node1Session), new LockOperation.Revoke(Node1Session.Number, Node1Session.Node)];
 
     [Theory]
     [MemberData(nameof(SessionChangingOperations))]
@@ -18,7 +21,10 @@ public sealed class SnapshotInProgressTests
     {
         LockTable table = new(), joined = new();
         BeginView(table, 1);
-        foreach (var request in (ulong[])[1, 2, 3, 4]) table.Apply(new LogPosition(1, request), Node1Session.Node, new LockOperation.Acquire(Node1Session.Number, request, $"item {request}", LockMode.Exclusive, Waits: true));
+        foreach (var request in (ulong[])[1, 2, 3, 4])
+            table.Apply(
+                new LogPosition(1, request), Node1Session.Node,
+                new LockOperation.Acquire(Node1Session.Number, request, $"item {request}", LockMode.Exclusive, Waits: true));
         table.BeginSnapshot();
         BeginView(table, 2);
         var isLast = TransferChunk(table, joined);
@@ -28,14 +34,19 @@ public sealed class SnapshotInProgressTests
         while (!isLast) isLast = TransferChunk(table, joined);
         BeginView(joined, 2);
         joined.Apply(new LogPosition(2, 1), Node2Session.Node, change);
-        foreach (var each in (LockTable[])[table, joined]) each.Apply(new LogPosition(2, 2), Node2Session.Node, new LockOperation.Resume(Node2Session.Number + 1, Node1Session));
+        foreach (var each in (LockTable[])[table, joined])
+            each.Apply(new LogPosition(2, 2), Node2Session.Node, new LockOperation.Resume(Node2Session.Number + 1, Node1Session));
 
         Assert.Equal(4, joined.EntryCount);
         Assert.Equal(table.Digest, joined.Digest);
     }
 
     private static void BeginView(LockTable table, ulong era) =>
-        table.BeginView(new LogPosition(era, 0), new[] { Node1Session, Node2Session }.Select(static one => KeyValuePair.Create(one.Node, one.Incarnation)), new HashSet<SessionId> { Node1Session, Node2Session }, new HashSet<SessionId>(), earlierLeasesExpired: true, new HashSet<NodeId>());
+        table.BeginView(
+            new LogPosition(era, 0),
+            new[] { Node1Session, Node2Session }.Select(static one => KeyValuePair.Create(one.Node, one.Incarnation)),
+            new HashSet<SessionId> { Node1Session, Node2Session }, new HashSet<SessionId>(), earlierLeasesExpired: true,
+            new HashSet<NodeId>());
 
     private static bool TransferChunk(LockTable table, LockTable joined)
     {

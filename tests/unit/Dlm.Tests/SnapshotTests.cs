@@ -14,8 +14,10 @@ public sealed class SnapshotTests
     [InlineData(4, 1)]
     public void Table_restored_from_a_snapshot_makes_the_same_decisions_as_the_original(int seed, uint protocolVersion)
     {
-        var (generator, random, first, joined) = (new LockInputGenerator(seed), new Random(seed), new LockInputGenerator.CurrentLockTableAdapter(), new LockInputGenerator.CurrentLockTableAdapter());
-        first.Locks = new LockTable { ProtocolVersion = protocolVersion, LocksPerStepMax = 3, NamesPerSweep = 1 };   // small limits defer much of the work to sweeps from protocol version 1 on
+        var (generator, random, first, joined) = (new LockInputGenerator(seed), new Random(seed),
+            new LockInputGenerator.CurrentLockTableAdapter(), new LockInputGenerator.CurrentLockTableAdapter());
+        // Small limits defer much of the work to sweeps from protocol version 1 on.
+        first.Locks = new LockTable { ProtocolVersion = protocolVersion, LocksPerStepMax = 3, NamesPerSweep = 1 };
         var (receiving, sweeps, snapshots) = (new LockTable(), 0, 0);
         List<Action<LockInputGenerator.ITable>> postponed = [];
         List<Decision> expected = [];
@@ -34,15 +36,20 @@ public sealed class SnapshotTests
             applyEvent(first);
             expected.AddRange(TakeDecisions(first.Locks));
             postponed.Add(applyEvent);
-            if (isTransferring && !TransferChunk(first.Locks, receiving, random.Next(1, 300))) continue;   // the table keeps changing while the snapshot is transferred
+            // The table keeps changing while the snapshot is transferred.
+            if (isTransferring && !TransferChunk(first.Locks, receiving, random.Next(1, 300))) continue;
             if (isTransferring) (isTransferring, joined.Locks, snapshots) = (false, receiving, snapshots + 1);
             foreach (var each in postponed) each(joined);
             var actual = TakeDecisions(joined.Locks);
-            Assert.True(expected.SequenceEqual(actual), $"after {count} events, {generator.LastOperation}: {string.Join("; ", actual)} instead of {string.Join("; ", expected)}");
+            Assert.True(
+                expected.SequenceEqual(actual),
+                $"after {count} events, {generator.LastOperation}: {string.Join("; ", actual)} instead of {string.Join("; ", expected)}");
             postponed.Clear();
             expected.Clear();
             if (count % 20 > 0) continue;
-            Assert.Equal((first.Locks.Digest, first.Locks.EntryCount, first.Locks.IsSweeping), (joined.Locks.Digest, joined.Locks.EntryCount, joined.Locks.IsSweeping));
+            Assert.Equal(
+                (first.Locks.Digest, first.Locks.EntryCount, first.Locks.IsSweeping),
+                (joined.Locks.Digest, joined.Locks.EntryCount, joined.Locks.IsSweeping));
             Assert.All(first.Locks.Queues, static queue => AssertHoldersAreCompatible([.. queue.Holders.All]));
             sweeps += first.Locks.IsSweeping ? 1 : 0;
         }
@@ -51,15 +58,25 @@ public sealed class SnapshotTests
         Assert.Equal(protocolVersion > 0, sweeps > 0);
     }
 
-    /// <summary>A work unit is waiting for two locks when others start to wait for it. Refusing one of its requests breaks both cycles. A joining node learns the locks in a different order than they were requested, and must still choose the same victim.</summary>
+    /// <summary>
+    /// A work unit is waiting for two locks when others start to wait for it. Refusing one of its requests breaks both cycles. A joining
+    /// node learns the locks in a different order than they were requested, and must still choose the same victim.
+    /// </summary>
     [Fact]
     public void Table_restored_from_a_snapshot_chooses_the_same_deadlock_victim()
     {
         SessionId one = new(new NodeId(1), 10, 1), two = new(new NodeId(2), 20, 1), three = new(new NodeId(3), 30, 1);
         var (table, step) = (new LockTable(), 0UL);
-        void BeginView(LockTable target, ulong era) => target.BeginView(new LogPosition(era, 0), new[] { one, two, three }.Select(static one => KeyValuePair.Create(one.Node, one.Incarnation)), new HashSet<SessionId> { one, two, three }, new HashSet<SessionId>(), earlierLeasesExpired: true, new HashSet<NodeId>());
+        void BeginView(LockTable target, ulong era) =>
+            target.BeginView(
+                new LogPosition(era, 0), new[] { one, two, three }.Select(static one => KeyValuePair.Create(one.Node, one.Incarnation)),
+                new HashSet<SessionId> { one, two, three }, new HashSet<SessionId>(), earlierLeasesExpired: true, new HashSet<NodeId>());
         void Acquire(SessionId session, ulong request, string name, LockMode mode) =>
-            table.Apply(new LogPosition(1, ++step), session.Node, new LockOperation.Acquire(session.Number, request, name, mode, Waits: true, IsCached: name == "kept" && request == 1, FirstRequestOfWorkUnit: request > 1 ? 1UL : 0));
+            table.Apply(
+                new LogPosition(1, ++step), session.Node,
+                new LockOperation.Acquire(
+                    session.Number, request, name, mode, Waits: true, IsCached: name == "kept" && request == 1,
+                    FirstRequestOfWorkUnit: request > 1 ? 1UL : 0));
         BeginView(table, 1);
         Acquire(one, 1, "kept", LockMode.Exclusive);
         Acquire(two, 1, "b", LockMode.ConcurrentWrite);
@@ -76,23 +93,37 @@ public sealed class SnapshotTests
             each.Apply(new LogPosition(2, 1), one.Node, new LockOperation.Use(one.Number, 1));
         }
 
-        Assert.Equal([2UL], table.PendingEvents.Where(static lockEvent => lockEvent.Kind == LockEventKind.Deadlock).Select(static lockEvent => lockEvent.Request));
+        Assert.Equal(
+            [2UL],
+            table.PendingEvents.Where(static lockEvent => lockEvent.Kind == LockEventKind.Deadlock)
+                .Select(static lockEvent => lockEvent.Request));
         Assert.Equal(TakeDecisions(table), TakeDecisions(joined));
         Assert.Equal(table.Digest, joined.Digest);
     }
 
-    /// <summary>Removes and returns the table's events, without deadlock descriptions and without the Wanted notifications, which may be repeated to holders.</summary>
+    /// <summary>
+    /// Removes and returns the table's events, without deadlock descriptions and without the Wanted notifications, which may be repeated to
+    /// holders.
+    /// </summary>
     private static List<Decision> TakeDecisions(LockTable table)
     {
         var decisions = table.PendingEvents.Where(static lockEvent => lockEvent.Kind != LockEventKind.Wanted)
-            .Select(static lockEvent => new Decision(lockEvent.Session, lockEvent.Request, lockEvent.Kind, lockEvent.Mode, lockEvent.Token, System.Convert.ToHexString(lockEvent.Value ?? []), lockEvent.IsInDoubt)).ToList();
+            .Select(static lockEvent =>
+                new Decision(
+                    lockEvent.Session, lockEvent.Request, lockEvent.Kind, lockEvent.Mode, lockEvent.Token,
+                    System.Convert.ToHexString(lockEvent.Value ?? []), lockEvent.IsInDoubt)).ToList();
         table.PendingEvents.Clear();
         return decisions;
     }
 
     private static void AssertHoldersAreCompatible(IReadOnlyList<LockEntry> holders)
     {
-        foreach (var one in holders) Assert.All(holders, other => Assert.True(one == other || one.SemaphoreSlots > 1 || other.SemaphoreSlots > 1 || LockModes.AreCompatible(one.HeldMode!.Value, other.HeldMode!.Value)));
+        foreach (var one in holders)
+            Assert.All(
+                holders,
+                other => Assert.True(
+                    one == other || one.SemaphoreSlots > 1 || other.SemaphoreSlots > 1
+                    || LockModes.AreCompatible(one.HeldMode!.Value, other.HeldMode!.Value)));
     }
 
     private static LockTable CloneViaSnapshot(LockTable table)
@@ -107,7 +138,8 @@ public sealed class SnapshotTests
         return copy;
     }
 
-    private static LockTable CreateWithSameSettings(LockTable table) => new() { ProtocolVersion = table.ProtocolVersion, LocksPerStepMax = table.LocksPerStepMax, NamesPerSweep = table.NamesPerSweep };
+    private static LockTable CreateWithSameSettings(LockTable table) =>
+        new() { ProtocolVersion = table.ProtocolVersion, LocksPerStepMax = table.LocksPerStepMax, NamesPerSweep = table.NamesPerSweep };
 
     /// <summary>Transfers the next snapshot chunk. Returns true if it was the last one.</summary>
     private static bool TransferChunk(LockTable table, LockTable copy, int bytes)
@@ -120,5 +152,6 @@ public sealed class SnapshotTests
         return isLast;
     }
 
-    private sealed record Decision(SessionId Session, ulong Request, LockEventKind Kind, LockMode Mode, ulong Token, string Value, bool IsInDoubt);
+    private sealed record Decision(
+        SessionId Session, ulong Request, LockEventKind Kind, LockMode Mode, ulong Token, string Value, bool IsInDoubt);
 }

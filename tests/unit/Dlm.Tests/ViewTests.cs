@@ -8,7 +8,8 @@ public sealed class ViewTests
 {
     private static ulong _era, _step;
 
-    private static readonly SessionId First = new(new NodeId(1), 10, 1), Second = new(new NodeId(2), 20, 1), Third = new(new NodeId(3), 30, 1);
+    private static readonly SessionId First = new(new NodeId(1), 10, 1), Second =
+        new(new NodeId(2), 20, 1), Third = new(new NodeId(3), 30, 1);
 
     [Fact]
     public void Lock_of_a_failed_node_is_reassigned_after_earlier_leases_expire()
@@ -87,7 +88,9 @@ public sealed class ViewTests
         Acquire(table, Third, "orders");
         table.PendingEvents.Clear();
         (_era, SessionId[] members) = (2, [Second, Third]);
-        table.BeginView(new LogPosition(2, 0), members.Select(session => KeyValuePair.Create(session.Node, session.Incarnation)), new HashSet<SessionId> { Third }, new HashSet<SessionId> { Second }, earlierLeasesExpired: false, new HashSet<NodeId>());
+        table.BeginView(
+            new LogPosition(2, 0), members.Select(session => KeyValuePair.Create(session.Node, session.Incarnation)),
+            new HashSet<SessionId> { Third }, new HashSet<SessionId> { Second }, earlierLeasesExpired: false, new HashSet<NodeId>());
         table.Apply(NextPosition(), Second.Node, new LockOperation.Release(Second.Number, 1));
         Assert.Empty(TakeGrantedSessions(table));
         table.OnEarlierLeasesExpired(NextPosition());
@@ -129,11 +132,15 @@ public sealed class ViewTests
     public void Grants_after_a_node_failure_do_not_depend_on_the_order_of_session_cleanup(bool isLostFirst)
     {
         var table = CreateTable();
-        foreach (var session in isLostFirst ? (SessionId[])[First, Second] : [Second, First]) Acquire(table, session, "orders", mode: LockMode.ConcurrentWrite);
+        foreach (var session in isLostFirst ? (SessionId[])[First, Second] : [Second, First])
+            Acquire(table, session, "orders", mode: LockMode.ConcurrentWrite);
         table.Apply(NextPosition(), Second.Node, new LockOperation.Convert(Second.Number, 1, LockMode.ProtectedWrite, Waits: true));
         Acquire(table, Third, "orders", mode: LockMode.ConcurrentWrite);
         table.PendingEvents.Clear();
-        table.BeginView(new LogPosition(9, 0), [KeyValuePair.Create(Second.Node, Second.Incarnation), KeyValuePair.Create(Third.Node, Third.Incarnation)], new HashSet<SessionId> { Third }, new HashSet<SessionId>(), earlierLeasesExpired: false, new HashSet<NodeId>());
+        table.BeginView(
+            new LogPosition(9, 0),
+            [KeyValuePair.Create(Second.Node, Second.Incarnation), KeyValuePair.Create(Third.Node, Third.Incarnation)],
+            new HashSet<SessionId> { Third }, new HashSet<SessionId>(), earlierLeasesExpired: false, new HashSet<NodeId>());
         Assert.Empty(TakeGrantedSessions(table));   // the failed node may have converted to a stronger mode in the meantime
     }
 
@@ -144,7 +151,8 @@ public sealed class ViewTests
         Acquire(table, First, "orders");
         Acquire(table, Second, "orders");
         table.Apply(NextPosition(), First.Node, new LockOperation.Write(First.Number, 1, [7]));
-        table.Apply(NextPosition(), Second.Node, new LockOperation.Write(Second.Number, 1, [8]));   // ignored, because this session is only a waiter
+        // Ignored, because this session is only a waiter.
+        table.Apply(NextPosition(), Second.Node, new LockOperation.Write(Second.Number, 1, [8]));
         table.PendingEvents.Clear();
         table.Apply(NextPosition(), First.Node, new LockOperation.Release(First.Number, 1));
         Assert.Equal([7], Assert.Single(table.PendingEvents).Value!);
@@ -184,7 +192,9 @@ public sealed class ViewTests
             });
         }
 
-        Assert.Equal((Second, LockEventKind.Granted, isInDoubt), (Assert.Single(table.PendingEvents).Session, table.PendingEvents[0].Kind, table.PendingEvents[0].IsInDoubt));
+        Assert.Equal(
+            (Second, LockEventKind.Granted, isInDoubt),
+            (Assert.Single(table.PendingEvents).Session, table.PendingEvents[0].Kind, table.PendingEvents[0].IsInDoubt));
     }
 
     [Fact]
@@ -227,7 +237,9 @@ public sealed class ViewTests
         table.PendingEvents.Clear();
         table.Apply(NextPosition(), First.Node, new LockOperation.Convert(First.Number, 1, LockMode.Exclusive, Waits: true));
         table.Apply(NextPosition(), Second.Node, new LockOperation.Convert(Second.Number, 1, LockMode.Exclusive, Waits: true));
-        Assert.Equal([(Second, LockEventKind.Wanted), (Second, LockEventKind.Deadlock)], table.PendingEvents.Select(lockEvent => (lockEvent.Session, lockEvent.Kind)));
+        Assert.Equal(
+            [(Second, LockEventKind.Wanted), (Second, LockEventKind.Deadlock)],
+            table.PendingEvents.Select(lockEvent => (lockEvent.Session, lockEvent.Kind)));
     }
 
     [Fact]
@@ -241,10 +253,13 @@ public sealed class ViewTests
         table.PendingEvents.Clear();
         var next = Second with { Number = 5 };
         table.Apply(NextPosition(), next.Node, new LockOperation.Resume(next.Number, First));
-        Assert.Equal([(First, LockEventKind.Lost), (next, LockEventKind.Resumed)], table.PendingEvents.Select(lockEvent => (lockEvent.Session, lockEvent.Kind)));
+        Assert.Equal(
+            [(First, LockEventKind.Lost), (next, LockEventKind.Resumed)],
+            table.PendingEvents.Select(lockEvent => (lockEvent.Session, lockEvent.Kind)));
         Assert.Equal([1UL, 2UL], table.LocksOf(next).Select(entry => entry.RequestNumber));
 
-        table.Apply(NextPosition(), First.Node, new LockOperation.Close(First.Number));   // the former daemon's final operation for this session
+        // The former daemon's final operation for this session.
+        table.Apply(NextPosition(), First.Node, new LockOperation.Close(First.Number));
         Assert.Equal(LockMode.Exclusive, table.Find(next, 1)?.HeldMode);
         table.PendingEvents.Clear();
         table.Apply(NextPosition(), next.Node, new LockOperation.Release(next.Number, 1));
@@ -271,8 +286,12 @@ public sealed class ViewTests
     {
         var table = CreateTable();
         table.ProtocolVersion = 1;
-        table.Apply(NextPosition(), First.Node, new LockOperation.Acquire(First.Number, 1, "orders", LockMode.Exclusive, Waits: true, IsCached: true));
-        foreach (var reader in (SessionId[])[Second, Third]) table.Apply(NextPosition(), reader.Node, new LockOperation.Acquire(reader.Number, 2, "orders", LockMode.ProtectedRead, Waits: false));
+        table.Apply(
+            NextPosition(), First.Node,
+            new LockOperation.Acquire(First.Number, 1, "orders", LockMode.Exclusive, Waits: true, IsCached: true));
+        foreach (var reader in (SessionId[])[Second, Third])
+            table.Apply(
+                NextPosition(), reader.Node, new LockOperation.Acquire(reader.Number, 2, "orders", LockMode.ProtectedRead, Waits: false));
         Assert.DoesNotContain(table.PendingEvents, static lockEvent => lockEvent.Kind == LockEventKind.Busy);
         table.PendingEvents.Clear();
         table.Apply(NextPosition(), First.Node, new LockOperation.Release(First.Number, 1));
@@ -298,7 +317,10 @@ public sealed class ViewTests
         var table = CreateTable();
         table.ProtocolVersion = 1;
         void Acquire(SessionId session, ulong request, string name, ulong firstRequestOfWorkUnit) =>
-            table.Apply(NextPosition(), session.Node, new LockOperation.Acquire(session.Number, request, name, LockMode.Exclusive, Waits: true, FirstRequestOfWorkUnit: firstRequestOfWorkUnit));
+            table.Apply(
+                NextPosition(), session.Node,
+                new LockOperation.Acquire(
+                    session.Number, request, name, LockMode.Exclusive, Waits: true, FirstRequestOfWorkUnit: firstRequestOfWorkUnit));
         Acquire(First, 2, "b", firstRequestOfWorkUnit: 1);   // the request for this work unit's first lock was lost in a view change
         Acquire(Second, 1, "a", firstRequestOfWorkUnit: 0);
         Acquire(Second, 2, "b", firstRequestOfWorkUnit: 1);
@@ -306,7 +328,9 @@ public sealed class ViewTests
 
         Acquire(First, 1, "a", firstRequestOfWorkUnit: 0);
 
-        Assert.Equal((First, 1UL, LockEventKind.Deadlock), (table.PendingEvents[0].Session, table.PendingEvents[0].Request, table.PendingEvents[0].Kind));
+        Assert.Equal(
+            (First, 1UL, LockEventKind.Deadlock),
+            (table.PendingEvents[0].Session, table.PendingEvents[0].Request, table.PendingEvents[0].Kind));
     }
 
     [Fact]
@@ -314,7 +338,9 @@ public sealed class ViewTests
     {
         var table = CreateTable();
         table.ProtocolVersion = 3;
-        foreach (var one in new[] { First, Second }) table.Apply(NextPosition(), one.Node, new LockOperation.Acquire(one.Number, 1, "slots", LockMode.Exclusive, Waits: true, Slots: 2));
+        foreach (var one in new[] { First, Second })
+            table.Apply(
+                NextPosition(), one.Node, new LockOperation.Acquire(one.Number, 1, "slots", LockMode.Exclusive, Waits: true, Slots: 2));
         var highest = table.PendingEvents.Max(static lockEvent => lockEvent.Token);
         table.Apply(NextPosition(), Second.Node, new LockOperation.Release(Second.Number, 1));
         table.PendingEvents.Clear();
@@ -334,7 +360,9 @@ public sealed class ViewTests
     private static void BeginView(LockTable table, ulong era, bool earlierLeasesExpired, params SessionId[] sessions)
     {
         _era = era;
-        table.BeginView(new LogPosition(era, 0), sessions.Select(session => KeyValuePair.Create(session.Node, session.Incarnation)), sessions.ToHashSet(), new HashSet<SessionId>(), earlierLeasesExpired, new HashSet<NodeId>());
+        table.BeginView(
+            new LogPosition(era, 0), sessions.Select(session => KeyValuePair.Create(session.Node, session.Incarnation)),
+            sessions.ToHashSet(), new HashSet<SessionId>(), earlierLeasesExpired, new HashSet<NodeId>());
     }
 
     private static LogPosition NextPosition() => new(_era, ++_step);
@@ -342,11 +370,14 @@ public sealed class ViewTests
     private static void Acquire(LockTable table, SessionId session, string name, ulong request = 1, LockMode mode = LockMode.Exclusive) =>
         table.Apply(NextPosition(), session.Node, new LockOperation.Acquire(session.Number, request, name, mode, Waits: true));
 
-    private static void TryAcquire(LockTable table, SessionId session, string name) => table.Apply(NextPosition(), session.Node, new LockOperation.Acquire(session.Number, 9, name, LockMode.Exclusive, Waits: false));
+    private static void TryAcquire(LockTable table, SessionId session, string name) =>
+        table.Apply(NextPosition(), session.Node, new LockOperation.Acquire(session.Number, 9, name, LockMode.Exclusive, Waits: false));
 
     private static List<SessionId> TakeGrantedSessions(LockTable table)
     {
-        var granted = table.PendingEvents.Where(lockEvent => lockEvent.Kind == LockEventKind.Granted).Select(lockEvent => lockEvent.Session).ToList();
+        var granted = table.PendingEvents.Where(lockEvent => lockEvent.Kind == LockEventKind.Granted)
+            .Select(lockEvent => lockEvent.Session)
+            .ToList();
         table.PendingEvents.Clear();
         return granted;
     }

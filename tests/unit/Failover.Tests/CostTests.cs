@@ -3,7 +3,10 @@ using Membership.Replication;
 
 namespace Membership.Failover.Tests;
 
-/// <summary>Limits the work that one operation causes on each member while it holds up the token, at the maximum configuration size. The tests count steps instead of measuring time.</summary>
+/// <summary>
+/// Limits the work that one operation causes on each member while it holds up the token, at the maximum configuration size. The tests count
+/// steps instead of measuring time.
+/// </summary>
 public sealed class CostTests
 {
     private const int ResourceCount = 500;
@@ -35,7 +38,8 @@ public sealed class CostTests
         const int names = ResourceCount * (ResourceCount - 1) / 2;
         foreach (var relation in new[] { "apart", "after" })
         {
-            var table = CreateRunningTable(ResourceCount, i => i == 0 ? "" : $"{relation}={string.Join(',', Enumerable.Range(0, i).Select(static other => $"r{other}"))}");
+            var table = CreateRunningTable(ResourceCount, i =>
+                i == 0 ? "" : $"{relation}={string.Join(',', Enumerable.Range(0, i).Select(static other => $"r{other}"))}");
             Assert.InRange(CountSteps(table), 0, ResourceTable.StepsMax + (6 * names));
         }
     }
@@ -52,7 +56,8 @@ public sealed class CostTests
     {
         var specs = ResourceSpecParser.Parse(string.Join(';', Enumerable.Range(0, count).Select(i => $"r{i} {options(i)}".TrimEnd())));
         SortedDictionary<NodeId, MemberFacts> members = [];
-        for (ushort id = 1; id <= MemberCount; id++) members[new NodeId(id)] = new MemberFacts(id, KeeperState.There, false, SpecText.Digest(specs));
+        for (ushort id = 1; id <= MemberCount; id++)
+            members[new NodeId(id)] = new MemberFacts(id, KeeperState.There, false, SpecText.Digest(specs));
         var table = new ResourceTable();
         table.Know(SpecText.Digest(specs), specs);
         table.BeginView(new LogPosition(1, 0), members, [], isClear: true);

@@ -1,6 +1,9 @@
 namespace Membership.Failover.Tests;
 
-/// <summary>Tests that a node's resources keep running while its daemon restarts. Each <see cref="TestNode"/> throws if it starts a resource that another node still holds.</summary>
+/// <summary>
+/// Tests that a node's resources keep running while its daemon restarts. Each <see cref="TestNode"/> throws if it starts a resource that
+/// another node still holds.
+/// </summary>
 public sealed class DaemonRestartTests
 {
     private static readonly TimeSpan GracePeriod = TimeSpan.FromSeconds(10);
@@ -30,7 +33,9 @@ public sealed class DaemonRestartTests
 
     [Theory]
     [InlineData("", "db@1 running")]
-    [InlineData(" exclusive", "db blocked: it was on node 2, which is gone and must not run it at the same time; it starts when that node is back, or when an operator confirms that it is down")]
+    [InlineData(
+        " exclusive",
+        "db blocked: it was on node 2, which is gone and must not run it at the same time; it starts when that node is back, or when an operator confirms that it is down")]
     public void Cluster_waits_for_a_restarting_daemon_until_its_grace_period_ends(string options, string expected)
     {
         var cluster = CreateWithDbOnNode2(options);
@@ -202,7 +207,8 @@ public sealed class DaemonRestartTests
         cluster[2].SendKeeperReport();
         cluster.InstallTransitionalViews([1, 2, 3]);
         cluster.InstallRegularViews();
-        cluster[1].PartitionMembers = cluster[3].PartitionMembers = [cluster[1], cluster[3]];   // nodes 1 and 3 receive node 2's keeper report, but node 2 receives nothing from them
+        // Nodes 1 and 3 receive node 2's keeper report, but node 2 receives nothing from them.
+        cluster[1].PartitionMembers = cluster[3].PartitionMembers = [cluster[1], cluster[3]];
         cluster.Settle();
         Assert.Equal("db@2 running", cluster.ResourceStatesText);
 

@@ -32,7 +32,10 @@ public sealed class DecisionLogTests : IFailoverEffects
 
         // Alter a recorded decision, as if different placement code had made it.
         var index = steps.FindLastIndex(static step => step.Decided.Any(static decided => decided.Key == "db"));
-        steps[index] = steps[index] with { Decided = [.. steps[index].Decided.Where(static decided => decided.Key != "db"), KeyValuePair.Create("db", "Running on node 2")] };
+        steps[index] = steps[index] with
+        {
+            Decided = [.. steps[index].Decided.Where(static decided => decided.Key != "db"), KeyValuePair.Create("db", "Running on node 2")]
+        };
         var difference = DecisionReplay.Run(Self, steps);
 
         Assert.Equal((index, "db", "Running on node 2"), (difference!.Step, difference.Name, difference.Was));
@@ -76,7 +79,8 @@ public sealed class DecisionLogTests : IFailoverEffects
         _table.OnQuorumState(new QuorumState(null, true, 1, 1, 1, "", [new QuorumMember(Self, 1, true)], 1, false, false, []));
         var local = new StateWriter { ProtocolVersion = ProtocolVersions.Newest };
         _table.WriteLocal(local);
-        _table.BeginView(new LogPosition(++_era, 0), [new ReplicaMember(Self, 1, local.ToArray(), ProtocolVersions.Newest)], earlierLeasesExpired: true);
+        _table.BeginView(
+            new LogPosition(++_era, 0), [new ReplicaMember(Self, 1, local.ToArray(), ProtocolVersions.Newest)], earlierLeasesExpired: true);
         Settle();
     }
 

@@ -5,7 +5,8 @@ using Membership.Replication;
 namespace Membership.Failover.Tests;
 
 /// <summary>
-/// Compares the resource table with the one from the first release that had resources (folder Earlier). Both run in one cluster during a rolling upgrade, so they must produce the same owners, reasons, obstacles and bytes.
+/// Compares the resource table with the one from the first release that had resources (folder Earlier). Both run in one cluster during a
+/// rolling upgrade, so they must produce the same owners, reasons, obstacles and bytes.
 /// </summary>
 public sealed class EarlierReleaseCompatibilityTests
 {
@@ -32,13 +33,15 @@ public sealed class EarlierReleaseCompatibilityTests
             for (var step = 2u; step < 60; step++)
             {
                 var description = ApplyRandomEvent(random, sections, current, earlier, step);
-                Assert.True(Serialize(current.Write).SequenceEqual(Serialize(earlier.Write)), $"history {history}, step {step}: {description}");
+                Assert.True(
+                    Serialize(current.Write).SequenceEqual(Serialize(earlier.Write)), $"history {history}, step {step}: {description}");
                 Assert.Equal(earlier.Placements.Select(FormatPlacement), current.Placements.Select(FormatPlacement));
             }
         }
     }
 
-    private static string ApplyRandomEvent(Random random, ResourceSpec[][] sections, ResourceTable current, Earlier.ResourceTable earlier, uint step)
+    private static string ApplyRandomEvent(
+        Random random, ResourceSpec[][] sections, ResourceTable current, Earlier.ResourceTable earlier, uint step)
     {
         switch (random.Next(12))
         {
@@ -53,10 +56,17 @@ public sealed class EarlierReleaseCompatibilityTests
                 return "parted";
             default:
                 // Keepers usually complete their commands, because the interesting cases arise when many resources are running.
-                var pending = random.Next(3) > 0 ? current.Entries.FirstOrDefault(static entry => entry.Phase is Phase.Starting or Phase.Stopping) : null;
-                var entry = pending ?? (current.Entries.Count == 0 ? new ResourceEntry(sections[0][0]) : current.Entries[random.Next(current.Entries.Count)]);
+                var pending = random.Next(3) > 0
+                    ? current.Entries.FirstOrDefault(static entry => entry.Phase is Phase.Starting or Phase.Stopping)
+                    : null;
+                var entry = pending
+                    ?? (current.Entries.Count == 0
+                        ? new ResourceEntry(sections[0][0])
+                        : current.Entries[random.Next(current.Entries.Count)]);
                 var sender = (pending is not null || random.Next(4) > 0) && entry.Owner is { } owner ? owner : RandomNode(random);
-                Operation operation = pending is null ? RandomOperation(random, entry, sections, current.ProbeNews) : pending.Phase == Phase.Starting ? new Operation.Runs(pending.Spec.Name, pending.StartNumber) : new Operation.Ended(pending.Spec.Name, pending.StartNumber, false, false, "");
+                Operation operation = pending is null ? RandomOperation(random, entry, sections, current.ProbeNews)
+                    : pending.Phase == Phase.Starting ? new Operation.Runs(pending.Spec.Name, pending.StartNumber)
+                    : new Operation.Ended(pending.Spec.Name, pending.StartNumber, false, false, "");
                 current.Apply(sender, operation);
                 earlier.Apply(sender, operation);
                 return $"node {sender} submits {operation}";
@@ -81,30 +91,47 @@ public sealed class EarlierReleaseCompatibilityTests
         };
     }
 
-    private static string BeginRandomView(Random random, ResourceSpec[][] sections, ResourceTable current, Earlier.ResourceTable earlier, uint era)
+    private static string BeginRandomView(
+        Random random, ResourceSpec[][] sections, ResourceTable current, Earlier.ResourceTable earlier, uint era)
     {
         SortedDictionary<NodeId, MemberFacts> members = [];
         var digest = SpecText.Digest(sections[random.Next(2)]);
         foreach (var id in Enumerable.Range(1, NodeCount).Where(id => id == 1 + (era % NodeCount) || random.Next(3) > 0))
         {
-            var facts = new MemberFacts((ulong)random.Next(1, 3), (KeeperState)(random.Next(6) == 0 ? random.Next(3) : 2), random.Next(12) == 0, random.Next(12) == 0 ? SpecText.Digest(sections[0]) : digest);
+            var facts = new MemberFacts(
+                (ulong)random.Next(1, 3), (KeeperState)(random.Next(6) == 0 ? random.Next(3) : 2), random.Next(12) == 0,
+                random.Next(12) == 0 ? SpecText.Digest(sections[0]) : digest);
             members[new NodeId((ushort)id)] = facts with { FailedProbes = random.Next(2) == 0 ? ["a"] : [] };
         }
 
-        List<HeldResource> held = [.. current.Entries.Where(entry => entry.Owner is { } owner && members.ContainsKey(owner) && random.Next(8) > 0).Select(entry => new HeldResource(entry.Owner!.Value, entry.Spec.Name, entry.StartNumber, random.Next(3) > 0))];
-        foreach (var entry in current.Entries.Where(_ => random.Next(5) == 0)) held.Add(new HeldResource(members.Keys.ElementAt(random.Next(members.Count)), entry.Spec.Name, entry.StartNumber + (ulong)random.Next(3), random.Next(2) == 0));
+        List<HeldResource> held =
+        [
+            .. current.Entries.Where(entry => entry.Owner is { } owner && members.ContainsKey(owner) && random.Next(8) > 0)
+                .Select(entry => new HeldResource(entry.Owner!.Value, entry.Spec.Name, entry.StartNumber, random.Next(3) > 0)),
+        ];
+        foreach (var entry in current.Entries.Where(_ => random.Next(5) == 0))
+            held.Add(new HeldResource(
+                members.Keys.ElementAt(random.Next(members.Count)), entry.Spec.Name, entry.StartNumber + (ulong)random.Next(3),
+                random.Next(2) == 0));
         var isClear = random.Next(2) == 0;
         current.BeginView(new LogPosition(era, 0), members, held, isClear);
         earlier.BeginView(new LogPosition(era, 0), members, held, isClear);
         return $"a view of {string.Join(',', members.Keys)}";
     }
 
-    /// <summary>Generates a random resources section: either resources with all kinds of constraints on earlier ones, or a short colocation chain without other constraints.</summary>
+    /// <summary>
+    /// Generates a random resources section: either resources with all kinds of constraints on earlier ones, or a short colocation chain
+    /// without other constraints.
+    /// </summary>
     private static ResourceSpec[] RandomResourcesSection(Random random)
     {
         if (random.Next(2) == 0)
         {
-            ResourceSpec[] chain = [.. Enumerable.Range(0, random.Next(3, 6)).Select(static i => new ResourceSpec($"r{i}", "process", "{}") { With = i > 0 ? $"r{i - 1}" : null })];
+            ResourceSpec[] chain =
+            [
+                .. Enumerable.Range(0, random.Next(3, 6))
+                    .Select(static i => new ResourceSpec($"r{i}", "process", "{}") { With = i > 0 ? $"r{i - 1}" : null }),
+            ];
             random.Shuffle(chain);
             return chain;
         }
@@ -132,7 +159,13 @@ public sealed class EarlierReleaseCompatibilityTests
         return specs;
     }
 
-    private static List<NodeId> RandomNodes(Random random, int oneIn) => [.. Enumerable.Range(1, NodeCount).Where(_ => random.Next(oneIn) == 0).OrderBy(_ => random.Next()).Select(static id => new NodeId((ushort)id))];
+    private static List<NodeId> RandomNodes(Random random, int oneIn) =>
+    [
+        .. Enumerable.Range(1, NodeCount)
+            .Where(_ => random.Next(oneIn) == 0)
+            .OrderBy(_ => random.Next())
+            .Select(static id => new NodeId((ushort)id)),
+    ];
 
     private static NodeId RandomNode(Random random) => new((ushort)random.Next(1, NodeCount + 1));
 
@@ -144,10 +177,14 @@ public sealed class EarlierReleaseCompatibilityTests
     }
 
     private static string FormatPlacement(KeyValuePair<string, Placement> placed) =>
-        FormatPlacement(placed.Key, placed.Value.Target, placed.Value.Reason, placed.Value.HasFailed, placed.Value.Obstacles.Select(static obstacle => KeyValuePair.Create(obstacle.Node, obstacle.Reason)));
+        FormatPlacement(
+            placed.Key, placed.Value.Target, placed.Value.Reason, placed.Value.HasFailed,
+            placed.Value.Obstacles.Select(static obstacle => KeyValuePair.Create(obstacle.Node, obstacle.Reason)));
 
-    private static string FormatPlacement(KeyValuePair<string, Earlier.Placement> placed) => FormatPlacement(placed.Key, placed.Value.Target, placed.Value.Reason, placed.Value.HasFailed, placed.Value.Obstacles);
+    private static string FormatPlacement(KeyValuePair<string, Earlier.Placement> placed) =>
+        FormatPlacement(placed.Key, placed.Value.Target, placed.Value.Reason, placed.Value.HasFailed, placed.Value.Obstacles);
 
-    private static string FormatPlacement(string name, NodeId? target, string reason, bool hasFailed, IEnumerable<KeyValuePair<NodeId, string>> obstacles) =>
+    private static string FormatPlacement(
+        string name, NodeId? target, string reason, bool hasFailed, IEnumerable<KeyValuePair<NodeId, string>> obstacles) =>
         $"{name} at {target}: {reason}; {hasFailed}; {string.Join(';', obstacles)}";
 }

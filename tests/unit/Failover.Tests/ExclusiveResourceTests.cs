@@ -5,7 +5,8 @@ namespace Membership.Failover.Tests;
 /// <summary>Tests what happens to the exclusive and non-exclusive resources of a lost node.</summary>
 public sealed class ExclusiveResourceTests
 {
-    private const string OwnerLostReason = "it was on node 3, which is gone and must not run it at the same time; it starts when that node is back, or when an operator confirms that it is down";
+    private const string OwnerLostReason =
+        "it was on node 3, which is gone and must not run it at the same time; it starts when that node is back, or when an operator confirms that it is down";
 
     [Fact]
     public void Non_exclusive_resource_fails_over_after_lease_expiry_while_an_exclusive_one_waits()
@@ -14,7 +15,8 @@ public sealed class ExclusiveResourceTests
 
         cluster.FormViews([1, 2]);
         cluster.RunForSeconds(1.07);
-        Assert.Equal($"db blocked: {OwnerLostReason}; web blocked: a node that is gone may still hold it for a moment", cluster.ResourceStatesText);
+        Assert.Equal(
+            $"db blocked: {OwnerLostReason}; web blocked: a node that is gone may still hold it for a moment", cluster.ResourceStatesText);
         cluster.RunForSeconds(0.01);
 
         Assert.Equal($"db blocked: {OwnerLostReason}; web@2 running", cluster.ResourceStatesText);   // node 1 is reserved for db

@@ -5,7 +5,9 @@ using Membership.Totem;
 
 namespace Membership.Failover.Tests;
 
-/// <summary>A small test cluster in virtual time. The test defines the partitions; a partition with more than half of the nodes is quorate.</summary>
+/// <summary>
+/// A small test cluster in virtual time. The test defines the partitions; a partition with more than half of the nodes is quorate.
+/// </summary>
 internal sealed class FailoverTestCluster
 {
     /// <summary>The time between two token visits.</summary>
@@ -62,7 +64,10 @@ internal sealed class FailoverTestCluster
         return cluster;
     }
 
-    /// <summary>Modifies each quorum state, for example to set the protocol version. A change reaches the nodes with <see cref="DeliverQuorumState"/> or the next view.</summary>
+    /// <summary>
+    /// Modifies each quorum state, for example to set the protocol version. A change reaches the nodes with
+    /// <see cref="DeliverQuorumState"/> or the next view.
+    /// </summary>
     public Func<QuorumState, QuorumState> QuorumStateOverride { get; set; }
 
     /// <summary>The resource states as text. Asserts that all members of the primary view report the same.</summary>
@@ -70,12 +75,16 @@ internal sealed class FailoverTestCluster
     {
         get
         {
-            var texts = PoweredOnNodes.Where(node => node.Failover.State.IsPrimary).Select(node => string.Join("; ", node.Failover.State.Resources.Select(FormatStatus))).Distinct();
+            var texts = PoweredOnNodes.Where(node => node.Failover.State.IsPrimary)
+                .Select(node => string.Join("; ", node.Failover.State.Resources.Select(FormatStatus)))
+                .Distinct();
             return Assert.Single(texts);
         }
     }
 
-    /// <summary>Forms a new ring for each partition and processes all resulting work. A node that is in no partition is powered off.</summary>
+    /// <summary>
+    /// Forms a new ring for each partition and processes all resulting work. A node that is in no partition is powered off.
+    /// </summary>
     public void FormViews(params int[][] partitions)
     {
         InstallTransitionalViews(partitions);
@@ -83,7 +92,9 @@ internal sealed class FailoverTestCluster
         Settle();
     }
 
-    /// <summary>Ends the current rings and installs transitional views, in which each node receives messages only from its own partition.</summary>
+    /// <summary>
+    /// Ends the current rings and installs transitional views, in which each node receives messages only from its own partition.
+    /// </summary>
     public void InstallTransitionalViews(params int[][] partitions)
     {
         foreach (var node in Nodes) node.PartitionMembers = [];
@@ -106,7 +117,8 @@ internal sealed class FailoverTestCluster
         RingSequence++;
         foreach (var node in PoweredOnNodes)
         {
-            var view = new View(ViewId.Regular(new RingId(node.PartitionMembers[0].Id, RingSequence, 1)), Members(node), node.View?.Id, [], []);
+            var view =
+                new View(ViewId.Regular(new RingId(node.PartitionMembers[0].Id, RingSequence, 1)), Members(node), node.View?.Id, [], []);
             node.InstallView(view, CreateQuorumState(node, view));
         }
     }
@@ -114,14 +126,23 @@ internal sealed class FailoverTestCluster
     /// <summary>Changes the quorum state of a node's partition within its current view.</summary>
     public void SetQuorumState(int id, bool isQuorate, uint grant = 0, uint minimumEra = 0)
     {
-        foreach (var node in this[id].PartitionMembers) node.SetQuorumState(CreateQuorumState(node, node.View) with { IsQuorate = isQuorate, WitnessGranted = grant > 0, WitnessGrantNumber = grant, MinimumEra = minimumEra });
+        foreach (var node in this[id].PartitionMembers)
+            node.SetQuorumState(
+                CreateQuorumState(node, node.View) with
+                {
+                    IsQuorate = isQuorate,
+                    WitnessGranted = grant > 0,
+                    WitnessGrantNumber = grant,
+                    MinimumEra = minimumEra,
+                });
         Settle();
     }
 
     /// <summary>Delivers a fresh quorum state to all members at the same position between two messages.</summary>
     public void DeliverQuorumState()
     {
-        foreach (var node in PoweredOnNodes.Where(static node => node.View is not null)) node.SetQuorumState(CreateQuorumState(node, node.View));
+        foreach (var node in PoweredOnNodes.Where(static node => node.View is not null))
+            node.SetQuorumState(CreateQuorumState(node, node.View));
     }
 
     public void SubmitOperatorCommand(Operation operation)
@@ -133,7 +154,8 @@ internal sealed class FailoverTestCluster
     /// <summary>Confirms that a node is down, as an operator would.</summary>
     public void ConfirmDown(int node) => SubmitOperatorCommand(new Operation.ConfirmDown(new NodeId((ushort)node)));
 
-    public void ActOnResource(string name, ResourceAction action, int node = 0) => SubmitOperatorCommand(new Operation.Act(name, action, new NodeId((ushort)node)));
+    public void ActOnResource(string name, ResourceAction action, int node = 0) =>
+        SubmitOperatorCommand(new Operation.Act(name, action, new NodeId((ushort)node)));
 
     public void SetStandby(int node, bool isOn = true) => SubmitOperatorCommand(new Operation.Standby(new NodeId((ushort)node), isOn));
 
@@ -183,12 +205,15 @@ internal sealed class FailoverTestCluster
         Settle();
     }
 
-    private static ViewMember[] Members(TestNode node) => [.. node.PartitionMembers.Select(other => new ViewMember(other.Id, other.Incarnation))];
+    private static ViewMember[] Members(TestNode node) =>
+        [.. node.PartitionMembers.Select(other => new ViewMember(other.Id, other.Incarnation))];
 
     public QuorumState CreateQuorumState(TestNode node, View? view) => QuorumStateOverride(
         new(
-            view, node.PartitionMembers.Length * 2 > Nodes.Count || _quorateAloneNodes.Length > 0, (ulong)node.PartitionMembers.Length, _quorateAloneNodes.Length > 0 ? 1 : ((ulong)Nodes.Count / 2) + 1, (ulong)Nodes.Count, "",
-            [.. Nodes.Select(other => new QuorumMember(other.Id, 1, node.PartitionMembers.Contains(other)))], 0, false, false, _quorateAloneNodes.Length > 0 ? ["two-node"] : [])
+            view, node.PartitionMembers.Length * 2 > Nodes.Count || _quorateAloneNodes.Length > 0, (ulong)node.PartitionMembers.Length,
+            _quorateAloneNodes.Length > 0 ? 1 : ((ulong)Nodes.Count / 2) + 1, (ulong)Nodes.Count, "",
+            [.. Nodes.Select(other => new QuorumMember(other.Id, 1, node.PartitionMembers.Contains(other)))], 0, false, false,
+            _quorateAloneNodes.Length > 0 ? ["two-node"] : [])
         {
             LongestLeases = Times,
             NodesQuorateAlone = _quorateAloneNodes,

@@ -1,6 +1,9 @@
 namespace Membership.Failover.Tests;
 
-/// <summary>The fake fence devices of a <see cref="FailoverTestCluster"/>. They respond to fencing actions and record them. A fenced node leaves the views only when the test forms new ones.</summary>
+/// <summary>
+/// The fake fence devices of a <see cref="FailoverTestCluster"/>. They respond to fencing actions and record them. A fenced node leaves the
+/// views only when the test forms new ones.
+/// </summary>
 internal sealed class FakeFenceDevices(FailoverTestCluster cluster)
 {
     /// <summary>The nodes that are powered off.</summary>
@@ -15,7 +18,9 @@ internal sealed class FakeFenceDevices(FailoverTestCluster cluster)
     /// <summary>The nodes with a second fencing level that reports "on" before the level that cut their power has responded.</summary>
     public HashSet<int> NodesWithEarlyOnReport { get; } = [];
 
-    /// <summary>The nodes with a second fencing level that does not respond, so that a power-on is never confirmed by all devices.</summary>
+    /// <summary>
+    /// The nodes with a second fencing level that does not respond, so that a power-on is never confirmed by all devices.
+    /// </summary>
     public HashSet<int> NodesWithDeadFencingLevel { get; } = [];
 
     /// <summary>The members whose keeper accepts a command to power a node on or off but never responds.</summary>
@@ -33,7 +38,12 @@ internal sealed class FakeFenceDevices(FailoverTestCluster cluster)
     public void Configure(double delay = 12, double offWithin = 10, bool staysOff = false)
     {
         foreach (var node in cluster.Nodes)
-            node.LoadFencingPlan(new PowerPlan([.. cluster.Nodes.Where(other => other != node).Select(other => new PowerTarget(other.Id, TimeSpan.FromSeconds(offWithin), staysOff))], TimeSpan.FromSeconds(delay), false));
+            node.LoadFencingPlan(new PowerPlan(
+                [
+                    .. cluster.Nodes.Where(other => other != node)
+                        .Select(other => new PowerTarget(other.Id, TimeSpan.FromSeconds(offWithin), staysOff)),
+                ],
+                TimeSpan.FromSeconds(delay), false));
     }
 
     public (PowerAnswer Respond, string Reason)? Respond(TestNode executor, PowerOrder order)
@@ -42,11 +52,14 @@ internal sealed class FakeFenceDevices(FailoverTestCluster cluster)
         if (order.Deed == PowerDeed.Ask) StatusQueryCount++;
         if (AlwaysTimesOut || (order.Deed != PowerDeed.Ask && UnresponsiveExecutors.Contains(executor.Id.Value))) return null;
         if (NodesWithUnreachableDevices.Contains(target)) return (PowerAnswer.Unknown, "no route to it");
-        if (order.Deed != PowerDeed.Ask) PowerCommands.Add($"{executor.Id} switches {target} {(order.Deed == PowerDeed.SwitchOff ? "off" : "on")}");
-        if (order.Deed == PowerDeed.SwitchOff && !NodesWithFalseSuccess.Contains(target) && PoweredOffNodes.Add(target)) cluster[target].PartitionMembers = [];
+        if (order.Deed != PowerDeed.Ask)
+            PowerCommands.Add($"{executor.Id} switches {target} {(order.Deed == PowerDeed.SwitchOff ? "off" : "on")}");
+        if (order.Deed == PowerDeed.SwitchOff && !NodesWithFalseSuccess.Contains(target) && PoweredOffNodes.Add(target))
+            cluster[target].PartitionMembers = [];
         if (order.Deed == PowerDeed.SwitchOn && PoweredOffNodes.Remove(target)) cluster[target].Start();
         if (order.Deed == PowerDeed.Ask && NodesWithEarlyOnReport.Contains(target)) return (PowerAnswer.On, "the second level is on");
-        if (order.Deed == PowerDeed.SwitchOn && NodesWithDeadFencingLevel.Contains(target)) return (PowerAnswer.Unknown, "the second level is dead");
+        if (order.Deed == PowerDeed.SwitchOn && NodesWithDeadFencingLevel.Contains(target))
+            return (PowerAnswer.Unknown, "the second level is dead");
         return PoweredOffNodes.Contains(target) ? (PowerAnswer.Off, "it is off") : (PowerAnswer.On, "it is on");
     }
 }

@@ -2,7 +2,10 @@ using Membership.Links;
 
 namespace Membership.Failover.Tests;
 
-/// <summary>Tests fencing, which powers a node off so that its exclusive resources can start elsewhere. Each <see cref="TestNode"/> throws if it starts an exclusive resource while another node still has a process of it.</summary>
+/// <summary>
+/// Tests fencing, which powers a node off so that its exclusive resources can start elsewhere. Each <see cref="TestNode"/> throws if it
+/// starts an exclusive resource while another node still has a process of it.
+/// </summary>
 public sealed class FencingTests
 {
     internal const string ExclusiveDb = "db exclusive prefer=1";
@@ -298,7 +301,8 @@ public sealed class FencingTests
         cluster.RunForSeconds(1.5);
         cluster.FormViews([1, 2, 3]);
         cluster.RunForSeconds(10);
-        Assert.Contains("own blocked: it can run nowhere: node 1 is about to be switched off", cluster.ResourceStatesText, StringComparison.Ordinal);
+        Assert.Contains(
+            "own blocked: it can run nowhere: node 1 is about to be switched off", cluster.ResourceStatesText, StringComparison.Ordinal);
 
         cluster.RunForSeconds(15);
         Assert.Contains("own@1 running", cluster.ResourceStatesText, StringComparison.Ordinal);
@@ -397,7 +401,8 @@ public sealed class FencingTests
         Assert.Empty(LostServices(withDevices));
         Assert.Equal([new LostService("db", NeedsOperator: true)], LostServices(withoutDevices));
 
-        static IReadOnlyList<LostService> LostServices(FailoverTestCluster cluster) => cluster[2].Failover.Forecast!.Without([new NodeId(1)], cluster.CreateQuorumState(cluster[2], cluster[2].View));
+        static IReadOnlyList<LostService> LostServices(FailoverTestCluster cluster) =>
+            cluster[2].Failover.Forecast!.Without([new NodeId(1)], cluster.CreateQuorumState(cluster[2], cluster[2].View));
     }
 
     [Fact]

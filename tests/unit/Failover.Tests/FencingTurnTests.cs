@@ -2,7 +2,10 @@ using Membership.Links;
 
 namespace Membership.Failover.Tests;
 
-/// <summary>The nodes of a two-node cluster fence in alternating time slots (turns). A fence device executes any command that it has accepted, so a node must not send one near the end of its turn.</summary>
+/// <summary>
+/// The nodes of a two-node cluster fence in alternating time slots (turns). A fence device executes any command that it has accepted, so a
+/// node must not send one near the end of its turn.
+/// </summary>
 public sealed class FencingTurnTests
 {
     [Theory]

@@ -19,13 +19,19 @@ public sealed class ForecastTests
             var cluster = FailoverTestCluster.CreateFormed(3, resources);
             var served = RunningResources(cluster);
             int[] others = [.. new[] { 1, 2, 3 }.Except([lost])];
-            var forecast = cluster[others[0]].Failover.Forecast!.Without([new NodeId((ushort)lost)], cluster.CreateQuorumState(cluster[1], cluster[1].View));   // not null: there are resources
+            // Not null: there are resources.
+            var forecast = cluster[others[0]].Failover.Forecast!
+                .Without([new NodeId((ushort)lost)], cluster.CreateQuorumState(cluster[1], cluster[1].View));
 
             cluster.FormViews(others);
             cluster.RunForSeconds(30);
 
             Assert.Equal(served.Except(RunningResources(cluster)), forecast.Select(static service => service.Name));
-            Assert.Equal(cluster[others[0]].Failover.State.Resources.Where(static resource => resource.LostWith is not null).Select(static resource => resource.Spec.Name), forecast.Where(static service => service.NeedsOperator).Select(static service => service.Name));
+            Assert.Equal(
+                cluster[others[0]].Failover.State.Resources
+                    .Where(static resource => resource.LostWith is not null)
+                    .Select(static resource => resource.Spec.Name),
+                forecast.Where(static service => service.NeedsOperator).Select(static service => service.Name));
         }
     }
 
@@ -41,7 +47,10 @@ public sealed class ForecastTests
         "ip prefer=2,1 failback=always; web; db only=2 exclusive; job only=1,4 failback=2s; mail apart=ip",
     ];
 
-    /// <summary>Compares the forecast with the outcome of each step in a random series of node losses, rejoins, operator commands and configuration changes.</summary>
+    /// <summary>
+    /// Compares the forecast with the outcome of each step in a random series of node losses, rejoins, operator commands and configuration
+    /// changes.
+    /// </summary>
     [Fact]
     public void Forecast_matches_the_outcome_of_random_changes()
     {
@@ -61,9 +70,12 @@ public sealed class ForecastTests
                     _ => [new Operation.Act(name, (ResourceAction)random.Next(1, 7), node)],
                 };
                 var file = random.Next(4) == 0 ? Files[random.Next(Files.Length)] : null;
-                var forecast = cluster.Nodes.First(static machine => machine.PartitionMembers.Length > 0).Failover.Forecast!;   // not null: there are resources
+                // Not null: there are resources.
+                var forecast = cluster.Nodes.First(static machine => machine.PartitionMembers.Length > 0).Failover.Forecast!;
                 var before = cluster.ResourceStatesText;
-                var predicted = forecast.After([.. members.Select(static id => new NodeId((ushort)id))], QuorumStateFor(cluster, members), commands, file is null ? null : ResourceSpecParser.Parse(file)).State.Resources;
+                var predicted = forecast.After(
+                    [.. members.Select(static id => new NodeId((ushort)id))], QuorumStateFor(cluster, members), commands,
+                    file is null ? null : ResourceSpecParser.Parse(file)).State.Resources;
 
                 foreach (var id in members.Where(id => cluster[id].PartitionMembers.Length == 0)) cluster[id].Start();
                 cluster.FormViews(members);
@@ -79,7 +91,9 @@ public sealed class ForecastTests
                 cluster.RunForSeconds(10);
 
                 var actual = cluster[members[0]].Failover.State.Resources;
-                Assert.True(predicted.Select(FormatStatus).SequenceEqual(actual.Select(FormatStatus)), $"seed {seed}, step {step}: {before}; then {string.Join(' ', members)}, {file} and {string.Join(' ', commands.AsEnumerable())}: predicted {string.Join("; ", predicted.Select(static each => $"{FormatStatus(each)} ({each.Reason})"))}, found {string.Join("; ", actual.Select(FormatStatus))}");
+                Assert.True(
+                    predicted.Select(FormatStatus).SequenceEqual(actual.Select(FormatStatus)),
+                    $"seed {seed}, step {step}: {before}; then {string.Join(' ', members)}, {file} and {string.Join(' ', commands.AsEnumerable())}: predicted {string.Join("; ", predicted.Select(static each => $"{FormatStatus(each)} ({each.Reason})"))}, found {string.Join("; ", actual.Select(FormatStatus))}");
             }
         }
     }
@@ -89,7 +103,12 @@ public sealed class ForecastTests
     private static QuorumState QuorumStateFor(FailoverTestCluster cluster, int[] members)
     {
         var now = cluster.CreateQuorumState(cluster[1], cluster[1].View);
-        return now with { IsQuorate = true, Votes = (ulong)members.Length, Members = [.. now.Members.Select(member => member with { IsPresent = members.Contains(member.Node.Value) })] };
+        return now with
+        {
+            IsQuorate = true,
+            Votes = (ulong)members.Length,
+            Members = [.. now.Members.Select(member => member with { IsPresent = members.Contains(member.Node.Value) })],
+        };
     }
 
     [Fact]
@@ -98,11 +117,16 @@ public sealed class ForecastTests
         var cluster = FailoverTestCluster.CreateFormed(3, "db prefer=3 exclusive; web prefer=3");
         var before = cluster.ResourceStatesText;
 
-        _ = cluster[1].Failover.Forecast!.Without([new NodeId(3)], cluster.CreateQuorumState(cluster[1], cluster[1].View));   // not null: there are resources
+        // Not null: there are resources.
+        _ = cluster[1].Failover.Forecast!.Without([new NodeId(3)], cluster.CreateQuorumState(cluster[1], cluster[1].View));
 
         Assert.Equal(before, cluster.ResourceStatesText);
     }
 
     private static string[] RunningResources(FailoverTestCluster cluster) =>
-        [.. cluster.Nodes.First(static machine => machine.PartitionMembers.Length > 0).Failover.State.Resources.Where(static resource => resource.State == ResourceState.Running).Select(static resource => resource.Spec.Name)];
+        [
+            .. cluster.Nodes.First(static machine => machine.PartitionMembers.Length > 0).Failover.State.Resources
+                .Where(static resource => resource.State == ResourceState.Running)
+                .Select(static resource => resource.Spec.Name),
+        ];
 }

@@ -2,7 +2,10 @@ using Membership.Links;
 
 namespace Membership.Failover.Tests;
 
-/// <summary>Scenarios in which a second node could start an exclusive resource; each <see cref="TestNode"/> throws if one does. The non-exclusive variants check that the service recovers automatically.</summary>
+/// <summary>
+/// Scenarios in which a second node could start an exclusive resource; each <see cref="TestNode"/> throws if one does. The non-exclusive
+/// variants check that the service recovers automatically.
+/// </summary>
 public sealed class MutualExclusionTests
 {
     /// <summary>Creates a cluster in which db runs on node 2 although it prefers node 1.</summary>
@@ -121,7 +124,8 @@ public sealed class MutualExclusionTests
     {
         var cluster = new FailoverTestCluster(3, "db prefer=2 exclusive");
         cluster.FormViews([1, 2, 3]);
-        BreakRingAtLastConfirmation(cluster, static cluster => cluster[1].Replication.NextDeadline <= cluster.Now + TimeSpan.FromMilliseconds(10));
+        BreakRingAtLastConfirmation(
+            cluster, static cluster => cluster[1].Replication.NextDeadline <= cluster.Now + TimeSpan.FromMilliseconds(10));
 
         cluster[2].HasFrozenKeeper = true;   // node 2 only appears to be dead
         cluster.RunForSeconds(5);
@@ -130,7 +134,10 @@ public sealed class MutualExclusionTests
         Assert.False(cluster[2].HasProcess("db"));
     }
 
-    /// <summary>Delivers the last of three lease-expiry confirmations as safe on node 2 only. The ring breaks before the other nodes know that all have received it, so they deliver it in the transitional view.</summary>
+    /// <summary>
+    /// Delivers the last of three lease-expiry confirmations as safe on node 2 only. The ring breaks before the other nodes know that all
+    /// have received it, so they deliver it in the transitional view.
+    /// </summary>
     private static void BreakRingAtLastConfirmation(FailoverTestCluster cluster, Func<FailoverTestCluster, bool> isNext)
     {
         while (!isNext(cluster)) cluster.RunForSeconds(0.01);
@@ -167,7 +174,9 @@ public sealed class MutualExclusionTests
         cluster.ActOnResource("db", ResourceAction.Start);
 
         Assert.Equal("db@2 starting; web blocked: it starts after db, which does not run on node 2 yet", cluster.ResourceStatesText);
-        Assert.Equal("it starts when the disk of node 1 or node 3 has noted where it runs; if that disk does not answer, stop the daemon there", cluster[1].Failover.State.Resources[0].Reason);
+        Assert.Equal(
+            "it starts when the disk of node 1 or node 3 has noted where it runs; if that disk does not answer, stop the daemon there",
+            cluster[1].Failover.State.Resources[0].Reason);
         cluster.FormViews([2, 3]);   // the daemon of node 1 is stopped
         cluster[3].HasHungDisk = false;
         cluster[3].Start();
@@ -249,8 +258,11 @@ public sealed class MutualExclusionTests
         cluster.RunForSeconds(10);
 
         Assert.True(cluster[1].HasProcess("db"));
-        Assert.StartsWith(isConfirmedDown ? "node 1 can act alone and may have it; it starts when" : "it was on node 1, which is gone", cluster[2].Failover.State.Resources[0].Reason, StringComparison.Ordinal);
-        Assert.Equal((new NodeId(1), true), (cluster[2].Failover.State.Resources[0].LostWith, cluster[2].Failover.State.Resources[0].NeedsOperator));
+        Assert.StartsWith(
+            isConfirmedDown ? "node 1 can act alone and may have it; it starts when" : "it was on node 1, which is gone",
+            cluster[2].Failover.State.Resources[0].Reason, StringComparison.Ordinal);
+        Assert.Equal(
+            (new NodeId(1), true), (cluster[2].Failover.State.Resources[0].LostWith, cluster[2].Failover.State.Resources[0].NeedsOperator));
         Assert.Equal([new NodeId(1)], cluster[2].Failover.State.Awaited.Select(static absence => absence.Node));
 
         cluster.FormViews([1, 2]);
@@ -266,7 +278,9 @@ public sealed class MutualExclusionTests
         cluster.FormViews([1, 2]);
         cluster.RunForSeconds(5);
         ReloadResources(cluster, "web", 1, 2);
-        Assert.Contains("db stopped: the configuration does not have it any more; it was on node 3, which is gone", cluster.ResourceStatesText, StringComparison.Ordinal);
+        Assert.Contains(
+            "db stopped: the configuration does not have it any more; it was on node 3, which is gone", cluster.ResourceStatesText,
+            StringComparison.Ordinal);
         foreach (var id in new[] { 1, 2 }) cluster[id].Start();   // the wait must also survive a restart from disk
         cluster.FormViews([1, 2]);
         cluster.RunForSeconds(2);
@@ -299,12 +313,16 @@ public sealed class MutualExclusionTests
         var cluster = FailoverTestCluster.CreateFormed(3, "db prefer=1 exclusive; web");
         cluster[1].ResourcesThatIgnoreStop.Add("db");
         ReloadResources(cluster, "data prefer=2 exclusive; web", 1, 2, 3);
-        Assert.Contains("data blocked: db, which the configuration does not have any more, may be the same under another name: it has not ended on node 1 yet", cluster.ResourceStatesText, StringComparison.Ordinal);
+        Assert.Contains(
+            "data blocked: db, which the configuration does not have any more, may be the same under another name: it has not ended on node 1 yet",
+            cluster.ResourceStatesText, StringComparison.Ordinal);
 
         cluster[1].HasFrozenKeeper = true;
         cluster.FormViews([2, 3]);
         cluster.RunForSeconds(2);
-        Assert.Contains("data blocked: db, which the configuration does not have any more, may be the same under another name: it was on node 1, which is gone", cluster.ResourceStatesText, StringComparison.Ordinal);
+        Assert.Contains(
+            "data blocked: db, which the configuration does not have any more, may be the same under another name: it was on node 1, which is gone",
+            cluster.ResourceStatesText, StringComparison.Ordinal);
 
         cluster[1].Start();
         cluster.FormViews([1, 2, 3]);
@@ -409,7 +427,8 @@ public sealed class MutualExclusionTests
         cluster.RunForSeconds(0.9);
         cluster[1].RestartDaemon();
         var previousOverride = cluster.QuorumStateOverride;
-        cluster.QuorumStateOverride = state => previousOverride(state) with { IsProtocolUpgradePending = true };   // quorum has not finished the change yet
+        // Quorum has not finished the change yet.
+        cluster.QuorumStateOverride = state => previousOverride(state) with { IsProtocolUpgradePending = true };
         cluster.FormViews([1, 2]);
 
         cluster.QuorumStateOverride = state => previousOverride(state) with { NodesQuorateAlone = [], Flags = [] };
@@ -537,7 +556,8 @@ public sealed class MutualExclusionTests
         cluster[2].HasFrozenKeeper = true;
         cluster[2].RestartDaemon();
         cluster[2].TimeOutKeeper();
-        for (var times = 0; times < 5; times++) cluster.FormViews([1], [2]);   // node 1 is powered on in its own partition, and its table reaches the later era
+        // Node 1 is powered on in its own partition, and its table reaches the later era.
+        for (var times = 0; times < 5; times++) cluster.FormViews([1], [2]);
         cluster.FormViews([1], []);
         cluster.FormViews([1, 2]);
         cluster.RunForSeconds(5);

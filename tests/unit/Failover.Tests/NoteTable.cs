@@ -19,10 +19,14 @@ internal sealed class NoteTable : IInlineReplicatedTable
 
     public void SetProtocolVersion(uint protocolVersion) => _protocolVersion = protocolVersion;
 
-    /// <summary>Appends an asterisk to an operation that was encoded for another protocol version, so that tests can see the rewrite.</summary>
-    public byte[] Rewrite(ReadOnlySpan<byte> operation, uint encodedVersion) => encodedVersion == _protocolVersion ? operation.ToArray() : [.. operation, (byte)'*'];
+    /// <summary>
+    /// Appends an asterisk to an operation that was encoded for another protocol version, so that tests can see the rewrite.
+    /// </summary>
+    public byte[] Rewrite(ReadOnlySpan<byte> operation, uint encodedVersion) =>
+        encodedVersion == _protocolVersion ? operation.ToArray() : [.. operation, (byte)'*'];
 
-    public void Apply(LogPosition position, NodeId sender, ReadOnlySpan<byte> operation) => _notes = [.. _notes, System.Text.Encoding.UTF8.GetString(operation)];
+    public void Apply(LogPosition position, NodeId sender, ReadOnlySpan<byte> operation) =>
+        _notes = [.. _notes, System.Text.Encoding.UTF8.GetString(operation)];
 
     public void BeginView(LogPosition position, IReadOnlyList<ReplicaMember> members, bool earlierLeasesExpired)
     {

@@ -17,7 +17,9 @@ public sealed class PersistenceTests
 
         RestartAll(cluster);
 
-        Assert.Equal("web stopped: an operator stopped it; db@3 running; log stopped: an operator holds it: nothing is done to it; mail@3 running", cluster.ResourceStatesText);
+        Assert.Equal(
+            "web stopped: an operator stopped it; db@3 running; log stopped: an operator holds it: nothing is done to it; mail@3 running",
+            cluster.ResourceStatesText);
         Assert.Equal([new NodeId(1)], cluster[2].Failover.State.Standby);
     }
 
@@ -107,7 +109,9 @@ public sealed class PersistenceTests
         Assert.Equal(done, cluster[1].AcknowledgedOperations.Count);
     }
 
-    /// <summary>A single node that has persisted the command could be partitioned in the next moment, while the other nodes restart.</summary>
+    /// <summary>
+    /// A single node that has persisted the command could be partitioned in the next moment, while the other nodes restart.
+    /// </summary>
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
@@ -163,7 +167,9 @@ public sealed class PersistenceTests
         Assert.Equal("web@2 running", cluster.ResourceStatesText);
     }
 
-    /// <summary>Submits a stop command that is ordered either in the regular view or in the transitional view, and returns its operation number.</summary>
+    /// <summary>
+    /// Submits a stop command that is ordered either in the regular view or in the transitional view, and returns its operation number.
+    /// </summary>
     private static ulong SubmitStop(FailoverTestCluster cluster, bool inTransitionalView)
     {
         var number = cluster[1].SubmitOperatorCommand(new Operation.Act("web", ResourceAction.Stop, default));

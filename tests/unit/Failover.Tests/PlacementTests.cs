@@ -96,7 +96,9 @@ public sealed class PlacementTests
         cluster.FormViews([1, 2]);
         cluster.RunForSeconds(2);
 
-        Assert.Equal("web blocked: it can run nowhere: node 1 is not among those where web may run; node 2 is not among those where web may run", cluster.ResourceStatesText);
+        Assert.Equal(
+            "web blocked: it can run nowhere: node 1 is not among those where web may run; node 2 is not among those where web may run",
+            cluster.ResourceStatesText);
     }
 
     [Fact]
@@ -113,7 +115,8 @@ public sealed class PlacementTests
 
     [Fact]
     public void Colocated_resources_run_on_a_node_that_all_of_them_allow() =>
-        Assert.Equal("ip@3 running; web@3 running", FailoverTestCluster.CreateFormed(3, "ip prefer=2; web with=ip only=3").ResourceStatesText);
+        Assert.Equal(
+            "ip@3 running; web@3 running", FailoverTestCluster.CreateFormed(3, "ip prefer=2; web with=ip only=3").ResourceStatesText);
 
     [Fact]
     public void Failing_dependent_moves_its_colocation_group_and_fails_alone_once_no_node_is_left()
@@ -128,7 +131,9 @@ public sealed class PlacementTests
         cluster.ActOnResource("web", ResourceAction.Stop);
         cluster.ActOnResource("web", ResourceAction.Start);
 
-        Assert.Equal("ip@2 running; web failed: it runs with ip, and cannot run there: web failed 1 times on node 2 (exit status 1); it is tried again after pauses that grow up to a minute", cluster.ResourceStatesText);
+        Assert.Equal(
+            "ip@2 running; web failed: it runs with ip, and cannot run there: web failed 1 times on node 2 (exit status 1); it is tried again after pauses that grow up to a minute",
+            cluster.ResourceStatesText);
     }
 
     [Fact]
@@ -220,7 +225,9 @@ public sealed class PlacementTests
         foreach (var node in cluster.Nodes) node.FailingResources.Add("web");
         cluster.FormViews([1, 2]);
         cluster.RunForSeconds(2);
-        Assert.Equal("web failed: it can run nowhere: web failed 1 times on node 1 (exit status 1); web failed 1 times on node 2 (exit status 1); it is tried again after pauses that grow up to a minute", cluster.ResourceStatesText);
+        Assert.Equal(
+            "web failed: it can run nowhere: web failed 1 times on node 1 (exit status 1); web failed 1 times on node 2 (exit status 1); it is tried again after pauses that grow up to a minute",
+            cluster.ResourceStatesText);
 
         cluster[2].FailingResources.Clear();
         cluster.ActOnResource("web", ResourceAction.Clear, 2);
@@ -275,7 +282,9 @@ public sealed class PlacementTests
 
     [Fact]
     public void Resources_without_a_preference_go_to_the_least_loaded_node() =>
-        Assert.Equal("a@1 running; b@2 running; c@3 running; d@1 running", FailoverTestCluster.CreateFormed(3, "a; b; c prefer=3; d").ResourceStatesText);
+        Assert.Equal(
+            "a@1 running; b@2 running; c@3 running; d@1 running",
+            FailoverTestCluster.CreateFormed(3, "a; b; c prefer=3; d").ResourceStatesText);
 
     [Fact]
     public void Reason_lists_every_node_when_no_node_can_run_the_resource()

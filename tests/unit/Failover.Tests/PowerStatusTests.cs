@@ -3,7 +3,9 @@ using static Membership.Failover.Tests.FencingTests;
 
 namespace Membership.Failover.Tests;
 
-/// <summary>Tests which source decides a node's power state, and for how long: its fence devices, an operator or a reloaded configuration.</summary>
+/// <summary>
+/// Tests which source decides a node's power state, and for how long: its fence devices, an operator or a reloaded configuration.
+/// </summary>
 public sealed class PowerStatusTests
 {
     [Fact]
@@ -36,7 +38,8 @@ public sealed class PowerStatusTests
         cluster.RunForSeconds(1);
         Assert.True(GetFenceCapability(cluster).Answers);
 
-        static PowerMeans GetFenceCapability(FailoverTestCluster cluster) => cluster[2].Failover.State.Machines.Single(static machine => machine.Node.Value == 1).Means.Single().Value;
+        static PowerMeans GetFenceCapability(FailoverTestCluster cluster) =>
+            cluster[2].Failover.State.Machines.Single(static machine => machine.Node.Value == 1).Means.Single().Value;
     }
 
     [Fact]
@@ -60,7 +63,8 @@ public sealed class PowerStatusTests
         cluster.FenceDevices.NodesWithUnreachableDevices.UnionWith([1, 2]);
         cluster.FormViews([1], [2]);
         cluster.RunForSeconds(24);
-        cluster[1].LoadFencingPlan(new PowerPlan([new PowerTarget(new NodeId(2), TimeSpan.FromSeconds(11), true)], TimeSpan.FromSeconds(30), false));
+        cluster[1].LoadFencingPlan(
+            new PowerPlan([new PowerTarget(new NodeId(2), TimeSpan.FromSeconds(11), true)], TimeSpan.FromSeconds(30), false));
         cluster.FenceDevices.NodesWithUnreachableDevices.Clear();
         cluster.RunForSeconds(8);
         Assert.Empty(cluster.FenceDevices.PowerCommands);

@@ -20,7 +20,11 @@ public sealed class ProtocolUpgradeTests
         cluster.Settle();
 
         Assert.All(cluster.Nodes, node => Assert.Equal("first c a* b*", node.Notes.Text));
-        Assert.Equal(([1, 2], [1], [1]), (cluster[1].CompletedOperations.ToArray(), cluster[2].CompletedOperations.ToArray(), cluster[3].CompletedOperations.ToArray()), (left, right) => left.Item1.SequenceEqual(right.Item1) && left.Item2.SequenceEqual(right.Item2) && left.Item3.SequenceEqual(right.Item3));
+        Assert.Equal(
+            ([1, 2], [1], [1]),
+            (cluster[1].CompletedOperations.ToArray(), cluster[2].CompletedOperations.ToArray(), cluster[3].CompletedOperations.ToArray()),
+            (left, right) =>
+                left.Item1.SequenceEqual(right.Item1) && left.Item2.SequenceEqual(right.Item2) && left.Item3.SequenceEqual(right.Item3));
     }
 
     [Fact]

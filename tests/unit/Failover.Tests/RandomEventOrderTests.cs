@@ -1,6 +1,9 @@
 namespace Membership.Failover.Tests;
 
-/// <summary>Applies node losses, resource failures and operator commands in random order. Each <see cref="TestNode"/> checks that no other node holds a resource that it starts.</summary>
+/// <summary>
+/// Applies node losses, resource failures and operator commands in random order. Each <see cref="TestNode"/> checks that no other node
+/// holds a resource that it starts.
+/// </summary>
 public sealed class RandomEventOrderTests
 {
     private const string Resources = "ip prefer=2,1 failback=always; web with=ip restarts=1; db prefer=3 exclusive; log after=db apart=ip; job only=1,4 failback=2s; mail";
@@ -29,7 +32,8 @@ public sealed class RandomEventOrderTests
 
     private static void ApplyRandomEvent(FailoverTestCluster cluster, Random random, List<string> steps)
     {
-        var (kind, node, name, action) = (random.Next(8), random.Next(1, 5), Names[random.Next(Names.Length)], (ResourceAction)random.Next(1, 7));
+        var (kind, node, name, action) =
+            (random.Next(8), random.Next(1, 5), Names[random.Next(Names.Length)], (ResourceAction)random.Next(1, 7));
         int[] others = [.. Enumerable.Range(1, 4).Where(id => id != node)];
         steps.Add($"{kind} {node} {name} {action}");
         switch (kind)
@@ -58,7 +62,8 @@ public sealed class RandomEventOrderTests
         for (var node = 1; node <= 4; node++) cluster.SetStandby(node, isOn: false);
         foreach (var name in Names)
         {
-            foreach (var action in new[] { ResourceAction.Release, ResourceAction.Start, ResourceAction.Clear, ResourceAction.Move }) cluster.ActOnResource(name, action);
+            foreach (var action in new[] { ResourceAction.Release, ResourceAction.Start, ResourceAction.Clear, ResourceAction.Move })
+                cluster.ActOnResource(name, action);
         }
 
         cluster.RunForSeconds(5);

@@ -249,5 +249,6 @@ public sealed class ReplicationTests
         return cluster;
     }
 
-    private static void AssertNotes(FailoverTestCluster cluster, string expected) => Assert.All(cluster.Nodes, node => Assert.Equal(expected, node.Notes.Text));
+    private static void AssertNotes(FailoverTestCluster cluster, string expected) =>
+        Assert.All(cluster.Nodes, node => Assert.Equal(expected, node.Notes.Text));
 }

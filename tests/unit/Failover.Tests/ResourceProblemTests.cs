@@ -8,7 +8,8 @@ public sealed class ResourceProblemTests
     [InlineData(Trouble.Starting, "starting", "somebody else stops or starts it: its status hangs", false)]
     [InlineData(Trouble.Stopping, "stopping", "it failed: its status hangs", false)]
     [InlineData(Trouble.Stuck, "stopping", "it does not end, and starts nowhere else meanwhile: its status hangs", true)]
-    public void Resource_problem_is_reported_in_every_view_until_the_resource_recovers(Trouble trouble, string state, string reason, bool needsOperator)
+    public void Resource_problem_is_reported_in_every_view_until_the_resource_recovers(
+        Trouble trouble, string state, string reason, bool needsOperator)
     {
         var cluster = FailoverTestCluster.CreateFormed(3, "db prefer=1");
 

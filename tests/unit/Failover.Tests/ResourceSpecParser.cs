@@ -6,7 +6,8 @@ namespace Membership.Failover.Tests;
 /// <summary>Parses a one-line notation for resources, such as <c>db prefer=2,1 exclusive; web with=db failback=10s</c>.</summary>
 internal static class ResourceSpecParser
 {
-    public static ResourceSpec[] Parse(string line) => [.. line.Split(';', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries).Select(ParseOne)];
+    public static ResourceSpec[] Parse(string line) =>
+        [.. line.Split(';', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries).Select(ParseOne)];
 
     private static ResourceSpec ParseOne(string line)
     {
@@ -29,7 +30,8 @@ internal static class ResourceSpecParser
             "restarts" => spec with { Restarts = ParseNumber(value) },
             "probes" => spec with { Probes = value.Split(',') },
             "type" => spec with { Type = value },
-            "exclusive" => spec with { Exclusive = true, FencesOnStopFailure = true },   // the default for an exclusive resource in a configuration file
+            // The default for an exclusive resource in a configuration file.
+            "exclusive" => spec with { Exclusive = true, FencesOnStopFailure = true },
             "fence" => spec with { FencesOnStopFailure = true },
             "both" => spec with { ServesBothSides = true },
             _ => throw new ArgumentException($"unknown resource option: {option}"),

@@ -2,7 +2,9 @@ using Membership.Links;
 
 namespace Membership.Failover.Tests;
 
-/// <summary>Tests the retry backoff of a resource that has failed on every node, over hours of virtual time, and the timers behind it.</summary>
+/// <summary>
+/// Tests the retry backoff of a resource that has failed on every node, over hours of virtual time, and the timers behind it.
+/// </summary>
 public sealed class RetryTests
 {
     private static readonly int[] BackoffDelays = [2, 4, 8, 16, 32, 60, 60];
@@ -126,7 +128,8 @@ public sealed class RetryTests
         fenceTask.Begin(PowerNeed.Knowledge, absence: 1, default, ShotTurn.None);
         var last = fenceTask.Next;
 
-        for (var round = 0; round < 366 * 24 * 60; round++) fenceTask.Take(PowerAnswer.Unknown, last = fenceTask.Next, TimeSpan.FromHours(1));
+        for (var round = 0; round < 366 * 24 * 60; round++)
+            fenceTask.Take(PowerAnswer.Unknown, last = fenceTask.Next, TimeSpan.FromHours(1));
 
         Assert.Equal(TimeSpan.FromMinutes(1), fenceTask.Next - last);
     }

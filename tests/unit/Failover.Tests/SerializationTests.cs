@@ -24,7 +24,8 @@ public sealed class SerializationTests
         new Operation.Probed(["/usr/bin/ping -c 1 10.0.0.254", "/bin/true"]),
         new Operation.WeighProbes(7),
         new Operation.KeeperAnswers([]),
-        new Operation.KeeperAnswers([new HeldResource(new NodeId(3), "web", 7, true), new HeldResource(new NodeId(3), "db", ulong.MaxValue, false)]),
+        new Operation.KeeperAnswers(
+            [new HeldResource(new NodeId(3), "web", 7, true), new HeldResource(new NodeId(3), "db", ulong.MaxValue, false)]),
         new Operation.ConfirmAbsence(new NodeId(3), 7, true),
         new Operation.Stored(new LogPosition(7, 9)),
         new Operation.StartNumberUsed("web", 7, 9),
@@ -126,7 +127,8 @@ public sealed class SerializationTests
     /// <summary>Returns the serialized table of a cluster that has exercised every kind of state that a table can hold.</summary>
     private static byte[] CreateFullyPopulatedState()
     {
-        var cluster = FailoverTestCluster.CreateFormed(5, "ip prefer=2,1 failback=10s; web with=ip restarts=1; db only=4,5 exclusive; log after=db apart=ip,web; old; held");
+        var cluster = FailoverTestCluster.CreateFormed(
+            5, "ip prefer=2,1 failback=10s; web with=ip restarts=1; db only=4,5 exclusive; log after=db apart=ip,web; old; held");
         foreach (var node in cluster.Nodes) node.FailingResources.Add("log");
         cluster.SetStandby(3);
         cluster.ActOnResource("ip", ResourceAction.Move, 1);

@@ -1,6 +1,8 @@
 namespace Membership.Failover.Tests;
 
-/// <summary>Tests a two-node cluster without a witness: which resources may run in both partitions of a split, and where they stay after the merge.</summary>
+/// <summary>
+/// Tests a two-node cluster without a witness: which resources may run in both partitions of a split, and where they stay after the merge.
+/// </summary>
 public sealed class ServeBothPartitionsTests
 {
     private const string PairResources = "ip prefer=2,1 both; web with=ip both; db prefer=2 exclusive";
@@ -17,7 +19,8 @@ public sealed class ServeBothPartitionsTests
         Assert.Empty(HeldResources(cluster, 1));
         cluster.RunForSeconds(0.05);
         Assert.Equal(["ip", "web"], HeldResources(cluster, 1));
-        Assert.Contains("may run it too, as split: serve-both says", cluster[1].Failover.State.Resources[0].Reason, StringComparison.Ordinal);
+        Assert.Contains(
+            "may run it too, as split: serve-both says", cluster[1].Failover.State.Resources[0].Reason, StringComparison.Ordinal);
 
         cluster.KeeperActionLog.Clear();
         cluster.FormViews([1, 2]);
@@ -33,7 +36,9 @@ public sealed class ServeBothPartitionsTests
         var first = cluster[1].HoldsResource("ip") ? 1 : 2;
         cluster.FormViews([1], [2]);
         cluster.RunForSeconds(2);
-        cluster[first].Failover.OnEnded(new Operation.Ended("web", cluster[first].Failover.State.Resources[1].StartNumber, true, false, "exit status 1"), cluster[first]);
+        cluster[first].Failover.OnEnded(
+            new Operation.Ended("web", cluster[first].Failover.State.Resources[1].StartNumber, true, false, "exit status 1"),
+            cluster[first]);
         cluster.RunForSeconds(2);
 
         cluster.KeeperActionLog.Clear();
@@ -54,7 +59,9 @@ public sealed class ServeBothPartitionsTests
         cluster.RunForSeconds(10);
 
         Assert.True(cluster[1].HoldsResource("db"));
-        Assert.Equal("db blocked: node 1 can act alone and may have it; it starts when that node is back, or when an operator confirms that it is down", DescribeResources(cluster[2]));
+        Assert.Equal(
+            "db blocked: node 1 can act alone and may have it; it starts when that node is back, or when an operator confirms that it is down",
+            DescribeResources(cluster[2]));
     }
 
     [Fact]
@@ -70,7 +77,9 @@ public sealed class ServeBothPartitionsTests
                 {
                     case 0: cluster.FormViews([1], [2]); break;
                     case 1: cluster.FormViews([1, 2]); break;
-                    case 2: cluster.ActOnResource(random.Next(2) == 0 ? "ip" : "web", (ResourceAction)random.Next(1, 7), random.Next(1, 3)); break;
+                    case 2:
+                        cluster.ActOnResource(random.Next(2) == 0 ? "ip" : "web", (ResourceAction)random.Next(1, 7), random.Next(1, 3));
+                        break;
                     case 3:
                         var lost = random.Next(1, 3);
                         cluster.FormViews([3 - lost]);
@@ -84,12 +93,16 @@ public sealed class ServeBothPartitionsTests
             cluster.FormViews([1, 2]);
             foreach (var name in new[] { "ip", "web" })
             {
-                foreach (var action in new[] { ResourceAction.Release, ResourceAction.Start, ResourceAction.Clear, ResourceAction.Move }) cluster.ActOnResource(name, action);
+                foreach (var action in new[] { ResourceAction.Release, ResourceAction.Start, ResourceAction.Clear, ResourceAction.Move })
+                    cluster.ActOnResource(name, action);
             }
             cluster.RunForSeconds(5);
 
-            Assert.All(cluster[1].Failover.State.Resources, resource => Assert.True(resource.State == ResourceState.Running, $"seed {seed}: {cluster.ResourceStatesText}"));
-            Assert.True(cluster[1].HoldsResource("ip") != cluster[2].HoldsResource("ip") && cluster[1].HoldsResource("ip") == cluster[1].HoldsResource("web"), $"seed {seed}");
+            Assert.All(cluster[1].Failover.State.Resources, resource =>
+                Assert.True(resource.State == ResourceState.Running, $"seed {seed}: {cluster.ResourceStatesText}"));
+            Assert.True(
+                cluster[1].HoldsResource("ip") != cluster[2].HoldsResource("ip")
+                && cluster[1].HoldsResource("ip") == cluster[1].HoldsResource("web"), $"seed {seed}");
         }
     }
 
@@ -101,7 +114,12 @@ public sealed class ServeBothPartitionsTests
         return cluster;
     }
 
-    private static IEnumerable<string> HeldResources(FailoverTestCluster cluster, int node) => cluster[node].Resources.Select(resource => resource.Name).Where(cluster[node].HoldsResource);
+    private static IEnumerable<string> HeldResources(FailoverTestCluster cluster, int node) =>
+        cluster[node].Resources.Select(resource => resource.Name).Where(cluster[node].HoldsResource);
 
-    private static string DescribeResources(TestNode node) => string.Join("; ", node.Failover.State.Resources.Select(resource => $"{resource.Spec.Name} {resource.State.ToString().ToLowerInvariant()}: {resource.Reason}"));
+    private static string DescribeResources(TestNode node) =>
+        string.Join(
+            "; ",
+            node.Failover.State.Resources.Select(
+                resource => $"{resource.Spec.Name} {resource.State.ToString().ToLowerInvariant()}: {resource.Reason}"));
 }

@@ -5,7 +5,10 @@ using Membership.Totem;
 
 namespace Membership.Failover.Tests;
 
-/// <summary>One node of a test <see cref="FailoverTestCluster"/>: the replication and failover cores, a send queue to the ring, and a fake keeper that executes commands immediately.</summary>
+/// <summary>
+/// One node of a test <see cref="FailoverTestCluster"/>: the replication and failover cores, a send queue to the ring, and a fake keeper
+/// that executes commands immediately.
+/// </summary>
 internal sealed class TestNode : IReplicationEffects, IFailoverEffects
 {
     private Instant _lastTokenTime;
@@ -87,7 +90,10 @@ internal sealed class TestNode : IReplicationEffects, IFailoverEffects
         _keeperCommands.Clear();
     }
 
-    /// <summary>Announces a daemon restart and extends the keeper's lease by the given time, counted from before the announcement; null means indefinitely. Returns false, without extending, if other nodes may not know of the restart.</summary>
+    /// <summary>
+    /// Announces a daemon restart and extends the keeper's lease by the given time, counted from before the announcement; null means
+    /// indefinitely. Returns false, without extending, if other nodes may not know of the restart.
+    /// </summary>
     public bool AnnounceRestart(TimeSpan? time)
     {
         var until = time is { } limit ? _cluster.Now + limit : Instant.Never;
@@ -101,7 +107,11 @@ internal sealed class TestNode : IReplicationEffects, IFailoverEffects
     public void SendKeeperReport()
     {
         StopResourcesIfLeaseExpired();
-        Failover.OnKeeper([.. _heldResources.Select(held => new HeldResource(Id, held.Key, held.Value.Hold, held.Value.Runs) { IsExclusive = _exclusiveFlags[held.Key] })], this);
+        Failover.OnKeeper(
+            [
+                .. _heldResources.Select(
+                    held => new HeldResource(Id, held.Key, held.Value.Hold, held.Value.Runs) { IsExclusive = _exclusiveFlags[held.Key] }),
+            ], this);
         Settle();
     }
 
@@ -116,7 +126,8 @@ internal sealed class TestNode : IReplicationEffects, IFailoverEffects
     public void LoseDisk() => _disk = null;
 
     /// <summary>The time until which the keeper keeps its resources running.</summary>
-    private Instant LeaseEnd => _isRenewingLease && Replication.LeaseExpiresAt != default ? Replication.LeaseExpiresAt : _keeperLeaseExpiry;   // may be earlier than the expiry that a previous daemon set
+    // May be earlier than the expiry that a previous daemon set.
+    private Instant LeaseEnd => _isRenewingLease && Replication.LeaseExpiresAt != default ? Replication.LeaseExpiresAt : _keeperLeaseExpiry;
 
     /// <summary>Returns true if the keeper holds the resource under a valid lease, whether or not the cluster knows of it.</summary>
     public bool HoldsResource(string name) => _heldResources.ContainsKey(name) && _cluster.Now < LeaseEnd;
@@ -234,7 +245,8 @@ internal sealed class TestNode : IReplicationEffects, IFailoverEffects
     /// <summary>Delivers a message late that other nodes have already received.</summary>
     public void DeliverLate(TestNode sender, byte[] message) => Deliver(sender, message);
 
-    public void SubmitSafe(ReadOnlySpan<byte> payload, LatencyHint latencyHint = LatencyHint.AnyMemberWaits) => _sendQueue.Enqueue(payload.ToArray());
+    public void SubmitSafe(ReadOnlySpan<byte> payload, LatencyHint latencyHint = LatencyHint.AnyMemberWaits) =>
+        _sendQueue.Enqueue(payload.ToArray());
 
     public void Persist(PersistedTableState record)
     {
@@ -263,7 +275,8 @@ internal sealed class TestNode : IReplicationEffects, IFailoverEffects
     {
     }
 
-    public void StateDiverged(NodeId node, LogPosition position) => throw new InvalidOperationException($"the state of node {node} diverged at {position}");
+    public void StateDiverged(NodeId node, LogPosition position) =>
+        throw new InvalidOperationException($"the state of node {node} diverged at {position}");
 
     /// <summary>Loads a configuration with fence devices for the other nodes.</summary>
     public void LoadFencingPlan(PowerPlan plan)
@@ -303,8 +316,12 @@ internal sealed class TestNode : IReplicationEffects, IFailoverEffects
         }
 
         _cluster.KeeperActionLog.Add($"{Id} starts {spec.Name}");
-        if (spec.Exclusive && _cluster.Nodes.Find(other => other != this && other.HasProcess(spec.Name)) is { } owner) throw new InvalidOperationException($"node {Id} starts the exclusive resource {spec.Name} while node {owner.Id} still has a process of it");
-        if (_cluster.Nodes.Find(other => other != this && other.HoldsResource(spec.Name) && (!spec.ServesBothSides || PartitionMembers.Contains(other))) is { } holder) throw new InvalidOperationException($"node {Id} starts {spec.Name} while node {holder.Id} holds it");
+        if (spec.Exclusive && _cluster.Nodes.Find(other => other != this && other.HasProcess(spec.Name)) is { } owner)
+            throw new InvalidOperationException(
+                $"node {Id} starts the exclusive resource {spec.Name} while node {owner.Id} still has a process of it");
+        if (_cluster.Nodes.Find(other =>
+            other != this && other.HoldsResource(spec.Name) && (!spec.ServesBothSides || PartitionMembers.Contains(other))) is { } holder)
+            throw new InvalidOperationException($"node {Id} starts {spec.Name} while node {holder.Id} holds it");
         _heldResources[spec.Name] = (hold, false);
         if (FailingResources.Contains(spec.Name)) ReportEnded(spec.Name, hold, hasFailed: true, leaseEnded: false, "exit status 1");
         else if (!ResourcesThatHangOnStart.Contains(spec.Name)) ReportStarted(spec.Name, hold);
@@ -337,7 +354,8 @@ internal sealed class TestNode : IReplicationEffects, IFailoverEffects
     private void StopResourcesIfLeaseExpired()
     {
         if (_cluster.Now < LeaseEnd || HasFrozenKeeper) return;
-        foreach (var (name, held) in _heldResources.ToArray()) ReportEnded(name, held.Hold, hasFailed: true, leaseEnded: true, "the lease is over");
+        foreach (var (name, held) in _heldResources.ToArray())
+            ReportEnded(name, held.Hold, hasFailed: true, leaseEnded: true, "the lease is over");
     }
 
     private void ReportStarted(string name, ulong hold)
@@ -357,7 +375,8 @@ internal sealed class TestNode : IReplicationEffects, IFailoverEffects
     private void Deliver(TestNode sender, byte[] message)
     {
         var ring = View?.Id.Ring ?? RingId.None;
-        Replication.OnMessage(_cluster.Now, new Delivery(ring, Seq.None, 0, sender.Id, sender.Incarnation, 0, DeliveryLevel.Safe, 0), message, this);
+        Replication.OnMessage(
+            _cluster.Now, new Delivery(ring, Seq.None, 0, sender.Id, sender.Incarnation, 0, DeliveryLevel.Safe, 0), message, this);
         Settle();
     }
 

@@ -32,7 +32,9 @@ public sealed class UnmanagedResourceTests
         cluster[3].ReportUnmanaged("db");
         cluster.FormViews([1, 2, 3]);
         cluster.RunForSeconds(2);
-        Assert.Equal("db blocked: it runs already on node 2 and node 3, where the cluster has not started it, and must not run twice; it starts when somebody stops it there", cluster.ResourceStatesText);
+        Assert.Equal(
+            "db blocked: it runs already on node 2 and node 3, where the cluster has not started it, and must not run twice; it starts when somebody stops it there",
+            cluster.ResourceStatesText);
 
         cluster[2].ReportUnmanaged();
         cluster.RunForSeconds(1);
@@ -47,7 +49,9 @@ public sealed class UnmanagedResourceTests
         cluster[2].ReportUnmanaged("db");
         cluster.RunForSeconds(0.1);
         Assert.Equal("db@1 running", cluster.ResourceStatesText);
-        Assert.EndsWith("it also runs on node 2, where the cluster has not started it: stop it there, and keep the machine from starting it", cluster[3].Failover.State.Resources[0].Reason, StringComparison.Ordinal);
+        Assert.EndsWith(
+            "it also runs on node 2, where the cluster has not started it: stop it there, and keep the machine from starting it",
+            cluster[3].Failover.State.Resources[0].Reason, StringComparison.Ordinal);
 
         cluster[2].ReportUnmanaged();
         cluster.RunForSeconds(0.1);

@@ -11,7 +11,8 @@ public class GroupInvariantTests
     private static readonly RingId RingA = HistoryBuilder.Ring(4);
     private static readonly RingId RingB = HistoryBuilder.Ring(8);
 
-    private sealed record InvariantCase(string Id, Action<GroupHistoryBuilder> BuildValidHistory, Action<GroupHistoryBuilder> BuildInvalidHistory);
+    private sealed record InvariantCase(
+        string Id, Action<GroupHistoryBuilder> BuildValidHistory, Action<GroupHistoryBuilder> BuildInvalidHistory);
 
     private static readonly InvariantCase[] Cases =
     [
@@ -152,7 +153,10 @@ public class GroupInvariantTests
         script.RecordDelivery(0, 0, size);
     }
 
-    /// <summary>Builds a history of two nodes in ring A, with one session each and one group. Ring A is the first view of both, so they know each other's members only from the events that they observe.</summary>
+    /// <summary>
+    /// Builds a history of two nodes in ring A, with one session each and one group. Ring A is the first view of both, so they know each
+    /// other's members only from the events that they observe.
+    /// </summary>
     private sealed class GroupHistoryBuilder
     {
         private readonly Dictionary<int, List<GroupMember>> _members = new() { [0] = [], [1] = [] };
@@ -183,7 +187,10 @@ public class GroupInvariantTests
             _members[node] = [.. (isJoin ? _members[node].Union(who) : _members[node].Except(who)).Order()];
             var number = ++_changes[node];
             if (_members[node].Count == 0) _changes[node] = 0;
-            Checker.RecordGroupChange(node, 0, new GroupChange("a", ViewId.Regular(view ?? _rings[node]), _members[node], isJoin ? who : [], isJoin ? [] : who, reason, number));
+            Checker.RecordGroupChange(
+                node, 0,
+                new GroupChange(
+                    "a", ViewId.Regular(view ?? _rings[node]), _members[node], isJoin ? who : [], isJoin ? [] : who, reason, number));
         }
 
         public void RecordDelivery(int node, int sender, int size = 50)

@@ -14,7 +14,9 @@ internal sealed class HistoryBuilder
 
     public long Now { get; private set; }
 
-    /// <summary>Starts an incarnation of a node and returns its index. The incarnation id distinguishes restarts of the same node.</summary>
+    /// <summary>
+    /// Starts an incarnation of a node and returns its index. The incarnation id distinguishes restarts of the same node.
+    /// </summary>
     public int StartNode(ushort id, ulong incarnation = 1, bool hasDisk = true)
     {
         var name = new ViewMember(new NodeId(id), incarnation);
@@ -34,7 +36,8 @@ internal sealed class HistoryBuilder
         foreach (var member in members) InstallRegular(member, ring, members);
     }
 
-    public void InstallRegular(int node, RingId ring, params int[] members) => Checker.RecordViewInstall(node, AdvanceClock(), ViewId.Regular(ring), GetViewMembers(members));
+    public void InstallRegular(int node, RingId ring, params int[] members) =>
+        Checker.RecordViewInstall(node, AdvanceClock(), ViewId.Regular(ring), GetViewMembers(members));
 
     public void InstallTransitional(int node, RingId next, RingId old, params int[] members) =>
         Checker.RecordViewInstall(node, AdvanceClock(), new ViewId(next, old), GetViewMembers(members));
@@ -70,7 +73,8 @@ internal sealed class HistoryBuilder
 
     /// <summary>Ends the history with a quiescent cluster, so that liveness is checked too.</summary>
     public void FinishQuiesced(long? stableSince = null, params int[][] cliques) =>
-        Checker.RunFinalChecks(new HistoryEnding { IsQuiesced = true, StableSince = stableSince, ConnectedPartitions = cliques.Length > 0 ? cliques : null });
+        Checker.RunFinalChecks(
+            new HistoryEnding { IsQuiesced = true, StableSince = stableSince, ConnectedPartitions = cliques.Length > 0 ? cliques : null });
 
     private long AdvanceClock() => Now += 1_000_000;
 }

@@ -105,7 +105,9 @@ public class HistoryTests
         var good = new JsonHistoryReader();
         var sender = good.AddRingTailOutput(new NodeId(1), tail("1", "7"));
         good.AddRingTailOutput(new NodeId(2), tail("2", "7"));
-        good.AddRingSendOutput(sender, DeliveryLevel.Safe, ["""{"event":"sent","counter":1,"ring_id":"1.4.00000007","seq":7,"index":0,"size":3,"sha256":"00000000000000ff","t_ns":30}"""]);
+        good.AddRingSendOutput(
+            sender, DeliveryLevel.Safe,
+            ["""{"event":"sent","counter":1,"ring_id":"1.4.00000007","seq":7,"index":0,"size":3,"sha256":"00000000000000ff","t_ns":30}"""]);
         var bad = new JsonHistoryReader();
         bad.AddRingTailOutput(new NodeId(1), tail("1", "7"));
         bad.AddRingTailOutput(new NodeId(2), tail("2", "8"));
@@ -128,7 +130,9 @@ public class HistoryTests
     [InlineData("t:1.2b.00000001/2.2a.9f3c51d0")]
     public void View_ids_round_trip_through_text(string text) => Assert.Equal(text, JsonHistoryReader.ParseViewId(text).ToString());
 
-    /// <summary>Builds a history in which q skips a message from p and then delivers one from s. Neither sender is in q's transitional view.</summary>
+    /// <summary>
+    /// Builds a history in which q skips a message from p and then delivers one from s. Neither sender is in q's transitional view.
+    /// </summary>
     private static IReadOnlyList<Violation> DeliverFromNonMemberAfterGap(ushort recoveredWith)
     {
         var script = new HistoryBuilder();

@@ -21,7 +21,8 @@ public sealed class QuorumInvariantTests
     private void ReportQuorum(int node, ulong ring, bool isQuorate, string reason, params int[] members)
     {
         var view = new View(ViewId.Regular(new RingId(new NodeId(1), ring, 1)), [.. members.Select(Member)], null, [], []);
-        _checker.RecordQuorumState(_incarnations[node - 1], (long)ring, new QuorumState(view, isQuorate, 3, 3, 5, reason, [], 1, false, false, []));
+        _checker.RecordQuorumState(
+            _incarnations[node - 1], (long)ring, new QuorumState(view, isQuorate, 3, 3, 5, reason, [], 1, false, false, []));
     }
 
     private string[] ViolatedInvariants => [.. _checker.Violations.Select(violation => violation.Id).Distinct()];
@@ -73,9 +74,11 @@ public sealed class QuorumInvariantTests
         Assert.Equal(["I32"], ViolatedInvariants);
     }
 
-    private static View ViewOf(ulong ring, params int[] members) => new(ViewId.Regular(new RingId(new NodeId(1), ring, 1)), [.. members.Select(Member)], null, [], []);
+    private static View ViewOf(ulong ring, params int[] members) =>
+        new(ViewId.Regular(new RingId(new NodeId(1), ring, 1)), [.. members.Select(Member)], null, [], []);
 
-    private void ReportExclusiveInterval(int node, long at, View view, long from, long until) => _checker.RecordExclusiveInterval(_incarnations[node - 1], at, view, from, until);
+    private void ReportExclusiveInterval(int node, long at, View view, long from, long until) =>
+        _checker.RecordExclusiveInterval(_incarnations[node - 1], at, view, from, until);
 
     [Fact]
     public void I31_accepts_a_partition_that_waits_for_earlier_leases_to_expire()

@@ -44,9 +44,15 @@ public class RegressionCheckTests
         const int Comparisons = 4000;
         const double Noise = 0.05, Slowness = 4 * Noise;
         var random = new Random(23);
-        double NextSample() => 1000 * Math.Exp(Noise * Math.Sqrt(-2 * Math.Log(1 - random.NextDouble())) * Math.Cos(2 * Math.PI * random.NextDouble()));
+        double NextSample() =>
+            1000 * Math.Exp(Noise * Math.Sqrt(-2 * Math.Log(1 - random.NextDouble())) * Math.Cos(2 * Math.PI * random.NextDouble()));
         int CountSlower(double factor) => Enumerable.Range(0, Comparisons).Count(_ =>
-            RegressionCheck.Evaluate(Time, [.. Enumerable.Range(0, BuildComparisonTable.DefaultRounds).Select(_ => new RoundValues(NextSample(), NextSample(), factor * NextSample()))]).IsSlower);
+            RegressionCheck.Evaluate(
+                Time,
+                [
+                    .. Enumerable.Range(0, BuildComparisonTable.DefaultRounds)
+                        .Select(_ => new RoundValues(NextSample(), NextSample(), factor * NextSample())),
+                ]).IsSlower);
 
         Assert.InRange(CountSlower(1), 0, Comparisons / 200);
         Assert.InRange(CountSlower(Math.Exp(Slowness)), Comparisons * 199 / 200, Comparisons);

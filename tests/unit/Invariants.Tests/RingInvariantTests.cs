@@ -4,7 +4,9 @@ using static Membership.Invariants.Tests.HistoryBuilder;
 
 namespace Membership.Invariants.Tests;
 
-/// <summary>Tests each ring invariant with one small valid history and one that violates it. No unrelated invariant may be reported.</summary>
+/// <summary>
+/// Tests each ring invariant with one small valid history and one that violates it. No unrelated invariant may be reported.
+/// </summary>
 public class RingInvariantTests
 {
     private static readonly RingId RingA = Ring(4);
@@ -13,7 +15,8 @@ public class RingInvariantTests
     private static readonly RingId RingC = Ring(12);
 
     /// <param name="Implied">Other invariants that the invalid history necessarily violates too.</param>
-    private sealed record InvariantCase(string Id, Action<HistoryBuilder> BuildValidHistory, Action<HistoryBuilder> BuildInvalidHistory, params string[] Implied);
+    private sealed record InvariantCase(
+        string Id, Action<HistoryBuilder> BuildValidHistory, Action<HistoryBuilder> BuildInvalidHistory, params string[] Implied);
 
     private static readonly InvariantCase[] Cases =
     [
@@ -25,25 +28,33 @@ public class RingInvariantTests
         new("I6", script => DeliverFromThirdNode(script, isMember: true), script => DeliverFromThirdNode(script, isMember: false)),
         new("I7", script => InstallSameViewId(script, isSameSet: true), script => InstallSameViewId(script, isSameSet: false)),
         new("I8", script => script.FormView(RingA, script.StartNode(1)), BuildViewWithoutSelf),
-        new("I9", script => BuildAlternatingViewHistory(script, withTransitional: true), script => BuildAlternatingViewHistory(script, withTransitional: false)),
+        new("I9", script => BuildAlternatingViewHistory(script, withTransitional: true), script =>
+            BuildAlternatingViewHistory(script, withTransitional: false)),
         new("I10", script => TransitionalMembership(script, isAccurate: true), script => TransitionalMembership(script, isAccurate: false)),
         new("I11", script => Restart(script, RingB), script => Restart(script, RingA)),
         new("I12", script => InstallTwice(script, inOneOrder: true), script => InstallTwice(script, inOneOrder: false), "I11", "I16"),
         new("I13", script => InstallFirstView(script, onAllMembers: true), script => InstallFirstView(script, onAllMembers: false)),
         new("I14", script => FinalViews(script, inOneView: true), script => FinalViews(script, inOneView: false)),
         new("I15", script => StableView(script, untilTheEnd: true), script => StableView(script, untilTheEnd: false)),
-        new("I16", script => TransitionalViewPosition(script, atSamePosition: true), script => TransitionalViewPosition(script, atSamePosition: false)),
+        new("I16", script => TransitionalViewPosition(script, atSamePosition: true), script =>
+            TransitionalViewPosition(script, atSamePosition: false)),
         new("I17", script => TwoMessages(script, 1, 2), script => TwoMessages(script, 2, 1)),
-        new("I18", script => BuildDeliveryGapHistory(script, DeliveryLevel.Agreed, skip: false), script => BuildDeliveryGapHistory(script, DeliveryLevel.Agreed, skip: true)),
-        new("I19", script => TransitionalGap(script, senderInTransitional: false), script => TransitionalGap(script, senderInTransitional: true)),
+        new("I18", script => BuildDeliveryGapHistory(script, DeliveryLevel.Agreed, skip: false), script =>
+            BuildDeliveryGapHistory(script, DeliveryLevel.Agreed, skip: true)),
+        new("I19", script => TransitionalGap(script, senderInTransitional: false), script =>
+            TransitionalGap(script, senderInTransitional: true)),
         new("I20", script => BuildFifoOrderHistory(script, 1, 2), script => BuildFifoOrderHistory(script, 1, 3)),
-        new("I21", script => BuildCausalOrderHistory(script, senderInTransitional: false), script => BuildCausalOrderHistory(script, senderInTransitional: true)),
-        new("I22", script => BuildSelfDeliveryHistory(script, delivered: true), script => BuildSelfDeliveryHistory(script, delivered: false)),
+        new("I21", script => BuildCausalOrderHistory(script, senderInTransitional: false), script =>
+            BuildCausalOrderHistory(script, senderInTransitional: true)),
+        new("I22", script => BuildSelfDeliveryHistory(script, delivered: true), script =>
+            BuildSelfDeliveryHistory(script, delivered: false)),
         new("I23", script => DeliveryAmongSurvivors(script, both: true), script => DeliveryAmongSurvivors(script, both: false)),
         new("I24", script => AcceptedMessage(script, delivered: true), script => AcceptedMessage(script, delivered: false)),
-        new("I25", script => DeliveryAcrossPartition(script, DeliveryLevel.Agreed), script => DeliveryAcrossPartition(script, DeliveryLevel.Safe)),
+        new("I25", script => DeliveryAcrossPartition(script, DeliveryLevel.Agreed), script =>
+            DeliveryAcrossPartition(script, DeliveryLevel.Safe)),
         new("I26", script => SafeBeforeInstall(script, installed: true), script => SafeBeforeInstall(script, installed: false)),
-        new("I27", script => BuildDeliveryGapHistory(script, DeliveryLevel.Safe, skip: false), script => BuildDeliveryGapHistory(script, DeliveryLevel.Safe, skip: true)),
+        new("I27", script => BuildDeliveryGapHistory(script, DeliveryLevel.Safe, skip: false), script =>
+            BuildDeliveryGapHistory(script, DeliveryLevel.Safe, skip: true)),
         new("I28", script => BuildObligationSetHistory(script, kept: true), script => BuildObligationSetHistory(script, kept: false)),
     ];
 

@@ -34,7 +34,8 @@ public sealed class AllocationTests
         var bytes = new byte[9000];
         InjectInvalidDatagrams(links, cluster, recorded, random, bytes, 20_000);
 
-        var allocated = AllocationMeter.MeasureAllocatedBytes(() => InjectInvalidDatagrams(links, cluster, recorded, random, bytes, 20_000));
+        var allocated = AllocationMeter.MeasureAllocatedBytes(
+            () => InjectInvalidDatagrams(links, cluster, recorded, random, bytes, 20_000));
 
         Assert.Equal(0, allocated);
     }
@@ -54,7 +55,8 @@ public sealed class AllocationTests
         links.Flush(wire);
     }
 
-    private static void InjectInvalidDatagrams(LinkLayer links, TestCluster cluster, byte[][] originals, Random random, byte[] bytes, int count)
+    private static void InjectInvalidDatagrams(
+        LinkLayer links, TestCluster cluster, byte[][] originals, Random random, byte[] bytes, int count)
     {
         for (var i = 0; i < count; i++)
         {

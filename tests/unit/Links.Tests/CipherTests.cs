@@ -18,13 +18,15 @@ public sealed class CipherTests
     public void AES_GCM_matches_the_test_vectors_of_the_specification(CipherBackend backend)
     {
         // McGrew and Viega, "The Galois/Counter Mode of Operation", test cases 13, 14 and 16 (also in NIST's CAVP set).
-        AssertTestVector(Suite(backend), AeadAlgorithm.AesGcm, new string('0', 64), new string('0', 24), "", "", "530f8afbc74536b9a963b4f1c4cb738b");
+        AssertTestVector(
+            Suite(backend), AeadAlgorithm.AesGcm, new string('0', 64), new string('0', 24), "", "", "530f8afbc74536b9a963b4f1c4cb738b");
         AssertTestVector(
             Suite(backend), AeadAlgorithm.AesGcm, new string('0', 64), new string('0', 24), "", new string('0', 32),
             "cea7403d4d606b6e074ec5d3baf39d18" + "d0d1c8a799996bf0265b98b5d48ab919");
         AssertTestVector(
             Suite(backend), AeadAlgorithm.AesGcm,
-            "feffe9928665731c6d6a8f9467308308feffe9928665731c6d6a8f9467308308", "cafebabefacedbaddecaf888", "feedfacedeadbeeffeedfacedeadbeefabaddad2",
+            "feffe9928665731c6d6a8f9467308308feffe9928665731c6d6a8f9467308308", "cafebabefacedbaddecaf888",
+            "feedfacedeadbeeffeedfacedeadbeefabaddad2",
             "d9313225f88406e5a55909c5aff5269a86a7a9531534f7da2e4c303d8a318a721c3c0c95956809532fcf0e2449a6b525b16aedf5aa0de657ba637b39",
             "522dc1f099567d07f47f37a32a84427d643a8cdcbfe5c0c97598a2bd2555d1aa8cb08e48590dbb3da7b08b1056828838c5f61e6393ba7a0abcc9f662"
             + "76fc6ece0f4e1768cddf8853bb2d551b");
@@ -35,11 +37,13 @@ public sealed class CipherTests
     [InlineData(CipherBackend.Framework)]
     public void ChaCha20_Poly1305_matches_the_test_vector_of_RFC_8439(CipherBackend backend)
     {
-        var text = Encoding.ASCII.GetBytes("Ladies and Gentlemen of the class of '99: If I could offer you only one tip for the future, sunscreen would be it.");
+        var text = Encoding.ASCII.GetBytes(
+            "Ladies and Gentlemen of the class of '99: If I could offer you only one tip for the future, sunscreen would be it.");
         using var cipher = Suite(backend).Create([.. Enumerable.Range(0x80, 32).Select(b => (byte)b)], AeadAlgorithm.ChaCha20Poly1305);
         var sealedBytes = new byte[text.Length + ICipher.TagBytes];
 
-        cipher.Seal(Convert.FromHexString("070000004041424344454647"), Convert.FromHexString("50515253c0c1c2c3c4c5c6c7"), text, sealedBytes);
+        cipher.Seal(
+            Convert.FromHexString("070000004041424344454647"), Convert.FromHexString("50515253c0c1c2c3c4c5c6c7"), text, sealedBytes);
 
         Assert.Equal("1ae10b594f09e26a7e902ecbd0600691", Convert.ToHexStringLower(sealedBytes.AsSpan(text.Length)));
     }
@@ -83,7 +87,10 @@ public sealed class CipherTests
     [Fact]
     public void Encryption_works_in_place()
     {
-        foreach (ICipherSuite suite in new ICipherSuite[] { Suite(CipherBackend.LibCrypto), Suite(CipherBackend.Framework), new KeyedHashSuite() })
+        foreach (ICipherSuite suite in new ICipherSuite[]
+        {
+            Suite(CipherBackend.LibCrypto), Suite(CipherBackend.Framework), new KeyedHashSuite(),
+        })
         {
             using var cipher = suite.Create(TestCluster.CreateKey(7));
             var text = SendTests.CreatePayload(1000);
@@ -101,14 +108,17 @@ public sealed class CipherTests
     [Fact]
     public void Disposing_zeroes_the_key()
     {
-        var cipher = new LibCryptoCipher(LibCrypto.Instance!, TestCluster.CreateKey(7), AeadAlgorithm.AesGcm); // not null: libcrypto is installed on every test host
+        // Not null: libcrypto is installed on every test host.
+        var cipher = new LibCryptoCipher(LibCrypto.Instance!, TestCluster.CreateKey(7), AeadAlgorithm.AesGcm);
         cipher.Dispose();
         Assert.Equal(-1, cipher.KeyMemory.IndexOfAnyExcept((byte)0));
     }
 
-    private static AesGcmSuite Suite(CipherBackend backend) => new(backend == CipherBackend.LibCrypto ? LibCrypto.Instance : null, hasAesInstructions: true);
+    private static AesGcmSuite Suite(CipherBackend backend) =>
+        new(backend == CipherBackend.LibCrypto ? LibCrypto.Instance : null, hasAesInstructions: true);
 
-    private static void AssertTestVector(AesGcmSuite suite, AeadAlgorithm algorithm, string key, string nonce, string associated, string text, string expected)
+    private static void AssertTestVector(
+        AesGcmSuite suite, AeadAlgorithm algorithm, string key, string nonce, string associated, string text, string expected)
     {
         using var cipher = suite.Create(Convert.FromHexString(key), algorithm);
         var plain = Convert.FromHexString(text);
@@ -130,18 +140,22 @@ public sealed class CipherTests
         var opened = new byte[45];
         cipher.Seal(nonce, associated, SendTests.CreatePayload(45), sealedBytes);
         Assert.True(cipher.TryOpen(nonce, associated, sealedBytes, opened));
-        Assert.Equal(0, CountAcceptedBitFlips(cipher, nonce, nonce, associated, sealedBytes, opened));   // warm-up: the first failed decryption in a process does one-time initialization
+        // Warm-up: the first failed decryption in a process does one-time initialization.
+        Assert.Equal(0, CountAcceptedBitFlips(cipher, nonce, nonce, associated, sealedBytes, opened));
 
         var accepted = 0;
-        var allocated = AllocationMeter.MeasureAllocatedBytes(() => accepted += CountAcceptedBitFlips(cipher, nonce, nonce, associated, sealedBytes, opened)
-            + CountAcceptedBitFlips(cipher, associated, nonce, associated, sealedBytes, opened) + CountAcceptedBitFlips(cipher, sealedBytes, nonce, associated, sealedBytes, opened));
+        var allocated = AllocationMeter.MeasureAllocatedBytes(() =>
+            accepted += CountAcceptedBitFlips(cipher, nonce, nonce, associated, sealedBytes, opened)
+                + CountAcceptedBitFlips(cipher, associated, nonce, associated, sealedBytes, opened)
+                + CountAcceptedBitFlips(cipher, sealedBytes, nonce, associated, sealedBytes, opened));
 
         Assert.Equal(0, accepted);
         Assert.Equal(0, allocated);
         Assert.True(cipher.TryOpen(nonce, associated, sealedBytes, opened));
     }
 
-    private static int CountAcceptedBitFlips(ICipher cipher, byte[] bufferToCorrupt, byte[] nonce, byte[] associated, byte[] sealedBytes, byte[] opened)
+    private static int CountAcceptedBitFlips(
+        ICipher cipher, byte[] bufferToCorrupt, byte[] nonce, byte[] associated, byte[] sealedBytes, byte[] opened)
     {
         var accepted = 0;
         for (var bit = 0; bit < bufferToCorrupt.Length * 8; bit++)

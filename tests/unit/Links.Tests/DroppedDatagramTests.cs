@@ -7,13 +7,15 @@ public sealed class DroppedDatagramTests
     private static readonly LinkId LinkA = new(0);
 
     [Fact]
-    public void Datagram_without_a_body_is_dropped_as_too_short() => AssertDropped(DropReason.TooShort, bytes => bytes[..WireHeader.HeaderAndTagBytes]);
+    public void Datagram_without_a_body_is_dropped_as_too_short() =>
+        AssertDropped(DropReason.TooShort, bytes => bytes[..WireHeader.HeaderAndTagBytes]);
 
     [Fact]
     public void Unknown_header_version_is_dropped() => AssertDropped(DropReason.UnknownVersion, bytes => WithByte(bytes, 0, 2));
 
     [Fact]
-    public void Unknown_datagram_class_is_dropped_as_unknown_version() => AssertDropped(DropReason.UnknownVersion, bytes => WithByte(bytes, 1, 2));
+    public void Unknown_datagram_class_is_dropped_as_unknown_version() =>
+        AssertDropped(DropReason.UnknownVersion, bytes => WithByte(bytes, 1, 2));
 
     [Fact]
     public void Length_field_mismatch_is_dropped_as_bad_length() => AssertDropped(DropReason.BadLength, bytes => [.. bytes, 0]);
@@ -28,25 +30,32 @@ public sealed class DroppedDatagramTests
     });
 
     [Fact]
-    public void Unconfigured_sender_is_dropped_as_unknown_sender() => AssertDropped(DropReason.UnknownSender, bytes => WithByte(bytes, 4, 77));
+    public void Unconfigured_sender_is_dropped_as_unknown_sender() =>
+        AssertDropped(DropReason.UnknownSender, bytes => WithByte(bytes, 4, 77));
 
     [Fact]
-    public void Own_node_id_as_sender_is_dropped_as_unknown_sender() => AssertDropped(DropReason.UnknownSender, bytes => WithByte(bytes, 4, 1));
+    public void Own_node_id_as_sender_is_dropped_as_unknown_sender() =>
+        AssertDropped(DropReason.UnknownSender, bytes => WithByte(bytes, 4, 1));
 
     [Fact]
-    public void Unconfigured_source_address_is_dropped_as_unknown_source() => AssertDropped(DropReason.UnknownSource, bytes => bytes, source: null);
+    public void Unconfigured_source_address_is_dropped_as_unknown_source() =>
+        AssertDropped(DropReason.UnknownSource, bytes => bytes, source: null);
 
     [Fact]
-    public void Source_address_of_another_node_is_dropped_as_unknown_source() => AssertDropped(DropReason.UnknownSource, bytes => bytes, source: new NodeId(3));
+    public void Source_address_of_another_node_is_dropped_as_unknown_source() =>
+        AssertDropped(DropReason.UnknownSource, bytes => bytes, source: new NodeId(3));
 
     [Fact]
-    public void Key_id_missing_from_the_key_ring_is_dropped_as_unknown_key() => AssertDropped(DropReason.UnknownKey, bytes => WithByte(bytes, 2, 9));
+    public void Key_id_missing_from_the_key_ring_is_dropped_as_unknown_key() =>
+        AssertDropped(DropReason.UnknownKey, bytes => WithByte(bytes, 2, 9));
 
     [Fact]
-    public void Unknown_sender_incarnation_is_dropped_as_stale_session() => AssertDropped(DropReason.StaleSession, bytes => WithByte(bytes, 16, 99));
+    public void Unknown_sender_incarnation_is_dropped_as_stale_session() =>
+        AssertDropped(DropReason.StaleSession, bytes => WithByte(bytes, 16, 99));
 
     [Fact]
-    public void Modified_datagram_is_dropped_as_bad_tag() => AssertDropped(DropReason.BadTag, bytes => WithByte(bytes, bytes.Length - 1, (byte)(bytes[^1] + 1)));
+    public void Modified_datagram_is_dropped_as_bad_tag() =>
+        AssertDropped(DropReason.BadTag, bytes => WithByte(bytes, bytes.Length - 1, (byte)(bytes[^1] + 1)));
 
     [Fact]
     public void Duplicate_datagram_is_dropped_as_replay()
@@ -123,7 +132,8 @@ public sealed class DroppedDatagramTests
     {
         using var cluster = new TestCluster(2, TestCluster.CreateDefaultOptions() with { WireVersionMax = 1 }).StartAndWaitUntilConnected();
 
-        cluster.Inject(cluster[1], LinkA, Two, new DatagramForger(cluster, Two).Seal(BitmaskHeartbeat(cluster, new NodeSet(ulong.MaxValue))));
+        cluster.Inject(
+            cluster[1], LinkA, Two, new DatagramForger(cluster, Two).Seal(BitmaskHeartbeat(cluster, new NodeSet(ulong.MaxValue))));
 
         Assert.Equal(1, cluster[1].Links.GetDropCount(DropReason.Malformed));
     }
@@ -415,7 +425,8 @@ public sealed class DroppedDatagramTests
             random.NextBytes(body);
             body[0] = (byte)random.Next(12);
             if (body[0] == (byte)DatagramBodyKind.Leaving) body[0] = 0;
-            if (body.Length > 12 && random.Next(4) != 0) new DatagramDestination(One, cluster[1].Links.Incarnation.ShortId, LinkA).Write(body.AsSpan(1));
+            if (body.Length > 12 && random.Next(4) != 0)
+                new DatagramDestination(One, cluster[1].Links.Incarnation.ShortId, LinkA).Write(body.AsSpan(1));
             cluster[1].Links.OnDatagram(cluster.Now, LinkA, Two, forger.Seal(body), cluster[1]);
             if (i % 1000 == 0) cluster.RunFor(TimeSpan.FromMilliseconds(1));
         }

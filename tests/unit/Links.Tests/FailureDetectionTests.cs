@@ -14,7 +14,8 @@ public sealed class FailureDetectionTests
 
         cluster.Start();
 
-        Assert.True(cluster.RunUntil(() => cluster.Nodes.All(node => node.Links.ReachableNodes == cluster.Table.All), TimeSpan.FromMilliseconds(20)));
+        Assert.True(cluster.RunUntil(
+            () => cluster.Nodes.All(node => node.Links.ReachableNodes == cluster.Table.All), TimeSpan.FromMilliseconds(20)));
     }
 
     [Theory]
@@ -29,7 +30,9 @@ public sealed class FailureDetectionTests
             TestCluster.Kill(cluster[victim]);
             var gone = new NodeId((ushort)victim);
 
-            Assert.True(cluster.RunUntil(() => Survivors(cluster).All(node => LastPeerState(node, gone) == (PeerState.Dead, PeerChangeReason.ProcessGone)), TimeSpan.FromSeconds(1)));
+            Assert.True(cluster.RunUntil(
+                () => Survivors(cluster).All(node => LastPeerState(node, gone) == (PeerState.Dead, PeerChangeReason.ProcessGone)),
+                TimeSpan.FromSeconds(1)));
 
             var took = cluster.Now - cluster.FirstPortUnreachableTimes[gone];
             Assert.True(took <= TimeSpan.FromMilliseconds(130), $"detection took {took} after the first hint");
@@ -43,11 +46,14 @@ public sealed class FailureDetectionTests
         for (var i = 0; i < 10_000; i++) Send(cluster[2], One);
         cluster.RunFor(TimeSpan.FromSeconds(1));
         var incarnation = cluster[2].Links.Incarnation;
-        cluster[2].Links = new LinkLayer(TestCluster.CreateDefaultOptions() with { Nodes = cluster.Table, Self = Two }, incarnation, cluster.Ciphers, new Random(7));   // same incarnation, but with rolled-back packet counters
+        // Same incarnation, but with rolled-back packet counters.
+        cluster[2].Links = new LinkLayer(
+            TestCluster.CreateDefaultOptions() with { Nodes = cluster.Table, Self = Two }, incarnation, cluster.Ciphers, new Random(7));
         cluster.Start(cluster[2]);
         cluster.RunFor(TimeSpan.FromSeconds(2));
 
-        Assert.True(cluster.RunUntil(() => cluster.Nodes.All(node => node.Links.ReachableNodes == cluster.Table.All), TimeSpan.FromSeconds(10)));
+        Assert.True(
+            cluster.RunUntil(() => cluster.Nodes.All(node => node.Links.ReachableNodes == cluster.Table.All), TimeSpan.FromSeconds(10)));
     }
 
     [Fact]
@@ -126,11 +132,18 @@ public sealed class FailureDetectionTests
         cluster.ShouldDrop = packet => packet.From == Two || packet.To == Two;
         var cut = cluster.Now;
 
-        Assert.True(cluster.RunUntil(() => Survivors(cluster).Where(node => node.Id != Two).All(node => LastPeerState(node, Two) == (PeerState.Dead, PeerChangeReason.Silent)), TimeSpan.FromSeconds(5)));
+        Assert.True(cluster.RunUntil(
+            () => Survivors(cluster)
+                .Where(node => node.Id != Two)
+                .All(node => LastPeerState(node, Two) == (PeerState.Dead, PeerChangeReason.Silent)),
+            TimeSpan.FromSeconds(5)));
 
-        var detectionTimes = cluster.Nodes.Where(node => node.Id != Two).Select(node => node.PeerStateChanges.Last(change => change.Peer == Two).At - cut).ToArray();
+        var detectionTimes = cluster.Nodes.Where(node => node.Id != Two)
+            .Select(node => node.PeerStateChanges.Last(change => change.Peer == Two).At - cut)
+            .ToArray();
         Assert.True(detectionTimes.Max() <= TimeSpan.FromMilliseconds(linkDownMs + 20), $"latest detection after {detectionTimes.Max()}");
-        Assert.True(detectionTimes.Min() >= TimeSpan.FromMilliseconds(linkDownMs * 3 / 4), $"earliest detection after {detectionTimes.Min()}");
+        Assert.True(
+            detectionTimes.Min() >= TimeSpan.FromMilliseconds(linkDownMs * 3 / 4), $"earliest detection after {detectionTimes.Min()}");
     }
 
     [Fact]
@@ -171,12 +184,14 @@ public sealed class FailureDetectionTests
         cluster[1].Links.SetNeighbours(cluster.Now, NodeSet.FromPosition(1).With(5), cluster[1]);
         cluster[4].Links.SetNeighbours(cluster.Now, NodeSet.FromPosition(2).With(4), cluster[4]);
         cluster.RunFor(TimeSpan.FromSeconds(4));
-        cluster.ShouldDrop = packet => (packet.From, packet.To) == (One, new NodeId(4)) || (packet.From, packet.To) == (new NodeId(4), One); // disconnect only these two nodes, which are not ring neighbours
+        // Disconnect only these two nodes, which are not ring neighbours.
+        cluster.ShouldDrop = packet => (packet.From, packet.To) == (One, new NodeId(4)) || (packet.From, packet.To) == (new NodeId(4), One);
         cluster.RunFor(TimeSpan.FromMilliseconds(200));
         var suspected = cluster.Now;
 
         cluster[1].Links.OnSuspicion(cluster.Now, cluster[1]);
-        Assert.True(cluster.RunUntil(() => LastPeerState(cluster[1], new NodeId(4)) == (PeerState.Dead, PeerChangeReason.Silent), TimeSpan.FromSeconds(3)));
+        Assert.True(cluster.RunUntil(
+            () => LastPeerState(cluster[1], new NodeId(4)) == (PeerState.Dead, PeerChangeReason.Silent), TimeSpan.FromSeconds(3)));
 
         Assert.True(cluster.Now - suspected <= TimeSpan.FromMilliseconds(640), $"{cluster.Now - suspected}");
     }
@@ -191,7 +206,8 @@ public sealed class FailureDetectionTests
         cluster.RunFor(TimeSpan.FromMilliseconds(linkDownMs * 5));
         cluster.ShouldDrop = _ => false;
 
-        Assert.True(cluster.RunUntil(() => cluster.Nodes.All(node => node.Links.ReachableNodes == cluster.Table.All), TimeSpan.FromMilliseconds(300)));
+        Assert.True(cluster.RunUntil(
+            () => cluster.Nodes.All(node => node.Links.ReachableNodes == cluster.Table.All), TimeSpan.FromMilliseconds(300)));
     }
 
     [Fact]
@@ -219,14 +235,17 @@ public sealed class FailureDetectionTests
 
         cluster.RunFor(TimeSpan.FromMilliseconds(40));
 
-        foreach (var node in new[] { 3, 4, 5 }) Assert.Equal(cluster.Table.All.Without(1), cluster[node].ConnectivityRows.Last(row => row.Peer == One).Row);
+        foreach (var node in new[] { 3, 4, 5 })
+            Assert.Equal(cluster.Table.All.Without(1), cluster[node].ConnectivityRows.Last(row => row.Peer == One).Row);
     }
 
     [Fact]
     public void Earlier_incarnation_that_returns_is_reported_and_keeps_its_replay_window()
     {
         using var cluster = new TestCluster(2) { RecordedPackets = [] }.StartAndWaitUntilConnected();
-        var (first, recorded) = (cluster[2].Links, cluster.RecordedPackets!.FindLast(packet => packet.From == Two && packet.Bytes[1] == 1)!); // not null: recorded while the cluster settled
+        // Not null: recorded while the cluster settled.
+        var (first, recorded) =
+            (cluster[2].Links, cluster.RecordedPackets!.FindLast(packet => packet.From == Two && packet.Bytes[1] == 1)!);
         cluster.Restart(cluster[2]);
         cluster.RunFor(TimeSpan.FromSeconds(1));
         var second = cluster[2].Links;
@@ -238,7 +257,9 @@ public sealed class FailureDetectionTests
             cluster.RunFor(TimeSpan.FromSeconds(2));
         }
 
-        Assert.Equal([first.Incarnation, second.Incarnation, first.Incarnation], cluster[1].PeerStateChanges.Where(change => change.Reason == PeerChangeReason.Returned).Select(change => change.Boot));
+        Assert.Equal(
+            [first.Incarnation, second.Incarnation, first.Incarnation],
+            cluster[1].PeerStateChanges.Where(change => change.Reason == PeerChangeReason.Returned).Select(change => change.Boot));
         Assert.Equal(PeerState.Reachable, LastPeerState(cluster[1], Two).State);
         var replayed = cluster[1].Links.GetDropCount(DropReason.Replay);
         cluster[1].Links.OnDatagram(cluster.Now, recorded.Link, Two, recorded.Bytes, cluster[1]);
@@ -256,7 +277,11 @@ public sealed class FailureDetectionTests
         cluster.RunFor(TimeSpan.FromMilliseconds(50));
 
         Assert.Equal(
-            [(old, PeerState.Dead, PeerChangeReason.Restarted), (cluster[2].Links.Incarnation, PeerState.OneWay, PeerChangeReason.Handshake), (cluster[2].Links.Incarnation, PeerState.Reachable, PeerChangeReason.Heard)],
+            [
+                (old, PeerState.Dead, PeerChangeReason.Restarted),
+                (cluster[2].Links.Incarnation, PeerState.OneWay, PeerChangeReason.Handshake),
+                (cluster[2].Links.Incarnation, PeerState.Reachable, PeerChangeReason.Heard),
+            ],
             cluster[1].PeerStateChanges.Select(change => (change.Boot, change.State, change.Reason)));
     }
 
@@ -377,7 +402,9 @@ public sealed class FailureDetectionTests
 
     internal static TestCluster CreateRingCluster(int nodes, int linkDownMs, LinkOptions? options = null)
     {
-        var cluster = new TestCluster(nodes, (options ?? TestCluster.CreateDefaultOptions()) with { LinkDownTimeout = TimeSpan.FromMilliseconds(linkDownMs) }).StartAndWaitUntilConnected();
+        var cluster = new TestCluster(
+            nodes, (options ?? TestCluster.CreateDefaultOptions()) with { LinkDownTimeout = TimeSpan.FromMilliseconds(linkDownMs) })
+            .StartAndWaitUntilConnected();
         for (var position = 0; position < nodes; position++)
         {
             var neighbours = NodeSet.FromPosition((position + 1) % nodes).With((position + nodes - 1) % nodes);

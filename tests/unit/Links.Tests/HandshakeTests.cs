@@ -3,7 +3,9 @@ using System.Text;
 
 namespace Membership.Links.Tests;
 
-/// <summary>Tests the handshake that introduces a peer's incarnation, including packet loss and the byte layout that all versions must share.</summary>
+/// <summary>
+/// Tests the handshake that introduces a peer's incarnation, including packet loss and the byte layout that all versions must share.
+/// </summary>
 public sealed class HandshakeTests
 {
     [Theory]
@@ -14,11 +16,13 @@ public sealed class HandshakeTests
     {
         using var cluster = new TestCluster(2);
         var seen = 0;
-        cluster.ShouldDrop = packet => packet.Bytes[1] == 0 && packet.Bytes.Length == WireHeader.HeaderAndTagBytes + HandshakeBody.Bytes && ++seen == lost;
+        cluster.ShouldDrop =
+            packet => packet.Bytes[1] == 0 && packet.Bytes.Length == WireHeader.HeaderAndTagBytes + HandshakeBody.Bytes && ++seen == lost;
 
         cluster.Start();
 
-        Assert.True(cluster.RunUntil(() => cluster.Nodes.All(node => node.Links.ReachableNodes == cluster.Table.All), TimeSpan.FromMilliseconds(300)));
+        Assert.True(cluster.RunUntil(
+            () => cluster.Nodes.All(node => node.Links.ReachableNodes == cluster.Table.All), TimeSpan.FromMilliseconds(300)));
     }
 
     [Fact]
@@ -28,7 +32,8 @@ public sealed class HandshakeTests
 
         cluster.Start();
 
-        Assert.True(cluster.RunUntil(() => cluster.Nodes.All(node => node.Links.ReachableNodes == cluster.Table.All), TimeSpan.FromSeconds(5)));
+        Assert.True(
+            cluster.RunUntil(() => cluster.Nodes.All(node => node.Links.ReachableNodes == cluster.Table.All), TimeSpan.FromSeconds(5)));
     }
 
     [Fact]
@@ -36,7 +41,8 @@ public sealed class HandshakeTests
     {
         using var cluster = new TestCluster(2);
         cluster.RecordedPackets = [];
-        cluster.ShouldDrop = packet => packet.From == new NodeId(2) && packet.Bytes[1] == 0 && cluster.Now > new Instant(0) && !IsHello(packet);
+        cluster.ShouldDrop =
+            packet => packet.From == new NodeId(2) && packet.Bytes[1] == 0 && cluster.Now > new Instant(0) && !IsHello(packet);
         cluster.Start();
 
         cluster.RunFor(TimeSpan.FromSeconds(2));
@@ -50,7 +56,8 @@ public sealed class HandshakeTests
     {
         var body = new byte[HandshakeBody.Bytes];
         var message = new HandshakeBody(
-            HandshakeKind.Challenge, new DatagramDestination(new NodeId(0x0102), 0x1112131415161718, new LinkId(3)), 1, 2, AeadAlgorithm.ChaCha20Poly1305,
+            HandshakeKind.Challenge, new DatagramDestination(new NodeId(0x0102), 0x1112131415161718, new LinkId(3)), 1, 2,
+            AeadAlgorithm.ChaCha20Poly1305,
             new IncarnationId(0x2122232425262728, 0x3132333435363738), 0x4142434445464748,
             new ChallengeBits(0x5152535455565758, 0x6162636465666768), new ChallengeBits(0x7172737475767778, 0x8182838485868788))
         { RingDigest = 0x9192939495969798 };
@@ -59,7 +66,8 @@ public sealed class HandshakeTests
 
         Assert.Equal(
             "02" + "0201" + "1817161514131211" + "03" + "01" + "02" + "01" + "3837363534333231" + "2827262524232221" + "4847464544434241"
-            + "5857565554535251" + "6867666564636261" + "7877767574737271" + "8887868584838281" + "302e312e30" + new string('0', 38) + "9897969594939291",
+            + "5857565554535251" + "6867666564636261" + "7877767574737271" + "8887868584838281" + "302e312e30" + new string('0', 38)
+            + "9897969594939291",
             Convert.ToHexStringLower(body));
         Assert.True(HandshakeBody.TryRead(body, out var read));
         Assert.Equal(message, read);
@@ -70,7 +78,8 @@ public sealed class HandshakeTests
     public void Long_product_version_is_truncated_before_the_ring_digest_field()
     {
         var body = new byte[HandshakeBody.Bytes];
-        (default(HandshakeBody) with { VersionMax = 2, RingDigest = ulong.MaxValue }).Write(body, HandshakeBody.EncodeProductVersion("0.1.0-a.name.of.more.than.23"));
+        (default(HandshakeBody) with { VersionMax = 2, RingDigest = ulong.MaxValue })
+            .Write(body, HandshakeBody.EncodeProductVersion("0.1.0-a.name.of.more.than.23"));
 
         Assert.Equal("0.1.0-a.name.of.more.th", HandshakeBody.ReadProductVersion(body));
     }
@@ -114,7 +123,11 @@ public sealed class HandshakeTests
         cluster.RunFor(TimeSpan.FromSeconds(10));
 
         var counters = cluster.Nodes.Take(2).Select(node => cluster.RecordedPackets
-            .Where(packet => packet.From == node.Id && packet.Bytes[1] == 0).Select(packet => BitConverter.ToUInt64(packet.Bytes, 8)).Distinct().Order().ToList()).ToList();
+            .Where(packet => packet.From == node.Id && packet.Bytes[1] == 0)
+            .Select(packet => BitConverter.ToUInt64(packet.Bytes, 8))
+            .Distinct()
+            .Order()
+            .ToList()).ToList();
 
         Assert.All(counters, counted => Assert.Equal((ulong)counted.Count - 1, counted[^1] - counted[0]));
         Assert.All(counters, counted => Assert.True(counted.Count > 50));
@@ -127,8 +140,10 @@ public sealed class HandshakeTests
         using var ring = new KeyRing([new ClusterKey(1, true, TestCluster.CreateKey(1))], "test", new AesGcmSuite());
         var keys = new[]
         {
-            ring.CreateTrafficCipher(0, new NodeId(1), new IncarnationId(1, 1), new LinkId(0), AeadAlgorithm.AesGcm), ring.CreateTrafficCipher(0, new NodeId(1), new IncarnationId(1, 1), new LinkId(1), AeadAlgorithm.AesGcm),
-            ring.CreateTrafficCipher(0, new NodeId(2), new IncarnationId(1, 1), new LinkId(0), AeadAlgorithm.AesGcm), ring.CreateTrafficCipher(0, new NodeId(1), new IncarnationId(2, 1), new LinkId(0), AeadAlgorithm.AesGcm),
+            ring.CreateTrafficCipher(0, new NodeId(1), new IncarnationId(1, 1), new LinkId(0), AeadAlgorithm.AesGcm),
+            ring.CreateTrafficCipher(0, new NodeId(1), new IncarnationId(1, 1), new LinkId(1), AeadAlgorithm.AesGcm),
+            ring.CreateTrafficCipher(0, new NodeId(2), new IncarnationId(1, 1), new LinkId(0), AeadAlgorithm.AesGcm),
+            ring.CreateTrafficCipher(0, new NodeId(1), new IncarnationId(2, 1), new LinkId(0), AeadAlgorithm.AesGcm),
         };
         var seals = keys.Select(cipher =>
         {
@@ -147,7 +162,8 @@ public sealed class HandshakeTests
         Assert.Throws<ArgumentException>(() => new TestCluster(2, TestCluster.CreateDefaultOptions() with { LinkCount = 9 }));
         Assert.Throws<ArgumentException>(() => new TestCluster(2, TestCluster.CreateDefaultOptions() with { DatagramBytesMin = 500 }));
         Assert.Throws<ArgumentException>(() => new TestCluster(2, TestCluster.CreateDefaultOptions() with { DatagramBytesMax = 1000 }));
-        Assert.Throws<ArgumentException>(() => new TestCluster(2, TestCluster.CreateDefaultOptions() with { LinkDownTimeout = TimeSpan.Zero }));
+        Assert.Throws<ArgumentException>(
+            () => new TestCluster(2, TestCluster.CreateDefaultOptions() with { LinkDownTimeout = TimeSpan.Zero }));
         Assert.Throws<ArgumentException>(() => new TestCluster(2, TestCluster.CreateDefaultOptions() with { Keys = [] }));
     }
 
@@ -157,11 +173,14 @@ public sealed class HandshakeTests
         var nonce = new byte[WireHeader.NonceBytes];
         WireHeader.Read(packet.Bytes).WriteNonce(nonce);
         var body = new byte[packet.Bytes.Length - WireHeader.HeaderAndTagBytes];
-        Assert.True(ring.GetHandshakeCipher(0).TryOpen(nonce, packet.Bytes.AsSpan(0, WireHeader.Bytes), packet.Bytes.AsSpan(WireHeader.Bytes), body));
+        Assert.True(ring.GetHandshakeCipher(0)
+            .TryOpen(nonce, packet.Bytes.AsSpan(0, WireHeader.Bytes), packet.Bytes.AsSpan(WireHeader.Bytes), body));
         return body[0] == (byte)HandshakeKind.Hello;
     }
 
-    /// <summary>Decrypts a datagram with an independent implementation of docs/protocol/wire.md that uses only .NET cryptography classes.</summary>
+    /// <summary>
+    /// Decrypts a datagram with an independent implementation of docs/protocol/wire.md that uses only .NET cryptography classes.
+    /// </summary>
     private static byte[] Decrypt(byte[] datagram, string purpose, byte[] salt, byte sender, byte[] nonceHead)
     {
         byte[] info = [.. Encoding.ASCII.GetBytes(purpose), 0, .. Encoding.ASCII.GetBytes("test"), 0, sender, 0, 0, 1];

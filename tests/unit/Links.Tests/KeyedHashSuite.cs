@@ -6,8 +6,10 @@ using System.Security.Cryptography;
 namespace Membership.Links.Tests;
 
 /// <summary>NOT FOR PRODUCTION: a cheap cipher for simulations, an order of magnitude faster to set up than AES-GCM.</summary>
-/// <remarks>The tag is a keyed 64-bit hash of all inputs, and a keyed stream masks the plaintext. Barring a hash collision, every wrong key and
-/// every flipped bit is rejected. That is enough for a simulation, but it offers no protection against an attacker.</remarks>
+/// <remarks>
+/// The tag is a keyed 64-bit hash of all inputs, and a keyed stream masks the plaintext. Barring a hash collision, every wrong key and
+/// every flipped bit is rejected. That is enough for a simulation, but it offers no protection against an attacker.
+/// </remarks>
 public sealed class KeyedHashSuite : ICipherSuite
 {
     /// <summary>Creates a cipher for a 32-byte key.</summary>
@@ -31,7 +33,8 @@ public sealed class KeyedHashSuite : ICipherSuite
             Tag(nonce, associatedData, text, sealedBytes[plaintext.Length..]);
         }
 
-        public bool TryOpen(ReadOnlySpan<byte> nonce, ReadOnlySpan<byte> associatedData, ReadOnlySpan<byte> sealedBytes, Span<byte> plaintext)
+        public bool TryOpen(
+            ReadOnlySpan<byte> nonce, ReadOnlySpan<byte> associatedData, ReadOnlySpan<byte> sealedBytes, Span<byte> plaintext)
         {
             if (sealedBytes.Length < ICipher.TagBytes || plaintext.Length != sealedBytes.Length - ICipher.TagBytes) return false;
             var text = sealedBytes[..plaintext.Length];

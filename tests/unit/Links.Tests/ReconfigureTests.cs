@@ -1,6 +1,8 @@
 namespace Membership.Links.Tests;
 
-/// <summary>Tests changes to the node list, timeouts and configuration digest of running links, including peers that apply a change late or never.</summary>
+/// <summary>
+/// Tests changes to the node list, timeouts and configuration digest of running links, including peers that apply a change late or never.
+/// </summary>
 public sealed class ReconfigureTests
 {
     private static readonly TimeSpan Second = TimeSpan.FromSeconds(1);
@@ -23,8 +25,10 @@ public sealed class ReconfigureTests
 
         Assert.Equal(("1 2 3 4", "1 2 3 4", "2 3 4"), (ReachableNodes(cluster[2]), ReachableNodes(cluster[3]), ReachableNodes(cluster[4])));
         Assert.Equal(("1 2 3 4", "2 3 4"), (NodesHeardByPeer(cluster[2], 3), NodesHeardByPeer(cluster[4], 3)));
-        Assert.All(new[] { 2, 3, 4 }, number => Assert.DoesNotContain(cluster[number].PeerStateChanges, change => change.Peer != new NodeId(1)));
-        Assert.All(cluster.Nodes, node => Assert.Equal((0, 0), (node.Links.GetDropCount(DropReason.Malformed), node.Incompatibilities.Count)));
+        Assert.All(
+            new[] { 2, 3, 4 }, number => Assert.DoesNotContain(cluster[number].PeerStateChanges, change => change.Peer != new NodeId(1)));
+        Assert.All(
+            cluster.Nodes, node => Assert.Equal((0, 0), (node.Links.GetDropCount(DropReason.Malformed), node.Incompatibilities.Count)));
     }
 
     [Fact]
@@ -37,7 +41,9 @@ public sealed class ReconfigureTests
 
         cluster.Reconfigure(cluster[3], options => options with { Nodes = NewNodeTable });
 
-        Assert.True(cluster.RunUntil(() => ReachableNodes(cluster[3]) == "1 2 3 4" && NodesHeardByPeer(cluster[3], 2).StartsWith('1'), TimeSpan.FromMilliseconds(5)));
+        Assert.True(cluster.RunUntil(
+            () => ReachableNodes(cluster[3]) == "1 2 3 4" && NodesHeardByPeer(cluster[3], 2).StartsWith('1'),
+            TimeSpan.FromMilliseconds(5)));
     }
 
     [Fact]
@@ -126,7 +132,8 @@ public sealed class ReconfigureTests
     public void Shorter_link_down_timeout_takes_effect_without_a_restart()
     {
         using var cluster = new TestCluster(2).StartAndWaitUntilConnected();
-        foreach (var node in cluster.Nodes) cluster.Reconfigure(node, options => options with { LinkDownTimeout = TimeSpan.FromMilliseconds(150) });
+        foreach (var node in cluster.Nodes)
+            cluster.Reconfigure(node, options => options with { LinkDownTimeout = TimeSpan.FromMilliseconds(150) });
         cluster.RunFor(Second);
         cluster.ShouldDrop = _ => true;
 
@@ -154,7 +161,8 @@ public sealed class ReconfigureTests
         foreach (var node in cluster.Nodes.Skip(1))
         {
             node.ReceivedFrames.Clear();
-            node.Links.Send(cluster.Now, node.Table.ToNodeSet([new NodeId(2), new NodeId(3), new NodeId(4)]), SendTests.CreatePayload(50), node);
+            node.Links.Send(
+                cluster.Now, node.Table.ToNodeSet([new NodeId(2), new NodeId(3), new NodeId(4)]), SendTests.CreatePayload(50), node);
             node.Links.Flush(node);
         }
 
@@ -164,7 +172,8 @@ public sealed class ReconfigureTests
 
     private static string ReachableNodes(TestNode node) => string.Join(' ', node.Table.ToNodeIds(node.Links.ReachableNodes));
 
-    private static string NodesHeardByPeer(TestNode node, int peer) => string.Join(' ', node.Table.ToNodeIds(node.GetPeerStatus(peer).Hears));
+    private static string NodesHeardByPeer(TestNode node, int peer) =>
+        string.Join(' ', node.Table.ToNodeIds(node.GetPeerStatus(peer).Hears));
 
     private static NodeTable CreateNodeTable(params ushort[] ids) => new(ids.Select(id => new NodeId(id)));
 }

@@ -47,7 +47,9 @@ public sealed class SendTests
 
         var transmit = Assert.Single(cluster[1].Transmits);
         Assert.Equal((cluster.Table.All.Without(0), (10 * 541) + 61, 541), (transmit.Targets, transmit.Bytes, transmit.SegmentBytes));
-        var perTarget = cluster.RecordedPackets.GroupBy(packet => packet.To).Select(group => group.Select(packet => Convert.ToHexString(packet.Bytes)).ToArray()).ToArray();
+        var perTarget = cluster.RecordedPackets.GroupBy(packet => packet.To)
+            .Select(group => group.Select(packet => Convert.ToHexString(packet.Bytes)).ToArray())
+            .ToArray();
         Assert.Equal(3, perTarget.Length);
         Assert.Equal(perTarget[0], perTarget[1]);
         Assert.Equal(perTarget[0], perTarget[2]);
@@ -58,7 +60,8 @@ public sealed class SendTests
     {
         using var cluster = new TestCluster(2).StartAndWaitUntilConnected();
         cluster[1].Transmits.Clear();
-        foreach (var size in new[] { 100, 100, 50, 50, 200 }) cluster[1].Links.Send(cluster.Now, cluster.Table.All, CreatePayload(size), cluster[1]);
+        foreach (var size in new[] { 100, 100, 50, 50, 200 })
+            cluster[1].Links.Send(cluster.Now, cluster.Table.All, CreatePayload(size), cluster[1]);
 
         cluster[1].Links.Flush(cluster[1]);
 
@@ -116,7 +119,8 @@ public sealed class SendTests
     [InlineData(65536)]
     public void Frames_of_any_size_arrive_intact_over_the_minimum_path_MTU(int size)
     {
-        using var cluster = new TestCluster(3, TestCluster.CreateDefaultOptions() with { DatagramBytesMax = 1232 }).StartAndWaitUntilConnected();
+        using var cluster = new TestCluster(3, TestCluster.CreateDefaultOptions() with { DatagramBytesMax = 1232 })
+            .StartAndWaitUntilConnected();
         var frame = CreatePayload(size);
 
         Send(cluster[1], cluster.Table.All, frame);
@@ -147,7 +151,9 @@ public sealed class SendTests
         Send(cluster[1], cluster.Table.All, frame);
         cluster.RunFor(TimeSpan.FromMilliseconds(5));
 
-        Assert.Equal([(NodeSet.FromPosition(1), 4041), (NodeSet.FromPosition(2), 4000 + (3 * 53))], cluster[1].Transmits.Select(transmit => (transmit.Targets, transmit.Bytes)));
+        Assert.Equal(
+            [(NodeSet.FromPosition(1), 4041), (NodeSet.FromPosition(2), 4000 + (3 * 53))],
+            cluster[1].Transmits.Select(transmit => (transmit.Targets, transmit.Bytes)));
         Assert.Equal(frame, Assert.Single(cluster[2].ReceivedFrames).Frame);
         Assert.Equal(frame, Assert.Single(cluster[3].ReceivedFrames).Frame);
     }
@@ -155,7 +161,8 @@ public sealed class SendTests
     [Fact]
     public void Fragmented_frame_arrives_intact_or_not_at_all_under_packet_loss()
     {
-        using var cluster = new TestCluster(2, TestCluster.CreateDefaultOptions() with { DatagramBytesMax = 1232 }).StartAndWaitUntilConnected();
+        using var cluster = new TestCluster(2, TestCluster.CreateDefaultOptions() with { DatagramBytesMax = 1232 })
+            .StartAndWaitUntilConnected();
         cluster.LossProbability = 0.02;
         for (var i = 0; i < 200; i++)
         {
@@ -166,13 +173,16 @@ public sealed class SendTests
         Assert.InRange(cluster[2].ReceivedFrames.Count, 100, 190);
         var all = Enumerable.Range(0, 200).Select(i => Convert.ToHexString(CreatePayload(20_000, i))).ToHashSet();
         Assert.All(cluster[2].ReceivedFrames, received => Assert.Contains(Convert.ToHexString(received.Frame), all));
-        Assert.Equal(cluster[2].ReceivedFrames.Count, cluster[2].ReceivedFrames.Select(received => Convert.ToHexString(received.Frame)).Distinct().Count());
+        Assert.Equal(
+            cluster[2].ReceivedFrames.Count,
+            cluster[2].ReceivedFrames.Select(received => Convert.ToHexString(received.Frame)).Distinct().Count());
     }
 
     [Fact]
     public void Passive_policy_uses_the_highest_priority_link_that_is_up()
     {
-        using var cluster = FailureDetectionTests.CreateRingCluster(2, 600, TestCluster.CreateDefaultOptions() with { LinkCount = 2, LinkPriorities = [1, 5] });
+        using var cluster = FailureDetectionTests.CreateRingCluster(
+            2, 600, TestCluster.CreateDefaultOptions() with { LinkCount = 2, LinkPriorities = [1, 5] });
         Assert.Equal([LinkB], LinksUsed(cluster, 10));
 
         cluster.ShouldDrop = packet => packet.Link == LinkB;
@@ -194,15 +204,22 @@ public sealed class SendTests
         cluster.RunFor(TimeSpan.FromSeconds(1));
 
         Assert.Equal([LinkB], LinksUsed(cluster, 10));
-        Assert.Equal((LinkState.OneWay, false, true), (cluster[1].GetPeerStatus(2).Links[0].State, cluster[1].GetPeerStatus(2).Links[0].IsReceiving, cluster[1].GetPeerStatus(2).Links[0].IsPeerReceiving));
-        Assert.Equal((LinkState.OneWay, true, false), (cluster[2].GetPeerStatus(1).Links[0].State, cluster[2].GetPeerStatus(1).Links[0].IsReceiving, cluster[2].GetPeerStatus(1).Links[0].IsPeerReceiving));
+        Assert.Equal(
+            (LinkState.OneWay, false, true),
+            (cluster[1].GetPeerStatus(2).Links[0].State, cluster[1].GetPeerStatus(2).Links[0].IsReceiving,
+                cluster[1].GetPeerStatus(2).Links[0].IsPeerReceiving));
+        Assert.Equal(
+            (LinkState.OneWay, true, false),
+            (cluster[2].GetPeerStatus(1).Links[0].State, cluster[2].GetPeerStatus(1).Links[0].IsReceiving,
+                cluster[2].GetPeerStatus(1).Links[0].IsPeerReceiving));
         Assert.DoesNotContain(cluster[1].PeerStateChanges, change => change.State == PeerState.Dead);
     }
 
     [Fact]
     public void Active_policy_delivers_a_frame_once_per_link()
     {
-        using var cluster = FailureDetectionTests.CreateRingCluster(2, 600, TestCluster.CreateDefaultOptions() with { LinkCount = 3, Policy = LinkPolicy.Active });
+        using var cluster = FailureDetectionTests.CreateRingCluster(
+            2, 600, TestCluster.CreateDefaultOptions() with { LinkCount = 3, Policy = LinkPolicy.Active });
 
         Send(cluster[1], cluster.Table.All, CreatePayload(100));
         cluster.RunFor(TimeSpan.FromMilliseconds(5));
@@ -214,7 +231,8 @@ public sealed class SendTests
     [Fact]
     public void Active_policy_reassembles_a_frame_from_fragments_of_different_links()
     {
-        using var cluster = FailureDetectionTests.CreateRingCluster(2, 600, TestCluster.CreateDefaultOptions() with { LinkCount = 2, Policy = LinkPolicy.Active, DatagramBytesMax = 1232 });
+        using var cluster = FailureDetectionTests.CreateRingCluster(
+            2, 600, TestCluster.CreateDefaultOptions() with { LinkCount = 2, Policy = LinkPolicy.Active, DatagramBytesMax = 1232 });
         cluster.LossProbability = 0.2;
         for (var i = 0; i < 100; i++)
         {
@@ -222,13 +240,15 @@ public sealed class SendTests
             cluster.RunFor(TimeSpan.FromMilliseconds(1));
         }
 
-        Assert.True(cluster[2].ReceivedFrames.Count >= 80, $"{cluster[2].ReceivedFrames.Count} of 100"); // a single link would deliver only about half of the frames
+        // A single link would deliver only about half of the frames.
+        Assert.True(cluster[2].ReceivedFrames.Count >= 80, $"{cluster[2].ReceivedFrames.Count} of 100");
     }
 
     [Fact]
     public void Round_robin_policy_alternates_between_links()
     {
-        using var cluster = FailureDetectionTests.CreateRingCluster(3, 600, TestCluster.CreateDefaultOptions() with { LinkCount = 2, Policy = LinkPolicy.RoundRobin });
+        using var cluster = FailureDetectionTests.CreateRingCluster(
+            3, 600, TestCluster.CreateDefaultOptions() with { LinkCount = 2, Policy = LinkPolicy.RoundRobin });
 
         var used = Enumerable.Range(0, 4).Select(_ => Assert.Single(LinksUsed(cluster, 1))).ToArray();
         cluster.RunFor(TimeSpan.FromMilliseconds(5));
@@ -275,9 +295,12 @@ public sealed class SendTests
     {
         using var cluster = new TestCluster(2).StartAndWaitUntilConnected();
 
-        Assert.Throws<ArgumentException>(() => cluster[1].Links.ReplaceKeys([new ClusterKey(1, false, TestCluster.CreateKey(1))], cluster[1]));
+        Assert.Throws<ArgumentException>(
+            () => cluster[1].Links.ReplaceKeys([new ClusterKey(1, false, TestCluster.CreateKey(1))], cluster[1]));
         Assert.Throws<ArgumentException>(() => cluster[1].Links.ReplaceKeys([new ClusterKey(1, true, new byte[31])], cluster[1]));
-        Assert.Throws<ArgumentException>(() => cluster[1].Links.ReplaceKeys([new ClusterKey(1, true, TestCluster.CreateKey(1)), new ClusterKey(1, false, TestCluster.CreateKey(2))], cluster[1]));
+        Assert.Throws<ArgumentException>(() =>
+            cluster[1].Links.ReplaceKeys(
+                [new ClusterKey(1, true, TestCluster.CreateKey(1)), new ClusterKey(1, false, TestCluster.CreateKey(2))], cluster[1]));
         cluster[2].Links.ReplaceKeys([new ClusterKey(1, true, TestCluster.CreateKey(9))], cluster[2]);
         Send(cluster[2], cluster.Table.All, CreatePayload(10));
         cluster.RunFor(TimeSpan.FromMilliseconds(5));

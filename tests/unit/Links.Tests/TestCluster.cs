@@ -10,7 +10,9 @@ internal sealed class TestNode(TestCluster cluster, NodeId id) : ILinkEffects, I
 {
     public NodeId Id { get; } = id;
 
-    /// <summary>The node table that this node's node sets refer to. It is the cluster's table until the node is configured with another.</summary>
+    /// <summary>
+    /// The node table that this node's node sets refer to. It is the cluster's table until the node is configured with another.
+    /// </summary>
     public NodeTable Table { get; set; } = cluster.Table;
 
     /// <summary>The node's link layer. The cluster replaces it on each restart.</summary>
@@ -50,9 +52,11 @@ internal sealed class TestNode(TestCluster cluster, NodeId id) : ILinkEffects, I
         cluster.SendDatagrams(this, link, targets, datagrams, segmentBytes);
     }
 
-    public void FrameReceived(NodeId from, IncarnationId incarnation, ReadOnlySpan<byte> frame) => ReceivedFrames.Add((cluster.Now, from, incarnation, frame.ToArray()));
+    public void FrameReceived(NodeId from, IncarnationId incarnation, ReadOnlySpan<byte> frame) =>
+        ReceivedFrames.Add((cluster.Now, from, incarnation, frame.ToArray()));
 
-    public void PeerChanged(NodeId peer, IncarnationId incarnation, PeerState state, PeerChangeReason reason) => PeerStateChanges.Add((cluster.Now, peer, incarnation, state, reason));
+    public void PeerChanged(NodeId peer, IncarnationId incarnation, PeerState state, PeerChangeReason reason) =>
+        PeerStateChanges.Add((cluster.Now, peer, incarnation, state, reason));
 
     public void PeerConnectivityReported(NodeId peer, IncarnationId incarnation, NodeSet hears) => ConnectivityRows.Add((peer, hears));
 
@@ -60,12 +64,15 @@ internal sealed class TestNode(TestCluster cluster, NodeId id) : ILinkEffects, I
 
     public void FrameLimitChanged(int frameBytesMax) => FrameLimits.Add(frameBytesMax);
 
-    public void IncompatiblePeerDetected(NodeId peer, string local, string remote) => Incompatibilities.Add((cluster.Now, peer, local, remote));
+    public void IncompatiblePeerDetected(NodeId peer, string local, string remote) =>
+        Incompatibilities.Add((cluster.Now, peer, local, remote));
 
     public PeerStatus GetPeerStatus(int node) => Links.GetPeerStatuses(cluster.Now).Single(peer => peer.Node == new NodeId((ushort)node));
 }
 
-/// <summary>Runs 2 to 16 link layers on virtual time. A test can partition the network, limit its MTU, and delay, record or drop packets.</summary>
+/// <summary>
+/// Runs 2 to 16 link layers on virtual time. A test can partition the network, limit its MTU, and delay, record or drop packets.
+/// </summary>
 internal sealed class TestCluster : DiscreteEventScheduler<TestNode, Action>, IDisposable
 {
     private static readonly TimeSpan PacketLatency = TimeSpan.FromTicks(1000);
@@ -74,7 +81,8 @@ internal sealed class TestCluster : DiscreteEventScheduler<TestNode, Action>, ID
     private readonly LinkOptions _options;
     private int _incarnationCount;
 
-    public TestCluster(int nodes, LinkOptions? options = null, ICipherSuite? ciphers = null, int seed = 1) : base(start: new Instant(1_000_000_000))
+    public TestCluster(int nodes, LinkOptions? options = null, ICipherSuite? ciphers = null, int seed = 1)
+        : base(start: new Instant(1_000_000_000))
     {
         _random = new Random(seed);
         Ciphers = ciphers ?? new KeyedHashSuite();
@@ -113,7 +121,8 @@ internal sealed class TestCluster : DiscreteEventScheduler<TestNode, Action>, ID
         Keys = [new ClusterKey(1, true, CreateKey(1))],
     };
 
-    public static LinkOptions CreateFastDetectionOptions() => CreateDefaultOptions() with { LinkDownTimeout = TimeSpan.FromMilliseconds(150) };
+    public static LinkOptions CreateFastDetectionOptions() =>
+        CreateDefaultOptions() with { LinkDownTimeout = TimeSpan.FromMilliseconds(150) };
 
     public static byte[] CreateKey(byte fill) => [.. Enumerable.Repeat(fill, 32)];
 
@@ -212,7 +221,8 @@ internal sealed class TestCluster : DiscreteEventScheduler<TestNode, Action>, ID
         var node = this[packet.To.Value];
         if (node.IsFrozen) return;
         if (node.IsRunning) Inject(packet);
-        else if (!ShouldDrop(packet with { From = packet.To, To = packet.From })) Schedule(PacketLatency, () => SendPortUnreachable(packet.From, packet.To));
+        else if (!ShouldDrop(packet with { From = packet.To, To = packet.From }))
+            Schedule(PacketLatency, () => SendPortUnreachable(packet.From, packet.To));
     }
 
     private void SendPortUnreachable(NodeId to, NodeId gone)

@@ -13,8 +13,13 @@ public sealed class LockTests
         cluster.StartAndFormRing();
         var host = cluster.Nodes[0];
         var session = host.Core.OpenLocks(cluster.Now, host);
-        Assert.Equal(LockSubmitResult.Accepted, host.Core.AcquireLocks(cluster.Now, session, [new LockOperation.Acquire(session, 1, "orders", LockMode.Exclusive, Waits: true)], host));
-        Assert.True(cluster.RunUntil(() => cluster.Nodes.All(node => node.Core.Locks.Entries.Any(line => line.Held == LockMode.Exclusive)), TimeSpan.FromSeconds(5)));
+        Assert.Equal(
+            LockSubmitResult.Accepted,
+            host.Core.AcquireLocks(
+                cluster.Now, session, [new LockOperation.Acquire(session, 1, "orders", LockMode.Exclusive, Waits: true)], host));
+        Assert.True(cluster.RunUntil(
+            () => cluster.Nodes.All(node => node.Core.Locks.Entries.Any(line => line.Held == LockMode.Exclusive)),
+            TimeSpan.FromSeconds(5)));
         var until = Assert.NotNull(host.Core.ExtendLocks(cluster.Now, session, host));
         Assert.True(until > cluster.Now);
 

@@ -59,7 +59,8 @@ public sealed class ProtocolStackTests
             cluster.BlockedPairs.Add((right, left));
         }
 
-        Assert.True(cluster.RunUntil(() => cluster.Nodes[0].Core.View!.Members.Count == 3 && cluster.Nodes[4].Core.View!.Members.Count == 2, Second * 2));
+        Assert.True(cluster.RunUntil(
+            () => cluster.Nodes[0].Core.View!.Members.Count == 3 && cluster.Nodes[4].Core.View!.Members.Count == 2, Second * 2));
         cluster.RunFor(Second * 3);
         cluster.BlockedPairs.Clear();
         var before = cluster.Now;
@@ -84,14 +85,17 @@ public sealed class ProtocolStackTests
             }
 
             var cutAt = cluster.Now;
-            Assert.True(cluster.RunUntil(() => cluster.Nodes.All(node => node.Core.View!.Members.Count == (node == isolated ? 1 : 4)), Second * 5));
+            Assert.True(
+                cluster.RunUntil(() => cluster.Nodes.All(node => node.Core.View!.Members.Count == (node == isolated ? 1 : 4)), Second * 5));
             var timeToPartition = cluster.Now - cutAt;
             cluster.RunFor(Second * 3);
             cluster.BlockedPairs.Clear();
             var healAt = cluster.Now;
             Assert.True(cluster.RunUntil(() => cluster.Nodes.All(node => node.Core.View!.Members.Count == 5), Second * 10));
             var timeToMerge = cluster.Now - healAt;
-            Assert.True(timeToPartition <= Second && timeToMerge <= Second * 1.5, $"node {cut + 1}: partitioned after {timeToPartition.TotalSeconds:F3} s, merged after {timeToMerge.TotalSeconds:F3} s");
+            Assert.True(
+                timeToPartition <= Second && timeToMerge <= Second * 1.5,
+                $"node {cut + 1}: partitioned after {timeToPartition.TotalSeconds:F3} s, merged after {timeToMerge.TotalSeconds:F3} s");
         }
     }
 
@@ -115,7 +119,8 @@ public sealed class ProtocolStackTests
         var cluster = CreateFormedCluster(4);
         cluster.Nodes[0].Core.Leave(cluster.Now, cluster.Nodes[0]);
 
-        Assert.True(cluster.RunUntil(() => cluster.Nodes.Skip(1).All(node => node.Core.View!.Members.Count == 3), TimeSpan.FromMilliseconds(100)));
+        Assert.True(
+            cluster.RunUntil(() => cluster.Nodes.Skip(1).All(node => node.Core.View!.Members.Count == 3), TimeSpan.FromMilliseconds(100)));
         cluster.RunFor(Second);
         Assert.True(cluster.Nodes[0].HasLeft);
     }

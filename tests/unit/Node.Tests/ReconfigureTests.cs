@@ -15,7 +15,8 @@ public sealed class ReconfigureTests
     [InlineData(0, true)]
     [InlineData(3, false)]
     [InlineData(300, true)]
-    public void Lower_node_id_added_on_each_member_at_a_different_time_joins_without_message_loss(int gapMs, bool startsBeforeReconfiguration)
+    public void Lower_node_id_added_on_each_member_at_a_different_time_joins_without_message_loss(
+        int gapMs, bool startsBeforeReconfiguration)
     {
         var cluster = new ReconfigurableCluster(OldNodeTable);
         cluster.Form(2, 3, 4);
@@ -34,7 +35,8 @@ public sealed class ReconfigureTests
 
         Assert.Single(cluster.Nodes.Select(host => host.Core.View!.Id).Distinct());
         AssertNothingIsLost(cluster, 2, 3, 4);
-        Assert.All(new[] { 2, 3, 4 }, number => Assert.Equal(new NodeId(1), Assert.Single(cluster[number].Views.SelectMany(view => view.Joined)).Node));
+        Assert.All(new[] { 2, 3, 4 }, number =>
+            Assert.Equal(new NodeId(1), Assert.Single(cluster[number].Views.SelectMany(view => view.Joined)).Node));
     }
 
     [Fact]
@@ -77,7 +79,9 @@ public sealed class ReconfigureTests
 
         AssertNothingIsLost(cluster, 2, 3, 4);
         Assert.All(new[] { 2, 3, 4 }, number => Assert.Empty(cluster[number].Views.SelectMany(view => view.Joined)));
-        Assert.Equal((3, 4), (cluster[2].Core.Links.GetPeerStatuses(cluster.Now).Count + 1, cluster[3].Core.Links.GetPeerStatuses(cluster.Now).Count + 1));
+        Assert.Equal(
+            (3, 4),
+            (cluster[2].Core.Links.GetPeerStatuses(cluster.Now).Count + 1, cluster[3].Core.Links.GetPeerStatuses(cluster.Now).Count + 1));
     }
 
     [Fact]
@@ -116,7 +120,15 @@ public sealed class ReconfigureTests
         Assert.All(numbers, number => Assert.Equal(cluster.SentMessageCount, cluster[number].DeliveredMessageNumbers.Count));
         Assert.All(numbers, number => Assert.Equal(cluster[numbers[0]].DeliveredMessageNumbers, cluster[number].DeliveredMessageNumbers));
         Assert.All(numbers, number => Assert.Empty(cluster[number].Views.SelectMany(view => view.Left)));
-        Assert.All(numbers, number => Assert.DoesNotContain(cluster[number].LogEvents, logEvent => logEvent is NodeLogEvent.Ring { Event: TotemLogEvent.FlappingNodeExcluded or TotemLogEvent.MalformedPacketDropped } or NodeLogEvent.Incompatible));
+        Assert.All(
+            numbers,
+            number => Assert.DoesNotContain(
+                cluster[number].LogEvents,
+                logEvent => logEvent is NodeLogEvent.Ring
+                {
+                    Event: TotemLogEvent.FlappingNodeExcluded or TotemLogEvent.MalformedPacketDropped
+                }
+                    or NodeLogEvent.Incompatible));
     }
 
     private static NodeTable TableOf(params ushort[] ids) => new(ids.Select(id => new NodeId(id)));
@@ -126,7 +138,9 @@ public sealed class ReconfigureTests
     {
         private static readonly TimeSpan SendInterval = TimeSpan.FromMicroseconds(500);
 
-        public ReconfigurableCluster(NodeTable table) : base(NewNodeTable.Count) => Nodes.AddRange(NewNodeTable.ToNodeIds(NewNodeTable.All).Select(node => new ReconfigurableHost(this, node, table)));
+        public ReconfigurableCluster(NodeTable table)
+            : base(NewNodeTable.Count) =>
+            Nodes.AddRange(NewNodeTable.ToNodeIds(NewNodeTable.All).Select(node => new ReconfigurableHost(this, node, table)));
 
         public int SentMessageCount { get; private set; }
 
@@ -153,7 +167,8 @@ public sealed class ReconfigureTests
         }
     }
 
-    private sealed class ReconfigurableHost(ReconfigurableCluster cluster, NodeId id, NodeTable table) : IdealHost(cluster, id, table), INodeObserver
+    private sealed class ReconfigurableHost(ReconfigurableCluster cluster, NodeId id, NodeTable table)
+        : IdealHost(cluster, id, table), INodeObserver
     {
         public List<View> Views { get; } = [];
 
@@ -161,7 +176,15 @@ public sealed class ReconfigureTests
 
         public List<NodeLogEvent> LogEvents { get; } = [];
 
-        private LinkOptions Links => new() { ClusterName = "test", Nodes = Table, Self = Id, Keys = [new ClusterKey(1, true, new byte[32])], ConfigurationDigest = (ulong)Table.Count };
+        private LinkOptions Links =>
+            new()
+            {
+                ClusterName = "test",
+                Nodes = Table,
+                Self = Id,
+                Keys = [new ClusterKey(1, true, new byte[32])],
+                ConfigurationDigest = (ulong)Table.Count,
+            };
 
         private TotemOptions Totem => new() { Nodes = Table, Self = Id };
 
@@ -181,7 +204,9 @@ public sealed class ReconfigureTests
         public void Leave() => Core.Leave(Now, this);
 
         public void Submit(int number) =>
-            Assert.Equal(SubmitStatus.Accepted, Submit(BitConverter.GetBytes(number), number % 3 == 0 ? DeliveryLevel.Safe : DeliveryLevel.Agreed).Status);
+            Assert.Equal(
+                SubmitStatus.Accepted,
+                Submit(BitConverter.GetBytes(number), number % 3 == 0 ? DeliveryLevel.Safe : DeliveryLevel.Agreed).Status);
 
         public void Deliver(in Delivery delivery, ReadOnlySpan<byte> payload) => DeliveredMessageNumbers.Add(BitConverter.ToInt32(payload));
 
@@ -193,6 +218,7 @@ public sealed class ReconfigureTests
 
         public override void NeighboursChanged(NodeSet neighbours) => Assert.True(Table.All.Contains(neighbours));
 
-        public override void DiscardReceivedDatagrams() => Assert.Fail("unexpected discard of received packets: no node stalls in these tests");
+        public override void DiscardReceivedDatagrams() =>
+            Assert.Fail("unexpected discard of received packets: no node stalls in these tests");
     }
 }

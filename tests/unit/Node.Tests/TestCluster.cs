@@ -21,8 +21,16 @@ internal sealed class TestHost : IdealHost, INodeObserver
     public TestHost(TestCluster cluster, int position, TimeSpan linkDown) : base(cluster, cluster.Table[position], cluster.Table)
     {
         Position = position;
-        var links = new LinkOptions { ClusterName = "test", Nodes = Table, Self = Id, LinkDownTimeout = linkDown, Keys = [new ClusterKey(1, true, [.. Enumerable.Range(0, 32).Select(i => (byte)i)])] };
-        BuildProtocolStack(links, new TotemOptions { Nodes = Table, Self = Id, LinkDownTimeout = linkDown }, Table, new AesGcmSuite(), position);
+        var links = new LinkOptions
+        {
+            ClusterName = "test",
+            Nodes = Table,
+            Self = Id,
+            LinkDownTimeout = linkDown,
+            Keys = [new ClusterKey(1, true, [.. Enumerable.Range(0, 32).Select(i => (byte)i)])],
+        };
+        BuildProtocolStack(
+            links, new TotemOptions { Nodes = Table, Self = Id, LinkDownTimeout = linkDown }, Table, new AesGcmSuite(), position);
     }
 
     public int Position { get; }
@@ -64,13 +72,15 @@ internal sealed class TestHost : IdealHost, INodeObserver
     public void Deliver(in Delivery delivery, ReadOnlySpan<byte> payload)
     {
         DeliveredMessageCount++;
-        if (IsRecording) Log.Add($"{delivery.Ring}/{delivery.Seq}.{delivery.Index} {Convert.ToHexString(payload[..Math.Min(8, payload.Length)])}");
+        if (IsRecording)
+            Log.Add($"{delivery.Ring}/{delivery.Seq}.{delivery.Index} {Convert.ToHexString(payload[..Math.Min(8, payload.Length)])}");
     }
 
     void INodeObserver.GroupChanged(GroupChange change)
     {
         if (!IsRecording) return;
-        GroupLog.Add($"{change.Group}: {change.Reason} +({FormatMembers(change.Joined)}) -({FormatMembers(change.Left)}) = ({FormatMembers(change.Members)})");
+        GroupLog.Add(
+            $"{change.Group}: {change.Reason} +({FormatMembers(change.Joined)}) -({FormatMembers(change.Left)}) = ({FormatMembers(change.Members)})");
     }
 
     void INodeObserver.GroupMessage(in GroupDelivery message, ReadOnlySpan<byte> payload)
@@ -81,7 +91,8 @@ internal sealed class TestHost : IdealHost, INodeObserver
 
     void INodeObserver.GroupMessageDropped(ulong counter) => GroupLog.Add($"dropped {counter}");
 
-    private static string FormatMembers(IEnumerable<GroupMember> members) => string.Join(' ', members.Select(member => $"{member.Node}.{member.Session}"));
+    private static string FormatMembers(IEnumerable<GroupMember> members) =>
+        string.Join(' ', members.Select(member => $"{member.Node}.{member.Session}"));
 
     public void InstallView(View view) => Views.Add(view);
 

@@ -17,13 +17,15 @@ public sealed class WiringTests : IDisposable
     {
         var (_, totem, wiring) = CreateLayers(new TestCluster(2));
         var payload = new byte[100_000];
-        while (wiring.SubmitClientMessage([], payload, DeliveryLevel.Agreed, RingServiceId.Groups).Status == SubmitStatus.Accepted) continue;
+        while (wiring.SubmitClientMessage([], payload, DeliveryLevel.Agreed, RingServiceId.Groups).Status == SubmitStatus.Accepted)
+            continue;
 
         wiring.SubmitSafe(new byte[100]);
         wiring.DrainControlMessages();
 
         Assert.Equal(0, wiring.WaitingControlMessageCount);
-        Assert.InRange(totem.QueuedBytes, LayerEffectRouter.ClientQueueBytesMax, LayerEffectRouter.ClientQueueBytesMax + payload.Length + 100);
+        Assert.InRange(
+            totem.QueuedBytes, LayerEffectRouter.ClientQueueBytesMax, LayerEffectRouter.ClientQueueBytesMax + payload.Length + 100);
     }
 
     [Fact]
@@ -38,7 +40,9 @@ public sealed class WiringTests : IDisposable
 
         void Install(ulong sequence)
         {
-            var view = new View(ViewId.Regular(new RingId(local.Node, sequence, local.Incarnation)), [local, remote], null, sequence == 1 ? [local, remote] : [remote], []);
+            var view = new View(
+                ViewId.Regular(new RingId(local.Node, sequence, local.Incarnation)), [local, remote], null,
+                sequence == 1 ? [local, remote] : [remote], []);
             ((ITotemEffects)wiring).InstallView(view);
             wiring.DrainControlMessages();
         }
@@ -59,12 +63,28 @@ public sealed class WiringTests : IDisposable
         var (self, other) = (cluster.Table[0], cluster.Table[1]);
         ViewMember local = new(self, 1000), remote = new(other, 1001);
         var incarnation = new IncarnationId(1, local.Incarnation);
-        _links = new LinkLayer(new LinkOptions { ClusterName = "test", Nodes = cluster.Table, Self = self, Keys = [new ClusterKey(1, true, [.. Enumerable.Range(0, 32).Select(i => (byte)i)])] }, incarnation, new AesGcmSuite(), new Random(1));
-        var totem = new TotemNode(new TotemOptions { Nodes = cluster.Table, Self = self }, incarnation.ShortId, 0, 2048, _links.FrameBytesMax);
-        var quorum = new QuorumNode(new QuorumOptions { Self = self, Voters = [new Voter(self, 1), new Voter(other, 1)] }, incarnation.ShortId, null);
+        _links = new LinkLayer(
+            new LinkOptions
+            {
+                ClusterName = "test",
+                Nodes = cluster.Table,
+                Self = self,
+                Keys = [new ClusterKey(1, true, [.. Enumerable.Range(0, 32).Select(i => (byte)i)])],
+            },
+            incarnation, new AesGcmSuite(), new Random(1));
+        var totem =
+            new TotemNode(new TotemOptions { Nodes = cluster.Table, Self = self }, incarnation.ShortId, 0, 2048, _links.FrameBytesMax);
+        var quorum = new QuorumNode(
+            new QuorumOptions { Self = self, Voters = [new Voter(self, 1), new Voter(other, 1)] }, incarnation.ShortId, null);
         var resources = new ResourceReplica(new ReplicationOptions { Self = self }, incarnation.ShortId, [], null, null);
-        TableReplica[] replicas = [resources, new LockReplica(new ReplicationOptions { Self = self, SnapshotChunkBytes = 1000 }, incarnation.ShortId, resources.Failover, 1 << 20)];
-        var wiring = new LayerEffectRouter(_links, totem, quorum, new CpgNode(new CpgOptions { Self = self }), replicas, cluster.Table, null);
+        TableReplica[] replicas =
+        [
+            resources,
+            new LockReplica(
+                new ReplicationOptions { Self = self, SnapshotChunkBytes = 1000 }, incarnation.ShortId, resources.Failover, 1 << 20),
+        ];
+        var wiring =
+            new LayerEffectRouter(_links, totem, quorum, new CpgNode(new CpgOptions { Self = self }), replicas, cluster.Table, null);
         wiring.BeginInput(default, cluster.Nodes[0]);
         foreach (var replica in replicas) replica.Start(default, wiring);
         totem.Start(default, wiring);

@@ -6,14 +6,19 @@ namespace Membership.Quorum.Tests;
 public sealed class AbsentNodesTests
 {
     private static readonly QuorumOptions TwoNodeOptions = CreateOptions(1, 2) with { Mode = QuorumMode.TwoNode };
-    private static readonly QuorumOptions OptionsWithWitness = CreateOptions(1, 2) with { Witness = WitnessAlgorithm.FiftyFiftySplit, WitnessVotes = 1, WitnessName = "witness" };
+    private static readonly QuorumOptions OptionsWithWitness =
+        CreateOptions(1, 2) with { Witness = WitnessAlgorithm.FiftyFiftySplit, WitnessVotes = 1, WitnessName = "witness" };
 
     [Fact]
     public void Node_partitioned_in_two_node_mode_is_remembered_after_the_others_leave_that_mode()
     {
         var simulation = LeaveTwoNodeModeWhilePartitioned();
         Assert.True(State(simulation, 2).IsQuorate);
-        Assert.All([1, 3], node => Assert.Equal((true, "2", null), (State(simulation, node).IsQuorate, NodesQuorateAlone(simulation, node), State(simulation, node).Lease)));
+        Assert.All(
+            [1, 3],
+            node => Assert.Equal(
+                (true, "2", null),
+                (State(simulation, node).IsQuorate, NodesQuorateAlone(simulation, node), State(simulation, node).Lease)));
 
         // The absent node is recorded on the members' disks, and any node that joins them learns of it.
         simulation.Stop(simulation.Nodes[0], losesDisk: false);
@@ -66,7 +71,8 @@ public sealed class AbsentNodesTests
     {
         var simulation = LeaveTwoNodeModeWhilePartitioned();
         simulation.Stop(simulation.Nodes[1], losesDisk: false);
-        simulation.Nodes[0].Core!.OnConfirmedDown([new(2)], [], simulation.Nodes[0]);   // a non-permanent confirmation, which ends if node 2 is powered on in the other partition
+        // A non-permanent confirmation, which ends if node 2 is powered on in the other partition.
+        simulation.Nodes[0].Core!.OnConfirmedDown([new(2)], [], simulation.Nodes[0]);
         simulation.Quiesce();
         Assert.All([1, 3], node => Assert.Equal("2", NodesQuorateAlone(simulation, node)));
 
@@ -104,7 +110,8 @@ public sealed class AbsentNodesTests
         Assert.Equal("", UnaccountedNodes(simulation, 2));
         simulation.FormViews([1], [2]);
         simulation.GrantWitnessVotes(1, 5, lastGrantElsewhere: 4);
-        Assert.Equal((true, ""), (State(simulation, 1).IsQuorate, UnaccountedNodes(simulation, 1)));   // node 1 has shared a view with node 2 since that grant
+        // Node 1 has shared a view with node 2 since that grant.
+        Assert.Equal((true, ""), (State(simulation, 1).IsQuorate, UnaccountedNodes(simulation, 1)));
     }
 
     [Fact]
@@ -130,7 +137,9 @@ public sealed class AbsentNodesTests
         simulation.Nodes[0].Core!.OnWitnessVotingNumber(WitnessVotingNumber, simulation.Nodes[0]);
         simulation.Quiesce();
 
-        Assert.All(simulation.Nodes, node => Assert.True(node.PersistedRecord!.Voting.Number > WitnessVotingNumber, $"{node.PersistedRecord.Voting.Number}"));   // the witness refuses partitions with a lower number
+        // The witness refuses partitions with a lower number.
+        Assert.All(simulation.Nodes, node =>
+            Assert.True(node.PersistedRecord!.Voting.Number > WitnessVotingNumber, $"{node.PersistedRecord.Voting.Number}"));
     }
 
     /// <summary>Both nodes lose power, and one of them comes back first.</summary>
@@ -151,7 +160,8 @@ public sealed class AbsentNodesTests
         var simulation = CreateWitnessedPair();
         simulation.FormViews([1], [2]);
         var node = simulation.Nodes[0];
-        var response = new WitnessResponse(node.CurrentRing!.Id, true, 2, "chosen") { ExpiresAt = simulation.Now + TimeSpan.FromSeconds(70) };
+        var response =
+            new WitnessResponse(node.CurrentRing!.Id, true, 2, "chosen") { ExpiresAt = simulation.Now + TimeSpan.FromSeconds(70) };
         node.Core!.OnWitnessResponse(simulation.Now, response, node);
         simulation.Quiesce();   // 60 s
         Assert.Equal((true, response.ExpiresAt), (node.Core.State.IsQuorate, node.Core.WitnessVotesExpireAt));
@@ -168,7 +178,9 @@ public sealed class AbsentNodesTests
         Assert.False(node.Core.State.IsQuorate);
     }
 
-    /// <summary>Partitions a cluster in two-node mode. In one partition, an administrator then adds a third node and changes the quorum mode.</summary>
+    /// <summary>
+    /// Partitions a cluster in two-node mode. In one partition, an administrator then adds a third node and changes the quorum mode.
+    /// </summary>
     private static QuorumSimulation LeaveTwoNodeModeWhilePartitioned()
     {
         var files = new[] { TwoNodeOptions, TwoNodeOptions, TwoNodeOptions, CreateOptions(1, 2, 3) };
@@ -185,7 +197,9 @@ public sealed class AbsentNodesTests
         return simulation;
     }
 
-    /// <summary>Creates a cluster of two nodes and a witness, in which the witness has granted its votes to the view of both nodes.</summary>
+    /// <summary>
+    /// Creates a cluster of two nodes and a witness, in which the witness has granted its votes to the view of both nodes.
+    /// </summary>
     private static QuorumSimulation CreateWitnessedPair()
     {
         var simulation = new QuorumSimulation(1, 2, node => OptionsWithWitness with { Self = node });
@@ -195,11 +209,14 @@ public sealed class AbsentNodesTests
         return simulation;
     }
 
-    private static QuorumOptions CreateOptions(params int[] nodes) => new() { Self = default, Voters = [.. nodes.Select(node => new Voter(new NodeId((ushort)node), 1))] };
+    private static QuorumOptions CreateOptions(params int[] nodes) =>
+        new() { Self = default, Voters = [.. nodes.Select(node => new Voter(new NodeId((ushort)node), 1))] };
 
     private static QuorumState State(QuorumSimulation simulation, int node) => simulation.Nodes[node - 1].Core!.State;
 
-    private static string NodesQuorateAlone(QuorumSimulation simulation, int node) => string.Join(' ', State(simulation, node).NodesQuorateAlone);
+    private static string NodesQuorateAlone(QuorumSimulation simulation, int node) =>
+        string.Join(' ', State(simulation, node).NodesQuorateAlone);
 
-    private static string UnaccountedNodes(QuorumSimulation simulation, int node) => string.Join(' ', State(simulation, node).PossiblyActiveAbsentNodes);
+    private static string UnaccountedNodes(QuorumSimulation simulation, int node) =>
+        string.Join(' ', State(simulation, node).PossiblyActiveAbsentNodes);
 }

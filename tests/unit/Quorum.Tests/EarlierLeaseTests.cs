@@ -2,7 +2,9 @@ using Membership.Links;
 
 namespace Membership.Quorum.Tests;
 
-/// <summary>Tests a configuration change that shortens the lease while a node that missed the change may still use the longer one.</summary>
+/// <summary>
+/// Tests a configuration change that shortens the lease while a node that missed the change may still use the longer one.
+/// </summary>
 public sealed class EarlierLeaseTests
 {
     private static readonly TimeSpan LongerLease = TimeSpan.FromMilliseconds(2200);
@@ -24,5 +26,12 @@ public sealed class EarlierLeaseTests
         Assert.All(simulation.Nodes, node => Assert.Equal(simulation.Now + (LongerLease * 1.2), node.Core!.NextDeadline));
     }
 
-    private static QuorumOptions CreateOptions(NodeId self, TimeSpan lease) => new() { Self = self, Voters = [.. Enumerable.Range(1, 3).Select(id => new Voter(new NodeId((ushort)id), 1))], LeaseDuration = lease, LinkDownTimeout = lease / 4 };
+    private static QuorumOptions CreateOptions(NodeId self, TimeSpan lease) =>
+        new()
+        {
+            Self = self,
+            Voters = [.. Enumerable.Range(1, 3).Select(id => new Voter(new NodeId((ushort)id), 1))],
+            LeaseDuration = lease,
+            LinkDownTimeout = lease / 4,
+        };
 }

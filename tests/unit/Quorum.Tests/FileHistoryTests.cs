@@ -4,7 +4,9 @@ using Xunit.Abstractions;
 namespace Membership.Quorum.Tests;
 
 /// <summary>
-/// Runs thousands of random histories in which the nodes have different configuration files. The files are read at startup or on reload, in any order, interleaved with partitions, crashes and lost state directories. At most one partition may be quorate, whatever the files contain.
+/// Runs thousands of random histories in which the nodes have different configuration files. The files are read at startup or on reload, in
+/// any order, interleaved with partitions, crashes and lost state directories. At most one partition may be quorate, whatever the files
+/// contain.
 /// </summary>
 public sealed class FileHistoryTests(ITestOutputHelper output)
 {
@@ -15,8 +17,11 @@ public sealed class FileHistoryTests(ITestOutputHelper output)
     private static readonly (string Name, Func<QuorumOptions, Random, QuorumOptions> Rules)[] Settings =
     [
         ("nodes", static (options, _) => options),
-        ("votes", static (options, random) => options with { Voters = [.. options.Voters.Select(voter => voter with { Votes = (ulong)random.Next(1, 4) })] }),
-        ("wait for all, tie-breaker", static (options, random) => options with { WaitForAll = random.Next(2) == 0, TieBreaker = (TieBreakerKind)random.Next(3) }),
+        ("votes",
+            static (options, random) =>
+                options with { Voters = [.. options.Voters.Select(voter => voter with { Votes = (ulong)random.Next(1, 4) })] }),
+        ("wait for all, tie-breaker",
+            static (options, random) => options with { WaitForAll = random.Next(2) == 0, TieBreaker = (TieBreakerKind)random.Next(3) }),
         ("last man standing, downscale", static (options, random) => random.Next(3) switch
         {
             0 => options with { Mode = QuorumMode.LastManStanding, LastManStandingWindow = TimeSpan.FromSeconds(1) },
@@ -26,15 +31,27 @@ public sealed class FileHistoryTests(ITestOutputHelper output)
         (WitnessSetting, WithWitness),
     ];
 
-    /// <summary>Randomly configures no witness, an ffsplit witness with one vote for an even number of nodes, or an lms witness with one vote fewer than there are nodes.</summary>
+    /// <summary>
+    /// Randomly configures no witness, an ffsplit witness with one vote for an even number of nodes, or an lms witness with one vote fewer
+    /// than there are nodes.
+    /// </summary>
     private static QuorumOptions WithWitness(QuorumOptions options, Random random) => random.Next(3) switch
     {
-        0 when options.Voters.Count % 2 == 0 => options with { Witness = WitnessAlgorithm.FiftyFiftySplit, WitnessVotes = 1, WitnessName = "witness" },
-        1 when options.Voters.Count > 1 => options with { Witness = WitnessAlgorithm.LastManStanding, WitnessVotes = (ulong)options.Voters.Count - 1, WitnessName = "witness" },
+        0 when options.Voters.Count % 2 == 0 =>
+            options with { Witness = WitnessAlgorithm.FiftyFiftySplit, WitnessVotes = 1, WitnessName = "witness" },
+        1 when options.Voters.Count > 1 =>
+            options with
+            {
+                Witness = WitnessAlgorithm.LastManStanding,
+                WitnessVotes = (ulong)options.Voters.Count - 1,
+                WitnessName = "witness",
+            },
         _ => options,
     };
 
-    /// <summary>The test cases: each setting, with the number of nodes that may have lost their state directories at the same time.</summary>
+    /// <summary>
+    /// The test cases: each setting, with the number of nodes that may have lost their state directories at the same time.
+    /// </summary>
     public static TheoryData<string, int> Cases => new()
     {
         { "nodes", 0 },
@@ -54,7 +71,8 @@ public sealed class FileHistoryTests(ITestOutputHelper output)
     public void With_differing_files_at_most_one_partition_is_quorate_and_a_common_file_becomes_active(string name, int lostAtOnce)
     {
         var applySetting = Settings.Single(setting => setting.Name == name).Rules;
-        var seeds = int.Parse(Environment.GetEnvironmentVariable("QUORUM_HISTORIES") ?? "60", System.Globalization.CultureInfo.InvariantCulture);
+        var seeds = int.Parse(
+            Environment.GetEnvironmentVariable("QUORUM_HISTORIES") ?? "60", System.Globalization.CultureInfo.InvariantCulture);
         var (primaries, changes) = (0, 0);
         for (var seed = 1; seed <= seeds; seed++)
         {
@@ -70,13 +88,20 @@ public sealed class FileHistoryTests(ITestOutputHelper output)
             }
         }
 
-        output.WriteLine($"{name}, up to {lostAtOnce} state directories lost at once: {seeds} histories, {primaries} primary views, {changes} configuration changes");
+        output.WriteLine(
+            $"{name}, up to {lostAtOnce} state directories lost at once: {seeds} histories, {primaries} primary views, {changes} configuration changes");
         var enough = lostAtOnce == 0 ? seeds : seeds / 2;   // lost state directories leave the cluster less time for changes
-        Assert.True(primaries > seeds && changes > enough, $"too little happened for a meaningful test: {primaries} primary views, {changes} changes");
+        Assert.True(
+            primaries > seeds && changes > enough,
+            $"too little happened for a meaningful test: {primaries} primary views, {changes} changes");
     }
 
-    /// <summary>Runs one history. The initial nodes share one file and bootstrap the cluster. Each later file lists a random subset of the nodes that always includes node 1, because an administrator does not reuse a cluster's name for an unrelated set of nodes.</summary>
-    private static (QuorumSimulation World, int Changes) Run(Func<QuorumOptions, Random, QuorumOptions> applySetting, bool hasWitness, int lostAtOnce, int seed)
+    /// <summary>
+    /// Runs one history. The initial nodes share one file and bootstrap the cluster. Each later file lists a random subset of the nodes
+    /// that always includes node 1, because an administrator does not reuse a cluster's name for an unrelated set of nodes.
+    /// </summary>
+    private static (QuorumSimulation World, int Changes) Run(
+        Func<QuorumOptions, Random, QuorumOptions> applySetting, bool hasWitness, int lostAtOnce, int seed)
     {
         var random = new Random(seed * 7919);
         var first = random.Next(1, 5);
@@ -92,15 +117,22 @@ public sealed class FileHistoryTests(ITestOutputHelper output)
         for (var round = 0; round < 25; round++)
         {
             lost.Update(simulation);
-            if (random.Next(4) == 0) newest = CreateFile(Enumerable.Range(1, NodeCount).Where(nodeId => nodeId == 1 || random.Next(2) == 0), applySetting, random);
+            if (random.Next(4) == 0)
+                newest = CreateFile(
+                    Enumerable.Range(1, NodeCount).Where(nodeId => nodeId == 1 || random.Next(2) == 0), applySetting, random);
             foreach (var node in simulation.Nodes) InjectFaults(simulation, node, files, newest, lost, random);
             if (random.Next(3) == 0) CopyToAll(simulation, files, newest, lost);
-            var groups = lost.Nodes.Count > 0 && random.Next(3) == 0 ? LostDirectoryTracker.PartitionByVotingNumber(simulation) : [.. simulation.RunningNodes.GroupBy(_ => random.Next((round % 3) + 1)).Select(group => group.ToArray())];
+            var groups = lost.Nodes.Count > 0 && random.Next(3) == 0
+                ? LostDirectoryTracker.PartitionByVotingNumber(simulation)
+                : [.. simulation.RunningNodes.GroupBy(_ => random.Next((round % 3) + 1)).Select(group => group.ToArray())];
             if (groups.Length > 0) simulation.BeginPartition(groups);
             var steps = random.Next(2) == 0 ? random.Next(30) : random.Next(400);
             for (var step = 0; step < steps; step++) simulation.Step();
             if (random.Next(3) == 0) simulation.Quiesce();
-            seen.UnionWith(simulation.RunningNodes.Where(node => node.PersistedRecord is not null).Select(node => (long)node.PersistedRecord!.Voting.VoterSet!.GetHashCode()));   // the voter set is persisted from the node's first start on
+            // The voter set is persisted from the node's first start on.
+            seen.UnionWith(
+                simulation.RunningNodes.Where(node => node.PersistedRecord is not null)
+                    .Select(node => (long)node.PersistedRecord!.Voting.VoterSet!.GetHashCode()));
         }
 
         foreach (var node in simulation.Nodes)
@@ -115,8 +147,11 @@ public sealed class FileHistoryTests(ITestOutputHelper output)
         foreach (var node in simulation.Nodes)
         {
             var (state, configuration) = (node.Core!.State, node.Core.Configuration);
-            if (state.IsQuorate && configuration is { WaitReason: "", Upcoming.Count: 0 } && configuration.Active == new VoterSet(newest, "")) continue;
-            throw new GuaranteeViolatedException($"all nodes are in one view with the same file, but node {node.Id} reports: {state.IsQuorate} {state.Reason}; {configuration.WaitReason}\n{string.Join('\n', simulation.Trace.TakeLast(60))}");
+            if (state.IsQuorate && configuration is { WaitReason: "", Upcoming.Count: 0 }
+                && configuration.Active == new VoterSet(newest, ""))
+                continue;
+            throw new GuaranteeViolatedException(
+                $"all nodes are in one view with the same file, but node {node.Id} reports: {state.IsQuorate} {state.Reason}; {configuration.WaitReason}\n{string.Join('\n', simulation.Trace.TakeLast(60))}");
         }
 
         return (simulation, seen.Count - 1);
@@ -132,9 +167,16 @@ public sealed class FileHistoryTests(ITestOutputHelper output)
         }
     }
 
-    private static void InjectFaults(QuorumSimulation simulation, SimulatedQuorumNode node, QuorumOptions[] files, QuorumOptions newest, LostDirectoryTracker lost, Random random)
+    private static void InjectFaults(
+        QuorumSimulation simulation,
+        SimulatedQuorumNode node,
+        QuorumOptions[] files,
+        QuorumOptions newest,
+        LostDirectoryTracker lost,
+        Random random)
     {
-        // A file may be copied long before it is read. A new node always gets the newest file, and a node that lost its state gets the active one.
+        // A file may be copied long before it is read. A new node always gets the newest file, and a node that lost its state gets the
+        // active one.
         if (lost.Nodes.Contains(node.Id)) files[node.Id.Value] = lost.ActiveFile;
         else if (random.Next(3) == 0 || (node.PersistedRecord is null && node.Core is null)) files[node.Id.Value] = newest;
         if (node.Core is null)
@@ -145,10 +187,15 @@ public sealed class FileHistoryTests(ITestOutputHelper output)
         else if (random.Next(3) == 0) node.ReloadFile(files[node.Id.Value] with { Self = node.Id });
     }
 
-    private static QuorumOptions CreateFile(IEnumerable<int> nodeIds, Func<QuorumOptions, Random, QuorumOptions> applySetting, Random random) =>
-        applySetting(new QuorumOptions { Self = default, Voters = [.. nodeIds.Select(nodeId => new Voter(new NodeId((ushort)nodeId), 1))] }, random);
+    private static QuorumOptions CreateFile(
+        IEnumerable<int> nodeIds, Func<QuorumOptions, Random, QuorumOptions> applySetting, Random random) =>
+        applySetting(
+            new QuorumOptions { Self = default, Voters = [.. nodeIds.Select(nodeId => new Voter(new NodeId((ushort)nodeId), 1))] }, random);
 
-    /// <summary>Tracks the nodes that lost their state directory and have not been in a quorate partition since, and the configuration file that an administrator gives them.</summary>
+    /// <summary>
+    /// Tracks the nodes that lost their state directory and have not been in a quorate partition since, and the configuration file that an
+    /// administrator gives them.
+    /// </summary>
     private sealed class LostDirectoryTracker(int atOnce, QuorumOptions bootstrapFile)
     {
         public SortedSet<NodeId> Nodes { get; } = [];
@@ -157,18 +204,26 @@ public sealed class FileHistoryTests(ITestOutputHelper output)
 
         public void Update(QuorumSimulation simulation)
         {
-            foreach (var node in simulation.RunningNodes.Where(static node => node.Core!.State.IsQuorate).OrderBy(static node => node.Core!.State.Epoch))
+            foreach (var node in simulation.RunningNodes.Where(static node => node.Core!.State.IsQuorate)
+                .OrderBy(static node => node.Core!.State.Epoch))
             {
                 Nodes.Remove(node.Id);
                 ActiveFile = node.Core!.Configuration.Active.Options;
             }
         }
 
-        /// <summary>Partitions the nodes that lost or missed the newest voting configuration from those that have it. Together, the former may look like an earlier state of the cluster.</summary>
+        /// <summary>
+        /// Partitions the nodes that lost or missed the newest voting configuration from those that have it. Together, the former may look
+        /// like an earlier state of the cluster.
+        /// </summary>
         public static SimulatedQuorumNode[][] PartitionByVotingNumber(QuorumSimulation simulation)
         {
             var newest = simulation.RunningNodes.Select(static node => node.PersistedRecord?.Voting.Number).Max();
-            return [.. simulation.RunningNodes.GroupBy(node => node.PersistedRecord?.Voting.Number == newest).Select(static group => group.ToArray())];
+            return
+            [
+                .. simulation.RunningNodes.GroupBy(node => node.PersistedRecord?.Voting.Number == newest)
+                    .Select(static group => group.ToArray()),
+            ];
         }
 
         public bool ShouldLoseDirectory(SimulatedQuorumNode node, Random random)

@@ -2,7 +2,10 @@ using System.Runtime.CompilerServices;
 
 namespace Membership.Tests;
 
-/// <summary>Compares output with Recorded.txt, a golden file next to the tests that holds an older version's messages and records, one per line. REWRITE=1 regenerates the file.</summary>
+/// <summary>
+/// Compares output with Recorded.txt, a golden file next to the tests that holds an older version's messages and records, one per line.
+/// REWRITE=1 regenerates the file.
+/// </summary>
 internal static class GoldenFile
 {
     public static void AssertMatches(IReadOnlyList<string> actual, [CallerFilePath] string testFile = "")

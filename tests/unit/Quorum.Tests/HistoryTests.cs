@@ -3,28 +3,55 @@ using Xunit.Abstractions;
 
 namespace Membership.Quorum.Tests;
 
-/// <summary>Runs thousands of random histories with partitions, merges, crashes with stale or lost disks, clean leaves, vote changes and a witness.</summary>
+/// <summary>
+/// Runs thousands of random histories with partitions, merges, crashes with stale or lost disks, clean leaves, vote changes and a witness.
+/// </summary>
 public sealed class HistoryTests(ITestOutputHelper output)
 {
     /// <summary>Defines the quorum options of a history and the events that may occur in it.</summary>
     /// <param name="Changes">Whether operators change votes and expected votes in quorate partitions.</param>
-    /// <param name="Overrides">Whether operators lower the expected votes in partitions without quorum. Invariant I29 is not checked after such an override.</param>
+    /// <param name="Overrides">
+    /// Whether operators lower the expected votes in partitions without quorum. Invariant I29 is not checked after such an override.
+    /// </param>
     /// <param name="LostDisks">How many different nodes may lose their state directory.</param>
-    /// <param name="Upgrades">Whether the nodes start with a release that has no protocol versions and are upgraded one by one. Some are downgraded again.</param>
-    private sealed record HistoryProfile(string Name, int Nodes, Func<QuorumOptions, QuorumOptions> Options, bool Changes, bool Overrides, int LostDisks, bool Upgrades = false);
+    /// <param name="Upgrades">
+    /// Whether the nodes start with a release that has no protocol versions and are upgraded one by one. Some are downgraded again.
+    /// </param>
+    private sealed record HistoryProfile(
+        string Name,
+        int Nodes,
+        Func<QuorumOptions, QuorumOptions> Options,
+        bool Changes,
+        bool Overrides,
+        int LostDisks,
+        bool Upgrades = false);
 
     private static readonly HistoryProfile[] Profiles =
     [
         new("majority", 5, o => o, false, false, 5),
         new("majority, changes", 5, o => o, true, false, 0),
         new("majority, overrides", 4, o => o, true, true, 0),
-        new("majority, wait for all", 3, o => o with { WaitForAll = true, WaitForAllTimeout = TimeSpan.FromSeconds(o.Self.Value - 1) }, false, false, 3),
+        new(
+            "majority, wait for all", 3, o => o with { WaitForAll = true, WaitForAllTimeout = TimeSpan.FromSeconds(o.Self.Value - 1) },
+            false, false, 3),
         new("weighted", 4, o => o with { Voters = [.. o.Voters.Select(v => v with { Votes = v.Node.Value })] }, true, false, 0),
         new("tie-breaker lowest", 4, o => o with { TieBreaker = TieBreakerKind.Lowest }, false, false, 1),
         new("tie-breaker highest, changes", 4, o => o with { TieBreaker = TieBreakerKind.Highest }, true, false, 0),
-        new("tie-breaker list", 6, o => o with { TieBreaker = TieBreakerKind.List, TieBreakerNodes = [new NodeId(4), new NodeId(2)] }, false, false, 1),
-        new("last man standing", 5, o => o with { Mode = QuorumMode.LastManStanding, LastManStandingWindow = TimeSpan.FromSeconds(1) }, false, false, 1),
-        new("last man standing, tie-breaker, wait for all, changes", 4, o => o with { Mode = QuorumMode.LastManStanding, LastManStandingWindow = TimeSpan.FromMilliseconds(300), TieBreaker = TieBreakerKind.Lowest, WaitForAll = true }, true, false, 0),
+        new(
+            "tie-breaker list", 6, o => o with { TieBreaker = TieBreakerKind.List, TieBreakerNodes = [new NodeId(4), new NodeId(2)] },
+            false, false, 1),
+        new(
+            "last man standing", 5, o => o with { Mode = QuorumMode.LastManStanding, LastManStandingWindow = TimeSpan.FromSeconds(1) },
+            false, false, 1),
+        new(
+            "last man standing, tie-breaker, wait for all, changes", 4,
+            o => o with
+            {
+                Mode = QuorumMode.LastManStanding,
+                LastManStandingWindow = TimeSpan.FromMilliseconds(300),
+                TieBreaker = TieBreakerKind.Lowest,
+                WaitForAll = true,
+            }, true, false, 0),
         new("allow downscale", 5, o => o with { AllowDownscale = true }, false, false, 1),
         new("allow downscale to two, changes", 5, o => o with { AllowDownscale = true, ExpectedVotes = 2 }, true, false, 0),
         new("tracking", 3, o => o with { TrackExpectedVotes = true }, true, false, 0),
@@ -33,7 +60,9 @@ public sealed class HistoryTests(ITestOutputHelper output)
         new("two nodes and a witness", 2, o => o with { Witness = WitnessAlgorithm.FiftyFiftySplit, WitnessVotes = 1 }, false, false, 2),
         new("upgrade, majority, changes", 3, o => o, true, false, 0, Upgrades: true),
         new("upgrade, lost disks", 5, o => o, false, false, 2, Upgrades: true),
-        new("upgrade, witness", 4, o => o with { Witness = WitnessAlgorithm.FiftyFiftySplit, WitnessVotes = 1 }, true, false, 0, Upgrades: true),
+        new(
+            "upgrade, witness", 4, o => o with { Witness = WitnessAlgorithm.FiftyFiftySplit, WitnessVotes = 1 }, true, false, 0,
+            Upgrades: true),
     ];
 
     public static TheoryData<string> ProfileNames => [.. Profiles.Select(setting => setting.Name)];
@@ -43,7 +72,8 @@ public sealed class HistoryTests(ITestOutputHelper output)
     public void Random_histories_have_at_most_one_quorate_partition_and_one_quorum_state_per_log_position(string name)
     {
         var setting = Profiles.Single(s => s.Name == name);
-        var seeds = int.Parse(Environment.GetEnvironmentVariable("QUORUM_HISTORIES") ?? "60", System.Globalization.CultureInfo.InvariantCulture);
+        var seeds = int.Parse(
+            Environment.GetEnvironmentVariable("QUORUM_HISTORIES") ?? "60", System.Globalization.CultureInfo.InvariantCulture);
         var (primaries, changes) = (0, 0);
         for (var seed = 1; seed <= seeds; seed++)
         {
@@ -88,7 +118,8 @@ public sealed class HistoryTests(ITestOutputHelper output)
         return simulation;
     }
 
-    private static void InjectFaults(QuorumSimulation simulation, HistoryProfile setting, HashSet<SimulatedQuorumNode> mayLoseDisk, Random random)
+    private static void InjectFaults(
+        QuorumSimulation simulation, HistoryProfile setting, HashSet<SimulatedQuorumNode> mayLoseDisk, Random random)
     {
         foreach (var node in simulation.Nodes)
         {
@@ -111,8 +142,12 @@ public sealed class HistoryTests(ITestOutputHelper output)
         simulation.BeginPartition([.. groups.Where(group => group.Count > 0).Select(group => group.ToArray())]);
     }
 
-    /// <summary>Installs another release on a node. An older release rejects a state directory that records a protocol version, so such a node keeps the newest release.</summary>
-    private static void InstallRelease(SimulatedQuorumNode node, uint protocolVersion) => node.SupportedProtocolVersion = node.PersistedRecord is { HighestProtocolVersion: > 0 } ? ProtocolVersions.Newest : protocolVersion;
+    /// <summary>
+    /// Installs another release on a node. An older release rejects a state directory that records a protocol version, so such a node keeps
+    /// the newest release.
+    /// </summary>
+    private static void InstallRelease(SimulatedQuorumNode node, uint protocolVersion) =>
+        node.SupportedProtocolVersion = node.PersistedRecord is { HighestProtocolVersion: > 0 } ? ProtocolVersions.Newest : protocolVersion;
 
     private static void RequestRandomChange(QuorumSimulation simulation, HistoryProfile setting, Random random)
     {
@@ -134,7 +169,10 @@ public sealed class HistoryTests(ITestOutputHelper output)
         }
     }
 
-    /// <summary>Starts all nodes, merges them into one view and runs until idle. Then checks that the cluster has quorum, that nothing is pending and that every change request has a result.</summary>
+    /// <summary>
+    /// Starts all nodes, merges them into one view and runs until idle. Then checks that the cluster has quorum, that nothing is pending
+    /// and that every change request has a result.
+    /// </summary>
     private static void CheckConvergence(QuorumSimulation simulation, HistoryProfile setting)
     {
         foreach (var node in simulation.Nodes)
@@ -149,11 +187,21 @@ public sealed class HistoryTests(ITestOutputHelper output)
         foreach (var node in simulation.Nodes)
         {
             var state = node.Core!.State;
-            if (state.IsSynchronizing) throw new GuaranteeViolatedException($"node {node.Id} never finishes synchronizing\n{string.Join('\n', simulation.Trace.TakeLast(40))}");
-            if (!setting.Overrides && !state.IsQuorate && !simulation.HasWitness) throw new GuaranteeViolatedException($"all nodes are in one view, but node {node.Id} has no quorum: {state.Reason}\n{string.Join('\n', simulation.Trace.TakeLast(60))}");
-            if (state.IsQuorate && node.PersistedRecord is not { Pending.Count: 0, Voting.Excluded.Count: 0 }) throw new GuaranteeViolatedException($"node {node.Id} has an unfinished voting change: {node.PersistedRecord}");
-            if (state.IsQuorate && state is not { ProtocolVersion: ProtocolVersions.Newest, OutdatedMembers.Count: 0, NodesBlockingUpgrade.Count: 0 }) throw new GuaranteeViolatedException($"all nodes support the newest protocol version, but node {node.Id} uses version {state.ProtocolVersion}\n{string.Join('\n', simulation.Trace.TakeLast(60))}");
-            if (node.ChangeResults.Count != node.RequestedChangeCount) throw new GuaranteeViolatedException($"node {node.Id} requested {node.RequestedChangeCount} changes, but {node.ChangeResults.Count} completed\n{string.Join('\n', simulation.Trace.TakeLast(60))}");
+            if (state.IsSynchronizing)
+                throw new GuaranteeViolatedException(
+                    $"node {node.Id} never finishes synchronizing\n{string.Join('\n', simulation.Trace.TakeLast(40))}");
+            if (!setting.Overrides && !state.IsQuorate && !simulation.HasWitness)
+                throw new GuaranteeViolatedException(
+                    $"all nodes are in one view, but node {node.Id} has no quorum: {state.Reason}\n{string.Join('\n', simulation.Trace.TakeLast(60))}");
+            if (state.IsQuorate && node.PersistedRecord is not { Pending.Count: 0, Voting.Excluded.Count: 0 })
+                throw new GuaranteeViolatedException($"node {node.Id} has an unfinished voting change: {node.PersistedRecord}");
+            if (state.IsQuorate
+                && state is not { ProtocolVersion: ProtocolVersions.Newest, OutdatedMembers.Count: 0, NodesBlockingUpgrade.Count: 0 })
+                throw new GuaranteeViolatedException(
+                    $"all nodes support the newest protocol version, but node {node.Id} uses version {state.ProtocolVersion}\n{string.Join('\n', simulation.Trace.TakeLast(60))}");
+            if (node.ChangeResults.Count != node.RequestedChangeCount)
+                throw new GuaranteeViolatedException(
+                    $"node {node.Id} requested {node.RequestedChangeCount} changes, but {node.ChangeResults.Count} completed\n{string.Join('\n', simulation.Trace.TakeLast(60))}");
         }
     }
 }

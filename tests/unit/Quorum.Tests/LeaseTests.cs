@@ -3,7 +3,10 @@ using Membership.Totem;
 
 namespace Membership.Quorum.Tests;
 
-/// <summary>Tests the period in which the members of a primary view may act exclusively, because no node outside the view can still hold a lease (I31).</summary>
+/// <summary>
+/// Tests the period in which the members of a primary view may act exclusively, because no node outside the view can still hold a lease
+/// (I31).
+/// </summary>
 public sealed class LeaseTests
 {
     private static readonly TimeSpan Lease = TimeSpan.FromMilliseconds(2200);
@@ -12,7 +15,8 @@ public sealed class LeaseTests
     private static QuorumSimulation CreateCluster(int nodes, Func<QuorumOptions, QuorumOptions>? change = null)
     {
         var voters = Enumerable.Range(1, nodes).Select(i => new Voter(new NodeId((ushort)i), 1)).ToList();
-        var simulation = new QuorumSimulation(1, nodes, self => (change ?? (o => o))(new QuorumOptions { Self = self, Voters = voters, LeaseDuration = Lease }));
+        var simulation = new QuorumSimulation(
+            1, nodes, self => (change ?? (o => o))(new QuorumOptions { Self = self, Voters = voters, LeaseDuration = Lease }));
         foreach (var node in simulation.Nodes) simulation.Start(node);
         simulation.BootstrapAndRestart();
         return simulation;
@@ -200,7 +204,8 @@ public sealed class LeaseTests
     [Theory]
     [InlineData(true, 0)]
     [InlineData(false, 1)]
-    public void Node_reforms_the_ring_if_its_withdrawal_of_the_witness_votes_is_not_delivered_in_time(bool isWithdrawalDelivered, int expectedReforms)
+    public void Node_reforms_the_ring_if_its_withdrawal_of_the_witness_votes_is_not_delivered_in_time(
+        bool isWithdrawalDelivered, int expectedReforms)
     {
         var simulation = CreateCluster(4, o => o with { Witness = WitnessAlgorithm.FiftyFiftySplit, WitnessVotes = 1 });
         FormViews(simulation, [1, 2], [3, 4]);
@@ -225,7 +230,13 @@ public sealed class LeaseTests
         var simulation = CreateCluster(3);
         FormViews(simulation, [1, 2, 3]);
         var shorter = TimeSpan.FromMilliseconds(550);
-        foreach (var node in simulation.Nodes) node.ReloadFile(new QuorumOptions { Self = node.Id, Voters = [.. simulation.Nodes.Select(each => new Voter(each.Id, 1))], LeaseDuration = shorter });
+        foreach (var node in simulation.Nodes)
+            node.ReloadFile(new QuorumOptions
+            {
+                Self = node.Id,
+                Voters = [.. simulation.Nodes.Select(each => new Voter(each.Id, 1))],
+                LeaseDuration = shorter,
+            });
         while (simulation.Nodes.Any(node => node.Core!.Configuration.Active.Options.LeaseDuration != shorter))
         {
             foreach (var node in simulation.Nodes) _ = node.OrderNext() | node.CompleteWrite() | node.Deliver();
@@ -245,7 +256,13 @@ public sealed class LeaseTests
         var simulation = CreateCluster(3);
         FormViews(simulation, [1, 2, 3]);
         var (changesBefore, longer) = (simulation.Nodes[0].StateChangeCount, Lease * 3);
-        foreach (var node in simulation.Nodes) node.ReloadFile(new QuorumOptions { Self = node.Id, Voters = [.. simulation.Nodes.Select(each => new Voter(each.Id, 1))], LeaseDuration = longer });
+        foreach (var node in simulation.Nodes)
+            node.ReloadFile(new QuorumOptions
+            {
+                Self = node.Id,
+                Voters = [.. simulation.Nodes.Select(each => new Voter(each.Id, 1))],
+                LeaseDuration = longer,
+            });
         while (simulation.Nodes.Any(node => node.Core!.Configuration.Active.Options.LeaseDuration != longer))
         {
             foreach (var node in simulation.Nodes) _ = node.OrderNext() | node.CompleteWrite() | node.Deliver();
@@ -261,7 +278,13 @@ public sealed class LeaseTests
         var simulation = CreateCluster(3);
         FormViews(simulation, [1, 2, 3]);
         var shorter = TimeSpan.FromMilliseconds(550);
-        foreach (var node in simulation.Nodes) node.ReloadFile(new QuorumOptions { Self = node.Id, Voters = [.. simulation.Nodes.Select(each => new Voter(each.Id, 1))], LeaseDuration = shorter });
+        foreach (var node in simulation.Nodes)
+            node.ReloadFile(new QuorumOptions
+            {
+                Self = node.Id,
+                Voters = [.. simulation.Nodes.Select(each => new Voter(each.Id, 1))],
+                LeaseDuration = shorter,
+            });
         foreach (var node in simulation.Nodes) node.OrderNext();
         while (simulation.Nodes.Any(node => node.Deliver())) continue;
 

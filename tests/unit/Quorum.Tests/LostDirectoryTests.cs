@@ -2,10 +2,14 @@ using Membership.Links;
 
 namespace Membership.Quorum.Tests;
 
-/// <summary>Tests nodes that lose their state directories while the cluster changes and then get the active configuration file. Lost state must not allow a second quorate partition.</summary>
+/// <summary>
+/// Tests nodes that lose their state directories while the cluster changes and then get the active configuration file. Lost state must not
+/// allow a second quorate partition.
+/// </summary>
 public sealed class LostDirectoryTests
 {
-    private static readonly QuorumOptions WitnessedPair = CreateOptions(1, 2) with { Witness = WitnessAlgorithm.FiftyFiftySplit, WitnessVotes = 1, WitnessName = "witness" };
+    private static readonly QuorumOptions WitnessedPair =
+        CreateOptions(1, 2) with { Witness = WitnessAlgorithm.FiftyFiftySplit, WitnessVotes = 1, WitnessName = "witness" };
 
     [Theory]
     [InlineData(false)]
@@ -103,7 +107,9 @@ public sealed class LostDirectoryTests
         simulation.FormViews([1, 2]);
 
         Assert.Empty(QuorateNodes(simulation));
-        Assert.Equal("no configuration is active yet, because this partition has never had quorum; the file of node 2 lists node 3, which is missing", simulation.Nodes[0].Core!.Configuration.WaitReason);
+        Assert.Equal(
+            "no configuration is active yet, because this partition has never had quorum; the file of node 2 lists node 3, which is missing",
+            simulation.Nodes[0].Core!.Configuration.WaitReason);
 
         files[2] = CreateOptions(1, 2);
         simulation.ReloadFiles();
@@ -114,10 +120,14 @@ public sealed class LostDirectoryTests
         Start(simulation, 2);
         simulation.FormViews([1, 2]);
         Assert.Empty(QuorateNodes(simulation));
-        Assert.Equal("node 2 has no saved cluster state, so its votes count only when every node listed in any configuration file is present; the file of node 2 lists node 3, which is missing", simulation.Nodes[0].Core!.Configuration.WaitReason);
+        Assert.Equal(
+            "node 2 has no saved cluster state, so its votes count only when every node listed in any configuration file is present; the file of node 2 lists node 3, which is missing",
+            simulation.Nodes[0].Core!.Configuration.WaitReason);
     }
 
-    /// <summary>An operator lowers the expected votes of an isolated node by too little, and the other nodes return before this is corrected.</summary>
+    /// <summary>
+    /// An operator lowers the expected votes of an isolated node by too little, and the other nodes return before this is corrected.
+    /// </summary>
     [Fact]
     public void Wrong_expected_votes_override_ends_when_all_nodes_are_present()
     {
@@ -137,7 +147,8 @@ public sealed class LostDirectoryTests
         Assert.Equal([2, 3], QuorateNodes(simulation));
     }
 
-    private static QuorumOptions CreateOptions(params int[] nodes) => new() { Self = default, Voters = [.. nodes.Select(node => new Voter(new NodeId((ushort)node), 1))] };
+    private static QuorumOptions CreateOptions(params int[] nodes) =>
+        new() { Self = default, Voters = [.. nodes.Select(node => new Voter(new NodeId((ushort)node), 1))] };
 
     private static void Start(QuorumSimulation simulation, params int[] nodes)
     {
@@ -149,5 +160,6 @@ public sealed class LostDirectoryTests
         foreach (var node in nodes) simulation.Stop(simulation.Nodes[node - 1], losesDisk);
     }
 
-    private static int[] QuorateNodes(QuorumSimulation simulation) => [.. simulation.RunningNodes.Where(node => node.Core!.State.IsQuorate).Select(node => (int)node.Id.Value)];
+    private static int[] QuorateNodes(QuorumSimulation simulation) =>
+        [.. simulation.RunningNodes.Where(node => node.Core!.State.IsQuorate).Select(node => (int)node.Id.Value)];
 }

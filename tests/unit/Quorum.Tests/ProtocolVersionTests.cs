@@ -1,6 +1,9 @@
 namespace Membership.Quorum.Tests;
 
-/// <summary>Tests the cluster protocol version. It increases when every node supports the higher version, and a node that does not support the active version takes no part in decisions.</summary>
+/// <summary>
+/// Tests the cluster protocol version. It increases when every node supports the higher version, and a node that does not support the
+/// active version takes no part in decisions.
+/// </summary>
 public sealed class ProtocolVersionTests
 {
     [Fact]
@@ -14,9 +17,12 @@ public sealed class ProtocolVersionTests
 
         Upgrade(simulation, 3);
         simulation.FormViews([1, 2]);
-        Assert.Equal((0u, 3), (simulation.Nodes[0].Core!.State.ProtocolVersion, Assert.Single(simulation.Nodes[0].Core!.State.NodesBlockingUpgrade).Value));
+        Assert.Equal(
+            (0u, 3),
+            (simulation.Nodes[0].Core!.State.ProtocolVersion, Assert.Single(simulation.Nodes[0].Core!.State.NodesBlockingUpgrade).Value));
         simulation.FormViews([1, 2, 3]);
-        Assert.All(simulation.Nodes, node => Assert.Equal((ProtocolVersions.Newest, 0), (node.Core!.State.ProtocolVersion, node.Core.State.NodesBlockingUpgrade.Count)));
+        Assert.All(simulation.Nodes, node =>
+            Assert.Equal((ProtocolVersions.Newest, 0), (node.Core!.State.ProtocolVersion, node.Core.State.NodesBlockingUpgrade.Count)));
     }
 
     [Fact]
@@ -50,7 +56,8 @@ public sealed class ProtocolVersionTests
     [InlineData(1, false)]
     public void Members_detect_a_node_that_stays_quorate_because_it_is_unaware_of_protocol_versions(uint supportedVersion, bool isUnaware)
     {
-        var simulation = new QuorumSimulation(1, 3, static self => new QuorumOptions { Self = self, Voters = self.Value == 3 ? [new(self, 1)] : [new(new(1), 1), new(new(2), 1)] });
+        var simulation = new QuorumSimulation(1, 3, static self =>
+            new QuorumOptions { Self = self, Voters = self.Value == 3 ? [new(self, 1)] : [new(new(1), 1), new(new(2), 1)] });
         simulation.ChecksForSplitBrain = false;   // node 3 is not in the others' voter set, and is quorate on its own until it joins them
         simulation.Nodes[2].SupportedProtocolVersion = supportedVersion;
         foreach (var node in simulation.Nodes) simulation.Start(node);
@@ -58,7 +65,8 @@ public sealed class ProtocolVersionTests
 
         simulation.FormViews([1, 2, 3]);
 
-        Assert.Equal((isUnaware, isUnaware), (simulation.Nodes[2].Core!.State.IsQuorate, simulation.Nodes[0].Core!.State.HasPreVersioningMember));
+        Assert.Equal(
+            (isUnaware, isUnaware), (simulation.Nodes[2].Core!.State.IsQuorate, simulation.Nodes[0].Core!.State.HasPreVersioningMember));
     }
 
     [Fact]
@@ -88,7 +96,9 @@ public sealed class ProtocolVersionTests
 
         Assert.Equal(7u, simulation.Nodes[0].Core!.State.ProtocolVersion);
         Assert.False(simulation.Nodes[2].Core!.State.IsQuorate);
-        Assert.Equal("node 1 uses protocol version 7, but this daemon supports only versions up to 1: upgrade this daemon", simulation.Nodes[2].Core!.State.Reason);
+        Assert.Equal(
+            "node 1 uses protocol version 7, but this daemon supports only versions up to 1: upgrade this daemon",
+            simulation.Nodes[2].Core!.State.Reason);
     }
 
     [Fact]
@@ -111,18 +121,25 @@ public sealed class ProtocolVersionTests
     {
         var simulation = CreateCluster(upgraded: 0, tieBreaker: TieBreakerKind.Lowest);
         simulation.FormViews([1, 2, 3]);
-        for (ushort node = 3; node > 0; node--) Assert.Null(simulation.RequestChange(1, new QuorumChange.SetVotes(new(node), 0)));   // in protocol version 0, tie-breaker node 1 keeps quorum even with 0 of 0 votes
+        // In protocol version 0, tie-breaker node 1 keeps quorum even with 0 of 0 votes.
+        for (ushort node = 3; node > 0; node--) Assert.Null(simulation.RequestChange(1, new QuorumChange.SetVotes(new(node), 0)));
 
         for (var node = 1; node <= 3; node++) Upgrade(simulation, node);
         simulation.FormViews([1, 2, 3]);
-        Assert.All(simulation.Nodes, static node => Assert.Equal((true, 0u), (node.Core!.State.IsQuorate, node.Core.State.ProtocolVersion)));
+        Assert.All(
+            simulation.Nodes, static node => Assert.Equal((true, 0u), (node.Core!.State.IsQuorate, node.Core.State.ProtocolVersion)));
 
         Assert.Null(simulation.RequestChange(1, new QuorumChange.SetVotes(new(1), 1)));
-        Assert.All(simulation.Nodes, static node => Assert.Equal((true, ProtocolVersions.Newest), (node.Core!.State.IsQuorate, node.Core.State.ProtocolVersion)));
+        Assert.All(simulation.Nodes, static node =>
+            Assert.Equal((true, ProtocolVersions.Newest), (node.Core!.State.IsQuorate, node.Core.State.ProtocolVersion)));
     }
 
-    /// <summary>Creates a bootstrapped cluster of three nodes, of which the first <paramref name="upgraded"/> run a release that supports protocol versions.</summary>
-    private static QuorumSimulation CreateCluster(int upgraded, uint newest = ProtocolVersions.Newest, TieBreakerKind tieBreaker = TieBreakerKind.None)
+    /// <summary>
+    /// Creates a bootstrapped cluster of three nodes, of which the first <paramref name="upgraded"/> run a release that supports protocol
+    /// versions.
+    /// </summary>
+    private static QuorumSimulation CreateCluster(
+        int upgraded, uint newest = ProtocolVersions.Newest, TieBreakerKind tieBreaker = TieBreakerKind.None)
     {
         Voter[] voters = [new(new(1), 1), new(new(2), 1), new(new(3), 1)];
         var simulation = new QuorumSimulation(1, 3, self => new QuorumOptions { Self = self, Voters = voters, TieBreaker = tieBreaker });

@@ -91,7 +91,8 @@ public sealed class QuorumNodeTests
         FormViews(simulation, [1, 2, 3], [4], [5]);
 
         // Node 1 leaves its majority and joins node 4, which makes two of five votes. Node 5 joins nodes 2 and 3.
-        simulation.BeginPartition([[simulation.Nodes[0], simulation.Nodes[3]], [simulation.Nodes[1], simulation.Nodes[2], simulation.Nodes[4]]]);
+        simulation.BeginPartition(
+            [[simulation.Nodes[0], simulation.Nodes[3]], [simulation.Nodes[1], simulation.Nodes[2], simulation.Nodes[4]]]);
         foreach (var node in simulation.Nodes) node.InstallNextRing();
 
         Assert.False(State(simulation, 1).IsQuorate);
@@ -109,7 +110,9 @@ public sealed class QuorumNodeTests
 
         FormViews(simulation, [1], [2, 3]);
 
-        Assert.Equal((false, 200UL, 301UL, 600UL), (State(simulation, 1).IsQuorate, State(simulation, 1).Votes, State(simulation, 1).Needed, State(simulation, 1).Expected));
+        Assert.Equal(
+            (false, 200UL, 301UL, 600UL),
+            (State(simulation, 1).IsQuorate, State(simulation, 1).Votes, State(simulation, 1).Needed, State(simulation, 1).Expected));
         Assert.True(State(simulation, 2).IsQuorate);
     }
 
@@ -188,7 +191,8 @@ public sealed class QuorumNodeTests
     [Fact]
     public void Node_that_starts_alone_gains_quorum_after_the_start_wait_unless_it_has_no_saved_state()
     {
-        var simulation = CreateCluster(2, o => o with { Mode = QuorumMode.TwoNode, WaitForAll = true, WaitForAllTimeout = TimeSpan.FromHours(1) });
+        var simulation = CreateCluster(
+            2, o => o with { Mode = QuorumMode.TwoNode, WaitForAll = true, WaitForAllTimeout = TimeSpan.FromHours(1) });
         simulation.ChecksForSplitBrain = false; // two-node mode is the exception documented in docs/operating/quorum.md
         FormViews(simulation, [1, 2]);
         foreach (var node in simulation.Nodes) simulation.Stop(node, losesDisk: node.Id.Value == 2);
@@ -221,7 +225,8 @@ public sealed class QuorumNodeTests
     [Fact]
     public void Last_man_standing_excludes_no_node_before_its_window_has_passed()
     {
-        var simulation = CreateCluster(5, o => o with { Mode = QuorumMode.LastManStanding, LastManStandingWindow = TimeSpan.FromSeconds(90) });
+        var simulation = CreateCluster(
+            5, o => o with { Mode = QuorumMode.LastManStanding, LastManStandingWindow = TimeSpan.FromSeconds(90) });
         FormViews(simulation, [1, 2, 3, 4, 5]);
 
         FormViews(simulation, [1, 2, 3], [4, 5]);
@@ -286,7 +291,8 @@ public sealed class QuorumNodeTests
         FormViews(simulation, [1, 2], [3, 4, 5]);
 
         Assert.Equal((true, false), (State(simulation, 1).IsQuorate, State(simulation, 4).IsQuorate));
-        Assert.Contains("node 3 is present but not counted (no saved cluster state)", State(simulation, 4).Reason, StringComparison.Ordinal);
+        Assert.Contains(
+            "node 3 is present but not counted (no saved cluster state)", State(simulation, 4).Reason, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -339,10 +345,14 @@ public sealed class QuorumNodeTests
         Assert.Contains("lower than the 3", RequestChange(simulation, 1, new QuorumChange.SetExpectedVotes(2)), StringComparison.Ordinal);
         Assert.Contains("would lose quorum", RequestChange(simulation, 1, new QuorumChange.SetExpectedVotes(7)), StringComparison.Ordinal);
         Assert.Contains("would lose quorum", RequestChange(simulation, 1, new QuorumChange.SetVotes(One, 0)), StringComparison.Ordinal);
-        Assert.Contains("not configured", RequestChange(simulation, 1, new QuorumChange.SetVotes(new NodeId(9), 1)), StringComparison.Ordinal);
-        Assert.Contains("exceed the limit", RequestChange(simulation, 1, new QuorumChange.SetVotes(One, ulong.MaxValue)), StringComparison.Ordinal);
-        Assert.Contains("exceed the limit", RequestChange(simulation, 1, new QuorumChange.SetExpectedVotes(ulong.MaxValue)), StringComparison.Ordinal);
-        Assert.Contains("cannot be changed without quorum", RequestChange(simulation, 4, new QuorumChange.SetVotes(One, 0)), StringComparison.Ordinal);
+        Assert.Contains(
+            "not configured", RequestChange(simulation, 1, new QuorumChange.SetVotes(new NodeId(9), 1)), StringComparison.Ordinal);
+        Assert.Contains(
+            "exceed the limit", RequestChange(simulation, 1, new QuorumChange.SetVotes(One, ulong.MaxValue)), StringComparison.Ordinal);
+        Assert.Contains(
+            "exceed the limit", RequestChange(simulation, 1, new QuorumChange.SetExpectedVotes(ulong.MaxValue)), StringComparison.Ordinal);
+        Assert.Contains(
+            "cannot be changed without quorum", RequestChange(simulation, 4, new QuorumChange.SetVotes(One, 0)), StringComparison.Ordinal);
     }
 
     [Fact]
@@ -384,7 +394,8 @@ public sealed class QuorumNodeTests
 
         Assert.Equal(3UL, simulation.Nodes[0].PersistedRecord!.HighestExpected);
         var smaller = new QuorumOptions { Self = One, Voters = [new(One, 1)], TrackExpectedVotes = true };
-        var decision = QuorumRule.Decide(new QuorumInput(smaller, simulation.Nodes[0].PersistedRecord!, [new PresentNode(One, false, false, false)], false));
+        var decision = QuorumRule.Decide(
+            new QuorumInput(smaller, simulation.Nodes[0].PersistedRecord!, [new PresentNode(One, false, false, false)], false));
         Assert.Equal((false, 3UL), (decision.IsQuorate, decision.Expected));
     }
 
@@ -398,7 +409,9 @@ public sealed class QuorumNodeTests
         Assert.Null(RequestChange(simulation, 1, new QuorumChange.SetVotes(One, 1)));
         Assert.Equal(4UL, State(simulation, 1).Expected);
 
-        foreach (var node in simulation.Nodes) node.ReloadFile(new QuorumOptions { Self = node.Id, Voters = [new(One, 1), new(Two, 1), new(Three, 2)], TrackExpectedVotes = true });
+        foreach (var node in simulation.Nodes)
+            node.ReloadFile(
+                new QuorumOptions { Self = node.Id, Voters = [new(One, 1), new(Two, 1), new(Three, 2)], TrackExpectedVotes = true });
         simulation.Quiesce();
 
         Assert.Equal("", simulation.Nodes[0].Core!.Configuration.WaitReason);
@@ -408,7 +421,8 @@ public sealed class QuorumNodeTests
     [Fact]
     public void Tracked_expected_votes_do_not_block_quorum_if_the_first_view_splits_before_bootstrap_ends()
     {
-        var simulation = CreateFreshCluster(3, o => o with { TrackExpectedVotes = true, Voters = o.Self == Three ? [new(One, 1)] : o.Voters });
+        var simulation = CreateFreshCluster(
+            3, o => o with { TrackExpectedVotes = true, Voters = o.Self == Three ? [new(One, 1)] : o.Voters });
         simulation.BeginPartition([[.. simulation.Nodes]]);
         foreach (var node in simulation.Nodes) node.InstallNextRing();
         while (simulation.Nodes.Any(static node => node.OrderNext() || node.Deliver())) { }   // no disk write has completed yet
@@ -443,11 +457,13 @@ public sealed class QuorumNodeTests
     [Fact]
     public void Grant_from_a_replaced_witness_does_not_count_for_the_new_witness()
     {
-        var simulation = CreateCluster(2, o => o with { Witness = WitnessAlgorithm.FiftyFiftySplit, WitnessVotes = 1, WitnessName = "a:1" });
+        var simulation = CreateCluster(
+            2, o => o with { Witness = WitnessAlgorithm.FiftyFiftySplit, WitnessVotes = 1, WitnessName = "a:1" });
         FormViews(simulation, [1, 2]);
         void Grant()
         {
-            simulation.Nodes[0].Core!.OnWitnessResponse(simulation.Now, new WitnessResponse(State(simulation, 1).View!.Id.Ring, true, 2, "chosen"), simulation.Nodes[0]);
+            simulation.Nodes[0].Core!.OnWitnessResponse(
+                simulation.Now, new WitnessResponse(State(simulation, 1).View!.Id.Ring, true, 2, "chosen"), simulation.Nodes[0]);
             simulation.Quiesce();
         }
 
@@ -555,7 +571,9 @@ public sealed class QuorumNodeTests
         var simulation = CreateFreshCluster(3);
 
         FormViews(simulation, [1, 2], [3]);
-        Assert.Equal("0 of 3 votes, need 2; node 3 is missing; nodes 1 and 2 are present but not counted (no saved cluster state)", State(simulation, 1).Reason);
+        Assert.Equal(
+            "0 of 3 votes, need 2; node 3 is missing; nodes 1 and 2 are present but not counted (no saved cluster state)",
+            State(simulation, 1).Reason);
         Assert.Contains("no-record", State(simulation, 1).Flags);
 
         Assert.Null(RequestChange(simulation, 2, new QuorumChange.CancelWaitForAll()));
@@ -596,10 +614,16 @@ public sealed class QuorumNodeTests
         simulation.Quiesce();
         var configuration = simulation.Nodes[0].Core!.Configuration;
         Assert.Equal((1, 1), (configuration.Active.Options.Voters.Count, configuration.Upcoming.Count));
-        Assert.Equal("all members have the same new configuration file, but they would not have quorum under it: 1 of 3 votes, need 2; nodes 2 and 3 are missing", configuration.WaitReason);
+        Assert.Equal(
+            "all members have the same new configuration file, but they would not have quorum under it: 1 of 3 votes, need 2; nodes 2 and 3 are missing",
+            configuration.WaitReason);
 
         FormViews(simulation, [1, 2, 3]);
-        Assert.All(simulation.Nodes, node => Assert.Equal((true, 3, ""), (node.Core!.State.IsQuorate, node.Core.Configuration.Active.Options.Voters.Count, node.Core.Configuration.WaitReason)));
+        Assert.All(
+            simulation.Nodes,
+            node => Assert.Equal(
+                (true, 3, ""),
+                (node.Core!.State.IsQuorate, node.Core.Configuration.Active.Options.Voters.Count, node.Core.Configuration.WaitReason)));
         FormViews(simulation, [1], [2, 3]);
         Assert.Equal((false, true), (State(simulation, 1).IsQuorate, State(simulation, 2).IsQuorate));
     }
@@ -615,7 +639,8 @@ public sealed class QuorumNodeTests
         Assert.Equal(bytes, QuorumRecord.Decode(bytes)!.Encode());
         Assert.Equal(voterSet, QuorumRecord.Decode(bytes)!.Voting.VoterSet);
         var decodableLengths = Enumerable.Range(0, bytes.Length).Where(length => QuorumRecord.Decode(bytes.AsSpan(0, length)) is not null);
-        Assert.Null(QuorumRecord.Decode(bytes.AsSpan(0, Assert.Single(decodableLengths)))!.Voting.VoterSet);   // the only valid prefix is the older format, which has no voter set
+        // The only valid prefix is the older format, which has no voter set.
+        Assert.Null(QuorumRecord.Decode(bytes.AsSpan(0, Assert.Single(decodableLengths)))!.Voting.VoterSet);
         Assert.Null(QuorumRecord.Decode([.. bytes, 0]));
     }
 }

@@ -3,11 +3,19 @@ using Membership.Totem;
 
 namespace Membership.Quorum.Tests;
 
-/// <summary>Thrown when the simulation finds a violated guarantee. The message names the guarantee and includes the end of the trace.</summary>
+/// <summary>
+/// Thrown when the simulation finds a violated guarantee. The message names the guarantee and includes the end of the trace.
+/// </summary>
 internal sealed class GuaranteeViolatedException(string message) : Exception(message);
 
-/// <summary>Simulates quorum nodes on ideal extended virtual synchrony: each ring totally orders its messages, each member receives a prefix of them, and members that move to the next ring together deliver the same messages.</summary>
-/// <remarks>The seed determines the whole run. Checks I29 (at most one quorate partition), I30 (consecutive primary views share a member) and I32 (one quorum state per log position).</remarks>
+/// <summary>
+/// Simulates quorum nodes on ideal extended virtual synchrony: each ring totally orders its messages, each member receives a prefix of
+/// them, and members that move to the next ring together deliver the same messages.
+/// </summary>
+/// <remarks>
+/// The seed determines the whole run. Checks I29 (at most one quorate partition), I30 (consecutive primary views share a member) and I32
+/// (one quorum state per log position).
+/// </remarks>
 internal sealed class QuorumSimulation
 {
     private static readonly TimeSpan StepTime = TimeSpan.FromMilliseconds(50);
@@ -44,10 +52,14 @@ internal sealed class QuorumSimulation
 
     public Random Random => _random;
 
-    /// <summary>Whether any configuration file has a witness. If so, consecutive primary views may share only the witness and no node.</summary>
+    /// <summary>
+    /// Whether any configuration file has a witness. If so, consecutive primary views may share only the witness and no node.
+    /// </summary>
     public bool HasWitness { get; set; }
 
-    /// <summary>Whether to check that at most one partition is quorate. Set to false after one of the documented exceptions has occurred.</summary>
+    /// <summary>
+    /// Whether to check that at most one partition is quorate. Set to false after one of the documented exceptions has occurred.
+    /// </summary>
     public bool ChecksForSplitBrain { get; set; } = true;
 
     public int PrimaryViewCount { get; private set; }
@@ -69,7 +81,8 @@ internal sealed class QuorumSimulation
     public void Stop(SimulatedQuorumNode node, bool losesDisk)
     {
         node.Stop(losesDisk);
-        if (Nodes.All(static other => other.PersistedRecord is not { HighestProtocolVersion: > 0 })) _activeProtocolVersion = 0;   // no remaining disk records a protocol version
+        // No remaining disk records a protocol version.
+        if (Nodes.All(static other => other.PersistedRecord is not { HighestProtocolVersion: > 0 })) _activeProtocolVersion = 0;
         AddTrace($"stop {node.Id}{(losesDisk ? " and loses its disk" : "")}");
     }
 
@@ -82,7 +95,9 @@ internal sealed class QuorumSimulation
         foreach (var node in Nodes) Start(node);
     }
 
-    /// <summary>Performs one random step on a random node: orders, receives or delivers a message, completes a disk write or handles a timer tick.</summary>
+    /// <summary>
+    /// Performs one random step on a random node: orders, receives or delivers a message, completes a disk write or handles a timer tick.
+    /// </summary>
     public void Step()
     {
         Now += StepTime * _random.NextDouble();
@@ -135,7 +150,10 @@ internal sealed class QuorumSimulation
         }
     }
 
-    /// <summary>Starts to partition the running nodes into the given groups. Members of one old ring that stay together deliver the same messages before they install the new view.</summary>
+    /// <summary>
+    /// Starts to partition the running nodes into the given groups. Members of one old ring that stay together deliver the same messages
+    /// before they install the new view.
+    /// </summary>
     public void BeginPartition(IReadOnlyList<SimulatedQuorumNode[]> groups)
     {
         foreach (var node in RunningNodes)
@@ -150,12 +168,15 @@ internal sealed class QuorumSimulation
             var log = new RingLog(ring, group);
             foreach (var companions in group.GroupBy(node => node.CurrentRing))
             {
-                if (companions.Key is { } old && old.Members.Select(m => m.Id).SequenceEqual(group.Select(m => m.Id)) && old.Incarnations.SequenceEqual(group.Select(m => m.Incarnation))) continue;
+                if (companions.Key is { } old && old.Members.Select(m => m.Id).SequenceEqual(group.Select(m => m.Id))
+                    && old.Incarnations.SequenceEqual(group.Select(m => m.Incarnation)))
+                    continue;
                 var received = companions.Max(node => node.ReceivedMessageCount);
                 var regular = companions.Max(node => node.DeliveredMessageCount);
                 regular += received > regular ? _random.Next(received - regular + 1) : 0;
                 var departed = companions.Key?.Members.Where(member => member.AnnouncedLeave).Select(member => member.Id).ToHashSet() ?? [];
-                foreach (var node in companions) node.PendingTransition = new RingTransition(log, [.. companions], received, regular, departed);
+                foreach (var node in companions)
+                    node.PendingTransition = new RingTransition(log, [.. companions], received, regular, departed);
             }
         }
 
@@ -169,7 +190,9 @@ internal sealed class QuorumSimulation
         Quiesce();
     }
 
-    /// <summary>Requests a quorum change on a node and waits for the result. Returns null on success, or the reason for the refusal.</summary>
+    /// <summary>
+    /// Requests a quorum change on a node and waits for the result. Returns null on success, or the reason for the refusal.
+    /// </summary>
     public string? RequestChange(int id, QuorumChange change)
     {
         var node = Nodes[id - 1];
@@ -178,7 +201,10 @@ internal sealed class QuorumSimulation
         return node.ChangeResults[(ulong)node.RequestedChangeCount];
     }
 
-    /// <summary>Reloads the configuration file on all running nodes, then simulates that the witness has persisted their voting configuration numbers.</summary>
+    /// <summary>
+    /// Reloads the configuration file on all running nodes, then simulates that the witness has persisted their voting configuration
+    /// numbers.
+    /// </summary>
     public void ReloadFiles()
     {
         foreach (var node in RunningNodes) node.ReloadFile(_options(node.Id));
@@ -190,11 +216,14 @@ internal sealed class QuorumSimulation
     /// <summary>Simulates that the witness grants its votes to a node's ring.</summary>
     /// <param name="id">The id of the node that receives the grant.</param>
     /// <param name="number">The grant number.</param>
-    /// <param name="lastGrantElsewhere">The number of the latest grant to a ring without that node, or null if the witness does not know it.</param>
+    /// <param name="lastGrantElsewhere">
+    /// The number of the latest grant to a ring without that node, or null if the witness does not know it.
+    /// </param>
     public void GrantWitnessVotes(int id, ulong number, ulong? lastGrantElsewhere = null)
     {
         var node = Nodes[id - 1];
-        node.Core!.OnWitnessResponse(Now, new WitnessResponse(node.CurrentRing!.Id, true, number, "chosen") { LastGrantWithoutNode = lastGrantElsewhere }, node);
+        node.Core!.OnWitnessResponse(
+            Now, new WitnessResponse(node.CurrentRing!.Id, true, number, "chosen") { LastGrantWithoutNode = lastGrantElsewhere }, node);
         Quiesce();
     }
 
@@ -206,21 +235,33 @@ internal sealed class QuorumSimulation
         var description = $"{state.IsQuorate} {state.Votes}/{state.Needed}/{state.Expected} epoch {state.Epoch}: {state.Reason} [{string.Join(' ', state.Flags)}] {string.Join(',', state.Members)}, protocol version {state.ProtocolVersion} {state.IsProtocolUpgradePending} without {string.Join(',', state.OutdatedMembers)}";
         if (_statesByPosition.TryAdd((log.Id, node.DeliveredMessageCount), description)) return;
         var other = _statesByPosition[(log.Id, node.DeliveredMessageCount)];
-        if (other != description) ReportViolation($"I32: in ring {log.Id} at position {node.DeliveredMessageCount}, node {node.Id} reports '{description}' but another node reported '{other}'");
+        if (other != description)
+            ReportViolation(
+                $"I32: in ring {log.Id} at position {node.DeliveredMessageCount}, node {node.Id} reports '{description}' but another node reported '{other}'");
     }
 
-    /// <summary>Checks I30: each primary view shares a member with the previous one. Also checks that the protocol version never drops below one that all members of a primary view have used.</summary>
+    /// <summary>
+    /// Checks I30: each primary view shares a member with the previous one. Also checks that the protocol version never drops below one
+    /// that all members of a primary view have used.
+    /// </summary>
     public void OnChanged(SimulatedQuorumNode node, QuorumState state)
     {
         AddTrace($"{node.Id}: {(state.IsQuorate ? "quorate" : "not quorate")} {(state.IsSynchronizing ? "(synchronizing) " : "")}view {state.View?.Id} epoch {state.Epoch} {state.Reason}");
         if (state is { IsQuorate: true, IsSynchronizing: false, IsProtocolUpgradePending: false })
         {
-            if (node.CurrentRing is { } log && log.Members.All(static member => member.HadNoRecord)) _activeProtocolVersion = Math.Min(_activeProtocolVersion, state.ProtocolVersion);   // all members started without saved state, so this is a new cluster
-            if (ChecksForSplitBrain && state.ProtocolVersion < _activeProtocolVersion) ReportViolation($"node {node.Id} uses protocol version {state.ProtocolVersion} after a primary view used version {_activeProtocolVersion}");
-            if (state.OutdatedMembers.Contains(node.Id)) ReportViolation($"node {node.Id} decides quorum under a protocol version that it does not support");
-            if (!_nodesByProtocolVersion.TryGetValue((state.View!.Id.Ring, state.ProtocolVersion), out var reportedNodes)) _nodesByProtocolVersion[(state.View.Id.Ring, state.ProtocolVersion)] = reportedNodes = [];
+            // All members started without saved state, so this is a new cluster.
+            if (node.CurrentRing is { } log && log.Members.All(static member => member.HadNoRecord))
+                _activeProtocolVersion = Math.Min(_activeProtocolVersion, state.ProtocolVersion);
+            if (ChecksForSplitBrain && state.ProtocolVersion < _activeProtocolVersion)
+                ReportViolation(
+                    $"node {node.Id} uses protocol version {state.ProtocolVersion} after a primary view used version {_activeProtocolVersion}");
+            if (state.OutdatedMembers.Contains(node.Id))
+                ReportViolation($"node {node.Id} decides quorum under a protocol version that it does not support");
+            if (!_nodesByProtocolVersion.TryGetValue((state.View!.Id.Ring, state.ProtocolVersion), out var reportedNodes))
+                _nodesByProtocolVersion[(state.View.Id.Ring, state.ProtocolVersion)] = reportedNodes = [];
             reportedNodes.Add(node.Id);
-            if (state.View.Members.All(member => reportedNodes.Contains(member.Node))) _activeProtocolVersion = Math.Max(_activeProtocolVersion, state.ProtocolVersion);
+            if (state.View.Members.All(member => reportedNodes.Contains(member.Node)))
+                _activeProtocolVersion = Math.Max(_activeProtocolVersion, state.ProtocolVersion);
         }
 
         if (!state.IsQuorate || state.View is not { } view || !_primaries.TryAdd(view.Id.Ring, view.Id.Ring)) return;
@@ -229,7 +270,8 @@ internal sealed class QuorumSimulation
 
         // With a witness, the two views may share only the witness.
         if (ChecksForSplitBrain && !HasWitness && _lastPrimaryNodes.Length > 0 && !members.Intersect(_lastPrimaryNodes).Any())
-            ReportViolation($"I30: the primary view {string.Join(',', members)} shares no member with the previous one, {string.Join(',', _lastPrimaryNodes)}");
+            ReportViolation(
+                $"I30: the primary view {string.Join(',', members)} shares no member with the previous one, {string.Join(',', _lastPrimaryNodes)}");
         _lastPrimaryNodes = members;
     }
 
@@ -241,12 +283,17 @@ internal sealed class QuorumSimulation
         {
             if (!node.Core!.State.IsQuorate) continue;
             if (_lastPrimary.Length > 0 && !_lastPrimary.Intersect(node.CurrentRing!.Members).Any())
-                ReportViolation($"I29: two disjoint partitions are quorate: {string.Join(',', _lastPrimary.Select(n => n.Id))} and {string.Join(',', node.CurrentRing!.Members.Select(n => n.Id))}");
+                ReportViolation(
+                    $"I29: two disjoint partitions are quorate: {string.Join(',', _lastPrimary.Select(n => n.Id))} and {string.Join(',', node.CurrentRing!.Members.Select(n => n.Id))}");
             _lastPrimary = node.CurrentRing!.Members;
         }
     }
 
-    /// <summary>Simulates the witness. It grants its votes to one ring, and to another only when no node counts them or could count them after late messages arrive, because real leases outlast such delays. It tracks the highest voting configuration number that a node has persisted and refuses rings that know only lower ones.</summary>
+    /// <summary>
+    /// Simulates the witness. It grants its votes to one ring, and to another only when no node counts them or could count them after late
+    /// messages arrive, because real leases outlast such delays. It tracks the highest voting configuration number that a node has
+    /// persisted and refuses rings that know only lower ones.
+    /// </summary>
     private void SimulateWitness()
     {
         foreach (var node in RunningNodes.Where(node => node.PendingTransition is null))
@@ -254,16 +301,23 @@ internal sealed class QuorumSimulation
             if (_random.Next(3) != 0) continue;
             _witnessVotingNumber = Math.Max(_witnessVotingNumber, PersistedVotingNumberOf(node));
             node.Core!.OnWitnessVotingNumber(_witnessVotingNumber, node);
-            var isFree = RunningNodes.All(other => other.CurrentRing == node.CurrentRing || !(other.Core!.State.WitnessGranted || other.HoldsWitnessGrant || other.HasPendingWitnessMessage));
-            var isCurrent = RunningNodes.Any(other => other.CurrentRing == node.CurrentRing && PersistedVotingNumberOf(other) >= _witnessVotingNumber);
+            var isFree = RunningNodes.All(other =>
+                other.CurrentRing == node.CurrentRing
+                || !(other.Core!.State.WitnessGranted || other.HoldsWitnessGrant || other.HasPendingWitnessMessage));
+            var isCurrent = RunningNodes.Any(
+                other => other.CurrentRing == node.CurrentRing && PersistedVotingNumberOf(other) >= _witnessVotingNumber);
             var grants = isFree && isCurrent && _random.Next(4) != 0;
-            if (grants && _ringGrantedByWitness != node.CurrentRing?.Id) (_ringGrantedByWitness, _witnessGrantCount) = (node.CurrentRing?.Id, _witnessGrantCount + 1);
+            if (grants && _ringGrantedByWitness != node.CurrentRing?.Id)
+                (_ringGrantedByWitness, _witnessGrantCount) = (node.CurrentRing?.Id, _witnessGrantCount + 1);
             node.HoldsWitnessGrant = grants;
-            node.Core.OnWitnessResponse(Now, grants ? new WitnessResponse(node.CurrentRing?.Id ?? RingId.None, true, _witnessGrantCount, "chosen") : null, node);
+            node.Core.OnWitnessResponse(
+                Now, grants ? new WitnessResponse(node.CurrentRing?.Id ?? RingId.None, true, _witnessGrantCount, "chosen") : null, node);
         }
     }
 
-    private static ulong PersistedVotingNumberOf(SimulatedQuorumNode node) => node.PersistedRecord is { } record ? record.Pending.Select(voting => voting.Number).Append(record.Voting.Number).Max() : 0;
+    private static ulong PersistedVotingNumberOf(SimulatedQuorumNode node) =>
+        node.PersistedRecord is { } record ? record.Pending.Select(voting => voting.Number).Append(record.Voting.Number).Max() : 0;
 
-    private void ReportViolation(string message) => throw new GuaranteeViolatedException($"{message}\n{string.Join('\n', _trace.TakeLast(60))}");
+    private void ReportViolation(string message) =>
+        throw new GuaranteeViolatedException($"{message}\n{string.Join('\n', _trace.TakeLast(60))}");
 }

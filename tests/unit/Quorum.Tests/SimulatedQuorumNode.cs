@@ -55,7 +55,8 @@ internal sealed class SimulatedQuorumNode(QuorumSimulation world, NodeId id) : I
 
     /// <summary>Whether a message about the witness is still queued or undelivered on this node.</summary>
     public bool HasPendingWitnessMessage =>
-        _queue.Any(IsAboutWitness) || (CurrentRing is { } log && log.Messages.Skip(DeliveredMessageCount).Any(message => IsAboutWitness(message.Payload)));
+        _queue.Any(IsAboutWitness)
+        || (CurrentRing is { } log && log.Messages.Skip(DeliveredMessageCount).Any(message => IsAboutWitness(message.Payload)));
 
     public Dictionary<ulong, string?> ChangeResults { get; } = [];
 
@@ -69,8 +70,11 @@ internal sealed class SimulatedQuorumNode(QuorumSimulation world, NodeId id) : I
     public void Start(QuorumOptions options, ulong incarnation)
     {
         HadNoRecord = PersistedRecord is null;
-        (Incarnation, Core) = (incarnation, new QuorumNode(options with { SupportedProtocolVersion = SupportedProtocolVersion }, incarnation, PersistedRecord));
-        (CurrentRing, ReceivedMessageCount, DeliveredMessageCount, PendingTransition, _view, AnnouncedLeave, HoldsWitnessGrant) = (null, 0, 0, null, null, false, false);
+        (Incarnation, Core) =
+            (incarnation,
+                new QuorumNode(options with { SupportedProtocolVersion = SupportedProtocolVersion }, incarnation, PersistedRecord));
+        (CurrentRing, ReceivedMessageCount, DeliveredMessageCount, PendingTransition, _view, AnnouncedLeave, HoldsWitnessGrant) =
+            (null, 0, 0, null, null, false, false);
         _queue.Clear();
         ChangeResults.Clear();
         RequestedChangeCount = 0;
@@ -111,7 +115,8 @@ internal sealed class SimulatedQuorumNode(QuorumSimulation world, NodeId id) : I
     /// <summary>Delivers the next message of the total order, receiving it first if necessary.</summary>
     public bool Deliver()
     {
-        if (Core is null || CurrentRing is null || PendingTransition is not null || DeliveredMessageCount >= CurrentRing.Messages.Count) return false;
+        if (Core is null || CurrentRing is null || PendingTransition is not null || DeliveredMessageCount >= CurrentRing.Messages.Count)
+            return false;
         ReceivedMessageCount = Math.Max(ReceivedMessageCount, DeliveredMessageCount + 1);
         DeliverNext();
         return true;
@@ -126,7 +131,10 @@ internal sealed class SimulatedQuorumNode(QuorumSimulation world, NodeId id) : I
         return true;
     }
 
-    /// <summary>Moves the node to its next ring. Delivers the rest of the old regular view, the transitional view, that view's messages and then the new regular view.</summary>
+    /// <summary>
+    /// Moves the node to its next ring. Delivers the rest of the old regular view, the transitional view, that view's messages and then the
+    /// new regular view.
+    /// </summary>
     public void InstallNextRing()
     {
         var transition = PendingTransition!; // only called while a transition is pending
@@ -150,8 +158,11 @@ internal sealed class SimulatedQuorumNode(QuorumSimulation world, NodeId id) : I
         }
 
         (CurrentRing, ReceivedMessageCount, DeliveredMessageCount) = (transition.Log, 0, 0);
-        ViewMember[] members = [.. CurrentRing.Members.Zip(CurrentRing.Incarnations, (node, incarnation) => new ViewMember(node.Id, incarnation))];
-        _view = new View(ViewId.Regular(CurrentRing.Id), members, transitional?.Id, transitional is null ? members : [.. members.Except(transitional.Members)], []);
+        ViewMember[] members =
+            [.. CurrentRing.Members.Zip(CurrentRing.Incarnations, (node, incarnation) => new ViewMember(node.Id, incarnation))];
+        _view = new View(
+            ViewId.Regular(CurrentRing.Id), members, transitional?.Id,
+            transitional is null ? members : [.. members.Except(transitional.Members)], []);
         Core!.OnView(world.Now, _view, this);
         world.CheckAgreement(this);
     }
@@ -160,9 +171,13 @@ internal sealed class SimulatedQuorumNode(QuorumSimulation world, NodeId id) : I
 
     private void DeliverNext()
     {
-        var (sender, incarnation, payload) = CurrentRing!.Messages[DeliveredMessageCount]; // messages are delivered only while the node has a ring
+        // Messages are delivered only while the node has a ring.
+        var (sender, incarnation, payload) = CurrentRing!.Messages[DeliveredMessageCount];
         DeliveredMessageCount++;
-        Core!.OnMessage(world.Now, new Delivery(CurrentRing.Id, new Seq((ulong)DeliveredMessageCount), 0, sender, incarnation, 0, DeliveryLevel.Agreed, 1), payload, this);
+        Core!.OnMessage(
+            world.Now,
+            new Delivery(CurrentRing.Id, new Seq((ulong)DeliveredMessageCount), 0, sender, incarnation, 0, DeliveryLevel.Agreed, 1),
+            payload, this);
         world.CheckAgreement(this);
     }
 
@@ -187,7 +202,8 @@ internal sealed class SimulatedQuorumNode(QuorumSimulation world, NodeId id) : I
     public void ChangeDone(ulong tag, NodeText? error)
     {
         world.AddTrace($"{Id}: change {tag} {error ?? "done"}");
-        if (!ChangeResults.TryAdd(tag, error?.ToString())) throw new GuaranteeViolatedException($"change {tag} of node {Id} completed twice");
+        if (!ChangeResults.TryAdd(tag, error?.ToString()))
+            throw new GuaranteeViolatedException($"change {tag} of node {Id} completed twice");
         if (error is null) world.QuorumChangeCount++;
     }
 }

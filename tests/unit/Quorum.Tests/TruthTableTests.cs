@@ -3,15 +3,23 @@ using Xunit.Abstractions;
 
 namespace Membership.Quorum.Tests;
 
-/// <summary>Checks every partitioning of every valid configuration with up to seven nodes. Two partitions must never both be quorate, except in the cases that <see cref="SplitBrainExemption"/> lists.</summary>
+/// <summary>
+/// Checks every partitioning of every valid configuration with up to seven nodes. Two partitions must never both be quorate, except in the
+/// cases that <see cref="SplitBrainExemption"/> lists.
+/// </summary>
 public sealed class TruthTableTests(ITestOutputHelper output)
 {
     private const int NodesMax = 7;
 
-    /// <summary>The node limit for tests with two consecutive splits, whose cases multiply. Beyond this size, the rule does not depend on the number of nodes.</summary>
+    /// <summary>
+    /// The node limit for tests with two consecutive splits, whose cases multiply. Beyond this size, the rule does not depend on the number
+    /// of nodes.
+    /// </summary>
     private const int NodesMaxForTwoSplits = 5;
 
-    /// <summary>Returns why a configuration may have two quorate partitions, or null if it must not. This is the complete list of exceptions.</summary>
+    /// <summary>
+    /// Returns why a configuration may have two quorate partitions, or null if it must not. This is the complete list of exceptions.
+    /// </summary>
     private static string? SplitBrainExemption(QuorumOptions options) => options.Mode switch
     {
         QuorumMode.TwoNode => "two-node: each node is quorate on its own, and only fencing prevents split brain",
@@ -57,7 +65,8 @@ public sealed class TruthTableTests(ITestOutputHelper output)
                     // The primary partition has excluded all other nodes or seen them leave. Only its own members know this.
                     var changed = CreateRecord(options, new VotingConfiguration(1, [], Others(options, primary), 0, []), primary);
                     foreach (var second in EnumerateSplits(options.Voters.Count))
-                        checkedPartitions += CheckAtMostOneQuorate(options, second, node => primary.Contains(node) ? changed : all, waits: false, fresh: false);
+                        checkedPartitions += CheckAtMostOneQuorate(
+                            options, second, node => primary.Contains(node) ? changed : all, waits: false, fresh: false);
                 }
             }
         }
@@ -69,19 +78,23 @@ public sealed class TruthTableTests(ITestOutputHelper output)
     [Fact]
     public void Partly_committed_voting_change_never_yields_two_quorate_partitions()
     {
-        foreach (var options in Configurations(NodesMaxForTwoSplits).Where(options => IsDynamic(options) && options.Voters[0].Votes <= NodesMaxForTwoSplits))
+        foreach (var options in Configurations(NodesMaxForTwoSplits)
+            .Where(options => IsDynamic(options) && options.Voters[0].Votes <= NodesMaxForTwoSplits))
         {
             var all = CreateRecord(options, VotingConfiguration.Initial, Nodes(options));
             foreach (var first in EnumerateSplits(options.Voters.Count))
             {
                 foreach (var primary in first.Where(partition => Decide(options, partition, _ => all, false, false, false).IsQuorate))
                 {
-                    // The change is committed only on the first member. The other members of the primary partition have it pending, as joint consensus requires.
+                    // The change is committed only on the first member. The other members of the primary partition have it pending, as
+                    // joint consensus requires.
                     var voting = CreateRecord(options, new VotingConfiguration(1, [], Others(options, primary), 0, []), primary).Voting;
                     var pending = all with { Pending = [voting] };
                     var committed = all with { Voting = voting };
                     foreach (var second in EnumerateSplits(options.Voters.Count))
-                        CheckAtMostOneQuorate(options, second, node => node == primary[0] ? committed : primary.Contains(node) ? pending : all, waits: false, fresh: false);
+                        CheckAtMostOneQuorate(
+                            options, second, node => node == primary[0] ? committed : primary.Contains(node) ? pending : all, waits: false,
+                            fresh: false);
                 }
             }
         }
@@ -126,7 +139,8 @@ public sealed class TruthTableTests(ITestOutputHelper output)
     [Fact]
     public void With_an_lms_witness_a_single_node_is_quorate_when_it_has_the_grant()
     {
-        foreach (var options in Configurations(NodesMax).Where(options => options is { Witness: WitnessAlgorithm.LastManStanding, ExpectedVotes: null }))
+        foreach (var options in Configurations(NodesMax)
+            .Where(options => options is { Witness: WitnessAlgorithm.LastManStanding, ExpectedVotes: null }))
         {
             var record = CreateRecord(options, VotingConfiguration.Initial, Nodes(options));
             foreach (var voter in options.Voters.Where(voter => voter.Votes > 0))
@@ -138,7 +152,8 @@ public sealed class TruthTableTests(ITestOutputHelper output)
         }
     }
 
-    private static long CheckAtMostOneQuorate(QuorumOptions options, IReadOnlyList<NodeId[]> partitions, Func<NodeId, QuorumRecord> recordOf, bool waits, bool fresh)
+    private static long CheckAtMostOneQuorate(
+        QuorumOptions options, IReadOnlyList<NodeId[]> partitions, Func<NodeId, QuorumRecord> recordOf, bool waits, bool fresh)
     {
         // The single witness may have granted its votes to any one partition, or to none.
         for (var chosen = -1; chosen < (options.Witness == WitnessAlgorithm.None ? 0 : partitions.Count); chosen++)
@@ -156,7 +171,8 @@ public sealed class TruthTableTests(ITestOutputHelper output)
         return partitions.Count;
     }
 
-    private static QuorumDecision Decide(QuorumOptions options, NodeId[] partition, Func<NodeId, QuorumRecord> recordOf, bool waits, bool fresh, bool witness)
+    private static QuorumDecision Decide(
+        QuorumOptions options, NodeId[] partition, Func<NodeId, QuorumRecord> recordOf, bool waits, bool fresh, bool witness)
     {
         var record = QuorumReport.Merge([.. partition.Select(node => new QuorumReport(false, false, fresh, recordOf(node)))]);
         var present = partition.Select(node => new PresentNode(node, waits && options.WaitForAll, false, fresh)).ToList();
@@ -179,7 +195,8 @@ public sealed class TruthTableTests(ITestOutputHelper output)
     };
 
     /// <summary>Returns whether the set of nodes whose votes count can change at runtime without an operator.</summary>
-    private static bool IsDynamic(QuorumOptions options) => options.Mode == QuorumMode.LastManStanding || options.AllowDownscale || options.TieBreaker != TieBreakerKind.None;
+    private static bool IsDynamic(QuorumOptions options) =>
+        options.Mode == QuorumMode.LastManStanding || options.AllowDownscale || options.TieBreaker != TieBreakerKind.None;
 
     private static string Describe(QuorumOptions o) =>
         $"{o.Mode} votes {string.Join(',', o.Voters.Select(v => v.Votes))} wait {o.WaitForAll} tie {o.TieBreaker} downscale {o.AllowDownscale} expected {o.ExpectedVotes} witness {o.Witness} {o.WitnessVotes}";
@@ -187,7 +204,8 @@ public sealed class TruthTableTests(ITestOutputHelper output)
     /// <summary>Enumerates every combination of quorum options that the validator accepts.</summary>
     internal static IEnumerable<QuorumOptions> Configurations(int nodesMax)
     {
-        (bool Waits, bool Downscale, bool Raised)[] flagSets = [(false, false, false), (true, false, false), (false, true, false), (true, true, false), (false, false, true)];
+        (bool Waits, bool Downscale, bool Raised)[] flagSets =
+            [(false, false, false), (true, false, false), (false, true, false), (true, true, false), (false, false, true)];
         return
             from nodes in Enumerable.Range(1, nodesMax)
             from votes in VoteSets(nodes)
@@ -212,11 +230,14 @@ public sealed class TruthTableTests(ITestOutputHelper output)
             Mode = mode,
             WaitForAll = flags.Waits,
             TieBreaker = tie,
-            TieBreakerNodes = tie == TieBreakerKind.List ? [.. voters.Select(voter => voter.Node).Where(node => node.Value % 2 == votes.Length % 2).Reverse()] : [],
+            TieBreakerNodes = tie == TieBreakerKind.List
+                ? [.. voters.Select(voter => voter.Node).Where(node => node.Value % 2 == votes.Length % 2).Reverse()]
+                : [],
             AllowDownscale = flags.Downscale,
             ExpectedVotes = flags.Raised ? sum + 1 : null,
             Witness = witness,
-            WitnessVotes = witness switch { WitnessAlgorithm.None => 0UL, WitnessAlgorithm.FiftyFiftySplit => 1UL, _ => Math.Max(sum, 2) - 1 },
+            WitnessVotes =
+                witness switch { WitnessAlgorithm.None => 0UL, WitnessAlgorithm.FiftyFiftySplit => 1UL, _ => Math.Max(sum, 2) - 1 },
         };
     }
 

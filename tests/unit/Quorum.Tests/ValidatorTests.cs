@@ -40,13 +40,15 @@ public sealed class ValidatorTests
             "two-node with three nodes" => Options(3) with { Mode = QuorumMode.TwoNode },
             "two-node and a tie-breaker" => Options(2) with { Mode = QuorumMode.TwoNode, TieBreaker = TieBreakerKind.Lowest },
             "two-node with unequal votes" => Options(2) with { Mode = QuorumMode.TwoNode, Voters = [one, two] },
-            "two-node and a witness" => Options(2) with { Mode = QuorumMode.TwoNode, Witness = WitnessAlgorithm.FiftyFiftySplit, WitnessVotes = 1 },
+            "two-node and a witness" =>
+                Options(2) with { Mode = QuorumMode.TwoNode, Witness = WitnessAlgorithm.FiftyFiftySplit, WitnessVotes = 1 },
             "expected votes below the sum" => Options(5) with { ExpectedVotes = 3 },
             "expected votes out of reach" => Options(5) with { ExpectedVotes = 10 },
             "downscale and tracking" => Options(5) with { AllowDownscale = true, TrackExpectedVotes = true },
             "last man standing and downscale" => Options(5) with { Mode = QuorumMode.LastManStanding, AllowDownscale = true },
             "last man standing and expected votes" => Options(5) with { Mode = QuorumMode.LastManStanding, ExpectedVotes = 5 },
-            "witness and tie-breaker" => Options(4) with { TieBreaker = TieBreakerKind.Lowest, Witness = WitnessAlgorithm.FiftyFiftySplit, WitnessVotes = 1 },
+            "witness and tie-breaker" =>
+                Options(4) with { TieBreaker = TieBreakerKind.Lowest, Witness = WitnessAlgorithm.FiftyFiftySplit, WitnessVotes = 1 },
             "ffsplit with two votes" => Options(4) with { Witness = WitnessAlgorithm.FiftyFiftySplit, WitnessVotes = 2 },
             "witness alone is quorum" => Options(4) with { Witness = WitnessAlgorithm.LastManStanding, WitnessVotes = 5 },
             "no votes" => Options(3) with { Voters = [new(new NodeId(1), 0)] },
@@ -67,10 +69,15 @@ public sealed class ValidatorTests
     [Fact]
     public void Valid_but_dangerous_or_useless_settings_produce_a_warning()
     {
-        Assert.Contains(QuorumValidator.FindWarnings(Options(2) with { Mode = QuorumMode.TwoNode }), warning => warning.Key == "quorum.wait_for_all");
+        Assert.Contains(
+            QuorumValidator.FindWarnings(Options(2) with { Mode = QuorumMode.TwoNode }), warning => warning.Key == "quorum.wait_for_all");
         Assert.Contains(QuorumValidator.FindWarnings(Options(2)), warning => warning.Key == "quorum");
-        Assert.Contains(QuorumValidator.FindWarnings(Options(3) with { TieBreaker = TieBreakerKind.Lowest }), warning => warning.Key == "quorum.tie_breaker");
-        Assert.Contains(QuorumValidator.FindWarnings(Options(5) with { Mode = QuorumMode.LastManStanding }), warning => warning.Key == "quorum.mode");
-        Assert.Contains(QuorumValidator.FindWarnings(Options(3) with { Witness = WitnessAlgorithm.FiftyFiftySplit, WitnessVotes = 1 }), warning => warning.Key == "quorum.witness.algorithm");
+        Assert.Contains(QuorumValidator.FindWarnings(Options(3) with { TieBreaker = TieBreakerKind.Lowest }), warning =>
+            warning.Key == "quorum.tie_breaker");
+        Assert.Contains(
+            QuorumValidator.FindWarnings(Options(5) with { Mode = QuorumMode.LastManStanding }), warning => warning.Key == "quorum.mode");
+        Assert.Contains(
+            QuorumValidator.FindWarnings(Options(3) with { Witness = WitnessAlgorithm.FiftyFiftySplit, WitnessVotes = 1 }),
+            warning => warning.Key == "quorum.witness.algorithm");
     }
 }

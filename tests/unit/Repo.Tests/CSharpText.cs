@@ -47,7 +47,8 @@ internal static class CSharpText
         if (rest.StartsWith("//")) return FindTerminator(source, "\n", index, excludeTerminator: true);
         if (rest.StartsWith("/*")) return FindTerminator(source, "*/", index + 2, excludeTerminator: false);
         if (rest.StartsWith("\"\"\"")) return FindEndOfRawString(source, index);
-        if (rest.StartsWith("@\"") || rest.StartsWith("$@\"") || rest.StartsWith("@$\"")) return FindEndOfVerbatimString(source, source.IndexOf('"', index) + 1);
+        if (rest.StartsWith("@\"") || rest.StartsWith("$@\"") || rest.StartsWith("@$\""))
+            return FindEndOfVerbatimString(source, source.IndexOf('"', index) + 1);
         if (rest[0] == '"') return FindEndOfQuotedLiteral(source, index + 1, '"');
         if (rest[0] == '\'') return FindEndOfQuotedLiteral(source, index + 1, '\'');
         return index;

@@ -3,10 +3,14 @@ using Xunit;
 
 namespace Membership.Repo.Tests;
 
-/// <summary>Checks that the protocol cores stay deterministic state machines. These tests cover constructs that the banned-API analyzer cannot detect.</summary>
+/// <summary>
+/// Checks that the protocol cores stay deterministic state machines. These tests cover constructs that the banned-API analyzer cannot
+/// detect.
+/// </summary>
 public partial class CoreTests
 {
-    private static readonly string[] ProtocolCores = ["Links", "Totem", "Quorum", "Cpg", "Replication", "Dlm", "Failover", "Node", "Witness"];
+    private static readonly string[] ProtocolCores =
+        ["Links", "Totem", "Quorum", "Cpg", "Replication", "Dlm", "Failover", "Node", "Witness"];
 
     public static TheoryData<string> CoreFiles => [.. ProtocolCores.SelectMany(core => Repository.Files($"src/{core}", ".cs"))];
 
@@ -25,17 +29,20 @@ public partial class CoreTests
     [InlineData("var now = DateTime.UtcNow;")]
     [InlineData("Task.Delay(1)")]
     [InlineData("new Random()")]
-    public void Determinism_check_detects_banned_constructs(string code) => Assert.Matches(BannedConstruct(), CSharpText.BlankCommentsAndLiterals(code));
+    public void Determinism_check_detects_banned_constructs(string code) =>
+        Assert.Matches(BannedConstruct(), CSharpText.BlankCommentsAndLiterals(code));
 
     [Theory]
     [InlineData("// await, lock (x), DateTime")]
     [InlineData("var text = \"lock (x) await \\\" Task.\";")]
     [InlineData("var text = @\"a \"\" await b\"; block (x); new Random(seed);")]
-    public void Determinism_check_ignores_comments_and_string_literals(string code) => Assert.DoesNotMatch(BannedConstruct(), CSharpText.BlankCommentsAndLiterals(code));
+    public void Determinism_check_ignores_comments_and_string_literals(string code) =>
+        Assert.DoesNotMatch(BannedConstruct(), CSharpText.BlankCommentsAndLiterals(code));
 
     private static int GetLineNumber(string text, int index) => text.AsSpan(0, index).Count('\n') + 1;
 
-    [GeneratedRegex(@"\b(async|await)\b|\block\s*\(|\b(Task|ValueTask|Thread|Monitor|Interlocked|Stopwatch|DateTime|DateTimeOffset|TimeProvider|ILogger|Console)\b" +
-                    @"|\bEnvironment\.|\bRandom\.Shared\b|\bnew Random\(\s*\)|\bGuid\.NewGuid\b|\b(File|Directory|Socket)\.|\bvolatile\b")]
+    [GeneratedRegex(
+        @"\b(async|await)\b|\block\s*\(|\b(Task|ValueTask|Thread|Monitor|Interlocked|Stopwatch|DateTime|DateTimeOffset|TimeProvider|ILogger|Console)\b" +
+                        @"|\bEnvironment\.|\bRandom\.Shared\b|\bnew Random\(\s*\)|\bGuid\.NewGuid\b|\b(File|Directory|Socket)\.|\bvolatile\b")]
     private static partial Regex BannedConstruct();
 }

@@ -4,7 +4,9 @@ using Xunit;
 
 namespace Membership.Repo.Tests;
 
-/// <summary>Checks that the documentation is complete, that its references resolve, and that no file contains details of a developer's machine.</summary>
+/// <summary>
+/// Checks that the documentation is complete, that its references resolve, and that no file contains details of a developer's machine.
+/// </summary>
 public partial class DocumentationTests
 {
     public static TheoryData<string> Documents => [.. Repository.TextFiles.Where(path => path.EndsWith(".md", StringComparison.Ordinal))];
@@ -16,7 +18,9 @@ public partial class DocumentationTests
         var folder = Path.GetDirectoryName(path) ?? "";
         var broken = Link().Matches(WithoutCode(Repository.Read(path)))
             .Select(found => found.Groups["target"].Value)
-            .Where(target => !target.Contains("://", StringComparison.Ordinal) && !target.StartsWith('#') && !target.StartsWith("mailto:", StringComparison.Ordinal))
+            .Where(target =>
+                !target.Contains("://", StringComparison.Ordinal) && !target.StartsWith('#')
+                && !target.StartsWith("mailto:", StringComparison.Ordinal))
             .Select(target => target.Split('#')[0])
             .Where(target => !Repository.Exists(Path.Combine(folder, target)));
 
@@ -42,7 +46,9 @@ public partial class DocumentationTests
     public void Index_lists_every_page_of_the_manual()
     {
         var index = Repository.Read("docs/README.md");
-        var pages = Repository.Files("docs", ".md").Select(static path => path["docs/".Length..]).Where(static page => page != "README.md" && !page.StartsWith("adr/", StringComparison.Ordinal));
+        var pages = Repository.Files("docs", ".md")
+            .Select(static path => path["docs/".Length..])
+            .Where(static page => page != "README.md" && !page.StartsWith("adr/", StringComparison.Ordinal));
 
         Assert.All(pages, page => Assert.Contains($"({page})", index, StringComparison.Ordinal));
     }
@@ -64,7 +70,8 @@ public partial class DocumentationTests
     {
         var reasons = Repository.Read("docs/adr/0002-dependencies.md");
         var packages = XDocument.Load(Path.Combine(Repository.Root, "Directory.Packages.props"))
-            .Descendants("PackageVersion").Select(version => version.Attribute("Include")!.Value).ToList(); // restore fails if a PackageVersion has no Include
+            // Restore fails if a PackageVersion has no Include.
+            .Descendants("PackageVersion").Select(version => version.Attribute("Include")!.Value).ToList();
 
         Assert.NotEmpty(packages);
         Assert.All(packages, package => Assert.Matches($@"(?m)^\| `{Regex.Escape(package)}` \|.+\|", reasons));
@@ -73,16 +80,20 @@ public partial class DocumentationTests
     [Fact]
     public void Every_guarantee_names_tests_that_exist()
     {
-        var projects = Repository.Files("tests", ".cs").GroupBy(path => path.Split('/')[2]).ToDictionary(group => group.Key, group => string.Concat(group.Select(Repository.Read)));
+        var projects = Repository.Files("tests", ".cs")
+            .GroupBy(path => path.Split('/')[2])
+            .ToDictionary(group => group.Key, group => string.Concat(group.Select(Repository.Read)));
         var violations = new List<string>();
-        foreach (var line in Repository.ReadLines("docs/guarantees.md").Where(line => line.StartsWith("| ", StringComparison.Ordinal) && !line.StartsWith("| promise", StringComparison.Ordinal)))
+        foreach (var line in Repository.ReadLines("docs/guarantees.md")
+            .Where(line => line.StartsWith("| ", StringComparison.Ordinal) && !line.StartsWith("| promise", StringComparison.Ordinal)))
         {
             var project = "";
             var testCount = 0;
             foreach (var name in InlineCode().Matches(line.Split('|')[2]).Select(found => found.Value.Trim('`')))
             {
                 if (projects.ContainsKey(name)) project = name;
-                else if (projects.TryGetValue(project, out var code) && Regex.IsMatch(code, $@"(void|Task) {Regex.Escape(name)}\(")) testCount++;
+                else if (projects.TryGetValue(project, out var code) && Regex.IsMatch(code, $@"(void|Task) {Regex.Escape(name)}\("))
+                    testCount++;
                 else violations.Add($"{name} is not a test in \"{project}\": {line}");
             }
 
@@ -96,7 +107,9 @@ public partial class DocumentationTests
     [Fact]
     public void Every_guarantee_names_an_exploration_suite_or_explains_why_it_has_none()
     {
-        var rows = Repository.ReadLines("docs/guarantees.md").Where(line => line.StartsWith("| ", StringComparison.Ordinal) && !line.StartsWith("| promise", StringComparison.Ordinal)).ToList();
+        var rows = Repository.ReadLines("docs/guarantees.md")
+            .Where(line => line.StartsWith("| ", StringComparison.Ordinal) && !line.StartsWith("| promise", StringComparison.Ordinal))
+            .ToList();
 
         Assert.NotEmpty(rows);
         Assert.All(rows, row => Assert.Matches(@"^ (`[a-z0-9-]+`|no suite: \S.+)", row.Split('|').ElementAtOrDefault(3) ?? ""));
@@ -105,7 +118,10 @@ public partial class DocumentationTests
     [Fact]
     public void Every_source_folder_has_a_readme()
     {
-        var missing = Repository.Files("src", ".csproj").Select(path => path.Split('/')[1]).Distinct().Where(folder => !Repository.Exists($"src/{folder}/README.md"));
+        var missing = Repository.Files("src", ".csproj")
+            .Select(path => path.Split('/')[1])
+            .Distinct()
+            .Where(folder => !Repository.Exists($"src/{folder}/README.md"));
 
         Assert.Empty(missing);
     }
@@ -128,6 +144,7 @@ public partial class DocumentationTests
     private static partial Regex InlineCode();
 
     // One letter of each word is in a character class, so that the pattern does not match this file.
-    [GeneratedRegex(@"(?<![\w.}])/([w]ork|[r]oot|[h]ome)/\w|[n]uget\.org|[n]pmjs\.(org|com)|[p]ypi\.org|[p]ythonhosted\.org|proxy\.[g]olang\.org|[c]rates\.io|[d]eb\.debian\.org")]
+    [GeneratedRegex(
+        @"(?<![\w.}])/([w]ork|[r]oot|[h]ome)/\w|[n]uget\.org|[n]pmjs\.(org|com)|[p]ypi\.org|[p]ythonhosted\.org|proxy\.[g]olang\.org|[c]rates\.io|[d]eb\.debian\.org")]
     private static partial Regex LocalPathOrRegistryHost();
 }

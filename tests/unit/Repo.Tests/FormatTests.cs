@@ -52,7 +52,8 @@ public partial class FormatTests
     [InlineData("\uFEFFclass A;\n")]
     [InlineData("class A;\r\n")]
     [InlineData("class A;")]
-    public void Encoding_check_detects_a_byte_order_mark_CRLF_and_a_missing_final_newline(string text) => Assert.False(HasUnixLineEndingsAndNoBom(Encoding.UTF8.GetBytes(text)));
+    public void Encoding_check_detects_a_byte_order_mark_CRLF_and_a_missing_final_newline(string text) =>
+        Assert.False(HasUnixLineEndingsAndNoBom(Encoding.UTF8.GetBytes(text)));
 
     [Theory]
     [InlineData("using System.Text;\nusing System.Globalization;\n")]
@@ -60,14 +61,21 @@ public partial class FormatTests
     public void Sort_check_detects_unsorted_using_directives(string text) => Assert.False(AreUsingsSorted(text));
 
     private static IEnumerable<int> FindWideLines(string source) =>
-        CSharpText.WithoutLiterals(source).Split('\n').Index().Where(static line => line.Item.Length > ColumnsMax).Select(static line => line.Index + 1);
+        CSharpText.WithoutLiterals(source)
+            .Split('\n')
+            .Index()
+            .Where(static line => line.Item.Length > ColumnsMax)
+            .Select(static line => line.Index + 1);
 
-    private static bool HasUnixLineEndingsAndNoBom(ReadOnlySpan<byte> file) => !file.StartsWith(Encoding.UTF8.Preamble) && !file.Contains((byte)'\r') && file is [] or [.., (byte)'\n'];
+    private static bool HasUnixLineEndingsAndNoBom(ReadOnlySpan<byte> file) =>
+        !file.StartsWith(Encoding.UTF8.Preamble) && !file.Contains((byte)'\r') && file is [] or [.., (byte)'\n'];
 
     private static bool AreUsingsSorted(string text)
     {
         var names = UsingDirective().Matches(text).Select(match => match.Groups["name"].Value).ToArray();
-        return names.SequenceEqual(names.OrderBy(name => name != "System" && !name.StartsWith("System.", StringComparison.Ordinal)).ThenBy(name => name, StringComparer.OrdinalIgnoreCase));
+        return names.SequenceEqual(
+            names.OrderBy(name => name != "System" && !name.StartsWith("System.", StringComparison.Ordinal))
+                .ThenBy(name => name, StringComparer.OrdinalIgnoreCase));
     }
 
     /// <summary>Matches ordinary using directives. Aliases and static directives follow those and are not matched.</summary>

@@ -3,12 +3,16 @@ using Xunit;
 
 namespace Membership.Repo.Tests;
 
-/// <summary>Checks the layering of the modules (one folder per feature) in the daemon and <c>mbr</c>. Each project's README lists its modules in a table, and a module may use only the modules listed below it.</summary>
+/// <summary>
+/// Checks the layering of the modules (one folder per feature) in the daemon and <c>mbr</c>. Each project's README lists its modules in a
+/// table, and a module may use only the modules listed below it.
+/// </summary>
 public partial class ModuleLayeringTests
 {
     private static readonly string[] Projects = ["Daemon", "Cli"];
 
-    public static TheoryData<string> Modules => [.. Projects.SelectMany(static project => ReadModuleList(project).Select(module => $"{project}/{module}"))];
+    public static TheoryData<string> Modules =>
+        [.. Projects.SelectMany(static project => ReadModuleList(project).Select(module => $"{project}/{module}"))];
 
     [Theory]
     [MemberData(nameof(Modules))]
@@ -17,12 +21,20 @@ public partial class ModuleLayeringTests
         var (project, module) = (path.Split('/')[0], path.Split('/')[1]);
         var modules = ReadModuleList(project);
         var higherModules = modules.Take(modules.IndexOf(module)).ToHashSet();
-        var rootTypes = Repository.Files($"src/{project}", ".cs").Where(path => path.Count(static letter => letter == '/') == 2).Select(Path.GetFileNameWithoutExtension).Where(static name => name != "Program").ToList();   // Program.cs declares no type
+        // Program.cs declares no type.
+        var rootTypes = Repository.Files($"src/{project}", ".cs")
+            .Where(path => path.Count(static letter => letter == '/') == 2)
+            .Select(Path.GetFileNameWithoutExtension)
+            .Where(static name => name != "Program")
+            .ToList();
 
         var violations =
             from file in Repository.Files($"src/{project}/{module}", ".cs")
             let text = Repository.Read(file)
-            from used in CreateModuleUsingPattern(project).Matches(text).Select(static found => found.Groups[1].Value).Where(higherModules.Contains)
+            from used in CreateModuleUsingPattern(project)
+                .Matches(text)
+                .Select(static found => found.Groups[1].Value)
+                .Where(higherModules.Contains)
                 .Concat(rootTypes.Where(name => Regex.IsMatch(text, $@"^(?! *//).*(?<![.\w""]){name}\b(?!"")", RegexOptions.Multiline)))
             select $"{file} uses {used}, which is above {module} in src/{project}/README.md. Move the shared code into the lowest module that needs it, or inject the dependency.";
 
@@ -34,7 +46,11 @@ public partial class ModuleLayeringTests
     {
         foreach (var project in Projects)
         {
-            var folders = Repository.Files($"src/{project}", ".cs").Select(static path => path.Split('/')).Where(static parts => parts.Length > 3).Select(static parts => parts[2]).Distinct();
+            var folders = Repository.Files($"src/{project}", ".cs")
+                .Select(static path => path.Split('/'))
+                .Where(static parts => parts.Length > 3)
+                .Select(static parts => parts[2])
+                .Distinct();
 
             Assert.Equal(folders.Order(StringComparer.Ordinal), ReadModuleList(project).Order(StringComparer.Ordinal));
         }
@@ -52,7 +68,8 @@ public partial class ModuleLayeringTests
         Assert.Empty(violations);
     }
 
-    private static List<string> ReadModuleList(string project) => [.. ModuleTableRow().Matches(Repository.Read($"src/{project}/README.md")).Select(static row => row.Groups[1].Value)];
+    private static List<string> ReadModuleList(string project) =>
+        [.. ModuleTableRow().Matches(Repository.Read($"src/{project}/README.md")).Select(static row => row.Groups[1].Value)];
 
     private static Regex CreateModuleUsingPattern(string project) => new($@"^using Membership\.{project}\.(\w+)", RegexOptions.Multiline);
 

@@ -34,7 +34,8 @@ public class ProjectReferenceTests
         ["Cli"] = ["Client", "Linux", "Settings", "Web"],
     };
 
-    private static readonly string[] ProtocolCores = ["Links", "Totem", "Quorum", "Cpg", "Replication", "Dlm", "Failover", "Node", "Witness"];
+    private static readonly string[] ProtocolCores =
+        ["Links", "Totem", "Quorum", "Cpg", "Replication", "Dlm", "Failover", "Node", "Witness"];
 
     public static TheoryData<string> Projects =>
         [.. Repository.Files("src", ".csproj").Concat(Repository.Files("proto", ".csproj"))];
@@ -56,7 +57,9 @@ public class ProjectReferenceTests
     [MemberData(nameof(Projects))]
     public void Only_protocol_cores_set_IsProtocolCore_and_they_reference_no_packages(string path)
     {
-        var isCore = XDocument.Load(Path.Combine(Repository.Root, path)).Descendants("IsProtocolCore").Any(property => property.Value == "true");
+        var isCore = XDocument.Load(Path.Combine(Repository.Root, path))
+            .Descendants("IsProtocolCore")
+            .Any(property => property.Value == "true");
 
         Assert.Equal(ProtocolCores.Contains(GetProjectName(path)), isCore);
         if (isCore) Assert.Empty(ReadIncludes(path, "PackageReference"));
@@ -93,7 +96,9 @@ public class ProjectReferenceTests
     }
 
     private static IEnumerable<string> ReadIncludes(string path, string itemType) =>
-        XDocument.Load(Path.Combine(Repository.Root, path)).Descendants(itemType).Select(element => element.Attribute("Include")?.Value ?? "?");
+        XDocument.Load(Path.Combine(Repository.Root, path))
+            .Descendants(itemType)
+            .Select(element => element.Attribute("Include")?.Value ?? "?");
 
     private static string GetProjectName(string path) =>
         Path.GetFileNameWithoutExtension(path.Replace('\\', '/')).Replace("Membership.", "", StringComparison.Ordinal);

@@ -5,7 +5,8 @@ namespace Membership.Repo.Tests;
 /// <summary>Gives tests access to the repository's sources and documents. Build output is excluded from the file lists.</summary>
 internal static class Repository
 {
-    private static readonly string[] ExcludedFolders = ["bin", "obj", ".git", ".build", "artifacts", "node_modules", "TestResults", "__pycache__", ".venv"];
+    private static readonly string[] ExcludedFolders =
+        ["bin", "obj", ".git", ".build", "artifacts", "node_modules", "TestResults", "__pycache__", ".venv"];
     private static readonly string[] TextExtensions =
     [
         ".cs", ".csproj", ".props", ".targets", ".sln", ".json", ".md", ".proto", ".sh", ".txt", ".yml", ".yaml", ".html", ".css", ".js",
@@ -17,11 +18,17 @@ internal static class Repository
 
     /// <summary>The sorted paths of all text files, relative to <see cref="Root"/> and with forward slashes.</summary>
     public static IReadOnlyList<string> TextFiles { get; } =
-        [.. EnumerateFiles(Root).Where(path => TextExtensions.Contains(Path.GetExtension(path))).Select(ToRelativePath).Order(StringComparer.Ordinal)];
+        [
+            .. EnumerateFiles(Root)
+                .Where(path => TextExtensions.Contains(Path.GetExtension(path)))
+                .Select(ToRelativePath)
+                .Order(StringComparer.Ordinal),
+        ];
 
     /// <summary>Returns the text files under <paramref name="folder"/> that have the given extension.</summary>
     public static IEnumerable<string> Files(string folder, string extension) =>
-        TextFiles.Where(path => path.StartsWith(folder + "/", StringComparison.Ordinal) && path.EndsWith(extension, StringComparison.Ordinal));
+        TextFiles.Where(
+            path => path.StartsWith(folder + "/", StringComparison.Ordinal) && path.EndsWith(extension, StringComparison.Ordinal));
 
     /// <summary>Reads a file, given its path relative to the repository root.</summary>
     public static string Read(string path) => File.ReadAllText(Path.Combine(Root, path));
@@ -51,6 +58,7 @@ internal static class Repository
             if (File.Exists(Path.Combine(folder, "Membership.sln"))) return folder;
         }
 
-        throw new DirectoryNotFoundException($"Membership.sln not found in any parent folder of {thisFile}; these tests need the source tree that they were built from");
+        throw new DirectoryNotFoundException(
+            $"Membership.sln not found in any parent folder of {thisFile}; these tests need the source tree that they were built from");
     }
 }

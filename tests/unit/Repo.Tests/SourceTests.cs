@@ -59,7 +59,8 @@ public partial class SourceTests
             {
                 var id = int.Parse(found.Groups["id"].Value, System.Globalization.CultureInfo.InvariantCulture);
                 if (!seen.TryAdd(id, path)) violations.Add($"event id {id} is used twice: {seen[id]} and {path}");
-                if (!EventRanges.ContainsKey(id / 1000)) violations.Add($"event id {id} in {path} is outside the ranges assigned to components");
+                if (!EventRanges.ContainsKey(id / 1000))
+                    violations.Add($"event id {id} in {path} is outside the ranges assigned to components");
             }
         }
 
@@ -69,8 +70,15 @@ public partial class SourceTests
     [Fact]
     public void Every_daemon_log_event_is_documented()
     {
-        var rows = Repository.ReadLines("docs/operating/logs.md").Select(static line => line.Split('|')).Where(static cells => cells.Length > 3).SelectMany(static cells => cells[1].Split(',', StringSplitOptions.TrimEntries)).ToHashSet();
-        var logged = Sources.Where(static path => path.StartsWith("src/Daemon/", StringComparison.Ordinal)).SelectMany(path => EventId().Matches(Repository.Read(path))).Select(static found => found.Groups["id"].Value).ToList();
+        var rows = Repository.ReadLines("docs/operating/logs.md")
+            .Select(static line => line.Split('|'))
+            .Where(static cells => cells.Length > 3)
+            .SelectMany(static cells => cells[1].Split(',', StringSplitOptions.TrimEntries))
+            .ToHashSet();
+        var logged = Sources.Where(static path => path.StartsWith("src/Daemon/", StringComparison.Ordinal))
+            .SelectMany(path => EventId().Matches(Repository.Read(path)))
+            .Select(static found => found.Groups["id"].Value)
+            .ToList();
 
         Assert.NotEmpty(logged);
         Assert.Empty(logged.Except(rows));
@@ -80,7 +88,10 @@ public partial class SourceTests
     public void Every_invariant_that_the_code_checks_is_documented()
     {
         var listed = Repository.Exists("docs/protocol/invariants.md") ? Repository.Read("docs/protocol/invariants.md") : "";
-        var checkedIds = Sources.Concat(Repository.Files("tests", ".cs")).SelectMany(path => InvariantId().Matches(Repository.Read(path))).Select(static found => found.Groups["id"].Value).ToHashSet();
+        var checkedIds = Sources.Concat(Repository.Files("tests", ".cs"))
+            .SelectMany(path => InvariantId().Matches(Repository.Read(path)))
+            .Select(static found => found.Groups["id"].Value)
+            .ToHashSet();
 
         Assert.Contains("TOTEM-4", checkedIds);
         Assert.Empty(checkedIds.Where(id => !Regex.IsMatch(listed, $@"(?<![\w-]){Regex.Escape(id)}(?![\w-])")).Order());
@@ -102,7 +113,10 @@ public partial class SourceTests
             from Match found in OuterTypeName().Matches(Repository.Read(path))
             group path.Split('/')[1] by found.Groups["name"].Value;
 
-        Assert.Empty(from type in types where type.Distinct().Count() > 1 && !PerProgramTypeNames.Contains(type.Key) select $"{type.Key} is declared in {string.Join(" and ", type.Distinct())}; give the types distinct names");
+        Assert.Empty(
+            from type in types
+            where type.Distinct().Count() > 1 && !PerProgramTypeNames.Contains(type.Key)
+            select $"{type.Key} is declared in {string.Join(" and ", type.Distinct())}; give the types distinct names");
     }
 
     [Fact]
@@ -120,11 +134,13 @@ public partial class SourceTests
     private static bool HasDocComment(string[] lines, int at)
     {
         var above = at - 1;
-        while (above >= 0 && (lines[above].TrimStart().StartsWith('[') || lines[above].TrimEnd().EndsWith(")]", StringComparison.Ordinal))) above--;
+        while (above >= 0 && (lines[above].TrimStart().StartsWith('[') || lines[above].TrimEnd().EndsWith(")]", StringComparison.Ordinal)))
+            above--;
         return above >= 0 && lines[above].TrimStart().StartsWith("///", StringComparison.Ordinal);
     }
 
-    [GeneratedRegex(@"^\s*public\s+(?:(?:static|sealed|abstract|partial|readonly|ref|unsafe)\s+)*(?:class|interface|enum|delegate\s+\S+|record(?:\s+(?:class|struct))?|struct)\s+(?<name>\w+)")]
+    [GeneratedRegex(
+        @"^\s*public\s+(?:(?:static|sealed|abstract|partial|readonly|ref|unsafe)\s+)*(?:class|interface|enum|delegate\s+\S+|record(?:\s+(?:class|struct))?|struct)\s+(?<name>\w+)")]
     private static partial Regex PublicType();
 
     [GeneratedRegex(@"^(?:public|internal|file)\s.*\b(?:class|interface|enum|record|struct|delegate)\b")]
@@ -133,7 +149,9 @@ public partial class SourceTests
     [GeneratedRegex(@"\[LoggerMessage\(\s*(?:EventId\s*=\s*)?(?<id>\d+)")]
     private static partial Regex EventId();
 
-    [GeneratedRegex(@"^(?:public|internal) (?:(?:static|sealed|abstract|partial|readonly|ref|unsafe) )*(?:class|interface|enum|record(?: (?:class|struct))?|struct) (?<name>\w+)", RegexOptions.Multiline)]
+    [GeneratedRegex(
+        @"^(?:public|internal) (?:(?:static|sealed|abstract|partial|readonly|ref|unsafe) )*(?:class|interface|enum|record(?: (?:class|struct))?|struct) (?<name>\w+)",
+        RegexOptions.Multiline)]
     private static partial Regex OuterTypeName();
 
     [GeneratedRegex(@"Invariant\.Holds\([^;]*?,\s*""(?<id>[A-Z]+-?\d+)""\s*[,)]")]

@@ -4,7 +4,9 @@ using Xunit;
 
 namespace Membership.Repo.Tests;
 
-/// <summary>Tests the tarball for systems without dpkg by unpacking it into a temporary directory that is laid out like Fedora 42.</summary>
+/// <summary>
+/// Tests the tarball for systems without dpkg by unpacking it into a temporary directory that is laid out like Fedora 42.
+/// </summary>
 [SupportedOSPlatform("linux")]
 public sealed class TarballTests : IDisposable
 {

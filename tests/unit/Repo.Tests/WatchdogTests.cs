@@ -17,16 +17,20 @@ public class WatchdogTests
     [Fact]
     public void Test_script_that_clears_the_environment_disables_real_watchdogs_again()
     {
-        var scriptsClearingEnvironment = Repository.Files("tests", ".sh").Where(static path => Repository.Read(path).Contains("env -i", StringComparison.Ordinal)).ToList();
+        var scriptsClearingEnvironment = Repository.Files("tests", ".sh")
+            .Where(static path => Repository.Read(path).Contains("env -i", StringComparison.Ordinal))
+            .ToList();
 
         Assert.NotEmpty(scriptsClearingEnvironment);
-        Assert.All(scriptsClearingEnvironment, static path => Assert.Contains(NoWatchdogVariable, Repository.Read(path), StringComparison.Ordinal));
+        Assert.All(scriptsClearingEnvironment, static path =>
+            Assert.Contains(NoWatchdogVariable, Repository.Read(path), StringComparison.Ordinal));
     }
 
     [Fact]
     public void Only_the_keeper_program_creates_real_watchdogs_and_only_one_file_calls_ioctl()
     {
-        static IEnumerable<string> FindFilesContaining(string text) => Repository.Files("src", ".cs").Where(path => Repository.Read(path).Contains(text, StringComparison.Ordinal));
+        static IEnumerable<string> FindFilesContaining(string text) =>
+            Repository.Files("src", ".cs").Where(path => Repository.Read(path).Contains(text, StringComparison.Ordinal));
 
         Assert.Equal(["src/Keeper/Program.cs"], FindFilesContaining("new KernelWatchdogProvider("));
         Assert.Equal(["src/Keeper/Watchdog/KernelWatchdog.cs"], FindFilesContaining("\"ioctl\""));

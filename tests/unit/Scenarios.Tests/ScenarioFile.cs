@@ -2,7 +2,9 @@ using System.Text;
 
 namespace Membership.Scenarios.Tests;
 
-/// <summary>A parsed scenario file: leading comment lines, then blocks that consist of commands, a <c>----</c> line and the expected output.</summary>
+/// <summary>
+/// A parsed scenario file: leading comment lines, then blocks that consist of commands, a <c>----</c> line and the expected output.
+/// </summary>
 public sealed record ScenarioFile(string Header, IReadOnlyList<ScenarioBlock> Blocks)
 {
     private const string Divider = "----";
@@ -11,7 +13,8 @@ public sealed record ScenarioFile(string Header, IReadOnlyList<ScenarioBlock> Bl
     /// <exception cref="FormatException">The first line is not a comment that describes the scenario.</exception>
     public static ScenarioFile Parse(string text)
     {
-        if (!text.StartsWith("# ", StringComparison.Ordinal)) throw new FormatException("the first line must be a comment that describes the scenario: '# ...'");
+        if (!text.StartsWith("# ", StringComparison.Ordinal))
+            throw new FormatException("the first line must be a comment that describes the scenario: '# ...'");
         var lines = text.Split('\n');
         var header = lines.TakeWhile(line => line.StartsWith('#')).ToList();
         var blocks = new List<ScenarioBlock>();

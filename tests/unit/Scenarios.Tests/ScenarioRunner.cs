@@ -10,15 +10,19 @@ namespace Membership.Scenarios.Tests;
 
 /// <summary>Runs the commands of a scenario against a simulated cluster and records the events that its nodes report.</summary>
 /// <remarks>
-/// Nodes are given by id, and durations need a unit. The commands are <c>cluster</c>, <c>start</c>, <c>submit</c>, <c>step until=</c>, <c>advance</c>, <c>settle</c>, <c>cut</c>, <c>heal</c>,
-/// <c>drop</c>, <c>keep</c>, <c>replay</c>, <c>crash</c>, <c>restart</c>, <c>pause</c>, <c>leave</c>, <c>summary</c>. docs/testing.md describes their arguments.
+/// Nodes are given by id, and durations need a unit. The commands are <c>cluster</c>, <c>start</c>, <c>submit</c>, <c>step until=</c>,
+/// <c>advance</c>, <c>settle</c>, <c>cut</c>, <c>heal</c>, <c>drop</c>, <c>keep</c>, <c>replay</c>, <c>crash</c>, <c>restart</c>,
+/// <c>pause</c>, <c>leave</c>, <c>summary</c>. docs/testing.md describes their arguments.
 /// </remarks>
 public sealed partial class ScenarioRunner
 {
     private const int MaxDeliveriesShown = 8;
     private static readonly TimeSpan SettleTimeout = TimeSpan.FromSeconds(120);
 
-    /// <summary>The time without events after which the cluster counts as settled. It exceeds the longest heartbeat interval (2 s, between non-neighbours).</summary>
+    /// <summary>
+    /// The time without events after which the cluster counts as settled. It exceeds the longest heartbeat interval (2 s, between
+    /// non-neighbours).
+    /// </summary>
     private static readonly TimeSpan QuietPeriod = TimeSpan.FromSeconds(3);
     private static readonly TimeSpan StepUntilTimeout = TimeSpan.FromSeconds(20);
 
@@ -77,7 +81,8 @@ public sealed partial class ScenarioRunner
     {
         var words = ArgumentPattern().Matches(command).Select(match => match.Value).ToList();
         var named = words.Skip(1).Where(word => word.Contains('=', StringComparison.Ordinal) && !word.StartsWith('"'))
-            .ToDictionary(word => word[..word.IndexOf('=', StringComparison.Ordinal)], word => word[(word.IndexOf('=', StringComparison.Ordinal) + 1)..]);
+            .ToDictionary(word => word[..word.IndexOf('=', StringComparison.Ordinal)], word =>
+                word[(word.IndexOf('=', StringComparison.Ordinal) + 1)..]);
         var positional = words.Skip(1).Where(word => !word.Contains('=', StringComparison.Ordinal) || word.StartsWith('"')).ToList();
         switch (words[0])
         {
@@ -110,9 +115,12 @@ public sealed partial class ScenarioRunner
             LinkDownTimeout = ParseDuration(named, "link-down", 600),
         };
         _shownTopics = [.. (named.GetValueOrDefault("show") ?? "views,messages,gather").Split(',')];
-        _world = new SimulatedCluster(_options, ulong.Parse(named.GetValueOrDefault("seed") ?? "1", CultureInfo.InvariantCulture), new KeyedHashCipherSuite());
-        foreach (var host in _world.Hosts) host.SupportedProtocolVersion = 0;   // scenarios test the ring; protocol version messages would only add token traffic
-        _world.Network.Options = new NetworkOptions { Latency = (long)ParseDuration(named, "hop", 1).TotalNanoseconds, PortUnreachableProbability = 1 };
+        _world = new SimulatedCluster(
+            _options, ulong.Parse(named.GetValueOrDefault("seed") ?? "1", CultureInfo.InvariantCulture), new KeyedHashCipherSuite());
+        // Scenarios test the ring; protocol version messages would only add token traffic.
+        foreach (var host in _world.Hosts) host.SupportedProtocolVersion = 0;
+        _world.Network.Options =
+            new NetworkOptions { Latency = (long)ParseDuration(named, "hop", 1).TotalNanoseconds, PortUnreachableProbability = 1 };
         _world.Network.DropFilter = OnSent;
         _world.LogEventReported = OnLogEvent;
         _world.ViewInstalled = (host, view) => AddOutput("views", host, NodeEventFormatter.Format(view));
@@ -152,7 +160,9 @@ public sealed partial class ScenarioRunner
         if (_awaitedSend is { } awaited && awaited.Kind == kind && awaited.Node == datagram.SenderIndex) _sendSeen = true;
         foreach (var filter in _filters)
         {
-            if ((filter.Kind is { } wanted && wanted != kind) || (filter.From is { } from && from != datagram.SenderIndex) || (filter.To is { } target && target != to)) continue;
+            if ((filter.Kind is { } wanted && wanted != kind) || (filter.From is { } from && from != datagram.SenderIndex)
+                || (filter.To is { } target && target != to))
+                continue;
             if (filter.RemainingMatches-- <= 0) continue;
             if (!filter.KeepsCopy) return true;
             _keptForReplay.Add((datagram.Bytes.ToArray(), datagram.SenderIndex, datagram.Link, to));
@@ -168,7 +178,8 @@ public sealed partial class ScenarioRunner
             : Encoding.ASCII.GetBytes(positional[1].Trim('"'));
         var count = named.TryGetValue("times", out var times) ? int.Parse(times, CultureInfo.InvariantCulture) : 1;
         var result = GetHost(positional[0]).Submit(payload, level, count);
-        if (result.Status != SubmitStatus.Accepted) _outputLines.Add((GetHost(positional[0]).NodeIndex, $"submit refused: {NodeEventFormatter.FormatEnumName(result.Status)}"));
+        if (result.Status != SubmitStatus.Accepted)
+            _outputLines.Add((GetHost(positional[0]).NodeIndex, $"submit refused: {NodeEventFormatter.FormatEnumName(result.Status)}"));
     }
 
     private void StepUntil(string condition)
@@ -197,7 +208,9 @@ public sealed partial class ScenarioRunner
         _awaitedSend = null;
     }
 
-    /// <summary>Runs until every running node is operational with an empty send queue, and no event has been reported for the quiet period.</summary>
+    /// <summary>
+    /// Runs until every running node is operational with an empty send queue, and no event has been reported for the quiet period.
+    /// </summary>
     private void Settle()
     {
         var quiet = (long)QuietPeriod.TotalNanoseconds;
@@ -207,7 +220,9 @@ public sealed partial class ScenarioRunner
         {
             World.RunTo(World.Now + (quiet / 64));
             if (_eventCount != seen) (seen, since) = (_eventCount, World.Now);
-            if (World.Now - since >= quiet && World.Hosts.All(host => host.Node is null or { RingState: TotemState.Operational, QueuedBytes: 0 })) return;
+            if (World.Now - since >= quiet
+                && World.Hosts.All(host => host.Node is null or { RingState: TotemState.Operational, QueuedBytes: 0 }))
+                return;
         }
         _outputLines.Add((-1, "not settled"));
     }
@@ -274,7 +289,10 @@ public sealed partial class ScenarioRunner
         if (_shownTopics.Contains(topic)) _outputLines.Add((host.NodeIndex, RingIncarnationPattern().Replace(text, "$1")));
     }
 
-    /// <summary>Merges identical output lines. The n-th occurrences of a text on all nodes become one line, placed where the earliest of them appeared.</summary>
+    /// <summary>
+    /// Merges identical output lines. The n-th occurrences of a text on all nodes become one line, placed where the earliest of them
+    /// appeared.
+    /// </summary>
     private List<string> MergeIdenticalLines()
     {
         var places = new Dictionary<(string Text, int Time), (int Place, List<int> Nodes)>();
@@ -288,7 +306,10 @@ public sealed partial class ScenarioRunner
         return
         [
             .. places.OrderBy(entry => entry.Value.Place)
-                .Select(entry => entry.Value.Nodes[0] < 0 ? entry.Key.Text : $"{string.Join(',', entry.Value.Nodes.Order().Select(node => node + 1))}: {entry.Key.Text}"),
+                .Select(entry =>
+                    entry.Value.Nodes[0] < 0
+                        ? entry.Key.Text
+                        : $"{string.Join(',', entry.Value.Nodes.Order().Select(node => node + 1))}: {entry.Key.Text}"),
         ];
     }
 
@@ -297,12 +318,16 @@ public sealed partial class ScenarioRunner
     private IEnumerable<SimulatedHost> HostsOf(List<string> positional) =>
         positional.Contains("all") ? World.Hosts : positional.Where(word => char.IsDigit(word[0])).Select(GetHost);
 
-    private static List<int> ParseNodeSet(string text) => [.. text.Trim('(', ')').Split(',').Select(number => int.Parse(number, CultureInfo.InvariantCulture) - 1)];
+    private static List<int> ParseNodeSet(string text) =>
+        [.. text.Trim('(', ')').Split(',').Select(number => int.Parse(number, CultureInfo.InvariantCulture) - 1)];
 
-    private static DatagramKind ParseKind(string word) => Enum.Parse<DatagramKind>(word.Replace("-", "", StringComparison.Ordinal), ignoreCase: true);
+    private static DatagramKind ParseKind(string word) =>
+        Enum.Parse<DatagramKind>(word.Replace("-", "", StringComparison.Ordinal), ignoreCase: true);
 
     private static TimeSpan ParseDuration(Dictionary<string, string> named, string name, int milliseconds) =>
-        named.TryGetValue(name, out var text) ? TimeSpan.FromMicroseconds(ParseNanoseconds(text) / 1000) : TimeSpan.FromMilliseconds(milliseconds);
+        named.TryGetValue(name, out var text)
+            ? TimeSpan.FromMicroseconds(ParseNanoseconds(text) / 1000)
+            : TimeSpan.FromMilliseconds(milliseconds);
 
     private static long ParseNanoseconds(string text)
     {

@@ -3,10 +3,14 @@ using Xunit;
 
 namespace Membership.Scenarios.Tests;
 
-/// <summary>Runs every file in tests/unit/Scenarios.Tests/scenarios. REWRITE=1 writes the actual output into the files. Commit a rewritten file only if you can explain each line.</summary>
+/// <summary>
+/// Runs every file in tests/unit/Scenarios.Tests/scenarios. REWRITE=1 writes the actual output into the files. Commit a rewritten file only
+/// if you can explain each line.
+/// </summary>
 public class ScenarioTests
 {
-    public static TheoryData<string> Names => new(Directory.GetFiles(Folder(), "*.txt").Select(path => Path.GetFileNameWithoutExtension(path)).Order());
+    public static TheoryData<string> Names =>
+        new(Directory.GetFiles(Folder(), "*.txt").Select(path => Path.GetFileNameWithoutExtension(path)).Order());
 
     [Theory]
     [MemberData(nameof(Names))]

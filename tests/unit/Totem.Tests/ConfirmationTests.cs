@@ -2,7 +2,9 @@ using Xunit;
 
 namespace Membership.Totem.Tests;
 
-/// <summary>Tests ring confirmation: the latest time at which all members are known to have been in the ring. Leases count from that time.</summary>
+/// <summary>
+/// Tests ring confirmation: the latest time at which all members are known to have been in the ring. Leases count from that time.
+/// </summary>
 public sealed class ConfirmationTests
 {
     private static readonly TimeSpan TokenHoldTime = TimeSpan.FromMilliseconds(200);
@@ -18,7 +20,9 @@ public sealed class ConfirmationTests
 
         Assert.True(ring.RunUntil(() => ring[1].LastRingConfirmation != before, TimeSpan.FromSeconds(1)));
 
-        Assert.True(ring.Now - ring[1].LastRingConfirmation!.Value.Since >= hop * 3, $"confirmed as of {ring[1].LastRingConfirmation!.Value.Since}, current time {ring.Now}");
+        Assert.True(
+            ring.Now - ring[1].LastRingConfirmation!.Value.Since >= hop * 3,
+            $"confirmed as of {ring[1].LastRingConfirmation!.Value.Since}, current time {ring.Now}");
         Assert.Equal(ring[1].Core.View!.Id.Ring, ring[1].LastRingConfirmation!.Value.Ring);
     }
 

@@ -24,7 +24,8 @@ public sealed class DataStructureTests
 
             var all = new NodeSet((1UL << nodes) - 1);
             var cliques = new MembershipCliqueFinder(nodes, votes);
-            for (var self = 0; self < nodes; self++) Assert.Equal(FindCliqueByBruteForce(self, all, matrix, cliques), cliques.FindMembershipOf(self, all, matrix));
+            for (var self = 0; self < nodes; self++)
+                Assert.Equal(FindCliqueByBruteForce(self, all, matrix, cliques), cliques.FindMembershipOf(self, all, matrix));
         }
     }
 
@@ -83,7 +84,8 @@ public sealed class DataStructureTests
 
         Assert.Equal(0, queue.QueuedBytes);
         Assert.Equal(sent.Count, received.Count);
-        Assert.All(sent.Zip(received), pair => Assert.True(pair.First.Level == pair.Second.Level && pair.First.Bytes.AsSpan().SequenceEqual(pair.Second.Bytes)));
+        Assert.All(sent.Zip(received), pair =>
+            Assert.True(pair.First.Level == pair.Second.Level && pair.First.Bytes.AsSpan().SequenceEqual(pair.Second.Bytes)));
     }
 
     [Fact]
@@ -175,7 +177,8 @@ public sealed class DataStructureTests
     {
         var (holdDown, at, time) = (new FlapDamper(), new Instant(0), TimeSpan.Zero);
 
-        for (var flap = 0; flap < 2_000_000; flap++) at += time = flap % 7 == 6 ? holdDown.RecordReceiveFailure(at) : holdDown.RecordFlap(at);
+        for (var flap = 0; flap < 2_000_000; flap++)
+            at += time = flap % 7 == 6 ? holdDown.RecordReceiveFailure(at) : holdDown.RecordFlap(at);
 
         Assert.Equal(TimeSpan.FromMinutes(1), time);
     }
@@ -222,13 +225,17 @@ public sealed class DataStructureTests
         ring.RunFor(TimeSpan.FromSeconds(1));
         ring.ReconnectPair(2, 3);
         ring.RunFor(TimeSpan.FromSeconds(2));
-        Assert.Equal(7, corpus.Select(packet => packet[0]).Distinct().Count(kind => kind is >= 1 and <= 7) + (corpus.Any(packet => packet[0] == 5) ? 0 : 1));
+        Assert.Equal(
+            7,
+            corpus.Select(packet => packet[0]).Distinct().Count(kind => kind is >= 1 and <= 7)
+            + (corpus.Any(packet => packet[0] == 5) ? 0 : 1));
 
         for (var i = 0; i < 50_000; i++)
         {
             var packet = (byte[])corpus[random.Next(corpus.Count)].Clone();
             if (random.Next(3) == 0) packet = packet[..random.Next(packet.Length + 1)];
-            for (var flips = random.Next(4); flips > 0 && packet.Length > 1; flips--) packet[1 + random.Next(packet.Length - 1)] = (byte)random.Next(256);
+            for (var flips = random.Next(4); flips > 0 && packet.Length > 1; flips--)
+                packet[1 + random.Next(packet.Length - 1)] = (byte)random.Next(256);
             var target = ring.Nodes[random.Next(3)];
             target.ReceivePacket((target.Position + 1) % 3, ring.Nodes[(target.Position + 1) % 3].Incarnation, packet);
         }
@@ -255,7 +262,8 @@ public sealed class DataStructureTests
         }
     }
 
-    private static bool IsLower(NodeSet left, NodeSet right) => left != right && left.Contains(new NodeSet(left.Bits ^ right.Bits).FirstPosition);
+    private static bool IsLower(NodeSet left, NodeSet right) =>
+        left != right && left.Contains(new NodeSet(left.Bits ^ right.Bits).FirstPosition);
 
     private static bool IsClique(NodeSet set, ConnectivityMatrix matrix)
     {

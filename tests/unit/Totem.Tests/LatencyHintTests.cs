@@ -2,7 +2,9 @@ using Xunit;
 
 namespace Membership.Totem.Tests;
 
-/// <summary>Tests how a message's latency hint affects when the token moves on after a safe message. Times are measured in network hops.</summary>
+/// <summary>
+/// Tests how a message's latency hint affects when the token moves on after a safe message. Times are measured in network hops.
+/// </summary>
 public sealed class LatencyHintTests
 {
     private const int NodeCount = 3;

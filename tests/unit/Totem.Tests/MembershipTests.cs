@@ -13,7 +13,9 @@ public sealed class MembershipTests
         ring.Crash(3);
 
         var survivors = ring.Nodes.Where(node => node.Position != 2).ToList();
-        Assert.True(ring.RunUntil(() => survivors.All(node => node.Core.View!.Members.Count == 4 && node.Core.State == TotemState.Operational), TimeSpan.FromMilliseconds(160)));
+        Assert.True(ring.RunUntil(
+            () => survivors.All(node => node.Core.View!.Members.Count == 4 && node.Core.State == TotemState.Operational),
+            TimeSpan.FromMilliseconds(160)));
         Assert.Single(survivors.Select(node => node.Core.View!.Id).Distinct());
         Assert.All(survivors, node => Assert.Equal(3, node.Views.Count));
         Assert.All(survivors, node => Assert.True(node.Views[1].IsTransitional));
@@ -31,7 +33,8 @@ public sealed class MembershipTests
             ring.ShouldDrop = (_, _, _) => random.NextDouble() < 0.1;
             for (var i = 0; i < 40; i++)
             {
-                foreach (var node in ring.Nodes) node.Submit($"{node.Position}-{i}", i % 4 == 0 ? DeliveryLevel.Safe : DeliveryLevel.Agreed);
+                foreach (var node in ring.Nodes)
+                    node.Submit($"{node.Position}-{i}", i % 4 == 0 ? DeliveryLevel.Safe : DeliveryLevel.Agreed);
                 ring.RunFor(TimeSpan.FromMicroseconds(random.Next(500)));
             }
 
@@ -41,7 +44,8 @@ public sealed class MembershipTests
             var survivors = ring.Nodes.Where(node => node.Position != crashed - 1).ToList();
             Assert.All(survivors, node => Assert.Equal(4, node.Core.View!.Members.Count));
             Assert.Single(survivors.Select(node => node.DeliveredTexts).Distinct());
-            Assert.All(survivors, node => Assert.Equal(40, node.DeliveredMessages.Count(m => m.Delivery.Sender == ring.Table[node.Position])));
+            Assert.All(
+                survivors, node => Assert.Equal(40, node.DeliveredMessages.Count(m => m.Delivery.Sender == ring.Table[node.Position])));
         }
     }
 
@@ -86,7 +90,8 @@ public sealed class MembershipTests
         for (var i = 0; i < 100; i++) ring[4].Submit($"{i}");
         ring[4].Core.Leave(ring.Now, ring[4]);
 
-        Assert.True(ring.RunUntil(() => ring.Nodes.Take(3).All(node => node.Core.View!.Members.Count == 3), TimeSpan.FromMilliseconds(100)));
+        Assert.True(
+            ring.RunUntil(() => ring.Nodes.Take(3).All(node => node.Core.View!.Members.Count == 3), TimeSpan.FromMilliseconds(100)));
         ring.RunFor(Second);
 
         Assert.True(ring[4].HasLeft);

@@ -59,7 +59,8 @@ public sealed class ReconfigureTests
         {
             var random = new Random(seed);
             var loss = seed % 2 * random.NextDouble() * 0.1;
-            var ring = new TestRing(10, options => options.Self.Value % 2 == 0 ? options with { Nodes = RandomTableWithEvenNodes(random) } : options);
+            var ring = new TestRing(
+                10, options => options.Self.Value % 2 == 0 ? options with { Nodes = RandomTableWithEvenNodes(random) } : options);
             var members = ring.Nodes.Where(node => node.Position % 2 == 1).ToList();
             foreach (var node in ring.Nodes) node.IsUp = false;
             foreach (var node in members) ring.Start(node.Position + 1);
@@ -113,7 +114,11 @@ public sealed class ReconfigureTests
         {
             foreach (var number in new[] { 2, 1, 3 })
             {
-                ring.Reconfigure(number, options => options.WithTimingProfile(TimeSpan.FromMilliseconds(token), TimeSpan.FromMilliseconds(token * 1.2), TimeSpan.FromMilliseconds(linkDown)) with { Votes = [1, 2, 3] });
+                ring.Reconfigure(
+                    number,
+                    options => options.WithTimingProfile(
+                        TimeSpan.FromMilliseconds(token), TimeSpan.FromMilliseconds(token * 1.2),
+                        TimeSpan.FromMilliseconds(linkDown)) with { Votes = [1, 2, 3] });
                 ring.RunFor(TimeSpan.FromMilliseconds(1));
             }
 
@@ -131,11 +136,14 @@ public sealed class ReconfigureTests
         Assert.Throws<InvariantBrokenException>(() => ring.Reconfigure(2, options => options with { Nodes = CreateNodeTable(1, 2, 3) }));
     }
 
-    /// <summary>A node that one member holds out for flapping is held out by all members, even if its position differs between their node tables.</summary>
+    /// <summary>
+    /// A node that one member holds out for flapping is held out by all members, even if its position differs between their node tables.
+    /// </summary>
     [Fact]
     public void Held_out_node_is_announced_correctly_by_a_member_with_a_different_node_table()
     {
-        var ring = new TestRing(5, options => options with { Nodes = options.Self.Value == 4 ? CreateNodeTable(2, 3, 4, 5) : CreateNodeTable(1, 2, 3, 4, 5) });
+        var ring = new TestRing(
+            5, options => options with { Nodes = options.Self.Value == 4 ? CreateNodeTable(2, 3, 4, 5) : CreateNodeTable(1, 2, 3, 4, 5) });
         ring[1].IsUp = false;
         foreach (var number in new[] { 2, 3, 4, 5 }) ring.Start(number);
         ring.RunFor(Second);
@@ -168,7 +176,8 @@ public sealed class ReconfigureTests
     private static void AssertNoNodeLeft(TestNode node)
     {
         Assert.All(node.Views, view => Assert.Empty(view.Left));
-        Assert.DoesNotContain(node.LogEvents, logEvent => logEvent is TotemLogEvent.FlappingNodeExcluded or TotemLogEvent.MalformedPacketDropped);
+        Assert.DoesNotContain(
+            node.LogEvents, logEvent => logEvent is TotemLogEvent.FlappingNodeExcluded or TotemLogEvent.MalformedPacketDropped);
     }
 
     private static void GenerateLoad(TestRing ring, IEnumerable<TestNode> senders, ref int sent, TimeSpan time)
@@ -196,7 +205,9 @@ public sealed class ReconfigureTests
 
     private static IEnumerable<TestNode> Members(TestRing ring) => ring.Nodes.Skip(1);
 
-    /// <summary>Returns a node table with the nodes 2, 4, 6, 8 and 10, and a random subset of the odd-numbered nodes, which never run.</summary>
+    /// <summary>
+    /// Returns a node table with the nodes 2, 4, 6, 8 and 10, and a random subset of the odd-numbered nodes, which never run.
+    /// </summary>
     private static NodeTable RandomTableWithEvenNodes(Random random) =>
         new(Enumerable.Range(1, 10).Where(id => id % 2 == 0 || random.Next(2) == 0).Select(id => new NodeId((ushort)id)));
 

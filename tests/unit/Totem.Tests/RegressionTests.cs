@@ -71,7 +71,8 @@ public sealed class RegressionTests
         var ring = OrderingTests.CreateFormedRing(3);
         ring[holder].Submit("first");
         ring.RunFor(Second);
-        for (var ahead = 2UL; ahead <= 4; ahead++) ring[1].ReceivePacket(1, ring[2].Incarnation, Frame(ring, ring.Table[1], new Seq(ahead), 0));
+        for (var ahead = 2UL; ahead <= 4; ahead++)
+            ring[1].ReceivePacket(1, ring[2].Incarnation, Frame(ring, ring.Table[1], new Seq(ahead), 0));
         ring[1].Submit("one");
         ring.RunFor(Second);
 
@@ -143,7 +144,8 @@ public sealed class RegressionTests
         ring.ShouldDrop = (from, _, packet) =>
         {
             if (packet[0] != (byte)PacketKind.CommitToken || from != 2 || !commit.TryRead(packet.AsSpan(1))) return false;
-            commit.SetOldRingState(1, commit.GetOldRingState(1) with { HighestSeq = new Seq(ulong.MaxValue), Aru = new Seq(ulong.MaxValue) });
+            commit.SetOldRingState(
+                1, commit.GetOldRingState(1) with { HighestSeq = new Seq(ulong.MaxValue), Aru = new Seq(ulong.MaxValue) });
             commit.Write(packet);
             return false;
         };
@@ -152,7 +154,8 @@ public sealed class RegressionTests
         ring[3].MarkDead(0);
         ring[3].MarkReachable(0);
 
-        Assert.True(ring.RunUntil(() => ring.Nodes.All(node => node.Views.Count >= 3 && node.Core.State == TotemState.Operational), Second * 3));
+        Assert.True(
+            ring.RunUntil(() => ring.Nodes.All(node => node.Views.Count >= 3 && node.Core.State == TotemState.Operational), Second * 3));
     }
 
     [Fact]
@@ -165,7 +168,8 @@ public sealed class RegressionTests
             ring.ShouldDrop = (_, _, _) => random.NextDouble() < 0.1;
             for (var i = 0; i < 60; i++)
             {
-                foreach (var node in ring.Nodes) node.Submit(new byte[random.Next(3000)], i % 4 == 0 ? DeliveryLevel.Safe : DeliveryLevel.Agreed);
+                foreach (var node in ring.Nodes)
+                    node.Submit(new byte[random.Next(3000)], i % 4 == 0 ? DeliveryLevel.Safe : DeliveryLevel.Agreed);
                 ring.RunFor(TimeSpan.FromMicroseconds(random.Next(500)));
             }
 
@@ -175,7 +179,8 @@ public sealed class RegressionTests
             var survivors = ring.Nodes.Take(3).ToList();
             Assert.All(survivors, node => Assert.Equal(3, node.Core.View!.Members.Count));
             Assert.Single(survivors.Select(node => node.DeliveredTexts).Distinct());
-            Assert.All(survivors, node => Assert.Equal(60, node.DeliveredMessages.Count(m => m.Delivery.Sender == ring.Table[node.Position])));
+            Assert.All(
+                survivors, node => Assert.Equal(60, node.DeliveredMessages.Count(m => m.Delivery.Sender == ring.Table[node.Position])));
         }
     }
 
@@ -190,5 +195,8 @@ public sealed class RegressionTests
     }
 
     private static IEnumerable<(int Left, int Right)> CrossPartitionPairs() =>
-        from left in Enumerable.Range(1, 6) from right in Enumerable.Range(1, 6) where left < right && (left - 1) / 2 != (right - 1) / 2 select (left, right);
+        from left in Enumerable.Range(1, 6)
+        from right in Enumerable.Range(1, 6)
+        where left < right && (left - 1) / 2 != (right - 1) / 2
+        select (left, right);
 }

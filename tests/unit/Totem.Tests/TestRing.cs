@@ -3,7 +3,9 @@ using Membership.Testing;
 
 namespace Membership.Totem.Tests;
 
-/// <summary>Runs a few Totem nodes on virtual time over ideal links. A test can disconnect node pairs, drop packets and advance the clock.</summary>
+/// <summary>
+/// Runs a few Totem nodes on virtual time over ideal links. A test can disconnect node pairs, drop packets and advance the clock.
+/// </summary>
 internal sealed class TestRing : DiscreteEventScheduler<TestNode, Action>
 {
     private readonly HashSet<(int, int)> _disconnectedPairs = [];
@@ -125,7 +127,8 @@ internal sealed class TestRing : DiscreteEventScheduler<TestNode, Action>
     {
         foreach (var node in Nodes.Where(node => node.IsUp))
         {
-            foreach (var other in node.ReachablePeers) Nodes[other].ReceiveConnectivityRow(node.Position, node.Incarnation, node.ReachablePeers.With(node.Position));
+            foreach (var other in node.ReachablePeers)
+                Nodes[other].ReceiveConnectivityRow(node.Position, node.Incarnation, node.ReachablePeers.With(node.Position));
         }
     });
 }
@@ -164,7 +167,9 @@ internal sealed class TestNode : ITotemEffects, ITimedNode
 
     public List<TotemLogEvent> LogEvents { get; } = [];
 
-    /// <summary>The node's latest ring confirmation: the ring, and the time at which all its members are known to have been in it.</summary>
+    /// <summary>
+    /// The node's latest ring confirmation: the ring, and the time at which all its members are known to have been in it.
+    /// </summary>
     public (RingId Ring, Instant Since)? LastRingConfirmation { get; private set; }
 
     public bool HasLeft { get; private set; }
@@ -185,7 +190,8 @@ internal sealed class TestNode : ITotemEffects, ITimedNode
 
     public void OnTick() => Core.OnTick(_ring.Now, this);
 
-    public void ReceivePacket(int from, IncarnationId incarnation, byte[] packet) => Core.OnPacket(_ring.Now, _ring.Table[from], incarnation, packet, this);
+    public void ReceivePacket(int from, IncarnationId incarnation, byte[] packet) =>
+        Core.OnPacket(_ring.Now, _ring.Table[from], incarnation, packet, this);
 
     public void Reconfigure(Func<TotemOptions, TotemOptions> change)
     {
@@ -193,12 +199,15 @@ internal sealed class TestNode : ITotemEffects, ITimedNode
         Core.Reconfigure(_ring.Now, _options, this);
     }
 
-    /// <summary>Reports a peer as reachable, but only if both nodes have each other in their node tables, as the link layer requires.</summary>
+    /// <summary>
+    /// Reports a peer as reachable, but only if both nodes have each other in their node tables, as the link layer requires.
+    /// </summary>
     public void MarkReachable(int other)
     {
         if (!IsConfiguredWith(other) || !_ring.Nodes[other].IsConfiguredWith(Position)) return;
         ReachablePeers = ReachablePeers.With(other);
-        Core.OnPeerStateChanged(_ring.Now, _ring.Table[other], _ring.Nodes[other].Incarnation, PeerState.Reachable, PeerChangeReason.Handshake, this);
+        Core.OnPeerStateChanged(
+            _ring.Now, _ring.Table[other], _ring.Nodes[other].Incarnation, PeerState.Reachable, PeerChangeReason.Handshake, this);
     }
 
     public void MarkDead(int other, PeerChangeReason reason = PeerChangeReason.Silent)
@@ -207,13 +216,16 @@ internal sealed class TestNode : ITotemEffects, ITimedNode
         Core.OnPeerStateChanged(_ring.Now, _ring.Table[other], _ring.Nodes[other].Incarnation, PeerState.Dead, reason, this);
     }
 
-    public void ReceiveConnectivityRow(int other, IncarnationId incarnation, NodeSet hears) => Core.OnConnectivityReport(_ring.Now, _ring.Table[other], incarnation, _options.Nodes.TranslateSetFrom(hears, _ring.Table), this);
+    public void ReceiveConnectivityRow(int other, IncarnationId incarnation, NodeSet hears) =>
+        Core.OnConnectivityReport(_ring.Now, _ring.Table[other], incarnation, _options.Nodes.TranslateSetFrom(hears, _ring.Table), this);
 
     private bool IsConfiguredWith(int other) => _options.Nodes.TryGetPosition(_ring.Table[other], out _);
 
-    public void Submit(string text, DeliveryLevel level = DeliveryLevel.Agreed, LatencyHint latencyHint = LatencyHint.AnyMemberWaits) => Submit(System.Text.Encoding.UTF8.GetBytes(text), level, latencyHint);
+    public void Submit(string text, DeliveryLevel level = DeliveryLevel.Agreed, LatencyHint latencyHint = LatencyHint.AnyMemberWaits) =>
+        Submit(System.Text.Encoding.UTF8.GetBytes(text), level, latencyHint);
 
-    public SubmitResult Submit(byte[] payload, DeliveryLevel level = DeliveryLevel.Agreed, LatencyHint latencyHint = LatencyHint.AnyMemberWaits)
+    public SubmitResult Submit(
+        byte[] payload, DeliveryLevel level = DeliveryLevel.Agreed, LatencyHint latencyHint = LatencyHint.AnyMemberWaits)
     {
         var result = Core.Submit(payload, level, 0, latencyHint);
         Core.FlushSubmittedMessages(_ring.Now, this);
@@ -224,10 +236,12 @@ internal sealed class TestNode : ITotemEffects, ITimedNode
 
     void ITotemEffects.Send(NodeSet targets, ReadOnlySpan<byte> packet)
     {
-        foreach (var to in _ring.Table.TranslateSetFrom(targets, _options.Nodes).Without(Position)) _ring.SendPacket(Position, to, packet.ToArray());
+        foreach (var to in _ring.Table.TranslateSetFrom(targets, _options.Nodes).Without(Position))
+            _ring.SendPacket(Position, to, packet.ToArray());
     }
 
-    void ITotemEffects.SendTo(int target, ReadOnlySpan<byte> packet) => _ring.SendPacket(Position, _ring.Table.GetPosition(_options.Nodes[target]), packet.ToArray());
+    void ITotemEffects.SendTo(int target, ReadOnlySpan<byte> packet) =>
+        _ring.SendPacket(Position, _ring.Table.GetPosition(_options.Nodes[target]), packet.ToArray());
 
     void ITotemEffects.Flush()
     {
@@ -235,7 +249,9 @@ internal sealed class TestNode : ITotemEffects, ITimedNode
 
     void ITotemEffects.Deliver(in Delivery delivery, ReadOnlySpan<byte> payload)
     {
-        var text = payload.Length <= 40 ? System.Text.Encoding.UTF8.GetString(payload) : Convert.ToHexString(System.Security.Cryptography.SHA256.HashData(payload))[..8];
+        var text = payload.Length <= 40
+            ? System.Text.Encoding.UTF8.GetString(payload)
+            : Convert.ToHexString(System.Security.Cryptography.SHA256.HashData(payload))[..8];
         DeliveredMessages.Add((delivery, text, payload.Length));
         Log.Add($"{delivery.Ring}/{delivery.Seq}.{delivery.Index} {text}");
     }

@@ -4,7 +4,10 @@ using System.Xml.Linq;
 
 namespace Membership.Cli.Import.Corosync;
 
-/// <summary>Parses a Pacemaker CIB (XML), or a fragment of one, into a <see cref="PacemakerFile"/>. The status section is ignored, because it is not configuration.</summary>
+/// <summary>
+/// Parses a Pacemaker CIB (XML), or a fragment of one, into a <see cref="PacemakerFile"/>. The status section is ignored, because it is not
+/// configuration.
+/// </summary>
 internal sealed class CibReader(PacemakerFile file, List<ImportNote> notes)
 {
     private const int DepthMax = 8;
@@ -25,7 +28,8 @@ internal sealed class CibReader(PacemakerFile file, List<ImportNote> notes)
         catch (XmlException error)
         {
             var at = new ImportSourceLine(file.Name, error.LineNumber, "");
-            notes.Add(ImportNote.At(at, ImportNoteSeverity.Mistake, $"the file is not a complete, well-formed cib.xml; {PacemakerFile.ExportHint}"));
+            notes.Add(ImportNote.At(
+                at, ImportNoteSeverity.Mistake, $"the file is not a complete, well-formed cib.xml; {PacemakerFile.ExportHint}"));
             return;
         }
         if (root.Name.LocalName is not ("cib" or "configuration" or "resources" or "primitive" or "group" or "clone"))
@@ -56,7 +60,8 @@ internal sealed class CibReader(PacemakerFile file, List<ImportNote> notes)
                 break;
             case "group" or "clone" or "master" or "master_slave" or "bundle":
                 var members = element.Elements().Where(static each => each.Name.LocalName is "primitive" or "group").ToList();
-                var hasDevice = element.Descendants("primitive").Any(each => GetAttribute(FindTemplate(each) ?? each, "class") == "stonith");
+                var hasDevice = element.Descendants("primitive")
+                    .Any(each => GetAttribute(FindTemplate(each) ?? each, "class") == "stonith");
                 file.Parents.Add((id, members.ConvertAll(static each => GetAttribute(each, "id")), hasDevice ? ReadSettings(element) : []));
                 file.UnsupportedItems.Add(new UnsupportedPacemakerItem(CreateOrigin(element, $"{kind} {id}")));
                 members.ForEach(member => Visit(member, depth + 1));
@@ -96,14 +101,18 @@ internal sealed class CibReader(PacemakerFile file, List<ImportNote> notes)
         else if (GetAttribute(agent, "class") != "stonith")
         {
             var name = string.Join(':',
-                new[] { GetAttribute(agent, "class"), GetAttribute(agent, "provider"), GetAttribute(agent, "type") }.Where(static part => part.Length > 0));
+                new[] { GetAttribute(agent, "class"), GetAttribute(agent, "provider"), GetAttribute(agent, "type") }
+                    .Where(static part => part.Length > 0));
             file.UnsupportedItems.Add(new UnsupportedPacemakerItem(CreateOrigin(primitive, $"primitive {id} ({name})"), name));
         }
         else
         {
             var ownSettings = ReadSettings(primitive);
-            var inherited = template is null ? [] : ReadSettings(template).FindAll(each => !ownSettings.Exists(other => other.Name == each.Name));
-            file.FenceDevices.Add(new PacemakerFenceDevice(CreateOrigin(primitive, $"stonith:{GetAttribute(agent, "type")} {id}"), id, GetAttribute(agent, "type"),
+            var inherited = template is null
+                ? []
+                : ReadSettings(template).FindAll(each => !ownSettings.Exists(other => other.Name == each.Name));
+            file.FenceDevices.Add(new PacemakerFenceDevice(
+                CreateOrigin(primitive, $"stonith:{GetAttribute(agent, "type")} {id}"), id, GetAttribute(agent, "type"),
                 [.. ownSettings, .. inherited]));
         }
     }
@@ -118,8 +127,10 @@ internal sealed class CibReader(PacemakerFile file, List<ImportNote> notes)
                 settings.AddRange(child.Elements("op").Select(static op => $"op {GetAttribute(op, "name")}").DefaultIfEmpty(kind)
                     .Select(name => new SourceSetting(CreateOrigin(child, name), name, "")));
             else if (set.Descendants("rule").Any())
-                ReportError(set, $"{GetAttribute(resource, "id")}: a rule makes its settings depend on the node or the time; keep the settings that apply "
-                    + "and remove the rule");
+                ReportError(
+                    set,
+                    $"{GetAttribute(resource, "id")}: a rule makes its settings depend on the node or the time; keep the settings that apply "
+                        + "and remove the rule");
             else
                 settings.AddRange(set.Descendants("nvpair").Select(pair => ReadSetting(pair, kind == "meta_attributes" ? "meta " : "")));
         }
@@ -146,7 +157,8 @@ internal sealed class CibReader(PacemakerFile file, List<ImportNote> notes)
         if (PacemakerFile.IsBanScore(GetAttribute(location, "score")))
             file.BanConstraints.Add((GetAttribute(location, "rsc"), GetAttribute(location, "node")));
         foreach (var rule in location.Elements("rule").Where(static rule => PacemakerFile.IsBanScore(GetAttribute(rule, "score"))))
-            if (rule.Elements().ToList() is [var only] && GetAttribute(only, "attribute") == "#uname" && GetAttribute(only, "operation") == "eq")
+            if (rule.Elements().ToList() is [var only] && GetAttribute(only, "attribute") == "#uname"
+                && GetAttribute(only, "operation") == "eq")
                 file.BanConstraints.Add((GetAttribute(location, "rsc"), GetAttribute(only, "value")));
     }
 
@@ -161,7 +173,8 @@ internal sealed class CibReader(PacemakerFile file, List<ImportNote> notes)
     {
         if (element.Attribute("id-ref") is not { } reference)
             return element;
-        if (_elementsById.GetValueOrDefault(reference.Value) is { } target && target.Name == element.Name && target.Attribute("id-ref") is null)
+        if (_elementsById.GetValueOrDefault(reference.Value) is { } target && target.Name == element.Name
+            && target.Attribute("id-ref") is null)
             return target;
         ReportError(element, $"id-ref {reference.Value} is not in the file; {PacemakerFile.ExportHint}");
         return element;
@@ -171,9 +184,11 @@ internal sealed class CibReader(PacemakerFile file, List<ImportNote> notes)
         ? _elementsById.GetValueOrDefault(name.Value)
         : null;
 
-    private void ReportError(XElement element, string text) => notes.Add(ImportNote.At(CreateOrigin(element, ""), ImportNoteSeverity.Mistake, text));
+    private void ReportError(XElement element, string text) =>
+        notes.Add(ImportNote.At(CreateOrigin(element, ""), ImportNoteSeverity.Mistake, text));
 
-    private ImportSourceLine CreateOrigin(XElement element, string displayText) => new(file.Name, ((IXmlLineInfo)element).LineNumber, displayText);
+    private ImportSourceLine CreateOrigin(XElement element, string displayText) =>
+        new(file.Name, ((IXmlLineInfo)element).LineNumber, displayText);
 
     private static string GetAttribute(XElement element, string attribute) => element.Attribute(attribute)?.Value ?? "";
 }

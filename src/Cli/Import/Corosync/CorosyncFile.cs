@@ -26,10 +26,14 @@ internal sealed record CorosyncSection(string Path, int Line)
         Sections.Where(section => section.Path == (Path.Length == 0 ? name : $"{Path}.{name}"));
 
     /// <summary>Returns this section and all of its descendants.</summary>
-    public IEnumerable<CorosyncSection> DescendantsAndSelf() => Sections.SelectMany(static section => section.DescendantsAndSelf()).Prepend(this);
+    public IEnumerable<CorosyncSection> DescendantsAndSelf() =>
+        Sections.SelectMany(static section => section.DescendantsAndSelf()).Prepend(this);
 }
 
-/// <summary>Parses the line-based format of corosync.conf(5): sections in braces, <c>key: value</c> entries and full-line comments. Malformed input produces import notes rather than exceptions.</summary>
+/// <summary>
+/// Parses the line-based format of corosync.conf(5): sections in braces, <c>key: value</c> entries and full-line comments. Malformed input
+/// produces import notes rather than exceptions.
+/// </summary>
 internal static class CorosyncFile
 {
     /// <summary>The maximum size of an imported file, in bytes.</summary>
@@ -44,7 +48,9 @@ internal static class CorosyncFile
     /// <summary>The maximum number of errors reported. A file in a different format would otherwise produce one error per line.</summary>
     public const int MaxErrors = 20;
 
-    /// <summary>Parses the content of a corosync.conf and returns its root section. Syntax errors are added to <paramref name="notes"/>.</summary>
+    /// <summary>
+    /// Parses the content of a corosync.conf and returns its root section. Syntax errors are added to <paramref name="notes"/>.
+    /// </summary>
     public static CorosyncSection Read(byte[] bytes, List<ImportNote> notes)
     {
         var root = new CorosyncSection("", 0);
@@ -54,12 +60,15 @@ internal static class CorosyncFile
         {
             var line = lines[index].Trim();
             if (lines[index].Length > LineLengthMax)
-                notes.Add(new ImportNote(index + 1, ImportNoteSeverity.Mistake, $"the line is longer than {LineLengthMax} characters, so corosync truncates it"));
+                notes.Add(new ImportNote(
+                    index + 1, ImportNoteSeverity.Mistake,
+                    $"the line is longer than {LineLengthMax} characters, so corosync truncates it"));
             else if (line.Length > 0 && line[0] != '#')
                 ReadLine(line, index + 1, openSections, notes);
         }
         if (openSections.Count > 1 && notes.Count < MaxErrors)
-            notes.Add(new ImportNote(openSections.Peek().Line, ImportNoteSeverity.Mistake, $"section {openSections.Peek().Path} is never closed"));
+            notes.Add(new ImportNote(
+                openSections.Peek().Line, ImportNoteSeverity.Mistake, $"section {openSections.Peek().Path} is never closed"));
         return root;
     }
 
@@ -77,7 +86,8 @@ internal static class CorosyncFile
         else if (brace >= 0)
             OpenSection(line[..brace].Trim(), line[(brace + 1)..].Trim(), number, openSections, notes);
         else if (colon <= 0)
-            notes.Add(new ImportNote(number, ImportNoteSeverity.Mistake, "the line is not a section header, a \"key: value\" entry or a comment"));
+            notes.Add(new ImportNote(
+                number, ImportNoteSeverity.Mistake, "the line is not a section header, a \"key: value\" entry or a comment"));
         else
             openSections.Peek().Entries.Add(new CorosyncEntry(number, line[..colon].Trim(), line[(colon + 1)..].Trim()));
     }
@@ -87,10 +97,13 @@ internal static class CorosyncFile
         if (name.Length == 0)
             notes.Add(new ImportNote(number, ImportNoteSeverity.Mistake, "the line opens a section without a name"));
         if (rest.Length > 0)
-            notes.Add(new ImportNote(number, ImportNoteSeverity.Mistake, "the line has text after {; corosync requires that text to be on a separate line"));
+            notes.Add(new ImportNote(
+                number, ImportNoteSeverity.Mistake, "the line has text after {; corosync requires that text to be on a separate line"));
         if (openSections.Count > DepthMax)
         {
-            notes.Add(new ImportNote(number, ImportNoteSeverity.Mistake, $"the section is nested {openSections.Count} levels deep, but the maximum is {DepthMax}"));
+            notes.Add(new ImportNote(
+                number, ImportNoteSeverity.Mistake,
+                $"the section is nested {openSections.Count} levels deep, but the maximum is {DepthMax}"));
             return;
         }
         var parent = openSections.Peek();

@@ -40,7 +40,9 @@ internal sealed partial class CorosyncImport
 
         var drafts = _root.DescendantsAndSelf().Where(static section => section.Path == NodePath).Select(ReadNodeDraft).ToList();
         if (drafts.Count == 0)
-            return _options.Nodes.Count == 0 && ReadMemberAddresses() is { Count: > 0 } members ? CreateNodesFromMembers(members, Port, out links) : CreateNodesFromCommandLine(out links);
+            return _options.Nodes.Count == 0 && ReadMemberAddresses() is { Count: > 0 } members
+                ? CreateNodesFromMembers(members, Port, out links)
+                : CreateNodesFromCommandLine(out links);
         if (_options.Nodes.Count > 0)
             ReportError(drafts[0].Section.Line, "the file has a nodelist; omit --nodes");
         if (drafts.Count > NodesMax)
@@ -62,7 +64,8 @@ internal sealed partial class CorosyncImport
         foreach (var section in _root.DescendantsAndSelf())
         {
             if (section.Path == "totem.interface") links.Add([]);
-            else if (section.Path == "totem.interface.member" && links.Count > 0 && ConsumeEntry(section, "memberaddr") is { } entry) links[^1].Add(entry);
+            else if (section.Path == "totem.interface.member" && links.Count > 0 && ConsumeEntry(section, "memberaddr") is { } entry)
+                links[^1].Add(entry);
         }
         links.RemoveAll(static link => link.Count == 0);
         return links;
@@ -72,14 +75,30 @@ internal sealed partial class CorosyncImport
     {
         links = [.. Enumerable.Range(0, members.Count)];
         if (members.Find(link => link.Count != members[0].Count) is { } other)
-            ReportError(other[0].Line, $"totem.interface.member: this link has {other.Count} addresses, but the first link has {members[0].Count}; specify the nodes with --nodes");
-        if (members.SelectMany(static link => link).GroupBy(static entry => entry.Value).FirstOrDefault(static same => same.Count() > 1) is { } duplicate)
+            ReportError(
+                other[0].Line,
+                $"totem.interface.member: this link has {other.Count} addresses, but the first link has {members[0].Count}; specify the nodes with --nodes");
+        if (members.SelectMany(static link => link).GroupBy(static entry => entry.Value).FirstOrDefault(static same => same.Count() > 1)
+            is { } duplicate)
             ReportError(duplicate.Last().Line, $"totem.interface.member.memberaddr: {duplicate.Key} is listed twice");
         if (members[0].Count > NodesMax)
             ReportError(members[0][NodesMax].Line, $"totem.interface.member: {members[0].Count} nodes, but the maximum is {NodesMax}");
         var votes = (ulong)ParseNumber(ConsumeEntry("quorum", "votes"), "quorum.votes", 0, VotesMax, 1);
-        ReportActionNeeded(members[0][0].Line, $"totem.interface.member: the nodes have no names, so they are named n1 to n{members[0].Count} in the order listed");
-        return [.. members[0].Select((_, index) => new ImportedNode(index + 1, $"n{index + 1}", [.. members.Where(link => link.Count > index).SelectMany((link, at) => ReadAddress(link[index]) is { } address ? [new IPEndPoint(address, port(at))] : Array.Empty<IPEndPoint>())], votes) { HasGeneratedName = true })];
+        ReportActionNeeded(
+            members[0][0].Line,
+            $"totem.interface.member: the nodes have no names, so they are named n1 to n{members[0].Count} in the order listed");
+        return
+        [
+            .. members[0].Select((_, index) =>
+                new ImportedNode(
+                    index + 1, $"n{index + 1}",
+                    [
+                        .. members.Where(link => link.Count > index)
+                            .SelectMany((link, at) =>
+                                ReadAddress(link[index]) is { } address ? [new IPEndPoint(address, port(at))] : Array.Empty<IPEndPoint>()),
+                    ],
+                    votes) { HasGeneratedName = true }),
+        ];
     }
 
     // In the legacy format, nodes discover each other by multicast and the file does not list them, so they must come from --nodes.
@@ -93,7 +112,8 @@ internal sealed partial class CorosyncImport
         foreach (var node in _options.Nodes)
             nodes.Add(new ImportedNode(nodes.Count + 1, node.Name, [.. node.Links.Select(IPEndPoint.Parse)], votes));
         if (votes != 1)
-            ReportActionNeeded(0, $"quorum.votes: every node gets {votes} votes; check whether the files on the other nodes have different values");
+            ReportActionNeeded(
+                0, $"quorum.votes: every node gets {votes} votes; check whether the files on the other nodes have different values");
         return nodes;
     }
 
@@ -106,7 +126,8 @@ internal sealed partial class CorosyncImport
         return new NodeDraft(section, addresses);
     }
 
-    private static int? ParseLinkNumber(string key) => key is ['r', 'i', 'n', 'g', >= '0' and <= '7' and var digit, '_', 'a', 'd', 'd', 'r'] ? digit - '0' : null;
+    private static int? ParseLinkNumber(string key) =>
+        key is ['r', 'i', 'n', 'g', >= '0' and <= '7' and var digit, '_', 'a', 'd', 'd', 'r'] ? digit - '0' : null;
 
     // A link is imported only if every node has an address on it.
     private List<int> FindCommonLinks(List<NodeDraft> drafts)
@@ -114,12 +135,15 @@ internal sealed partial class CorosyncImport
         var common = Enumerable.Range(0, LinksMax).Where(link => drafts.TrueForAll(draft => draft.Addresses.ContainsKey(link))).ToList();
         foreach (var draft in drafts)
             foreach (var (link, entry) in draft.Addresses.Where(address => !common.Contains(address.Key)))
-                ReportActionNeeded(entry.Line, $"nodelist.node.{entry.Key}: not imported, because not every node has an address on link {link}");
+                ReportActionNeeded(
+                    entry.Line, $"nodelist.node.{entry.Key}: not imported, because not every node has an address on link {link}");
         if (common.Count == 0)
             ReportError(drafts[0].Section.Line, "no link has an address for every node (ring0_addr)");
         for (var index = 0; index < common.Count; index++)
             if (common[index] != index)
-                ReportInformation(drafts[0].Addresses[common[index]].Line, $"nodelist.node.ring{common[index]}_addr: becomes link {(char)('A' + index)}, because links are named consecutively");
+                ReportInformation(
+                    drafts[0].Addresses[common[index]].Line,
+                    $"nodelist.node.ring{common[index]}_addr: becomes link {(char)('A' + index)}, because links are named consecutively");
         return common;
     }
 
@@ -127,11 +151,15 @@ internal sealed partial class CorosyncImport
     {
         var entries = drafts.ConvertAll(draft => ConsumeEntry(draft.Section, "nodeid"));
         var ids = entries.ConvertAll(static entry =>
-            entry is not null && long.TryParse(entry.Value, NumberStyles.None, CultureInfo.InvariantCulture, out var id) && id is >= 1 and <= IdMax ? (int)id : 0);
+            entry is not null && long.TryParse(entry.Value, NumberStyles.None, CultureInfo.InvariantCulture, out var id)
+                && id is >= 1 and <= IdMax
+                ? (int)id
+                : 0);
         var taken = new HashSet<int>();
         for (var index = 0; index < ids.Count; index++)
             if (ids[index] != 0 && !taken.Add(ids[index]))
-                ReportError(entries[index]!.Line, $"nodelist.node.nodeid: {ids[index]} is already the id of another node"); // A nonzero id always comes from an entry.
+                // A nonzero id always comes from an entry.
+                ReportError(entries[index]!.Line, $"nodelist.node.nodeid: {ids[index]} is already the id of another node");
         var next = 1;
         for (var index = 0; index < ids.Count; index++)
         {
@@ -140,7 +168,9 @@ internal sealed partial class CorosyncImport
             while (!taken.Add(next))
                 next++;
             ids[index] = next;
-            ReportInformation(entries[index]?.Line ?? drafts[index].Section.Line, $"nodelist.node.nodeid: {(entries[index] is null ? "missing" : $"{QuoteValue(entries[index]!)} is not a number from 1 to {IdMax}")}; the node gets id {next}");
+            ReportInformation(
+                entries[index]?.Line ?? drafts[index].Section.Line,
+                $"nodelist.node.nodeid: {(entries[index] is null ? "missing" : $"{QuoteValue(entries[index]!)} is not a number from 1 to {IdMax}")}; the node gets id {next}");
         }
         return ids;
     }
@@ -167,7 +197,9 @@ internal sealed partial class CorosyncImport
             return name.Value;
         var first = draft.Addresses.OrderBy(static address => address.Key).Select(static address => address.Value.Value).FirstOrDefault();
         var fallbackName = first is not null && ImportedAddressParser.Parse(first) is null && IsValidName(first) ? first : $"n{id}";
-        ReportFallback(name, name?.Line ?? draft.Section.Line, $"nodelist.node.name: {(name is null ? "missing" : $"{QuoteValue(name)} is not a valid name (1 to 63 letters, digits, . _ -)")}; the node is named {fallbackName}");
+        ReportFallback(
+            name, name?.Line ?? draft.Section.Line,
+            $"nodelist.node.name: {(name is null ? "missing" : $"{QuoteValue(name)} is not a valid name (1 to 63 letters, digits, . _ -)")}; the node is named {fallbackName}");
         return fallbackName;
     }
 
@@ -189,27 +221,42 @@ internal sealed partial class CorosyncImport
     {
         if (!_options.Addresses.TryGetValue(entry.Value, out var found) || found.Count == 0)
         {
-            ReportError(entry.Line, $"{path} is {QuoteValue(entry)}, which is neither an IP address nor a host name that resolves on this host; specify it with --address NAME=ADDRESS");
+            ReportError(
+                entry.Line,
+                $"{path} is {QuoteValue(entry)}, which is neither an IP address nor a host name that resolves on this host; specify it with --address NAME=ADDRESS");
             return null;
         }
-        var usable = found.Where(static each => !IPAddress.IsLoopback(each) && NodeAddress.CheckNodeAddress(each) is null).OrderBy(each => each.AddressFamily == PreferredFamily ? 0 : 1).ToList();
+        var usable = found.Where(static each => !IPAddress.IsLoopback(each) && NodeAddress.CheckNodeAddress(each) is null)
+            .OrderBy(each => each.AddressFamily == PreferredFamily ? 0 : 1)
+            .ToList();
         var address = usable.Count > 0 ? usable[0] : found[0];
         if (IPAddress.IsLoopback(address))
         {
-            ReportError(entry.Line, $"{path} is {entry.Value}, which resolves to the loopback address {address} on this host, so other nodes cannot use it; specify the address with --address {entry.Value}=ADDRESS");
+            ReportError(
+                entry.Line,
+                $"{path} is {entry.Value}, which resolves to the loopback address {address} on this host, so other nodes cannot use it; specify the address with --address {entry.Value}=ADDRESS");
             return null;
         }
-        var others = usable.Count > 1 ? $" and also to {string.Join(", ", usable.Skip(1))} (choose with --address {entry.Value}=ADDRESS)" : "";
-        ReportInformation(entry.Line, $"{path}: {entry.Value} currently resolves to {address}{others}; the name is not resolved again later");
+        var others = usable.Count > 1
+            ? $" and also to {string.Join(", ", usable.Skip(1))} (choose with --address {entry.Value}=ADDRESS)"
+            : "";
+        ReportInformation(
+            entry.Line, $"{path}: {entry.Value} currently resolves to {address}{others}; the name is not resolved again later");
         return address;
     }
 
-    // As documented for ip_version in corosync.conf(5), a name with both address families uses IPv6 by default, unless the transport is udp.
+    // As documented for ip_version in corosync.conf(5), a name with both address families uses IPv6 by default, unless the transport is
+    // udp.
     private AddressFamily PreferredFamily
     {
         get
         {
-            _ipVersion ??= ConsumeEntry("totem", "ip_version")?.Value ?? (_root.DescendantsAndSelf().Any(static section => section.Path == "totem" && section.Entries.Exists(static entry => entry is { Key: "transport", Value: "udp" })) ? "ipv4" : "ipv6-4");
+            _ipVersion ??= ConsumeEntry("totem", "ip_version")?.Value
+                ?? (_root.DescendantsAndSelf()
+                    .Any(static section =>
+                        section.Path == "totem" && section.Entries.Exists(static entry => entry is { Key: "transport", Value: "udp" }))
+                    ? "ipv4"
+                    : "ipv6-4");
             return _ipVersion.StartsWith("ipv6", StringComparison.Ordinal) ? AddressFamily.InterNetworkV6 : AddressFamily.InterNetwork;
         }
     }
@@ -225,9 +272,13 @@ internal sealed partial class CorosyncImport
                 ReportError(line, $"nodelist.node: {duplicate} is already the address of another node");
             for (var link = 0; link < Math.Min(node.Links.Count, nodes[0].Links.Count); link++)
                 if (node.Links[link].AddressFamily != nodes[0].Links[link].AddressFamily)
-                    ReportError(line, $"nodelist.node: {node.Links[link].Address} and {nodes[0].Links[link].Address} are on the same link, but one is IPv4 and the other IPv6");
+                    ReportError(
+                        line,
+                        $"nodelist.node: {node.Links[link].Address} and {nodes[0].Links[link].Address} are on the same link, but one is IPv4 and the other IPv6");
                 else if (IPAddress.IsLoopback(node.Links[link].Address) != IPAddress.IsLoopback(nodes[0].Links[link].Address))
-                    ReportError(line, $"nodelist.node: {node.Links[link].Address} and {nodes[0].Links[link].Address} are on the same link, but one is a loopback address, which other hosts cannot reach");
+                    ReportError(
+                        line,
+                        $"nodelist.node: {node.Links[link].Address} and {nodes[0].Links[link].Address} are on the same link, but one is a loopback address, which other hosts cannot reach");
         }
         foreach (var (node, draft) in nodes.Zip(drafts))
             if (node.Links.Distinct().Count() != node.Links.Count)

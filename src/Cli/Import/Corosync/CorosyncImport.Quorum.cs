@@ -2,7 +2,10 @@ using System.Globalization;
 
 namespace Membership.Cli.Import.Corosync;
 
-/// <content>Imports the quorum settings. Conflicting settings, which corosync rejects or resolves silently, are resolved here and reported in a note.</content>
+/// <content>
+/// Imports the quorum settings. Conflicting settings, which corosync rejects or resolves silently, are resolved here and reported in a
+/// note.
+/// </content>
 internal sealed partial class CorosyncImport
 {
     private const int LastManStandingWindowMinMs = 100;
@@ -19,7 +22,10 @@ internal sealed partial class CorosyncImport
         var isTwoNode = ReadTwoNode(nodes, hasWitness || tieBreaker is not null);
         var isLastManStanding = ReadLastManStanding(hasWitness, isTwoNode, out var window);
 
-        var quorum = new List<(string Key, string Value)> { ("mode", isTwoNode ? "two-node" : isLastManStanding ? "last-man-standing" : "majority") };
+        var quorum = new List<(string Key, string Value)>
+        {
+            ("mode", isTwoNode ? "two-node" : isLastManStanding ? "last-man-standing" : "majority"),
+        };
         if (ConsumeEntry("quorum", "wait_for_all") is { } waitForAll)
             quorum.Add(("wait_for_all", ParseNumber(waitForAll, "quorum.wait_for_all", 0, 1, 0) == 1 ? "true" : "false"));
         if (window is not null)
@@ -33,7 +39,9 @@ internal sealed partial class CorosyncImport
         if (ReadExpectedVotes(totalVotes, conflictingFeature) is { } expected)
             quorum.Add(("expected_votes", expected.ToString(CultureInfo.InvariantCulture)));
         if (downscale && ConsumeEntry("quorum", "expected_votes_tracking") is { } tracking)
-            ReportInformation(tracking.Line, "quorum.expected_votes_tracking: implied by allow_downscale; removed nodes do not count until they rejoin a partition that has quorum");
+            ReportInformation(
+                tracking.Line,
+                "quorum.expected_votes_tracking: implied by allow_downscale; removed nodes do not count until they rejoin a partition that has quorum");
         else if (!downscale && ReadFlag("expected_votes_tracking", hasWitness ? null : conflictingFeature))
             quorum.Add(("expected_votes_tracking", "true"));
         if (witness is not null)
@@ -46,7 +54,9 @@ internal sealed partial class CorosyncImport
         if (ConsumeEntry("quorum", "two_node") is not { } entry || ParseNumber(entry, "quorum.two_node", 0, 1, 0) == 0)
             return false;
         if (hasOtherTieBreaker)
-            ReportInformation(entry.Line, "quorum.two_node: ignored, as in corosync, because auto_tie_breaker or the quorum device resolves an even split");
+            ReportInformation(
+                entry.Line,
+                "quorum.two_node: ignored, as in corosync, because auto_tie_breaker or the quorum device resolves an even split");
         else if (nodes.Count != 2)
             ReportInformation(entry.Line, $"quorum.two_node: ignored because there are {nodes.Count} nodes; majority quorum applies");
         else if (nodes[0].Votes != nodes[1].Votes)
@@ -63,7 +73,10 @@ internal sealed partial class CorosyncImport
         window = null;
         if (isOn && (hasWitness || isTwoNode))
         {
-            ReportInformation(entry!.Line, $"quorum.last_man_standing: ignored because {(hasWitness ? "the quorum device" : "two_node")} determines whether the last nodes keep quorum"); // isOn implies that the entry exists.
+            // isOn implies that the entry exists.
+            ReportInformation(
+                entry!.Line,
+                $"quorum.last_man_standing: ignored because {(hasWitness ? "the quorum device" : "two_node")} determines whether the last nodes keep quorum");
             isOn = false;
         }
         if (length is null)
@@ -108,7 +121,9 @@ internal sealed partial class CorosyncImport
         var names = new List<string>();
         foreach (var word in entry.Value.Split(' ', StringSplitOptions.RemoveEmptyEntries))
         {
-            var node = int.TryParse(word, NumberStyles.None, CultureInfo.InvariantCulture, out var id) ? nodes.Find(each => each.Id == id) : null;
+            var node = int.TryParse(word, NumberStyles.None, CultureInfo.InvariantCulture, out var id)
+                ? nodes.Find(each => each.Id == id)
+                : null;
             if (node is null)
                 ReportError(entry.Line, $"{path} is {QuoteValue(entry)}, but must be lowest, highest or a list of node ids from this file");
             else if (!names.Contains($"\"{node.Name}\""))
@@ -125,8 +140,10 @@ internal sealed partial class CorosyncImport
         if (expected == totalVotes && conflictingFeature is null)
             return null; // The value equals the default.
         var why = conflictingFeature is not null ? $"ignored because the expected votes are derived from the nodes and {conflictingFeature}"
-            : expected < totalVotes ? $"{expected} is less than the nodes' {totalVotes} votes, so two partitions could both have quorum (split brain); the nodes' total is used instead"
-            : expected >= totalVotes * 2 ? $"with {expected} expected votes, even the {totalVotes} votes of all nodes would not be a quorum; the nodes' total is used instead"
+            : expected < totalVotes
+                ? $"{expected} is less than the nodes' {totalVotes} votes, so two partitions could both have quorum (split brain); the nodes' total is used instead"
+            : expected >= totalVotes * 2
+                ? $"with {expected} expected votes, even the {totalVotes} votes of all nodes would not be a quorum; the nodes' total is used instead"
             : null;
         if (why is null)
             return expected;

@@ -24,13 +24,17 @@ internal sealed partial class CorosyncImport
         }
         if (totalVotes < 2)
         {
-            ReportInformation(model.Line, $"quorum.device: not imported, because the nodes have {totalVotes} votes in total, so there is no tie for a witness to break");
+            ReportInformation(
+                model.Line,
+                $"quorum.device: not imported, because the nodes have {totalVotes} votes in total, so there is no tie for a witness to break");
             return null;
         }
         var (host, port) = (ConsumeEntry("quorum.device.net", "host"), ConsumeEntry("quorum.device.net", "port"));
         if (host is null || host.Value.Length > HostLengthMax || !IsHostNameOrAddress(host.Value))
         {
-            ReportError(host?.Line ?? model.Line, $"quorum.device.net.host is {(host is null ? "missing" : QuoteValue(host))}, but must be the host name or address of the witness");
+            ReportError(
+                host?.Line ?? model.Line,
+                $"quorum.device.net.host is {(host is null ? "missing" : QuoteValue(host))}, but must be the host name or address of the witness");
             return null;
         }
         var number = ParseNumber(port, "quorum.device.net.port", 1, ushort.MaxValue, WitnessPort);
@@ -49,7 +53,9 @@ internal sealed partial class CorosyncImport
         AddHeuristics(items);
         if (ConsumeEntry("quorum.device.net", "tie_breaker") is { } tieBreaker)
             items.Add($"tie_breaker: {TranslateTieBreaker(nodes, tieBreaker, "quorum.device.net.tie_breaker")}");
-        ReportActionNeeded(host.Line, "quorum.device.net.host: run the witness (membershipd --witness) on that host. It requires certificates: put ca.pem, node.pem and node.key next to the configuration file");
+        ReportActionNeeded(
+            host.Line,
+            "quorum.device.net.host: run the witness (membershipd --witness) on that host. It requires certificates: put ca.pem, node.pem and node.key next to the configuration file");
         return $"{{ {string.Join(", ", items)} }}";
     }
 
@@ -87,7 +93,9 @@ internal sealed partial class CorosyncImport
         const string Section = "quorum.device.heuristics";
         var mode = ConsumeEntry(Section, "mode");
         var timeout = ConsumeEntry(Section, "timeout");
-        var entries = _root.DescendantsAndSelf().Where(static section => section.Path == Section).SelectMany(static section => section.Entries)
+        var entries = _root.DescendantsAndSelf()
+            .Where(static section => section.Path == Section)
+            .SelectMany(static section => section.Entries)
             .Where(static entry => entry.Key.StartsWith("exec_", StringComparison.Ordinal)).ToList();
         var commands = new List<string>();
         foreach (var entry in entries)
@@ -97,16 +105,24 @@ internal sealed partial class CorosyncImport
             if (mode?.Value is not ("on" or "sync"))
                 ReportInformation(entry.Line, $"{Section}.{entry.Key}: not imported, because the heuristics mode is off");
             else if (!entry.Value.StartsWith('/'))
-                ReportActionNeeded(entry.Line, $"{Section}.{entry.Key}: not imported, because the program is not given by an absolute path");
-            else if (words.Exists(static word => word.Length == 0 || word.Contains(' ', StringComparison.Ordinal)) || entry.Value.Contains('\\', StringComparison.Ordinal))
-                ReportActionNeeded(entry.Line, $"{Section}.{entry.Key}: not imported, because an argument is empty or contains a space or a backslash. Put the command in a script");
+                ReportActionNeeded(
+                    entry.Line, $"{Section}.{entry.Key}: not imported, because the program is not given by an absolute path");
+            else if (words.Exists(static word => word.Length == 0 || word.Contains(' ', StringComparison.Ordinal))
+                || entry.Value.Contains('\\', StringComparison.Ordinal))
+                ReportActionNeeded(
+                    entry.Line,
+                    $"{Section}.{entry.Key}: not imported, because an argument is empty or contains a space or a backslash. Put the command in a script");
             else if (commands.Count == ConfigurationLimits.HealthCommandsMax)
-                ReportActionNeeded(entry.Line, $"{Section}.{entry.Key}: not imported, because at most {ConfigurationLimits.HealthCommandsMax} heuristics are supported");
+                ReportActionNeeded(
+                    entry.Line,
+                    $"{Section}.{entry.Key}: not imported, because at most {ConfigurationLimits.HealthCommandsMax} heuristics are supported");
             else
             {
                 commands.Add(ImportedConfiguration.Quote(string.Join(' ', words)));
                 if (words.Exists(static word => SandboxedDirectories.Any(folder => word.StartsWith(folder, StringComparison.Ordinal))))
-                    ReportActionNeeded(entry.Line, $"{Section}.{entry.Key}: membershipd cannot access home directories or other processes' files in /tmp (its unit sets ProtectHome= and PrivateTmp=)");
+                    ReportActionNeeded(
+                        entry.Line,
+                        $"{Section}.{entry.Key}: membershipd cannot access home directories or other processes' files in /tmp (its unit sets ProtectHome= and PrivateTmp=)");
             }
         }
         if (mode?.Value == "sync" && commands.Count > 0)
@@ -124,11 +140,16 @@ internal sealed partial class CorosyncImport
         var requested = ParseNumber(entry, path, 1, int.MaxValue, minimum);
         var applied = Math.Clamp(requested, minimum, maximum);
         if (applied != requested)
-            ReportDifference(entry.Line, string.Create(CultureInfo.InvariantCulture, $"{path}: {applied}ms instead of {requested}ms, because the allowed range is {minimum}ms to {maximum}ms"));
+            ReportDifference(
+                entry.Line,
+                string.Create(
+                    CultureInfo.InvariantCulture,
+                    $"{path}: {applied}ms instead of {requested}ms, because the allowed range is {minimum}ms to {maximum}ms"));
         items.Add(string.Create(CultureInfo.InvariantCulture, $"{key}: {applied}ms"));
     }
 
     // Text that the system would parse as an address despite its nonstandard form, such as 010.0.0.1, is not accepted as a host name.
     private static bool IsHostNameOrAddress(string text) => ImportedAddressParser.Parse(text) is not null
-        || (!IPAddress.TryParse(text, out _) && text.Length > 0 && char.IsAsciiLetterOrDigit(text[0]) && text.All(static c => char.IsAsciiLetterOrDigit(c) || c is '.' or '-'));
+        || (!IPAddress.TryParse(text, out _) && text.Length > 0 && char.IsAsciiLetterOrDigit(text[0])
+            && text.All(static c => char.IsAsciiLetterOrDigit(c) || c is '.' or '-'));
 }

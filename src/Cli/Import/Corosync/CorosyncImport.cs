@@ -4,7 +4,10 @@ using Membership.Settings;
 
 namespace Membership.Cli.Import.Corosync;
 
-/// <summary>Translates a corosync.conf to a Membership configuration and reports each line that has no equivalent. The import cannot weaken security, because encryption and authentication are always on.</summary>
+/// <summary>
+/// Translates a corosync.conf to a Membership configuration and reports each line that has no equivalent. The import cannot weaken
+/// security, because encryption and authentication are always on.
+/// </summary>
 /// <remarks>Keys and defaults follow corosync.conf(5) and votequorum(5). The translation is a pure function of its inputs.</remarks>
 internal sealed partial class CorosyncImport
 {
@@ -39,7 +42,8 @@ internal sealed partial class CorosyncImport
     public static IReadOnlyList<string> FindHostNames(CorosyncSection root) =>
     [
         .. root.DescendantsAndSelf().Where(static section => section.Path == NodePath).SelectMany(static section => section.Entries)
-            .Where(static entry => ParseLinkNumber(entry.Key) is not null && ImportedAddressParser.Parse(entry.Value) is null && IsValidName(entry.Value))
+            .Where(static entry =>
+                ParseLinkNumber(entry.Key) is not null && ImportedAddressParser.Parse(entry.Value) is null && IsValidName(entry.Value))
             .Select(static entry => entry.Value).Distinct(StringComparer.Ordinal),
     ];
 
@@ -75,14 +79,17 @@ internal sealed partial class CorosyncImport
         if (entry is not null && IsValidName(entry.Value))
             return entry.Value;
         var problem = entry is null ? "missing" : $"{QuoteValue(entry)} is not a valid name (1 to 63 letters, digits, . _ -)";
-        ReportFallback(entry, entry?.Line ?? 0, $"totem.cluster_name: {problem}; the cluster is named \"{Fallback}\" (choose with --cluster NAME)");
+        ReportFallback(
+            entry, entry?.Line ?? 0, $"totem.cluster_name: {problem}; the cluster is named \"{Fallback}\" (choose with --cluster NAME)");
         return Fallback;
     }
 
-    // Corosync adds token_coefficient for each nodelist entry beyond two. The import does the same, so that migration does not make failure detection more aggressive.
+    // Corosync adds token_coefficient for each nodelist entry beyond two. The import does the same, so that migration does not make failure
+    // detection more aggressive.
     private (long? Token, long? Consensus) ReadTiming(int nodes)
     {
-        var (token, coefficient, consensus) = (ConsumeEntry("totem", "token"), ConsumeEntry("totem", "token_coefficient"), ConsumeEntry("totem", "consensus"));
+        var (token, coefficient, consensus) =
+            (ConsumeEntry("totem", "token"), ConsumeEntry("totem", "token_coefficient"), ConsumeEntry("totem", "consensus"));
         if (token is null && coefficient is null && consensus is null)
             return (null, null);
         var errorsBefore = _notes.Count(static note => note.IsError);
@@ -91,7 +98,8 @@ internal sealed partial class CorosyncImport
         if (_notes.Count(static note => note.IsError) > errorsBefore)
             return (null, null); // The timeouts cannot be derived from an invalid value.
         var beyondTwo = _root.DescendantsAndSelf().Any(static section => section.Path == NodePath) ? Math.Max(0, nodes - 2) : 0;
-        var effective = Math.Clamp(configured + (beyondTwo * perNode), ConfigurationLimits.TokenTimeoutMinMs, ConfigurationLimits.TokenTimeoutMaxMs);
+        var effective = Math.Clamp(
+            configured + (beyondTwo * perNode), ConfigurationLimits.TokenTimeoutMinMs, ConfigurationLimits.TokenTimeoutMaxMs);
         ReportInformation((token ?? coefficient ?? consensus)!.Line, // At least one of the three entries exists.
             $"totem.token: {effective}ms, derived from {configured}ms{(beyondTwo == 0 ? "" : $" plus {perNode}ms for each node beyond two")} (allowed range {ConfigurationLimits.TokenTimeoutMinMs}ms to {ConfigurationLimits.TokenTimeoutMaxMs}ms); timing: lan would detect failures sooner");
         if (consensus is null)
@@ -100,7 +108,9 @@ internal sealed partial class CorosyncImport
         var minimumConsensus = ((effective * 6) + 4) / 5;
         var applied = Math.Clamp(requested, minimumConsensus, ConsensusMaxMs);
         if (applied != requested)
-            ReportDifference(consensus.Line, $"totem.consensus: {applied}ms instead of {requested}ms, because it must be at least 1.2 x token and at most {ConsensusMaxMs}ms");
+            ReportDifference(
+                consensus.Line,
+                $"totem.consensus: {applied}ms instead of {requested}ms, because it must be at least 1.2 x token and at most {ConsensusMaxMs}ms");
         return (effective, applied);
     }
 
@@ -119,10 +129,13 @@ internal sealed partial class CorosyncImport
 
     private List<int> ReadLinkPriorities(Dictionary<int, CorosyncSection> interfaces, IReadOnlyList<int> links)
     {
-        var entries = links.Select(link => interfaces.TryGetValue(link, out var section) ? ConsumeEntry(section, "knet_link_priority") : null).ToList();
+        var entries = links
+            .Select(link => interfaces.TryGetValue(link, out var section) ? ConsumeEntry(section, "knet_link_priority") : null)
+            .ToList();
         return entries.TrueForAll(static entry => entry is null)
             ? []
-            : [.. entries.Select(entry => (int)Math.Max(1, ParseNumber(entry, "totem.interface.knet_link_priority", 0, PriorityMax, 1)))]; // corosync.conf(5): 0 is treated as 1
+            // corosync.conf(5): 0 is treated as 1.
+            : [.. entries.Select(entry => (int)Math.Max(1, ParseNumber(entry, "totem.interface.knet_link_priority", 0, PriorityMax, 1)))];
     }
 
     // Reports every entry that the import did not use, together with what replaces it.
@@ -137,14 +150,17 @@ internal sealed partial class CorosyncImport
     }
 
     // Marks all entries with this key as used and returns the last one, which is the one that corosync applies.
-    private CorosyncEntry? ConsumeEntry(string section, string key) => ConsumeLastEntry(_root.DescendantsAndSelf().Where(each => each.Path == section), key);
+    private CorosyncEntry? ConsumeEntry(string section, string key) =>
+        ConsumeLastEntry(_root.DescendantsAndSelf().Where(each => each.Path == section), key);
 
     private CorosyncEntry? ConsumeEntry(CorosyncSection section, string key) => ConsumeLastEntry([section], key);
 
     private CorosyncEntry? ConsumeLastEntry(IEnumerable<CorosyncSection> sections, string key)
     {
         CorosyncEntry? last = null;
-        foreach (var entry in sections.SelectMany(static section => section.Entries).Where(entry => entry.Key == key).OrderBy(static entry => entry.Line))
+        foreach (var entry in sections.SelectMany(static section => section.Entries)
+            .Where(entry => entry.Key == key)
+            .OrderBy(static entry => entry.Line))
         {
             if (last is not null)
                 ReportInformation(last.Line, $"{key}: overridden by line {entry.Line}");
@@ -154,24 +170,30 @@ internal sealed partial class CorosyncImport
         return last;
     }
 
-    private bool IsOptionEnabled(string section, string key) => ConsumeEntry(section, key) is { } entry && ParseNumber(entry, $"{section}.{key}", 0, 1, 0) == 1;
+    private bool IsOptionEnabled(string section, string key) =>
+        ConsumeEntry(section, key) is { } entry && ParseNumber(entry, $"{section}.{key}", 0, 1, 0) == 1;
 
     private long ParseNumber(CorosyncEntry? entry, string path, long minimum, long maximum, long fallback)
     {
         if (entry is null)
             return fallback;
-        if (long.TryParse(entry.Value, NumberStyles.None, CultureInfo.InvariantCulture, out var number) && number >= minimum && number <= maximum)
+        if (long.TryParse(entry.Value, NumberStyles.None, CultureInfo.InvariantCulture, out var number) && number >= minimum
+            && number <= maximum)
             return number;
         ReportError(entry.Line, $"{path} is {QuoteValue(entry)}, but must be a number from {minimum} to {maximum}");
         return fallback;
     }
 
-    // Reports that a fallback name is used. A value with a trailing comment is an error instead: corosync treats the comment as part of the value, which the author did not intend.
-    private void ReportFallback(CorosyncEntry? entry, int line, string text) => _notes.Add(new ImportNote(line, entry is not null && HasComment(entry) ? ImportNoteSeverity.Mistake : ImportNoteSeverity.Information, text));
+    // Reports that a fallback name is used. A value with a trailing comment is an error instead: corosync treats the comment as part of the
+    // value, which the author did not intend.
+    private void ReportFallback(CorosyncEntry? entry, int line, string text) =>
+        _notes.Add(new ImportNote(
+            line, entry is not null && HasComment(entry) ? ImportNoteSeverity.Mistake : ImportNoteSeverity.Information, text));
 
     private static bool HasComment(CorosyncEntry entry) => entry.Value.Contains('#', StringComparison.Ordinal);
 
-    private static string QuoteValue(CorosyncEntry entry) => HasComment(entry) ? $"\"{entry.Value}\" (corosync does not support comments after a value)" : $"\"{entry.Value}\"";
+    private static string QuoteValue(CorosyncEntry entry) =>
+        HasComment(entry) ? $"\"{entry.Value}\" (corosync does not support comments after a value)" : $"\"{entry.Value}\"";
 
     private static bool IsValidName(string text) => ConfigInitCommand.IsValidName(text);
 

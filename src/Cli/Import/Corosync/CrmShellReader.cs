@@ -54,7 +54,8 @@ internal sealed class CrmShellReader(PacemakerFile file, List<ImportNote> notes)
                 file.Properties.AddRange(ParsePairs(at, rest));
                 break;
             case ["rsc_defaults" or "op_defaults", .. var rest]:
-                file.UnsupportedItems.AddRange(ParsePairs(at, rest).Select(pair => new UnsupportedPacemakerItem(at($"{words[0]} {pair.Name}"))));
+                file.UnsupportedItems.AddRange(
+                    ParsePairs(at, rest).Select(pair => new UnsupportedPacemakerItem(at($"{words[0]} {pair.Name}"))));
                 break;
             case ["node", var id, var name, .. var rest] when id.EndsWith(':') || id.StartsWith("$id=", StringComparison.Ordinal):
                 AddNode(at, id.TrimEnd(':').Split('=')[^1], name, rest);
@@ -73,7 +74,8 @@ internal sealed class CrmShellReader(PacemakerFile file, List<ImportNote> notes)
                 break;
             default:
                 ReadBanConstraint(words);
-                file.UnsupportedItems.Add(new UnsupportedPacemakerItem(at(string.Join(' ', words.Take(2).Select(static word => word.Split('=')[0])))));
+                file.UnsupportedItems.Add(
+                    new UnsupportedPacemakerItem(at(string.Join(' ', words.Take(2).Select(static word => word.Split('=')[0])))));
                 break;
         }
     }
@@ -110,7 +112,8 @@ internal sealed class CrmShellReader(PacemakerFile file, List<ImportNote> notes)
         var origin = at($"{type} {name}");
         void ReportDeviceError(string text) => ReportError(origin, $"{origin.Text}: {text}");
         var ownSettings = ParseSettings(at, words, ReportDeviceError);
-        var inherited = ParseSettings(at, defaults, ReportDeviceError).FindAll(each => !ownSettings.Exists(other => other.Name == each.Name));
+        var inherited = ParseSettings(at, defaults, ReportDeviceError)
+            .FindAll(each => !ownSettings.Exists(other => other.Name == each.Name));
         file.FenceDevices.Add(new PacemakerFenceDevice(origin, name, type["stonith:".Length..], [.. ownSettings, .. inherited]));
     }
 
@@ -136,8 +139,9 @@ internal sealed class CrmShellReader(PacemakerFile file, List<ImportNote> notes)
             else
             {
                 // Do not include the word in the message, because it may be the second half of a password.
-                reportError?.Invoke("its settings contain a rule, a reference or a word that is not NAME=VALUE; quote values that contain spaces, "
-                    + $"or {PacemakerFile.ExportHint}");
+                reportError?.Invoke(
+                    "its settings contain a rule, a reference or a word that is not NAME=VALUE; quote values that contain spaces, "
+                        + $"or {PacemakerFile.ExportHint}");
                 break;
             }
         }
@@ -157,7 +161,8 @@ internal sealed class CrmShellReader(PacemakerFile file, List<ImportNote> notes)
             else if (word.Split(',') is var devices && devices.Contains(""))
                 ReportError(at(""), $"fencing_topology {word}: separate the devices of a level with commas and no spaces");
             else
-                file.FencingLevels.Add(new PacemakerFencingLevel(at($"fencing_topology {$"{target} {word}".TrimStart()}"), kind, target, ++index,
+                file.FencingLevels.Add(new PacemakerFencingLevel(
+                    at($"fencing_topology {$"{target} {word}".TrimStart()}"), kind, target, ++index,
                     devices));
     }
 
@@ -168,7 +173,8 @@ internal sealed class CrmShellReader(PacemakerFile file, List<ImportNote> notes)
             case ["location", _, var resource, .., [.. var score, ':'], var node] when PacemakerFile.IsBanScore(score):
                 file.BanConstraints.Add((resource, node));
                 break;
-            case ["location", _, var resource, "rule", .., [.. var score, ':'], "#uname", "eq", var node] when PacemakerFile.IsBanScore(score):
+            case ["location", _, var resource, "rule", .., [.. var score, ':'], "#uname", "eq", var node]
+                when PacemakerFile.IsBanScore(score):
                 file.BanConstraints.Add((resource, node));
                 break;
         }

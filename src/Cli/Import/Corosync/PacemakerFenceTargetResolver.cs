@@ -1,7 +1,10 @@
 namespace Membership.Cli.Import.Corosync;
 
-/// <summary>Determines which nodes a stonith resource fences, and the plug for each. Reports an error if the configuration is ambiguous.</summary>
-internal sealed class PacemakerFenceTargetResolver(IReadOnlyList<ImportedNode> nodes, PacemakerNodeMatcher names, PacemakerFencingTopology topology)
+/// <summary>
+/// Determines which nodes a stonith resource fences, and the plug for each. Reports an error if the configuration is ambiguous.
+/// </summary>
+internal sealed class PacemakerFenceTargetResolver(
+    IReadOnlyList<ImportedNode> nodes, PacemakerNodeMatcher names, PacemakerFencingTopology topology)
 {
     /// <summary>The fully qualified name under which each node has appeared so far.</summary>
     private readonly Dictionary<string, string> _fullNames = new(StringComparer.Ordinal);
@@ -21,8 +24,10 @@ internal sealed class PacemakerFenceTargetResolver(IReadOnlyList<ImportedNode> n
             if (names.GetPacemakerName(node) is { } name)
                 plugs[node.Name] = name;
             else
-                report(ImportNoteSeverity.Mistake, $"the device needs the name of node {node.Id} as its plug; add name: to that node in corosync.conf, "
-                    + "or add pcmk_host_map");
+                report(
+                    ImportNoteSeverity.Mistake,
+                    $"the device needs the name of node {node.Id} as its plug; add name: to that node in corosync.conf, "
+                        + "or add pcmk_host_map");
         ReportNamesAsPlugs(plugs.Values, report);
         return plugs;
     }
@@ -45,10 +50,13 @@ internal sealed class PacemakerFenceTargetResolver(IReadOnlyList<ImportedNode> n
                     $"pcmk_host_map gives {node} the plugs {string.Join(" and ", mapped)}; keep one, or use NODE:PLUG,PLUG");
             if (mapped.Count == 0 && definition.PlugParameter is not null)
                 unmapped.Add(plugs[node]);
-            else if ((definition.PlugParameter is null ? definition.FixedPlug : mapped[0]) is { } plug && FindNodeNamedByPlug(plug) is { } other
+            else if ((definition.PlugParameter is null ? definition.FixedPlug : mapped[0]) is { } plug
+                && FindNodeNamedByPlug(plug) is { } other
                 && other.Name != node)
-                report(ImportNoteSeverity.Mistake, $"the device would fence {node} through the plug {plug}, which is the name of another node; "
-                    + "correct it, or use the number or UUID of the plug");
+                report(
+                    ImportNoteSeverity.Mistake,
+                    $"the device would fence {node} through the plug {plug}, which is the name of another node; "
+                        + "correct it, or use the number or UUID of the plug");
         }
         if (definition.PlugParameter is null && plugs.Count > 0 && plugs.Count + unknownNodes.Count > 1)
             report(ImportNoteSeverity.Mistake,
@@ -61,8 +69,10 @@ internal sealed class PacemakerFenceTargetResolver(IReadOnlyList<ImportedNode> n
         return plugs;
     }
 
-    // A location constraint only restricts where a device may run. It serves as a cross-check and a hint for the operator, but never determines the target.
-    private ImportedNode? FindSingleTarget(string id, FenceDeviceDefinition definition, IReadOnlyList<ImportedNode> banned, Action<ImportNoteSeverity, string> report)
+    // A location constraint only restricts where a device may run. It serves as a cross-check and a hint for the operator, but never
+    // determines the target.
+    private ImportedNode? FindSingleTarget(
+        string id, FenceDeviceDefinition definition, IReadOnlyList<ImportedNode> banned, Action<ImportNoteSeverity, string> report)
     {
         var byLevels = nodes.Where(node => topology.GetLevelsForNode(node).Any(level => level.Contains(id))).ToList();
         var byPlug = definition.FixedPlug is { } plug ? FindNodeNamedByPlug(plug) : null;
@@ -74,9 +84,12 @@ internal sealed class PacemakerFenceTargetResolver(IReadOnlyList<ImportedNode> n
                     $"the device has no pcmk_host_list and is used only for {only.Name}, the node named by its plug; check that this is correct");
             return only;
         }
-        var hint = banned is [var bannedNode] ? $" (a location constraint keeps it off {bannedNode.Name}, which often indicates its target)" : "";
-        report(ImportNoteSeverity.Mistake, $"the device always controls the same host, but has no pcmk_host_list to identify that host{hint}; "
-            + "add pcmk_host_list=NODE to it in the input file");
+        var hint = banned is [var bannedNode]
+            ? $" (a location constraint keeps it off {bannedNode.Name}, which often indicates its target)"
+            : "";
+        report(
+            ImportNoteSeverity.Mistake, $"the device always controls the same host, but has no pcmk_host_list to identify that host{hint}; "
+                + "add pcmk_host_list=NODE to it in the input file");
         return null;
     }
 

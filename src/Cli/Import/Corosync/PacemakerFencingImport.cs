@@ -1,6 +1,8 @@
 namespace Membership.Cli.Import.Corosync;
 
-/// <summary>Assigns Pacemaker's fence devices to the nodes imported from corosync.conf. The result is a pure function of the inputs.</summary>
+/// <summary>
+/// Assigns Pacemaker's fence devices to the nodes imported from corosync.conf. The result is a pure function of the inputs.
+/// </summary>
 internal sealed class PacemakerFencingImport
 {
     /// <summary>An importable fence device, with the plug of each node that it fences, keyed by node name.</summary>
@@ -30,7 +32,10 @@ internal sealed class PacemakerFencingImport
 
     private ImportSourceLine WholeFileOrigin => new(_file.Name, 0, "");
 
-    /// <summary>Returns the configuration with the fence devices added, and reports everything else in the Pacemaker file in notes. The result must not be used if an error was reported.</summary>
+    /// <summary>
+    /// Returns the configuration with the fence devices added, and reports everything else in the Pacemaker file in notes. The result must
+    /// not be used if an error was reported.
+    /// </summary>
     /// <param name="agents">The parameter names accepted by each installed fence agent.</param>
     public static ImportedConfiguration AddTo(
         ImportedConfiguration configuration, PacemakerFile file, List<ImportNote> notes,
@@ -66,10 +71,14 @@ internal sealed class PacemakerFencingImport
             if (!ids.Add(device.Name))
                 Report(device.Origin, ImportNoteSeverity.Mistake, "another device has the same id; rename or delete one");
             else if (StonithPlugins.DescribeNonPowerBehavior(device.Type) is { } instead && _nonPowerDevices.Add(device.Name))
-                Report(device.Origin, ImportNoteSeverity.Decision, $"not imported, because it does not guarantee that the node is powered off: {instead}");
+                Report(
+                    device.Origin, ImportNoteSeverity.Decision,
+                    $"not imported, because it does not guarantee that the node is powered off: {instead}");
             else if (StonithPlugins.FindAgent(device.Type) is not { } agent)
-                Report(device.Origin, ImportNoteSeverity.Decision, "not imported, because this fence agent is unknown and may not power off the node; "
-                    + "if it does, add it to the nodes' fence: entries with cuts: power");
+                Report(
+                    device.Origin, ImportNoteSeverity.Decision,
+                    "not imported, because this fence agent is unknown and may not power off the node; "
+                        + "if it does, add it to the nodes' fence: entries with cuts: power");
             else
                 ReadDevice(device, agent, timeout, staysOff, agents?.GetValueOrDefault(device.Type));
         }
@@ -78,13 +87,17 @@ internal sealed class PacemakerFencingImport
     private void ReadDevice(PacemakerFenceDevice device, string agent, TimeSpan? timeout, bool staysOff, IReadOnlySet<string>? parameters)
     {
         var (selfAndParentIds, settings) = ResolveInheritedSettings(device);
-        var banned = _file.BanConstraints.Where(ban => selfAndParentIds.Contains(ban.Resource)).Select(ban => _nodeMatcher.Find(ban.Node)).OfType<ImportedNode>()
+        var banned = _file.BanConstraints.Where(ban => selfAndParentIds.Contains(ban.Resource))
+            .Select(ban => _nodeMatcher.Find(ban.Node))
+            .OfType<ImportedNode>()
             .Distinct().ToList();
         var roles = settings.ConsumeAll(static each => each.Name.Replace('_', '-') is "meta target-role" or "target-role");
         if (roles.Exists(static role => PacemakerNodeMatcher.IsSameHostName(role.Value, "stopped")) || banned.Count == _nodes.Count)
         {
-            Report(device.Origin, ImportNoteSeverity.Decision, "not imported, because it is disabled (target-role=Stopped, or banned from all nodes); "
-                + "if it works, enable it in the input file");
+            Report(
+                device.Origin, ImportNoteSeverity.Decision,
+                "not imported, because it is disabled (target-role=Stopped, or banned from all nodes); "
+                    + "if it works, enable it in the input file");
             return;
         }
         // Defer the device's notes, because they matter only if a node of this cluster uses the device.
@@ -109,7 +122,8 @@ internal sealed class PacemakerFencingImport
     {
         List<string> selfAndParentIds = [device.Name];
         List<SourceSetting> settings = [.. device.Settings];
-        while (selfAndParentIds.Count < 3 && _file.Parents.Find(each => each.Members.Contains(selfAndParentIds[^1])) is { Name: not null } parent)
+        while (selfAndParentIds.Count < 3
+            && _file.Parents.Find(each => each.Members.Contains(selfAndParentIds[^1])) is { Name: not null } parent)
         {
             selfAndParentIds.Add(parent.Name);
             var ownNames = settings.Select(static each => each.Name).ToHashSet(StringComparer.Ordinal);
@@ -132,16 +146,20 @@ internal sealed class PacemakerFencingImport
         var fence = new List<IReadOnlyList<ImportedFenceDevice>>();
         foreach (var level in levels)
         {
-            var (powerDevices, levelName) = (level.FindAll(id => !_nonPowerDevices.Contains(id)), $"level {string.Join(',', level)} of {node.Name}");
+            var (powerDevices, levelName) =
+                (level.FindAll(id => !_nonPowerDevices.Contains(id)), $"level {string.Join(',', level)} of {node.Name}");
             // The missing device may feed a second power supply, so the remaining devices of the level cannot prove that the node is off.
             if (powerDevices.Find(id => !Fences(id)) is { } missing)
-                Report(WholeFileOrigin, ImportNoteSeverity.Decision, $"{levelName}: the whole level is skipped, because {missing} is not imported for that node");
+                Report(
+                    WholeFileOrigin, ImportNoteSeverity.Decision,
+                    $"{levelName}: the whole level is skipped, because {missing} is not imported for that node");
             else if (powerDevices.Count > 0)
             {
                 if (powerDevices.Count < level.Count)
                     Report(WholeFileOrigin, ImportNoteSeverity.Decision,
                         $"{levelName}: only {string.Join(',', powerDevices)} is imported, and it runs without the checks made by the level's other devices");
-                fence.Add(powerDevices.ConvertAll(id => _deviceBuilder.Build(_usableDevices[id].Definition, _usableDevices[id].Plugs[node.Name])));
+                fence.Add(powerDevices.ConvertAll(
+                    id => _deviceBuilder.Build(_usableDevices[id].Definition, _usableDevices[id].Plugs[node.Name])));
                 _usedDeviceNodePairs.UnionWith(powerDevices.Select(id => (id, node.Name)));
             }
         }
@@ -162,9 +180,12 @@ internal sealed class PacemakerFencingImport
     {
         var delays = _usableDevices.Values.Select(static device => (device.Definition.Origin, device.Definition.Delay)).ToList();
         foreach (var property in _properties.ConsumeAll(static each => each.Name == "priority-fencing-delay"))
-            delays.Add((property.Origin, FenceTimeouts.ParseLongest([property], (kind, text) => Report(WholeFileOrigin, kind, text)) ?? TimeSpan.Zero));
+            delays.Add((property.Origin,
+                FenceTimeouts.ParseLongest([property], (kind, text) => Report(WholeFileOrigin, kind, text)) ?? TimeSpan.Zero));
         delays.RemoveAll(static each => each.Delay == TimeSpan.Zero);
-        var fencingDelay = delays.Count == 0 ? null : FenceTimeouts.ChooseFencingDelay(configuration, delays.Max(static each => each.Delay));
+        var fencingDelay = delays.Count == 0
+            ? null
+            : FenceTimeouts.ChooseFencingDelay(configuration, delays.Max(static each => each.Delay));
         const string DelayRule = "in a two-node cluster, the node with fewer exclusive resources waits before it fences";
         foreach (var (origin, _) in delays)
             Report(origin, ImportNoteSeverity.Difference,

@@ -12,12 +12,15 @@ internal sealed class PacemakerFencingTopology
     private readonly List<ImportNote> _notes;
 
     /// <summary>Selects the levels that apply to each node. Errors are added to <paramref name="notes"/>.</summary>
-    public PacemakerFencingTopology(IReadOnlyList<ImportedNode> nodes, PacemakerFile file, PacemakerNodeMatcher names, List<ImportNote> notes)
+    public PacemakerFencingTopology(
+        IReadOnlyList<ImportedNode> nodes, PacemakerFile file, PacemakerNodeMatcher names, List<ImportNote> notes)
     {
         (_levels, _notes) = (file.FencingLevels, notes);
         var ids = file.FenceDevices.Select(static device => device.Name).ToHashSet(StringComparer.Ordinal);
         foreach (var level in _levels.Where(level => level.FenceDevices.Count == 0 || !level.FenceDevices.All(ids.Contains)))
-            Report(level, ImportNoteSeverity.Mistake, "the level refers to a device that is not in the file; add the device, or correct the level");
+            Report(
+                level, ImportNoteSeverity.Mistake,
+                "the level refers to a device that is not in the file; add the device, or correct the level");
         foreach (var node in nodes)
         {
             var matching = _levels.Where(level => LevelAppliesToNode(level, node, names)).GroupBy(static level => level.Kind)

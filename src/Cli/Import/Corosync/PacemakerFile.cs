@@ -6,10 +6,14 @@ namespace Membership.Cli.Import.Corosync;
 /// <param name="Origin">The source line, with the parameters omitted because they may include a password.</param>
 /// <param name="Name">The resource id.</param>
 /// <param name="Type">The name of a fence agent or of a heartbeat STONITH plug-in.</param>
-/// <param name="Settings">The resource's parameters, plus its other settings under names such as <c>meta target-role</c> and <c>op monitor</c>.</param>
+/// <param name="Settings">
+/// The resource's parameters, plus its other settings under names such as <c>meta target-role</c> and <c>op monitor</c>.
+/// </param>
 internal sealed record PacemakerFenceDevice(ImportSourceLine Origin, string Name, string Type, IReadOnlyList<SourceSetting> Settings);
 
-/// <summary>The way a fencing level selects its nodes, in order of precedence. A node uses only the levels of the first kind that matches it.</summary>
+/// <summary>
+/// The way a fencing level selects its nodes, in order of precedence. A node uses only the levels of the first kind that matches it.
+/// </summary>
 internal enum FencingLevelTargetKind
 {
     /// <summary>The level selects a node by its name.</summary>
@@ -28,7 +32,8 @@ internal enum FencingLevelTargetKind
 /// <summary>A level of Pacemaker's fencing topology: a set of devices that must all be off for a node to count as fenced.</summary>
 /// <param name="Index">The position of the level. Levels are tried in ascending order.</param>
 /// <param name="FenceDevices">The resource ids of the level's devices.</param>
-internal sealed record PacemakerFencingLevel(ImportSourceLine Origin, FencingLevelTargetKind Kind, string Target, int Index, IReadOnlyList<string> FenceDevices);
+internal sealed record PacemakerFencingLevel(
+    ImportSourceLine Origin, FencingLevelTargetKind Kind, string Target, int Index, IReadOnlyList<string> FenceDevices);
 
 /// <summary>A node entry in the Pacemaker configuration.</summary>
 /// <param name="Id">Pacemaker's node id, which is usually the corosync nodeid.</param>
@@ -38,7 +43,10 @@ internal sealed record PacemakerNode(ImportSourceLine Origin, string Id, string 
 /// <param name="Agent">The resource agent of a primitive, such as <c>ocf:heartbeat:IPaddr2</c>. Empty for other elements.</param>
 internal sealed record UnsupportedPacemakerItem(ImportSourceLine Origin, string Agent = "");
 
-/// <summary>A Pacemaker configuration, parsed from a CIB or from <c>crm configure show</c> output. Every element of the input appears in one of the lists.</summary>
+/// <summary>
+/// A Pacemaker configuration, parsed from a CIB or from <c>crm configure show</c> output. Every element of the input appears in one of the
+/// lists.
+/// </summary>
 /// <param name="Name">The path of the file.</param>
 internal sealed partial record PacemakerFile(string Name)
 {
@@ -77,7 +85,8 @@ internal sealed partial record PacemakerFile(string Name)
         if (IsXml(text))
             new CibReader(parsed, notes).Read(text);
         else if (PcsOutputPattern().IsMatch(text))
-            notes.Add(new ImportNote(0, ImportNoteSeverity.Mistake, $"pcs commands and pcs output cannot be imported; {ExportHint}") { File = file });
+            notes.Add(new ImportNote(
+                0, ImportNoteSeverity.Mistake, $"pcs commands and pcs output cannot be imported; {ExportHint}") { File = file });
         else
             new CrmShellReader(parsed, notes).Read(text);
         return parsed;

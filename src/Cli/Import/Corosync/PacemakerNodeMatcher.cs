@@ -14,11 +14,13 @@ internal sealed class PacemakerNodeMatcher(IReadOnlyList<ImportedNode> nodes, IR
             ?? (_pacemakerNodes.Any(each => IsSameHostName(each.Name, name))
                 && _pacemakerNodes.Any(each => IsShortNameOf(each.Name, name) || IsShortNameOf(name, each.Name))
                 ? null   // In Pacemaker, the short name and the fully qualified name are different nodes.
-                : SingleOrNull(nodes.Where(node => GetKnownName(node) is { } known && (IsShortNameOf(known, name) || IsShortNameOf(name, known)))));
+                : SingleOrNull(
+                    nodes.Where(node => GetKnownName(node) is { } known && (IsShortNameOf(known, name) || IsShortNameOf(name, known)))));
     }
 
     /// <summary>Returns the name that Pacemaker passes to a fence agent for the node, or null if neither file contains a name.</summary>
-    public string? GetPacemakerName(ImportedNode node) => _pacemakerNodes.FirstOrDefault(each => Find(each.Name) == node)?.Name ?? GetKnownName(node);
+    public string? GetPacemakerName(ImportedNode node) =>
+        _pacemakerNodes.FirstOrDefault(each => Find(each.Name) == node)?.Name ?? GetKnownName(node);
 
     /// <summary>Returns the node's Pacemaker attributes, each formatted as NAME=VALUE.</summary>
     public IEnumerable<string> GetNodeAttributes(ImportedNode node) =>

@@ -11,12 +11,14 @@ internal static class PacemakerSkippedItems
     public static void Report(PacemakerFile file, SourceSettings properties, PacemakerNodeMatcher names, List<ImportNote> notes)
     {
         foreach (var item in file.UnsupportedItems)
-            notes.Add(ImportNote.At(item.Origin, ImportNoteSeverity.Decision, $"{item.Origin.Text}: not imported; {GetMigrationHint(item.Agent)}"));
+            notes.Add(ImportNote.At(
+                item.Origin, ImportNoteSeverity.Decision, $"{item.Origin.Text}: not imported; {GetMigrationHint(item.Agent)}"));
         foreach (var property in properties.Unused)
             notes.Add(InternalProperties.Contains(property.Name)
                 ? ImportNote.At(property.Origin, ImportNoteSeverity.Information,
                     $"property {property.Name}: not imported; Pacemaker sets it for its own use")
-                : ImportNote.At(property.Origin, ImportNoteSeverity.Decision, $"property {property.Name}: not imported; {GetMigrationHint("")}"));
+                : ImportNote.At(
+                    property.Origin, ImportNoteSeverity.Decision, $"property {property.Name}: not imported; {GetMigrationHint("")}"));
         foreach (var node in file.Nodes)
             if (names.Find(node.Name) is null)
                 notes.Add(ImportNote.At(node.Origin, ImportNoteSeverity.Decision,

@@ -7,7 +7,8 @@ internal static class UnsupportedCorosyncKeys
     private const string TimersReason = "derived from the timing setting and not configurable";
     private const string PathMtuReason = "the path MTU is probed for each link";
     private const string UnicastReason = "links use UDP unicast to the addresses in the nodes section";
-    private const string LoggingReason = "membershipd logs to standard error, which goes to the journal; see its --log-format and --log-level options";
+    private const string LoggingReason =
+        "membershipd logs to standard error, which goes to the journal; see its --log-format and --log-level options";
     private const string SocketsReason = "clients connect to the daemon through its Unix socket";
 
     private static readonly Dictionary<string, string> Reasons = new(StringComparer.Ordinal)
@@ -50,7 +51,8 @@ internal static class UnsupportedCorosyncKeys
 
     private static readonly string[] TotemTimerKeys =
     [
-        "token", "hold", "join", "send_join", "merge", "downcheck", "fail_recv_const", "fail_to_recv_const", "seqno_unchanged_const", "heartbeat_failures_allowed",
+        "token", "hold", "join", "send_join", "merge", "downcheck", "fail_recv_const", "fail_to_recv_const", "seqno_unchanged_const",
+        "heartbeat_failures_allowed",
         "max_network_delay", "miss_count_const", "cancel_token_hold_on_retransmit", "rrp_",
     ];
 
@@ -78,7 +80,9 @@ internal static class UnsupportedCorosyncKeys
         ("system", "there is no such setting"),
     ];
 
-    /// <summary>Returns the explanation for an unused key, given its full <paramref name="path"/>, such as <c>totem.crypto_hash</c>.</summary>
+    /// <summary>
+    /// Returns the explanation for an unused key, given its full <paramref name="path"/>, such as <c>totem.crypto_hash</c>.
+    /// </summary>
     public static string ExplainUnusedKey(string path)
     {
         if (Reasons.TryGetValue(path, out var reason))

@@ -7,22 +7,33 @@ internal sealed record HeartbeatLine(ImportSourceLine Origin, string Keyword, IR
     public string? FirstArgument => Arguments is [var first, ..] ? first : null;
 }
 
-/// <summary>Splits heartbeat's ha.cf, haresources and authkeys files into lines and words. Accepts arbitrary bytes without throwing.</summary>
+/// <summary>
+/// Splits heartbeat's ha.cf, haresources and authkeys files into lines and words. Accepts arbitrary bytes without throwing.
+/// </summary>
 internal static class HeartbeatFile
 {
-    private static readonly char[] Whitespace = [' ', '\t', '\r', '\v', '\f', '\u00a0'];   // No-break spaces appear in text copied from web pages.
+    // No-break spaces appear in text copied from web pages.
+    private static readonly char[] Whitespace = [' ', '\t', '\r', '\v', '\f', '\u00a0'];
     private static readonly char[] WhitespaceAndCommas = [.. Whitespace, ','];
 
     /// <summary>Parses ha.cf, in which words are separated by whitespace or commas.</summary>
-    public static IReadOnlyList<HeartbeatLine> ReadDirectives(string file, byte[] bytes) => [.. Read(file, bytes, WhitespaceAndCommas, allowsContinuation: false).Select(PreserveStonithCommas).Select(RemoveSeparator).Select(RedactSecrets)];
+    public static IReadOnlyList<HeartbeatLine> ReadDirectives(string file, byte[] bytes) =>
+    [
+        .. Read(file, bytes, WhitespaceAndCommas, allowsContinuation: false)
+            .Select(PreserveStonithCommas)
+            .Select(RemoveSeparator)
+            .Select(RedactSecrets),
+    ];
 
     /// <summary>Parses haresources, in which a trailing backslash continues a line.</summary>
-    public static IReadOnlyList<HeartbeatLine> ReadHaresources(string file, byte[] bytes) => Read(file, bytes, Whitespace, allowsContinuation: true);
+    public static IReadOnlyList<HeartbeatLine> ReadHaresources(string file, byte[] bytes) =>
+        Read(file, bytes, Whitespace, allowsContinuation: true);
 
     /// <summary>Parses authkeys. The key is removed from each line's display text, so that it never appears in notes.</summary>
     public static IReadOnlyList<HeartbeatLine> ReadAuthkeys(string file, byte[] bytes) =>
     [
-        .. Read(file, bytes, Whitespace, allowsContinuation: false).Select(static line => line with { Origin = line.Origin with { Text = $"{line.Keyword} {line.FirstArgument}".TrimEnd() } }),
+        .. Read(file, bytes, Whitespace, allowsContinuation: false)
+            .Select(static line => line with { Origin = line.Origin with { Text = $"{line.Keyword} {line.FirstArgument}".TrimEnd() } }),
     ];
 
     private static List<HeartbeatLine> Read(string file, byte[] bytes, char[] separators, bool allowsContinuation)
@@ -36,7 +47,9 @@ internal static class HeartbeatFile
                 text = text[..^1] + (++index < texts.Length ? " " + StripComment(texts[index]) : "");
             var words = text.Split(separators, StringSplitOptions.RemoveEmptyEntries);
             if (words.Length > 0)
-                lines.Add(new HeartbeatLine(new ImportSourceLine(file, number, string.Join(' ', text.Split(Whitespace, StringSplitOptions.RemoveEmptyEntries))), words[0], words[1..]));
+                lines.Add(new HeartbeatLine(
+                    new ImportSourceLine(file, number, string.Join(' ', text.Split(Whitespace, StringSplitOptions.RemoveEmptyEntries))),
+                    words[0], words[1..]));
         }
         return lines;
     }
@@ -53,18 +66,23 @@ internal static class HeartbeatFile
 
     /// <summary>Splits a <c>stonith_host</c> line on whitespace only, because a password or a host list may contain commas.</summary>
     private static HeartbeatLine PreserveStonithCommas(HeartbeatLine line) =>
-        line.Origin.Text.Split(' ') is [var word, .. var rest] && word == line.Keyword && HeartbeatDirectives.FindClosestDirective(word) == "stonith_host"
+        line.Origin.Text.Split(' ') is [var word, .. var rest] && word == line.Keyword
+            && HeartbeatDirectives.FindClosestDirective(word) == "stonith_host"
             ? line with { Arguments = rest }
             : line;
 
-    /// <summary>Removes the values from the display text of <c>stonith_host</c> and <c>env</c> lines, because they may be secrets.</summary>
-    private static HeartbeatLine RedactSecrets(HeartbeatLine line) => (HeartbeatDirectives.FindClosestDirective(line.Keyword), line.Arguments) switch
-    {
-        ("stonith_host", [var user, var type, _, ..]) =>
-            line with { Origin = line.Origin with { Text = $"{line.Keyword} {user} {type} ..." } },
-        ("env", [var variable, ..]) => line with { Origin = line.Origin with { Text = $"{line.Keyword} {variable.Split('=')[0]}=..." } },
-        _ => line,
-    };
+    /// <summary>
+    /// Removes the values from the display text of <c>stonith_host</c> and <c>env</c> lines, because they may be secrets.
+    /// </summary>
+    private static HeartbeatLine RedactSecrets(HeartbeatLine line) =>
+        (HeartbeatDirectives.FindClosestDirective(line.Keyword), line.Arguments) switch
+        {
+            ("stonith_host", [var user, var type, _, ..]) =>
+                line with { Origin = line.Origin with { Text = $"{line.Keyword} {user} {type} ..." } },
+            ("env", [var variable, ..]) =>
+                line with { Origin = line.Origin with { Text = $"{line.Keyword} {variable.Split('=')[0]}=..." } },
+            _ => line,
+        };
 
     private static string StripComment(string line)
     {

@@ -3,7 +3,8 @@ namespace Membership.Cli.Import.Heartbeat;
 /// <content>Imports fence devices from the <c>stonith</c> and <c>stonith_host</c> directives.</content>
 internal sealed partial class HeartbeatImport
 {
-    private const string NoFencingWarning = "groups with disks are exclusive, so after a node failure they stay blocked until you run mbr node confirm-down NAME";
+    private const string NoFencingWarning =
+        "groups with disks are exclusive, so after a node failure they stay blocked until you run mbr node confirm-down NAME";
 
     private List<ImportedNode> AddFenceDevices(List<ImportedNode> nodes)
     {
@@ -15,7 +16,9 @@ internal sealed partial class HeartbeatImport
             else if (line is { Keyword: "stonith", Arguments: [var plugin, var file, ..] })
                 ReadDeviceFile(builder, nodes, line.Origin, plugin, file);
             else
-                ReportError(line.Origin, $"{line.Keyword}: the plug-in or its parameters are missing; use for example: stonith_host * external/ipmi n2 10.0.9.2 admin PASSWORD lanplus");
+                ReportError(
+                    line.Origin,
+                    $"{line.Keyword}: the plug-in or its parameters are missing; use for example: stonith_host * external/ipmi n2 10.0.9.2 admin PASSWORD lanplus");
         if (lines.Count > 0 && !_notes.Exists(static note => note.IsError))
             FenceDeviceValidator.Validate(nodes, lines[^1].Origin, _notes);
         return nodes;
@@ -24,14 +27,30 @@ internal sealed partial class HeartbeatImport
     // The file named by a stonith directive defines one device per line.
     private void ReadDeviceFile(FenceDeviceBuilder builder, List<ImportedNode> nodes, ImportSourceLine origin, string type, string file)
     {
-        List<string> lines = !StonithPlugins.HasReplacement(type) ? [""] : [.. (_options.Machine.ReadText(file) ?? "").Split('\n').Select(static line => line.Trim()).Where(static line => line.Length > 0 && line[0] != '#')];
+        List<string> lines = !StonithPlugins.HasReplacement(type)
+            ? [""]
+            :
+            [
+                .. (_options.Machine.ReadText(file) ?? "")
+                    .Split('\n')
+                    .Select(static line => line.Trim())
+                    .Where(static line => line.Length > 0 && line[0] != '#'),
+            ];
         if (lines.Count == 0)
-            ReportActionNeeded(origin, $"stonith: {file} is missing or empty; add a fence: entry to each node manually. Without fencing, {NoFencingWarning}");
+            ReportActionNeeded(
+                origin,
+                $"stonith: {file} is missing or empty; add a fence: entry to each node manually. Without fencing, {NoFencingWarning}");
         foreach (var line in lines)
             AddDevice(builder, nodes, origin, "*", type, line.Split((char[]?)null, StringSplitOptions.RemoveEmptyEntries));
     }
 
-    private void AddDevice(FenceDeviceBuilder builder, List<ImportedNode> nodes, ImportSourceLine origin, string executorNode, string type, IReadOnlyList<string> values)
+    private void AddDevice(
+        FenceDeviceBuilder builder,
+        List<ImportedNode> nodes,
+        ImportSourceLine origin,
+        string executorNode,
+        string type,
+        IReadOnlyList<string> values)
     {
         void Report(ImportNoteSeverity kind, string text) => _notes.Add(ImportNote.At(origin, kind, $"stonith {type}: {text}"));
 
@@ -41,17 +60,27 @@ internal sealed partial class HeartbeatImport
             Report(ImportNoteSeverity.Decision, "no fence agent is known for this plug-in; "
                 + $"find a suitable one in Debian's fence-agents package and add a fence: entry to each node. Without fencing, {NoFencingWarning}");
         else if (executorNode != "*" && !nodes.Exists(node => IsSameHost(node.Name, executorNode)))
-            Report(ImportNoteSeverity.Decision, $"not imported, because heartbeat used it only on {executorNode}, which is not a node in ha.cf");
+            Report(
+                ImportNoteSeverity.Decision,
+                $"not imported, because heartbeat used it only on {executorNode}, which is not a node in ha.cf");
         else if (values is [var first, ..] && first.Contains('=', StringComparison.Ordinal))
-            Report(ImportNoteSeverity.Mistake, "put the values of each device on one line, without parameter names, in the order shown by stonith -n");
+            Report(
+                ImportNoteSeverity.Mistake,
+                "put the values of each device on one line, without parameter names, in the order shown by stonith -n");
         else
-            AssignToNodes(builder, nodes, new FenceDeviceReader(origin, type, StonithPlugins.NamePositionalValues(origin, type, values), Report).Read(agent),
+            AssignToNodes(
+                builder, nodes,
+                new FenceDeviceReader(origin, type, StonithPlugins.NamePositionalValues(origin, type, values), Report).Read(agent),
                 executorNode, Report);
     }
 
     // For a device without a host list, the node names are used as plugs.
     private static void AssignToNodes(
-        FenceDeviceBuilder builder, List<ImportedNode> nodes, FenceDeviceDefinition plugin, string executorNode, Action<ImportNoteSeverity, string> report)
+        FenceDeviceBuilder builder,
+        List<ImportedNode> nodes,
+        FenceDeviceDefinition plugin,
+        string executorNode,
+        Action<ImportNoteSeverity, string> report)
     {
         List<string> targets = plugin.Targets.Count > 0
             ? [.. plugin.Targets.Select(static target => target.Node).Distinct(StringComparer.OrdinalIgnoreCase)]
@@ -72,7 +101,11 @@ internal sealed partial class HeartbeatImport
             {
                 // Skip duplicates, because the same device may be listed once for each node that can reach it.
                 var (node, isNew) = (nodes[index], !nodes[index].FencingLevels.Any(level => level[0].Yaml == device.Yaml));
-                nodes[index] = node with { FencingLevels = isNew ? [.. node.FencingLevels, [device]] : node.FencingLevels, SourceLines = [.. node.SourceLines, plugin.Origin] };
+                nodes[index] = node with
+                {
+                    FencingLevels = isNew ? [.. node.FencingLevels, [device]] : node.FencingLevels,
+                    SourceLines = [.. node.SourceLines, plugin.Origin],
+                };
             }
         }
     }

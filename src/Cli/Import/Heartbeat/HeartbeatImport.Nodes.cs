@@ -4,7 +4,10 @@ using Membership.Cli.Configuration;
 
 namespace Membership.Cli.Import.Heartbeat;
 
-/// <content>Imports the nodes and communication media. ha.cf lists node names and interfaces but few addresses, so the rest come from name resolution or the local interfaces.</content>
+/// <content>
+/// Imports the nodes and communication media. ha.cf lists node names and interfaces but few addresses, so the rest come from name
+/// resolution or the local interfaces.
+/// </content>
 internal sealed partial class HeartbeatImport
 {
     /// <summary>A heartbeat communication medium: a network over which the nodes exchange heartbeats.</summary>
@@ -18,15 +21,22 @@ internal sealed partial class HeartbeatImport
         foreach (var line in _directives.Where(static line => line.Keyword == "node"))
             foreach (var name in line.Arguments)
                 if (!ConfigInitCommand.IsValidName(name))
-                    ReportError(line.Origin, $"{name} is not a valid node name (1 to 63 letters, digits, . _ -); use the node's uname -n output, and start comments with #");
+                    ReportError(
+                        line.Origin,
+                        $"{name} is not a valid node name (1 to 63 letters, digits, . _ -); use the node's uname -n output, and start comments with #");
                 else if (names.Count <= NodesMax && !names.Exists(known => IsSameHost(known.Name, name)))
                     names.Add((IsSameHost(name, _options.Machine.HostName) ? _options.Machine.HostName : name, line.Origin));
         if (names.Count == 0)
-            ReportError(new ImportSourceLine(_host.PathOf(HeartbeatNodeFiles.MainFile), 0, ""), "ha.cf lists no nodes; add a line for each node with its uname -n output, for example: node n1");
+            ReportError(
+                new ImportSourceLine(_host.PathOf(HeartbeatNodeFiles.MainFile), 0, ""),
+                "ha.cf lists no nodes; add a line for each node with its uname -n output, for example: node n1");
         if (names.Count > NodesMax)
             ReportError(names[NodesMax].Origin, $"there are more than {NodesMax} nodes");
-        if (_host.Folder.TrimEnd('/') == "/etc/ha.d" && names.Count > 0 && !names.Exists(each => IsSameHost(each.Name, _options.Machine.HostName)))
-            ReportError(names[0].Origin, $"this host, {_options.Machine.HostName}, is not among the nodes; correct the name, or import a copy of the directory on another host");
+        if (_host.Folder.TrimEnd('/') == "/etc/ha.d" && names.Count > 0
+            && !names.Exists(each => IsSameHost(each.Name, _options.Machine.HostName)))
+            ReportError(
+                names[0].Origin,
+                $"this host, {_options.Machine.HostName}, is not among the nodes; correct the name, or import a copy of the directory on another host");
 
         var media = ReadMedia(otherHosts);
         var links = _options.Nodes.Count > 0 ? LinksFromCommandLine(names, media) : DiscoverLinks(names, media);
@@ -65,20 +75,27 @@ internal sealed partial class HeartbeatImport
                     GetOrAddMedium(line.Arguments[0], line.Origin).Peers.AddRange(ParseOrResolve(line.Arguments[1]));
                     break;
                 case "ucast" or "ucast6" or "mcast" or "mcast6":
-                    ReportError(line.Origin, $"{line.Origin.Text}: the interface or address is missing; use for example: ucast eth0 10.0.0.2");
+                    ReportError(
+                        line.Origin, $"{line.Origin.Text}: the interface or address is missing; use for example: ucast eth0 10.0.0.2");
                     break;
                 case "serial":
-                    ReportActionNeeded(line.Origin, $"{line.Origin.Text}: serial links are not supported, so a network failure makes both nodes active (split brain); for redundancy, add an address in a second network to each node's links");
+                    ReportActionNeeded(
+                        line.Origin,
+                        $"{line.Origin.Text}: serial links are not supported, so a network failure makes both nodes active (split brain); for redundancy, add an address in a second network to each node's links");
                     break;
             }
-        foreach (var line in otherHosts.SelectMany(static host => host.Directives).Where(static line => line.Keyword is "ucast" or "ucast6" && line.Arguments.Count > 1))
+        foreach (var line in otherHosts.SelectMany(static host => host.Directives)
+            .Where(static line => line.Keyword is "ucast" or "ucast6" && line.Arguments.Count > 1))
             media.Find(medium => medium.Interface == line.Arguments[0])?.Peers.AddRange(ParseOrResolve(line.Arguments[1]));
         return media;
     }
 
-    private IEnumerable<IPAddress> ParseOrResolve(string text) => ImportedAddressParser.Parse(text) is { } address ? [address] : ResolvedAddresses(text).Take(1);
+    private IEnumerable<IPAddress> ParseOrResolve(string text) =>
+        ImportedAddressParser.Parse(text) is { } address ? [address] : ResolvedAddresses(text).Take(1);
 
     /// <summary>Returns the resolved addresses of a host name, IPv4 first, excluding loopback addresses.</summary>
     private IEnumerable<IPAddress> ResolvedAddresses(string name) =>
-        _options.Addresses.GetValueOrDefault(name, []).Where(static each => !IPAddress.IsLoopback(each)).OrderBy(static each => each.AddressFamily == AddressFamily.InterNetwork ? 0 : 1);
+        _options.Addresses.GetValueOrDefault(name, [])
+            .Where(static each => !IPAddress.IsLoopback(each))
+            .OrderBy(static each => each.AddressFamily == AddressFamily.InterNetwork ? 0 : 1);
 }

@@ -4,7 +4,9 @@ using Membership.Settings;
 
 namespace Membership.Cli.Import.Heartbeat;
 
-/// <content>Imports haresources. Each line is a resource group with a preferred node. Its resources are colocated and start from left to right.</content>
+/// <content>
+/// Imports haresources. Each line is a resource group with a preferred node. Its resources are colocated and start from left to right.
+/// </content>
 internal sealed partial class HeartbeatImport
 {
     private static readonly string[] TwoNodeRemarks =
@@ -16,18 +18,26 @@ internal sealed partial class HeartbeatImport
     /// <summary>The resource names in use, each with the last numeric suffix that was appended to make it unique.</summary>
     private readonly Dictionary<string, int> _usedNames = new(StringComparer.Ordinal);
 
-    private bool UsesPacemaker => IsTrue(FindLastDirective("crm")) || IsTrue(FindLastDirective("pacemaker")) || FindLastDirective("crm")?.Arguments is ["respawn" or "manual", ..] || FindLastDirective("pacemaker")?.Arguments is ["respawn" or "manual", ..];
+    private bool UsesPacemaker =>
+        IsTrue(FindLastDirective("crm")) || IsTrue(FindLastDirective("pacemaker"))
+        || FindLastDirective("crm")?.Arguments is ["respawn" or "manual", ..]
+        || FindLastDirective("pacemaker")?.Arguments is ["respawn" or "manual", ..];
 
     private List<ImportedResource> ReadResources(List<ImportedNode> nodes, bool isTwoNode)
     {
         if (UsesPacemaker)
         {
-            ReportActionNeeded((FindLastDirective("crm") ?? FindLastDirective("pacemaker"))!.Origin, "the resources are managed by Pacemaker (crm), not by haresources; add them manually under resources: (crm configure show lists them)"); // The condition above guarantees that one of the directives exists.
+            // The condition above guarantees that one of the directives exists.
+            ReportActionNeeded(
+                (FindLastDirective("crm") ?? FindLastDirective("pacemaker"))!.Origin,
+                "the resources are managed by Pacemaker (crm), not by haresources; add them manually under resources: (crm configure show lists them)");
             return [];
         }
         if (_host.Groups is not { } groups)
         {
-            ReportError(new ImportSourceLine(_host.PathOf(HeartbeatNodeFiles.ResourcesFile), 0, ""), "haresources is missing; copy it from /etc/ha.d too, or create an empty one");
+            ReportError(
+                new ImportSourceLine(_host.PathOf(HeartbeatNodeFiles.ResourcesFile), 0, ""),
+                "haresources is missing; copy it from /etc/ha.d too, or create an empty one");
             return [];
         }
         var policy = ReadPlacementPolicy(out var origins);
@@ -41,7 +51,9 @@ internal sealed partial class HeartbeatImport
             }
             var preferredNode = nodes.Find(node => IsSameHost(node.Name, group.Keyword));
             if (preferredNode is null)
-                ReportError(group.Origin, $"{group.Keyword} is not a node in ha.cf; each line must begin with the group's preferred node{(nodes.Count > 0 ? $", {string.Join(" or ", nodes.Select(static node => node.Name))}" : "")}");
+                ReportError(
+                    group.Origin,
+                    $"{group.Keyword} is not a node in ha.cf; each line must begin with the group's preferred node{(nodes.Count > 0 ? $", {string.Join(" or ", nodes.Select(static node => node.Name))}" : "")}");
             else
                 AddResourceGroup(group, preferredNode, policy, isTwoNode, resources);
         }
@@ -49,9 +61,13 @@ internal sealed partial class HeartbeatImport
         if (resources.Count > 0)
             resources[0] = resources[0] with { SourceLines = [.. origins, .. resources[0].SourceLines] };
         if (groups.Count == 0)
-            ReportInformation(new ImportSourceLine(_host.PathOf(HeartbeatNodeFiles.ResourcesFile), 0, ""), "the file defines no resources; the cluster only tracks membership");
+            ReportInformation(
+                new ImportSourceLine(_host.PathOf(HeartbeatNodeFiles.ResourcesFile), 0, ""),
+                "the file defines no resources; the cluster only tracks membership");
         if (isTwoNode && resources.Count > 0)
-            ReportInformation(resources[0].SourceLines[^1], "during a network partition both nodes run the resources (split brain), as with heartbeat (split: serve-both); a witness prevents this: docs/operating/two-node.md");
+            ReportInformation(
+                resources[0].SourceLines[^1],
+                "during a network partition both nodes run the resources (split brain), as with heartbeat (split: serve-both); a witness prevents this: docs/operating/two-node.md");
         return resources;
     }
 
@@ -60,13 +76,19 @@ internal sealed partial class HeartbeatImport
     {
         origins = [];
         var (autoFailback, niceFailback) = (FindLastDirective("auto_failback"), FindLastDirective("nice_failback"));
-        var failsBack = autoFailback is null ? niceFailback is null || IsTrue(niceFailback) : autoFailback.FirstArgument?.ToLowerInvariant() == "legacy" || IsTrue(autoFailback);
-        if (autoFailback is not null && autoFailback.FirstArgument?.ToLowerInvariant() is not ("true" or "on" or "yes" or "y" or "1" or "false" or "off" or "no" or "n" or "0" or "legacy"))
+        var failsBack = autoFailback is null
+            ? niceFailback is null || IsTrue(niceFailback)
+            : autoFailback.FirstArgument?.ToLowerInvariant() == "legacy" || IsTrue(autoFailback);
+        if (autoFailback is not null
+            && autoFailback.FirstArgument?.ToLowerInvariant()
+                is not ("true" or "on" or "yes" or "y" or "1" or "false" or "off" or "no" or "n" or "0" or "legacy"))
             ReportError(autoFailback.Origin, $"{autoFailback.Origin.Text}: use on, off or legacy");
         if (autoFailback is not null)
             origins.Add(autoFailback.Origin);
         else if (niceFailback is not null)
-            ReportInformation(niceFailback.Origin, $"{niceFailback.Origin.Text}: failback: {(failsBack ? "always, which is how heartbeat 3 interprets this directive. To keep resources in place when a node recovers, use never" : "never")}");
+            ReportInformation(
+                niceFailback.Origin,
+                $"{niceFailback.Origin.Text}: failback: {(failsBack ? "always, which is how heartbeat 3 interprets this directive. To keep resources in place when a node recovers, use never" : "never")}");
         var policy = new List<(string Key, string Value)> { ("failback", failsBack ? "always" : "never") };
         if (ReadProbes(origins) is { Count: > 0 } probes)
             policy.Add(("probes", $"[{string.Join(", ", probes.Select(ImportedConfiguration.Quote))}]"));
@@ -77,36 +99,50 @@ internal sealed partial class HeartbeatImport
     private List<string> ReadProbes(List<ImportSourceLine> origins)
     {
         var probes = new List<string>();
-        var ipfailLines = _directives.FindAll(static line => line.Keyword == "respawn" && line.Arguments.Any(static word => Path.GetFileName(word) == "ipfail"));
+        var ipfailLines = _directives.FindAll(
+            static line => line.Keyword == "respawn" && line.Arguments.Any(static word => Path.GetFileName(word) == "ipfail"));
         foreach (var line in _directives.Where(static line => line.Keyword is "ping" or "ping6" or "ping_group"))
         {
             if (ipfailLines.Count > 0)
             {
                 origins.Add(line.Origin);
-                probes.AddRange((line.Keyword == "ping_group" ? line.Arguments.Skip(1) : line.Arguments).Select(static host => $"/usr/bin/ping -c 1 -W 1 {host}"));
+                probes.AddRange(
+                    (line.Keyword == "ping_group" ? line.Arguments.Skip(1) : line.Arguments)
+                        .Select(static host => $"/usr/bin/ping -c 1 -W 1 {host}"));
             }
             else
-                ReportInformation(line.Origin, $"{line.Origin.Text}: had no effect without ipfail; a resource's probes: setting replaces ipfail");
+                ReportInformation(
+                    line.Origin, $"{line.Origin.Text}: had no effect without ipfail; a resource's probes: setting replaces ipfail");
         }
         foreach (var line in _directives.Where(static line => line.Keyword == "respawn"))
             if (ipfailLines.Contains(line))
                 origins.Add(line.Origin);
             else
-                ReportActionNeeded(line.Origin, $"{line.Origin.Text}: a program that runs on every node belongs under the service manager; create a systemd unit for it with Restart=always");
+                ReportActionNeeded(
+                    line.Origin,
+                    $"{line.Origin.Text}: a program that runs on every node belongs under the service manager; create a systemd unit for it with Restart=always");
         if (ipfailLines.Count > 0 && probes.Count == 0)
             ReportInformation(ipfailLines[0].Origin, $"{ipfailLines[0].Origin.Text}: had no effect without ping or ping_group");
         if (probes.Count > ConfigurationLimits.HealthCommandsMax)
-            ReportDifference(origins[^1], $"there are {probes.Count} ping nodes; only the first {ConfigurationLimits.HealthCommandsMax} are imported");
+            ReportDifference(
+                origins[^1], $"there are {probes.Count} ping nodes; only the first {ConfigurationLimits.HealthCommandsMax} are imported");
         return [.. probes.Distinct().Take(ConfigurationLimits.HealthCommandsMax)];
     }
 
-    private void AddResourceGroup(HeartbeatLine group, ImportedNode preferredNode, List<(string Key, string Value)> policy, bool isTwoNode, List<ImportedResource> resources)
+    private void AddResourceGroup(
+        HeartbeatLine group,
+        ImportedNode preferredNode,
+        List<(string Key, string Value)> policy,
+        bool isTwoNode,
+        List<ImportedResource> resources)
     {
         var isFenced = _directives.Exists(static line => line.Keyword is "stonith" or "stonith_host");
         var disk = group.Arguments.FirstOrDefault(static word => HeartbeatScripts.IsDiskScript(word.Split("::")[0]));
         var isExclusive = isFenced && disk is not null;
         if (disk is not null && !isExclusive && isTwoNode)
-            ReportActionNeeded(group.Origin, $"{disk.Split("::")[0]}: during a network partition both nodes would write to their disks (split brain), as with heartbeat. Replace split: serve-both with exclusive: true, or add a witness");
+            ReportActionNeeded(
+                group.Origin,
+                $"{disk.Split("::")[0]}: during a network partition both nodes would write to their disks (split brain), as with heartbeat. Replace split: serve-both with exclusive: true, or add a witness");
         if (group.Arguments.Any(static word => SplitResource(word)[0] == "IPaddr2")
             && group.Arguments.Any(static word => SplitResource(word)[0] is "ldirectord" or "LVSSyncDaemonSwap"))
             ReportActionNeeded(group.Origin, "IPaddr2: this script moved an address between lo and the interface, but type: ip does not. "
@@ -117,8 +153,13 @@ internal sealed partial class HeartbeatImport
             if (TranslateResource(word, group) is not { } resource)
                 continue;
             resource = resource with { SourceLines = previousName is null ? [group.Origin] : [] };
-            resource = previousName is null ? resource.WithSettings([("prefer", ImportedConfiguration.Quote(preferredNode.Name)), .. policy]) : resource.WithSettings(("with", ImportedConfiguration.Quote(previousName)));
-            resources.Add(isExclusive ? resource.WithSettings(("exclusive", "true")) : isTwoNode ? resource.WithSettings(("split", "serve-both")) : resource);
+            resource = previousName is null
+                ? resource.WithSettings([("prefer", ImportedConfiguration.Quote(preferredNode.Name)), .. policy])
+                : resource.WithSettings(("with", ImportedConfiguration.Quote(previousName)));
+            resources.Add(
+                isExclusive ? resource.WithSettings(("exclusive", "true"))
+                    : isTwoNode ? resource.WithSettings(("split", "serve-both"))
+                    : resource);
             previousName = resource.Name;
         }
         if (previousName is null)
@@ -172,40 +213,48 @@ internal sealed partial class HeartbeatImport
         var rest = parts.Skip(2).ToList();
         var interfaceIndex = rest.FindIndex(static part => !char.IsAsciiDigit(part[0]));
         if (interfaceIndex >= 0 && rest[interfaceIndex].Contains(':', StringComparison.Ordinal))
-            ReportDifference(origin, $"{parts[0]}: the label {rest[interfaceIndex]} is not imported, so the virtual IP appears in ip address but not in ifconfig {rest[interfaceIndex]}");
+            ReportDifference(
+                origin,
+                $"{parts[0]}: the label {rest[interfaceIndex]} is not imported, so the virtual IP appears in ip address but not in ifconfig {rest[interfaceIndex]}");
         foreach (var other in rest.Where((_, index) => index != interfaceIndex))
             ReportDifference(origin, $"{parts[0]}: its broadcast address {other} is not imported; "
                 + "the highest address of the network is used instead");
-        var resource = new ImportedResource(MakeUniqueName(address.Split('/')[0].Replace(':', '-')), "ip").WithSettings(("address", ImportedConfiguration.Quote(address)));
+        var resource = new ImportedResource(MakeUniqueName(address.Split('/')[0].Replace(':', '-')), "ip")
+            .WithSettings(("address", ImportedConfiguration.Quote(address)));
         return interfaceName is null ? resource : resource.WithSettings(("interface", ImportedConfiguration.Quote(interfaceName)));
     }
 
     // Heartbeat searches its own resource.d directory first, so a script there takes precedence over a systemd unit of the same name.
     private ImportedResource? TranslateScript(string[] parts, ImportSourceLine origin)
     {
-        if (parts[0].Length == 0 || parts[0] is "." or ".." || (parts[0].Contains('/', StringComparison.Ordinal) && !ImportRules.IsAbsoluteProgramPath(parts[0])))
+        if (parts[0].Length == 0 || parts[0] is "." or ".."
+            || (parts[0].Contains('/', StringComparison.Ordinal) && !ImportRules.IsAbsoluteProgramPath(parts[0])))
         {
             ReportError(origin, $"{parts[0]} is neither a script name nor an absolute path");
             return null;
         }
         var (script, arguments) = (parts[0], parts[1..]);
         var fileName = Path.GetFileName(script);
-        var name = MakeUniqueName(ToResourceName(arguments is [var first, ..] && _usedNames.ContainsKey(fileName) ? $"{fileName}-{Path.GetFileName(first)}" : fileName));
-        var isHeartbeatScript = _options.Machine.HasFile($"/etc/ha.d/resource.d/{script}") || _options.Machine.HasFile($"{_host.Folder}/resource.d/{script}");
+        var name = MakeUniqueName(ToResourceName(
+            arguments is [var first, ..] && _usedNames.ContainsKey(fileName) ? $"{fileName}-{Path.GetFileName(first)}" : fileName));
+        var isHeartbeatScript = _options.Machine.HasFile($"/etc/ha.d/resource.d/{script}")
+            || _options.Machine.HasFile($"{_host.Folder}/resource.d/{script}");
         if (arguments.Length == 0 && !isHeartbeatScript && _options.Machine.HasSystemdUnit(script))
             return new ImportedResource(name, "systemd").WithSettings(("unit", ImportedConfiguration.Quote(script)));
         if (!isHeartbeatScript && !_options.Machine.HasFile($"/etc/init.d/{script}") && !script.StartsWith('/'))
             ReportActionNeeded(origin, $"{script}: {HeartbeatScripts.DescribeMissingScript(script)}");
         var resource = HeartbeatScripts.CreateResource(name, script, arguments);
         if (resource.Type == "script")
-            ReportDifference(origin, $"{name}: scripts now have timeouts, unlike with heartbeat; raise start_timeout, stop_timeout (60s each) "
-                + "or check_timeout (10s, for status) if the script needs longer");
+            ReportDifference(
+                origin, $"{name}: scripts now have timeouts, unlike with heartbeat; raise start_timeout, stop_timeout (60s each) "
+                    + "or check_timeout (10s, for status) if the script needs longer");
         if (HeartbeatScripts.IsMonitored(script))
             ReportDifference(origin, $"{name}: the script's status action is called every 10s on all nodes, "
                 + "to detect a failure or a disk that is in use on the standby node");
         else if (resource.Type == "script")
-            ReportInformation(origin, $"{name}: as with heartbeat, a failure after startup is not detected; if the script's status action is reliable, "
-                + "remove monitor: false");
+            ReportInformation(
+                origin, $"{name}: as with heartbeat, a failure after startup is not detected; if the script's status action is reliable, "
+                    + "remove monitor: false");
         return resource;
     }
 
@@ -229,7 +278,9 @@ internal sealed partial class HeartbeatImport
             if (resource.Type != "ip" || ImportedAddressParser.Parse(resource.Settings[0].Value.Trim('"').Split('/')[0]) is not { } address)
                 continue;
             if (nodes.Find(node => node.Links.Any(link => link.Address.Equals(address))) is { } owner)
-                ReportError(at, $"{address} is the address of {owner.Name} itself; a virtual IP must not belong to any node. Choose an unused address");
+                ReportError(
+                    at,
+                    $"{address} is the address of {owner.Name} itself; a virtual IP must not belong to any node. Choose an unused address");
             else if (!seen.TryAdd(address, at))
                 ReportError(at, $"{address} is already used in line {seen[address].Number}; delete one of them");
         }

@@ -10,19 +10,27 @@ internal sealed partial class HeartbeatImport
     private static readonly TimeSpan StartWaitMax = TimeSpan.FromHours(1);
 
     private static readonly (string Unit, double Seconds)[] Units =
-        [("ms", 0.001), ("msec", 0.001), ("us", 0.000001), ("usec", 0.000001), ("s", 1), ("sec", 1), ("m", 60), ("min", 60), ("h", 3600), ("hr", 3600), ("", 1)];
+        [
+            ("ms", 0.001), ("msec", 0.001), ("us", 0.000001), ("usec", 0.000001), ("s", 1), ("sec", 1), ("m", 60), ("min", 60), ("h", 3600),
+            ("hr", 3600), ("", 1),
+        ];
 
-    // Failover takes about 1.08 times the token timeout, so using deadtime as the token timeout preserves the failover time that the operator expects.
+    // Failover takes about 1.08 times the token timeout, so using deadtime as the token timeout preserves the failover time that the
+    // operator expects.
     private (TimeSpan Deadtime, IReadOnlyList<ImportSourceLine> Origins) ReadDeadtime()
     {
         var (keepalive, deadtime) = (ReadDuration("keepalive", KeepaliveDefault), ReadDuration("deadtime", DeadtimeDefault));
         var line = FindLastDirective("deadtime") ?? FindLastDirective("keepalive");
         if (deadtime <= 2 * keepalive && line is not null)
-            ReportError(line.Origin, $"deadtime is {deadtime.TotalSeconds:0.###} s, but must be more than twice keepalive ({keepalive.TotalSeconds:0.###} s)");
+            ReportError(
+                line.Origin,
+                $"deadtime is {deadtime.TotalSeconds:0.###} s, but must be more than twice keepalive ({keepalive.TotalSeconds:0.###} s)");
         if (FindLastDirective("keepalive") is { } keepaliveLine)
             ReportInformation(keepaliveLine.Origin, $"{keepaliveLine.Origin.Text}: derived from the timing setting and not configurable");
         if (deadtime > TimeSpan.FromSeconds(2))
-            ReportInformation(FindLastDirective("deadtime")?.Origin ?? new ImportSourceLine(_host.PathOf(HeartbeatNodeFiles.MainFile), 0, ""), $"deadtime: failover starts {deadtime.TotalSeconds:0.###} s after a node fails, as before; with timing: lan it would start after 1.1 s");
+            ReportInformation(
+                FindLastDirective("deadtime")?.Origin ?? new ImportSourceLine(_host.PathOf(HeartbeatNodeFiles.MainFile), 0, ""),
+                $"deadtime: failover starts {deadtime.TotalSeconds:0.###} s after a node fails, as before; with timing: lan it would start after 1.1 s");
         return (deadtime, FindLastDirective("deadtime") is { } written ? [written.Origin] : []);
     }
 
@@ -34,7 +42,9 @@ internal sealed partial class HeartbeatImport
             return (derived < StartWaitMax ? derived : StartWaitMax, []);
         var wait = ReadDuration("initdead", derived);
         if (wait < deadtime)
-            ReportError(line.Origin, $"initdead is {wait.TotalSeconds:0.###} s, but must not be less than deadtime ({deadtime.TotalSeconds:0.###} s)");
+            ReportError(
+                line.Origin,
+                $"initdead is {wait.TotalSeconds:0.###} s, but must not be less than deadtime ({deadtime.TotalSeconds:0.###} s)");
         return (wait < StartWaitMax ? wait : StartWaitMax, [line.Origin]);
     }
 
@@ -46,13 +56,17 @@ internal sealed partial class HeartbeatImport
         var number = string.Concat(text.TakeWhile(static letter => char.IsAsciiDigit(letter) || letter == '.'));
         var unit = text[number.Length..];
         var factor = Array.Find(Units, each => each.Unit == unit || each.Unit + "s" == unit).Seconds;
-        if (factor > 0 && double.TryParse(number, NumberStyles.AllowDecimalPoint, CultureInfo.InvariantCulture, out var value) && value > 0 && value * factor < TimeSpan.FromDays(1).TotalSeconds)
+        if (factor > 0 && double.TryParse(number, NumberStyles.AllowDecimalPoint, CultureInfo.InvariantCulture, out var value) && value > 0
+            && value * factor < TimeSpan.FromDays(1).TotalSeconds)
             return TimeSpan.FromSeconds(value * factor);
-        ReportError(line.Origin, $"{directive} is {(text.Length == 0 ? "empty" : text)}; use seconds, as in {directive} 10, or milliseconds, as in {directive} 500ms");
+        ReportError(
+            line.Origin,
+            $"{directive} is {(text.Length == 0 ? "empty" : text)}; use seconds, as in {directive} 10, or milliseconds, as in {directive} 500ms");
         return fallback;
     }
 
-    // The old keys are not reused. They are validated anyway, because an authkeys file that heartbeat rejects cannot come from a working cluster.
+    // The old keys are not reused. They are validated anyway, because an authkeys file that heartbeat rejects cannot come from a working
+    // cluster.
     private void CheckAuthkeys()
     {
         var file = new ImportSourceLine(_host.PathOf(HeartbeatNodeFiles.KeysFile), 0, "");
@@ -84,10 +98,13 @@ internal sealed partial class HeartbeatImport
             else if (method == "crc" && line.Arguments.Count > 1 && isSelected)
                 ReportError(line.Origin, $"crc takes no key, so heartbeat rejects this line; use: {line.Keyword} crc");
             if (method == "crc")
-                ReportInformation(line.Origin, "crc: anyone on the network could impersonate a node; all cluster traffic is now encrypted and authenticated");
+                ReportInformation(
+                    line.Origin,
+                    "crc: anyone on the network could impersonate a node; all cluster traffic is now encrypted and authenticated");
         }
         if (authLine is null)
-            ReportError(file, "there is no \"auth N\" line to select the signing key; for example, add auth 1 above the line that begins with 1");
+            ReportError(
+                file, "there is no \"auth N\" line to select the signing key; for example, add auth 1 above the line that begins with 1");
         else if (selectedKey != "")
             ReportError(authLine, $"auth selects key {selectedKey}, which is not defined below that line; use the number of a key that is");
     }

@@ -4,7 +4,10 @@ using Membership.Settings;
 
 namespace Membership.Cli.Import.Heartbeat;
 
-/// <summary>Translates a heartbeat configuration to a Membership configuration. Rejects what heartbeat itself rejects, and reports each line that has no equivalent.</summary>
+/// <summary>
+/// Translates a heartbeat configuration to a Membership configuration. Rejects what heartbeat itself rejects, and reports each line that
+/// has no equivalent.
+/// </summary>
 /// <remarks>Formats and defaults follow heartbeat 3.0.6. The translation is a pure function of its inputs.</remarks>
 internal sealed partial class HeartbeatImport
 {
@@ -16,12 +19,15 @@ internal sealed partial class HeartbeatImport
     private readonly List<ImportNote> _notes;
     private readonly List<HeartbeatLine> _directives = [];
 
-    private HeartbeatImport(HeartbeatNodeFiles host, ImportOptions options, List<ImportNote> notes) => (_host, _options, _notes) = (host, options, notes);
+    private HeartbeatImport(HeartbeatNodeFiles host, ImportOptions options, List<ImportNote> notes) =>
+        (_host, _options, _notes) = (host, options, notes);
 
     /// <summary>Translates the heartbeat files of one or more nodes. Returns null if <paramref name="notes"/> contains an error.</summary>
     public static ImportedConfiguration? Run(IReadOnlyList<HeartbeatNodeFiles> hosts, ImportOptions options, List<ImportNote> notes)
     {
-        if (TemplatePlaceholderDetector.Find(hosts.SelectMany(static host => host.Directives.Concat(host.Groups ?? [])).Select(static line => line.Origin)) is { Count: > 0 } placeholderErrors)
+        if (TemplatePlaceholderDetector.Find(
+            hosts.SelectMany(static host => host.Directives.Concat(host.Groups ?? [])).Select(static line => line.Origin))
+                is { Count: > 0 } placeholderErrors)
         {
             notes.AddRange(placeholderErrors);
             return null;
@@ -39,7 +45,8 @@ internal sealed partial class HeartbeatImport
                 "ucast" or "ucast6" => line.Arguments.Skip(1).Take(1),
                 _ => [],
             })
-            .Where(static name => ImportedAddressParser.Parse(name) is null && ConfigInitCommand.IsValidName(name)).Distinct(StringComparer.Ordinal),
+            .Where(static name => ImportedAddressParser.Parse(name) is null && ConfigInitCommand.IsValidName(name))
+            .Distinct(StringComparer.Ordinal),
     ];
 
     private ImportedConfiguration Translate(IReadOnlyList<HeartbeatNodeFiles> otherHosts)
@@ -59,9 +66,12 @@ internal sealed partial class HeartbeatImport
             ClusterName = ReadClusterName(),
             SourceDescription = _host.Folder,
             NewKeyReason = "heartbeat's key only authenticates, and uses weaker algorithms",
-            TokenTimeoutMs = Math.Clamp((long)deadtime.TotalMilliseconds, ConfigurationLimits.TokenTimeoutMinMs, ConfigurationLimits.TokenTimeoutMaxMs),
+            TokenTimeoutMs = Math.Clamp(
+                (long)deadtime.TotalMilliseconds, ConfigurationLimits.TokenTimeoutMinMs, ConfigurationLimits.TokenTimeoutMaxMs),
             TimingSourceLines = timingOrigins,
-            QuorumSettings = isTwoNode ? [("mode", "two-node"), ("wait_for_all", "false"), ("start_wait", FormatMilliseconds(startWait))] : [("mode", "majority")],
+            QuorumSettings = isTwoNode
+                ? [("mode", "two-node"), ("wait_for_all", "false"), ("start_wait", FormatMilliseconds(startWait))]
+                : [("mode", "majority")],
             QuorumSourceLines = isTwoNode ? startWaitOrigins : [],
             Nodes = nodes,
             Resources = resources,
@@ -85,7 +95,9 @@ internal sealed partial class HeartbeatImport
         if (FindLastDirective("autojoin") is { Arguments: ["any" or "other", ..] } autojoin && _host.Groups is not null && !UsesPacemaker)
             ReportError(autojoin.Origin, "autojoin cannot be used with haresources; delete the line and list every node");
         if (!_directives.Exists(static line => line.Keyword is "serial" or "bcast" or "udp" or "mcast" or "mcast6" or "ucast" or "ucast6"))
-            ReportError(new ImportSourceLine(_host.PathOf(HeartbeatNodeFiles.MainFile), 0, ""), "ha.cf has no ucast, bcast, mcast or serial line, so the nodes cannot communicate; add one, for example: bcast eth0");
+            ReportError(
+                new ImportSourceLine(_host.PathOf(HeartbeatNodeFiles.MainFile), 0, ""),
+                "ha.cf has no ucast, bcast, mcast or serial line, so the nodes cannot communicate; add one, for example: bcast eth0");
     }
 
     private string ReadClusterName()
@@ -96,18 +108,23 @@ internal sealed partial class HeartbeatImport
             return DefaultCluster;
         if (line.Arguments is [var name] && ConfigInitCommand.IsValidName(name))
             return name;
-        ReportInformation(line.Origin, $"{line.Origin.Text}: not a valid name (1 to 63 letters, digits, . _ -); the cluster is named {DefaultCluster} unless you specify --cluster");
+        ReportInformation(
+            line.Origin,
+            $"{line.Origin.Text}: not a valid name (1 to 63 letters, digits, . _ -); the cluster is named {DefaultCluster} unless you specify --cluster");
         return DefaultCluster;
     }
 
     private void ReportUntranslatedDirectives()
     {
         if (FindLastDirective("udpport") is null)
-            ReportActionNeeded(new ImportSourceLine(_host.PathOf(HeartbeatNodeFiles.MainFile), 0, ""), "links use UDP and TCP port 5405 instead of UDP port 694; open the new port in the firewall on both nodes");
+            ReportActionNeeded(
+                new ImportSourceLine(_host.PathOf(HeartbeatNodeFiles.MainFile), 0, ""),
+                "links use UDP and TCP port 5405 instead of UDP port 694; open the new port in the firewall on both nodes");
         foreach (var line in _directives)
             if (HeartbeatDirectives.ExplainUntranslated(line.Keyword) is { } reason)
                 _notes.Add(ImportNote.At(line.Origin, HeartbeatDirectives.GetNoteKind(line.Keyword), $"{line.Origin.Text}: {reason}"));
-            else if (HeartbeatDirectives.IsSingleValued(line.Keyword) && FindLastDirective(line.Keyword) is { } last && last.Origin != line.Origin)
+            else if (HeartbeatDirectives.IsSingleValued(line.Keyword) && FindLastDirective(line.Keyword) is { } last
+                && last.Origin != line.Origin)
                 ReportInformation(line.Origin, $"{line.Origin.Text}: not imported; line {last.Origin.Number} overrides it");
     }
 
@@ -116,13 +133,18 @@ internal sealed partial class HeartbeatImport
     {
         static IEnumerable<string> ComparableLines(IReadOnlyList<HeartbeatLine> lines) => lines.Where(static line =>
             line.Keyword is not ("ucast" or "ucast6") && !line.Keyword.Contains("log", StringComparison.Ordinal))
-            .Select(static line => $"{line.Origin.Text} {string.Join(' ', line.Arguments)}");   // Append the arguments, because the display text omits a fence device's values.
+            // Append the arguments, because the display text omits a fence device's values.
+            .Select(static line => $"{line.Origin.Text} {string.Join(' ', line.Arguments)}");
         void ReportDifferingLines(string file, IReadOnlyList<HeartbeatLine> primaryLines, IReadOnlyList<HeartbeatLine> otherLines)
         {
             foreach (var line in otherLines.Where(line => ComparableLines([line]).Except(ComparableLines(primaryLines)).Any()))
-                ReportActionNeeded(line.Origin, $"{line.Origin.Text}: ignored, because the {file} in {_host.Folder} takes precedence and does not have this line");
+                ReportActionNeeded(
+                    line.Origin,
+                    $"{line.Origin.Text}: ignored, because the {file} in {_host.Folder} takes precedence and does not have this line");
             foreach (var line in primaryLines.Where(line => ComparableLines([line]).Except(ComparableLines(otherLines)).Any()))
-                ReportActionNeeded(line.Origin, $"{line.Origin.Text}: the {file} in {other.Folder} does not have this line, but this file takes precedence");
+                ReportActionNeeded(
+                    line.Origin,
+                    $"{line.Origin.Text}: the {file} in {other.Folder} does not have this line, but this file takes precedence");
         }
         ReportDifferingLines(HeartbeatNodeFiles.MainFile, _host.Directives, other.Directives);
         ReportDifferingLines(HeartbeatNodeFiles.ResourcesFile, _host.Groups ?? [], other.Groups ?? []);
@@ -133,7 +155,8 @@ internal sealed partial class HeartbeatImport
 
     private static bool IsTrue(HeartbeatLine? line) => line?.FirstArgument?.ToLowerInvariant() is "true" or "on" or "yes" or "y" or "1";
 
-    private static string FormatMilliseconds(TimeSpan time) => string.Create(CultureInfo.InvariantCulture, $"{(long)time.TotalMilliseconds}ms");
+    private static string FormatMilliseconds(TimeSpan time) =>
+        string.Create(CultureInfo.InvariantCulture, $"{(long)time.TotalMilliseconds}ms");
 
     private void ReportInformation(ImportSourceLine at, string text) => _notes.Add(ImportNote.At(at, ImportNoteSeverity.Information, text));
 

@@ -7,7 +7,11 @@ namespace Membership.Cli.Import.Heartbeat;
 /// <param name="Keys">The lines of authkeys, or null if the file does not exist.</param>
 /// <param name="KeysMode">The file permissions of authkeys.</param>
 internal sealed record HeartbeatNodeFiles(
-    string Folder, IReadOnlyList<HeartbeatLine> Directives, IReadOnlyList<HeartbeatLine>? Groups, IReadOnlyList<HeartbeatLine>? Keys, UnixFileMode KeysMode)
+    string Folder,
+    IReadOnlyList<HeartbeatLine> Directives,
+    IReadOnlyList<HeartbeatLine>? Groups,
+    IReadOnlyList<HeartbeatLine>? Keys,
+    UnixFileMode KeysMode)
 {
     /// <summary>The name of heartbeat's main configuration file, which lists the nodes.</summary>
     public const string MainFile = "ha.cf";
@@ -22,7 +26,9 @@ internal sealed record HeartbeatNodeFiles(
     public string PathOf(string file) => Path.Combine(Folder, file);
 }
 
-/// <summary>The heartbeat configuration of one or both nodes of a cluster. If the nodes' files differ, the first node's files take precedence.</summary>
+/// <summary>
+/// The heartbeat configuration of one or both nodes of a cluster. If the nodes' files differ, the first node's files take precedence.
+/// </summary>
 internal sealed record HeartbeatConfiguration(IReadOnlyList<HeartbeatNodeFiles> Hosts) : IImportableConfiguration
 {
     public string Name => string.Join(" and ", Hosts.Select(static host => host.Folder));

@@ -15,7 +15,10 @@ internal static class HeartbeatScripts
     private static readonly string[] DiskScripts =
         ["Filesystem", "drbddisk", "drbdupper", "drbdlinks", "LVM", "LVM2", "Raid1", "ServeRAID", "ICP", "LinuxSCSI", "datadisk"];
 
-    /// <summary>The disk scripts whose status action only reads kernel state. They remain monitored, because the status check detects a disk in use on a standby node and confirms each stop.</summary>
+    /// <summary>
+    /// The disk scripts whose status action only reads kernel state. They remain monitored, because the status check detects a disk in use
+    /// on a standby node and confirms each stop.
+    /// </summary>
     private static readonly string[] MonitoredScripts = ["Filesystem", "drbddisk", "drbdupper", "LVM"];
 
     /// <summary>The scripts included in the heartbeat package.</summary>
@@ -33,7 +36,8 @@ internal static class HeartbeatScripts
 
     /// <summary>Returns advice for a script that is not installed on this host.</summary>
     public static string DescribeMissingScript(string script) =>
-        PackagedScripts.Contains(script) ? "this heartbeat script is not installed on this host; keep the heartbeat package installed on both nodes"
+        PackagedScripts.Contains(script)
+                ? "this heartbeat script is not installed on this host; keep the heartbeat package installed on both nodes"
         : script is "drbddisk" or "drbdupper"
             ? "this DRBD script is not installed on this host; keep the drbd-utils package installed on both nodes"
         : $"this host has no script or systemd unit with that name; if it is a unit on the nodes, use type: systemd, unit: {script}";
@@ -41,7 +45,8 @@ internal static class HeartbeatScripts
     /// <summary>Creates the resource that invokes a script.</summary>
     public static ImportedResource CreateResource(string name, string script, IReadOnlyList<string> arguments)
     {
-        // AudibleAlarm becomes a hook, because its stop action always fails once its background loop has been killed. All of a script's processes are killed when the lease expires.
+        // AudibleAlarm becomes a hook, because its stop action always fails once its background loop has been killed. All of a script's
+        // processes are killed when the lease expires.
         if (StripResourceDirectory(script) == "AudibleAlarm")
             return new ImportedResource(name, "hook").WithSettings(
                 ("started", FormatYamlList([$"{Folder}/AudibleAlarm", .. arguments, "start"])),
@@ -64,7 +69,8 @@ internal static class HeartbeatScripts
     {
         var isNumber = double.TryParse(argument, NumberStyles.AllowDecimalPoint, CultureInfo.InvariantCulture, out var seconds)
             && double.IsFinite(seconds);
-        return FenceTimeouts.Format(TimeSpan.FromSeconds(Math.Min((isNumber ? seconds : fallback) + DelayMarginSeconds, TimeoutMaxSeconds)));
+        return FenceTimeouts.Format(
+            TimeSpan.FromSeconds(Math.Min((isNumber ? seconds : fallback) + DelayMarginSeconds, TimeoutMaxSeconds)));
     }
 
     private static string FormatYamlList(IEnumerable<string> words) => $"[{string.Join(", ", words.Select(ImportedConfiguration.Quote))}]";

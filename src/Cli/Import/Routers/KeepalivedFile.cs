@@ -27,7 +27,9 @@ internal sealed class KeepalivedLine(ImportSourceLine origin, IReadOnlyList<stri
     /// <summary>Whether an import note already covers this line and its nested lines.</summary>
     public bool IsReported { get; set; }
 
-    /// <summary>Finds the last nested line with the given keyword, which is the one that keepalived applies, and marks it as used.</summary>
+    /// <summary>
+    /// Finds the last nested line with the given keyword, which is the one that keepalived applies, and marks it as used.
+    /// </summary>
     public KeepalivedLine? ConsumeLastChild(string key) => Children.FindLast(line => line.Key == key)?.MarkUsed();
 
     /// <summary>Returns the entries of all nested sections that have one of the given keywords, and marks them as used.</summary>
@@ -54,10 +56,15 @@ internal static partial class KeepalivedFile
     /// <summary>Returns the non-empty lines of a file, with comments removed.</summary>
     public static IReadOnlyList<ImportSourceLine> ReadLines(string file, byte[] bytes) =>
     [
-        .. TextFileDecoder.Decode(bytes).Split('\n').Select((text, index) => new ImportSourceLine(file, index + 1, WithoutComment(text).Trim())).Where(static line => line.Text.Length > 0),
+        .. TextFileDecoder.Decode(bytes)
+            .Split('\n')
+            .Select((text, index) => new ImportSourceLine(file, index + 1, WithoutComment(text).Trim()))
+            .Where(static line => line.Text.Length > 0),
     ];
 
-    /// <summary>Parses the lines into a tree and returns the top-level statements. Syntax errors are added to <paramref name="notes"/>.</summary>
+    /// <summary>
+    /// Parses the lines into a tree and returns the top-level statements. Syntax errors are added to <paramref name="notes"/>.
+    /// </summary>
     public static IReadOnlyList<KeepalivedLine> Read(IReadOnlyList<ImportSourceLine> lines, List<ImportNote> notes)
     {
         if (TemplatePlaceholderDetector.Find(lines) is { Count: > 0 } placeholderErrors)
@@ -70,16 +77,21 @@ internal static partial class KeepalivedFile
         var values = new Dictionary<string, string>(StringComparer.Ordinal);
         foreach (var line in lines)
         {
-            string ExpandParameters(string text) => ParameterPattern().Replace(text, match => values.GetValueOrDefault(match.Groups[1].Value, match.Value));
+            string ExpandParameters(string text) =>
+                ParameterPattern().Replace(text, match => values.GetValueOrDefault(match.Groups[1].Value, match.Value));
             if (DefinitionPattern().Match(line.Text) is { Success: true } definition)
                 values[definition.Groups[1].Value] = ExpandParameters(line.Text[definition.Length..]);
             else if (line.Text.StartsWith('@'))
-                notes.Add(ImportNote.At(line, ImportNoteSeverity.Mistake, $"{FormatRedacted([.. line.Text.Split([' ', '\t'], StringSplitOptions.RemoveEmptyEntries)])}: host-conditional lines are not supported; delete the lines meant for other hosts and remove the words that begin with @"));
+                notes.Add(ImportNote.At(
+                    line, ImportNoteSeverity.Mistake,
+                    $"{FormatRedacted([.. line.Text.Split([' ', '\t'], StringSplitOptions.RemoveEmptyEntries)])}: host-conditional lines are not supported; delete the lines meant for other hosts and remove the words that begin with @"));
             else
                 ParseLine(line, ExpandParameters(line.Text), openSections, notes);
         }
         if (openSections.Count > 1)
-            notes.Add(ImportNote.At(openSections.Peek().Origin, ImportNoteSeverity.Mistake, $"{openSections.Peek().Origin.Text}: the opening brace is never closed"));
+            notes.Add(ImportNote.At(
+                openSections.Peek().Origin, ImportNoteSeverity.Mistake,
+                $"{openSections.Peek().Origin.Text}: the opening brace is never closed"));
         return root.Children;
     }
 
@@ -101,7 +113,11 @@ internal static partial class KeepalivedFile
             else if (word == "}" && openSections.Count > 1)
                 openSections.Pop();
             else if (word is "{" or "}")
-                notes.Add(ImportNote.At(line, ImportNoteSeverity.Mistake, word == "}" ? "the closing brace has no matching opening brace" : "the opening brace does not belong to any statement"));
+                notes.Add(ImportNote.At(
+                    line, ImportNoteSeverity.Mistake,
+                    word == "}"
+                        ? "the closing brace has no matching opening brace"
+                        : "the opening brace does not belong to any statement"));
         }
     }
 
@@ -118,8 +134,10 @@ internal static partial class KeepalivedFile
     private static string FormatRedacted(List<string> words) =>
         string.Join(' ', words.IndexOf("auth_pass") is >= 0 and var secret ? words.Take(secret + 1) : words);
 
-    // Returns the quote character that is open after this character. Both single and double quotes protect whitespace and comment characters.
-    private static char GetNextQuoteState(char quote, char letter) => quote == letter ? '\0' : quote == '\0' && letter is '"' or '\'' ? letter : quote;
+    // Returns the quote character that is open after this character. Both single and double quotes protect whitespace and comment
+    // characters.
+    private static char GetNextQuoteState(char quote, char letter) =>
+        quote == letter ? '\0' : quote == '\0' && letter is '"' or '\'' ? letter : quote;
 
     private static string WithoutComment(string line)
     {

@@ -11,10 +11,13 @@ internal sealed partial class KeepalivedImport
     // Reports vrrp_script options that probes do not support. The check interval is not reported here, because only the results matter.
     private void ReportScriptOptions(KeepalivedLine section)
     {
-        var unsupported = section.Children.Where(static line => UnsupportedScriptOptions.Contains(line.Key)).Select(static line => line.MarkUsed().Origin.Text)
+        var unsupported = section.Children.Where(static line => UnsupportedScriptOptions.Contains(line.Key))
+            .Select(static line => line.MarkUsed().Origin.Text)
             .ToList();
         if (unsupported.Count > 0)
-            Report(ImportNoteSeverity.Difference, section.Origin, $"{section.Key} {section.Value}: {string.Join(", ", unsupported)}: all probes run as root every 2 s and have equal weight; resources move once a difference between nodes has lasted 5 s");
+            Report(
+                ImportNoteSeverity.Difference, section.Origin,
+                $"{section.Key} {section.Value}: {string.Join(", ", unsupported)}: all probes run as root every 2 s and have equal weight; resources move once a difference between nodes has lasted 5 s");
     }
 
     // The virtual IP's own interface needs no probe, because the address fails over automatically when that interface loses carrier.
@@ -33,7 +36,10 @@ internal sealed partial class KeepalivedImport
         return
         [
             .. ReadTrackedEntries("track_script").Select(CreateScriptProbe).OfType<string>(),
-            .. ReadTrackedEntries("track_interface").Where(line => !virtualIpInterfaces.Contains(line.Key)).Select(CreateInterfaceProbe).OfType<string>(),
+            .. ReadTrackedEntries("track_interface")
+                .Where(line => !virtualIpInterfaces.Contains(line.Key))
+                .Select(CreateInterfaceProbe)
+                .OfType<string>(),
             .. ReadTrackedEntries("track_process").Select(CreateProcessProbe).OfType<string>(),
         ];
     }
@@ -43,14 +49,21 @@ internal sealed partial class KeepalivedImport
         var section = FindTrackedSection("vrrp_script", tracked);
         if (section?.ConsumeLastChild("script") is not { } script)
         {
-            Report(ImportNoteSeverity.Decision, tracked.Origin, $"{tracked.Key}: no probe is created, because no vrrp_script with that name defines a script");
+            Report(
+                ImportNoteSeverity.Decision, tracked.Origin,
+                $"{tracked.Key}: no probe is created, because no vrrp_script with that name defines a script");
             return null;
         }
         if (section.ConsumeLastChild("timeout") is { } limit && ReadNumber(limit, 0) > ProbeSecondsMax)
-            Report(ImportNoteSeverity.Difference, limit.Origin, $"{tracked.Key}, {limit.Origin.Text}: a probe runs every 2 s and times out after {ProbeSecondsMax} s; if the check takes longer, have another program write its result to a file and let the probe check that file");
-        if (new[] { section.ConsumeLastChild("weight"), tracked }.FirstOrDefault(static line => line?.Words.Contains(Reverse) is true) is { } reversed)
+            Report(
+                ImportNoteSeverity.Difference, limit.Origin,
+                $"{tracked.Key}, {limit.Origin.Text}: a probe runs every 2 s and times out after {ProbeSecondsMax} s; if the check takes longer, have another program write its result to a file and let the probe check that file");
+        if (new[] { section.ConsumeLastChild("weight"), tracked }.FirstOrDefault(static line => line?.Words.Contains(Reverse) is true)
+            is { } reversed)
         {
-            Report(ImportNoteSeverity.Decision, reversed.Origin, $"{tracked.Key}, {reversed.Origin.Text}: not imported, because with reverse a successful check counts against a node, whereas a successful probe counts for it; write a script with the opposite exit status and add it to the resource's probes:");
+            Report(
+                ImportNoteSeverity.Decision, reversed.Origin,
+                $"{tracked.Key}, {reversed.Origin.Text}: not imported, because with reverse a successful check counts against a node, whereas a successful probe counts for it; write a script with the opposite exit status and add it to the resource's probes:");
             return null;
         }
         return ParseCommand(script, "the resource's probes:") is { } words ? string.Join(' ', words) : null;
@@ -74,9 +87,12 @@ internal sealed partial class KeepalivedImport
                 $"{tracked.Origin.Text}: not imported because of reverse; write a probe that fails while the process runs");
             return null;
         }
-        if (FindTrackedSection("vrrp_track_process", tracked)?.ConsumeLastChild("process") is { Words: [_, var program, ..] } && !program.Contains(' ', StringComparison.Ordinal))
+        if (FindTrackedSection("vrrp_track_process", tracked)?.ConsumeLastChild("process") is { Words: [_, var program, ..] }
+            && !program.Contains(' ', StringComparison.Ordinal))
             return $"{ResolveProgramPath("pidof")} {Path.GetFileName(program)}";
-        Report(ImportNoteSeverity.Decision, tracked.Origin, $"{tracked.Key}: no probe is created, because no vrrp_track_process with that name defines a process");
+        Report(
+            ImportNoteSeverity.Decision, tracked.Origin,
+            $"{tracked.Key}: no probe is created, because no vrrp_track_process with that name defines a process");
         return null;
     }
 

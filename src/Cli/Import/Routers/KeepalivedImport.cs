@@ -17,15 +17,24 @@ internal sealed partial class KeepalivedImport
     private readonly List<ImportNote> _notes;
     private readonly HashSet<string> _instancesInSyncGroups = new(StringComparer.Ordinal);
 
-    private KeepalivedImport(IReadOnlyList<KeepalivedLine> lines, LocalHostFacts machine, List<ImportNote> notes) => (_lines, _machine, _notes) = (lines, machine, notes);
+    private KeepalivedImport(IReadOnlyList<KeepalivedLine> lines, LocalHostFacts machine, List<ImportNote> notes) =>
+        (_lines, _machine, _notes) = (lines, machine, notes);
 
     /// <summary>Reads the virtual routers from one node's keepalived.conf.</summary>
-    public static NodeVirtualRouters Run(string file, IReadOnlyList<KeepalivedLine> lines, LocalHostFacts machine, List<ImportNote> notes) =>
+    public static NodeVirtualRouters Run(
+        string file, IReadOnlyList<KeepalivedLine> lines, LocalHostFacts machine, List<ImportNote> notes) =>
         new(file, new KeepalivedImport(lines, machine, notes).Read()) { CandidateNames = GuessHostNames(file, lines, machine) };
 
-    // Guesses which node a file belongs to. The file at keepalived's default path belongs to this host, and router_id often contains the host name.
+    // Guesses which node a file belongs to. The file at keepalived's default path belongs to this host, and router_id often contains the
+    // host name.
     private static string[] GuessHostNames(string file, IReadOnlyList<KeepalivedLine> lines, LocalHostFacts machine) =>
-        [.. new[] { Path.GetFullPath(file) == DefaultConfigPath ? machine.HostName : null, lines.FirstOrDefault(static line => line.Key == "global_defs")?.ConsumeLastChild("router_id")?.Value }.OfType<string>()];
+        [
+            .. new[]
+            {
+                Path.GetFullPath(file) == DefaultConfigPath ? machine.HostName : null,
+                lines.FirstOrDefault(static line => line.Key == "global_defs")?.ConsumeLastChild("router_id")?.Value,
+            }.OfType<string>(),
+        ];
 
     private List<VirtualRouter> Read()
     {
@@ -36,14 +45,17 @@ internal sealed partial class KeepalivedImport
             MergeSyncGroup(group.MarkUsed(), routers);
         KeepalivedUnusedLines.Report(_lines, _notes);
         foreach (var router in routers.Where(static router => !HasAddressOrHook(router)))
-            Report(ImportNoteSeverity.Difference, router.Origin, $"{router.Origin.Text}: not imported; it has neither an address nor a notify script");
+            Report(
+                ImportNoteSeverity.Difference, router.Origin,
+                $"{router.Origin.Text}: not imported; it has neither an address nor a notify script");
         return [.. routers.Where(HasAddressOrHook)];
     }
 
     // An instance without an address is still imported if it has notify scripts, which learn from it which node is the master.
     private static bool HasAddressOrHook(VirtualRouter router) => router.Addresses.Count > 0 || router.Hooks.Count > 0;
 
-    // A sync group fails over as a unit. Each member is colocated with the previous one, and the first member gets the probes of all members.
+    // A sync group fails over as a unit. Each member is colocated with the previous one, and the first member gets the probes of all
+    // members.
     private void MergeSyncGroup(KeepalivedLine group, List<VirtualRouter> routers)
     {
         var names = (group.ConsumeLastChild("group") ?? group).Children
@@ -51,7 +63,9 @@ internal sealed partial class KeepalivedImport
             .SelectMany(static line => line.MarkUsed().Words).ToList();
         foreach (var line in group.Children.Where(line => line.Key != "group" && !names.Contains(line.Key)))
             ReportUnsupportedKeyword(line);
-        var all = names.Select(name => routers.Find(router => router.Name == name && _instancesInSyncGroups.Add(name))).OfType<VirtualRouter>().ToList();
+        var all = names.Select(name => routers.Find(router => router.Name == name && _instancesInSyncGroups.Add(name)))
+            .OfType<VirtualRouter>()
+            .ToList();
         if (names.Except(all.Select(static router => router.Name)).ToList() is [_, ..] unmatchedNames)
             Report(ImportNoteSeverity.Decision, group.Origin, $"{group.Origin.Text}: not part of the group, "
                 + $"because it is not a vrrp_instance or already belongs to an earlier group: {string.Join(", ", unmatchedNames)}");
@@ -62,7 +76,13 @@ internal sealed partial class KeepalivedImport
         routers.RemoveAll(members.Contains);
         for (var index = 1; index < members.Count; index++)
             members[index] = members[index] with { ColocatedWith = members[index - 1].Name };
-        members[0] = members[0] with { HealthCheckCommands = LimitProbes(group, ReadProbes(group, all.SelectMany(static router => router.Addresses)).Concat(all.SelectMany(static router => router.HealthCheckCommands))) };
+        members[0] = members[0] with
+        {
+            HealthCheckCommands = LimitProbes(
+                group,
+                ReadProbes(group, all.SelectMany(static router => router.Addresses))
+                    .Concat(all.SelectMany(static router => router.HealthCheckCommands))),
+        };
         members[^1] = members[^1] with { Hooks = [.. members[^1].Hooks, .. ReadHooks(group, "GROUP", 0)] };
         routers.InsertRange(insertIndex, members);
     }
@@ -71,7 +91,9 @@ internal sealed partial class KeepalivedImport
     {
         var all = probes.Distinct().ToList();
         foreach (var probe in all.Skip(ConfigurationLimits.HealthCommandsMax))
-            Report(ImportNoteSeverity.Decision, section.Origin, $"{probe}: not imported; a resource has at most {ConfigurationLimits.HealthCommandsMax} probes");
+            Report(
+                ImportNoteSeverity.Decision, section.Origin,
+                $"{probe}: not imported; a resource has at most {ConfigurationLimits.HealthCommandsMax} probes");
         return [.. all.Take(ConfigurationLimits.HealthCommandsMax)];
     }
 
@@ -79,7 +101,8 @@ internal sealed partial class KeepalivedImport
     {
         foreach (var line in instance.MarkUsed().Children)
             ReportUnsupportedKeyword(line);
-        var (interval, priority, isMaster) = (ReadNumber(instance.ConsumeLastChild("advert_int"), 1), ReadPriority(instance), IsMaster(instance));
+        var (interval, priority, isMaster) =
+            (ReadNumber(instance.ConsumeLastChild("advert_int"), 1), ReadPriority(instance), IsMaster(instance));
         var addresses = ReadAddresses(instance);
         return new VirtualRouter(instance.Value, instance.ConsumeLastChild("virtual_router_id")?.Value ?? instance.Value, instance.Origin)
         {
@@ -88,11 +111,15 @@ internal sealed partial class KeepalivedImport
             PriorityText = string.Create(CultureInfo.InvariantCulture, $"priority {priority}"),
             StartsAsMaster = isMaster,
             // Keepalived ignores nopreempt and preempt_delay with state MASTER and for the address owner.
-            Preempts = isMaster || instance.Children.FindLast(static line => line.Key is "nopreempt" or "preempt")?.MarkUsed().Key != "nopreempt",
+            Preempts = isMaster
+                || instance.Children.FindLast(static line => line.Key is "nopreempt" or "preempt")?.MarkUsed().Key != "nopreempt",
             PreemptDelay = TimeSpan.FromSeconds(isMaster ? 0 : ReadNumber(instance.ConsumeLastChild("preempt_delay"), 0)),
-            FailoverTimeout = TimeSpan.FromSeconds((3 * interval) + ((PrioritySkewDivisor - Math.Clamp(priority, 1, 254)) / PrioritySkewDivisor * Math.Min(interval, 1))),
-            SourceAddress = ParseAddress(instance.ConsumeLastChild("unicast_src_ip")?.Value ?? instance.ConsumeLastChild("mcast_src_ip")?.Value),
-            PeerAddresses = [.. instance.ConsumeSectionEntries("unicast_peer").Select(static line => ParseAddress(line.Key)).OfType<IPAddress>()],
+            FailoverTimeout = TimeSpan.FromSeconds(
+                (3 * interval) + ((PrioritySkewDivisor - Math.Clamp(priority, 1, 254)) / PrioritySkewDivisor * Math.Min(interval, 1))),
+            SourceAddress = ParseAddress(
+                instance.ConsumeLastChild("unicast_src_ip")?.Value ?? instance.ConsumeLastChild("mcast_src_ip")?.Value),
+            PeerAddresses =
+                [.. instance.ConsumeSectionEntries("unicast_peer").Select(static line => ParseAddress(line.Key)).OfType<IPAddress>()],
             HealthCheckCommands = LimitProbes(instance, ReadProbes(instance, addresses)),
             Hooks = [.. ReadHooks(instance, "INSTANCE", priority)],
         };
@@ -100,7 +127,9 @@ internal sealed partial class KeepalivedImport
 
     // The state must be exactly MASTER. A missing state is derived from the priority, and a missing priority from the state.
     private static bool IsMaster(KeepalivedLine instance) =>
-        instance.ConsumeLastChild("state") is { } state ? state.Value == "MASTER" : instance.ConsumeLastChild("priority")?.Value == AddressOwnerPriority.ToString(CultureInfo.InvariantCulture);
+        instance.ConsumeLastChild("state") is { } state
+            ? state.Value == "MASTER"
+            : instance.ConsumeLastChild("priority")?.Value == AddressOwnerPriority.ToString(CultureInfo.InvariantCulture);
 
     private int ReadPriority(KeepalivedLine instance)
     {
@@ -108,11 +137,14 @@ internal sealed partial class KeepalivedImport
             return instance.ConsumeLastChild("state")?.Value == "MASTER" ? AddressOwnerPriority : DefaultPriority;
         if (byte.TryParse(line.Value, NumberStyles.None, CultureInfo.InvariantCulture, out var priority) && priority > 0)
             return priority;
-        Report(ImportNoteSeverity.Difference, line.Origin, $"{line.Origin.Text}: not a number from 1 to {AddressOwnerPriority}, so priority {DefaultPriority} is used, as in keepalived");
+        Report(
+            ImportNoteSeverity.Difference, line.Origin,
+            $"{line.Origin.Text}: not a number from 1 to {AddressOwnerPriority}, so priority {DefaultPriority} is used, as in keepalived");
         return DefaultPriority;
     }
 
-    private static IPAddress? ParseAddress(string? text) => text is null ? null : ImportedAddressParser.Parse(text.Split('/')[0]);   // Some files append a prefix length.
+    // Some files append a prefix length.
+    private static IPAddress? ParseAddress(string? text) => text is null ? null : ImportedAddressParser.Parse(text.Split('/')[0]);
 
     private List<ImportedVirtualIp> ReadAddresses(KeepalivedLine instance)
     {
@@ -123,26 +155,41 @@ internal sealed partial class KeepalivedImport
             foreach (var line in linkLocal)
             {
                 lines.Remove(line);
-                Report(ImportNoteSeverity.Decision, line.Origin, $"{line.Key}: link-local addresses do not fail over; clients that use this one as their gateway must switch to another virtual IP");
+                Report(
+                    ImportNoteSeverity.Decision, line.Origin,
+                    $"{line.Key}: link-local addresses do not fail over; clients that use this one as their gateway must switch to another virtual IP");
             }
         var interfaceName = GetInterfaceName(instance);
-        return [.. lines.Select(line => ReadAddress(line, interfaceName)).OfType<ImportedVirtualIp>().DistinctBy(static address => address.WithoutPrefixLength)];   // An address may be listed again with a label.
+        // An address may be listed again with a label.
+        return
+        [
+            .. lines.Select(line => ReadAddress(line, interfaceName))
+                .OfType<ImportedVirtualIp>()
+                .DistinctBy(static address => address.WithoutPrefixLength),
+        ];
     }
 
     private string? GetInterfaceName(KeepalivedLine instance) =>
-        (instance.ConsumeLastChild("interface") ?? _lines.Where(static line => line.Key == "global_defs").Select(static line => line.ConsumeLastChild("default_interface")).LastOrDefault(static line => line is not null))?.Value;
+        (instance.ConsumeLastChild("interface")
+            ?? _lines.Where(static line => line.Key == "global_defs")
+                .Select(static line => line.ConsumeLastChild("default_interface"))
+                .LastOrDefault(static line => line is not null))?.Value;
 
-    // The format is: address/length brd ADDRESS dev INTERFACE label NAME. Without a prefix length, the address is a host address (/32 or /128).
+    // The format is: address/length brd ADDRESS dev INTERFACE label NAME. Without a prefix length, the address is a host address (/32 or
+    // /128).
     private ImportedVirtualIp? ReadAddress(KeepalivedLine line, string? interfaceName)
     {
         var parts = line.Key.Split('/');
         var (length, why) = ((byte)0, $"{line.Key} is not an IP address; use an address such as 10.0.0.100/24");
-        var isWellFormed = parts.Length == 1 || (parts.Length == 2 && byte.TryParse(parts[1], NumberStyles.None, CultureInfo.InvariantCulture, out length) && length > 0);
+        var isWellFormed = parts.Length == 1
+            || (parts.Length == 2 && byte.TryParse(parts[1], NumberStyles.None, CultureInfo.InvariantCulture, out length) && length > 0);
         var hostPrefixLength = ImportedAddressParser.Parse(parts[0])?.GetAddressBytes().Length * 8 ?? 0;
         var address = isWellFormed ? ImportRules.FormatVirtualIp(parts[0], length == 0 ? hostPrefixLength : length, out why) : null;
         var device = line.Words.SkipWhile(static word => word != "dev").Skip(1).FirstOrDefault() ?? interfaceName;
         if (line.Words.SkipWhile(static word => word != "label").Skip(1).FirstOrDefault() is { } label)
-            Report(ImportNoteSeverity.Difference, line.Origin, $"{parts[0]}: the label {label} is not imported, so the virtual IP appears in ip address but not in ifconfig {label}");
+            Report(
+                ImportNoteSeverity.Difference, line.Origin,
+                $"{parts[0]}: the label {label} is not imported, so the virtual IP appears in ip address but not in ifconfig {label}");
         var options = line.Words.Where((word, index) => index > 0 && word is not ("dev" or "label")
             && line.Words[index - 1] is not ("dev" or "label")).ToList();
         if (options.Count > 0)

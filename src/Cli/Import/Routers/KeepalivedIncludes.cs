@@ -14,7 +14,8 @@ internal sealed class KeepalivedIncludes(Func<string, Task<byte[]>> read, List<I
     {
         var lines = new List<ImportSourceLine>();
         foreach (var line in KeepalivedFile.ReadLines(file, bytes))
-            if (line.Text.Split([' ', '\t'], StringSplitOptions.RemoveEmptyEntries) is [var word, var pattern, ..] && word is "include" or "includer" or "includem" or "includew" or "includeb" or "includea")
+            if (line.Text.Split([' ', '\t'], StringSplitOptions.RemoveEmptyEntries) is [var word, var pattern, ..]
+                && word is "include" or "includer" or "includem" or "includew" or "includeb" or "includea")
                 foreach (var includedFile in FindIncludedFiles(line, Path.Combine(Path.GetDirectoryName(file) ?? "", pattern.Trim('"'))))
                     lines.AddRange(await ReadAsync(includedFile, await read(includedFile)));
             else
@@ -26,13 +27,19 @@ internal sealed class KeepalivedIncludes(Func<string, Task<byte[]>> read, List<I
     private string[] FindIncludedFiles(ImportSourceLine line, string path)
     {
         var (folder, name) = (Path.GetDirectoryName(path) is { Length: > 0 } parent ? parent : ".", Path.GetFileName(path));
-        string[] found = name.Length > 0 && Directory.Exists(folder) ? [.. Directory.EnumerateFiles(folder, name).Order(StringComparer.Ordinal)] : [];
+        string[] found = name.Length > 0 && Directory.Exists(folder)
+            ? [.. Directory.EnumerateFiles(folder, name).Order(StringComparer.Ordinal)]
+            : [];
         _includedFileCount += found.Length;
         if (found.Length == 0)
-            notes.Add(ImportNote.At(line, name.Contains('*', StringComparison.Ordinal) ? ImportNoteSeverity.Information : ImportNoteSeverity.Mistake, $"{line.Text}: file not found; copy the included file too, or delete the line"));
+            notes.Add(ImportNote.At(
+                line, name.Contains('*', StringComparison.Ordinal) ? ImportNoteSeverity.Information : ImportNoteSeverity.Mistake,
+                $"{line.Text}: file not found; copy the included file too, or delete the line"));
         if (_includedFileCount <= FilesMax)
             return found;
-        notes.Add(ImportNote.At(line, ImportNoteSeverity.Mistake, $"{line.Text}: more than {FilesMax} files are included; check for a file that includes itself"));
+        notes.Add(ImportNote.At(
+            line, ImportNoteSeverity.Mistake,
+            $"{line.Text}: more than {FilesMax} files are included; check for a file that includes itself"));
         return [];
     }
 }

@@ -2,10 +2,15 @@ using System.Text.RegularExpressions;
 
 namespace Membership.Cli.Import.Routers;
 
-/// <summary>Finds scripts that control or query the keepalived process: stopping it to force a failover, restarting it, or checking whether it is running.</summary>
+/// <summary>
+/// Finds scripts that control or query the keepalived process: stopping it to force a failover, restarting it, or checking whether it is
+/// running.
+/// </summary>
 internal static partial class KeepalivedReferenceFinder
 {
-    /// <summary>Returns the command, or the first line of its script, that refers to the keepalived process. Returns null if there is none.</summary>
+    /// <summary>
+    /// Returns the command, or the first line of its script, that refers to the keepalived process. Returns null if there is none.
+    /// </summary>
     /// <param name="command">The command as written in keepalived.conf.</param>
     /// <param name="program">The path of the program that the command runs.</param>
     /// <param name="machine">The local host, from which the script is read if it exists there.</param>

@@ -8,8 +8,9 @@ internal static class KeepalivedUnusedLines
     {
         foreach (var line in lines.Where(static line => !line.IsReported))
             if (!line.IsUsed)
-                notes.Add(ImportNote.At(line.Origin, ImportNoteSeverity.Difference, $"{line.Origin.Text}: not imported; it has no equivalent, "
-                    + "nothing refers to it, or a later line overrides it"));
+                notes.Add(
+                    ImportNote.At(line.Origin, ImportNoteSeverity.Difference, $"{line.Origin.Text}: not imported; it has no equivalent, "
+                        + "nothing refers to it, or a later line overrides it"));
             else
                 Report(line.Children, notes);
     }

@@ -13,14 +13,20 @@ internal sealed record UcarpSettings(ImportSourceLine Origin, IReadOnlyDictionar
     /// <summary>The variables in the instance's settings file that the importer does not recognize.</summary>
     public IReadOnlyList<string> UnknownVariables { get; init; } = [];
 
-    /// <summary>The address of each stanza in the same /etc/network/interfaces, keyed by interface name. Used to find the address that <c>ifup eth0:ucarp</c> sets.</summary>
+    /// <summary>
+    /// The address of each stanza in the same /etc/network/interfaces, keyed by interface name. Used to find the address that
+    /// <c>ifup eth0:ucarp</c> sets.
+    /// </summary>
     public IReadOnlyDictionary<string, string> InterfaceAddresses { get; init; } = new Dictionary<string, string>();
 
     /// <summary>Returns the value of an option, or null if it is absent or empty.</summary>
     public string? this[string option] => Options.GetValueOrDefault(option) is { Length: > 0 } value ? value : null;
 }
 
-/// <summary>Parses ucarp settings from a command line, a <c>vip-001.conf</c> file or a stanza in /etc/network/interfaces. Accepts arbitrary text without throwing.</summary>
+/// <summary>
+/// Parses ucarp settings from a command line, a <c>vip-001.conf</c> file or a stanza in /etc/network/interfaces. Accepts arbitrary text
+/// without throwing.
+/// </summary>
 internal static partial class UcarpFile
 {
     /// <summary>Returns whether the text looks like a ucarp command line, settings file or interfaces stanza.</summary>
@@ -47,11 +53,16 @@ internal static partial class UcarpFile
     {
         var options = new SortedDictionary<string, string>(StringComparer.Ordinal);
         var unrecognized = UcarpOptions.Read(words, options);
-        return new UcarpSettings(new ImportSourceLine(file, line, FormatRedacted(options)), options) { UnrecognizedArguments = unrecognized };
+        return new UcarpSettings(
+            new ImportSourceLine(file, line, FormatRedacted(options)), options) { UnrecognizedArguments = unrecognized };
     }
 
     private static string FormatRedacted(SortedDictionary<string, string> options) =>
-        "ucarp " + string.Join(' ', options.Where(static option => option.Key != "pass").Select(static option => !UcarpOptions.TakesValue(option.Key) ? $"--{option.Key}" : $"--{option.Key}={option.Value}"));
+        "ucarp "
+        + string.Join(
+            ' ',
+            options.Where(static option => option.Key != "pass")
+                .Select(static option => !UcarpOptions.TakesValue(option.Key) ? $"--{option.Key}" : $"--{option.Key}={option.Value}"));
 
     // Returns the arguments after the first word that names the ucarp program, provided that an option follows it. Otherwise returns null.
     private static List<string>? FindUcarpArguments(string line)
@@ -81,7 +92,8 @@ internal static partial class UcarpFile
                 quote = '\0';
             else if (quote == '\0' && letter is '"' or '\'')
                 quote = letter;
-            else if (letter == '\\' && index + 1 < line.Length && (quote == '\0' || (quote == '"' && line[index + 1] is '"' or '\\' or '$' or '`')))
+            else if (letter == '\\' && index + 1 < line.Length
+                && (quote == '\0' || (quote == '"' && line[index + 1] is '"' or '\\' or '$' or '`')))
                 word.Append(line[++index]);
             else
                 word.Append(letter);
@@ -91,7 +103,8 @@ internal static partial class UcarpFile
         return words;
     }
 
-    // Parses a file of assignments such as VIP_ADDRESS="10.0.0.254". Each file defines one instance, and the file name may contain its vhid.
+    // Parses a file of assignments such as VIP_ADDRESS="10.0.0.254". Each file defines one instance, and the file name may contain its
+    // vhid.
     private static IEnumerable<UcarpSettings> ParseSettingsFile(string file, string[] lines)
     {
         var options = new SortedDictionary<string, string>(StringComparer.Ordinal);
@@ -121,7 +134,8 @@ internal static partial class UcarpFile
     // Parses options such as "ucarp-vip 10.0.0.254" in an iface stanza. A second instance has the suffix :1 on its option names.
     private static List<UcarpSettings> ParseInterfaceStanzas(string file, string[] lines)
     {
-        var found = new Dictionary<string, (int Line, SortedDictionary<string, string> Options, List<string> UnrecognizedArguments)>(StringComparer.Ordinal);
+        var found = new Dictionary<string, (int Line, SortedDictionary<string, string> Options,
+            List<string> UnrecognizedArguments)>(StringComparer.Ordinal);
         var stanzas = ParseInterfaceAddresses(lines);
         var interfaceName = "";
         for (var index = 0; index < lines.Length; index++)
@@ -135,7 +149,13 @@ internal static partial class UcarpFile
             var instanceKey = $"{interfaceName}:{(parts.Length > 1 ? parts[1] : "")}";
             if (!found.TryGetValue(instanceKey, out var entry))
                 // Debian's if-up.d script always passes --shutdown.
-                found[instanceKey] = entry = (index + 1, new SortedDictionary<string, string>(StringComparer.Ordinal) { ["interface"] = interfaceName, ["srcip"] = stanzas.GetValueOrDefault(interfaceName, "").Split('/')[0], ["shutdown"] = UcarpOptions.FlagOptionValue }, []);
+                found[instanceKey] = entry = (index + 1,
+                    new SortedDictionary<string, string>(StringComparer.Ordinal)
+                    {
+                        ["interface"] = interfaceName,
+                        ["srcip"] = stanzas.GetValueOrDefault(interfaceName, "").Split('/')[0],
+                        ["shutdown"] = UcarpOptions.FlagOptionValue,
+                    }, []);
             if (UcarpOptions.FindByFileKey(parts[0]) is not { } option)
                 entry.UnrecognizedArguments.Add(key);
             else if (UcarpOptions.TakesValue(option))
@@ -143,10 +163,18 @@ internal static partial class UcarpFile
             else if (UcarpOptions.IsEnabledValue(value))
                 entry.Options[option] = UcarpOptions.FlagOptionValue;
         }
-        return [.. found.Values.Select(entry => new UcarpSettings(new ImportSourceLine(file, entry.Line, FormatRedacted(entry.Options)), entry.Options) { UnrecognizedArguments = entry.UnrecognizedArguments, InterfaceAddresses = stanzas })];
+        return
+        [
+            .. found.Values.Select(entry =>
+                new UcarpSettings(
+                    new ImportSourceLine(file, entry.Line, FormatRedacted(entry.Options)),
+                    entry.Options) { UnrecognizedArguments = entry.UnrecognizedArguments, InterfaceAddresses = stanzas }),
+        ];
     }
 
-    /// <summary>Returns the address of each interface in an /etc/network/interfaces file, with its prefix length or netmask if one is specified.</summary>
+    /// <summary>
+    /// Returns the address of each interface in an /etc/network/interfaces file, with its prefix length or netmask if one is specified.
+    /// </summary>
     public static IReadOnlyDictionary<string, string> ParseInterfaceAddresses(IEnumerable<string> lines)
     {
         var addresses = new Dictionary<string, string>(StringComparer.Ordinal);
@@ -156,7 +184,8 @@ internal static partial class UcarpFile
                 interfaceName = name;
             else if (words is ["address", var address, ..] && interfaceName.Length > 0)
                 addresses.TryAdd(interfaceName, address);
-            else if (words is ["netmask", var mask, ..] && addresses.TryGetValue(interfaceName, out var known) && !known.Contains('/', StringComparison.Ordinal))
+            else if (words is ["netmask", var mask, ..] && addresses.TryGetValue(interfaceName, out var known)
+                && !known.Contains('/', StringComparison.Ordinal))
                 addresses[interfaceName] = $"{known}/{mask}";
         return addresses;
     }

@@ -14,20 +14,28 @@ internal static class UcarpImport
     /// <summary>The ucarp options that are not imported, each with an explanation for the operator.</summary>
     private static readonly (string Options, ImportNoteSeverity Kind, string Reason)[] Untranslated =
     [
-        ("vhid pass passfile mcast nomcast", ImportNoteSeverity.Information, "nodes authenticate each other with the cluster key and communicate by unicast"),
-        ("debug daemonize facility", ImportNoteSeverity.Information, "membershipd logs to the journal, and the service manager starts the daemon"),
+        ("vhid pass passfile mcast nomcast", ImportNoteSeverity.Information,
+            "nodes authenticate each other with the cluster key and communicate by unicast"),
+        ("debug daemonize facility", ImportNoteSeverity.Information,
+            "membershipd logs to the journal, and the service manager starts the daemon"),
         ("neutral", ImportNoteSeverity.Information, "no script is run when a node starts as the standby"),
-        ("ignoreifstate", ImportNoteSeverity.Difference, "a virtual IP whose interface has no carrier counts as failed and moves to the other node"),
+        ("ignoreifstate", ImportNoteSeverity.Difference,
+            "a virtual IP whose interface has no carrier counts as failed and moves to the other node"),
         ("help", ImportNoteSeverity.Information, "this option only makes ucarp print its usage and exit"),
     ];
 
-    /// <summary>Creates one virtual router per ucarp instance. A repeated address is attributed to the next node, because an operator's notes may list the commands of all nodes in one file.</summary>
-    public static IReadOnlyList<NodeVirtualRouters> Run(string file, IReadOnlyList<UcarpSettings> instances, List<ImportNote> notes, LocalHostFacts? machine = null)
+    /// <summary>
+    /// Creates one virtual router per ucarp instance. A repeated address is attributed to the next node, because an operator's notes may
+    /// list the commands of all nodes in one file.
+    /// </summary>
+    public static IReadOnlyList<NodeVirtualRouters> Run(
+        string file, IReadOnlyList<UcarpSettings> instances, List<ImportNote> notes, LocalHostFacts? machine = null)
     {
         var machines = new List<List<VirtualRouter>> { new() };
         var lacksAddress = instances.ToLookup(settings => settings["addr"] is null && instances.Count > 1);
         notes.AddRange(lacksAddress[true].Select(static instance =>
-            ImportNote.At(instance.Origin, ImportNoteSeverity.Decision, $"{instance.Origin.Text}: not imported, because it has no address")));
+            ImportNote.At(
+                instance.Origin, ImportNoteSeverity.Decision, $"{instance.Origin.Text}: not imported, because it has no address")));
         foreach (var router in lacksAddress[false].Select(settings => Translate(settings, notes, machine ?? LocalHostFacts.Unknown))
             .OfType<VirtualRouter>())
         {
@@ -54,9 +62,15 @@ internal static class UcarpImport
 
         foreach (var (option, value) in settings.Options)
             if (option != "pass" && value.Contains('$', StringComparison.Ordinal))
-                Report(ImportNoteSeverity.Mistake, $"--{option} is {value}, which needs shell expansion; pass the command line shown by ps -C ucarp -o args= after mbr config import --");
+                Report(
+                    ImportNoteSeverity.Mistake,
+                    $"--{option} is {value}, which needs shell expansion; pass the command line shown by ps -C ucarp -o args= after mbr config import --");
         foreach (var argument in settings.UnrecognizedArguments)
-            Report(argument.StartsWith('-') ? ImportNoteSeverity.Mistake : ImportNoteSeverity.Decision, argument.StartsWith('-') ? $"{argument} is not a ucarp option; correct or delete it" : $"{argument}: ignored by ucarp and by the import; options begin with -");
+            Report(
+                argument.StartsWith('-') ? ImportNoteSeverity.Mistake : ImportNoteSeverity.Decision,
+                argument.StartsWith('-')
+                    ? $"{argument} is not a ucarp option; correct or delete it"
+                    : $"{argument}: ignored by ucarp and by the import; options begin with -");
         if (settings.UnknownVariables.Count > 0)
             Report(ImportNoteSeverity.Difference,
                 $"{string.Join(", ", settings.UnknownVariables)}: not imported; no corresponding ucarp option is known");
@@ -71,11 +85,16 @@ internal static class UcarpImport
         if (interfaceName is not null && !ImportRules.IsValidInterfaceName(interfaceName))
             Report(ImportNoteSeverity.Mistake, $"--interface is {interfaceName}, which is not a valid network interface name");
         var (skew, interval) = (ReadNumber("advskew", 0), ReadNumber("advbase", 1));
-        var addresses = DetermineAddresses(settings, address, interfaceName, machine, Report).Select(each => WithLiveConfiguration(each, machine)).ToList();
+        var addresses = DetermineAddresses(settings, address, interfaceName, machine, Report)
+            .Select(each => WithLiveConfiguration(each, machine))
+            .ToList();
         if (settings["shutdown"] is null)
-            Report(ImportNoteSeverity.Decision, $"without --shutdown, ucarp leaves the virtual IP configured when it exits, so no other node can take it over; after you stop ucarp, run this on the node that held the address: {string.Join(" ", BuildDownCommand(settings, addresses[0]))}");
+            Report(
+                ImportNoteSeverity.Decision,
+                $"without --shutdown, ucarp leaves the virtual IP configured when it exits, so no other node can take it over; after you stop ucarp, run this on the node that held the address: {string.Join(" ", BuildDownCommand(settings, addresses[0]))}");
         foreach (var (options, kind, reason) in Untranslated)
-            if (options.Split(' ').Where(option => settings[option] is not null).Select(static option => $"--{option}").ToList() is { Count: > 0 } givenOptions)
+            if (options.Split(' ').Where(option => settings[option] is not null).Select(static option => $"--{option}").ToList()
+                is { Count: > 0 } givenOptions)
                 Report(kind, $"{string.Join(", ", givenOptions)}: {reason}");
         var preempts = settings["preempt"] is not null;
         return new VirtualRouter(address, settings["vhid"] ?? address, origin)
@@ -89,8 +108,11 @@ internal static class UcarpImport
         };
     }
 
-    /// <summary>Determines the addresses that the active node really configures. ucarp sets no address itself; its up script does.</summary>
-    private static IReadOnlyList<ImportedVirtualIp> DetermineAddresses(UcarpSettings settings, string address, string? interfaceName, LocalHostFacts machine, Action<ImportNoteSeverity, string> report)
+    /// <summary>
+    /// Determines the addresses that the active node really configures. ucarp sets no address itself; its up script does.
+    /// </summary>
+    private static IReadOnlyList<ImportedVirtualIp> DetermineAddresses(
+        UcarpSettings settings, string address, string? interfaceName, LocalHostFacts machine, Action<ImportNoteSeverity, string> report)
     {
         var fromOption = new ImportedVirtualIp(address, interfaceName, settings.Origin);
         var path = settings["upscript"] ?? Array.Find(DefaultUpScripts, path => machine.ReadText(path) is not null);
@@ -100,40 +122,67 @@ internal static class UcarpImport
         if (text is null)
         {
             if (path is not null)
-                report(ImportNoteSeverity.Decision, $"{path}: the cluster configures the virtual IP itself. If the script does more than ip addr add, keep it as a resource: {FormatHookResource(settings, address)}");
+                report(
+                    ImportNoteSeverity.Decision,
+                    $"{path}: the cluster configures the virtual IP itself. If the script does more than ip addr add, keep it as a resource: {FormatHookResource(settings, address)}");
             return [fromOption];
         }
         IReadOnlyDictionary<string, string>? stanzas = settings.InterfaceAddresses.Count > 0 ? settings.InterfaceAddresses : null;
-        var script = UcarpUpScriptAnalysis.Read(text, [interfaceName ?? "", address, settings["xparam"] ?? ""], settings.Origin, name => (stanzas ??= UcarpFile.ParseInterfaceAddresses((machine.ReadText(InterfacesFile) ?? "").Split('\n'))).GetValueOrDefault(name));
+        var script = UcarpUpScriptAnalysis.Read(text, [interfaceName ?? "", address, settings["xparam"] ?? ""], settings.Origin, name =>
+            (stanzas ??= UcarpFile.ParseInterfaceAddresses((machine.ReadText(InterfacesFile) ?? "").Split('\n'))).GetValueOrDefault(name));
         if (script.HasOtherCommands)
-            report(ImportNoteSeverity.Decision, $"{path}: the script does more than configure addresses. Keep its other commands as a resource: {FormatHookResource(settings, address)}");
+            report(
+                ImportNoteSeverity.Decision,
+                $"{path}: the script does more than configure addresses. Keep its other commands as a resource: {FormatHookResource(settings, address)}");
         if (script.Addresses.Count == 0)
             return [fromOption];
         if (!script.Addresses.Any(each => each.WithoutPrefixLength == address))
-            report(ImportNoteSeverity.Decision, $"--addr is {address}, but {path ?? InterfacesFile} sets {string.Join(" and ", script.Addresses.Select(static each => each.Text))}, which clients have been using; that is imported instead");
-        return [.. script.Addresses.OrderByDescending(each => each.WithoutPrefixLength == address).DistinctBy(static each => each.WithoutPrefixLength)];
+            report(
+                ImportNoteSeverity.Decision,
+                $"--addr is {address}, but {path ?? InterfacesFile} sets {string.Join(" and ", script.Addresses.Select(static each => each.Text))}, which clients have been using; that is imported instead");
+        return
+        [
+            .. script.Addresses.OrderByDescending(each => each.WithoutPrefixLength == address)
+                .DistinctBy(static each => each.WithoutPrefixLength),
+        ];
     }
 
-    /// <summary>If this host currently holds the virtual IP, uses its actual prefix length and interface instead of those in the files.</summary>
-    private static ImportedVirtualIp WithLiveConfiguration(ImportedVirtualIp address, LocalHostFacts machine) => machine.Addresses.FirstOrDefault(own => own.Address.ToString() == address.WithoutPrefixLength) is { PrefixLength: > 0 } own
-        ? address with { Text = string.Create(CultureInfo.InvariantCulture, $"{address.WithoutPrefixLength}/{own.PrefixLength}"), Interface = own.Interface }
-        : address;
+    /// <summary>
+    /// If this host currently holds the virtual IP, uses its actual prefix length and interface instead of those in the files.
+    /// </summary>
+    private static ImportedVirtualIp WithLiveConfiguration(ImportedVirtualIp address, LocalHostFacts machine) =>
+        machine.Addresses.FirstOrDefault(own => own.Address.ToString() == address.WithoutPrefixLength) is { PrefixLength: > 0 } own
+            ? address with
+            {
+                Text = string.Create(CultureInfo.InvariantCulture, $"{address.WithoutPrefixLength}/{own.PrefixLength}"),
+                Interface = own.Interface,
+            }
+            : address;
 
-    /// <summary>Finds the alias stanza (such as <c>eth0:ucarp</c>) for an instance in /etc/network/interfaces, preferring one with the instance's address.</summary>
+    /// <summary>
+    /// Finds the alias stanza (such as <c>eth0:ucarp</c>) for an instance in /etc/network/interfaces, preferring one with the instance's
+    /// address.
+    /// </summary>
     private static string? FindAliasStanza(UcarpSettings settings, string address, string? interfaceName)
     {
         var usual = $"{interfaceName}:ucarp";
-        return settings.InterfaceAddresses.FirstOrDefault(each => each.Key.StartsWith(usual, StringComparison.Ordinal) && each.Value.Split('/')[0] == address).Key ?? (settings.InterfaceAddresses.ContainsKey(usual) ? usual : null);
+        return settings.InterfaceAddresses.FirstOrDefault(
+            each => each.Key.StartsWith(usual, StringComparison.Ordinal) && each.Value.Split('/')[0] == address).Key
+            ?? (settings.InterfaceAddresses.ContainsKey(usual) ? usual : null);
     }
 
-    private static IEnumerable<string> BuildDownCommand(UcarpSettings settings, ImportedVirtualIp address) => settings["downscript"] is { } script
-        ? new[] { script, settings["interface"] ?? "eth0", address.WithoutPrefixLength, settings["xparam"] }.OfType<string>()
-        : ["ip", "address", "delete", address.Text, "dev", address.Interface ?? "eth0"];
+    private static IEnumerable<string> BuildDownCommand(UcarpSettings settings, ImportedVirtualIp address) =>
+        settings["downscript"] is { } script
+            ? new[] { script, settings["interface"] ?? "eth0", address.WithoutPrefixLength, settings["xparam"] }.OfType<string>()
+            : ["ip", "address", "delete", address.Text, "dev", address.Interface ?? "eth0"];
 
     // ucarp passes the interface, the address and the --xparam value to its scripts.
     private static string FormatHookResource(UcarpSettings settings, string address)
     {
-        string FormatHookCommand(string option) => settings[option] is { } script ? $", {(option == "upscript" ? "started" : "stopped")}: [{string.Join(", ", new[] { script, settings["interface"] ?? "eth0", address, settings["xparam"] }.OfType<string>().Select(ImportedConfiguration.Quote))}]" : "";
+        string FormatHookCommand(string option) =>
+            settings[option] is { } script
+                ? $", {(option == "upscript" ? "started" : "stopped")}: [{string.Join(", ", new[] { script, settings["interface"] ?? "eth0", address, settings["xparam"] }.OfType<string>().Select(ImportedConfiguration.Quote))}]"
+                : "";
         return $"- {{ name: notify, type: hook{FormatHookCommand("upscript")}{FormatHookCommand("downscript")}, with: {address} }}";
     }
 }

@@ -2,28 +2,40 @@ using System.Text.RegularExpressions;
 
 namespace Membership.Cli.Import.Routers;
 
-/// <summary>The result of analyzing a ucarp up script, which is the only source of the virtual IP's prefix length and of any additional addresses.</summary>
+/// <summary>
+/// The result of analyzing a ucarp up script, which is the only source of the virtual IP's prefix length and of any additional addresses.
+/// </summary>
 /// <param name="Addresses">The addresses that the script configures, with their prefix lengths if specified.</param>
 /// <param name="HasOtherCommands">Whether the script also runs commands that the cluster does not replace.</param>
 internal sealed partial record UcarpUpScriptAnalysis(IReadOnlyList<ImportedVirtualIp> Addresses, bool HasOtherCommands)
 {
-    private static readonly string[] IgnoredCommands = ["set", "exit", "echo", "logger", "true", ":", "arping", "send_arp"];   // The ARP tools are not needed, because the cluster announces virtual IPs itself.
+    // The ARP tools are not needed, because the cluster announces virtual IPs itself.
+    private static readonly string[] IgnoredCommands = ["set", "exit", "echo", "logger", "true", ":", "arping", "send_arp"];
 
     /// <summary>Shell words that may precede a command, and shell keywords and test commands that have no side effects.</summary>
-    private static readonly string[] CommandPrefixes = ["exec", "sudo", "then", "else", "do"], ConditionWords = ["if", "elif", "fi", "done", "[", "[[", "test"];
+    private static readonly string[] CommandPrefixes = ["exec", "sudo", "then", "else", "do"], ConditionWords =
+        ["if", "elif", "fi", "done", "[", "[[", "test"];
 
-    /// <summary>Analyzes the script's commands, assuming that ucarp calls it with the interface, the address and the <c>--xparam</c> value.</summary>
+    /// <summary>
+    /// Analyzes the script's commands, assuming that ucarp calls it with the interface, the address and the <c>--xparam</c> value.
+    /// </summary>
     /// <param name="text">The content of the script.</param>
     /// <param name="parameters">The values of $1, $2 and $3.</param>
     /// <param name="origin">The source line that refers to the script.</param>
     /// <param name="findInterfaceAddress">Returns the address of an interface in /etc/network/interfaces, or null if it has none.</param>
-    public static UcarpUpScriptAnalysis Read(string text, IReadOnlyList<string> parameters, ImportSourceLine origin, Func<string, string?> findInterfaceAddress)
+    public static UcarpUpScriptAnalysis Read(
+        string text, IReadOnlyList<string> parameters, ImportSourceLine origin, Func<string, string?> findInterfaceAddress)
     {
         var (found, hasOtherCommands) = (new List<ImportedVirtualIp>(), false);
-        var variables = parameters.Select(static (value, index) => (Name: $"{index + 1}", Value: value)).ToDictionary(static each => each.Name, static each => each.Value, StringComparer.Ordinal);
+        var variables = parameters.Select(static (value, index) => (Name: $"{index + 1}", Value: value))
+            .ToDictionary(static each => each.Name, static each => each.Value, StringComparer.Ordinal);
         foreach (var command in text.Split('\n').SelectMany(static line => line.Replace("&&", ";", StringComparison.Ordinal).Split(';')))
         {
-            var words = UcarpFile.SplitShellWords(command).TakeWhile(static word => !word.StartsWith('#') && word is not "&" and not "||" && !word.Contains('>', StringComparison.Ordinal)).Select(word => VariablePattern().Replace(word, match => variables.GetValueOrDefault(match.Groups[1].Value, match.Value))).ToList();
+            var words = UcarpFile.SplitShellWords(command)
+                .TakeWhile(
+                    static word => !word.StartsWith('#') && word is not "&" and not "||" && !word.Contains('>', StringComparison.Ordinal))
+                .Select(word => VariablePattern().Replace(word, match => variables.GetValueOrDefault(match.Groups[1].Value, match.Value)))
+                .ToList();
             while (words.Count > 0 && CommandPrefixes.Contains(words[0]))
                 words.RemoveAt(0);
             if (words.Count == 0 || ConditionWords.Contains(words[0]) || IgnoredCommands.Contains(Path.GetFileName(words[0])))
@@ -33,7 +45,9 @@ internal sealed partial record UcarpUpScriptAnalysis(IReadOnlyList<ImportedVirtu
                 variables[assignment.Groups[1].Value] = assignment.Groups[2].Value;
                 continue;
             }
-            if (ParseAddressCommand(words, findInterfaceAddress) is { } configured && ImportRules.FormatVirtualIp(configured.Address.Split('/')[0], GetPrefixLength(configured.Address), out _) is { } address && (configured.Interface is null || ImportRules.IsValidInterfaceName(configured.Interface)))
+            if (ParseAddressCommand(words, findInterfaceAddress) is { } configured
+                && ImportRules.FormatVirtualIp(configured.Address.Split('/')[0], GetPrefixLength(configured.Address), out _) is { } address
+                && (configured.Interface is null || ImportRules.IsValidInterfaceName(configured.Interface)))
                 found.Add(new ImportedVirtualIp(address, configured.Interface, origin));
             else
                 hasOtherCommands = true;
@@ -41,23 +55,36 @@ internal sealed partial record UcarpUpScriptAnalysis(IReadOnlyList<ImportedVirtu
         return new UcarpUpScriptAnalysis(found, hasOtherCommands);
     }
 
-    /// <summary>Returns the address and interface that an <c>ifup</c>, <c>ifconfig</c> or <c>ip</c> command configures, or null for any other command.</summary>
+    /// <summary>
+    /// Returns the address and interface that an <c>ifup</c>, <c>ifconfig</c> or <c>ip</c> command configures, or null for any other
+    /// command.
+    /// </summary>
     private static (string Address, string? Interface)? ParseAddressCommand(List<string> words, Func<string, string?> findInterfaceAddress)
     {
         var program = Path.GetFileName(words[0]);
         if (program == "ifup" && words.Count == 2 && findInterfaceAddress(words[1]) is { } stanzaAddress)
             return (stanzaAddress, words[1].Split(':')[0]);
         if (program == "ifconfig" && words.Count > 2)
-            return (words[2].Contains('/', StringComparison.Ordinal) || words.IndexOf("netmask") is not (> 0 and var mask) || mask + 1 == words.Count ? words[2] : $"{words[2]}/{words[mask + 1]}", words[1].Split(':')[0]);
+            return (words[2].Contains('/', StringComparison.Ordinal) || words.IndexOf("netmask") is not (> 0 and var mask)
+                || mask + 1 == words.Count
+                ? words[2]
+                : $"{words[2]}/{words[mask + 1]}",
+                words[1].Split(':')[0]);
         words = [.. words.Skip(1).Where(static word => !word.StartsWith('-'))];
-        if (program != "ip" || words is not [var ipObject, "add" or "a" or "replace", .. var rest] || !"address".StartsWith(ipObject, StringComparison.Ordinal))
+        if (program != "ip" || words is not [var ipObject, "add" or "a" or "replace", .. var rest]
+            || !"address".StartsWith(ipObject, StringComparison.Ordinal))
             return null;
         var interfaceName = rest.IndexOf("dev") is >= 0 and var at && at + 1 < rest.Count ? rest[at + 1] : null;
-        return rest.Find(static word => ImportedAddressParser.Parse(word.Split('/')[0]) is not null) is { } address ? (address, interfaceName?.Split(':')[0]) : null;
+        return rest.Find(static word => ImportedAddressParser.Parse(word.Split('/')[0]) is not null) is { } address
+            ? (address, interfaceName?.Split(':')[0])
+            : null;
     }
 
-    /// <summary>Returns the prefix length of an address with a suffix such as /24 or /255.255.255.0, or 0 if it has no valid suffix.</summary>
-    private static int GetPrefixLength(string address) => address.Split('/') is [_, var text] ? ImportRules.ParsePrefixLength(text) ?? 0 : 0;
+    /// <summary>
+    /// Returns the prefix length of an address with a suffix such as /24 or /255.255.255.0, or 0 if it has no valid suffix.
+    /// </summary>
+    private static int GetPrefixLength(string address) =>
+        address.Split('/') is [_, var text] ? ImportRules.ParsePrefixLength(text) ?? 0 : 0;
 
     [GeneratedRegex(@"\$\{?(\d|[A-Za-z_]\w*)\}?")]
     private static partial Regex VariablePattern();

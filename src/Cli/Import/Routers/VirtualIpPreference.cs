@@ -8,7 +8,9 @@ namespace Membership.Cli.Import.Routers;
 /// <param name="Failback">The value of the resource's <c>failback</c> setting.</param>
 internal sealed record VirtualIpPreference(IReadOnlyList<string> PreferredNodes, string Failback);
 
-/// <summary>Determines which node each imported file belongs to, and derives each virtual IP's preferred nodes from the priorities in those files.</summary>
+/// <summary>
+/// Determines which node each imported file belongs to, and derives each virtual IP's preferred nodes from the priorities in those files.
+/// </summary>
 internal sealed class VirtualIpPreferenceResolver
 {
     private readonly IReadOnlyList<NodeVirtualRouters> _hosts;
@@ -21,8 +23,13 @@ internal sealed class VirtualIpPreferenceResolver
     public VirtualIpPreferenceResolver(IReadOnlyList<NodeVirtualRouters> hosts, IReadOnlyList<ImportedNode> nodes, LocalHostFacts localHost)
     {
         (_hosts, _nodes, _nodeNameByFile) = (hosts, nodes, new string?[hosts.Count]);
-        AssignFilesToNodes(machine => machine.Routers.Select(router => FindNodeByAddress(router.SourceAddress)).FirstOrDefault(static name => name is not null));
-        AssignFilesToNodes(machine => machine.Routers.Select(static router => router.PeerAddresses).FirstOrDefault(static peers => peers.Count > 0) is { } peers && nodes.Where(node => !peers.Any(peer => node.Name == FindNodeByAddress(peer))).ToList() is [var other] ? other.Name : null);
+        AssignFilesToNodes(machine =>
+            machine.Routers.Select(router => FindNodeByAddress(router.SourceAddress)).FirstOrDefault(static name => name is not null));
+        AssignFilesToNodes(machine =>
+            machine.Routers.Select(static router => router.PeerAddresses).FirstOrDefault(static peers => peers.Count > 0) is { } peers
+                && nodes.Where(node => !peers.Any(peer => node.Name == FindNodeByAddress(peer))).ToList() is [var other]
+                ? other.Name
+                : null);
         for (var nameIndex = 0; nameIndex < hosts.Max(static machine => machine.CandidateNames.Count); nameIndex++)
             AssignFilesToNodes(machine => machine.CandidateNames.ElementAtOrDefault(nameIndex));
         if (hosts.Count == 1)
@@ -31,12 +38,19 @@ internal sealed class VirtualIpPreferenceResolver
             _nodeNameByFile[index] ??= nodes.Select(static node => node.Name).Except(_nodeNameByFile).FirstOrDefault() ?? nodes[^1].Name;
     }
 
-    /// <summary>Returns the preference for one virtual router. Adds a note to <paramref name="notes"/> if another node's file is needed to determine it.</summary>
+    /// <summary>
+    /// Returns the preference for one virtual router. Adds a note to <paramref name="notes"/> if another node's file is needed to determine
+    /// it.
+    /// </summary>
     public VirtualIpPreference Resolve(VirtualRouter router, List<ImportNote> notes)
     {
-        var ranked = _hosts.Select((machine, index) => (Router: machine.FindMatchingRouter(router), Owner: _nodeNameByFile[index]!)).Where(static each => each.Router is not null)
-            .Select(each => (Node: FindNodeByAddress(each.Router!.SourceAddress) ?? each.Owner, Router: each.Router!)).DistinctBy(static each => each.Node)
-            .OrderByDescending(static each => each.Router.Priority ?? 0).ThenByDescending(static each => each.Router.StartsAsMaster ?? false).ToList();
+        var ranked = _hosts.Select((machine, index) => (Router: machine.FindMatchingRouter(router), Owner: _nodeNameByFile[index]!))
+            .Where(static each => each.Router is not null)
+            .Select(each => (Node: FindNodeByAddress(each.Router!.SourceAddress) ?? each.Owner, Router: each.Router!))
+            .DistinctBy(static each => each.Node)
+            .OrderByDescending(static each => each.Router.Priority ?? 0)
+            .ThenByDescending(static each => each.Router.StartsAsMaster ?? false)
+            .ToList();
         if (ranked is [var (node, only)])
             return ResolveFromSingleFile(node, only, notes);
         // Only a node with a strictly higher priority preempts. Otherwise, prefer the node that starts as master.
@@ -56,15 +70,20 @@ internal sealed class VirtualIpPreferenceResolver
     }
 
     private static string FormatFailback(VirtualRouter router) =>
-        !router.Preempts ? "never" : router.PreemptDelay >= TimeSpan.FromSeconds(1) ? string.Create(CultureInfo.InvariantCulture, $"after {(int)router.PreemptDelay.TotalSeconds}s") : "always";
+        !router.Preempts ? "never"
+        : router.PreemptDelay >= TimeSpan.FromSeconds(1)
+            ? string.Create(CultureInfo.InvariantCulture, $"after {(int)router.PreemptDelay.TotalSeconds}s")
+        : "always";
 
-    private string? FindNodeByAddress(IPAddress? address) => address is null ? null : _nodes.FirstOrDefault(node => node.Links.Any(link => link.Address.Equals(address)))?.Name;
+    private string? FindNodeByAddress(IPAddress? address) =>
+        address is null ? null : _nodes.FirstOrDefault(node => node.Links.Any(link => link.Address.Equals(address)))?.Name;
 
     // Assigns each unassigned file to the node that the function names, unless that node already has a file.
     private void AssignFilesToNodes(Func<NodeVirtualRouters, string?> nameOf)
     {
         for (var index = 0; index < _nodeNameByFile.Length; index++)
-            if (_nodeNameByFile[index] is null && nameOf(_hosts[index]) is { } name && _nodes.Any(node => node.Name == name) && !_nodeNameByFile.Contains(name))
+            if (_nodeNameByFile[index] is null && nameOf(_hosts[index]) is { } name && _nodes.Any(node => node.Name == name)
+                && !_nodeNameByFile.Contains(name))
                 _nodeNameByFile[index] = name;
     }
 }

@@ -14,7 +14,10 @@ internal sealed record VirtualRouter(string Name, string Id, ImportSourceLine Or
     /// <summary>The node's priority for this router, or null if unspecified. The node with the highest priority becomes master.</summary>
     public int? Priority { get; init; }
 
-    /// <summary>The priority as text for notes, if the protocol always elects the node with the higher priority. Null if the priority is less decisive.</summary>
+    /// <summary>
+    /// The priority as text for notes, if the protocol always elects the node with the higher priority. Null if the priority is less
+    /// decisive.
+    /// </summary>
     public string? PriorityText { get; init; }
 
     /// <summary>Whether the node is configured to start as master, or null if unspecified.</summary>
@@ -64,7 +67,13 @@ internal sealed record NodeVirtualRouters(string File, IReadOnlyList<VirtualRout
     /// <summary>Possible names of the host, most reliable first. Often none of them matches a node name.</summary>
     public IReadOnlyList<string> CandidateNames { get; init; } = [];
 
-    /// <summary>Finds this host's definition of another host's router. The ids must match and, because an id is unique only per interface and protocol, so must the name or an address.</summary>
+    /// <summary>
+    /// Finds this host's definition of another host's router. The ids must match and, because an id is unique only per interface and
+    /// protocol, so must the name or an address.
+    /// </summary>
     public VirtualRouter? FindMatchingRouter(VirtualRouter router) =>
-        Routers.FirstOrDefault(each => each.Id == router.Id && (each.Name == router.Name || each.Addresses.Any(address => router.Addresses.Any(other => other.WithoutPrefixLength == address.WithoutPrefixLength))));
+        Routers.FirstOrDefault(each =>
+            each.Id == router.Id
+            && (each.Name == router.Name
+                || each.Addresses.Any(address => router.Addresses.Any(other => other.WithoutPrefixLength == address.WithoutPrefixLength))));
 }

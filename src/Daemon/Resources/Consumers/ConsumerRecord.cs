@@ -9,7 +9,9 @@ namespace Membership.Daemon.Resources.Consumers;
 /// <param name="StopTimeoutMs">The resource's stop timeout, in milliseconds.</param>
 internal sealed record ConsumerRecord(string Name, ulong Hold, long StopTimeoutMs)
 {
-    /// <summary>The name of the file, which is next to the lease page. Either both date from the host's current boot, or the lease has expired.</summary>
+    /// <summary>
+    /// The name of the file, which is next to the lease page. Either both date from the host's current boot, or the lease has expired.
+    /// </summary>
     public const string FileName = "consumers.json";
 
     /// <summary>Reads the records that an earlier daemon run wrote. Returns an empty list if the file does not exist.</summary>
@@ -18,11 +20,15 @@ internal sealed record ConsumerRecord(string Name, ulong Hold, long StopTimeoutM
     {
         try
         {
-            return File.Exists(path) ? JsonSerializer.Deserialize(File.ReadAllBytes(path), ConsumerJsonContext.Default.IReadOnlyListConsumerRecord) ?? [] : [];
+            return File.Exists(path)
+                ? JsonSerializer.Deserialize(File.ReadAllBytes(path), ConsumerJsonContext.Default.IReadOnlyListConsumerRecord) ?? []
+                : [];
         }
         catch (JsonException unreadable)
         {
-            throw new IOException($"{path} is corrupt or was not written by membershipd: {unreadable.Message} Stop the clients that serve resources of type consumer, then delete the file.", unreadable);
+            throw new IOException(
+                $"{path} is corrupt or was not written by membershipd: {unreadable.Message} Stop the clients that serve resources of type consumer, then delete the file.",
+                unreadable);
         }
     }
 
@@ -30,11 +36,14 @@ internal sealed record ConsumerRecord(string Name, ulong Hold, long StopTimeoutM
     public static void Write(string path, IReadOnlyList<ConsumerRecord> records)
     {
         var temporary = path + ".new";
-        File.WriteAllBytes(temporary, JsonSerializer.SerializeToUtf8Bytes(records, ConsumerJsonContext.Default.IReadOnlyListConsumerRecord));
+        File.WriteAllBytes(
+            temporary, JsonSerializer.SerializeToUtf8Bytes(records, ConsumerJsonContext.Default.IReadOnlyListConsumerRecord));
         File.Move(temporary, path, overwrite: true);
     }
 }
 
-[JsonSourceGenerationOptions(PropertyNamingPolicy = JsonKnownNamingPolicy.SnakeCaseLower, RespectNullableAnnotations = true, RespectRequiredConstructorParameters = true)]
+[JsonSourceGenerationOptions(
+    PropertyNamingPolicy = JsonKnownNamingPolicy.SnakeCaseLower, RespectNullableAnnotations = true,
+    RespectRequiredConstructorParameters = true)]
 [JsonSerializable(typeof(IReadOnlyList<ConsumerRecord>))]
 internal sealed partial class ConsumerJsonContext : JsonSerializerContext;

@@ -8,7 +8,10 @@ using Microsoft.Extensions.Logging;
 
 namespace Membership.Daemon.Resources.Consumers;
 
-/// <summary>Runs the <see cref="ConsumerResourceTable"/>: feeds it the node's commands and the clients' requests one at a time, and passes the results back to the node.</summary>
+/// <summary>
+/// Runs the <see cref="ConsumerResourceTable"/>: feeds it the node's commands and the clients' requests one at a time, and passes the
+/// results back to the node.
+/// </summary>
 internal sealed class ConsumerResourceRunner : IConsumerEffects
 {
     private const long NanosecondsPerMillisecond = 1_000_000;
@@ -22,11 +25,14 @@ internal sealed class ConsumerResourceRunner : IConsumerEffects
     private readonly ConsumerResourceTable _table;
     private readonly Dictionary<ulong, HeldResource> _heldResources;   // used only on the ring thread
     private readonly List<Action<RingLoop>> _pendingNotifications = [];       // notifications waiting to be delivered to the node
-    private readonly Dictionary<string, string> _lastLoggedFailures = [];   // the last logged failure per resource, so that it is not logged again every minute
+    // The last logged failure per resource, so that it is not logged again every minute.
+    private readonly Dictionary<string, string> _lastLoggedFailures = [];
     private Task _inputAvailable = Task.CompletedTask;
 
-    // The queue is unbounded but stays short: each resource has at most one pending command, and each client call waits for its previous request.
-    private readonly Channel<Action<ConsumerResourceTable, LeaseClockReading>> _inbox = Channel.CreateUnbounded<Action<ConsumerResourceTable, LeaseClockReading>>(new UnboundedChannelOptions { SingleReader = true });
+    // The queue is unbounded but stays short: each resource has at most one pending command, and each client call waits for its previous
+    // request.
+    private readonly Channel<Action<ConsumerResourceTable, LeaseClockReading>> _inbox =
+        Channel.CreateUnbounded<Action<ConsumerResourceTable, LeaseClockReading>>(new UnboundedChannelOptions { SingleReader = true });
 
     /// <param name="self">The configuration of the local node.</param>
     /// <param name="directory">The directory that contains the lease page and the record of client-held resources.</param>
@@ -35,7 +41,8 @@ internal sealed class ConsumerResourceRunner : IConsumerEffects
     /// <param name="logger">Logs resource failures.</param>
     /// <param name="time">The clock that wakes the loop at deadlines.</param>
     /// <exception cref="IOException">The record of client-held resources cannot be read.</exception>
-    public ConsumerResourceRunner(NodeConfiguration self, string directory, LeasePage lease, Func<TimeSpan> leaseLength, ILogger logger, TimeProvider time)
+    public ConsumerResourceRunner(
+        NodeConfiguration self, string directory, LeasePage lease, Func<TimeSpan> leaseLength, ILogger logger, TimeProvider time)
     {
         (_self, _lease, _leaseLength, _logger, _time) = (self, lease, leaseLength, logger, time);
         _recordsFilePath = Path.Combine(directory, ConsumerRecord.FileName);
@@ -47,7 +54,9 @@ internal sealed class ConsumerResourceRunner : IConsumerEffects
     /// <summary>The resources that clients are running or were asked to start. Read on the ring thread.</summary>
     public IEnumerable<HeldResource> HeldResources => _heldResources.Values;
 
-    /// <summary>Accepts a command for a consumer resource, or returns false if the command is for the keeper. Called on the ring thread.</summary>
+    /// <summary>
+    /// Accepts a command for a consumer resource, or returns false if the command is for the keeper. Called on the ring thread.
+    /// </summary>
     public bool TryHandleCommand(KeeperCommand command)
     {
         switch (command)
@@ -61,7 +70,10 @@ internal sealed class ConsumerResourceRunner : IConsumerEffects
         }
     }
 
-    /// <summary>Adopts the resources of the previous daemon run. Called on the ring thread after the node has seen <see cref="HeldResources"/> and issued its commands for them.</summary>
+    /// <summary>
+    /// Adopts the resources of the previous daemon run. Called on the ring thread after the node has seen <see cref="HeldResources"/> and
+    /// issued its commands for them.
+    /// </summary>
     public void AdoptRecoveredResources() => _inbox.Writer.TryWrite((table, _) => table.AdoptRecoveredResources());
 
     /// <summary>Queues an action on the table and completes when the action has run.</summary>
@@ -128,7 +140,9 @@ internal sealed class ConsumerResourceRunner : IConsumerEffects
                 _pendingNotifications.Add(loop =>
                 {
                     _heldResources.Remove(stopped.Hold);
-                    loop.Node.OnResourceEnded(loop.Now, new Operation.Ended(stopped.Name, stopped.Hold, stopped.Failed, stopped.LeaseEnded, stopped.Reason), loop);
+                    loop.Node.OnResourceEnded(
+                        loop.Now, new Operation.Ended(stopped.Name, stopped.Hold, stopped.Failed, stopped.LeaseEnded, stopped.Reason),
+                        loop);
                 });
                 break;
             default: throw new UnreachableException($"unexpected event from the consumer table: {keeperEvent}");
@@ -143,7 +157,8 @@ internal sealed class ConsumerResourceRunner : IConsumerEffects
 
     private LeaseClockReading ReadTime()
     {
-        // While no daemon is running, the keeper's lease is longer than a normal lease. A client never gets that longer time: it polls the daemon, and stops when there is none.
+        // While no daemon is running, the keeper's lease is longer than a normal lease. A client never gets that longer time: it polls the
+        // daemon, and stops when there is none.
         var until = _lease.ReadDeadline();
         var (now, length) = (LeasePage.MonotonicNowNs, (long)_leaseLength().TotalNanoseconds);
         return new LeaseClockReading(Math.Min(until, now + length), now, length);
@@ -160,7 +175,9 @@ internal sealed class ConsumerResourceRunner : IConsumerEffects
     {
         if (_inputAvailable.IsCompleted) _inputAvailable = _inbox.Reader.WaitToReadAsync(cancellationToken).AsTask();
         var now = ReadTime();
-        var timeout = _table.NextDeadline(now) is { } due ? TimeSpan.FromMilliseconds(Math.Max((due - now.Now) / NanosecondsPerMillisecond, 0) + 1) : Timeout.InfiniteTimeSpan;
+        var timeout = _table.NextDeadline(now) is { } due
+            ? TimeSpan.FromMilliseconds(Math.Max((due - now.Now) / NanosecondsPerMillisecond, 0) + 1)
+            : Timeout.InfiniteTimeSpan;
         await _inputAvailable.WaitAsync(timeout, _time, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 

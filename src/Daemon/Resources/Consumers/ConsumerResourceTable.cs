@@ -4,9 +4,14 @@ using Membership.V1;
 
 namespace Membership.Daemon.Resources.Consumers;
 
-/// <summary>Tracks this node's resources of type consumer: which clients offer to serve them, what each was asked to run, and until when. Its output goes to <see cref="IConsumerEffects"/> and to the clients.</summary>
+/// <summary>
+/// Tracks this node's resources of type consumer: which clients offer to serve them, what each was asked to run, and until when. Its output
+/// goes to <see cref="IConsumerEffects"/> and to the clients.
+/// </summary>
 /// <remarks>
-/// Single-threaded. The table accepts the same commands and emits the same events as a keeper. A resource counts as stopped when its client reports that, or when its granted time plus a fifth of a lease has passed. That margin covers clock drift and the time that the client needs to stop.
+/// Single-threaded. The table accepts the same commands and emits the same events as a keeper. A resource counts as stopped when its client
+/// reports that, or when its granted time plus a fifth of a lease has passed. That margin covers clock drift and the time that the client
+/// needs to stop.
 /// </remarks>
 internal sealed class ConsumerResourceTable
 {
@@ -38,17 +43,22 @@ internal sealed class ConsumerResourceTable
     public ConsumerResourceTable(IConsumerEffects effects, IReadOnlyList<ConsumerRecord> earlier, long until)
     {
         _effects = effects;
-        _instances.AddRange(earlier.Select(record => new ResourceInstance(record) { Phase = Phase.Running, GrantedUntil = until, RenewableUntil = 0 }));
+        _instances.AddRange(
+            earlier.Select(record => new ResourceInstance(record) { Phase = Phase.Running, GrantedUntil = until, RenewableUntil = 0 }));
     }
 
-    /// <summary>Allows the resources of the previous daemon run to be renewed. Called after the node has learned of them and requested a stop of those that it does not own.</summary>
+    /// <summary>
+    /// Allows the resources of the previous daemon run to be renewed. Called after the node has learned of them and requested a stop of
+    /// those that it does not own.
+    /// </summary>
     public void AdoptRecoveredResources()
     {
         foreach (var hold in _instances.Where(hold => hold.Phase == Phase.Running)) hold.RenewableUntil = long.MaxValue;
     }
 
     /// <summary>Returns when <see cref="Tick"/> is next due, or null if nothing is due before the next input.</summary>
-    public long? NextDeadline(LeaseClockReading time) => _instances.Where(hold => hold.Phase != Phase.Waiting).Select(hold => (long?)GetExpiryWithMargin(hold, time)).Min();
+    public long? NextDeadline(LeaseClockReading time) =>
+        _instances.Where(hold => hold.Phase != Phase.Waiting).Select(hold => (long?)GetExpiryWithMargin(hold, time)).Min();
 
     /// <summary>Handles the node's command to start a resource.</summary>
     public void Start(KeeperCommand.Start start, LeaseClockReading time)
@@ -64,7 +74,9 @@ internal sealed class ConsumerResourceTable
     public void Stop(KeeperCommand.Stop stop, LeaseClockReading time)
     {
         if (_instances.Find(hold => hold.Number == stop.Hold) is { } held) Stop(held, StoppedOnRequestReason, time, stop.StopTimeoutMs);
-        else _effects.NotifyNode(new KeeperEvent.Stopped(stop.Name, stop.Hold, "not running on this node", Failed: false, LeaseEnded: false));
+        else
+            _effects.NotifyNode(
+                new KeeperEvent.Stopped(stop.Name, stop.Hold, "not running on this node", Failed: false, LeaseEnded: false));
     }
 
     /// <summary>Handles a client's offer to serve a resource. The client may still be running an instance from an earlier call.</summary>
@@ -77,7 +89,8 @@ internal sealed class ConsumerResourceTable
             return;
         }
 
-        var held = _instances.Find(hold => hold.Number == runningInstanceNumber && hold.Name == client.ResourceName && hold.Phase != Phase.Waiting);
+        var held = _instances.Find(
+            hold => hold.Number == runningInstanceNumber && hold.Name == client.ResourceName && hold.Phase != Phase.Waiting);
         if (held is null || time.Now >= held.GrantedUntil)
         {
             SendStop(client, runningInstanceNumber);
@@ -102,7 +115,10 @@ internal sealed class ConsumerResourceTable
         if (time.Now < hold.RenewableUntil) hold.GrantedUntil = Math.Max(hold.GrantedUntil, time.LeaseExpiry);
         var remaining = hold.GrantedUntil - time.Now;
         var run = Math.Max(remaining - (time.LeaseDuration / StopReserveDivisor), 0);
-        client.Send(new ServeResponse { Time = new ServeTime { Hold = ask.Hold, Sent = ask.Sent, RunMs = ToMilliseconds(run), EndMs = ToMilliseconds(remaining) } });
+        client.Send(new ServeResponse
+        {
+            Time = new ServeTime { Hold = ask.Hold, Sent = ask.Sent, RunMs = ToMilliseconds(run), EndMs = ToMilliseconds(remaining) },
+        });
     }
 
     /// <summary>Handles a client's report that it has started the resource.</summary>
@@ -118,7 +134,11 @@ internal sealed class ConsumerResourceTable
         if (ended.Failed && !ended.Withdraws) _clients.Add(client);   // move the client to the back, so that another client is tried first
         if (FindInstance(client, ended.Hold) is not { } hold) return;
         if (hold.Phase == Phase.Stopping) EndInstance(hold, hold.StopReason, hasFailed: false, leaseEnded: false, time);
-        else EndInstance(hold, ended.Reason.Length > 0 ? Printable.Escape(ended.Reason.ReplaceLineEndings(" "), ReasonLengthMax) : "its client stopped it", ended.Failed || ended.OutOfTime, ended.OutOfTime, time);
+        else
+            EndInstance(
+                hold,
+                ended.Reason.Length > 0 ? Printable.Escape(ended.Reason.ReplaceLineEndings(" "), ReasonLengthMax) : "its client stopped it",
+                ended.Failed || ended.OutOfTime, ended.OutOfTime, time);
     }
 
     /// <summary>Removes a client whose call has ended. The client may keep running its resource until the granted time expires.</summary>
@@ -139,18 +159,24 @@ internal sealed class ConsumerResourceTable
                 if (_clients.Remove(client)) _clients.Add(client);   // move the client to the back, so that another client is tried first
             }
 
-            if (hold.Phase == Phase.Stopping) EndInstance(hold, $"{hold.StopReason}; its client did not confirm the stop, and its granted time has expired", hasFailed: false, leaseEnded: false, time);
+            if (hold.Phase == Phase.Stopping)
+                EndInstance(
+                    hold, $"{hold.StopReason}; its client did not confirm the stop, and its granted time has expired", hasFailed: false,
+                    leaseEnded: false, time);
             else EndInstance(hold, "its client disconnected or timed out", hasFailed: true, time.IsLeaseExpired, time);
         }
     }
 
-    private static long GetExpiryWithMargin(ResourceInstance hold, LeaseClockReading time) => hold.GrantedUntil + (time.LeaseDuration / QuorumOptions.ClockDriftDivisor);
+    private static long GetExpiryWithMargin(ResourceInstance hold, LeaseClockReading time) =>
+        hold.GrantedUntil + (time.LeaseDuration / QuorumOptions.ClockDriftDivisor);
 
     private static uint ToMilliseconds(long nanoseconds) => (uint)(nanoseconds / NanosecondsPerMillisecond);
 
-    private static void SendStop(ResourceServingClient client, ulong hold) => client.Send(new ServeResponse { Stop = new ServeStop { Hold = hold } });
+    private static void SendStop(ResourceServingClient client, ulong hold) =>
+        client.Send(new ServeResponse { Stop = new ServeStop { Hold = hold } });
 
-    private ResourceInstance? FindInstance(ResourceServingClient client, ulong number) => _instances.Find(hold => hold.Number == number && hold.Client == client);
+    private ResourceInstance? FindInstance(ResourceServingClient client, ulong number) =>
+        _instances.Find(hold => hold.Number == number && hold.Client == client);
 
     private void StartInstance(ResourceInstance hold, LeaseClockReading time)
     {
@@ -182,7 +208,8 @@ internal sealed class ConsumerResourceTable
     {
         if (hold.Phase == Phase.Waiting) EndInstance(hold, reason, hasFailed: false, leaseEnded: false, time);
         if (hold.Phase is Phase.Waiting or Phase.Stopping) return;
-        (hold.Phase, hold.StopReason, hold.RenewableUntil) = (Phase.Stopping, reason, time.Now + ((within ?? hold.Record.StopTimeoutMs) * NanosecondsPerMillisecond));
+        (hold.Phase, hold.StopReason, hold.RenewableUntil) =
+            (Phase.Stopping, reason, time.Now + ((within ?? hold.Record.StopTimeoutMs) * NanosecondsPerMillisecond));
         if (hold.Client is { } client) SendStop(client, hold.Number);
     }
 

@@ -7,10 +7,14 @@ namespace Membership.Daemon.Resources.Consumers;
 /// <param name="name">The name of the resource.</param>
 internal sealed class ResourceServingClient(string name)
 {
-    /// <summary>The capacity of the response queue. On overflow the client's call ends, and its resource expires with its granted time unless the client reconnects.</summary>
+    /// <summary>
+    /// The capacity of the response queue. On overflow the client's call ends, and its resource expires with its granted time unless the
+    /// client reconnects.
+    /// </summary>
     private const int ResponseQueueCapacity = 64;
 
-    private readonly Channel<ServeResponse> _responses = Channel.CreateBounded<ServeResponse>(new BoundedChannelOptions(ResponseQueueCapacity) { SingleReader = true });
+    private readonly Channel<ServeResponse> _responses = Channel.CreateBounded<ServeResponse>(
+        new BoundedChannelOptions(ResponseQueueCapacity) { SingleReader = true });
 
     /// <summary>The name of the resource that the client offers to serve.</summary>
     public string ResourceName { get; } = name;

@@ -6,20 +6,28 @@ using Membership.Daemon.Ring;
 
 namespace Membership.Daemon.Streams.FastPath;
 
-/// <summary>Carries a session's requests and responses over a dedicated Unix socket, the local fast path. Each message is a 4-byte length followed by the bytes that the gRPC stream would carry.</summary>
+/// <summary>
+/// Carries a session's requests and responses over a dedicated Unix socket, the local fast path. Each message is a 4-byte length followed
+/// by the bytes that the gRPC stream would carry.
+/// </summary>
 /// <remarks>
-/// The ring thread reads small requests itself and runs the session's handler inline if the request is cheap, so a message reaches the ring without a thread switch. All other requests continue on the thread pool. One task reads and one task writes.
-/// The session's gRPC stream stays open. It remains responsible for authentication, authorization and the final status.
+/// The ring thread reads small requests itself and runs the session's handler inline if the request is cheap, so a message reaches the ring
+/// without a thread switch. All other requests continue on the thread pool. One task reads and one task writes. The session's gRPC stream
+/// stays open. It remains responsible for authentication, authorization and the final status.
 /// </remarks>
 /// <typeparam name="T">The type of a request.</typeparam>
 internal sealed class FastPathConnection<T> : IAsyncStreamReader<T>, IRingClient, IDisposable where T : class
 {
     private const int LengthPrefixBytes = 4;
 
-    /// <summary>The maximum number of bytes that the ring thread reads or writes at a time. The thread pool handles larger messages.</summary>
+    /// <summary>
+    /// The maximum number of bytes that the ring thread reads or writes at a time. The thread pool handles larger messages.
+    /// </summary>
     private const int RingThreadIoBytesMax = FastPathOffer.RingThreadIoBytesMax;
 
-    /// <summary>The largest request that may be handled inline on the ring thread, where processing time grows with the request's size.</summary>
+    /// <summary>
+    /// The largest request that may be handled inline on the ring thread, where processing time grows with the request's size.
+    /// </summary>
     private const int InlineRequestBytesMax = 4 * 1024;
 
     /// <summary>The cap on how much the previous request's size can enlarge the buffer for the next request.</summary>
@@ -47,24 +55,33 @@ internal sealed class FastPathConnection<T> : IAsyncStreamReader<T>, IRingClient
     /// <param name="client">The connection, which this instance uses exclusively.</param>
     /// <param name="requestBytesMax">The maximum size of a request. A larger request ends the session.</param>
     /// <param name="requests">Parses the requests and decides which of them may run on the ring thread.</param>
-    public FastPathConnection(IClientConnection client, int requestBytesMax, FastPathRequestFormat<T> requests) => (_client, _requestBytesMax, _requestFormat) = (client, requestBytesMax, requests);
+    public FastPathConnection(IClientConnection client, int requestBytesMax, FastPathRequestFormat<T> requests) =>
+        (_client, _requestBytesMax, _requestFormat) = (client, requestBytesMax, requests);
 
-    /// <summary>True if the client explicitly completed its request stream. If it is still false after the stream has ended, the client disconnected abruptly.</summary>
+    /// <summary>
+    /// True if the client explicitly completed its request stream. If it is still false after the stream has ended, the client disconnected
+    /// abruptly.
+    /// </summary>
     public bool HasClientCompletedStream { get; private set; }
 
     /// <inheritdoc/>
     public T Current { get; private set; } = null!;   // Read only after MoveNext has returned true.
 
-    /// <summary>Advances to the next request. For a cheap request such as a small send, the caller may resume on the ring thread. Pass the same token on every call.</summary>
+    /// <summary>
+    /// Advances to the next request. For a cheap request such as a small send, the caller may resume on the ring thread. Pass the same
+    /// token on every call.
+    /// </summary>
     public Task<bool> MoveNext(CancellationToken cancellationToken)
     {
-        if (TryParseNext()) return _inlineRequestsLeft > 0 && (--_inlineRequestsLeft == 0 || !CanRunInline) ? ContinueOnThreadPoolAsync() : TrueTask;
+        if (TryParseNext())
+            return _inlineRequestsLeft > 0 && (--_inlineRequestsLeft == 0 || !CanRunInline) ? ContinueOnThreadPoolAsync() : TrueTask;
         if (_hasEnded) return FalseTask;
         var pendingRead = new TaskCompletionSource<bool>();
         Volatile.Write(ref _pendingRead, pendingRead);
         if (cancellationToken != _registeredToken) RegisterCancellation(cancellationToken);
         else if (cancellationToken.IsCancellationRequested) CancelPendingRead();
-        if (_lastRequestLength > RingThreadIoBytesMax) Read(isRingThread: false);   // After a large request, the next one has often arrived already.
+        // After a large request, the next one has often arrived already.
+        if (_lastRequestLength > RingThreadIoBytesMax) Read(isRingThread: false);
         else _client.NotifyWhenReadable(this);
         return pendingRead.Task;
     }
@@ -72,7 +89,8 @@ internal sealed class FastPathConnection<T> : IAsyncStreamReader<T>, IRingClient
     /// <inheritdoc/>
     public void OnReadable()
     {
-        if (NextFrameLength > RingThreadIoBytesMax) ThreadPool.UnsafeQueueUserWorkItem(static connection => connection.Read(isRingThread: false), this, preferLocal: false);
+        if (NextFrameLength > RingThreadIoBytesMax)
+            ThreadPool.UnsafeQueueUserWorkItem(static connection => connection.Read(isRingThread: false), this, preferLocal: false);
         else Read(isRingThread: true);
     }
 
@@ -116,7 +134,9 @@ internal sealed class FastPathConnection<T> : IAsyncStreamReader<T>, IRingClient
     {
         _cancellationRegistration.Dispose();
         _registeredToken = token;
-        _cancellationRegistration = token.UnsafeRegister(static connection => ((FastPathConnection<T>)connection!).CancelPendingRead(), this);   // The state argument is this instance, so it is not null.
+        // The state argument is this instance, so it is not null.
+        _cancellationRegistration = token.UnsafeRegister(
+            static connection => ((FastPathConnection<T>)connection!).CancelPendingRead(), this);
     }
 
     private void CancelPendingRead() => Interlocked.Exchange(ref _pendingRead, null)?.TrySetCanceled(_registeredToken);
@@ -172,7 +192,10 @@ internal sealed class FastPathConnection<T> : IAsyncStreamReader<T>, IRingClient
     }
 
     // The size of the next request including its length prefix, or just the size of the prefix while that is incomplete.
-    private int NextFrameLength => _unparsedEnd - _unparsedStart < LengthPrefixBytes ? LengthPrefixBytes : LengthPrefixBytes + BinaryPrimitives.ReadInt32LittleEndian(_receiveBuffer.AsSpan(_unparsedStart));
+    private int NextFrameLength =>
+        _unparsedEnd - _unparsedStart < LengthPrefixBytes
+            ? LengthPrefixBytes
+            : LengthPrefixBytes + BinaryPrimitives.ReadInt32LittleEndian(_receiveBuffer.AsSpan(_unparsedStart));
 
     private int? Receive(int atMost)
     {
@@ -182,11 +205,17 @@ internal sealed class FastPathConnection<T> : IAsyncStreamReader<T>, IRingClient
         return count;
     }
 
-    // Grows the buffer to at most twice the bytes actually received for this request or the previous one. A length prefix alone therefore cannot force a large allocation, and a series of large requests is not copied repeatedly.
+    // Grows the buffer to at most twice the bytes actually received for this request or the previous one. A length prefix alone therefore
+    // cannot force a large allocation, and a series of large requests is not copied repeatedly.
     private void EnsureBufferSpace()
     {
         if (_unparsedEnd < _receiveBuffer.Length) return;
-        var larger = ArrayPool<byte>.Shared.Rent(Math.Max(RingThreadIoBytesMax, 2 * Math.Max(_unparsedEnd - _unparsedStart, _unparsedEnd > _unparsedStart ? Math.Min(_lastRequestLength, BufferSizeHintMax) : 0)));
+        var larger = ArrayPool<byte>.Shared.Rent(
+            Math.Max(
+                RingThreadIoBytesMax,
+                2
+                * Math.Max(
+                    _unparsedEnd - _unparsedStart, _unparsedEnd > _unparsedStart ? Math.Min(_lastRequestLength, BufferSizeHintMax) : 0)));
         _receiveBuffer.AsSpan(_unparsedStart, _unparsedEnd - _unparsedStart).CopyTo(larger);
         var (start, end) = (_unparsedStart, _unparsedEnd);
         if (_receiveBuffer.Length > 0) ArrayPool<byte>.Shared.Return(_receiveBuffer);
@@ -197,7 +226,9 @@ internal sealed class FastPathConnection<T> : IAsyncStreamReader<T>, IRingClient
     {
         if (_unparsedEnd - _unparsedStart < LengthPrefixBytes) return false;
         var length = BinaryPrimitives.ReadInt32LittleEndian(_receiveBuffer.AsSpan(_unparsedStart));
-        if (length < 0 || length > _requestBytesMax) throw new RpcException(new Status(StatusCode.ResourceExhausted, $"The request has {(uint)length} bytes, which exceeds the limit of {_requestBytesMax}."));
+        if (length < 0 || length > _requestBytesMax)
+            throw new RpcException(new Status(
+                StatusCode.ResourceExhausted, $"The request has {(uint)length} bytes, which exceeds the limit of {_requestBytesMax}."));
         if (_unparsedEnd - _unparsedStart - LengthPrefixBytes < length) return false;
         if (length == 0)
         {
@@ -233,8 +264,12 @@ internal sealed class FastPathConnection<T> : IAsyncStreamReader<T>, IRingClient
 }
 
 /// <summary>Defines how requests on a local fast-path socket are parsed and where they are handled.</summary>
-/// <param name="Read">Parses one request. Throws <see cref="InvalidDataException"/> or <see cref="InvalidProtocolBufferException"/> for malformed bytes.</param>
-/// <param name="CanRunOnRingThread">Returns true if handling the request is cheap and never blocks, so that it can run on the ring thread.</param>
+/// <param name="Read">
+/// Parses one request. Throws <see cref="InvalidDataException"/> or <see cref="InvalidProtocolBufferException"/> for malformed bytes.
+/// </param>
+/// <param name="CanRunOnRingThread">
+/// Returns true if handling the request is cheap and never blocks, so that it can run on the ring thread.
+/// </param>
 internal sealed record FastPathRequestFormat<T>(FastPathRequestParser<T> Read, Func<T, bool> CanRunOnRingThread);
 
 /// <summary>Parses one fast-path request from its serialized bytes.</summary>

@@ -7,7 +7,10 @@ using Membership.KeeperContract;
 
 namespace Membership.Daemon.Streams.FastPath;
 
-/// <summary>Listens on the local fast-path socket, next to the daemon's API socket, where a client redeems the ticket that its session received. A connection without a valid ticket is closed within one second.</summary>
+/// <summary>
+/// Listens on the local fast-path socket, next to the daemon's API socket, where a client redeems the ticket that its session received. A
+/// connection without a valid ticket is closed within one second.
+/// </summary>
 internal sealed class FastPathListener : IFastPathProvider, IAsyncDisposable
 {
     /// <summary>The suffix that is appended to the path of the daemon's API socket to form the fast-path socket's path.</summary>
@@ -15,7 +18,9 @@ internal sealed class FastPathListener : IFastPathProvider, IAsyncDisposable
 
     private const int TicketBytes = 16;
 
-    /// <summary>The maximum number of connections that have not presented a ticket yet. Further connections wait in the listen backlog.</summary>
+    /// <summary>
+    /// The maximum number of connections that have not presented a ticket yet. Further connections wait in the listen backlog.
+    /// </summary>
     private const int PendingConnectionsMax = 64;
 
     private static readonly TimeSpan TicketTimeout = TimeSpan.FromSeconds(1);
@@ -75,12 +80,14 @@ internal sealed class FastPathListener : IFastPathProvider, IAsyncDisposable
                 await _pendingConnections.WaitAsync(_closingToken);
                 try
                 {
-                    RedeemTicketAsync(await _listener.AcceptAsync(_closingToken)).LogOnFailure("admitting a client to the fast-path socket");
+                    RedeemTicketAsync(await _listener.AcceptAsync(_closingToken))
+                        .LogOnFailure("admitting a client to the fast-path socket");
                 }
                 catch (SocketException)
                 {
                     _pendingConnections.Release();
-                    await Task.Delay(AcceptRetryDelay, TimeProvider.System, _closingToken);   // For example, too many open files. Sessions use their gRPC streams meanwhile.
+                    // For example, too many open files. Sessions use their gRPC streams meanwhile.
+                    await Task.Delay(AcceptRetryDelay, TimeProvider.System, _closingToken);
                 }
             }
         }
@@ -101,7 +108,8 @@ internal sealed class FastPathListener : IFastPathProvider, IAsyncDisposable
             await ticketWaiter.Readable.WaitAsync(TicketTimeout, TimeProvider.System, _closingToken);
             var ticket = new byte[TicketBytes];
             // A ticket is valid only once, and only for the process to which it was issued.
-            isAdmitted = client.Receive(ticket) == TicketBytes && _offers.TryRemove(new Guid(ticket), out var offered) && UnixPeer.Of(socket) == offered.Client
+            isAdmitted = client.Receive(ticket) == TicketBytes && _offers.TryRemove(new Guid(ticket), out var offered)
+                && UnixPeer.Of(socket) == offered.Client
                 && client.Send(Acknowledgement) == Acknowledgement.Length && offered.Offer.TryAccept(client);
         }
         catch (Exception error) when (error is IOException or OperationCanceledException or TimeoutException)
@@ -115,7 +123,8 @@ internal sealed class FastPathListener : IFastPathProvider, IAsyncDisposable
         }
     }
 
-    // Waits through the ring thread's poll set. After one .NET asynchronous read, the runtime would wake up for every arrival for the life of the connection.
+    // Waits through the ring thread's poll set. After one .NET asynchronous read, the runtime would wake up for every arrival for the life
+    // of the connection.
     private sealed class ReadableWaiter : IRingClient
     {
         private readonly TaskCompletionSource _readable = new(TaskCreationOptions.RunContinuationsAsynchronously);

@@ -7,7 +7,10 @@ namespace Membership.Daemon.Streams.FastPath;
 /// <summary>Offers sessions a local fast-path socket, which has lower latency than their gRPC stream.</summary>
 internal interface IFastPathProvider
 {
-    /// <summary>Creates a fast-path offer for a client, or returns null if the client cannot reach the socket. Disposing the offer withdraws it and closes its connection.</summary>
+    /// <summary>
+    /// Creates a fast-path offer for a client, or returns null if the client cannot reach the socket. Disposing the offer withdraws it and
+    /// closes its connection.
+    /// </summary>
     FastPathOffer? CreateOffer(UnixPeer? client);
 }
 
@@ -17,7 +20,9 @@ internal interface IFastPathProvider
 /// <param name="onWithdrawn">Called when the offer is withdrawn.</param>
 internal sealed class FastPathOffer(Guid ticket, int requestBytesMax, Action onWithdrawn) : IDisposable
 {
-    /// <summary>The maximum number of bytes that the ring thread reads or writes at a time. The thread pool handles larger messages.</summary>
+    /// <summary>
+    /// The maximum number of bytes that the ring thread reads or writes at a time. The thread pool handles larger messages.
+    /// </summary>
     public const int RingThreadIoBytesMax = 16 * 1024;
 
     private readonly TaskCompletionSource<IClientConnection> _accepted = new(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -32,7 +37,9 @@ internal sealed class FastPathOffer(Guid ticket, int requestBytesMax, Action onW
     /// <summary>Attaches the client's connection to the offer. Returns false if the offer is no longer open.</summary>
     public bool TryAccept(IClientConnection client) => _accepted.TrySetResult(client);
 
-    /// <summary>Opens the fast-path connection on which the session continues. Call it once, after <see cref="Accepted"/> has completed.</summary>
+    /// <summary>
+    /// Opens the fast-path connection on which the session continues. Call it once, after <see cref="Accepted"/> has completed.
+    /// </summary>
     public async Task<FastPathConnection<T>> OpenAsync<T>(FastPathRequestFormat<T> requests) where T : class
     {
         var connection = new FastPathConnection<T>(await _accepted.Task, requestBytesMax, requests);

@@ -11,11 +11,14 @@ internal static class HeuristicsRunner
     /// <summary>The PATH for the commands, independent of the daemon's own.</summary>
     private const string SearchPath = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
 
-    /// <summary>Returns null if every command exited with code 0 in time. Otherwise returns the first failed command and its outcome.</summary>
+    /// <summary>
+    /// Returns null if every command exited with code 0 in time. Otherwise returns the first failed command and its outcome.
+    /// </summary>
     /// <param name="options">The commands and their timeout.</param>
     /// <param name="time">The clock for the timeout.</param>
     /// <param name="cancellationToken">Cancels the wait and kills the commands.</param>
-    public static async Task<(string Command, string Outcome)?> RunAsync(HeuristicsOptions options, TimeProvider time, CancellationToken cancellationToken)
+    public static async Task<(string Command, string Outcome)?> RunAsync(
+        HeuristicsOptions options, TimeProvider time, CancellationToken cancellationToken)
     {
         var outcomes = await Task.WhenAll(options.Commands.Select(command => RunAsync(command, options.Timeout, time, cancellationToken)));
         for (var i = 0; i < outcomes.Length; i++)
@@ -26,9 +29,17 @@ internal static class HeuristicsRunner
         return null;
     }
 
-    private static async Task<string?> RunAsync(IReadOnlyList<string> command, TimeSpan timeout, TimeProvider time, CancellationToken cancellationToken)
+    private static async Task<string?> RunAsync(
+        IReadOnlyList<string> command, TimeSpan timeout, TimeProvider time, CancellationToken cancellationToken)
     {
-        var start = new ProcessStartInfo(command[0]) { UseShellExecute = false, RedirectStandardInput = true, RedirectStandardOutput = true, RedirectStandardError = true, WorkingDirectory = "/" };
+        var start = new ProcessStartInfo(command[0])
+        {
+            UseShellExecute = false,
+            RedirectStandardInput = true,
+            RedirectStandardOutput = true,
+            RedirectStandardError = true,
+            WorkingDirectory = "/",
+        };
         foreach (var argument in command.Skip(1)) start.ArgumentList.Add(argument);
         start.Environment.Clear();
         start.Environment["PATH"] = SearchPath;
@@ -56,7 +67,9 @@ internal static class HeuristicsRunner
         try
         {
             // The output is discarded, but it must be drained so that a full pipe cannot block the command.
-            await Task.WhenAll(DrainAsync(process.StandardOutput, limit.Token), DrainAsync(process.StandardError, limit.Token), process.WaitForExitAsync(limit.Token));
+            await Task.WhenAll(
+                DrainAsync(process.StandardOutput, limit.Token), DrainAsync(process.StandardError, limit.Token),
+                process.WaitForExitAsync(limit.Token));
             return process.ExitCode == 0 ? null : string.Create(CultureInfo.InvariantCulture, $"exited with code {process.ExitCode}");
         }
         catch (OperationCanceledException)

@@ -16,10 +16,11 @@ namespace Membership.Daemon.Witness.Client;
 
 /// <summary>The node's side of a witness session. It connects, sends reports, renews the grant and passes the result to quorum.</summary>
 /// <remarks>
-/// Runs as one loop outside the ring thread. Each report first makes a round trip through the ring thread, so a node whose ring thread hangs stops renewing.
-/// If the witness becomes unreachable, its votes count until the lease expires.
+/// Runs as one loop outside the ring thread. Each report first makes a round trip through the ring thread, so a node whose ring thread
+/// hangs stops renewing. If the witness becomes unreachable, its votes count until the lease expires.
 /// </remarks>
-internal sealed class WitnessClient(WitnessSettings settings, NodeConfiguration self, WitnessReportSource feed, RingHost ring, ILogger logger)
+internal sealed class WitnessClient(
+    WitnessSettings settings, NodeConfiguration self, WitnessReportSource feed, RingHost ring, ILogger logger)
 {
     /// <summary>The interval for checking lease expiry and renewal. A lease is dropped one interval before it expires.</summary>
     public static readonly TimeSpan TickInterval = TimeSpan.FromMilliseconds(100);
@@ -39,7 +40,8 @@ internal sealed class WitnessClient(WitnessSettings settings, NodeConfiguration 
     /// <summary>The timeout for releasing the grant on shutdown. After it, the grant is left to expire.</summary>
     private static readonly TimeSpan ReleaseTimeout = TimeSpan.FromMilliseconds(500);
 
-    private readonly Channel<Action> _inbox = Channel.CreateBounded<Action>(new BoundedChannelOptions(InboxCapacity) { SingleReader = true });
+    private readonly Channel<Action> _inbox = Channel.CreateBounded<Action>(
+        new BoundedChannelOptions(InboxCapacity) { SingleReader = true });
     private readonly WitnessLease _lease = new(settings.Hello, settings.Votes);
     private WitnessSettings _settings = settings;
     private WitnessSettings _requestedSettings = settings;
@@ -75,7 +77,9 @@ internal sealed class WitnessClient(WitnessSettings settings, NodeConfiguration 
         };
     }
 
-    /// <summary>Switches to new settings for the same witness. A current grant stays valid until its lease expires. Callable from any thread.</summary>
+    /// <summary>
+    /// Switches to new settings for the same witness. A current grant stays valid until its lease expires. Callable from any thread.
+    /// </summary>
     public void UpdateSettings(WitnessSettings settings)
     {
         Volatile.Write(ref _requestedSettings, settings);
@@ -96,7 +100,8 @@ internal sealed class WitnessClient(WitnessSettings settings, NodeConfiguration 
                 await StepAsync(ends.Token);
             }
         }
-        catch (Exception stopped) when (stopped is RingStoppedException || (stopped is OperationCanceledException && cancellationToken.IsCancellationRequested))
+        catch (Exception stopped)
+            when (stopped is RingStoppedException || (stopped is OperationCanceledException && cancellationToken.IsCancellationRequested))
         {
             // The daemon is shutting down, or switching to another witness.
         }
@@ -127,7 +132,8 @@ internal sealed class WitnessClient(WitnessSettings settings, NodeConfiguration 
         var verdict = $"{response.Verdict} {response.Epoch} {_lease.Ring}";
         if (verdict == _loggedVerdict) return;
         _loggedVerdict = verdict;
-        WitnessLog.ResponseReceived(logger, _settings.Witness.Address, _lease.Ring.ToString(), FormatVerdict(response.Verdict), _lease.Reason);
+        WitnessLog.ResponseReceived(
+            logger, _settings.Witness.Address, _lease.Ring.ToString(), FormatVerdict(response.Verdict), _lease.Reason);
     }
 
     private void OnSessionEnded(Session from, string reason)
@@ -137,7 +143,10 @@ internal sealed class WitnessClient(WitnessSettings settings, NodeConfiguration 
         _lease.EndSession();
         var now = SuspendAwareClock.Now;
         _retryAt = now + RetryInterval;
-        if (reason != _disconnectReason) WitnessLog.Unreachable(logger, _settings.Witness.Address, reason, (long)_lease.GetRemainingTime(now).TotalMilliseconds, (long)RetryInterval.TotalMilliseconds);
+        if (reason != _disconnectReason)
+            WitnessLog.Unreachable(
+                logger, _settings.Witness.Address, reason, (long)_lease.GetRemainingTime(now).TotalMilliseconds,
+                (long)RetryInterval.TotalMilliseconds);
         _disconnectReason = reason;
     }
 
@@ -167,7 +176,8 @@ internal sealed class WitnessClient(WitnessSettings settings, NodeConfiguration 
     private void OnHeuristicsCompleted(RingId forRing, HeuristicsOptions options, (string Command, string Outcome)? failure)
     {
         _heuristicsTask = null;
-        if (forRing != _lease.Ring || !options.IsSame(_settings.Witness.Heuristics)) return; // the view or the commands changed during the run; another run is due
+        // The view or the commands changed during the run; another run is due.
+        if (forRing != _lease.Ring || !options.IsSame(_settings.Witness.Heuristics)) return;
         _heuristicsDueAt = SuspendAwareClock.Now + HeuristicsInterval;
         var passes = failure is null;
         if (_heuristicsPassed != passes)
@@ -191,7 +201,8 @@ internal sealed class WitnessClient(WitnessSettings settings, NodeConfiguration 
             _heuristicsDueAt = now;
         }
 
-        if (_lease.DropGrantIfExpired(now + TickInterval)) WitnessLog.LeaseExpired(logger, _settings.Witness.Address, _lease.Ring.ToString());
+        if (_lease.DropGrantIfExpired(now + TickInterval))
+            WitnessLog.LeaseExpired(logger, _settings.Witness.Address, _lease.Ring.ToString());
         if (_session is { } silent && _lease.IsWitnessUnresponsive(now)) OnSessionEnded(silent, "no response for a full lease period");
         if (_lease.Ring != RingId.None)
         {
@@ -199,7 +210,8 @@ internal sealed class WitnessClient(WitnessSettings settings, NodeConfiguration 
             if (_heuristicsTask is null && hasHeuristics && now >= _heuristicsDueAt)
             {
                 _heuristicsTask = RunHeuristicsAsync(_lease.Ring, cancellationToken);
-                _heuristicsTask.StopProcessOnFailure("running the witness heuristics");   // otherwise their last result would be reported forever
+                // Otherwise their last result would be reported forever.
+                _heuristicsTask.StopProcessOnFailure("running the witness heuristics");
             }
         }
 
@@ -218,8 +230,13 @@ internal sealed class WitnessClient(WitnessSettings settings, NodeConfiguration 
     {
         var now = SuspendAwareClock.Now;
         var reason = _lease.IsConnected ? _lease.Reason : _disconnectReason;
-        Volatile.Write(ref _snapshot, new Snapshot(_lease.IsConnected, _lease.CurrentResponse, reason, now + _lease.GetRemainingTime(now), _lease is { IsConnected: true, IsWitnessOutdated: true }));
-        if (_publishedResponse != (_lease.CurrentResponse, _lease.ExpiresAt))   // also after each renewal, because the ring thread expires the grant itself
+        Volatile.Write(
+            ref _snapshot,
+            new Snapshot(
+                _lease.IsConnected, _lease.CurrentResponse, reason, now + _lease.GetRemainingTime(now),
+                _lease is { IsConnected: true, IsWitnessOutdated: true }));
+        // Also after each renewal, because the ring thread expires the grant itself.
+        if (_publishedResponse != (_lease.CurrentResponse, _lease.ExpiresAt))
         {
             _publishedResponse = (_lease.CurrentResponse, _lease.ExpiresAt);
             await ring.ReportWitnessResponseAsync(_publishedResponse.Response, _publishedResponse.Until, cancellationToken);
@@ -228,7 +245,10 @@ internal sealed class WitnessClient(WitnessSettings settings, NodeConfiguration 
         await PublishVotingNumberAsync(cancellationToken);
     }
 
-    /// <summary>Passes the witness's persisted configuration number to quorum, after the grant status that came with it. Repeated in each view, because quorum resets the number on a view change.</summary>
+    /// <summary>
+    /// Passes the witness's persisted configuration number to quorum, after the grant status that came with it. Repeated in each view,
+    /// because quorum resets the number on a view change.
+    /// </summary>
     private async Task PublishVotingNumberAsync(CancellationToken cancellationToken)
     {
         var number = _lease.VotingConfigurationNumber;
@@ -237,12 +257,16 @@ internal sealed class WitnessClient(WitnessSettings settings, NodeConfiguration 
         await ring.InvokeAsync(loop => loop.Node.OnWitnessTerms(loop.Now, number, loop), cancellationToken);
     }
 
-    /// <summary>Makes quorum stop counting the witness's votes, which must happen before they are released. Returns false if the ring thread is stalled and may still count them when it resumes.</summary>
+    /// <summary>
+    /// Makes quorum stop counting the witness's votes, which must happen before they are released. Returns false if the ring thread is
+    /// stalled and may still count them when it resumes.
+    /// </summary>
     private async Task<bool> StopCountingWitnessVotesAsync()
     {
         try
         {
-            await ring.ReportWitnessResponseAsync(null, Instant.Never, CancellationToken.None).WaitAsync(ReleaseTimeout, TimeProvider.System);
+            await ring.ReportWitnessResponseAsync(null, Instant.Never, CancellationToken.None)
+                .WaitAsync(ReleaseTimeout, TimeProvider.System);
             return true;
         }
         catch (RingStoppedException)
@@ -282,9 +306,11 @@ internal sealed class WitnessClient(WitnessSettings settings, NodeConfiguration 
         var witness = settings.Witness;
         try
         {
-            using var channel = TlsChannel.Open(new UriBuilder(Uri.UriSchemeHttps, witness.Host, witness.Port).Uri, witness.Tls, WitnessCodec.MessageBytesMax);
+            using var channel = TlsChannel.Open(
+                new UriBuilder(Uri.UriSchemeHttps, witness.Host, witness.Port).Uri, witness.Tls, WitnessCodec.MessageBytesMax);
             using var call = new WitnessService.WitnessServiceClient(channel).Session(cancellationToken: session.End.Token);
-            await call.RequestStream.WriteAsync(new WitnessRequest { Hello = WitnessCodec.ToProto(settings.Hello, settings.Cluster, self.Name) });
+            await call.RequestStream.WriteAsync(
+                new WitnessRequest { Hello = WitnessCodec.ToProto(settings.Hello, settings.Cluster, self.Name) });
             var writing = WriteAsync(session, call.RequestStream);
             while (await call.ResponseStream.MoveNext(session.End.Token))
             {
@@ -315,7 +341,9 @@ internal sealed class WitnessClient(WitnessSettings settings, NodeConfiguration 
         }
     }
 
-    /// <summary>Ends the session, releasing the grant if requested, so that other partitions need not wait for the rest of the lease.</summary>
+    /// <summary>
+    /// Ends the session, releasing the grant if requested, so that other partitions need not wait for the rest of the lease.
+    /// </summary>
     private static async Task EndSessionAsync(Session session, bool releases)
     {
         if (releases) session.Requests.Writer.TryWrite(new WitnessRequest { Release = new WitnessRelease() });
@@ -347,7 +375,8 @@ internal sealed class WitnessClient(WitnessSettings settings, NodeConfiguration 
 
     private sealed record Snapshot(bool IsConnected, WitnessResponse? Response, string Reason, Instant Until, bool IsWitnessOutdated);
 
-    [SuppressMessage("Design", "CA1001", Justification = "Without a timer there is nothing to free, and late answers may still look at the token.")]
+    [SuppressMessage(
+        "Design", "CA1001", Justification = "Without a timer there is nothing to free, and late answers may still look at the token.")]
     private sealed class Session
     {
         public Channel<WitnessRequest> Requests { get; } = Channel.CreateBounded<WitnessRequest>(

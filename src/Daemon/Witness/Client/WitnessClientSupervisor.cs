@@ -7,11 +7,16 @@ using Microsoft.Extensions.Logging;
 
 namespace Membership.Daemon.Witness.Client;
 
-/// <summary>Runs a client for the witness in the active configuration. Starts the client when a witness is added, and stops it when the witness is removed or its address changes.</summary>
-internal sealed class WitnessClientSupervisor(NodeConfiguration self, IncarnationId incarnation, WitnessReportSource feed, RingHost ring, ILogger logger) : IDaemonModule
+/// <summary>
+/// Runs a client for the witness in the active configuration. Starts the client when a witness is added, and stops it when the witness is
+/// removed or its address changes.
+/// </summary>
+internal sealed class WitnessClientSupervisor(
+    NodeConfiguration self, IncarnationId incarnation, WitnessReportSource feed, RingHost ring, ILogger logger) : IDaemonModule
 {
     private readonly Channel<bool> _changes = Channel.CreateBounded<bool>(
-        new BoundedChannelOptions(1) { FullMode = BoundedChannelFullMode.DropWrite, SingleReader = true }); // signals are coalesced; the reader takes the latest settings
+        // Signals are coalesced; the reader takes the latest settings.
+        new BoundedChannelOptions(1) { FullMode = BoundedChannelFullMode.DropWrite, SingleReader = true });
 
     private DesiredWitness? _desired;
     private WitnessClient? _client;
@@ -19,7 +24,11 @@ internal sealed class WitnessClientSupervisor(NodeConfiguration self, Incarnatio
     /// <summary>Applies a new active configuration. Callable from any thread.</summary>
     public void ApplyConfiguration(ClusterConfiguration configuration)
     {
-        Volatile.Write(ref _desired, new DesiredWitness(WitnessSetup.CreateSettings(configuration, self, incarnation), configuration.Quorum.Witness is { HasClientCertificate: true }));
+        Volatile.Write(
+            ref _desired,
+            new DesiredWitness(
+                WitnessSetup.CreateSettings(configuration, self, incarnation),
+                configuration.Quorum.Witness is { HasClientCertificate: true }));
         _changes.Writer.TryWrite(true);
     }
 
@@ -48,7 +57,8 @@ internal sealed class WitnessClientSupervisor(NodeConfiguration self, Incarnatio
         {
             while (true)
             {
-                if (Volatile.Read(ref _desired) is not { HasCertificates: true, Settings: { } settings }) await _changes.Reader.ReadAsync(cancellationToken);
+                if (Volatile.Read(ref _desired) is not { HasCertificates: true, Settings: { } settings })
+                    await _changes.Reader.ReadAsync(cancellationToken);
                 else if (!await RunAsync(settings, cancellationToken)) return;
             }
         }
@@ -58,7 +68,9 @@ internal sealed class WitnessClientSupervisor(NodeConfiguration self, Incarnatio
         }
     }
 
-    /// <summary>Runs one client for as long as its witness is the configured one. Returns false if the client stopped by itself or was cancelled.</summary>
+    /// <summary>
+    /// Runs one client for as long as its witness is the configured one. Returns false if the client stopped by itself or was cancelled.
+    /// </summary>
     private async Task<bool> RunAsync(WitnessSettings settings, CancellationToken cancellationToken)
     {
         using var stopClient = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
@@ -67,7 +79,8 @@ internal sealed class WitnessClientSupervisor(NodeConfiguration self, Incarnatio
         var running = client.RunAsync(stopClient.Token);
         while (await WaitForChangeAsync(running, stopClient.Token))
         {
-            if (Volatile.Read(ref _desired) is { HasCertificates: true, Settings: { } next } && next.Witness.Address == settings.Witness.Address)
+            if (Volatile.Read(ref _desired) is { HasCertificates: true, Settings: { } next }
+                && next.Witness.Address == settings.Witness.Address)
             {
                 client.UpdateSettings(next);
                 continue;

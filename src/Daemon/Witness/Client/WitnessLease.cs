@@ -6,14 +6,22 @@ using Membership.Witness;
 
 namespace Membership.Daemon.Witness.Client;
 
-/// <summary>Tracks how long a node may rely on the witness's grant, and when it must report. Performs no I/O. The caller supplies the time, from a clock that keeps running during suspend.</summary>
-/// <remarks>A grant is valid only for the ring in its report. Its lease counts from when that report was handed over for sending, which is before the witness received it.</remarks>
+/// <summary>
+/// Tracks how long a node may rely on the witness's grant, and when it must report. Performs no I/O. The caller supplies the time, from a
+/// clock that keeps running during suspend.
+/// </summary>
+/// <remarks>
+/// A grant is valid only for the ring in its report. Its lease counts from when that report was handed over for sending, which is before
+/// the witness received it.
+/// </remarks>
 internal sealed class WitnessLease(WitnessSessionHello hello, IReadOnlyDictionary<ushort, ulong> configuredVotes)
 {
     /// <summary>The maximum number of unanswered reports to remember. A response to an older report is invalid.</summary>
     private const int UnansweredReportsMax = 32;
 
-    /// <summary>An older witness does not report its hold time. It withholds the votes for the lease times this factor, plus the settling time.</summary>
+    /// <summary>
+    /// An older witness does not report its hold time. It withholds the votes for the lease times this factor, plus the settling time.
+    /// </summary>
     private const double LegacyWitnessHoldFactor = 1.01;
 
     private readonly SortedDictionary<ulong, (Instant At, RingId Ring)> _unansweredReports = [];
@@ -31,13 +39,17 @@ internal sealed class WitnessLease(WitnessSessionHello hello, IReadOnlyDictionar
     /// <summary>The current ring; <see cref="RingId.None"/> before the first view.</summary>
     public RingId Ring => _observation?.View.Id.Ring ?? RingId.None;
 
-    /// <summary>The grant or refusal for the current ring, to be passed to quorum. Null if there is none or the lease has expired.</summary>
+    /// <summary>
+    /// The grant or refusal for the current ring, to be passed to quorum. Null if there is none or the lease has expired.
+    /// </summary>
     public WitnessResponse? CurrentResponse { get; private set; }
 
     /// <summary>The time at which a grant in <see cref="CurrentResponse"/> expires unless it is renewed.</summary>
     public Instant ExpiresAt => _expiresAt;
 
-    /// <summary>True if the witness runs an older version, which does not report whether a partition without this node has had its votes.</summary>
+    /// <summary>
+    /// True if the witness runs an older version, which does not report whether a partition without this node has had its votes.
+    /// </summary>
     public bool IsWitnessOutdated { get; private set; }
 
     /// <summary>True if the witness has responded in the current session.</summary>
@@ -53,7 +65,8 @@ internal sealed class WitnessLease(WitnessSessionHello hello, IReadOnlyDictionar
     public string Reason { get; private set; } = "";
 
     /// <summary>Returns the remaining lease time; zero without a grant.</summary>
-    public TimeSpan GetRemainingTime(Instant now) => CurrentResponse is { IsGranted: true } && _expiresAt > now ? _expiresAt - now : TimeSpan.Zero;
+    public TimeSpan GetRemainingTime(Instant now) =>
+        CurrentResponse is { IsGranted: true } && _expiresAt > now ? _expiresAt - now : TimeSpan.Zero;
 
     /// <summary>Returns true if the witness has not responded for a full lease in this session, so the client should reconnect.</summary>
     public bool IsWitnessUnresponsive(Instant now) => _hasSession && now - _lastResponseAt >= _hello.Lease;
@@ -62,7 +75,9 @@ internal sealed class WitnessLease(WitnessSessionHello hello, IReadOnlyDictionar
     public void BeginSession(Instant now)
     {
         _unansweredReports.Clear();
-        (_lastReportNumber, _lastResponseAt, _hasSession, _isReportDue, IsConnected, VotingConfigurationNumber) = (0, now, true, true, false, 0); // a restarted witness may have lost its disk
+        // A restarted witness may have lost its disk.
+        (_lastReportNumber, _lastResponseAt, _hasSession, _isReportDue, IsConnected, VotingConfigurationNumber) =
+            (0, now, true, true, false, 0);
     }
 
     /// <summary>Ends the session. A current grant stays valid until its lease expires.</summary>
@@ -100,7 +115,9 @@ internal sealed class WitnessLease(WitnessSessionHello hello, IReadOnlyDictionar
         _isReportDue = true;
     }
 
-    /// <summary>Returns the report that is due, or null. The caller must send it immediately, because the lease counts from <paramref name="now"/>.</summary>
+    /// <summary>
+    /// Returns the report that is due, or null. The caller must send it immediately, because the lease counts from <paramref name="now"/>.
+    /// </summary>
     public WitnessReport? TakeDueReport(Instant now)
     {
         if (!_hasSession || _observation is not { } observed) return null;
@@ -120,16 +137,21 @@ internal sealed class WitnessLease(WitnessSessionHello hello, IReadOnlyDictionar
             Era = observed.Era,
             Terms = observed.VotingConfigurationNumber,
         };
-        report.Members.AddRange(observed.View.Members.Select(member => new V1.WitnessMember { Node = member.Node.Value, Boot = member.Incarnation, Votes = VotesOf(observed, member.Node) }));
+        report.Members.AddRange(
+            observed.View.Members.Select(member =>
+                new V1.WitnessMember { Node = member.Node.Value, Boot = member.Incarnation, Votes = VotesOf(observed, member.Node) }));
         return report;
     }
 
     /// <summary>Handles a response from the witness. Returns null, or a protocol violation that ends the session.</summary>
     public string? OnResponse(Instant now, V1.WitnessAnswer response)
     {
-        if (!_unansweredReports.TryGetValue(response.Number, out var report) || WitnessCodec.ConvertRing(response.Ring) != report.Ring) return $"response to report {response.Number}, which was never sent";
+        if (!_unansweredReports.TryGetValue(response.Number, out var report) || WitnessCodec.ConvertRing(response.Ring) != report.Ring)
+            return $"response to report {response.Number}, which was never sent";
         if (response.Verdict is < WitnessVerdict.Granted or > WitnessVerdict.Wait) return $"unknown verdict {(int)response.Verdict}";
-        foreach (var older in _unansweredReports.Keys.TakeWhile(number => number < response.Number).ToArray()) _unansweredReports.Remove(older); // keep this report, because the witness may respond to it again
+        // Keep this report, because the witness may respond to it again.
+        foreach (var older in _unansweredReports.Keys.TakeWhile(number => number < response.Number).ToArray())
+            _unansweredReports.Remove(older);
         IsConnected = true;
         _lastResponseAt = now;
         VotingConfigurationNumber = Math.Max(VotingConfigurationNumber, response.Terms);
@@ -142,7 +164,11 @@ internal sealed class WitnessLease(WitnessSessionHello hello, IReadOnlyDictionar
         var until = report.At + TimeSpan.FromMilliseconds(Math.Min(response.LeaseMs, SafeLeaseDuration(response).TotalMilliseconds));
         if (isGranted && until <= now) return null; // the grant expired before it arrived
         _expiresAt = isGranted ? until : now;
-        CurrentResponse = new WitnessResponse(Ring, isGranted, response.Epoch, Reason) { Era = isGranted ? response.Era : 0, LastGrantWithoutNode = isGranted && response.HasElsewhere ? response.Elsewhere : null };
+        CurrentResponse = new WitnessResponse(Ring, isGranted, response.Epoch, Reason)
+        {
+            Era = isGranted ? response.Era : 0,
+            LastGrantWithoutNode = isGranted && response.HasElsewhere ? response.Elsewhere : null,
+        };
         return null;
     }
 
@@ -154,17 +180,23 @@ internal sealed class WitnessLease(WitnessSessionHello hello, IReadOnlyDictionar
         return true;
     }
 
-    /// <summary>Returns the longest time for which the node may rely on a grant, at most the requested lease. The witness's hold time must cover this time plus the settling time in which the other members learn of the expiry, allowing for clock drift.</summary>
+    /// <summary>
+    /// Returns the longest time for which the node may rely on a grant, at most the requested lease. The witness's hold time must cover
+    /// this time plus the settling time in which the other members learn of the expiry, allowing for clock drift.
+    /// </summary>
     private TimeSpan SafeLeaseDuration(V1.WitnessAnswer response)
     {
-        var hold = response.HoldMs > 0 ? TimeSpan.FromMilliseconds((double)response.HoldMs) : (_hello.Lease * LegacyWitnessHoldFactor) + _hello.Settle;
+        var hold = response.HoldMs > 0
+            ? TimeSpan.FromMilliseconds((double)response.HoldMs)
+            : (_hello.Lease * LegacyWitnessHoldFactor) + _hello.Settle;
         var safe = ClockDrift.RemoveMargin(hold) - _hello.Settle;
         return safe < _hello.Lease ? safe : _hello.Lease;
     }
 
     private ulong TotalVotes(ViewObservation observed)
     {
-        if (observed.Quorum is not { Members.Count: > 0 } quorum) return _configuredVotes.Values.Aggregate(0UL, (sum, votes) => sum + votes);
+        if (observed.Quorum is not { Members.Count: > 0 } quorum)
+            return _configuredVotes.Values.Aggregate(0UL, (sum, votes) => sum + votes);
         return quorum.Members.Aggregate(0UL, (sum, member) => sum + member.Votes);
     }
 

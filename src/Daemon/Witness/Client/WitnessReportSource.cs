@@ -34,7 +34,9 @@ internal sealed class WitnessReportSource
     public void InstallView(View view)
     {
         if (view.IsTransitional) return;
-        Volatile.Write(ref _latest, new ViewObservation(view, _quorum?.IsQuorate ?? false, _quorum) { Era = _era, VotingConfigurationNumber = _votingNumber });
+        Volatile.Write(
+            ref _latest,
+            new ViewObservation(view, _quorum?.IsQuorate ?? false, _quorum) { Era = _era, VotingConfigurationNumber = _votingNumber });
         Changed?.Invoke();
     }
 

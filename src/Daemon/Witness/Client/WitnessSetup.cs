@@ -14,7 +14,8 @@ namespace Membership.Daemon.Witness.Client;
 /// <param name="Witness">The witness's address and this node's TLS credentials.</param>
 /// <param name="Hello">The first message of each session.</param>
 /// <param name="Votes">The configured votes of each node, keyed by node id.</param>
-internal sealed record WitnessSettings(string Cluster, WitnessConfiguration Witness, WitnessSessionHello Hello, IReadOnlyDictionary<ushort, ulong> Votes);
+internal sealed record WitnessSettings(
+    string Cluster, WitnessConfiguration Witness, WitnessSessionHello Hello, IReadOnlyDictionary<ushort, ulong> Votes);
 
 /// <summary>Builds the witness client's settings from a node's configuration.</summary>
 internal static class WitnessSetup
@@ -36,7 +37,13 @@ internal static class WitnessSetup
     }
 
     /// <summary>Creates the component that runs the witness client, starting with the given configuration.</summary>
-    public static WitnessClientSupervisor CreateClientSupervisor(ClusterConfiguration configuration, NodeConfiguration self, IncarnationId incarnation, WitnessReportSource feed, RingHost host, ILogger logger)
+    public static WitnessClientSupervisor CreateClientSupervisor(
+        ClusterConfiguration configuration,
+        NodeConfiguration self,
+        IncarnationId incarnation,
+        WitnessReportSource feed,
+        RingHost host,
+        ILogger logger)
     {
         var follower = new WitnessClientSupervisor(self, incarnation, feed, host, logger);
         follower.ApplyConfiguration(configuration);
@@ -44,11 +51,17 @@ internal static class WitnessSetup
     }
 
     /// <summary>Returns the witness settings of a configuration, or null if it has no witness.</summary>
-    public static WitnessSettings? CreateSettings(ClusterConfiguration configuration, NodeConfiguration self, IncarnationId incarnation) => configuration.Quorum.Witness is { } witness
-        ? new WitnessSettings(configuration.ClusterName, witness, CreateHello(configuration, witness, self, incarnation), configuration.Nodes.ToDictionary(node => node.Id.Value, node => node.Votes))
-        : null;
+    public static WitnessSettings? CreateSettings(ClusterConfiguration configuration, NodeConfiguration self, IncarnationId incarnation) =>
+        configuration.Quorum.Witness is { } witness
+            ? new WitnessSettings(
+                configuration.ClusterName, witness, CreateHello(configuration, witness, self, incarnation),
+                configuration.Nodes.ToDictionary(node => node.Id.Value, node => node.Votes))
+            : null;
 
-    /// <summary>Returns the witness lease: the configured timeout, but at least twice the quiet period of a restarted witness, which is the settling time plus the drift margin. The result is clamped to the protocol's limits.</summary>
+    /// <summary>
+    /// Returns the witness lease: the configured timeout, but at least twice the quiet period of a restarted witness, which is the settling
+    /// time plus the drift margin. The result is clamped to the protocol's limits.
+    /// </summary>
     public static TimeSpan ComputeLeaseDuration(TimeSpan timeout, TimeSpan settle)
     {
         var minimum = ClockDrift.AddMargin(settle) * 2;
@@ -57,11 +70,16 @@ internal static class WitnessSetup
         return lease > WitnessCodec.LeaseDurationMax ? WitnessCodec.LeaseDurationMax : lease;
     }
 
-    private static WitnessSessionHello CreateHello(ClusterConfiguration configuration, WitnessConfiguration witness, NodeConfiguration self, IncarnationId incarnation)
+    private static WitnessSessionHello CreateHello(
+        ClusterConfiguration configuration, WitnessConfiguration witness, NodeConfiguration self, IncarnationId incarnation)
     {
         var settle = configuration.Timing.MaxFailureDetectionTime;
-        var tie = witness.TieBreaker is TieBreakerKind.None ? WitnessTieBreaker.Lowest : new WitnessTieBreaker(witness.TieBreaker, witness.TieBreakerNodes);
-        return new WitnessSessionHello(self.Id, incarnation.ShortId, configuration.Digest.ToString("x16", CultureInfo.InvariantCulture), witness.Algorithm, witness.Votes, tie, ComputeLeaseDuration(witness.Timeout, settle), settle)
+        var tie = witness.TieBreaker is TieBreakerKind.None
+            ? WitnessTieBreaker.Lowest
+            : new WitnessTieBreaker(witness.TieBreaker, witness.TieBreakerNodes);
+        return new WitnessSessionHello(
+            self.Id, incarnation.ShortId, configuration.Digest.ToString("x16", CultureInfo.InvariantCulture), witness.Algorithm,
+            witness.Votes, tie, ComputeLeaseDuration(witness.Timeout, settle), settle)
         {
             LinkDownTimeout = configuration.Timing.LinkDownTimeout,
             ReportsVotingNumber = true,

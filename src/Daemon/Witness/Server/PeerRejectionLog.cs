@@ -3,7 +3,10 @@ using Microsoft.Extensions.Logging;
 
 namespace Membership.Daemon.Witness.Server;
 
-/// <summary>Rate-limits the log lines that untrusted peers can trigger to ten per second. The number of suppressed lines is logged with the next one. Thread-safe.</summary>
+/// <summary>
+/// Rate-limits the log lines that untrusted peers can trigger to ten per second. The number of suppressed lines is logged with the next
+/// one. Thread-safe.
+/// </summary>
 internal sealed class PeerRejectionLog(ILogger logger)
 {
     /// <summary>The maximum number of lines per second. Further rejections are only counted.</summary>
@@ -23,7 +26,8 @@ internal sealed class PeerRejectionLog(ILogger logger)
         long suppressed;
         lock (_gate)
         {
-            if (Stopwatch.GetElapsedTime(_windowStart) >= TimeSpan.FromSeconds(1)) (_windowStart, _linesInWindow) = (Stopwatch.GetTimestamp(), 0);
+            if (Stopwatch.GetElapsedTime(_windowStart) >= TimeSpan.FromSeconds(1))
+                (_windowStart, _linesInWindow) = (Stopwatch.GetTimestamp(), 0);
             if (_linesInWindow >= LinesPerSecondMax)
             {
                 _suppressedLineCount++;

@@ -7,7 +7,8 @@ using Membership.V1;
 namespace Membership.Daemon.Witness.Server;
 
 /// <summary>The witness's gRPC service. Authenticates each node by its certificate and connects its session to the witness loop.</summary>
-internal sealed class WitnessApi(WitnessServerConfiguration configuration, WitnessLoop loop, PeerRejectionLog refusals) : WitnessService.WitnessServiceBase
+internal sealed class WitnessApi(WitnessServerConfiguration configuration, WitnessLoop loop, PeerRejectionLog refusals)
+    : WitnessService.WitnessServiceBase
 {
     /// <summary>The time within which a client must send its hello before it is disconnected.</summary>
     public static readonly TimeSpan HelloTimeout = TimeSpan.FromSeconds(5);
@@ -15,12 +16,15 @@ internal sealed class WitnessApi(WitnessServerConfiguration configuration, Witne
     /// <summary>The maximum number of messages per second in one session; exceeding it ends the session. A node needs only a few.</summary>
     public const int MessagesPerSecondMax = 50;
 
-    public override async Task Session(IAsyncStreamReader<WitnessRequest> requests, IServerStreamWriter<WitnessAnswer> answers, ServerCallContext context)
+    public override async Task Session(
+        IAsyncStreamReader<WitnessRequest> requests, IServerStreamWriter<WitnessAnswer> answers, ServerCallContext context)
     {
         var hello = await ReadHelloAsync(requests, context);
         var session = Admit(hello, context);
         if (await loop.ConnectAsync(session, context.CancellationToken) is { } refusal)
-            throw Reject(context, StatusCode.FailedPrecondition, "WITNESS_REFUSED", $"node {session.NodeName} of cluster {session.Cluster} was rejected: {refusal}");
+            throw Reject(
+                context, StatusCode.FailedPrecondition, "WITNESS_REFUSED",
+                $"node {session.NodeName} of cluster {session.Cluster} was rejected: {refusal}");
         try
         {
             using var ends = CancellationTokenSource.CreateLinkedTokenSource(context.CancellationToken);
@@ -29,7 +33,8 @@ internal sealed class WitnessApi(WitnessServerConfiguration configuration, Witne
             await Task.WhenAny(writing, reading, session.Ended);
             await ends.CancelAsync();
             await Task.WhenAll(writing, reading);
-            if (session.EndReason is { } reason) throw RichError.Of(StatusCode.Aborted, "WITNESS_SESSION_ENDED", $"the witness ended the session: {reason}").ToException();
+            if (session.EndReason is { } reason)
+                throw RichError.Of(StatusCode.Aborted, "WITNESS_SESSION_ENDED", $"the witness ended the session: {reason}").ToException();
         }
         finally
         {
@@ -47,7 +52,9 @@ internal sealed class WitnessApi(WitnessServerConfiguration configuration, Witne
         }
         catch (OperationCanceledException) when (!context.CancellationToken.IsCancellationRequested)
         {
-            throw RichError.Of(StatusCode.DeadlineExceeded, "WITNESS_NO_HELLO", $"no hello message was received within {HelloTimeout.TotalSeconds} s").ToException();
+            throw RichError
+                .Of(StatusCode.DeadlineExceeded, "WITNESS_NO_HELLO", $"no hello message was received within {HelloTimeout.TotalSeconds} s")
+                .ToException();
         }
 
         throw RichError.Of(StatusCode.InvalidArgument, "WITNESS_NO_HELLO", "the first message of a session must be a hello").ToException();
@@ -72,7 +79,8 @@ internal sealed class WitnessApi(WitnessServerConfiguration configuration, Witne
         return RichError.Of(code, reason, message).ToException();
     }
 
-    private async Task ReadAsync(WitnessSession session, IAsyncStreamReader<WitnessRequest> requests, ServerCallContext context, CancellationToken cancellationToken)
+    private async Task ReadAsync(
+        WitnessSession session, IAsyncStreamReader<WitnessRequest> requests, ServerCallContext context, CancellationToken cancellationToken)
     {
         var (second, count) = (Stopwatch.GetTimestamp(), 0);
         try
@@ -81,7 +89,9 @@ internal sealed class WitnessApi(WitnessServerConfiguration configuration, Witne
             {
                 if (Stopwatch.GetElapsedTime(second) >= TimeSpan.FromSeconds(1)) (second, count) = (Stopwatch.GetTimestamp(), 0);
                 if (++count > MessagesPerSecondMax)
-                    throw Reject(context, StatusCode.ResourceExhausted, "WITNESS_TOO_MANY_MESSAGES", $"node {session.NodeName} sent more than {MessagesPerSecondMax} messages in one second");
+                    throw Reject(
+                        context, StatusCode.ResourceExhausted, "WITNESS_TOO_MANY_MESSAGES",
+                        $"node {session.NodeName} sent more than {MessagesPerSecondMax} messages in one second");
                 await HandleAsync(session, requests.Current, context, cancellationToken);
             }
         }
@@ -91,24 +101,30 @@ internal sealed class WitnessApi(WitnessServerConfiguration configuration, Witne
         }
     }
 
-    private async Task HandleAsync(WitnessSession session, WitnessRequest request, ServerCallContext context, CancellationToken cancellationToken)
+    private async Task HandleAsync(
+        WitnessSession session, WitnessRequest request, ServerCallContext context, CancellationToken cancellationToken)
     {
         switch (request.KindCase)
         {
             case WitnessRequest.KindOneofCase.Report:
                 if (WitnessCodec.FromProto(request.Report, session.Hello, out var error) is not { } report)
-                    throw Reject(context, StatusCode.InvalidArgument, "WITNESS_BAD_REPORT", $"invalid report from node {session.NodeName}: {Printable.Escape(error, 200)}");
+                    throw Reject(
+                        context, StatusCode.InvalidArgument, "WITNESS_BAD_REPORT",
+                        $"invalid report from node {session.NodeName}: {Printable.Escape(error, 200)}");
                 await loop.ReportAsync(session, request.Report.Number, report, request.Report.GrantEpoch, cancellationToken);
                 break;
             case WitnessRequest.KindOneofCase.Release:
                 await loop.ReleaseAsync(session, cancellationToken);
                 break;
             default:
-                throw Reject(context, StatusCode.InvalidArgument, "WITNESS_BAD_REQUEST", $"node {session.NodeName} sent a message that is neither a report nor a release");
+                throw Reject(
+                    context, StatusCode.InvalidArgument, "WITNESS_BAD_REQUEST",
+                    $"node {session.NodeName} sent a message that is neither a report nor a release");
         }
     }
 
-    private static async Task WriteAsync(WitnessSession session, IServerStreamWriter<WitnessAnswer> answers, CancellationToken cancellationToken)
+    private static async Task WriteAsync(
+        WitnessSession session, IServerStreamWriter<WitnessAnswer> answers, CancellationToken cancellationToken)
     {
         try
         {

@@ -7,7 +7,9 @@ using Membership.Witness;
 namespace Membership.Daemon.Witness.Server;
 
 /// <summary>Persists each cluster's latest grant across witness restarts. Both copies are written before the grant is sent.</summary>
-/// <remarks>If neither copy is readable, the cluster is treated as unknown. It then waits one lease for the votes, so two grants never overlap.</remarks>
+/// <remarks>
+/// If neither copy is readable, the cluster is treated as unknown. It then waits one lease for the votes, so two grants never overlap.
+/// </remarks>
 internal sealed class WitnessGrantStore : IDisposable
 {
     private const int HeaderBytes = 8 + 2 + 8 + 8 + 8 + 2;
@@ -20,7 +22,11 @@ internal sealed class WitnessGrantStore : IDisposable
     private const string FailureConsequenceText = "The witness cannot continue, because a grant must be saved before it is sent. "
         + "Fix: free disk space or repair the file system (df, dmesg), and check that the witness's user owns the directory. Then restart the witness.";
 
-    /// <summary>The format of a grant file: epoch, ring, hold time (ms), members, era, highest configuration number, settling time (ms), and for each node the latest grant to a ring without it. Files from older witnesses end before the era, after the era, or before the per-node list.</summary>
+    /// <summary>
+    /// The format of a grant file: epoch, ring, hold time (ms), members, era, highest configuration number, settling time (ms), and for
+    /// each node the latest grant to a ring without it. Files from older witnesses end before the era, after the era, or before the
+    /// per-node list.
+    /// </summary>
     public static readonly StateFileFormat<PersistedWitnessGrant> GrantFileFormat = new("MBRWITN1", Encode, Decode);
 
     private readonly DurableDirectory _directory;
@@ -29,7 +35,9 @@ internal sealed class WitnessGrantStore : IDisposable
     private WitnessGrantStore(DurableDirectory directory) => _directory = directory;
 
     /// <summary>Creates (mode 0700) or opens the directory and locks it.</summary>
-    /// <exception cref="StateDirectoryException">Another witness is using the directory (exit code 65), or it cannot be used (74).</exception>
+    /// <exception cref="StateDirectoryException">
+    /// Another witness is using the directory (exit code 65), or it cannot be used (74).
+    /// </exception>
     public static WitnessGrantStore Open(string path)
     {
         path = Path.TrimEndingDirectorySeparator(Path.GetFullPath(path));
@@ -39,22 +47,30 @@ internal sealed class WitnessGrantStore : IDisposable
         }
         catch (Exception failed) when (failed is IOException or UnauthorizedAccessException)
         {
-            throw new StateDirectoryException(ExitCode.InputOutput, $"{path}: cannot create the state directory: {failed.Message} Specify another directory with --state-dir DIR.");
+            throw new StateDirectoryException(
+                ExitCode.InputOutput,
+                $"{path}: cannot create the state directory: {failed.Message} Specify another directory with --state-dir DIR.");
         }
 
         return DurableDirectory.Open(path, "grant.new", FailureConsequenceText, out _) is { } directory
             ? new WitnessGrantStore(directory)
-            : throw new StateDirectoryException(ExitCode.BadStateDirectory, $"{path}: the state directory is in use by another witness. This witness does not start. Fix: stop the other witness, or give each its own --state-dir.");
+            : throw new StateDirectoryException(
+                ExitCode.BadStateDirectory,
+                $"{path}: the state directory is in use by another witness. This witness does not start. Fix: stop the other witness, or give each its own --state-dir.");
     }
 
-    /// <summary>Loads a cluster's latest grant, or returns null if none is readable. <paramref name="warning"/> receives a message for the operator, or null.</summary>
+    /// <summary>
+    /// Loads a cluster's latest grant, or returns null if none is readable. <paramref name="warning"/> receives a message for the operator,
+    /// or null.
+    /// </summary>
     /// <exception cref="StateDirectoryException">Reading the files failed with an I/O error (exit code 74).</exception>
     public PersistedWitnessGrant? Load(string cluster, out string? warning)
     {
         var files = GetGrantFiles(cluster);
         var newest = files.Read();
         warning = files.UnreadableFileNames.Count == 0 ? null
-            : newest is null ? $"{_directory.Path}: the last grant of cluster {cluster} is unreadable; no partition gets the witness's votes until one full lease has passed"
+            : newest is null
+                ? $"{_directory.Path}: the last grant of cluster {cluster} is unreadable; no partition gets the witness's votes until one full lease has passed"
             : $"{_directory.Path}/{files.UnreadableFileNames[0]} is unreadable; the other copy is used. If this happens again, check the disk";
         return newest;
     }
@@ -66,10 +82,12 @@ internal sealed class WitnessGrantStore : IDisposable
     /// <summary>Releases the lock.</summary>
     public void Dispose() => _directory.Dispose();
 
-    // Cluster names contain only letters, digits, dots, dashes and underscores, so these file names cannot escape the directory or collide with lock or grant.new.
+    // Cluster names contain only letters, digits, dots, dashes and underscores, so these file names cannot escape the directory or collide
+    // with lock or grant.new.
     private MirroredFile<PersistedWitnessGrant> GetGrantFiles(string cluster)
     {
-        if (!_grants.TryGetValue(cluster, out var files)) _grants[cluster] = files = new MirroredFile<PersistedWitnessGrant>(_directory, $"cluster-{cluster}", GrantFileFormat);
+        if (!_grants.TryGetValue(cluster, out var files))
+            _grants[cluster] = files = new MirroredFile<PersistedWitnessGrant>(_directory, $"cluster-{cluster}", GrantFileFormat);
         return files;
     }
 
@@ -112,17 +130,22 @@ internal sealed class WitnessGrantStore : IDisposable
         var count = BinaryPrimitives.ReadUInt16LittleEndian(bytes[34..]);
         var tail = bytes[Math.Min(bytes.Length, HeaderBytes + (count * MemberBytes))..];
         var hasFullTail = tail.Length >= TailBytes && (tail.Length - TailBytes) % LastGrantEntryBytes == 0;
-        if (count > NodeTable.NodesMax || bytes.Length != HeaderBytes + (count * MemberBytes) + tail.Length || !(hasFullTail || tail.Length is 0 or EraBytes) || hold is < 0 or > HoldMillisecondsMax) return null;
+        if (count > NodeTable.NodesMax || bytes.Length != HeaderBytes + (count * MemberBytes) + tail.Length
+            || !(hasFullTail || tail.Length is 0 or EraBytes) || hold is < 0 or > HoldMillisecondsMax)
+            return null;
         var settle = hasFullTail ? BinaryPrimitives.ReadInt64LittleEndian(tail[(EraBytes + 8)..]) : 0;
         if (settle is < 0 or > HoldMillisecondsMax) return null;
         var members = new ViewMember[count];
         for (var i = 0; i < count; i++)
         {
             var at = bytes[(HeaderBytes + (i * MemberBytes))..];
-            members[i] = new ViewMember(new NodeId(BinaryPrimitives.ReadUInt16LittleEndian(at)), BinaryPrimitives.ReadUInt64LittleEndian(at[2..]));
+            members[i] =
+                new ViewMember(new NodeId(BinaryPrimitives.ReadUInt16LittleEndian(at)), BinaryPrimitives.ReadUInt64LittleEndian(at[2..]));
         }
 
-        var ring = new RingId(new NodeId(BinaryPrimitives.ReadUInt16LittleEndian(bytes[8..])), BinaryPrimitives.ReadUInt64LittleEndian(bytes[10..]), BinaryPrimitives.ReadUInt64LittleEndian(bytes[18..]));
+        var ring = new RingId(
+            new NodeId(BinaryPrimitives.ReadUInt16LittleEndian(bytes[8..])), BinaryPrimitives.ReadUInt64LittleEndian(bytes[10..]),
+            BinaryPrimitives.ReadUInt64LittleEndian(bytes[18..]));
         return new PersistedWitnessGrant(BinaryPrimitives.ReadUInt64LittleEndian(bytes), ring, members, TimeSpan.FromMilliseconds(hold))
         {
             Era = tail.IsEmpty ? 0 : BinaryPrimitives.ReadUInt64LittleEndian(tail),
@@ -135,7 +158,8 @@ internal sealed class WitnessGrantStore : IDisposable
     private static SortedDictionary<NodeId, ulong> DecodeLastGrants(ReadOnlySpan<byte> bytes)
     {
         SortedDictionary<NodeId, ulong> lastGrants = [];
-        for (; !bytes.IsEmpty; bytes = bytes[LastGrantEntryBytes..]) lastGrants[new NodeId(BinaryPrimitives.ReadUInt16LittleEndian(bytes))] = BinaryPrimitives.ReadUInt64LittleEndian(bytes[2..]);
+        for (; !bytes.IsEmpty; bytes = bytes[LastGrantEntryBytes..])
+            lastGrants[new NodeId(BinaryPrimitives.ReadUInt16LittleEndian(bytes))] = BinaryPrimitives.ReadUInt64LittleEndian(bytes[2..]);
         return lastGrants;
     }
 }

@@ -6,13 +6,19 @@ using Microsoft.Extensions.Logging;
 
 namespace Membership.Daemon.Witness.Server;
 
-/// <summary>The single loop that owns the state of all clusters of a witness. It handles session input, decides, persists grants and then sends the responses.</summary>
+/// <summary>
+/// The single loop that owns the state of all clusters of a witness. It handles session input, decides, persists grants and then sends the
+/// responses.
+/// </summary>
 internal sealed class WitnessLoop(WitnessGrantStore store, MonotonicClock clock, ILogger logger)
 {
-    /// <summary>The capacity of the loop's queue. When it is full, sessions wait, which applies backpressure to their connections.</summary>
+    /// <summary>
+    /// The capacity of the loop's queue. When it is full, sessions wait, which applies backpressure to their connections.
+    /// </summary>
     private const int InboxCapacity = 1024;
 
-    private readonly Channel<Action> _inbox = Channel.CreateBounded<Action>(new BoundedChannelOptions(InboxCapacity) { SingleReader = true });
+    private readonly Channel<Action> _inbox = Channel.CreateBounded<Action>(
+        new BoundedChannelOptions(InboxCapacity) { SingleReader = true });
     private readonly Dictionary<string, ServedCluster> _clusters = new(StringComparer.Ordinal);
     private readonly Instant _startedAt = clock.Now;
     private ulong _lastSessionId;
@@ -29,7 +35,9 @@ internal sealed class WitnessLoop(WitnessGrantStore store, MonotonicClock clock,
     }
 
     /// <summary>Queues a node's report for the loop.</summary>
-    public ValueTask ReportAsync(WitnessSession session, ulong number, WitnessNodeReport report, ulong grantEpoch, CancellationToken cancellationToken) => UpdateClusterAsync(
+    public ValueTask ReportAsync(
+        WitnessSession session, ulong number, WitnessNodeReport report, ulong grantEpoch, CancellationToken cancellationToken) =>
+        UpdateClusterAsync(
         session,
         cluster =>
         {
@@ -80,7 +88,8 @@ internal sealed class WitnessLoop(WitnessGrantStore store, MonotonicClock clock,
         if (next != Instant.Never)
         {
             var remaining = next - clock.Now;
-            due.CancelAfter(remaining > TimeSpan.Zero ? remaining + TimeSpan.FromMilliseconds(1) : TimeSpan.Zero); // timers truncate to whole milliseconds
+            // Timers truncate to whole milliseconds.
+            due.CancelAfter(remaining > TimeSpan.Zero ? remaining + TimeSpan.FromMilliseconds(1) : TimeSpan.Zero);
         }
 
         try
@@ -94,14 +103,15 @@ internal sealed class WitnessLoop(WitnessGrantStore store, MonotonicClock clock,
     }
 
     // Only for sessions that were admitted, so the cluster exists.
-    private ValueTask UpdateClusterAsync(WitnessSession session, Action<ServedCluster> change, CancellationToken cancellationToken) => _inbox.Writer.WriteAsync(
-        () =>
-        {
-            var cluster = _clusters[session.Cluster];
-            change(cluster);
-            Evaluate(cluster);
-        },
-        cancellationToken);
+    private ValueTask UpdateClusterAsync(WitnessSession session, Action<ServedCluster> change, CancellationToken cancellationToken) =>
+        _inbox.Writer.WriteAsync(
+            () =>
+            {
+                var cluster = _clusters[session.Cluster];
+                change(cluster);
+                Evaluate(cluster);
+            },
+            cancellationToken);
 
     private string? Connect(WitnessSession session)
     {
@@ -119,7 +129,8 @@ internal sealed class WitnessLoop(WitnessGrantStore store, MonotonicClock clock,
         if (cluster.Core.OpenSession(clock.Now, session.Id, session.Hello) is { } refusal) return refusal;
         cluster.Sessions[session.Id] = session;
         Evaluate(cluster);
-        WitnessLog.SessionStarted(logger, session.Cluster, session.NodeName, session.Hello.Node.Value, WitnessCodec.FormatAlgorithm(session.Hello.Algorithm));
+        WitnessLog.SessionStarted(
+            logger, session.Cluster, session.NodeName, session.Hello.Node.Value, WitnessCodec.FormatAlgorithm(session.Hello.Algorithm));
         return null;
     }
 
@@ -150,7 +161,8 @@ internal sealed class WitnessLoop(WitnessGrantStore store, MonotonicClock clock,
 
         foreach (var session in cluster.Sessions.Values)
         {
-            if (!cluster.Core.IsSessionCurrent(session.Id)) session.End("the node sent nothing for a full lease period, or started a newer session");
+            if (!cluster.Core.IsSessionCurrent(session.Id))
+                session.End("the node sent nothing for a full lease period, or started a newer session");
         }
     }
 

@@ -26,7 +26,9 @@ internal static class WitnessProcess
         var configuration = WitnessServerConfiguration.ReadFile(line.ConfigFile);
         var until = LoadCredentials(configuration).Current.ExpiresAt;
         output.WriteLine($"{line.ConfigFile}: valid: witness at {configuration.Listen} for {DescribeClusters(configuration)}");
-        if (until <= DateTime.UtcNow) output.WriteLine($"{configuration.Tls.Certificate}: this certificate or one of its CA certificates expired on {until:yyyy-MM-dd}, so nodes will reject this witness. Create a new one with mbr ca issue. (warning)");
+        if (until <= DateTime.UtcNow)
+            output.WriteLine(
+                $"{configuration.Tls.Certificate}: this certificate or one of its CA certificates expired on {until:yyyy-MM-dd}, so nodes will reject this witness. Create a new one with mbr ca issue. (warning)");
         return ExitCode.Ok;
     }
 
@@ -38,7 +40,8 @@ internal static class WitnessProcess
         using var loggers = LogSetup.CreateLoggerFactory(line.LogFormat ?? LogSetup.DefaultFormat, line.LogLevel);
         var logger = loggers.CreateLogger("witness");
         var credentials = LoadCredentials(configuration);
-        credentials.Changed += identity => WitnessLog.CertificatesReloaded(logger, identity.ExpiresAt.ToString("u", CultureInfo.InvariantCulture));
+        credentials.Changed +=
+            identity => WitnessLog.CertificatesReloaded(logger, identity.ExpiresAt.ToString("u", CultureInfo.InvariantCulture));
         credentials.Refused += unusable => WitnessLog.CertificatesNotReloaded(logger, unusable.Message);
         using var store = WitnessGrantStore.Open(line.StateDirectory);
         var loop = new WitnessLoop(store, new MonotonicClock(), logger);
@@ -54,8 +57,11 @@ internal static class WitnessProcess
         var running = loop.RunAsync(ends.Token);
         var refreshing = RefreshCertificatesAsync(listener, ends.Token);
         await using var server = await StartServerAsync(configuration, listener, loop, loggers, refusals);
-        WitnessLog.Ready(logger, DaemonVersion.Text, string.Join(", ", server.Addresses), DescribeClusters(configuration), Path.GetFullPath(line.StateDirectory));
-        SystemdNotifier.FromEnvironment((_, why) => WitnessLog.NotifyFailed(logger, why)).NotifyReady($"witness for {DescribeClusters(configuration)}");
+        WitnessLog.Ready(
+            logger, DaemonVersion.Text, string.Join(", ", server.Addresses), DescribeClusters(configuration),
+            Path.GetFullPath(line.StateDirectory));
+        SystemdNotifier.FromEnvironment((_, why) => WitnessLog.NotifyFailed(logger, why))
+            .NotifyReady($"witness for {DescribeClusters(configuration)}");
 
         await Task.WhenAny(stop.Task, running, refreshing);
         var code = await StopAsync(server, stop, running, logger);
@@ -75,7 +81,8 @@ internal static class WitnessProcess
         return code;
     }
 
-    private static async Task<GrpcServer> StartServerAsync(WitnessServerConfiguration configuration, TlsListener listener, WitnessLoop loop, ILoggerFactory loggers, PeerRejectionLog refusals)
+    private static async Task<GrpcServer> StartServerAsync(
+        WitnessServerConfiguration configuration, TlsListener listener, WitnessLoop loop, ILoggerFactory loggers, PeerRejectionLog refusals)
     {
         var settings = new GrpcServerSettings
         {
@@ -85,11 +92,14 @@ internal static class WitnessProcess
         };
         try
         {
-            return await GrpcServer.StartAsync(settings, map => map.MapGrpcService(new WitnessApi(configuration, loop, refusals)), CancellationToken.None);
+            return await GrpcServer.StartAsync(
+                settings, map => map.MapGrpcService(new WitnessApi(configuration, loop, refusals)), CancellationToken.None);
         }
         catch (Exception unusable) when (unusable is IOException or UnauthorizedAccessException or System.Net.Sockets.SocketException)
         {
-            throw new DaemonStartException(ExitCode.InputOutput, $"{configuration.Listen}: the witness cannot listen on this address: {unusable.Message} Correct the listen setting, or check what is using the port: ss -ltnp");
+            throw new DaemonStartException(
+                ExitCode.InputOutput,
+                $"{configuration.Listen}: the witness cannot listen on this address: {unusable.Message} Correct the listen setting, or check what is using the port: ss -ltnp");
         }
     }
 
@@ -119,5 +129,7 @@ internal static class WitnessProcess
     }
 
     private static string DescribeClusters(WitnessServerConfiguration configuration) =>
-        configuration.Clusters is null ? "any cluster" : $"clusters {string.Join(", ", configuration.Clusters.Select(cluster => cluster.Name))}";
+        configuration.Clusters is null
+            ? "any cluster"
+            : $"clusters {string.Join(", ", configuration.Clusters.Select(cluster => cluster.Name))}";
 }

@@ -28,7 +28,8 @@ internal sealed record WitnessServerConfiguration(IPEndPoint Listen, TlsFiles Tl
     public string? GetRejectionReason(string cluster, WitnessAlgorithm algorithm)
     {
         if (Clusters is null) return null;
-        if (Clusters.FirstOrDefault(each => each.Name == cluster) is not { } served) return $"this witness does not serve cluster {cluster}; add it to clusters in the witness's configuration";
+        if (Clusters.FirstOrDefault(each => each.Name == cluster) is not { } served)
+            return $"this witness does not serve cluster {cluster}; add it to clusters in the witness's configuration";
         return served.Algorithm is null || served.Algorithm == algorithm
             ? null
             : $"this witness allows only {WitnessCodec.FormatAlgorithm(served.Algorithm.Value)} for cluster {cluster}, not {WitnessCodec.FormatAlgorithm(algorithm)}; change the algorithm in the cluster's or the witness's configuration";
@@ -45,7 +46,9 @@ internal sealed record WitnessServerConfiguration(IPEndPoint Listen, TlsFiles Tl
         }
         catch (Exception failed) when (failed is IOException or UnauthorizedAccessException)
         {
-            throw new DaemonStartException(ExitCode.Configuration, $"{file}: cannot read the witness configuration: {failed.Message} Specify another file with --config FILE.");
+            throw new DaemonStartException(
+                ExitCode.Configuration,
+                $"{file}: cannot read the witness configuration: {failed.Message} Specify another file with --config FILE.");
         }
 
         var errors = new ConfigurationErrorList(file);
@@ -90,14 +93,18 @@ internal sealed record WitnessServerConfiguration(IPEndPoint Listen, TlsFiles Tl
         if (file.Require("clusters", ClustersRemedy) is not { } value) return null;
         if (value is YamlScalar { Text: "any" }) return null;
         var items = file.ReadList("clusters", ClustersRemedy);
-        if (value is YamlList && items.Count is 0 or > ClustersMax) file.AddError("clusters", $"has {items.Count} entries, but must have 1 to {ClustersMax}. {ClustersRemedy}");
+        if (value is YamlList && items.Count is 0 or > ClustersMax)
+            file.AddError("clusters", $"has {items.Count} entries, but must have 1 to {ClustersMax}. {ClustersRemedy}");
         var clusters = new List<WitnessedCluster>();
         for (var i = 0; i < items.Count; i++)
         {
             if (file.ReadMap(items[i], $"clusters[{i}]", ClustersRemedy, "name", "algorithm") is not { } map) continue;
             var name = ConfigurationReader.ReadName(map, "name", ClustersRemedy);
-            if (ConfigurationReader.IsValidName(name) && clusters.Exists(other => other.Name == name)) map.AddError("name", $"is {name}, which is listed twice. Delete one of the entries.");
-            var algorithm = map.ReadChoice("algorithm", null, ("any", (WitnessAlgorithm?)null), ("ffsplit", WitnessAlgorithm.FiftyFiftySplit), ("lms", WitnessAlgorithm.LastManStanding));
+            if (ConfigurationReader.IsValidName(name) && clusters.Exists(other => other.Name == name))
+                map.AddError("name", $"is {name}, which is listed twice. Delete one of the entries.");
+            var algorithm = map.ReadChoice(
+                "algorithm", null, ("any", (WitnessAlgorithm?)null), ("ffsplit", WitnessAlgorithm.FiftyFiftySplit),
+                ("lms", WitnessAlgorithm.LastManStanding));
             clusters.Add(new WitnessedCluster(name, algorithm));
         }
 

@@ -4,7 +4,9 @@ using Microsoft.Extensions.Logging;
 
 namespace Membership.Grpc.Server.Calls;
 
-/// <summary>An interceptor that wraps every handler. It passes the handler a revocable call context and determines the call's final status.</summary>
+/// <summary>
+/// An interceptor that wraps every handler. It passes the handler a revocable call context and determines the call's final status.
+/// </summary>
 internal sealed class CallInterceptor(GrpcServerOptions options, ILogger<CallInterceptor> logger) : Interceptor
 {
     public override Task<TResponse> UnaryServerHandler<TRequest, TResponse>(
@@ -15,7 +17,9 @@ internal sealed class CallInterceptor(GrpcServerOptions options, ILogger<CallInt
     }
 
     public override async Task<TResponse> ClientStreamingServerHandler<TRequest, TResponse>(
-        IAsyncStreamReader<TRequest> requestStream, ServerCallContext context, ClientStreamingServerMethod<TRequest, TResponse> continuation)
+        IAsyncStreamReader<TRequest> requestStream,
+        ServerCallContext context,
+        ClientStreamingServerMethod<TRequest, TResponse> continuation)
     {
         var call = RevocableCallContext.From(context);
         var requests = new CancellableRequestReader<TRequest>(requestStream, call.CancellationToken);
@@ -30,22 +34,32 @@ internal sealed class CallInterceptor(GrpcServerOptions options, ILogger<CallInt
     }
 
     public override async Task ServerStreamingServerHandler<TRequest, TResponse>(
-        TRequest request, IServerStreamWriter<TResponse> responseStream, ServerCallContext context, ServerStreamingServerMethod<TRequest, TResponse> continuation)
+        TRequest request,
+        IServerStreamWriter<TResponse> responseStream,
+        ServerCallContext context,
+        ServerStreamingServerMethod<TRequest, TResponse> continuation)
     {
         var call = RevocableCallContext.From(context);
-        using var replies = new CancellableReplyWriter<TResponse>(responseStream, context.GetHttpContext().Response.BodyWriter, call.CancellationToken);
-        await RunHandlerAsync(call, context, request, null, () => RunStreamingHandlerAsync(call, context, () => continuation(request, replies, call))).ConfigureAwait(false);
+        using var replies =
+            new CancellableReplyWriter<TResponse>(responseStream, context.GetHttpContext().Response.BodyWriter, call.CancellationToken);
+        await RunHandlerAsync(call, context, request, null, () =>
+            RunStreamingHandlerAsync(call, context, () => continuation(request, replies, call))).ConfigureAwait(false);
     }
 
     public override async Task DuplexStreamingServerHandler<TRequest, TResponse>(
-        IAsyncStreamReader<TRequest> requestStream, IServerStreamWriter<TResponse> responseStream, ServerCallContext context, DuplexStreamingServerMethod<TRequest, TResponse> continuation)
+        IAsyncStreamReader<TRequest> requestStream,
+        IServerStreamWriter<TResponse> responseStream,
+        ServerCallContext context,
+        DuplexStreamingServerMethod<TRequest, TResponse> continuation)
     {
         var call = RevocableCallContext.From(context);
         var requests = new CancellableRequestReader<TRequest>(requestStream, call.CancellationToken);
-        using var replies = new CancellableReplyWriter<TResponse>(responseStream, context.GetHttpContext().Response.BodyWriter, call.CancellationToken);
+        using var replies =
+            new CancellableReplyWriter<TResponse>(responseStream, context.GetHttpContext().Response.BodyWriter, call.CancellationToken);
         try
         {
-            await RunHandlerAsync(call, context, null, requests, () => RunStreamingHandlerAsync(call, context, () => continuation(requests, replies, call))).ConfigureAwait(false);
+            await RunHandlerAsync(call, context, null, requests, () =>
+                RunStreamingHandlerAsync(call, context, () => continuation(requests, replies, call))).ConfigureAwait(false);
         }
         finally
         {
@@ -59,10 +73,13 @@ internal sealed class CallInterceptor(GrpcServerOptions options, ILogger<CallInt
         await context.WriteResponseHeadersAsync(Metadata.Empty).ConfigureAwait(false);
         await handle().ConfigureAwait(false);
         // If the handler returned because the server is stopping, the stream is incomplete and must not end with OK.
-        return call.IsServerStopping && call.Status.StatusCode == StatusCode.OK ? throw new RpcException(RevocableCallContext.StoppingStatus) : true;
+        return call.IsServerStopping && call.Status.StatusCode == StatusCode.OK
+            ? throw new RpcException(RevocableCallContext.StoppingStatus)
+            : true;
     }
 
-    private async Task<T> RunHandlerAsync<T>(RevocableCallContext call, ServerCallContext context, object? request, IRequestReader? requests, Func<Task<T>> handle)
+    private async Task<T> RunHandlerAsync<T>(
+        RevocableCallContext call, ServerCallContext context, object? request, IRequestReader? requests, Func<Task<T>> handle)
     {
         call.AttachInnerContext(context);
         try
@@ -85,14 +102,20 @@ internal sealed class CallInterceptor(GrpcServerOptions options, ILogger<CallInt
     private RpcException ToRpcException(Exception failure, RevocableCallContext call, IRequestReader? requests)
     {
         if (call.RevocationStatus is { } revoked) return new RpcException(revoked);
-        if (call.Status.StatusCode == StatusCode.DeadlineExceeded) return new RpcException(call.Status);   // the gRPC package has already sent this status
+        // The gRPC package has already sent this status.
+        if (call.Status.StatusCode == StatusCode.DeadlineExceeded) return new RpcException(call.Status);
         if (call.IsAbortedByClient) return new RpcException(Status.DefaultCancelled);
         if (failure is OperationCanceledException && call.IsServerStopping) return new RpcException(RevocableCallContext.StoppingStatus);
         if (failure is RpcException rpcException) return rpcException;
         // A broken connection fails the pending read first and aborts the call only a moment later.
-        if (requests?.IsReadFailure(failure) == true) return new RpcException(failure is IOException ? Status.DefaultCancelled : new Status(StatusCode.Internal, "A request message in the stream could not be read."));
+        if (requests?.IsReadFailure(failure) == true)
+            return new RpcException(
+                failure is IOException
+                    ? Status.DefaultCancelled
+                    : new Status(StatusCode.Internal, "A request message in the stream could not be read."));
 
-        var unknown = new Status(StatusCode.Unknown, $"The service failed with {failure.GetType().Name}; see the server's log for details.");
+        var unknown =
+            new Status(StatusCode.Unknown, $"The service failed with {failure.GetType().Name}; see the server's log for details.");
         ServerLog.HandlerFailed(logger, failure, call.Method, call.Peer, unknown.StatusCode.ToString());
         return new RpcException(unknown);
     }

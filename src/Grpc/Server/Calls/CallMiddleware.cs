@@ -5,7 +5,10 @@ using Microsoft.AspNetCore.Http;
 
 namespace Membership.Grpc.Server.Calls;
 
-/// <summary>Middleware that runs before the first message of each call is read. It enforces the header size limit, authorizes the call, and reports the call's final status.</summary>
+/// <summary>
+/// Middleware that runs before the first message of each call is read. It enforces the header size limit, authorizes the call, and reports
+/// the call's final status.
+/// </summary>
 internal sealed class CallMiddleware(GrpcServerOptions options, ActiveStreamTracker streams)
 {
     public async Task InvokeAsync(HttpContext http, RequestDelegate next)
@@ -28,7 +31,8 @@ internal sealed class CallMiddleware(GrpcServerOptions options, ActiveStreamTrac
             try
             {
                 await CallAsync(http, method, next, streams.Stopping).ConfigureAwait(false);
-                if (streams.Stopping.IsCancellationRequested) await http.Response.CompleteAsync().ConfigureAwait(false);   // the stream counts as ended only once its status has been sent
+                // The stream counts as ended only once its status has been sent.
+                if (streams.Stopping.IsCancellationRequested) await http.Response.CompleteAsync().ConfigureAwait(false);
             }
             finally
             {
@@ -70,7 +74,10 @@ internal sealed class CallMiddleware(GrpcServerOptions options, ActiveStreamTrac
         {
             foreach (string? value in values) bytes += name.Length + (value?.Length ?? 0);
         }
-        return bytes <= options.MaxHeaderBytes ? null : new Status(StatusCode.ResourceExhausted, $"The call's headers are {bytes} bytes long, above the limit of {options.MaxHeaderBytes}.");
+        return bytes <= options.MaxHeaderBytes
+            ? null
+            : new Status(
+                StatusCode.ResourceExhausted, $"The call's headers are {bytes} bytes long, above the limit of {options.MaxHeaderBytes}.");
     }
 
     /// <summary>Rejects a call by sending its status in the response headers (gRPC over HTTP/2, "Trailers-Only").</summary>

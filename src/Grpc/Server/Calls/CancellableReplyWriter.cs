@@ -3,9 +3,13 @@ using Grpc.Core;
 
 namespace Membership.Grpc.Server.Calls;
 
-/// <summary>Writes the replies of a stream so that cancellation abandons only the write. The gRPC package would reset the call instead, and the client would never receive its status.</summary>
+/// <summary>
+/// Writes the replies of a stream so that cancellation abandons only the write. The gRPC package would reset the call instead, and the
+/// client would never receive its status.
+/// </summary>
 /// <remarks>A handler passes the same token for every write, so one cancellation registration serves all its messages.</remarks>
-internal sealed class CancellableReplyWriter<T>(IServerStreamWriter<T> inner, PipeWriter output, CancellationToken callCancellation) : IServerStreamWriter<T>, IDisposable
+internal sealed class CancellableReplyWriter<T>(IServerStreamWriter<T> inner, PipeWriter output, CancellationToken callCancellation)
+    : IServerStreamWriter<T>, IDisposable
 {
     private CancellationToken _registeredToken;
     private CancellationTokenRegistration _registration;
@@ -21,7 +25,9 @@ internal sealed class CancellableReplyWriter<T>(IServerStreamWriter<T> inner, Pi
     public Task WriteAsync(T message, CancellationToken cancellationToken)
     {
         if (cancellationToken != _registeredToken) RegisterCancellation(cancellationToken);
-        return cancellationToken.IsCancellationRequested ? Task.FromCanceled(cancellationToken) : inner.WriteAsync(message, CancellationToken.None);
+        return cancellationToken.IsCancellationRequested
+            ? Task.FromCanceled(cancellationToken)
+            : inner.WriteAsync(message, CancellationToken.None);
     }
 
     public void Dispose() => _registration.Dispose();
@@ -30,6 +36,7 @@ internal sealed class CancellableReplyWriter<T>(IServerStreamWriter<T> inner, Pi
     {
         _registration.Dispose();
         _registeredToken = token;
-        _registration = token.UnsafeRegister(static output => ((PipeWriter)output!).CancelPendingFlush(), output);   // the state is the non-null argument passed here
+        // The state is the non-null argument passed here.
+        _registration = token.UnsafeRegister(static output => ((PipeWriter)output!).CancelPendingFlush(), output);
     }
 }

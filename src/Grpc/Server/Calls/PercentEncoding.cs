@@ -2,7 +2,10 @@ using System.Text;
 
 namespace Membership.Grpc.Server.Calls;
 
-/// <summary>Encodes the <c>grpc-message</c> header: UTF-8 with '%' and every byte outside printable ASCII written as %XX. No other bytes are escaped, because some clients would not decode them.</summary>
+/// <summary>
+/// Encodes the <c>grpc-message</c> header: UTF-8 with '%' and every byte outside printable ASCII written as %XX. No other bytes are
+/// escaped, because some clients would not decode them.
+/// </summary>
 internal static class PercentEncoding
 {
     public static string Encode(string text)

@@ -7,8 +7,13 @@ using Microsoft.AspNetCore.Http;
 
 namespace Membership.Grpc.Server.Calls;
 
-/// <summary>A call context that exists before the first message is read. It is also cancelled when the server stops or the call is revoked, and it exposes the Unix socket peer.</summary>
-/// <remarks>Values that come from the gRPC package's own context are available only once the handler runs (<see cref="AttachInnerContext"/>).</remarks>
+/// <summary>
+/// A call context that exists before the first message is read. It is also cancelled when the server stops or the call is revoked, and it
+/// exposes the Unix socket peer.
+/// </summary>
+/// <remarks>
+/// Values that come from the gRPC package's own context are available only once the handler runs (<see cref="AttachInnerContext"/>).
+/// </remarks>
 internal sealed class RevocableCallContext : ServerCallContext, IDisposable
 {
     /// <summary>The status of a streaming call that is ended because the server is stopping.</summary>
@@ -46,7 +51,9 @@ internal sealed class RevocableCallContext : ServerCallContext, IDisposable
 
     public X509Certificate2? ClientCertificate { get; }
 
-    /// <summary>The final status of the call. The initial value applies if no handler ever runs because the request could not be read.</summary>
+    /// <summary>
+    /// The final status of the call. The initial value applies if no handler ever runs because the request could not be read.
+    /// </summary>
     public Status FinalStatus { get; set; } = new(StatusCode.Internal, "The request could not be read.");
 
     /// <summary>The status with which the call was revoked, or null while the caller is still authorized.</summary>
@@ -58,14 +65,18 @@ internal sealed class RevocableCallContext : ServerCallContext, IDisposable
     public bool IsServerStopping => _stopping.IsCancellationRequested;
 
     /// <summary>Returns the instance that belongs to one of the gRPC package's call contexts.</summary>
-    public static RevocableCallContext From(ServerCallContext inner) => inner.GetHttpContext().Features.Get<RevocableCallContext>()!;   // the middleware sets this feature for every call
+    // The middleware sets this feature for every call.
+    public static RevocableCallContext From(ServerCallContext inner) => inner.GetHttpContext().Features.Get<RevocableCallContext>()!;
 
-    /// <summary>Attaches the gRPC package's context just before the handler runs. The deadline, status and trailers then come from that context.</summary>
+    /// <summary>
+    /// Attaches the gRPC package's context just before the handler runs. The deadline, status and trailers then come from that context.
+    /// </summary>
     public void AttachInnerContext(ServerCallContext inner)
     {
         _inner = inner;
         foreach (var entry in _trailers) inner.ResponseTrailers.Add(entry);
-        _innerCancellation = inner.CancellationToken.UnsafeRegister(static call => ((RevocableCallContext)call!).Cancel(), this);   // propagates the call's deadline
+        // Propagates the call's deadline.
+        _innerCancellation = inner.CancellationToken.UnsafeRegister(static call => ((RevocableCallContext)call!).Cancel(), this);
     }
 
     /// <summary>Terminates the call with the given status, regardless of what its handler returns.</summary>
@@ -83,7 +94,10 @@ internal sealed class RevocableCallContext : ServerCallContext, IDisposable
         _http.RequestAborted.UnsafeRegister(static action => ((Action)action!)(), action);
     }
 
-    /// <summary>Called after the gRPC package has ended the call. If it ended with an error, the client never sees the handler's response, so the unanswered callback runs.</summary>
+    /// <summary>
+    /// Called after the gRPC package has ended the call. If it ended with an error, the client never sees the handler's response, so the
+    /// unanswered callback runs.
+    /// </summary>
     public void OnCallEnded()
     {
         if (Status.StatusCode != StatusCode.OK) _onUnanswered?.Invoke();
@@ -105,7 +119,9 @@ internal sealed class RevocableCallContext : ServerCallContext, IDisposable
         {
             if (UnixPeer is { Peer: var peer }) return $"unix:pid={peer.ProcessId},uid={peer.UserId}";
             var (address, port) = (_http.Connection.RemoteIpAddress, _http.Connection.RemotePort);
-            return address?.AddressFamily == System.Net.Sockets.AddressFamily.InterNetworkV6 ? $"ipv6:[{address}]:{port}" : $"ipv4:{address}:{port}";
+            return address?.AddressFamily == System.Net.Sockets.AddressFamily.InterNetworkV6
+                ? $"ipv6:[{address}]:{port}"
+                : $"ipv4:{address}:{port}";
         }
     }
 
@@ -137,7 +153,8 @@ internal sealed class RevocableCallContext : ServerCallContext, IDisposable
 
     protected override Task WriteResponseHeadersAsyncCore(Metadata responseHeaders) => Inner.WriteResponseHeadersAsync(responseHeaders);
 
-    protected override ContextPropagationToken CreatePropagationTokenCore(ContextPropagationOptions? options) => throw new NotSupportedException();
+    protected override ContextPropagationToken CreatePropagationTokenCore(ContextPropagationOptions? options) =>
+        throw new NotSupportedException();
 
     private void Cancel()
     {
@@ -181,6 +198,7 @@ internal sealed class RevocableCallContext : ServerCallContext, IDisposable
         Add("unix_pid", (uint)peer.ProcessId);
         return new AuthContext("unix_uid", properties);
 
-        void Add(string name, uint value) => properties[name] = [AuthProperty.Create(name, Encoding.UTF8.GetBytes(value.ToString(CultureInfo.InvariantCulture)))];
+        void Add(string name, uint value) =>
+            properties[name] = [AuthProperty.Create(name, Encoding.UTF8.GetBytes(value.ToString(CultureInfo.InvariantCulture)))];
     }
 }

@@ -3,7 +3,10 @@ using System.Globalization;
 namespace Membership.Grpc.Server.Connections;
 
 /// <summary>The connection limits of one listener.</summary>
-/// <param name="Max">The maximum total number of connections. If too low, clients are rejected. If too high, idle connections can exhaust memory (about 50 KiB each).</param>
+/// <param name="Max">
+/// The maximum total number of connections. If too low, clients are rejected. If too high, idle connections can exhaust memory (about 50
+/// KiB each).
+/// </param>
 /// <param name="MaxPerSource">The maximum number of connections from one IP address, or from one user on a Unix socket.</param>
 public sealed record ConnectionLimits(int Max = 1024, int MaxPerSource = 128);
 
@@ -30,7 +33,8 @@ internal sealed class ConnectionLimiter(ConnectionLimits limits)
         {
             var sourceCount = _connectionsPerSource.GetValueOrDefault(source);
             reason = _count >= limits.Max ? FormatInvariant($"the listener has reached its limit of {limits.Max} connections")
-                : sourceCount >= limits.MaxPerSource ? FormatInvariant($"{source} has reached the per-source limit of {limits.MaxPerSource} connections")
+                : sourceCount >= limits.MaxPerSource
+                    ? FormatInvariant($"{source} has reached the per-source limit of {limits.MaxPerSource} connections")
                 : "";
             if (reason.Length > 0) return null;
             _connectionsPerSource[source] = sourceCount + 1;

@@ -13,9 +13,12 @@ using Microsoft.AspNetCore.Server.Kestrel.Https;
 
 namespace Membership.Grpc.Server.Tls;
 
-/// <summary>Listens for HTTP/2 over mutual TLS on one address. The handshake fails unless the client has a certificate from a trusted CA.</summary>
+/// <summary>
+/// Listens for HTTP/2 over mutual TLS on one address. The handshake fails unless the client has a certificate from a trusted CA.
+/// </summary>
 /// <remarks>
-/// The files of <paramref name="credentials"/> are checked for changes at each handshake. An established connection is closed when its certificate expires or its CA is no longer trusted.
+/// The files of <paramref name="credentials"/> are checked for changes at each handshake. An established connection is closed when its
+/// certificate expires or its CA is no longer trusted.
 /// </remarks>
 public sealed class TlsListener(IPEndPoint address, TlsCredentials credentials)
 {
@@ -41,14 +44,21 @@ public sealed class TlsListener(IPEndPoint address, TlsCredentials credentials)
     /// <summary>The number of connections that have completed their handshake.</summary>
     public int Count => _connections.Count;
 
-    /// <summary>Reloads the certificate files if they have changed, and closes the connections whose client certificate is no longer valid.</summary>
+    /// <summary>
+    /// Reloads the certificate files if they have changed, and closes the connections whose client certificate is no longer valid.
+    /// </summary>
     public void Refresh()
     {
         var identity = credentials.Refresh();
         foreach (var (connection, certificate) in _connections)
         {
-            if (identity.Vouches(certificate, connection.Items.TryGetValue(IntermediatesKey, out var intermediates) ? (X509Certificate2Collection?)intermediates : null)) continue;
-            Refused?.Invoke(FormatRemoteAddress(connection), $"its certificate ({certificate.Subject}) has expired or is no longer signed by a trusted CA");
+            if (identity.Vouches(
+                certificate,
+                connection.Items.TryGetValue(IntermediatesKey, out var intermediates) ? (X509Certificate2Collection?)intermediates : null))
+                continue;
+            Refused?.Invoke(
+                FormatRemoteAddress(connection),
+                $"its certificate ({certificate.Subject}) has expired or is no longer signed by a trusted CA");
             connection.Abort(new ConnectionAbortedException("The client's certificate is no longer valid."));
         }
     }
@@ -87,7 +97,8 @@ public sealed class TlsListener(IPEndPoint address, TlsCredentials credentials)
     {
         if (connection.Features.Get<ITlsConnectionFeature>()?.ClientCertificate is not { } certificate)
         {
-            Refused?.Invoke(FormatRemoteAddress(connection), "it has no certificate");   // defensive: the handshake already requires a certificate
+            // Defensive: the handshake already requires a certificate.
+            Refused?.Invoke(FormatRemoteAddress(connection), "it has no certificate");
             return;
         }
         _connections[connection] = certificate;
@@ -101,12 +112,20 @@ public sealed class TlsListener(IPEndPoint address, TlsCredentials credentials)
         }
     }
 
-    private bool ValidateClientCertificate(ConnectionContext connection, X509Certificate? certificate, X509Chain? chain, SslPolicyErrors errors)
+    private bool ValidateClientCertificate(
+        ConnectionContext connection, X509Certificate? certificate, X509Chain? chain, SslPolicyErrors errors)
     {
         if (errors == SslPolicyErrors.None)
         {
-            // The intermediate certificates are sent only in the handshake. Copy them, because the chain is disposed when this callback returns.
-            connection.Items[IntermediatesKey] = new X509Certificate2Collection((X509Certificate2[])[.. chain!.ChainElements.Skip(1).SkipLast(1).Select(static element => X509CertificateLoader.LoadCertificate(element.Certificate.RawDataMemory.Span))]);
+            // The intermediate certificates are sent only in the handshake. Copy them, because the chain is disposed when this callback
+            // returns.
+            connection.Items[IntermediatesKey] = new X509Certificate2Collection(
+                (X509Certificate2[])
+                [
+                    .. chain!.ChainElements.Skip(1)
+                        .SkipLast(1)
+                        .Select(static element => X509CertificateLoader.LoadCertificate(element.Certificate.RawDataMemory.Span)),
+                ]);
             return true;
         }
 

@@ -7,24 +7,30 @@ namespace Membership.Exploration.Cluster.Copying;
 /// <summary>Defines which objects the copies of an object graph share instead of duplicating.</summary>
 internal sealed record ObjectSharingRules
 {
-    /// <summary>Returns whether instances of a type can be shared, because they are immutable or change only in ways that no copy can observe.</summary>
+    /// <summary>
+    /// Returns whether instances of a type can be shared, because they are immutable or change only in ways that no copy can observe.
+    /// </summary>
     public required Func<Type, bool> IsShared { get; init; }
 
-    /// <summary>The size from which a byte array counts as a scratch buffer and is shared. While handling one input, the code always writes such a buffer before it reads it.</summary>
+    /// <summary>
+    /// The size from which a byte array counts as a scratch buffer and is shared. While handling one input, the code always writes such a
+    /// buffer before it reads it.
+    /// </summary>
     public int ScratchBytesMin { get; init; } = int.MaxValue;
 }
 
 /// <summary>A snapshot of an object graph, from which independent deep copies can be made in microseconds.</summary>
 /// <remarks>
-/// This works because protocol cores are plain state, without handles, threads or clocks. The graph is traversed once to record its objects and the target
-/// of every reference, so a copy costs one shallow copy per object and no lookups. Pooled objects (the items of a <see cref="Stack{T}"/>) and scratch
-/// buffers are shared between copies, so use only one copy at a time, on one thread.
+/// This works because protocol cores are plain state, without handles, threads or clocks. The graph is traversed once to record its objects
+/// and the target of every reference, so a copy costs one shallow copy per object and no lookups. Pooled objects (the items of a
+/// <see cref="Stack{T}"/>) and scratch buffers are shared between copies, so use only one copy at a time, on one thread.
 /// </remarks>
 internal sealed class ObjectGraphSnapshot<T>
     where T : class
 {
     private static readonly Func<object, object> ShallowCopy =
-        typeof(object).GetMethod("MemberwiseClone", BindingFlags.Instance | BindingFlags.NonPublic)!.CreateDelegate<Func<object, object>>(); // Every object has this method.
+        // Every object has this method.
+        typeof(object).GetMethod("MemberwiseClone", BindingFlags.Instance | BindingFlags.NonPublic)!.CreateDelegate<Func<object, object>>();
 
     private readonly ObjectSharingRules _rules;
     private readonly object[] _originals;
@@ -80,7 +86,8 @@ internal sealed class ObjectGraphSnapshot<T>
     }
 
     private static int ElementBytes(Array array) =>
-        (int)typeof(Unsafe).GetMethod(nameof(Unsafe.SizeOf))!.MakeGenericMethod(array.GetType().GetElementType()!).Invoke(null, null)!; // An array type has an element type.
+        // An array type has an element type.
+        (int)typeof(Unsafe).GetMethod(nameof(Unsafe.SizeOf))!.MakeGenericMethod(array.GetType().GetElementType()!).Invoke(null, null)!;
 
     /// <summary>The single traversal of the graph, which records its objects and references.</summary>
     private sealed class GraphTraversal(ObjectSharingRules rules)
@@ -95,7 +102,9 @@ internal sealed class ObjectGraphSnapshot<T>
 
         public List<int> Slots { get; } = [];
 
-        /// <summary>Registers an object and returns the one-based number of its copy, or 0 if it is null or shared between copies.</summary>
+        /// <summary>
+        /// Registers an object and returns the one-based number of its copy, or 0 if it is null or shared between copies.
+        /// </summary>
         public int Add(object? value, string fieldPath)
         {
             if (value is null || IsShared(value, fieldPath)) return 0;
@@ -111,7 +120,8 @@ internal sealed class ObjectGraphSnapshot<T>
             while (_unvisited.TryDequeue(out var next)) Fixups.Add(Visit(next));
             foreach (var pooledObject in _pooled)
             {
-                if (_numbers.ContainsKey(pooledObject)) throw new NotSupportedException($"a {pooledObject.GetType()} is in an object pool and in use at the same time");
+                if (_numbers.ContainsKey(pooledObject))
+                    throw new NotSupportedException($"a {pooledObject.GetType()} is in an object pool and in use at the same time");
             }
         }
 
@@ -130,7 +140,8 @@ internal sealed class ObjectGraphSnapshot<T>
             foreach (var target in layout.References(value))
             {
                 var fieldPath = layout.FormatFieldPath(reference++);
-                Slots.Add(IsStack(type) && target is Array { Length: > 0 } backingArray ? AddPoolArray(backingArray) : Add(target, fieldPath));
+                Slots.Add(
+                    IsStack(type) && target is Array { Length: > 0 } backingArray ? AddPoolArray(backingArray) : Add(target, fieldPath));
             }
             return (layout.ReferenceCount == 0 ? null : layout, false, start);
         }
@@ -151,7 +162,10 @@ internal sealed class ObjectGraphSnapshot<T>
             {
                 if (array.Rank != 1)
                 {
-                    foreach (var item in array) if (Add(item, type.ToString()) != 0) throw new NotSupportedException($"cannot copy the multidimensional array {type}, because its element {item} is not shared");
+                    foreach (var item in array)
+                        if (Add(item, type.ToString()) != 0)
+                            throw new NotSupportedException(
+                                $"cannot copy the multidimensional array {type}, because its element {item} is not shared");
                     return (null, false, start);
                 }
                 foreach (var item in array) Slots.Add(item is not null && _pooled.Contains(item) ? 0 : Add(item, type.ToString()));
@@ -171,7 +185,11 @@ internal sealed class ObjectGraphSnapshot<T>
         {
             if (value is string or Type or Pointer or Array { Length: 0 }) return true;
             if (value is Array { Rank: 1 } array && array is byte[] bytes && bytes.Length >= rules.ScratchBytesMin) return true;
-            if (value is Delegate call) return call.Target is null || IsShared(call.Target, fieldPath) || IsStateless(call.Target) ? true : throw new NotSupportedException($"cannot copy {fieldPath}: it is a delegate bound to {call.Target.GetType()}.{call.Method.Name}");
+            if (value is Delegate call)
+                return call.Target is null || IsShared(call.Target, fieldPath) || IsStateless(call.Target)
+                    ? true
+                    : throw new NotSupportedException(
+                        $"cannot copy {fieldPath}: it is a delegate bound to {call.Target.GetType()}.{call.Method.Name}");
             var type = value.GetType();
             return rules.IsShared(type) || type.Name.Contains("Comparer", StringComparison.Ordinal);
         }
@@ -180,7 +198,10 @@ internal sealed class ObjectGraphSnapshot<T>
 
         private static bool IsStack(Type type) => type.IsGenericType && type.GetGenericTypeDefinition() == typeof(Stack<>);
 
-        /// <summary>Rejects a non-empty hash table whose keys are hashed by identity, because its copy would still hold the hash codes of the original keys.</summary>
+        /// <summary>
+        /// Rejects a non-empty hash table whose keys are hashed by identity, because its copy would still hold the hash codes of the
+        /// original keys.
+        /// </summary>
         private static void RejectIdentityKeys(object value, Type type)
         {
             if (!type.IsGenericType) return;
@@ -188,7 +209,9 @@ internal sealed class ObjectGraphSnapshot<T>
             if (definition != typeof(Dictionary<,>) && definition != typeof(HashSet<>)) return;
             var key = type.GetGenericArguments()[0];
             if (key.IsValueType || key == typeof(string)) return;
-            if (key.GetMethod(nameof(GetHashCode), Type.EmptyTypes)!.DeclaringType == typeof(object) && ((IEnumerable)value).Cast<object>().Any()) throw new NotSupportedException($"cannot copy {type}: its keys are hashed by object identity");
+            if (key.GetMethod(nameof(GetHashCode), Type.EmptyTypes)!.DeclaringType == typeof(object)
+                && ((IEnumerable)value).Cast<object>().Any())
+                throw new NotSupportedException($"cannot copy {type}: its keys are hashed by object identity");
         }
     }
 }

@@ -6,12 +6,17 @@ using System.Runtime.CompilerServices;
 namespace Membership.Exploration.Cluster.Copying;
 
 /// <summary>Lists the reference fields of a type in a fixed order, including those nested in its struct fields.</summary>
-/// <remarks>The list is compiled into a method that overwrites those references. It uses Reflection.Emit, because expression trees cannot assign read-only fields.</remarks>
+/// <remarks>
+/// The list is compiled into a method that overwrites those references. It uses Reflection.Emit, because expression trees cannot assign
+/// read-only fields.
+/// </remarks>
 internal sealed class ReferenceLayout
 {
     private const BindingFlags Declared = BindingFlags.Instance | BindingFlags.Public | BindingFlags.NonPublic | BindingFlags.DeclaredOnly;
     private static readonly ConcurrentDictionary<Type, ReferenceLayout> Cache = [];
-    private static readonly MethodInfo ResolveReferenceMethod = typeof(ReferenceLayout).GetMethod(nameof(ResolveReference), BindingFlags.Static | BindingFlags.NonPublic)!; // The method is declared below.
+    // The method is declared below.
+    private static readonly MethodInfo ResolveReferenceMethod =
+        typeof(ReferenceLayout).GetMethod(nameof(ResolveReference), BindingFlags.Static | BindingFlags.NonPublic)!;
 
     private readonly FieldInfo[][] _paths;
     private readonly Type _type;
@@ -45,10 +50,16 @@ internal sealed class ReferenceLayout
     /// <summary>Returns the field path of a reference, for error messages.</summary>
     public string FormatFieldPath(int reference) => $"{_type.Name}.{string.Join('.', _paths[reference].Select(field => field.Name))}";
 
-    /// <summary>Redirects the references of a shallow copy to the other copies. Reference i is set to the copy with the one-based number <c>slots[start + i]</c>, and stays unchanged if that number is 0.</summary>
-    public void RedirectReferences(object copy, object[] copies, int[] slots, int start) => (_redirectObject ??= CompileForObject())(copy, copies, slots, start);
+    /// <summary>
+    /// Redirects the references of a shallow copy to the other copies. Reference i is set to the copy with the one-based number
+    /// <c>slots[start + i]</c>, and stays unchanged if that number is 0.
+    /// </summary>
+    public void RedirectReferences(object copy, object[] copies, int[] slots, int start) =>
+        (_redirectObject ??= CompileForObject())(copy, copies, slots, start);
 
-    /// <summary>Redirects the references in each element of an array of structs, as <see cref="RedirectReferences"/> does for an object.</summary>
+    /// <summary>
+    /// Redirects the references in each element of an array of structs, as <see cref="RedirectReferences"/> does for an object.
+    /// </summary>
     public void RedirectElementReferences(Array copy, object[] copies, int[] slots, int start)
     {
         _redirectElement ??= CompileForElement();
@@ -70,14 +81,17 @@ internal sealed class ReferenceLayout
 
     private Action<object, object[], int[], int> CompileForObject()
     {
-        var method = new DynamicMethod($"Fix{_type.Name}", null, [typeof(object), typeof(object[]), typeof(int[]), typeof(int)], _type.Module, skipVisibility: true);
+        var method = new DynamicMethod(
+            $"Fix{_type.Name}", null, [typeof(object), typeof(object[]), typeof(int[]), typeof(int)], _type.Module, skipVisibility: true);
         Emit(method.GetILGenerator());
         return method.CreateDelegate<Action<object, object[], int[], int>>();
     }
 
     private Delegate CompileForElement()
     {
-        var method = new DynamicMethod($"Fix{_type.Name}", null, [_type.MakeByRefType(), typeof(object[]), typeof(int[]), typeof(int)], _type.Module, skipVisibility: true);
+        var method = new DynamicMethod(
+            $"Fix{_type.Name}", null, [_type.MakeByRefType(), typeof(object[]), typeof(int[]), typeof(int)], _type.Module,
+            skipVisibility: true);
         Emit(method.GetILGenerator());
         return method.CreateDelegate(typeof(ElementRedirector<>).MakeGenericType(_type));
     }
@@ -123,7 +137,8 @@ internal static class ElementLoops
     private static readonly ConcurrentDictionary<Type, Action<Array, Delegate, object[], int[], int, int>> Cache = [];
 
     public static Action<Array, Delegate, object[], int[], int, int> ForType(Type element) => Cache.GetOrAdd(element, static key =>
-        typeof(ElementLoops).GetMethod(nameof(Loop), BindingFlags.Static | BindingFlags.NonPublic)!.MakeGenericMethod(key) // The method is declared below.
+        // The method is declared below.
+        typeof(ElementLoops).GetMethod(nameof(Loop), BindingFlags.Static | BindingFlags.NonPublic)!.MakeGenericMethod(key)
             .CreateDelegate<Action<Array, Delegate, object[], int[], int, int>>());
 
     private static void Loop<T>(Array array, Delegate fix, object[] copies, int[] slots, int start, int count)

@@ -20,8 +20,14 @@ internal sealed class HashingRules
     public required Dictionary<Type, Action<object, StateHasher>> CustomHashers { get; init; }
 }
 
-/// <summary>Hashes all state in an object graph that determines future behavior, with times relative to the current instant. Two states with the same hash are treated as equivalent.</summary>
-/// <remarks>Every field is hashed unless a rule excludes it, so new fields are included automatically. The graph is treated as a tree: an object that is reachable twice is hashed twice.</remarks>
+/// <summary>
+/// Hashes all state in an object graph that determines future behavior, with times relative to the current instant. Two states with the
+/// same hash are treated as equivalent.
+/// </summary>
+/// <remarks>
+/// Every field is hashed unless a rule excludes it, so new fields are included automatically. The graph is treated as a tree: an object
+/// that is reachable twice is hashed twice.
+/// </remarks>
 internal sealed class StateHasher(HashingRules rules)
 {
     private const BindingFlags Declared = BindingFlags.Instance | BindingFlags.Public | BindingFlags.NonPublic | BindingFlags.DeclaredOnly;
@@ -47,7 +53,10 @@ internal sealed class StateHasher(HashingRules rules)
         _hash = (high ^ low) + 0xE7037ED1A0B428DB;
     }
 
-    /// <summary>Hashes a time relative to the current instant. The special values for "never", "in the infinite past" and "not set" are hashed unchanged.</summary>
+    /// <summary>
+    /// Hashes a time relative to the current instant. The special values for "never", "in the infinite past" and "not set" are hashed
+    /// unchanged.
+    /// </summary>
     public void AddTime(long nanoseconds) => Add(nanoseconds is 0 or long.MaxValue or < 0 ? nanoseconds : nanoseconds - _now);
 
     public void AddBytes(ReadOnlySpan<byte> bytes)
@@ -66,7 +75,8 @@ internal sealed class StateHasher(HashingRules rules)
         }
         var type = value.GetType();
         if (rules.IgnoredTypes.Contains(type) || type.Name.Contains("Comparer", StringComparison.Ordinal)) return;
-        if (++_depth > DepthMax) throw new NotSupportedException($"{type} is nested more than {DepthMax} levels deep; the graph may contain a cycle");
+        if (++_depth > DepthMax)
+            throw new NotSupportedException($"{type} is nested more than {DepthMax} levels deep; the graph may contain a cycle");
         if (rules.CustomHashers.TryGetValue(type, out var customHasher)) customHasher(value, this);
         else if (value is string text) AddBytes(MemoryMarshal.AsBytes(text.AsSpan()));
         else if (value is Array array) AddArray(array, type.GetElementType()!); // An array type has an element type.
@@ -74,7 +84,8 @@ internal sealed class StateHasher(HashingRules rules)
         _depth--;
     }
 
-    private Action<object, StateHasher> GetHashFunction(Type type) => _hashFunctions.TryGetValue(type, out var known) ? known : _hashFunctions[type] = Compile(type);
+    private Action<object, StateHasher> GetHashFunction(Type type) =>
+        _hashFunctions.TryGetValue(type, out var known) ? known : _hashFunctions[type] = Compile(type);
 
     private void AddArray(Array array, Type element)
     {
@@ -89,7 +100,8 @@ internal sealed class StateHasher(HashingRules rules)
         }
         else
         {
-            if (!_elementHashFunctions.TryGetValue(element, out var walk)) _elementHashFunctions.Add(element, walk = CompileElement(element));
+            if (!_elementHashFunctions.TryGetValue(element, out var walk))
+                _elementHashFunctions.Add(element, walk = CompileElement(element));
             ElementHashLoops.ForElementType(element)(array, walk, this);
         }
     }
@@ -103,7 +115,8 @@ internal sealed class StateHasher(HashingRules rules)
 
     private Delegate CompileElement(Type type)
     {
-        var method = new DynamicMethod($"Hash{type.Name}", null, [type.MakeByRefType(), typeof(StateHasher)], type.Module, skipVisibility: true);
+        var method =
+            new DynamicMethod($"Hash{type.Name}", null, [type.MakeByRefType(), typeof(StateHasher)], type.Module, skipVisibility: true);
         Emit(method.GetILGenerator(), type, []);
         return method.CreateDelegate(typeof(ElementHasher<>).MakeGenericType(type));
     }
@@ -114,10 +127,14 @@ internal sealed class StateHasher(HashingRules rules)
         {
             foreach (var field in level.GetFields(Declared).OrderBy(field => field.MetadataToken))
             {
-                if (rules.IgnoredFields.Contains($"{GetNameWithoutArity(level)}.{field.Name}") || rules.IgnoredTypes.Contains(field.FieldType)) continue;
+                if (rules.IgnoredFields.Contains($"{GetNameWithoutArity(level)}.{field.Name}")
+                    || rules.IgnoredTypes.Contains(field.FieldType))
+                    continue;
                 FieldInfo[] fieldPath = [.. path, field];
-                if (field.FieldType == typeof(Instant)) EmitHashCall(il, [.. fieldPath, typeof(Instant).GetFields(Declared)[0]], AddTimeMethod, isNumber: false);
-                else if (field.FieldType.IsPrimitive || field.FieldType.IsEnum) EmitHashCall(il, fieldPath, AddNumberMethod, isNumber: true);
+                if (field.FieldType == typeof(Instant))
+                    EmitHashCall(il, [.. fieldPath, typeof(Instant).GetFields(Declared)[0]], AddTimeMethod, isNumber: false);
+                else if (field.FieldType.IsPrimitive || field.FieldType.IsEnum)
+                    EmitHashCall(il, fieldPath, AddNumberMethod, isNumber: true);
                 else if (field.FieldType.IsValueType) Emit(il, field.FieldType, fieldPath);
                 else EmitHashCall(il, fieldPath, AddObjectMethod, isNumber: false);
             }
@@ -143,7 +160,8 @@ internal sealed class StateHasher(HashingRules rules)
         private static readonly ConcurrentDictionary<Type, Action<Array, Delegate, StateHasher>> Cache = [];
 
         public static Action<Array, Delegate, StateHasher> ForElementType(Type element) => Cache.GetOrAdd(element, static key =>
-            typeof(ElementHashLoops).GetMethod(nameof(HashElements), BindingFlags.Static | BindingFlags.NonPublic)!.MakeGenericMethod(key) // The method is declared below.
+            // The method is declared below.
+            typeof(ElementHashLoops).GetMethod(nameof(HashElements), BindingFlags.Static | BindingFlags.NonPublic)!.MakeGenericMethod(key)
                 .CreateDelegate<Action<Array, Delegate, StateHasher>>());
 
         private static void HashElements<T>(Array array, Delegate walk, StateHasher hasher)

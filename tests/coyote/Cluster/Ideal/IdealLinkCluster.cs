@@ -31,13 +31,18 @@ internal sealed record FaultBudget
     public int MessagesPerSender { get; init; }
 
     /// <summary>The fault budget as text, for the suite's description.</summary>
-    public string Description => $"{CrashCount} crashes, {PartitionCount} partitions, {(LostMessageCount == 0 ? "nothing" : $"{LostMessageCount} {NodeEventFormatter.FormatEnumName(LostMessageKind)} messages")} lost, {EarlyTimerCount} timers that fire early, {2 * MessagesPerSender} messages";
+    public string Description =>
+        $"{CrashCount} crashes, {PartitionCount} partitions, {(LostMessageCount == 0 ? "nothing" : $"{LostMessageCount} {NodeEventFormatter.FormatEnumName(LostMessageKind)} messages")} lost, {EarlyTimerCount} timers that fire early, {2 * MessagesPerSender} messages";
 }
 
-/// <summary>A model of two or three nodes over ideal links. Each pair of nodes has a FIFO channel, and every change in reachability is reported at some later step.</summary>
+/// <summary>
+/// A model of two or three nodes over ideal links. Each pair of nodes has a FIFO channel, and every change in reachability is reported at
+/// some later step.
+/// </summary>
 /// <remarks>
-/// The model is small enough for a bounded exhaustive search. In one step, the first message of a channel arrives, a node learns that a peer is reachable or unreachable,
-/// time advances to the earliest timer, or a fault occurs. Time advances only when nothing is in flight, except for <see cref="FaultBudget.EarlyTimerCount"/>.
+/// The model is small enough for a bounded exhaustive search. In one step, the first message of a channel arrives, a node learns that a
+/// peer is reachable or unreachable, time advances to the earliest timer, or a fault occurs. Time advances only when nothing is in flight,
+/// except for <see cref="FaultBudget.EarlyTimerCount"/>.
 /// </remarks>
 internal sealed class IdealLinkCluster
 {
@@ -69,14 +74,27 @@ internal sealed class IdealLinkCluster
     public IdealLinkCluster(int nodes)
     {
         Nodes = new NodeTable(Enumerable.Range(1, nodes).Select(number => new NodeId((ushort)number)));
-        _totem = new TotemOptions { Nodes = Nodes, Self = Nodes[0], FramesInFlightMax = 64, FlowControlWindowBytes = 8000, BytesPerTokenVisitMax = 4000, SendQueueBytesMax = 2000, MessageBytesMax = 1000 };
+        _totem = new TotemOptions
+        {
+            Nodes = Nodes,
+            Self = Nodes[0],
+            FramesInFlightMax = 64,
+            FlowControlWindowBytes = 8000,
+            BytesPerTokenVisitMax = 4000,
+            SendQueueBytesMax = 2000,
+            MessageBytesMax = 1000,
+        };
         _quorum = new QuorumOptions { Self = Nodes[0], Voters = [.. Nodes.ToNodeIds(Nodes.All).Select(node => new Voter(node, 1))] };
-        (_channels, _notifications, _isPathBlocked) = (new Queue<Packet>[nodes * nodes], new Queue<ReachabilityChange>[nodes * nodes], new bool[nodes, nodes]);
+        (_channels, _notifications, _isPathBlocked) =
+            (new Queue<Packet>[nodes * nodes], new Queue<ReachabilityChange>[nodes * nodes], new bool[nodes, nodes]);
         for (var channel = 0; channel < _channels.Length; channel++) (_channels[channel], _notifications[channel]) = (new(), new());
         _nodes = [.. Enumerable.Range(0, nodes).Select(position => new IdealLinkNode(this, position))];
     }
 
-    /// <summary>A message in a channel: either a ring packet (Bytes) or a connectivity report (Row), which lists the nodes that the sender can reach.</summary>
+    /// <summary>
+    /// A message in a channel: either a ring packet (Bytes) or a connectivity report (Row), which lists the nodes that the sender can
+    /// reach.
+    /// </summary>
     private readonly record struct Packet(byte[] Bytes, IncarnationId Incarnation, NodeSet? ReportedReachableNodes)
     {
         public PacketKind Kind => ReportedReachableNodes is null ? (PacketKind)Bytes[0] : default;
@@ -115,7 +133,8 @@ internal sealed class IdealLinkCluster
 
     public void Send(IdealLinkNode from, int to, ReadOnlySpan<byte> packet)
     {
-        if (!_isPathBlocked[from.Position, to] && _nodes[to].IsUp) _channels[GetChannelIndex(from.Position, to)].Enqueue(new Packet(packet.ToArray(), from.CurrentIncarnationId, null));
+        if (!_isPathBlocked[from.Position, to] && _nodes[to].IsUp)
+            _channels[GetChannelIndex(from.Position, to)].Enqueue(new Packet(packet.ToArray(), from.CurrentIncarnationId, null));
     }
 
     /// <summary>Sends a node's connectivity report to the peers that it can reach.</summary>
@@ -123,7 +142,8 @@ internal sealed class IdealLinkCluster
     {
         foreach (var to in reached.Without(from.Position))
         {
-            if (!_isPathBlocked[from.Position, to] && _nodes[to].IsUp) _channels[GetChannelIndex(from.Position, to)].Enqueue(new Packet([], from.CurrentIncarnationId, reached));
+            if (!_isPathBlocked[from.Position, to] && _nodes[to].IsUp)
+                _channels[GetChannelIndex(from.Position, to)].Enqueue(new Packet([], from.CurrentIncarnationId, reached));
         }
     }
 
@@ -137,11 +157,20 @@ internal sealed class IdealLinkCluster
 
     private Action<string>? _traceSink;
 
-    /// <summary>Runs one iteration. It ends when the cluster is idle and the explorer injects no further fault, or when the explorer reaches a state that it has already seen.</summary>
+    /// <summary>
+    /// Runs one iteration. It ends when the cluster is idle and the explorer injects no further fault, or when the explorer reaches a state
+    /// that it has already seen.
+    /// </summary>
     public void Explore(IExploration exploration, FaultBudget faults, StateHasher hasher)
     {
         if (exploration.IsLogging) _traceSink = exploration.Log;
-        var remaining = new RemainingFaults { Crashes = faults.CrashCount, Partitions = faults.PartitionCount, Losses = faults.LostMessageCount, EarlyTimers = faults.EarlyTimerCount };
+        var remaining = new RemainingFaults
+        {
+            Crashes = faults.CrashCount,
+            Partitions = faults.PartitionCount,
+            Losses = faults.LostMessageCount,
+            EarlyTimers = faults.EarlyTimerCount,
+        };
         Span<byte> payload = stackalloc byte[4];
         for (var i = 0; i < faults.MessagesPerSender; i++)
         {
@@ -154,7 +183,8 @@ internal sealed class IdealLinkCluster
         Span<int> positions = stackalloc int[IdsMax];
         for (_steps = 0; ; _steps++)
         {
-            exploration.Assert(_steps < StepsMax, $"I14: the nodes that can reach each other have not formed one view after {StepsMax} steps");
+            exploration.Assert(
+                _steps < StepsMax, $"I14: the nodes that can reach each other have not formed one view after {StepsMax} steps");
             var count = CollectEnabledSteps(faults, remaining, ids, positions);
             exploration.Assert(count > 0, "the model is deadlocked: no step is enabled, but the cluster has not converged");
             var chosen = count == 1 ? ids[0] : ids[exploration.PickNext(ids[..count], positions[..count])];
@@ -173,7 +203,10 @@ internal sealed class IdealLinkCluster
         CheckFinalHistory(exploration);
     }
 
-    /// <summary>Runs the checks on the complete history, which require that no delivery is outstanding. Only converged iterations get here, because the explorer aborts those that hit a bound or a known state.</summary>
+    /// <summary>
+    /// Runs the checks on the complete history, which require that no delivery is outstanding. Only converged iterations get here, because
+    /// the explorer aborts those that hit a bound or a known state.
+    /// </summary>
     private void CheckFinalHistory(IExploration exploration)
     {
         List<int> up = [];
@@ -201,7 +234,10 @@ internal sealed class IdealLinkCluster
         public bool IsPartitioned { get; set; }
     }
 
-    /// <summary>Lists the enabled steps and returns their count. Messages and notifications come first, in node order, then time, then faults. The first entry is the default, fault-free choice.</summary>
+    /// <summary>
+    /// Lists the enabled steps and returns their count. Messages and notifications come first, in node order, then time, then faults. The
+    /// first entry is the default, fault-free choice.
+    /// </summary>
     private int CollectEnabledSteps(FaultBudget faults, RemainingFaults remaining, Span<int> ids, Span<int> positions)
     {
         var count = 0;
@@ -211,11 +247,15 @@ internal sealed class IdealLinkCluster
         {
             for (var from = 0; from < size; from++)
             {
-                if (_notifications[GetChannelIndex(from, to)].Count > 0) (ids[count], positions[count++]) = (NotifyId + (from * size) + to, to);
+                if (_notifications[GetChannelIndex(from, to)].Count > 0)
+                    (ids[count], positions[count++]) = (NotifyId + (from * size) + to, to);
                 if (_channels[GetChannelIndex(from, to)].Count > 0) (ids[count], positions[count++]) = (DeliverId + (from * size) + to, to);
             }
         }
-        var hasConverged = isQuiet && (remaining.IsPartitioned ? HasConverged(NodeSet.FromPosition(0)) && HasConverged(Nodes.All.Without(0)) : HasConverged(Nodes.All));
+        var hasConverged = isQuiet
+            && (remaining.IsPartitioned
+                ? HasConverged(NodeSet.FromPosition(0)) && HasConverged(Nodes.All.Without(0))
+                : HasConverged(Nodes.All));
         if (hasConverged) (ids[count], positions[count++]) = (remaining.IsPartitioned ? HealId : EndId, size);
         if ((isQuiet && !hasConverged) || (!isQuiet && remaining.EarlyTimers > 0)) (ids[count], positions[count++]) = (TimeId, size);
         if (remaining.Crashes > 0)
@@ -227,7 +267,8 @@ internal sealed class IdealLinkCluster
         if (remaining.Losses == 0) return count;
         for (var channel = 0; channel < size * size; channel++)
         {
-            if (_channels[channel].TryPeek(out var packet) && packet.Kind == ToPacketKind(faults.LostMessageKind)) (ids[count], positions[count++]) = (LoseId + channel, channel % size);
+            if (_channels[channel].TryPeek(out var packet) && packet.Kind == ToPacketKind(faults.LostMessageKind))
+                (ids[count], positions[count++]) = (LoseId + channel, channel % size);
         }
         return count;
     }
@@ -291,7 +332,8 @@ internal sealed class IdealLinkCluster
         if (earliest > Now) Now = earliest;
         foreach (var node in _nodes)
         {
-            if (node.Ring is not { } ring || (ring.NextDeadline > Now && node.Quorum!.NextDeadline > Now)) continue; // Ring and Quorum are null together.
+            // Ring and Quorum are null together.
+            if (node.Ring is not { } ring || (ring.NextDeadline > Now && node.Quorum!.NextDeadline > Now)) continue;
             node.Tick();
             return;
         }
@@ -325,7 +367,8 @@ internal sealed class IdealLinkCluster
     private void QueueNotification(IdealLinkNode observer, IdealLinkNode peer, bool isReachable)
     {
         if (observer == peer || !observer.IsUp || (isReachable && !peer.IsUp)) return;
-        _notifications[GetChannelIndex(peer.Position, observer.Position)].Enqueue(new ReachabilityChange(peer.CurrentIncarnationId, isReachable));
+        _notifications[GetChannelIndex(peer.Position, observer.Position)]
+            .Enqueue(new ReachabilityChange(peer.CurrentIncarnationId, isReachable));
     }
 
     private void FinishReservations()
@@ -337,7 +380,9 @@ internal sealed class IdealLinkCluster
 
     private int GetChannelIndex(int from, int to) => (from * _nodes.Length) + to;
 
-    /// <summary>Returns whether time may advance: nothing is in flight, or only a token that has completed several idle rotations.</summary>
+    /// <summary>
+    /// Returns whether time may advance: nothing is in flight, or only a token that has completed several idle rotations.
+    /// </summary>
     private bool IsQuiet()
     {
         foreach (var queue in _notifications) if (queue.Count > 0) return false;
@@ -350,7 +395,10 @@ internal sealed class IdealLinkCluster
         return packets == 0 || (packets == 1 && _consecutiveTokenHops >= IdleRotationsMax * _nodes.Length);
     }
 
-    /// <summary>Returns whether the running nodes of a partition share a view of exactly those nodes, have delivered equally many messages in it, and have nothing outstanding. Empty channels alone prove nothing, because the token may have been lost.</summary>
+    /// <summary>
+    /// Returns whether the running nodes of a partition share a view of exactly those nodes, have delivered equally many messages in it,
+    /// and have nothing outstanding. Empty channels alone prove nothing, because the token may have been lost.
+    /// </summary>
     private bool HasConverged(NodeSet partition)
     {
         IdealLinkNode? first = null;
@@ -361,18 +409,25 @@ internal sealed class IdealLinkCluster
             if (!node.IsUp) continue;
             up++;
             first ??= node;
-            if (!IsIdle(node) || node.View!.Id != first.View!.Id || node.DeliveredInViewCount != first.DeliveredInViewCount) return false; // An idle node has a view.
+            // An idle node has a view.
+            if (!IsIdle(node) || node.View!.Id != first.View!.Id || node.DeliveredInViewCount != first.DeliveredInViewCount) return false;
         }
         return first is null || first.View!.Members.Count == up; // An idle node has a view.
     }
 
-    private static bool IsIdle(IdealLinkNode node) => node is { View: not null, OutstandingMessageCount: 0, Ring: { State: TotemState.Operational, QueuedMessages: 0 }, Quorum.State.IsSynchronizing: false };
+    private static bool IsIdle(IdealLinkNode node) =>
+        node is
+        {
+            View: not null, OutstandingMessageCount: 0, Ring: { State: TotemState.Operational, QueuedMessages: 0 },
+            Quorum.State.IsSynchronizing: false
+        };
 
     private ulong HashClusterState(RemainingFaults remaining, StateHasher hasher)
     {
         foreach (var node in _nodes) node.RefreshStateHash(hasher);
         hasher.Begin(Now);
-        hasher.Add((uint)remaining.Crashes | ((uint)remaining.Partitions << 4) | ((uint)remaining.Losses << 8) | ((uint)remaining.EarlyTimers << 12) | (remaining.IsPartitioned ? 1u << 16 : 0) | ((uint)_consecutiveTokenHops << 20));
+        hasher.Add((uint)remaining.Crashes | ((uint)remaining.Partitions << 4) | ((uint)remaining.Losses << 8)
+            | ((uint)remaining.EarlyTimers << 12) | (remaining.IsPartitioned ? 1u << 16 : 0) | ((uint)_consecutiveTokenHops << 20));
         foreach (var node in _nodes) hasher.Add((long)node.StateHash);
         foreach (var channel in _channels)
         {

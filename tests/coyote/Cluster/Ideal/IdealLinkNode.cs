@@ -7,7 +7,10 @@ using Membership.Virtual;
 
 namespace Membership.Exploration.Cluster.Ideal;
 
-/// <summary>The ring and quorum cores of one node, without the link layer. The model reports reachability directly, so there is no encryption and there are no heartbeats.</summary>
+/// <summary>
+/// The ring and quorum cores of one node, without the link layer. The model reports reachability directly, so there is no encryption and
+/// there are no heartbeats.
+/// </summary>
 internal sealed class IdealLinkNode : ITotemEffects, IQuorumEffects
 {
     private readonly IdealLinkCluster _cluster;
@@ -31,13 +34,20 @@ internal sealed class IdealLinkNode : ITotemEffects, IQuorumEffects
     /// <summary>The last regular view that this incarnation installed.</summary>
     public View? View { get; private set; }
 
-    /// <summary>A running hash of this incarnation's views and deliveries, in order. It is part of the state, because the history checks depend on those events.</summary>
+    /// <summary>
+    /// A running hash of this incarnation's views and deliveries, in order. It is part of the state, because the history checks depend on
+    /// those events.
+    /// </summary>
     public ulong HistoryHash { get; private set; }
 
-    /// <summary>A running hash of the submitted payloads. Together with the send queue's counters, it identifies the queue's content.</summary>
+    /// <summary>
+    /// A running hash of the submitted payloads. Together with the send queue's counters, it identifies the queue's content.
+    /// </summary>
     public ulong SubmittedPayloadsHash { get; private set; }
 
-    /// <summary>The number of this node's accepted messages, including quorum messages, that it has neither delivered nor reported as failed.</summary>
+    /// <summary>
+    /// The number of this node's accepted messages, including quorum messages, that it has neither delivered nor reported as failed.
+    /// </summary>
     public int OutstandingMessageCount { get; private set; }
 
     /// <summary>The number of messages delivered in <see cref="View"/>.</summary>
@@ -88,7 +98,10 @@ internal sealed class IdealLinkNode : ITotemEffects, IQuorumEffects
 
     public void OnReachabilityChanged(int peer, IncarnationId boot, bool isReachable)
     {
-        Ring!.OnPeerStateChanged(_cluster.Now, _cluster.Nodes[peer], boot, isReachable ? PeerState.Reachable : PeerState.Dead, isReachable ? PeerChangeReason.Handshake : PeerChangeReason.Silent, this); // The node is running.
+        // The node is running.
+        Ring!.OnPeerStateChanged(
+            _cluster.Now, _cluster.Nodes[peer], boot, isReachable ? PeerState.Reachable : PeerState.Dead,
+            isReachable ? PeerChangeReason.Handshake : PeerChangeReason.Silent, this);
         ReachableNodes = isReachable ? ReachableNodes.With(peer) : ReachableNodes.Without(peer);
         _cluster.SendConnectivityReport(this, ReachableNodes);
         FlushSubmissions();
@@ -107,7 +120,9 @@ internal sealed class IdealLinkNode : ITotemEffects, IQuorumEffects
         if (result.Status != SubmitStatus.Accepted) return;
         OutstandingMessageCount++;
         SubmittedPayloadsHash = KeyedHashCipherSuite.ComputeHash(SubmittedPayloadsHash, payload);
-        _cluster.History.RecordSend(IncarnationIndex, _cluster.Now.Nanoseconds, result.Counter, KeyedHashCipherSuite.ComputeHash(0, payload), payload.Length, level);
+        _cluster.History.RecordSend(
+            IncarnationIndex, _cluster.Now.Nanoseconds, result.Counter, KeyedHashCipherSuite.ComputeHash(0, payload), payload.Length,
+            level);
         ring.FlushSubmittedMessages(_cluster.Now, this);
         FlushSubmissions();
     }
@@ -136,11 +151,14 @@ internal sealed class IdealLinkNode : ITotemEffects, IQuorumEffects
 
     void ITotemEffects.Deliver(in Delivery delivery, ReadOnlySpan<byte> payload)
     {
-        HistoryHash = KeyedHashCipherSuite.ComputeHash(HistoryHash ^ delivery.Seq.Value ^ (delivery.Counter << 20) ^ ((ulong)delivery.Sender.Value << 40), payload);
+        HistoryHash = KeyedHashCipherSuite.ComputeHash(
+            HistoryHash ^ delivery.Seq.Value ^ (delivery.Counter << 20) ^ ((ulong)delivery.Sender.Value << 40), payload);
         DeliveredInViewCount++;
         if (delivery.Sender == _cluster.Nodes[Position]) OutstandingMessageCount--;
         if (delivery.Service == RingServiceId.Quorum) Quorum!.OnMessage(_cluster.Now, delivery, payload, this); // The node is running.
-        else _cluster.History.RecordDelivery(IncarnationIndex, _cluster.Now.Nanoseconds, delivery, KeyedHashCipherSuite.ComputeHash(0, payload), payload.Length);
+        else
+            _cluster.History.RecordDelivery(
+                IncarnationIndex, _cluster.Now.Nanoseconds, delivery, KeyedHashCipherSuite.ComputeHash(0, payload), payload.Length);
     }
 
     void ITotemEffects.InstallView(View view)
@@ -194,7 +212,8 @@ internal sealed class IdealLinkNode : ITotemEffects, IQuorumEffects
 
     void IQuorumEffects.Submit(ReadOnlySpan<byte> payload)
     {
-        if (Ring!.Submit(payload, DeliveryLevel.Agreed, RingServiceId.Quorum).Status == SubmitStatus.Accepted) OutstandingMessageCount++; // The node is running.
+        // The node is running.
+        if (Ring!.Submit(payload, DeliveryLevel.Agreed, RingServiceId.Quorum).Status == SubmitStatus.Accepted) OutstandingMessageCount++;
         SubmittedPayloadsHash = KeyedHashCipherSuite.ComputeHash(SubmittedPayloadsHash, payload);
         _hasSubmitted = true;
     }
@@ -214,7 +233,9 @@ internal sealed class IdealLinkNode : ITotemEffects, IQuorumEffects
     /// <summary>The hash of all state that determines this node's future behavior, as of the last <see cref="RefreshStateHash"/>.</summary>
     public ulong StateHash { get; private set; }
 
-    /// <summary>Recomputes <see cref="StateHash"/> if the node has handled an input or time has advanced since the last computation.</summary>
+    /// <summary>
+    /// Recomputes <see cref="StateHash"/> if the node has handled an input or time has advanced since the last computation.
+    /// </summary>
     public void RefreshStateHash(StateHasher hasher)
     {
         if (!_isHashStale && _hashedAt == _cluster.Now) return;

@@ -20,19 +20,34 @@ public sealed class IdealLinkSuites : ISuiteProvider
         CreateSuite("ideal-crash-2", 2, isFormed: true, new FaultBudget { CrashCount = 1, MessagesPerSender = 1, EarlyTimerCount = 1 }),
         CreateSuite("ideal-cut-2", 2, isFormed: true, new FaultBudget { PartitionCount = 1, MessagesPerSender = 1 }),
         CreateSuite("ideal-loss-join-2", 2, isFormed: false, new FaultBudget { LostMessageKind = DatagramKind.Join, LostMessageCount = 2 }),
-        CreateSuite("ideal-loss-commit-token-2", 2, isFormed: false, new FaultBudget { LostMessageKind = DatagramKind.CommitToken, LostMessageCount = 2 }),
-        CreateSuite("ideal-loss-token-2", 2, isFormed: true, new FaultBudget { LostMessageKind = DatagramKind.Token, LostMessageCount = 2, MessagesPerSender = 1 }),
-        CreateSuite("ideal-loss-data-2", 2, isFormed: true, new FaultBudget { LostMessageKind = DatagramKind.Data, LostMessageCount = 2, MessagesPerSender = 1 }),
+        CreateSuite(
+            "ideal-loss-commit-token-2", 2, isFormed: false,
+            new FaultBudget { LostMessageKind = DatagramKind.CommitToken, LostMessageCount = 2 }),
+        CreateSuite(
+            "ideal-loss-token-2", 2, isFormed: true,
+            new FaultBudget { LostMessageKind = DatagramKind.Token, LostMessageCount = 2, MessagesPerSender = 1 }),
+        CreateSuite(
+            "ideal-loss-data-2", 2, isFormed: true,
+            new FaultBudget { LostMessageKind = DatagramKind.Data, LostMessageCount = 2, MessagesPerSender = 1 }),
         CreateSuite("ideal-formation-3", 3, isFormed: false, new FaultBudget { EarlyTimerCount = 1 }),
         CreateSuite("ideal-crash-3", 3, isFormed: true, new FaultBudget { CrashCount = 1, MessagesPerSender = 1, EarlyTimerCount = 1 }),
         CreateSuite("ideal-cut-3", 3, isFormed: true, new FaultBudget { PartitionCount = 1, MessagesPerSender = 1 }),
         CreateSuite("ideal-loss-join-3", 3, isFormed: false, new FaultBudget { LostMessageKind = DatagramKind.Join, LostMessageCount = 2 }),
-        CreateSuite("ideal-loss-commit-token-3", 3, isFormed: false, new FaultBudget { LostMessageKind = DatagramKind.CommitToken, LostMessageCount = 2 }),
-        CreateSuite("ideal-loss-token-3", 3, isFormed: true, new FaultBudget { LostMessageKind = DatagramKind.Token, LostMessageCount = 2, MessagesPerSender = 1 }),
-        CreateSuite("ideal-loss-data-3", 3, isFormed: true, new FaultBudget { LostMessageKind = DatagramKind.Data, LostMessageCount = 2, MessagesPerSender = 1 }),
+        CreateSuite(
+            "ideal-loss-commit-token-3", 3, isFormed: false,
+            new FaultBudget { LostMessageKind = DatagramKind.CommitToken, LostMessageCount = 2 }),
+        CreateSuite(
+            "ideal-loss-token-3", 3, isFormed: true,
+            new FaultBudget { LostMessageKind = DatagramKind.Token, LostMessageCount = 2, MessagesPerSender = 1 }),
+        CreateSuite(
+            "ideal-loss-data-3", 3, isFormed: true,
+            new FaultBudget { LostMessageKind = DatagramKind.Data, LostMessageCount = 2, MessagesPerSender = 1 }),
     ];
 
-    /// <summary>The delay bound for three-node models: how far a schedule may deviate from the default order, counting one for each alternative that a choice skips. Two-node models have no bound.</summary>
+    /// <summary>
+    /// The delay bound for three-node models: how far a schedule may deviate from the default order, counting one for each alternative that
+    /// a choice skips. Two-node models have no bound.
+    /// </summary>
     private static readonly int ThreeNodeDelayBound = Environment.GetEnvironmentVariable("MEMBERSHIP_TEST_DEPTH") == "deep" ? 4 : 3;
 
     private const long IterationsMax = 200_000;
@@ -67,18 +82,27 @@ public sealed class IdealLinkSuites : ISuiteProvider
     private static ObjectSharingRules Sharing { get; } = new()
     {
         IsShared = type =>
-            type == typeof(NodeTable) || type == typeof(View) || type == typeof(QuorumRecord) || type == typeof(VotingConfiguration) || type == typeof(VoterSet) || type == typeof(ClusterConfigurationState) ||
+            type == typeof(NodeTable) || type == typeof(View) || type == typeof(QuorumRecord) || type == typeof(VotingConfiguration) ||
+            type == typeof(VoterSet) || type == typeof(ClusterConfigurationState) ||
             type == typeof(TotemOptions) || type == typeof(QuorumOptions),
     };
 
     private static HashingRules Hashing { get; } = new()
     {
-        IgnoredTypes = [typeof(NodeTable), typeof(TotemOptions), typeof(QuorumOptions), typeof(VoterSet), typeof(ClusterConfigurationState), typeof(TotemCounters), typeof(FramePool), typeof(MembershipCliqueFinder), typeof(ConnectivityMatrix), typeof(QuorumLease)],
+        IgnoredTypes =
+        [
+            typeof(NodeTable), typeof(TotemOptions), typeof(QuorumOptions), typeof(VoterSet), typeof(ClusterConfigurationState),
+            typeof(TotemCounters), typeof(FramePool), typeof(MembershipCliqueFinder), typeof(ConnectivityMatrix), typeof(QuorumLease),
+        ],
         IgnoredFields =
         [
-            "TimerTable._earliest", "TimerTable._isStale", "TotemNode._packet", "TotemNode._incoming", "TotemNode._receivedJoin", "TotemNode._receivedCommit",
-            "NodeText._withIds", "List._version", "Queue._version", "SortedSet.version", "SortedDictionary._keys", "SortedDictionary._values", "QuorumNode.<MalformedCount>k__BackingField",
-            "TotemNode._passedAt", "QuorumNode._confirmedRing", "QuorumNode._confirmedSince", "QuorumNode._allMembersContinued", "QuorumNode._carriedExclusiveFrom", // These affect only the lease times.
+            "TimerTable._earliest", "TimerTable._isStale", "TotemNode._packet", "TotemNode._incoming", "TotemNode._receivedJoin",
+            "TotemNode._receivedCommit",
+            "NodeText._withIds", "List._version", "Queue._version", "SortedSet.version", "SortedDictionary._keys",
+            "SortedDictionary._values", "QuorumNode.<MalformedCount>k__BackingField",
+            // These affect only the lease times.
+            "TotemNode._passedAt", "QuorumNode._confirmedRing", "QuorumNode._confirmedSince", "QuorumNode._allMembersContinued",
+            "QuorumNode._carriedExclusiveFrom",
         ],
         CustomHashers = new()
         {

@@ -7,7 +7,9 @@ namespace Membership.Exploration.Cluster.Ideal;
 /// <summary>Tests the exhaustive search of the small models, and the state hashing and copying that it relies on.</summary>
 public class IdealTests
 {
-    /// <summary>Pins the number of schedules, because a drop can mean that the search has lost coverage. Update the numbers after a protocol change.</summary>
+    /// <summary>
+    /// Pins the number of schedules, because a drop can mean that the search has lost coverage. Update the numbers after a protocol change.
+    /// </summary>
     [Theory]
     [InlineData("ideal-formation-2", 1260)]
     [InlineData("ideal-crash-2", 435)]
@@ -29,7 +31,8 @@ public class IdealTests
     [Fact]
     public void State_hash_covers_every_field_not_ignored_and_uses_relative_times()
     {
-        var hasher = new StateHasher(new HashingRules { IgnoredTypes = [typeof(Version)], IgnoredFields = ["Sample._scratch"], CustomHashers = [] });
+        var hasher =
+            new StateHasher(new HashingRules { IgnoredTypes = [typeof(Version)], IgnoredFields = ["Sample._scratch"], CustomHashers = [] });
         var plain = new Sample();
 
         Assert.Equal(HashOf(plain, 0), HashOf(new Sample(), 0));
@@ -53,7 +56,8 @@ public class IdealTests
     public void Snapshot_copy_shares_no_mutable_state_and_preserves_aliasing()
     {
         var inner = new Sample { Number = 5 };
-        var original = new Sample { Inner = inner, Others = { ["a"] = inner, ["b"] = new Sample() }, Pairs = [(inner, 1), (new Sample(), 2)] };
+        var original =
+            new Sample { Inner = inner, Others = { ["a"] = inner, ["b"] = new Sample() }, Pairs = [(inner, 1), (new Sample(), 2)] };
         var snapshot = new ObjectGraphSnapshot<Sample>(original, new ObjectSharingRules { IsShared = type => type == typeof(Version) });
 
         var copy = snapshot.Copy();
@@ -76,7 +80,8 @@ public class IdealTests
         var sample = new Sample { Number = 3 };
         var holder = new Holder { Call = () => sample.Number };
 
-        var exception = Assert.Throws<NotSupportedException>(() => new ObjectGraphSnapshot<Holder>(holder, new ObjectSharingRules { IsShared = _ => false }));
+        var exception = Assert.Throws<NotSupportedException>(
+            () => new ObjectGraphSnapshot<Holder>(holder, new ObjectSharingRules { IsShared = _ => false }));
 
         Assert.Contains("Holder", exception.Message, StringComparison.Ordinal);
     }

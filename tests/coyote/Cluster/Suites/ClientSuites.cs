@@ -3,15 +3,19 @@ using Membership.Virtual;
 
 namespace Membership.Exploration.Cluster.Suites;
 
-/// <summary>Suites in which clients join, leave, stall and disappear during view changes, and suites that rotate the cluster key under traffic.</summary>
+/// <summary>
+/// Suites in which clients join, leave, stall and disappear during view changes, and suites that rotate the cluster key under traffic.
+/// </summary>
 internal static class ClientSuites
 {
-    private const string GroupSafety = "I33 to I40: all group members see the same sequence of changes and messages, the reported reasons are correct, only clients that joined are members, and every sender learns the outcome of its messages";
+    private const string GroupSafety =
+        "I33 to I40: all group members see the same sequence of changes and messages, the reported reasons are correct, only clients that joined are members, and every sender learns the outcome of its messages";
 
     public static IEnumerable<ClusterSuite> All =>
     [
         new ClusterSuite(
-            "sessions", GroupSafety, "all nodes agree on the groups, whose members are the clients that joined", new ClusterTemplate { Options = ClusterTemplate.ThreeNodeOptions },
+            "sessions", GroupSafety, "all nodes agree on the groups, whose members are the clients that joined",
+            new ClusterTemplate { Options = ClusterTemplate.ThreeNodeOptions },
             run =>
             {
                 OfferSessionRequests(run, 10);
@@ -19,7 +23,8 @@ internal static class ClientSuites
                 run.HealAndAwaitConvergence();
             }),
         new ClusterSuite(
-            "sessions-across-views", GroupSafety, "all nodes agree on the groups, whose members are the clients that joined", new ClusterTemplate { Options = ClusterTemplate.ThreeNodeOptions },
+            "sessions-across-views", GroupSafety, "all nodes agree on the groups, whose members are the clients that joined",
+            new ClusterTemplate { Options = ClusterTemplate.ThreeNodeOptions },
             run =>
             {
                 OfferSessionRequests(run, 8);
@@ -29,7 +34,9 @@ internal static class ClientSuites
                 run.HealAndAwaitConvergence();
             }),
         new ClusterSuite(
-            "slow-and-vanishing-clients", GroupSafety + "; a node that is slowed down by its clients, or whose clients die, does not disrupt other nodes", "all nodes agree on the groups, whose members are the clients that joined",
+            "slow-and-vanishing-clients",
+            GroupSafety + "; a node that is slowed down by its clients, or whose clients die, does not disrupt other nodes",
+            "all nodes agree on the groups, whose members are the clients that joined",
             new ClusterTemplate { Options = ClusterTemplate.ThreeNodeOptions },
             run =>
             {
@@ -50,7 +57,9 @@ internal static class ClientSuites
                 if (!isPartitioned) run.AssertViewUnchanged(view, $"node {slow.Id} was busy and its clients died");
             }),
         new ClusterSuite(
-            "key-rotation", "I15: a key rotation, with each phase completed on all nodes before the next, causes no view change and loses no message", "all three nodes are in one view", new ClusterTemplate { Options = ClusterTemplate.ThreeNodeOptions },
+            "key-rotation",
+            "I15: a key rotation, with each phase completed on all nodes before the next, causes no view change and loses no message",
+            "all three nodes are in one view", new ClusterTemplate { Options = ClusterTemplate.ThreeNodeOptions },
             run =>
             {
                 var view = run.Hosts[0].LastRegularView;
@@ -61,7 +70,9 @@ internal static class ClientSuites
                 run.AssertViewUnchanged(view, "the cluster key was rotated");
             }),
         new ClusterSuite(
-            "key-rotation-and-crash", "I7 to I25 and I29 also hold during a key rotation, whichever node crashes or is partitioned between its phases", "all three nodes are in one view", new ClusterTemplate { Options = ClusterTemplate.ThreeNodeOptions },
+            "key-rotation-and-crash",
+            "I7 to I25 and I29 also hold during a key rotation, whichever node crashes or is partitioned between its phases",
+            "all three nodes are in one view", new ClusterTemplate { Options = ClusterTemplate.ThreeNodeOptions },
             run =>
             {
                 OfferKeyRotation(run);
@@ -80,7 +91,8 @@ internal static class ClientSuites
     {
         for (var i = 0; i < requests; i++)
         {
-            var (host, session, group, requestKind) = (run.ChooseHost(), run.Choose(SimulatedHost.SessionCount), GroupNames[run.Choose(GroupNames.Length)], run.Choose(6));
+            var (host, session, group, requestKind) =
+                (run.ChooseHost(), run.Choose(SimulatedHost.SessionCount), GroupNames[run.Choose(GroupNames.Length)], run.Choose(6));
             run.OfferAction(
                 host.NodeIndex,
                 () =>
@@ -106,7 +118,10 @@ internal static class ClientSuites
         [(2, true)],
     ];
 
-    /// <summary>Offers the phases of a key rotation in the documented order: all nodes accept the new key, then all activate it, then all remove the old key.</summary>
+    /// <summary>
+    /// Offers the phases of a key rotation in the documented order: all nodes accept the new key, then all activate it, then all remove the
+    /// old key.
+    /// </summary>
     private static void OfferKeyRotation(ClusterIteration run)
     {
         var step = 0;

@@ -6,15 +6,19 @@ namespace Membership.Exploration.Cluster.Suites;
 /// <summary>Suites in which daemons crash, pause or shut down cleanly at any step of the protocol.</summary>
 internal static class CrashSuites
 {
-    private const string VirtualSynchrony = "I22, I23, I25, I28: nodes that move to the next view together have delivered the same messages, and a message delivered as safe on any node reaches all members";
+    private const string VirtualSynchrony =
+        "I22, I23, I25, I28: nodes that move to the next view together have delivered the same messages, and a message delivered as safe on any node reaches all members";
 
-    /// <summary>The longest pause that the lan timing profile tolerates without a view change, in nanoseconds. See the documentation on timing.</summary>
+    /// <summary>
+    /// The longest pause that the lan timing profile tolerates without a view change, in nanoseconds. See the documentation on timing.
+    /// </summary>
     private const long ToleratedPause = 300_000_000;
 
     public static IEnumerable<ClusterSuite> All =>
     [
         new ClusterSuite(
-            "crash", VirtualSynchrony, "all three nodes are in one view after the crashed node restarts", new ClusterTemplate { Options = ClusterTemplate.ThreeNodeOptions },
+            "crash", VirtualSynchrony, "all three nodes are in one view after the crashed node restarts",
+            new ClusterTemplate { Options = ClusterTemplate.ThreeNodeOptions },
             run =>
             {
                 run.OfferTraffic(6);
@@ -23,7 +27,9 @@ internal static class CrashSuites
                 run.HealAndAwaitConvergence();
             }),
         new ClusterSuite(
-            "crash-while-forming", VirtualSynchrony + "; a second crash that interrupts the recovery from the first loses no messages", "all four nodes are in one view after the crashed nodes restart", new ClusterTemplate { Options = ClusterTemplate.CreateOptions(4) },
+            "crash-while-forming", VirtualSynchrony + "; a second crash that interrupts the recovery from the first loses no messages",
+            "all four nodes are in one view after the crashed nodes restart",
+            new ClusterTemplate { Options = ClusterTemplate.CreateOptions(4) },
             run =>
             {
                 run.OfferTraffic(6, 30);
@@ -33,8 +39,10 @@ internal static class CrashSuites
                 run.HealAndAwaitConvergence();
             }),
         new ClusterSuite(
-            "crash-while-synchronising", "I32, I33, I36: a crash during the exchange of group lists or quorum reports leaves no stale members or votes",
-            "all three nodes are in one view and agree on the groups", new ClusterTemplate { Options = ClusterTemplate.ThreeNodeOptions, ExtraSetup = world => FormationSuites.BeginMerge(world, 2) },
+            "crash-while-synchronising",
+            "I32, I33, I36: a crash during the exchange of group lists or quorum reports leaves no stale members or votes",
+            "all three nodes are in one view and agree on the groups",
+            new ClusterTemplate { Options = ClusterTemplate.ThreeNodeOptions, ExtraSetup = world => FormationSuites.BeginMerge(world, 2) },
             run =>
             {
                 run.OfferTraffic(4);
@@ -44,20 +52,25 @@ internal static class CrashSuites
                 run.HealAndAwaitConvergence();
             }),
         new ClusterSuite(
-            "join-and-die", "I33, I34, I37: a node that joins and crashes during the state exchange is a member on all nodes or on none, and leaves no stale group member",
-            "all four nodes are in one view and agree on the groups", new ClusterTemplate { Options = ClusterTemplate.CreateOptions(4), AbsentNodeCount = 1 },
+            "join-and-die",
+            "I33, I34, I37: a node that joins and crashes during the state exchange is a member on all nodes or on none, and leaves no stale group member",
+            "all four nodes are in one view and agree on the groups",
+            new ClusterTemplate { Options = ClusterTemplate.CreateOptions(4), AbsentNodeCount = 1 },
             run =>
             {
                 var joiner = run.Hosts[^1];
                 run.OfferAction(joiner.NodeIndex, () => ScenarioActions.RestartNode(run, joiner));
                 run.OfferTraffic(4);
                 var isPowerLoss = run.Choose();
-                run.OfferAction(joiner.NodeIndex, () => run.Crash(joiner, isPowerLoss), run.Choose(70), () => IsAnyNodeSynchronizing(run) || IsAnyNodeFormingRing(run));
+                run.OfferAction(joiner.NodeIndex, () => run.Crash(joiner, isPowerLoss), run.Choose(70), () =>
+                    IsAnyNodeSynchronizing(run) || IsAnyNodeFormingRing(run));
                 run.Explore(90);
                 run.HealAndAwaitConvergence();
             }),
         new ClusterSuite(
-            "pause", "D15, I15: a node that pauses for at most half of link_down stays in the view, and one that pauses for longer than link_down delivers nothing more from its old view", "all three nodes are in one view", new ClusterTemplate { Options = ClusterTemplate.ThreeNodeOptions },
+            "pause",
+            "D15, I15: a node that pauses for at most half of link_down stays in the view, and one that pauses for longer than link_down delivers nothing more from its old view",
+            "all three nodes are in one view", new ClusterTemplate { Options = ClusterTemplate.ThreeNodeOptions },
             run =>
             {
                 var view = run.Hosts[0].LastRegularView;
@@ -71,7 +84,8 @@ internal static class CrashSuites
                 if (length <= ToleratedPause) run.AssertViewUnchanged(view, $"node {pausedHost.Id} paused for {length / 1_000_000} ms");
             }),
         new ClusterSuite(
-            "slow-machine", "I16 to I25: a node that takes up to 50 ms per batch delays the others but breaks no ordering guarantee", "all three nodes are in one view", new ClusterTemplate { Options = ClusterTemplate.ThreeNodeOptions },
+            "slow-machine", "I16 to I25: a node that takes up to 50 ms per batch delays the others but breaks no ordering guarantee",
+            "all three nodes are in one view", new ClusterTemplate { Options = ClusterTemplate.ThreeNodeOptions },
             run =>
             {
                 var slow = run.ChooseHost();
@@ -84,7 +98,9 @@ internal static class CrashSuites
                 run.HealAndAwaitConvergence();
             }),
         new ClusterSuite(
-            "leave-and-crash", VirtualSynchrony + "; a clean shutdown that races with a crash loses no message that the remaining nodes accepted", "all three nodes are in one view after they restart", new ClusterTemplate { Options = ClusterTemplate.ThreeNodeOptions },
+            "leave-and-crash",
+            VirtualSynchrony + "; a clean shutdown that races with a crash loses no message that the remaining nodes accepted",
+            "all three nodes are in one view after they restart", new ClusterTemplate { Options = ClusterTemplate.ThreeNodeOptions },
             run =>
             {
                 var leaver = run.ChooseHost();
@@ -97,7 +113,9 @@ internal static class CrashSuites
                 run.HealAndAwaitConvergence();
             }),
         new ClusterSuite(
-            "all-leave", "I22, I24: no accepted message is lost when all nodes shut down cleanly, in any order", "all three nodes are in one view after the service manager restarts them", new ClusterTemplate { Options = ClusterTemplate.ThreeNodeOptions },
+            "all-leave", "I22, I24: no accepted message is lost when all nodes shut down cleanly, in any order",
+            "all three nodes are in one view after the service manager restarts them",
+            new ClusterTemplate { Options = ClusterTemplate.ThreeNodeOptions },
             run =>
             {
                 run.OfferTraffic(5, 20);

@@ -28,9 +28,14 @@ internal static class FormationSuites
             }),
     ];
 
-    private static readonly DatagramKind[] MergeDatagramKinds = [DatagramKind.Heartbeat, DatagramKind.Join, DatagramKind.CommitToken, DatagramKind.Token, DatagramKind.Data];
+    private static readonly DatagramKind[] MergeDatagramKinds =
+        [DatagramKind.Heartbeat, DatagramKind.Join, DatagramKind.CommitToken, DatagramKind.Token, DatagramKind.Data];
 
-    private static readonly DatagramKind[] FormationDatagramKinds = [DatagramKind.Handshake, DatagramKind.Heartbeat, DatagramKind.Join, DatagramKind.CommitToken, DatagramKind.Announce, DatagramKind.Token, DatagramKind.Data];
+    private static readonly DatagramKind[] FormationDatagramKinds =
+    [
+        DatagramKind.Handshake, DatagramKind.Heartbeat, DatagramKind.Join, DatagramKind.CommitToken, DatagramKind.Announce,
+        DatagramKind.Token, DatagramKind.Data,
+    ];
 
     private static ClusterSuite CreateSuite(int nodes) => new(
         $"formation-{nodes}",
@@ -51,18 +56,23 @@ internal static class FormationSuites
                     run.Choose(3) * run.Choose(20));
             }
             run.OfferTraffic(3);
-            for (var i = run.Choose(3); i > 0; i--) run.DropDatagram(FormationDatagramKinds[run.Choose(FormationDatagramKinds.Length)], run.Choose(6));
+            for (var i = run.Choose(3); i > 0; i--)
+                run.DropDatagram(FormationDatagramKinds[run.Choose(FormationDatagramKinds.Length)], run.Choose(6));
             run.Explore(StepsPerNode * nodes);
             run.HealAndAwaitConvergence();
         });
 
-    /// <summary>Partitions off the nodes from position <paramref name="from"/> upward until both partitions have their own ring. Then heals the network and runs until the first node begins the merge.</summary>
+    /// <summary>
+    /// Partitions off the nodes from position <paramref name="from"/> upward until both partitions have their own ring. Then heals the
+    /// network and runs until the first node begins the merge.
+    /// </summary>
     public static void BeginMerge(SimulatedCluster world, int from)
     {
         ChangePartition(world, from, 1);
         world.RunTo(world.Now + PartitionDuration);
         ChangePartition(world, from, -1);
-        if (!world.RunTo(world.Now + MergeTimeout, () => CrashSuites.IsAnyNodeFormingRing(world.Hosts))) throw new InvalidOperationException("the rings did not start to merge");
+        if (!world.RunTo(world.Now + MergeTimeout, () => CrashSuites.IsAnyNodeFormingRing(world.Hosts)))
+            throw new InvalidOperationException("the rings did not start to merge");
     }
 
     private static void ChangePartition(SimulatedCluster world, int from, int change)
@@ -71,7 +81,8 @@ internal static class FormationSuites
         {
             foreach (var other in world.Hosts)
             {
-                if (one.NodeIndex < from != other.NodeIndex < from) world.Network.ChangeLinkBlockCount(one.NodeIndex, other.NodeIndex, 0, change);
+                if (one.NodeIndex < from != other.NodeIndex < from)
+                    world.Network.ChangeLinkBlockCount(one.NodeIndex, other.NodeIndex, 0, change);
             }
         }
     }

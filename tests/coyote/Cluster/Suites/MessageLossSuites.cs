@@ -8,10 +8,16 @@ internal static class MessageLossSuites
     private const string Safety = "I16 to I25: losing a message of any kind changes neither the order nor the set of delivered messages";
     private const string Liveness = "all three nodes are in one view and every accepted message is delivered";
 
-    /// <summary>The time allowed for a clean shutdown, in nanoseconds. It ends at the token timeout at the latest, after which the leave message is repeated.</summary>
+    /// <summary>
+    /// The time allowed for a clean shutdown, in nanoseconds. It ends at the token timeout at the latest, after which the leave message is
+    /// repeated.
+    /// </summary>
     private const long LeaveTimeout = 1_100_000_000;
 
-    /// <summary>The time within which a silent node must be removed from the view, in nanoseconds. This is the lan profile's guarantee for an unplugged cable.</summary>
+    /// <summary>
+    /// The time within which a silent node must be removed from the view, in nanoseconds. This is the lan profile's guarantee for an
+    /// unplugged cable.
+    /// </summary>
     private const long RemovalTimeout = 1_000_000_000;
 
     public static IEnumerable<ClusterSuite> All =>
@@ -25,7 +31,8 @@ internal static class MessageLossSuites
         CreateViewChangeSuite("loss-announce", DatagramKind.Announce, 3),
         CreateViewChangeSuite("loss-handshake", DatagramKind.Handshake, 6),
         new ClusterSuite(
-            "loss-leave", Safety + "; removing a node that shuts down cleanly takes no longer than removing a dead one", "all three nodes are in one view after the node restarts", new ClusterTemplate { Options = ClusterTemplate.ThreeNodeOptions },
+            "loss-leave", Safety + "; removing a node that shuts down cleanly takes no longer than removing a dead one",
+            "all three nodes are in one view after the node restarts", new ClusterTemplate { Options = ClusterTemplate.ThreeNodeOptions },
             run =>
             {
                 var leaver = run.ChooseHost();
@@ -39,7 +46,8 @@ internal static class MessageLossSuites
                 run.HealAndAwaitConvergence();
             }),
         new ClusterSuite(
-            "copies-and-overtaking", "I2, I16, I17, I20: duplicated and reordered datagrams have no effect", Liveness, new ClusterTemplate { Options = ClusterTemplate.ThreeNodeOptions },
+            "copies-and-overtaking", "I2, I16, I17, I20: duplicated and reordered datagrams have no effect", Liveness,
+            new ClusterTemplate { Options = ClusterTemplate.ThreeNodeOptions },
             run =>
             {
                 run.ReorderWindowNs = 90_000_000;
@@ -62,7 +70,9 @@ internal static class MessageLossSuites
         foreach (var host in run.Hosts)
         {
             if (host == leaver) continue;
-            run.Assert(host.LastRegularView is { } view && view.Members.All(member => member.Node != leaver.Id), $"D16: node {leaver.Id} has left, but {RemovalTimeout / 1_000_000} ms later it is still a member of view {host.LastRegularView?.Id} on node {host.Id}");
+            run.Assert(
+                host.LastRegularView is { } view && view.Members.All(member => member.Node != leaver.Id),
+                $"D16: node {leaver.Id} has left, but {RemovalTimeout / 1_000_000} ms later it is still a member of view {host.LastRegularView?.Id} on node {host.Id}");
         }
     }
 
@@ -77,7 +87,9 @@ internal static class MessageLossSuites
             run.HealAndAwaitConvergence();
         });
 
-    /// <summary>Creates a suite that drops messages during a view change, which it triggers by a partition or by a crash and restart.</summary>
+    /// <summary>
+    /// Creates a suite that drops messages during a view change, which it triggers by a partition or by a crash and restart.
+    /// </summary>
     private static ClusterSuite CreateViewChangeSuite(string name, DatagramKind kind, int among) => new(
         name, Safety, Liveness, new ClusterTemplate { Options = ClusterTemplate.ThreeNodeOptions },
         run =>

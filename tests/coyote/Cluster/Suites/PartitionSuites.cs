@@ -25,7 +25,8 @@ internal static class PartitionSuites
                 run.HealAndAwaitConvergence();
             }),
         new ClusterSuite(
-            "one-way-cuts", "I7 to I15: under one-way link failures, nodes form only views that all their members agree on", Liveness, new ClusterTemplate { Options = ClusterTemplate.ThreeNodeOptions },
+            "one-way-cuts", "I7 to I15: under one-way link failures, nodes form only views that all their members agree on", Liveness,
+            new ClusterTemplate { Options = ClusterTemplate.ThreeNodeOptions },
             run =>
             {
                 run.OfferTraffic(5);
@@ -45,7 +46,8 @@ internal static class PartitionSuites
                 run.HealAndAwaitConvergence();
             }),
         new ClusterSuite(
-            "large-messages", "I5, I40: a message that spans several frames is delivered whole or not at all, and no later message of its sender overtakes it, even if the view changes between two frames",
+            "large-messages",
+            "I5, I40: a message that spans several frames is delivered whole or not at all, and no later message of its sender overtakes it, even if the view changes between two frames",
             Liveness, new ClusterTemplate { Options = ClusterTemplate.ThreeNodeOptions },
             run =>
             {

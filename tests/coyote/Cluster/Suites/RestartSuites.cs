@@ -5,7 +5,8 @@ namespace Membership.Exploration.Cluster.Suites;
 /// <summary>Suites in which nodes restart with an intact, outdated, empty or unwritable state directory.</summary>
 internal static class RestartSuites
 {
-    private const string Safety = "I7, I11: no two rings have the same id, and ring sequence numbers increase on each node whose disk was not replaced";
+    private const string Safety =
+        "I7, I11: no two rings have the same id, and ring sequence numbers increase on each node whose disk was not replaced";
 
     public static IEnumerable<ClusterSuite> All =>
     [
@@ -21,7 +22,8 @@ internal static class RestartSuites
             host.JoinGroup(0, ClusterTemplate.DefaultGroupName);
         }),
         new ClusterSuite(
-            "disk-errors", Safety + "; an unwritable disk stops no node until its reserved sequence numbers run out", "all three nodes are in one view", new ClusterTemplate { Options = ClusterTemplate.ThreeNodeOptions },
+            "disk-errors", Safety + "; an unwritable disk stops no node until its reserved sequence numbers run out",
+            "all three nodes are in one view", new ClusterTemplate { Options = ClusterTemplate.ThreeNodeOptions },
             run =>
             {
                 var host = run.ChooseHost();
@@ -32,11 +34,14 @@ internal static class RestartSuites
                 else run.OfferPartitionAndHeal(1, run.ShufflePartitions(0, 0, 1));
                 if (run.Choose()) run.OfferAction(host.NodeIndex, () => host.DiskFails = false, 30 + run.Choose(40), () => host.DiskFails);
                 run.Explore(90);
-                run.DisksStayBroken = run.Hosts.All(each => each.IsRunning) && run.Hosts.Sum(each => each.DaemonGeneration) == starts; // A restarted node continues after its own reservation, which also exhausts the reservations of the others.
+                // A restarted node continues after its own reservation, which also exhausts the reservations of the others.
+                run.DisksStayBroken = run.Hosts.All(each => each.IsRunning) && run.Hosts.Sum(each => each.DaemonGeneration) == starts;
                 run.HealAndAwaitConvergence();
             }),
         new ClusterSuite(
-            "restart-all", Safety + "; I29, I30: when all nodes crash and restart in any order, the cluster resumes from its previous state", "all three nodes are in one quorate view",
+            "restart-all",
+            Safety + "; I29, I30: when all nodes crash and restart in any order, the cluster resumes from its previous state",
+            "all three nodes are in one quorate view",
             new ClusterTemplate { Options = SplitBrainSuites.WithQuorum(3, quorum => quorum with { TrackExpectedVotes = true }) },
             run =>
             {
@@ -46,7 +51,8 @@ internal static class RestartSuites
                     var at = run.Choose(40);
                     var wasDown = false;
                     run.OfferAction(host.NodeIndex, () => { run.Crash(host); wasDown = true; }, at, () => host.IsRunning);
-                    run.OfferAction(host.NodeIndex, () => ScenarioActions.RestartNode(run, host), at + run.Choose(30), () => wasDown && !host.IsRunning);
+                    run.OfferAction(host.NodeIndex, () => ScenarioActions.RestartNode(run, host), at + run.Choose(30), () =>
+                        wasDown && !host.IsRunning);
                 }
                 run.Explore(90);
                 run.HealAndAwaitConvergence();
@@ -54,7 +60,8 @@ internal static class RestartSuites
     ];
 
     private static ClusterSuite CreateSuite(string name, Action<ClusterIteration, SimulatedHost, DiskImage> restart) => new(
-        name, Safety + "; I29: simple majority quorum does not depend on the content of any one node's disk", "all three nodes are in one quorate view", new ClusterTemplate { Options = ClusterTemplate.ThreeNodeOptions },
+        name, Safety + "; I29: simple majority quorum does not depend on the content of any one node's disk",
+        "all three nodes are in one quorate view", new ClusterTemplate { Options = ClusterTemplate.ThreeNodeOptions },
         run =>
         {
             var host = run.ChooseHost();

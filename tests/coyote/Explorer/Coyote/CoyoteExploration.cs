@@ -3,7 +3,9 @@ using CoyoteMonitor = Microsoft.Coyote.Specifications.Monitor;
 
 namespace Membership.Explorer.Coyote;
 
-/// <summary>Wraps the <see cref="IExploration"/> that a test uses on Coyote, and also reports the state hash and the liveness monitors to Coyote.</summary>
+/// <summary>
+/// Wraps the <see cref="IExploration"/> that a test uses on Coyote, and also reports the state hash and the liveness monitors to Coyote.
+/// </summary>
 internal sealed class CoyoteExploration(IExploration inner) : IExploration
 {
     private readonly HashSet<string> _hotMonitors = [];

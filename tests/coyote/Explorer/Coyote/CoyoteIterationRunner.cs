@@ -19,7 +19,10 @@ internal sealed class CoyoteIterationRunner
     private long _truncatedIterationCount;
     private int _crossCheckedFailures;
 
-    /// <param name="isTimeOver">Once this returns true, iterations return immediately. Stopping Coyote's engine from outside would lose the trace that it is about to write.</param>
+    /// <param name="isTimeOver">
+    /// Once this returns true, iterations return immediately. Stopping Coyote's engine from outside would lose the trace that it is about
+    /// to write.
+    /// </param>
     public CoyoteIterationRunner(Action<IExploration> test, ExploreOptions options, Func<bool> isTimeOver)
     {
         _isTimeOver = isTimeOver;
@@ -27,7 +30,11 @@ internal sealed class CoyoteIterationRunner
         _options = options;
         _exploration = new IterationExecutor(options.StepsMax, options.LivenessStepsMax, _states);
         var expected = options.ExpectedChoiceCount > 0 ? options.ExpectedChoiceCount : ScheduleExplorer.EstimateChoiceCount(test, options);
-        _strategySlots = [.. options.Strategies.Select(choice => StrategyInstance.Create(choice, expected, new TracePrefixCorpus(), allowsDepthFirstSearch: false))];
+        _strategySlots =
+        [
+            .. options.Strategies.Select(
+                choice => StrategyInstance.Create(choice, expected, new TracePrefixCorpus(), allowsDepthFirstSearch: false)),
+        ];
     }
 
     public long IterationCount { get; private set; }
@@ -47,7 +54,8 @@ internal sealed class CoyoteIterationRunner
 
         var slot = _strategySlots[generator.NextInteger(_strategySlots.Length)];
         IterationCount++;
-        var outcome = _exploration.Run(exploration => _test(seam = new CoyoteExploration(exploration)), new CoyoteStrategy(generator, slot.Strategy), seed: 0);
+        var outcome = _exploration.Run(
+            exploration => _test(seam = new CoyoteExploration(exploration)), new CoyoteStrategy(generator, slot.Strategy), seed: 0);
         slot.RecordIteration(outcome, _schedules.Add(outcome.ScheduleHash));
         if (outcome.HitStepBound) _truncatedIterationCount++;
         if (!outcome.HasFailed)
@@ -55,17 +63,33 @@ internal sealed class CoyoteIterationRunner
             seam?.ResetMonitors();
             return;
         }
-        RecordFailure(outcome.ToFailure() with { Strategy = slot.Choice.ToString(), Seed = _options.Seed + (ulong)(IterationCount - 1), Iteration = IterationCount - 1 }, slot);
+        RecordFailure(
+            outcome.ToFailure() with
+            {
+                Strategy = slot.Choice.ToString(),
+                Seed = _options.Seed + (ulong)(IterationCount - 1),
+                Iteration = IterationCount - 1,
+            }, slot);
         Specification.Assert(false, "{0}", outcome.FailureMessage);
     }
 
-    /// <summary>Cross-checks the results after each engine run. Every bug that Coyote reports must match a recorded failure, and Coyote's own trace must reproduce it.</summary>
+    /// <summary>
+    /// Cross-checks the results after each engine run. Every bug that Coyote reports must match a recorded failure, and Coyote's own trace
+    /// must reproduce it.
+    /// </summary>
     public void CrossCheckFailures(IEnumerable<string> coyoteBugs, Func<string?> replay)
     {
         foreach (var bug in coyoteBugs)
         {
             if (_failures.Exists(failure => bug.Contains(failure.Message, StringComparison.Ordinal))) continue;
-            TryAddFailure(new IterationFailure { Kind = FailureKind.Exception, Message = bug, Identity = IterationFailure.WithoutDigits(bug), Trace = new ScheduleTrace([]), Strategy = "coyote" });
+            TryAddFailure(new IterationFailure
+            {
+                Kind = FailureKind.Exception,
+                Message = bug,
+                Identity = IterationFailure.WithoutDigits(bug),
+                Trace = new ScheduleTrace([]),
+                Strategy = "coyote",
+            });
         }
         if (_crossCheckedFailures == _failures.Count || !_options.StopAtFailure) return;
         _crossCheckedFailures = _failures.Count;
@@ -74,7 +98,9 @@ internal sealed class CoyoteIterationRunner
         _failures[0] = first with { Details = $"Coyote's own trace does not reproduce this failure.\n{first.Details}" };
     }
 
-    /// <summary>Builds the result. The project's own explorer verifies and shrinks each failure, replaying its trace without Coyote.</summary>
+    /// <summary>
+    /// Builds the result. The project's own explorer verifies and shrinks each failure, replaying its trace without Coyote.
+    /// </summary>
     public ExploreResult BuildResult(string name, TimeSpan elapsed, Func<IterationFailure, IterationFailure> verifyAndShrink) => new()
     {
         Explorer = name,

@@ -3,7 +3,10 @@ using Microsoft.Coyote.Random;
 
 namespace Membership.Explorer.Coyote;
 
-/// <summary>Adapts a strategy to Coyote's random generator, which supplies the strategy's seed and all data choices. Each schedule choice also calls the generator once, so that Coyote counts the step.</summary>
+/// <summary>
+/// Adapts a strategy to Coyote's random generator, which supplies the strategy's seed and all data choices. Each schedule choice also calls
+/// the generator once, so that Coyote counts the step.
+/// </summary>
 internal sealed class CoyoteStrategy(Generator generator, ExplorationStrategy inner) : ExplorationStrategy
 {
     public override void BeginIteration(ulong seed)

@@ -1,6 +1,9 @@
 namespace Membership.Explorer.Strategies;
 
-/// <summary>Stores prefixes of earlier runs for coverage-guided search. Each prefix ends at the last new state that its run reached. Each thread has its own corpus.</summary>
+/// <summary>
+/// Stores prefixes of earlier runs for coverage-guided search. Each prefix ends at the last new state that its run reached. Each thread has
+/// its own corpus.
+/// </summary>
 internal sealed class TracePrefixCorpus
 {
     /// <summary>The maximum number of stored prefixes. In a full corpus, a new prefix replaces a random one.</summary>
@@ -37,10 +40,15 @@ internal sealed class TracePrefixCorpus
     }
 }
 
-/// <summary>Replays a prefix of an earlier run that reached new states, and then continues at random. Sometimes the prefix is mutated first, by truncating it, splicing it with another, swapping two adjacent choices or changing one choice.</summary>
+/// <summary>
+/// Replays a prefix of an earlier run that reached new states, and then continues at random. Sometimes the prefix is mutated first, by
+/// truncating it, splicing it with another, swapping two adjacent choices or changing one choice.
+/// </summary>
 internal sealed class CoverageGuidedStrategy(TracePrefixCorpus corpus) : ExplorationStrategy
 {
-    /// <summary>One in this many iterations is a plain random walk, to reach behaviour that no mutation of an earlier run would find.</summary>
+    /// <summary>
+    /// One in this many iterations is a plain random walk, to reach behaviour that no mutation of an earlier run would find.
+    /// </summary>
     private const int RandomWalkOneIn = 8;
 
     /// <summary>One in this many prefixes is mutated before it is replayed.</summary>

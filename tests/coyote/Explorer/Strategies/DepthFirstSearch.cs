@@ -1,9 +1,12 @@
 namespace Membership.Explorer.Strategies;
 
-/// <summary>Enumerates all schedule choices and data choices depth-first. Each iteration advances the last choice that still has an untried option.</summary>
+/// <summary>
+/// Enumerates all schedule choices and data choices depth-first. Each iteration advances the last choice that still has an untried option.
+/// </summary>
 /// <remarks>
-/// Actors are tried starting with the one that ran last, followed by those after it. Events are tried in the order in which the test lists them. Option n in that order costs n delays.
-/// Each reported state is explored once. At first a state is identified by its hash alone, which is sound as long as the step bound cuts off no iteration. After the first cut-off, the search restarts, and it explores a state
+/// Actors are tried starting with the one that ran last, followed by those after it. Events are tried in the order in which the test lists
+/// them. Option n in that order costs n delays. Each reported state is explored once. At first a state is identified by its hash alone,
+/// which is sound as long as the step bound cuts off no iteration. After the first cut-off, the search restarts, and it explores a state
 /// again if it reaches that state with more steps or delays left than before.
 /// </remarks>
 internal sealed class DepthFirstSearch : ExplorationStrategy
@@ -87,7 +90,8 @@ internal sealed class DepthFirstSearch : ExplorationStrategy
     {
         if (_depth < _length)
         {
-            _nondeterminismEvidence ??= $"after the same {_depth} choices, the test requested another choice in an earlier run but ended in this run";
+            _nondeterminismEvidence ??=
+                $"after the same {_depth} choices, the test requested another choice in an earlier run but ended in this run";
             IsExhausted = true;
             return;
         }

@@ -3,13 +3,18 @@ namespace Membership.Explorer.Strategies;
 /// <summary>Makes the choices for a sequence of iterations. Each thread has its own instance.</summary>
 internal abstract class ExplorationStrategy
 {
-    /// <summary>Whether scheduling is now fair, so that every enabled actor is eventually chosen. Only fair steps count towards the liveness bound.</summary>
+    /// <summary>
+    /// Whether scheduling is now fair, so that every enabled actor is eventually chosen. Only fair steps count towards the liveness bound.
+    /// </summary>
     public bool IsFair { get; protected set; }
 
     /// <summary>Starts an iteration. Its choices depend only on the seed and on what this instance learned in earlier iterations.</summary>
     public abstract void BeginIteration(ulong seed);
 
-    /// <summary>Chooses which of at least two ids runs next. <paramref name="locations"/> is empty if <paramref name="ids"/> are actors, and otherwise holds each event's location.</summary>
+    /// <summary>
+    /// Chooses which of at least two ids runs next. <paramref name="locations"/> is empty if <paramref name="ids"/> are actors, and
+    /// otherwise holds each event's location.
+    /// </summary>
     public abstract int PickNextToRun(ReadOnlySpan<int> ids, ReadOnlySpan<int> locations);
 
     /// <summary>Notifies the strategy of a step in which only one actor or event was enabled.</summary>
@@ -31,7 +36,10 @@ internal abstract class ExplorationStrategy
         return true;
     }
 
-    /// <summary>Receives a state that the test reported. Returns false to end the iteration, if everything reachable from that state has been explored.</summary>
+    /// <summary>
+    /// Receives a state that the test reported. Returns false to end the iteration, if everything reachable from that state has been
+    /// explored.
+    /// </summary>
     public virtual bool ShouldContinueFrom(ulong state, int stepsLeft) => true;
 
     /// <summary>Notifies the strategy that the iteration has ended.</summary>
@@ -39,7 +47,10 @@ internal abstract class ExplorationStrategy
     {
     }
 
-    /// <summary>Returns whether an exception is a test failure. Returns false for an exception that the underlying engine throws for its own control flow.</summary>
+    /// <summary>
+    /// Returns whether an exception is a test failure. Returns false for an exception that the underlying engine throws for its own control
+    /// flow.
+    /// </summary>
     public virtual bool IsFailure(Exception thrown) => true;
 
     /// <summary>Describes how this iteration showed that the test is not deterministic, or null if it did not.</summary>

@@ -1,6 +1,9 @@
 namespace Membership.Explorer.Strategies;
 
-/// <summary>Partial order sampling (POS): the pending event with the lowest random rank runs next, and the other events at its location then get new ranks. Steps of different actors are treated as independent.</summary>
+/// <summary>
+/// Partial order sampling (POS): the pending event with the lowest random rank runs next, and the other events at its location then get new
+/// ranks. Steps of different actors are treated as independent.
+/// </summary>
 internal sealed class PartialOrderSampling : ExplorationStrategy
 {
     private readonly EventIdValueMap _ranks = new();

@@ -1,6 +1,9 @@
 namespace Membership.Explorer.Strategies;
 
-/// <summary>Runs the enabled id with the lowest rank. At a few change points, chosen at random in advance, that id is first demoted behind all others. PCT and delay bounding differ in their initial ranks.</summary>
+/// <summary>
+/// Runs the enabled id with the lowest rank. At a few change points, chosen at random in advance, that id is first demoted behind all
+/// others. PCT and delay bounding differ in their initial ranks.
+/// </summary>
 internal abstract class RankStrategy : ExplorationStrategy
 {
     /// <summary>The start of the range of ranks that is reserved for demoted ids.</summary>

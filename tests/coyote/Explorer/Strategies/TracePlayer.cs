@@ -1,15 +1,20 @@
 namespace Membership.Explorer.Strategies;
 
-/// <summary>Replays a list of recorded choices. After the list ends, the player always takes the first option or continues as a fair random walk.</summary>
+/// <summary>
+/// Replays a list of recorded choices. After the list ends, the player always takes the first option or continues as a fair random walk.
+/// </summary>
 /// <remarks>
-/// Exact replay matches choices by index, and abandons the list at the first choice that does not match the test. Loose replay is for mutated lists: it matches by actor id and skips choices that do not apply.
+/// Exact replay matches choices by index, and abandons the list at the first choice that does not match the test. Loose replay is for
+/// mutated lists: it matches by actor id and skips choices that do not apply.
 /// </remarks>
 internal sealed class TracePlayer : ExplorationStrategy
 {
     /// <summary>The seed of the random walk after the end of a trace. It is fixed, so that the trace alone determines the run.</summary>
     public const ulong SeedAfterEnd = 20100313;
 
-    /// <summary>In loose replay, the maximum number of recorded choices with disabled ids that are skipped for one schedule choice.</summary>
+    /// <summary>
+    /// In loose replay, the maximum number of recorded choices with disabled ids that are skipped for one schedule choice.
+    /// </summary>
     private const int SkippedChoicesMax = 8;
 
     private RecordedChoice[] _decisions = new RecordedChoice[256];
@@ -97,9 +102,13 @@ internal sealed class TracePlayer : ExplorationStrategy
     {
         if (IsTraceExhausted()) return -1;
         var next = _decisions[_position];
-        if (next.Kind != ChoiceKind.Schedule) return RecordDivergence($"the test requested a schedule choice, but the trace has a choice of kind {next.Kind}");
-        if (next.Value >= ids.Length || (next.OptionCount != 0 && next.OptionCount != ids.Length)) return RecordDivergence(DescribeOptionMismatch(ids.Length, next));
-        if (next.OptionCount != 0 && next.Actor != ids[next.Value]) return RecordDivergence($"option {next.Value} was actor or event {next.Actor} in the recorded run, but is {ids[next.Value]} now");
+        if (next.Kind != ChoiceKind.Schedule)
+            return RecordDivergence($"the test requested a schedule choice, but the trace has a choice of kind {next.Kind}");
+        if (next.Value >= ids.Length || (next.OptionCount != 0 && next.OptionCount != ids.Length))
+            return RecordDivergence(DescribeOptionMismatch(ids.Length, next));
+        if (next.OptionCount != 0 && next.Actor != ids[next.Value])
+            return RecordDivergence(
+                $"option {next.Value} was actor or event {next.Actor} in the recorded run, but is {ids[next.Value]} now");
         _position++;
         return next.Value;
     }
@@ -129,8 +138,10 @@ internal sealed class TracePlayer : ExplorationStrategy
     {
         if (IsTraceExhausted()) return -1;
         var next = _decisions[_position];
-        if (next.Kind != kind) return RecordDivergence($"the test requested a choice of kind {kind}, but the trace has one of kind {next.Kind}");
-        if (next.Value >= exclusiveMax || (next.OptionCount != 0 && next.OptionCount != exclusiveMax)) return RecordDivergence(DescribeOptionMismatch(exclusiveMax, next));
+        if (next.Kind != kind)
+            return RecordDivergence($"the test requested a choice of kind {kind}, but the trace has one of kind {next.Kind}");
+        if (next.Value >= exclusiveMax || (next.OptionCount != 0 && next.OptionCount != exclusiveMax))
+            return RecordDivergence(DescribeOptionMismatch(exclusiveMax, next));
         _position++;
         return next.Value;
     }
@@ -158,5 +169,7 @@ internal sealed class TracePlayer : ExplorationStrategy
     }
 
     private static string DescribeOptionMismatch(int optionCount, RecordedChoice recorded) =>
-        recorded.OptionCount == 0 ? $"there are only {optionCount} options, but the trace selects option {recorded.Value}" : $"there were {recorded.OptionCount} options in the recorded run, but there are {optionCount} now";
+        recorded.OptionCount == 0
+            ? $"there are only {optionCount} options, but the trace selects option {recorded.Value}"
+            : $"there were {recorded.OptionCount} options in the recorded run, but there are {optionCount} now";
 }

@@ -7,10 +7,13 @@ using Proto = Membership.V1;
 
 namespace Membership.Exploration.Hosts.Daemons;
 
-/// <summary>A test client that uses the group session protocol directly and checks that the daemon keeps the protocol's guarantees.</summary>
+/// <summary>
+/// A test client that uses the group session protocol directly and checks that the daemon keeps the protocol's guarantees.
+/// </summary>
 /// <remarks>
-/// The client checks these invariants in every session. Events arrive in position order. A membership has no events before its join or after its leave. Each message is delivered at most
-/// once. Receipts arrive in send order and never outnumber the sent messages. The event bytes in flight never exceed the flow control window, except for the one event that fills it.
+/// The client checks these invariants in every session. Events arrive in position order. A membership has no events before its join or
+/// after its leave. Each message is delivered at most once. Receipts arrive in send order and never outnumber the sent messages. The event
+/// bytes in flight never exceed the flow control window, except for the one event that fills it.
 /// </remarks>
 internal sealed class GroupSessionTestClient
 {
@@ -40,7 +43,9 @@ internal sealed class GroupSessionTestClient
         (_requests, _responses) = (_call, _call);
         ServerTask = _call.ServeAsync($"session of {name}", node.GrpcGroupService.Session);
         ReaderTask = world.StartActor(name, ReadAsync);
-        world.AddToStateHash(() => (uint)Receipts.Count | ((ulong)(uint)Events.Count << 16) | ((ulong)(uint)SentCount << 32) | ((ulong)(uint)MemberCount << 48) | (FinalStatus is null ? 0 : 1UL << 56) | (WasDisconnectedByDaemon ? 1UL << 57 : 0));
+        world.AddToStateHash(() =>
+            (uint)Receipts.Count | ((ulong)(uint)Events.Count << 16) | ((ulong)(uint)SentCount << 32) | ((ulong)(uint)MemberCount << 48)
+            | (FinalStatus is null ? 0 : 1UL << 56) | (WasDisconnectedByDaemon ? 1UL << 57 : 0));
     }
 
     /// <summary>The task that runs the daemon's side of the call.</summary>
@@ -80,21 +85,30 @@ internal sealed class GroupSessionTestClient
     public List<Proto.GroupEvent> Events { get; } = [];
 
     /// <summary>The received group messages, in delivery order.</summary>
-    public IEnumerable<Proto.GroupMessage> Messages => Events.Where(groupEvent => groupEvent.Message is not null).Select(groupEvent => groupEvent.Message);
+    public IEnumerable<Proto.GroupMessage> Messages =>
+        Events.Where(groupEvent => groupEvent.Message is not null).Select(groupEvent => groupEvent.Message);
 
     /// <summary>The number of group members in the latest membership event, or 0 before the first such event.</summary>
     public int MemberCount => Events.LastOrDefault(groupEvent => groupEvent.Membership is not null)?.Membership.Members.Count ?? 0;
 
     /// <summary>Opens a session on a node and returns its client.</summary>
-    public static GroupSessionTestClient Open(DeterministicRuntime world, InMemoryDaemon node, string name, uint window = uint.MaxValue, int buffer = 4, bool usesFastPath = false)
+    public static GroupSessionTestClient Open(
+        DeterministicRuntime world,
+        InMemoryDaemon node,
+        string name,
+        uint window = uint.MaxValue,
+        int buffer = 4,
+        bool usesFastPath = false)
     {
         var client = new GroupSessionTestClient(node, world, name, window, buffer, usesFastPath);
-        _ = client._requests.WriteAsync(new Proto.GroupRequest { Open = new Proto.OpenSession { Name = "test", WindowBytes = window, Lane = usesFastPath } });
+        _ = client._requests.WriteAsync(
+            new Proto.GroupRequest { Open = new Proto.OpenSession { Name = "test", WindowBytes = window, Lane = usesFastPath } });
         return client;
     }
 
     /// <summary>Returns whether the events received so far show this session as a member of the group with the given handle.</summary>
-    public bool IsMember(uint handle = 1) => _memberships.TryGetValue(handle, out var membership) && membership is { HasJoined: true, HasLeft: false };
+    public bool IsMember(uint handle = 1) =>
+        _memberships.TryGetValue(handle, out var membership) && membership is { HasJoined: true, HasLeft: false };
 
     /// <summary>Requests to join a group.</summary>
     public void Join(string group, uint handle = 1)
@@ -110,7 +124,8 @@ internal sealed class GroupSessionTestClient
     public void Send(int messages, int bytes = 8, uint handle = 1)
     {
         var send = new Proto.GroupRequest { Send = new Proto.SendToGroup { Handle = handle } };
-        for (var i = 0; i < messages; i++) send.Send.Payloads.Add(ByteString.CopyFrom([.. Enumerable.Repeat((byte)(SentCount + i), bytes)]));
+        for (var i = 0; i < messages; i++)
+            send.Send.Payloads.Add(ByteString.CopyFrom([.. Enumerable.Repeat((byte)(SentCount + i), bytes)]));
         if (_call.Status is not null) return;
         SentCount += messages;
         SendRequest(send);
@@ -121,10 +136,13 @@ internal sealed class GroupSessionTestClient
     {
         if (_call.Status is not null) return;
         SentCount++;
-        SendRequest(new Proto.GroupRequest { Send = new Proto.SendToGroup { Handle = handle, Payloads = { ByteString.CopyFrom(number) } } });
+        SendRequest(
+            new Proto.GroupRequest { Send = new Proto.SendToGroup { Handle = handle, Payloads = { ByteString.CopyFrom(number) } } });
     }
 
-    /// <summary>Sends a message and waits for its delivery. Afterwards, the client has received everything that was ordered before that message.</summary>
+    /// <summary>
+    /// Sends a message and waits for its delivery. Afterwards, the client has received everything that was ordered before that message.
+    /// </summary>
     public async Task CatchUpAsync()
     {
         Send(1);
@@ -161,7 +179,8 @@ internal sealed class GroupSessionTestClient
     public async Task WaitUntilAsync(Func<bool> condition, [CallerArgumentExpression(nameof(condition))] string conditionText = "")
     {
         await WaitUntilOrEndAsync(condition);
-        _world.AssertOrFailIteration(condition(), $"the stream of {_name} ended with {FinalStatus} before this condition held: {conditionText}");
+        _world.AssertOrFailIteration(
+            condition(), $"the stream of {_name} ended with {FinalStatus} before this condition held: {conditionText}");
     }
 
     /// <summary>Waits until a condition on the received events holds or the stream ends. The end of the stream is not a failure.</summary>
@@ -205,7 +224,9 @@ internal sealed class GroupSessionTestClient
         catch (RpcException ended)
         {
             FinalStatus = ended.Status;
-            _world.AssertOrFailIteration(ended.StatusCode is not (StatusCode.Unknown or StatusCode.Internal), $"a session must end with a specific status, but ended with {ended.Status}");
+            _world.AssertOrFailIteration(
+                ended.StatusCode is not (StatusCode.Unknown or StatusCode.Internal),
+                $"a session must end with a specific status, but ended with {ended.Status}");
         }
         finally
         {
@@ -232,7 +253,9 @@ internal sealed class GroupSessionTestClient
         foreach (var groupEvent in response.Events)
         {
             if (groupEvent.Position == 0) continue;
-            _world.AssertOrFailIteration(_bytesInFlight < WindowBytes, $"the daemon must not send an event while the flow control window of {WindowBytes} bytes is full");
+            _world.AssertOrFailIteration(
+                _bytesInFlight < WindowBytes,
+                $"the daemon must not send an event while the flow control window of {WindowBytes} bytes is full");
             _bytesInFlight += groupEvent.CalculateSize();
         }
     }
@@ -286,7 +309,8 @@ internal sealed class GroupSessionTestClient
         Receipts.Add(receipt);
         if (receipt.Failure.Length > 0) _ownMessagesFailed++;
         _world.AssertOrFailIteration(Receipts.Count <= SentCount, "a session must not receive more receipts than it sent messages");
-        _world.AssertOrFailIteration(receipt.Failure.Length > 0 || receipt.Seq > 0, "a receipt must contain a log position or a failure reason");
+        _world.AssertOrFailIteration(
+            receipt.Failure.Length > 0 || receipt.Seq > 0, "a receipt must contain a log position or a failure reason");
         if (receipt.Counter == 0) return;
         _world.AssertOrFailIteration(receipt.Counter > _counter, "receipts must arrive in send order");
         _counter = receipt.Counter;
@@ -301,7 +325,8 @@ internal sealed class GroupSessionTestClient
         }
 
         _world.AssertOrFailIteration(!membership.HasLeft, "no membership event may follow the session's own leave");
-        if (!membership.HasJoined) _world.AssertOrFailIteration(change.Joined.Any(IsSelf), "the first event of a membership must be the session's own join");
+        if (!membership.HasJoined)
+            _world.AssertOrFailIteration(change.Joined.Any(IsSelf), "the first event of a membership must be the session's own join");
         membership.HasJoined = true;
         if (change.Left.Any(IsSelf)) membership.HasLeft = true;
     }

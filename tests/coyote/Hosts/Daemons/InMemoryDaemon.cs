@@ -15,13 +15,17 @@ using Membership.Replication;
 
 namespace Membership.Exploration.Hosts.Daemons;
 
-/// <summary>An in-memory daemon in a <see cref="DeterministicRuntime"/>, without sockets or files. It has the real ring thread, protocol node, delivery logs and group services.</summary>
+/// <summary>
+/// An in-memory daemon in a <see cref="DeterministicRuntime"/>, without sockets or files. It has the real ring thread, protocol node,
+/// delivery logs and group services.
+/// </summary>
 [SuppressMessage("Design", "CA1001", Justification = "The instance lives until its iteration ends.")]
 internal sealed class InMemoryDaemon
 {
     private const int LogBytes = 256 * 1024;
 
-    private static readonly Lazy<ClusterConfiguration>[] Configurations = [.. Enumerable.Range(0, 4).Select(nodes => new Lazy<ClusterConfiguration>(() => CreateConfiguration(nodes)))];
+    private static readonly Lazy<ClusterConfiguration>[] Configurations =
+        [.. Enumerable.Range(0, 4).Select(nodes => new Lazy<ClusterConfiguration>(() => CreateConfiguration(nodes)))];
 
     private readonly CancellationTokenSource _leaving = new();
     private readonly DeterministicRuntime _world;
@@ -38,7 +42,8 @@ internal sealed class InMemoryDaemon
     /// <param name="incarnation">The incarnation number, which counts the starts of this node's daemon.</param>
     /// <param name="submitCapacity">The number of messages that can be queued for the ring thread.</param>
     /// <param name="keys">The cluster keys, or null for a default key.</param>
-    public InMemoryDaemon(MemoryNetwork ring, ushort id, int nodes, ulong incarnation = 1, int submitCapacity = 4096, IReadOnlyList<ClusterKey>? keys = null)
+    public InMemoryDaemon(
+        MemoryNetwork ring, ushort id, int nodes, ulong incarnation = 1, int submitCapacity = 4096, IReadOnlyList<ClusterKey>? keys = null)
     {
         _world = ring.World;
         var configuration = Configurations[nodes].Value;
@@ -48,20 +53,33 @@ internal sealed class InMemoryDaemon
         var incarnationId = new IncarnationId(((ulong)id << 32) | incarnation, id + (100 * incarnation));
         QuorumStates = new QuorumHistory(_views);
         var observer = new RingObserver(
-            self.Id, incarnationId.ShortId, new RingEventStores(_log, _views, QuorumStates, new PendingChanges(), _eventRouter, _receipts, new NodeStateTracker(self.Id)), static _ => { });
+            self.Id, incarnationId.ShortId,
+            new RingEventStores(_log, _views, QuorumStates, new PendingChanges(), _eventRouter, _receipts, new NodeStateTracker(self.Id)),
+            static _ => { });
         keys ??= [new ClusterKey(1, true, new byte[32])];
         var reserved = incarnation * 4096;
         var start = new NodeStartOptions(
-            configuration.CreateLinkOptions(self.Id, keys), configuration.CreateTotemOptions(self.Id), configuration.CreateQuorumOptions(self.Id), null, ClusterConfiguration.CreateGroupOptions(self.Id), incarnationId,
+            configuration.CreateLinkOptions(self.Id, keys), configuration.CreateTotemOptions(self.Id),
+            configuration.CreateQuorumOptions(self.Id), null, ClusterConfiguration.CreateGroupOptions(self.Id), incarnationId,
             reserved, reserved + 2048, id);
-        var options = new RingHostOptions { Peers = [.. configuration.Nodes.Select(node => new RingPeer(node.Id, node.Links))], Self = self.Id, SubmitQueueCapacity = submitCapacity };
+        var options = new RingHostOptions
+        {
+            Peers = [.. configuration.Nodes.Select(node => new RingPeer(node.Id, node.Links))],
+            Self = self.Id,
+            SubmitQueueCapacity = submitCapacity,
+        };
         Transport = ring.Open(id - 1);
         FastPathProvider = new MemoryFastPathProvider(Transport);
-        Host = RingHost.CreateWithoutThread(options, start, new Virtual.KeyedHashCipherSuite(), observer, new MemoryDisk(_world), Transport);
-        Services = new GroupClientDependencies(self.Id, incarnationId.ShortId, Host, _eventRouter, _groupLog, _receipts, configuration.Ring.MessageBytesMax, _world.Time, new SlowClientLog(Microsoft.Extensions.Logging.Abstractions.NullLogger.Instance, _world.Time)) { FastPath = FastPathProvider };
+        Host = RingHost.CreateWithoutThread(
+            options, start, new Virtual.KeyedHashCipherSuite(), observer, new MemoryDisk(_world), Transport);
+        Services = new GroupClientDependencies(
+            self.Id, incarnationId.ShortId, Host, _eventRouter, _groupLog, _receipts, configuration.Ring.MessageBytesMax, _world.Time,
+            new SlowClientLog(Microsoft.Extensions.Logging.Abstractions.NullLogger.Instance, _world.Time)) { FastPath = FastPathProvider };
         GrpcGroupService = new GroupApi(Services, _leaving.Token);
         Transport.Thread = _thread = _world.StartThread($"ring of node {id}", Host.Run);
-        _world.AddToStateHash(() => (uint)MemberCount | ((ulong)(uint)GrpcGroupService.SessionCount << 16) | (HasStopped ? 1UL << 32 : 0) | (_leaving.IsCancellationRequested ? 1UL << 33 : 0));
+        _world.AddToStateHash(() =>
+            (uint)MemberCount | ((ulong)(uint)GrpcGroupService.SessionCount << 16) | (HasStopped ? 1UL << 32 : 0)
+            | (_leaving.IsCancellationRequested ? 1UL << 33 : 0));
     }
 
     /// <summary>The host that runs this node's ring thread.</summary>
@@ -124,7 +142,9 @@ internal sealed class InMemoryDaemon
     private static ClusterConfiguration CreateConfiguration(int nodes)
     {
         var text = new StringBuilder("cluster: web\nkey_file: k\ntiming: lan\nnodes:\n");
-        for (var id = 1; id <= nodes; id++) text.Append(System.Globalization.CultureInfo.InvariantCulture, $"  - {{ name: n{id}, id: {id}, links: [\"127.0.0.{id}:5405\"] }}\n");
+        for (var id = 1; id <= nodes; id++)
+            text.Append(
+                System.Globalization.CultureInfo.InvariantCulture, $"  - {{ name: n{id}, id: {id}, links: [\"127.0.0.{id}:5405\"] }}\n");
         var result = ConfigurationReader.Read("m.yaml", Encoding.UTF8.GetBytes(text.ToString()), "n1");
         return result.Configuration ?? throw new InvalidOperationException(string.Join('\n', result.Errors));
     }

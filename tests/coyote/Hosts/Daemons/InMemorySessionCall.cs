@@ -10,10 +10,16 @@ using Proto = Membership.V1;
 
 namespace Membership.Exploration.Hosts.Daemons;
 
-/// <summary>An in-memory gRPC session call between a client and a daemon, with a request stream, a response stream and a final status.</summary>
-/// <remarks>Responses are buffered as on a real connection. If the buffer is full, the daemon's write does not complete until the client reads.</remarks>
+/// <summary>
+/// An in-memory gRPC session call between a client and a daemon, with a request stream, a response stream and a final status.
+/// </summary>
+/// <remarks>
+/// Responses are buffered as on a real connection. If the buffer is full, the daemon's write does not complete until the client reads.
+/// </remarks>
 [SuppressMessage("Design", "CA1001", Justification = "The instance lives until its iteration ends.")]
-internal sealed class InMemorySessionCall : IAsyncStreamReader<GroupSessionRequest>, IServerStreamWriter<EncodedResponse>, IClientStreamWriter<Proto.GroupRequest>, IAsyncStreamReader<Proto.GroupResponse>
+internal sealed class InMemorySessionCall
+    : IAsyncStreamReader<GroupSessionRequest>, IServerStreamWriter<EncodedResponse>, IClientStreamWriter<Proto.GroupRequest>,
+        IAsyncStreamReader<Proto.GroupResponse>
 {
     private readonly DeterministicRuntime _world;
     private readonly Queue<byte[]> _requests = new();
@@ -49,7 +55,9 @@ internal sealed class InMemorySessionCall : IAsyncStreamReader<GroupSessionReque
     Proto.GroupResponse IAsyncStreamReader<Proto.GroupResponse>.Current => _response!;   // not null after MoveNext
 
     /// <summary>Starts an actor that runs the daemon's side of the call until the call ends.</summary>
-    public Task ServeAsync(string name, Func<IAsyncStreamReader<GroupSessionRequest>, IServerStreamWriter<EncodedResponse>, ServerCallContext, Task> serve) => _world.StartActor(name, async () =>
+    public Task ServeAsync(
+        string name, Func<IAsyncStreamReader<GroupSessionRequest>, IServerStreamWriter<EncodedResponse>, ServerCallContext, Task> serve) =>
+        _world.StartActor(name, async () =>
     {
         try
         {
@@ -97,7 +105,8 @@ internal sealed class InMemorySessionCall : IAsyncStreamReader<GroupSessionReque
         return Task.CompletedTask;
     }
 
-    Task IAsyncStreamWriter<Proto.GroupRequest>.WriteAsync(Proto.GroupRequest message, CancellationToken cancellationToken) => WriteAsync(message, cancellationToken);
+    Task IAsyncStreamWriter<Proto.GroupRequest>.WriteAsync(Proto.GroupRequest message, CancellationToken cancellationToken) =>
+        WriteAsync(message, cancellationToken);
 
     Task IClientStreamWriter<Proto.GroupRequest>.CompleteAsync()
     {
@@ -125,7 +134,8 @@ internal sealed class InMemorySessionCall : IAsyncStreamReader<GroupSessionReque
 
     Task IAsyncStreamWriter<EncodedResponse>.WriteAsync(EncodedResponse message) => WriteAsync(message, CancellationToken.None);
 
-    Task IAsyncStreamWriter<EncodedResponse>.WriteAsync(EncodedResponse message, CancellationToken cancellationToken) => WriteAsync(message, cancellationToken);
+    Task IAsyncStreamWriter<EncodedResponse>.WriteAsync(EncodedResponse message, CancellationToken cancellationToken) =>
+        WriteAsync(message, cancellationToken);
 
     private async Task WriteAsync(EncodedResponse message, CancellationToken cancellationToken)
     {
@@ -191,6 +201,7 @@ internal sealed class InMemorySessionCall : IAsyncStreamReader<GroupSessionReque
 
         protected override Task WriteResponseHeadersAsyncCore(Metadata responseHeaders) => Task.CompletedTask;
 
-        protected override ContextPropagationToken CreatePropagationTokenCore(ContextPropagationOptions? options) => throw new NotSupportedException();
+        protected override ContextPropagationToken CreatePropagationTokenCore(ContextPropagationOptions? options) =>
+            throw new NotSupportedException();
     }
 }

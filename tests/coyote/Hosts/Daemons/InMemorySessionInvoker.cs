@@ -5,7 +5,9 @@ using Proto = Membership.V1;
 
 namespace Membership.Exploration.Hosts.Daemons;
 
-/// <summary>Routes the client library's session calls to an in-memory daemon. While no daemon is set, calls fail as if the daemon were not running.</summary>
+/// <summary>
+/// Routes the client library's session calls to an in-memory daemon. While no daemon is set, calls fail as if the daemon were not running.
+/// </summary>
 internal sealed class InMemorySessionInvoker(DeterministicRuntime world) : CallInvoker
 {
     private readonly List<InMemorySessionCall> _calls = [];
@@ -23,7 +25,8 @@ internal sealed class InMemorySessionInvoker(DeterministicRuntime world) : CallI
     public void BreakAllConnections() => _calls.ForEach(static call => call.BreakConnection());
 
     /// <inheritdoc/>
-    public override AsyncDuplexStreamingCall<TRequest, TResponse> AsyncDuplexStreamingCall<TRequest, TResponse>(Method<TRequest, TResponse> method, string? host, CallOptions options)
+    public override AsyncDuplexStreamingCall<TRequest, TResponse> AsyncDuplexStreamingCall<TRequest, TResponse>(
+        Method<TRequest, TResponse> method, string? host, CallOptions options)
     {
         var call = new InMemorySessionCall(world, bufferCapacity: 4, Node?.KilledTokenSource.Token ?? CancellationToken.None);
         _calls.Add(call);
@@ -31,7 +34,8 @@ internal sealed class InMemorySessionInvoker(DeterministicRuntime world) : CallI
         else call.BreakConnection();
         // The casts are safe, because the client makes only group session calls.
         return new AsyncDuplexStreamingCall<TRequest, TResponse>(
-            (IClientStreamWriter<TRequest>)(object)call, (IAsyncStreamReader<TResponse>)(object)new EncodedResponseReader(call), Task.FromResult(Metadata.Empty), () => call.Status ?? Status.DefaultSuccess, static () => [], call.CrashClient);
+            (IClientStreamWriter<TRequest>)(object)call, (IAsyncStreamReader<TResponse>)(object)new EncodedResponseReader(call),
+            Task.FromResult(Metadata.Empty), () => call.Status ?? Status.DefaultSuccess, static () => [], call.CrashClient);
     }
 
     /// <summary>Serializes each response, because the client library reads responses as raw bytes.</summary>
@@ -43,14 +47,21 @@ internal sealed class InMemorySessionInvoker(DeterministicRuntime world) : CallI
     }
 
     /// <inheritdoc/>
-    public override TResponse BlockingUnaryCall<TRequest, TResponse>(Method<TRequest, TResponse> method, string? host, CallOptions options, TRequest request) => throw new NotSupportedException("the client library makes no blocking calls");
+    public override TResponse BlockingUnaryCall<TRequest, TResponse>(
+        Method<TRequest, TResponse> method, string? host, CallOptions options, TRequest request) =>
+        throw new NotSupportedException("the client library makes no blocking calls");
 
     /// <inheritdoc/>
-    public override AsyncUnaryCall<TResponse> AsyncUnaryCall<TRequest, TResponse>(Method<TRequest, TResponse> method, string? host, CallOptions options, TRequest request) => throw new NotSupportedException(method.FullName);
+    public override AsyncUnaryCall<TResponse> AsyncUnaryCall<TRequest, TResponse>(
+        Method<TRequest, TResponse> method, string? host, CallOptions options, TRequest request) =>
+        throw new NotSupportedException(method.FullName);
 
     /// <inheritdoc/>
-    public override AsyncServerStreamingCall<TResponse> AsyncServerStreamingCall<TRequest, TResponse>(Method<TRequest, TResponse> method, string? host, CallOptions options, TRequest request) => throw new NotSupportedException(method.FullName);
+    public override AsyncServerStreamingCall<TResponse> AsyncServerStreamingCall<TRequest, TResponse>(
+        Method<TRequest, TResponse> method, string? host, CallOptions options, TRequest request) =>
+        throw new NotSupportedException(method.FullName);
 
     /// <inheritdoc/>
-    public override AsyncClientStreamingCall<TRequest, TResponse> AsyncClientStreamingCall<TRequest, TResponse>(Method<TRequest, TResponse> method, string? host, CallOptions options) => throw new NotSupportedException(method.FullName);
+    public override AsyncClientStreamingCall<TRequest, TResponse> AsyncClientStreamingCall<TRequest, TResponse>(
+        Method<TRequest, TResponse> method, string? host, CallOptions options) => throw new NotSupportedException(method.FullName);
 }

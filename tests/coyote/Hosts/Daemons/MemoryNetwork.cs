@@ -23,7 +23,9 @@ internal sealed class MemoryNetwork(DeterministicRuntime world)
         if (_transports.TryGetValue(to, out var transport)) transport.EnqueueDatagram(from, link, datagram.ToArray());
     }
 
-    /// <summary>Removes a node whose process has exited, and closes the other nodes' tripwires (crash detection connections) to it.</summary>
+    /// <summary>
+    /// Removes a node whose process has exited, and closes the other nodes' tripwires (crash detection connections) to it.
+    /// </summary>
     public void Close(MemoryTransport transport)
     {
         if (_transports.TryGetValue(transport.Position, out var open) && open == transport) _transports.Remove(transport.Position);
@@ -67,22 +69,29 @@ internal sealed class MemoryTransport : IRingTransport
     /// <inheritdoc/>
     public bool Wait(int wakeDescriptor, long? nanoseconds)
     {
-        var thread = Thread ?? throw new InvalidOperationException(string.Create(CultureInfo.InvariantCulture, $"the node at position {Position} has no ring thread"));
+        var thread = Thread
+            ?? throw new InvalidOperationException(
+                string.Create(CultureInfo.InvariantCulture, $"the node at position {Position} has no ring thread"));
         var until = nanoseconds is { } limit ? _network.World.Time.GetTimestamp() + limit : long.MaxValue;
-        thread.Wait(() => _receivedDatagrams.Count > 0 || _closedTripwires.Count > 0 || _clientsAwaitingData.Exists(static awaited => awaited.Connection.IsReadable) || _network.World.Time.GetTimestamp() >= until || IsReadable(wakeDescriptor), () => until);
+        thread.Wait(
+            () => _receivedDatagrams.Count > 0 || _closedTripwires.Count > 0
+                || _clientsAwaitingData.Exists(static awaited => awaited.Connection.IsReadable)
+                || _network.World.Time.GetTimestamp() >= until || IsReadable(wakeDescriptor), () => until);
         return IsReadable(wakeDescriptor);
     }
 
     /// <inheritdoc/>
     public void DispatchReadableClients()
     {
-        List<(MemoryFastPathConnection Connection, IRingClient Client)> readable = [.. _clientsAwaitingData.Where(static awaited => awaited.Connection.IsReadable)];
+        List<(MemoryFastPathConnection Connection, IRingClient Client)> readable =
+            [.. _clientsAwaitingData.Where(static awaited => awaited.Connection.IsReadable)];
         _clientsAwaitingData.RemoveAll(readable.Contains);
         foreach (var (_, client) in readable) client.OnReadable();
     }
 
     /// <summary>Registers a client that the ring thread calls once its fast-path connection is readable.</summary>
-    public void NotifyWhenReadable(MemoryFastPathConnection connection, IRingClient client) => _clientsAwaitingData.Add((connection, client));
+    public void NotifyWhenReadable(MemoryFastPathConnection connection, IRingClient client) =>
+        _clientsAwaitingData.Add((connection, client));
 
     /// <inheritdoc/>
     public void Pause(TimeSpan time)
@@ -103,7 +112,8 @@ internal sealed class MemoryTransport : IRingTransport
     {
         _isDiscarded = false;
         if (_receivedDatagrams.Count == 0) return;
-        while (!_isDiscarded && _receivedDatagrams.TryDequeue(out var datagram)) handler.OnDatagram(datagram.Link, datagram.From, datagram.Bytes);
+        while (!_isDiscarded && _receivedDatagrams.TryDequeue(out var datagram))
+            handler.OnDatagram(datagram.Link, datagram.From, datagram.Bytes);
         handler.OnBatchEnd();
     }
 
@@ -124,7 +134,8 @@ internal sealed class MemoryTransport : IRingTransport
         LastKeyId = datagrams[2];
         for (; !datagrams.IsEmpty; datagrams = datagrams[Math.Min(segmentBytes, datagrams.Length)..])
         {
-            foreach (var target in targets) _network.DeliverDatagram(Position, target, link, datagrams[..Math.Min(segmentBytes, datagrams.Length)]);
+            foreach (var target in targets)
+                _network.DeliverDatagram(Position, target, link, datagrams[..Math.Min(segmentBytes, datagrams.Length)]);
         }
     }
 
@@ -141,7 +152,8 @@ internal sealed class MemoryTransport : IRingTransport
     }
 
     /// <inheritdoc/>
-    public void Reconfigure(Instant now, NodeTable nodes, IReadOnlyList<RingPeer> peers) => throw new NotSupportedException("the in-memory network does not support changing the set of nodes");
+    public void Reconfigure(Instant now, NodeTable nodes, IReadOnlyList<RingPeer> peers) =>
+        throw new NotSupportedException("the in-memory network does not support changing the set of nodes");
 
     /// <inheritdoc/>
     public void OnTick(Instant now, IDatagramHandler handler)

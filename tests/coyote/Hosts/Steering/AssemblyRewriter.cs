@@ -4,22 +4,30 @@ using Mono.Cecil.Rocks;
 
 namespace Membership.Exploration.Hosts.Steering;
 
-/// <summary>Rewrites an assembly's IL so that calls that would use the thread pool, the system clock or a system timer go to <see cref="DeterministicShims"/> instead.</summary>
+/// <summary>
+/// Rewrites an assembly's IL so that calls that would use the thread pool, the system clock or a system timer go to
+/// <see cref="DeterministicShims"/> instead.
+/// </summary>
 /// <remarks>
-/// Plain awaits need no rewriting, because they resume through the awaiting code's synchronization context. The calls that escape that context are <c>ConfigureAwait(false)</c>, <c>Task.Run</c>, and tasks that
-/// complete other tasks through the thread pool (<c>WaitAsync</c>, <c>WhenAny</c>, <c>WhenAll</c>, <c>CancelAsync</c>, <c>ContinueWith</c> on the default scheduler).
-/// The rewriter also inserts a preemption point (<see cref="DeterministicShims.Point"/>) before each volatile or interlocked access and each channel operation, except in methods that take a lock.
+/// Plain awaits need no rewriting, because they resume through the awaiting code's synchronization context. The calls that escape that
+/// context are <c>ConfigureAwait(false)</c>, <c>Task.Run</c>, and tasks that complete other tasks through the thread pool
+/// (<c>WaitAsync</c>, <c>WhenAny</c>, <c>WhenAll</c>, <c>CancelAsync</c>, <c>ContinueWith</c> on the default scheduler). The rewriter also
+/// inserts a preemption point (<see cref="DeterministicShims.Point"/>) before each volatile or interlocked access and each channel
+/// operation, except in methods that take a lock.
 /// </remarks>
 internal sealed class AssemblyRewriter
 {
     private const string TaskType = "System.Threading.Tasks.Task";
     private const string CancellationSourceType = "System.Threading.CancellationTokenSource";
 
-    // A call to one of these methods is replaced by the method of Seams with the same name and parameters. An instance method's receiver becomes the first parameter.
+    // A call to one of these methods is replaced by the method of Seams with the same name and parameters. An instance method's receiver
+    // becomes the first parameter.
     private static readonly HashSet<string> ReplacedMethods =
     [
-        $"{TaskType}.WaitAsync", $"{TaskType}.WhenAny", $"{TaskType}.WhenAll", $"{TaskType}.Run", $"{TaskType}`1.WaitAsync", $"{CancellationSourceType}.CancelAsync",
-        "System.Threading.ThreadPool.UnsafeQueueUserWorkItem", "System.Threading.Tasks.TaskScheduler.get_Default", "System.TimeProvider.get_System",
+        $"{TaskType}.WaitAsync", $"{TaskType}.WhenAny", $"{TaskType}.WhenAll", $"{TaskType}.Run", $"{TaskType}`1.WaitAsync",
+        $"{CancellationSourceType}.CancelAsync",
+        "System.Threading.ThreadPool.UnsafeQueueUserWorkItem", "System.Threading.Tasks.TaskScheduler.get_Default",
+        "System.TimeProvider.get_System",
         "System.Diagnostics.Stopwatch.GetTimestamp", "System.Diagnostics.Stopwatch.GetElapsedTime",
         "Membership.Linux.Libc.TrySetNice", "Membership.Linux.Libc.UseExactTimers",
     ];
@@ -44,21 +52,34 @@ internal sealed class AssemblyRewriter
     {
         var resolver = new DefaultAssemblyResolver();
         resolver.AddSearchDirectory(Path.GetDirectoryName(file));
-        foreach (var shared in new[] { typeof(object), typeof(Microsoft.AspNetCore.Http.HttpContext) }) resolver.AddSearchDirectory(Path.GetDirectoryName(shared.Assembly.Location));
+        foreach (var shared in new[] { typeof(object), typeof(Microsoft.AspNetCore.Http.HttpContext) })
+            resolver.AddSearchDirectory(Path.GetDirectoryName(shared.Assembly.Location));
         var hasSymbols = File.Exists(Path.ChangeExtension(file, ".pdb"));
-        using var module = ModuleDefinition.ReadModule(file, new ReaderParameters { AssemblyResolver = resolver, ReadSymbols = hasSymbols, InMemory = true });
+        using var module = ModuleDefinition.ReadModule(
+            file, new ReaderParameters { AssemblyResolver = resolver, ReadSymbols = hasSymbols, InMemory = true });
         var isSeamsAssembly = module.Assembly.Name.Name == typeof(DeterministicShims).Assembly.GetName().Name;
-        using var seamsModule = isSeamsAssembly ? null : ModuleDefinition.ReadModule(typeof(DeterministicShims).Assembly.Location, new ReaderParameters { AssemblyResolver = resolver, InMemory = true });
+        using var seamsModule = isSeamsAssembly
+            ? null
+            : ModuleDefinition.ReadModule(
+                typeof(DeterministicShims).Assembly.Location, new ReaderParameters { AssemblyResolver = resolver, InMemory = true });
         var rewriter = new AssemblyRewriter(module, seamsModule ?? module);
         foreach (var type in module.GetAllTypes())
         {
-            if (isSeamsAssembly && type.FullName.StartsWith(typeof(DeterministicShims).Namespace!, StringComparison.Ordinal)) continue;   // Seams is declared in a namespace
+            // Seams is declared in a namespace.
+            if (isSeamsAssembly && type.FullName.StartsWith(typeof(DeterministicShims).Namespace!, StringComparison.Ordinal)) continue;
             foreach (var method in type.Methods.Where(method => method.HasBody)) rewriter.Rewrite(method.Body);
         }
 
-        if (rewriter._missingReplacements.Count > 0) throw new NotSupportedException($"{file} calls thread pool or clock methods that have no replacement. Add these to Seams: {string.Join("; ", rewriter._missingReplacements)}");
+        if (rewriter._missingReplacements.Count > 0)
+            throw new NotSupportedException(
+                $"{file} calls thread pool or clock methods that have no replacement. Add these to Seams: {string.Join("; ", rewriter._missingReplacements)}");
         var (code, symbols) = (new MemoryStream(), hasSymbols ? new MemoryStream() : null);
-        var writing = new WriterParameters { WriteSymbols = hasSymbols, SymbolStream = symbols, SymbolWriterProvider = hasSymbols ? new PortablePdbWriterProvider() : null };
+        var writing = new WriterParameters
+        {
+            WriteSymbols = hasSymbols,
+            SymbolStream = symbols,
+            SymbolWriterProvider = hasSymbols ? new PortablePdbWriterProvider() : null,
+        };
         module.Write(code, writing);
         code.Position = 0;
         if (symbols is not null) symbols.Position = 0;
@@ -68,7 +89,8 @@ internal sealed class AssemblyRewriter
     private void Rewrite(MethodBody body)
     {
         body.SimplifyMacros();
-        var takesLock = body.Instructions.Any(static instruction => instruction.Operand is MethodReference { DeclaringType.FullName: "System.Threading.Lock" or "System.Threading.Monitor" });
+        var takesLock = body.Instructions.Any(static instruction =>
+            instruction.Operand is MethodReference { DeclaringType.FullName: "System.Threading.Lock" or "System.Threading.Monitor" });
         var il = body.GetILProcessor();
         foreach (var instruction in body.Instructions.ToArray())
         {
@@ -84,9 +106,11 @@ internal sealed class AssemblyRewriter
     }
 
     private static bool IsSharedAccess(string declaring, string method) =>
-        AtomicAccessTypes.Contains(declaring) || (ChannelMethods.Contains(method) && declaring.StartsWith("System.Threading.Channels.Channel", StringComparison.Ordinal));
+        AtomicAccessTypes.Contains(declaring)
+        || (ChannelMethods.Contains(method) && declaring.StartsWith("System.Threading.Channels.Channel", StringComparison.Ordinal));
 
-    // Makes ConfigureAwait keep the context: replaces a bool argument with true, or adds the ContinueOnCapturedContext flag. The original instruction is modified in place, so that branches to it reach the inserted code.
+    // Makes ConfigureAwait keep the context: replaces a bool argument with true, or adds the ContinueOnCapturedContext flag. The original
+    // instruction is modified in place, so that branches to it reach the inserted code.
     private static void ForceCapturedContext(ILProcessor il, Instruction instruction, MethodReference called)
     {
         var call = Instruction.Create(instruction.OpCode, called);
@@ -114,9 +138,15 @@ internal sealed class AssemblyRewriter
     private void RedirectCall(Instruction instruction, MethodReference called)
     {
         var parameters = called.Parameters.Select(parameter => FormatTypeForMatching(parameter.ParameterType)).ToList();
-        if (called.HasThis) parameters.Insert(0, called.DeclaringType is GenericInstanceType type ? $"{type.ElementType.Name}<{string.Join(',', type.GenericArguments.Select(_ => "T"))}>" : called.DeclaringType.Name);
+        if (called.HasThis)
+            parameters.Insert(
+                0,
+                called.DeclaringType is GenericInstanceType type
+                    ? $"{type.ElementType.Name}<{string.Join(',', type.GenericArguments.Select(_ => "T"))}>"
+                    : called.DeclaringType.Name);
         var candidate = _seams.Methods.FirstOrDefault(method =>
-            method.Name == called.Name && method.Parameters.Select(parameter => FormatTypeForMatching(parameter.ParameterType)).SequenceEqual(parameters)
+            method.Name == called.Name
+            && method.Parameters.Select(parameter => FormatTypeForMatching(parameter.ParameterType)).SequenceEqual(parameters)
             && method.GenericParameters.Count == GenericArguments(called).Count);
         if (candidate is null)
         {
@@ -145,7 +175,8 @@ internal sealed class AssemblyRewriter
     private static string FormatTypeForMatching(TypeReference type) => type switch
     {
         ArrayType array => $"{FormatTypeForMatching(array.ElementType)}[]",
-        GenericInstanceType instance => $"{instance.ElementType.Name}<{string.Join(',', instance.GenericArguments.Select(argument => argument is GenericParameter ? "T" : FormatTypeForMatching(argument)))}>",
+        GenericInstanceType instance =>
+            $"{instance.ElementType.Name}<{string.Join(',', instance.GenericArguments.Select(argument => argument is GenericParameter ? "T" : FormatTypeForMatching(argument)))}>",
         GenericParameter => "T",
         _ => type.Name,
     };

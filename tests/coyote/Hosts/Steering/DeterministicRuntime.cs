@@ -5,10 +5,14 @@ using Membership.Explorer;
 
 namespace Membership.Exploration.Hosts.Steering;
 
-/// <summary>The deterministic runtime for one iteration of a suite. It offers all runnable work to the explorer as steps, and advances virtual time only as a step of its own.</summary>
+/// <summary>
+/// The deterministic runtime for one iteration of a suite. It offers all runnable work to the explorer as steps, and advances virtual time
+/// only as a step of its own.
+/// </summary>
 /// <remarks>
-/// A step is one continuation of asynchronous code, one run of a thread up to its next wait (see <see cref="Fiber"/>), or one timer callback. Only one step runs at a time, so an iteration
-/// depends only on the explorer's choices. Lost wake-ups are detected: if no step can run while a task is still waiting, the iteration fails.
+/// A step is one continuation of asynchronous code, one run of a thread up to its next wait (see <see cref="Fiber"/>), or one timer
+/// callback. Only one step runs at a time, so an iteration depends only on the explorer's choices. Lost wake-ups are detected: if no step
+/// can run while a task is still waiting, the iteration fails.
 /// </remarks>
 internal sealed class DeterministicRuntime
 {
@@ -55,17 +59,27 @@ internal sealed class DeterministicRuntime
     /// <summary>The number of steps executed so far.</summary>
     public int StepCount => _steps;
 
-    /// <summary>The remaining number of times that the clock may advance to the next timer while other work is runnable. Otherwise the clock advances only when nothing else can run.</summary>
+    /// <summary>
+    /// The remaining number of times that the clock may advance to the next timer while other work is runnable. Otherwise the clock
+    /// advances only when nothing else can run.
+    /// </summary>
     public int EarlyTimerBudget { get; set; }
 
-    /// <summary>The remaining number of times that a thread may be preempted before it accesses shared state. Otherwise a thread runs until its next wait.</summary>
+    /// <summary>
+    /// The remaining number of times that a thread may be preempted before it accesses shared state. Otherwise a thread runs until its next
+    /// wait.
+    /// </summary>
     public int PreemptionBudget { get; set; }
 
-    /// <summary>Whether each actor gets its own thread, so that it can also be preempted within a continuation. Not suitable for code that holds locks.</summary>
+    /// <summary>
+    /// Whether each actor gets its own thread, so that it can also be preempted within a continuation. Not suitable for code that holds
+    /// locks.
+    /// </summary>
     public bool UsesThreadPerActor { get; init; }
 
     /// <summary>Runs one iteration in a new world, until the main task and all tasks that it starts have completed.</summary>
-    public static void Run(IExploration exploration, Func<DeterministicRuntime, Task> main) => Run(new DeterministicRuntime(exploration), main);
+    public static void Run(IExploration exploration, Func<DeterministicRuntime, Task> main) =>
+        Run(new DeterministicRuntime(exploration), main);
 
     /// <summary>Runs one iteration in a world that the caller has created and configured.</summary>
     public static void Run(DeterministicRuntime world, Func<DeterministicRuntime, Task> main)
@@ -76,7 +90,8 @@ internal sealed class DeterministicRuntime
         {
             exploration.Hot(CompletionMonitor);
             var all = world.StartActor(MainActorName, () => main(world));
-            world.RunStepsUntil(() => all.IsCompleted && world._readyContinuations.Count == 0 && world._actorThreads.All(static pump => !pump.IsEnabled));
+            world.RunStepsUntil(
+                () => all.IsCompleted && world._readyContinuations.Count == 0 && world._actorThreads.All(static pump => !pump.IsEnabled));
             world.CheckAllActorsCompleted();
             exploration.Cold(CompletionMonitor);
         }
@@ -87,7 +102,10 @@ internal sealed class DeterministicRuntime
         }
     }
 
-    /// <summary>Registers a value for the state hash that is reported at each step. The hash also includes the runnable work. It guides coverage but is too coarse for a proof. If no value is registered, no state is reported.</summary>
+    /// <summary>
+    /// Registers a value for the state hash that is reported at each step. The hash also includes the runnable work. It guides coverage but
+    /// is too coarse for a proof. If no value is registered, no state is reported.
+    /// </summary>
     public void AddToStateHash(Func<ulong> source) => _stateHashSources.Add(source);
 
     /// <summary>Lets the explorer choose a non-negative integer less than <paramref name="exclusiveMax"/>.</summary>
@@ -104,7 +122,10 @@ internal sealed class DeterministicRuntime
         throw new CheckFailedException(message);
     }
 
-    /// <summary>Starts an actor. If the actor throws, the iteration fails, whether or not the actor is awaited. Cancellation is a failure only for the main actor.</summary>
+    /// <summary>
+    /// Starts an actor. If the actor throws, the iteration fails, whether or not the actor is awaited. Cancellation is a failure only for
+    /// the main actor.
+    /// </summary>
     public Task StartActor(string name, Func<Task> body)
     {
         var done = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -159,7 +180,10 @@ internal sealed class DeterministicRuntime
         return context;
     }
 
-    /// <summary>Runs the oldest runnable work, without consulting the explorer, until the condition holds. Use this for phases that the suite does not test, such as startup.</summary>
+    /// <summary>
+    /// Runs the oldest runnable work, without consulting the explorer, until the condition holds. Use this for phases that the suite does
+    /// not test, such as startup.
+    /// </summary>
     public async Task RunInOrderUntilAsync(Func<bool> until, string description)
     {
         _isExploring = false;
@@ -185,11 +209,13 @@ internal sealed class DeterministicRuntime
     /// <summary>Queues a continuation to run as a separate step.</summary>
     public void QueueContinuation(int location, SendOrPostCallback callback, object? state, SynchronizationContext? context)
     {
-        if (!ReferenceEquals(DeterministicShims.WorldOrNull, this)) _failure ??= $"{_locationNames[location]} continued outside the explorer's control: some work escaped to the thread pool";
+        if (!ReferenceEquals(DeterministicShims.WorldOrNull, this))
+            _failure ??= $"{_locationNames[location]} continued outside the explorer's control: some work escaped to the thread pool";
         _readyContinuations.Add(new QueuedContinuation(++_lastEvent, location, callback, state, context));
     }
 
-    // The explorer may end the iteration by throwing from a choice. The calling code may catch that exception, so it is saved here and rethrown after the step.
+    // The explorer may end the iteration by throwing from a choice. The calling code may catch that exception, so it is saved here and
+    // rethrown after the step.
     private T MakeChoice<T>(Func<T> choose)
     {
         try
@@ -219,8 +245,11 @@ internal sealed class DeterministicRuntime
             CollectRunnableSteps();
             if (_events.Count == 0) FailIteration($"deadlock: no step can run, but these are still waiting: {ListUnfinishedActors()}");
             if (_stateHashSources.Count > 0 && _isExploring) _exploration.Observe(ComputeStateHash());
-            if (++_steps > StepsMax) FailIteration($"the iteration does not terminate; still running after {StepsMax} steps: {ListUnfinishedActors()}");
-            var next = _events.Count == 1 || !_isExploring ? 0 : _exploration.PickNext(CollectionsMarshal.AsSpan(_events), CollectionsMarshal.AsSpan(_eventLocations));
+            if (++_steps > StepsMax)
+                FailIteration($"the iteration does not terminate; still running after {StepsMax} steps: {ListUnfinishedActors()}");
+            var next = _events.Count == 1 || !_isExploring
+                ? 0
+                : _exploration.PickNext(CollectionsMarshal.AsSpan(_events), CollectionsMarshal.AsSpan(_eventLocations));
             _eventActions[next]();
             _iterationEndException?.Throw();
             if (_failure is { } failure) FailIteration(failure);
@@ -241,11 +270,14 @@ internal sealed class DeterministicRuntime
         _events.Clear();
         _eventLocations.Clear();
         _eventActions.Clear();
-        if (_lastFiber is { IsEnabled: true } last) AddRunnableStep(StepKind.Thread, last.NextEventId ??= ++_lastEvent, last.Location, () => Run(last));   // the first option continues the last thread; any other option preempts it
+        // The first option continues the last thread; any other option preempts it.
+        if (_lastFiber is { IsEnabled: true } last)
+            AddRunnableStep(StepKind.Thread, last.NextEventId ??= ++_lastEvent, last.Location, () => Run(last));
         if (_lastFiber is { IsPaused: true } && PreemptionBudget == 0) return;
         foreach (var fiber in _fibers)
         {
-            if (fiber != _lastFiber && fiber.IsEnabled) AddRunnableStep(StepKind.Thread, fiber.NextEventId ??= ++_lastEvent, fiber.Location, () => Run(fiber));
+            if (fiber != _lastFiber && fiber.IsEnabled)
+                AddRunnableStep(StepKind.Thread, fiber.NextEventId ??= ++_lastEvent, fiber.Location, () => Run(fiber));
         }
 
         foreach (var work in _readyContinuations) AddRunnableStep(StepKind.Continuation, work.Event, work.Location, () => Run(work));
@@ -304,7 +336,8 @@ internal sealed class DeterministicRuntime
 
     private void CheckAllActorsCompleted()
     {
-        if (_tasks.Find(task => !task.Task.IsCompleted) is { Name: not null } waiting) RunStepsUntil(() => _tasks.TrueForAll(task => task.Task.IsCompleted));
+        if (_tasks.Find(task => !task.Task.IsCompleted) is { Name: not null } waiting)
+            RunStepsUntil(() => _tasks.TrueForAll(task => task.Task.IsCompleted));
         foreach (var (name, task) in _tasks)
         {
             if (task.Exception is { } failure) FailIteration($"{name} failed: {failure.InnerException}");
@@ -312,11 +345,17 @@ internal sealed class DeterministicRuntime
         }
     }
 
-    private string ListUnfinishedActors() => string.Join(", ", _tasks.Where(task => !task.Task.IsCompleted).Select(task => task.Name).Concat(_fibers.Where(fiber => !fiber.HasEnded && !_actorThreads.Contains(fiber)).Select(fiber => fiber.Name)));
+    private string ListUnfinishedActors() =>
+        string.Join(
+            ", ",
+            _tasks.Where(task => !task.Task.IsCompleted)
+                .Select(task => task.Name)
+                .Concat(_fibers.Where(fiber => !fiber.HasEnded && !_actorThreads.Contains(fiber)).Select(fiber => fiber.Name)));
 
     private void FailIteration(string message)
     {
-        _exploration.Assert(false, string.Create(CultureInfo.InvariantCulture, $"{message} (step {_steps}, {Time.Now.TotalMilliseconds} ms)"));
+        _exploration.Assert(
+            false, string.Create(CultureInfo.InvariantCulture, $"{message} (step {_steps}, {Time.Now.TotalMilliseconds} ms)"));
         throw new CheckFailedException(message);   // unreachable if the failed assertion ends the iteration
     }
 
@@ -335,7 +374,8 @@ internal sealed class DeterministicRuntime
         Time,
     }
 
-    private sealed record QueuedContinuation(int Event, int Location, SendOrPostCallback Callback, object? State, SynchronizationContext? Context)
+    private sealed record QueuedContinuation(
+        int Event, int Location, SendOrPostCallback Callback, object? State, SynchronizationContext? Context)
     {
         public bool Equals(QueuedContinuation? other) => ReferenceEquals(this, other);
 
@@ -347,7 +387,8 @@ internal sealed class DeterministicRuntime
     {
         public override void Post(SendOrPostCallback d, object? state) => world.QueueContinuation(location, d, state, this);
 
-        public override void Send(SendOrPostCallback d, object? state) => throw new NotSupportedException("an actor must not wait synchronously for another actor within a step");
+        public override void Send(SendOrPostCallback d, object? state) =>
+            throw new NotSupportedException("an actor must not wait synchronously for another actor within a step");
 
         public override SynchronizationContext CreateCopy() => this;
     }
@@ -359,7 +400,8 @@ internal sealed class DeterministicRuntime
 
         public override void Post(SendOrPostCallback d, object? state) => PendingCallbacks.Enqueue((d, state));
 
-        public override void Send(SendOrPostCallback d, object? state) => throw new NotSupportedException("an actor must not wait synchronously for another actor within a step");
+        public override void Send(SendOrPostCallback d, object? state) =>
+            throw new NotSupportedException("an actor must not wait synchronously for another actor within a step");
 
         public override SynchronizationContext CreateCopy() => this;
     }

@@ -1,6 +1,9 @@
 namespace Membership.Exploration.Hosts.Steering;
 
-/// <summary>Deterministic replacements for calls to the thread pool, clocks and the operating system. The rewritten assemblies call these methods, which are matched by name and parameters.</summary>
+/// <summary>
+/// Deterministic replacements for calls to the thread pool, clocks and the operating system. The rewritten assemblies call these methods,
+/// which are matched by name and parameters.
+/// </summary>
 public static class DeterministicShims
 {
     [ThreadStatic]
@@ -50,7 +53,8 @@ public static class DeterministicShims
     });
 
     /// <summary>Replaces <c>Task.Run</c>. Runs the function in a step that the explorer schedules.</summary>
-    public static Task<T> Run<T>(Func<T> get, CancellationToken cancellationToken) => Task.Factory.StartNew(get, cancellationToken, TaskCreationOptions.None, World.Scheduler);
+    public static Task<T> Run<T>(Func<T> get, CancellationToken cancellationToken) =>
+        Task.Factory.StartNew(get, cancellationToken, TaskCreationOptions.None, World.Scheduler);
 
     /// <summary>Replaces <c>ThreadPool.UnsafeQueueUserWorkItem</c>. Runs the work item as an actor that the explorer schedules.</summary>
     public static bool UnsafeQueueUserWorkItem<T>(Action<T> act, T state, bool preferLocal)
@@ -67,7 +71,8 @@ public static class DeterministicShims
     });
 
     /// <summary>Replaces <c>Task.WaitAsync</c>, so that the explorer schedules the continuation.</summary>
-    public static Task WaitAsync(Task task, CancellationToken cancellationToken) => WaitAsync(task, Timeout.InfiniteTimeSpan, World.Time, cancellationToken);
+    public static Task WaitAsync(Task task, CancellationToken cancellationToken) =>
+        WaitAsync(task, Timeout.InfiniteTimeSpan, World.Time, cancellationToken);
 
     /// <summary>Replaces <c>Task.WaitAsync</c>, so that the explorer schedules the continuation.</summary>
     public static Task WaitAsync(Task task, TimeSpan timeout, TimeProvider time) => WaitAsync(task, timeout, time, CancellationToken.None);
@@ -87,13 +92,16 @@ public static class DeterministicShims
     }
 
     /// <summary>Replaces <c>Task.WaitAsync</c>, so that the explorer schedules the continuation.</summary>
-    public static Task<T> WaitAsync<T>(Task<T> task, CancellationToken cancellationToken) => WaitAsync(task, Timeout.InfiniteTimeSpan, World.Time, cancellationToken);
+    public static Task<T> WaitAsync<T>(Task<T> task, CancellationToken cancellationToken) =>
+        WaitAsync(task, Timeout.InfiniteTimeSpan, World.Time, cancellationToken);
 
     /// <summary>Replaces <c>Task.WaitAsync</c>, so that the explorer schedules the continuation.</summary>
-    public static Task<T> WaitAsync<T>(Task<T> task, TimeSpan timeout, TimeProvider time) => WaitAsync(task, timeout, time, CancellationToken.None);
+    public static Task<T> WaitAsync<T>(Task<T> task, TimeSpan timeout, TimeProvider time) =>
+        WaitAsync(task, timeout, time, CancellationToken.None);
 
     /// <summary>Replaces <c>Task.WaitAsync</c>, so that the explorer schedules the continuation.</summary>
-    public static Task<T> WaitAsync<T>(Task<T> task, TimeSpan timeout, CancellationToken cancellationToken) => WaitAsync(task, timeout, World.Time, cancellationToken);
+    public static Task<T> WaitAsync<T>(Task<T> task, TimeSpan timeout, CancellationToken cancellationToken) =>
+        WaitAsync(task, timeout, World.Time, cancellationToken);
 
     /// <summary>Replaces <c>Task.WaitAsync</c>, so that the explorer schedules the continuation.</summary>
     public static async Task<T> WaitAsync<T>(Task<T> task, TimeSpan timeout, TimeProvider time, CancellationToken cancellationToken)
@@ -101,8 +109,13 @@ public static class DeterministicShims
         if (task.IsCompleted) return await task;
         cancellationToken.ThrowIfCancellationRequested();
         var completion = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-        await using var cancelled = cancellationToken.UnsafeRegister(static (source, token) => ((TaskCompletionSource)source!).TrySetCanceled(token), completion);
-        await using var timer = timeout == Timeout.InfiniteTimeSpan ? null : time.CreateTimer(static source => ((TaskCompletionSource)source!).TrySetException(new TimeoutException()), completion, timeout, Timeout.InfiniteTimeSpan);
+        await using var cancelled = cancellationToken.UnsafeRegister(
+            static (source, token) => ((TaskCompletionSource)source!).TrySetCanceled(token), completion);
+        await using var timer = timeout == Timeout.InfiniteTimeSpan
+            ? null
+            : time.CreateTimer(
+                static source => ((TaskCompletionSource)source!).TrySetException(new TimeoutException()), completion, timeout,
+                Timeout.InfiniteTimeSpan);
         SignalWhenCompleted(task, completion);
         await completion.Task;
         return await task;
@@ -122,7 +135,8 @@ public static class DeterministicShims
         var first = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         foreach (var task in tasks) SignalWhenCompleted(task, first);
         await first.Task;
-        return Array.Find(tasks, static task => task.IsCompleted)!;   // not null, because the wait ends only after one of the tasks has completed
+        // Not null, because the wait ends only after one of the tasks has completed.
+        return Array.Find(tasks, static task => task.IsCompleted)!;
     }
 
     /// <summary>Replaces <c>Task.WhenAll</c>, so that the explorer schedules the continuation.</summary>

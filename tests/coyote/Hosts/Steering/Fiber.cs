@@ -4,7 +4,10 @@ using System.Diagnostics.CodeAnalysis;
 namespace Membership.Exploration.Hosts.Steering;
 
 /// <summary>A cooperatively scheduled thread of the code under test. Each step runs it from one wait to the next.</summary>
-/// <remarks>A fiber has its own OS thread, because its code may block anywhere. Only one fiber of a <see cref="DeterministicRuntime"/> runs at a time.</remarks>
+/// <remarks>
+/// A fiber has its own OS thread, because its code may block anywhere. Only one fiber of a <see cref="DeterministicRuntime"/> runs at a
+/// time.
+/// </remarks>
 internal sealed class Fiber
 {
     private readonly DeterministicRuntime _world;

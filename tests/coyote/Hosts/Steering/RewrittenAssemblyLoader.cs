@@ -4,14 +4,21 @@ using Membership.Explorer;
 
 namespace Membership.Exploration.Hosts.Steering;
 
-/// <summary>Loads a second copy of the daemon, the client library and these suites, in which all uses of the thread pool are redirected to <see cref="DeterministicShims"/>.</summary>
+/// <summary>
+/// Loads a second copy of the daemon, the client library and these suites, in which all uses of the thread pool are redirected to
+/// <see cref="DeterministicShims"/>.
+/// </summary>
 /// <remarks>
-/// The assemblies are rewritten in memory while they load. The explorer therefore tests the compiled product from any build, and the product needs no test hooks.
-/// The explorer and the deterministic cores are not rewritten; they are shared with the rest of the process.
+/// The assemblies are rewritten in memory while they load. The explorer therefore tests the compiled product from any build, and the
+/// product needs no test hooks. The explorer and the deterministic cores are not rewritten; they are shared with the rest of the process.
 /// </remarks>
 internal sealed class RewrittenAssemblyLoader : AssemblyLoadContext
 {
-    private static readonly string[] AssemblyNames = ["membershipd", "Membership.Client", "Membership.Grpc", "Membership.Grpc.Server", "Membership.Proto", "Membership.Requests", "Membership.Web", "Membership.Exploration.Hosts"];
+    private static readonly string[] AssemblyNames =
+    [
+        "membershipd", "Membership.Client", "Membership.Grpc", "Membership.Grpc.Server", "Membership.Proto", "Membership.Requests",
+        "Membership.Web", "Membership.Exploration.Hosts",
+    ];
 
     private static readonly Lazy<RewrittenAssemblyLoader> Loaded = new(static () => new RewrittenAssemblyLoader());
 
@@ -45,8 +52,10 @@ internal sealed class RewrittenAssemblyLoader : AssemblyLoadContext
 
     private Action<IExploration> FindSuiteMethod(Type type, string method)
     {
-        var rewrittenType = LoadFromAssemblyName(new AssemblyName(AssemblyNames[^1])).GetType(type.FullName!, throwOnError: true)!;   // FullName is never null for a suite class
-        var found = rewrittenType.GetMethod(method, BindingFlags.Static | BindingFlags.Public | BindingFlags.NonPublic) ?? throw new MissingMethodException(type.FullName, method);
+        // FullName is never null for a suite class.
+        var rewrittenType = LoadFromAssemblyName(new AssemblyName(AssemblyNames[^1])).GetType(type.FullName!, throwOnError: true)!;
+        var found = rewrittenType.GetMethod(method, BindingFlags.Static | BindingFlags.Public | BindingFlags.NonPublic)
+            ?? throw new MissingMethodException(type.FullName, method);
         return found.CreateDelegate<Action<IExploration>>();
     }
 }

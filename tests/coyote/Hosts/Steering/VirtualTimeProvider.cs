@@ -10,7 +10,8 @@ internal sealed class VirtualTimeProvider : TimeProvider
     public TimeSpan Now => TimeSpan.FromTicks(_nanoseconds / 100);
 
     /// <summary>The timers that are due, ordered by their due times.</summary>
-    public IEnumerable<VirtualTimer> DueTimers => _timers.Where(timer => timer.DueAt <= _nanoseconds).OrderBy(timer => timer.DueAt).ToArray();
+    public IEnumerable<VirtualTimer> DueTimers =>
+        _timers.Where(timer => timer.DueAt <= _nanoseconds).OrderBy(timer => timer.DueAt).ToArray();
 
     /// <summary>The earliest future due time of any timer in nanoseconds, or <see cref="long.MaxValue"/> if there is none.</summary>
     public long NextDue

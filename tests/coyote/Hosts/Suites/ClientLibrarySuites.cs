@@ -6,11 +6,15 @@ using Membership.V1;
 
 namespace Membership.Exploration.Hosts.Suites;
 
-/// <summary>Explores the client library's group sessions against a real in-memory daemon, with connection loss, reconnects, cancellation and disposal in any order.</summary>
+/// <summary>
+/// Explores the client library's group sessions against a real in-memory daemon, with connection loss, reconnects, cancellation and
+/// disposal in any order.
+/// </summary>
 /// <remarks>
-/// Safety: a send ends with a receipt, or with a failure that states whether the message may have been delivered. A message reported as not sent is delivered
-/// to no member, and a message with a receipt is delivered to all members. The updates of a membership arrive in order, with an interruption wherever some may be missing.
-/// Liveness: disposal completes within its timeouts whatever the daemon does, and no task hangs.
+/// Safety: a send ends with a receipt, or with a failure that states whether the message may have been delivered. A message reported as not
+/// sent is delivered to no member, and a message with a receipt is delivered to all members. The updates of a membership arrive in order,
+/// with an interruption wherever some may be missing. Liveness: disposal completes within its timeouts whatever the daemon does, and no
+/// task hangs.
 /// </remarks>
 internal static class ClientLibrarySuites
 {
@@ -28,16 +32,24 @@ internal static class ClientLibrarySuites
             invoker.Node = node;
         });
         var startedAt = world.Time.Now;
-        var disposal = world.StartActor("dispose", () => world.ChooseBoolean() ? group.DisposeAsync().AsTask() : client.DisposeAsync().AsTask());
+        var disposal = world.StartActor(
+            "dispose", () => world.ChooseBoolean() ? group.DisposeAsync().AsTask() : client.DisposeAsync().AsTask());
         await disposal;
-        world.AssertOrFailIteration(world.Time.Now - startedAt < new MembershipClientOptions().CallTimeout, "disposal must not wait for a response that cannot arrive");
+        world.AssertOrFailIteration(
+            world.Time.Now - startedAt < new MembershipClientOptions().CallTimeout,
+            "disposal must not wait for a response that cannot arrive");
         await loss;
         foreach (var send in sends) await send;
         await client.DisposeAsync();
-        world.AssertOrFailIteration(client.OutstandingGroupMessages == 0 && client.GroupBytesUnread == 0, "a disposed client must have no outstanding messages and no unread bytes");
+        world.AssertOrFailIteration(
+            client.OutstandingGroupMessages == 0 && client.GroupBytesUnread == 0,
+            "a disposed client must have no outstanding messages and no unread bytes");
     });
 
-    /// <summary>Cancels a send while the connection is lost and restored. Another member compares the messages that it received with the outcomes that the sender got.</summary>
+    /// <summary>
+    /// Cancels a send while the connection is lost and restored. Another member compares the messages that it received with the outcomes
+    /// that the sender got.
+    /// </summary>
     public static void CancelSend(IExploration exploration) => Run(exploration, async (world, invoker, client, node) =>
     {
         var observer = GroupSessionTestClient.Open(world, node, "witness");
@@ -45,7 +57,10 @@ internal static class ClientLibrarySuites
         var group = await client.JoinAsync("g", new GroupOptions { WithoutUpdates = true });
         await observer.WaitUntilAsync(() => observer.IsMember());
         using var cancel = new CancellationTokenSource();
-        var sends = Enumerable.Range(1, 3).Select(number => SendAndGetOutcomeAsync(group, world, (byte)number, cancellationToken: number == 2 ? cancel.Token : CancellationToken.None)).ToArray();
+        var sends = Enumerable.Range(1, 3)
+            .Select(number =>
+                SendAndGetOutcomeAsync(group, world, (byte)number, cancellationToken: number == 2 ? cancel.Token : CancellationToken.None))
+            .ToArray();
         var cancelling = world.StartActor("cancel", () =>
         {
             cancel.Cancel();
@@ -65,7 +80,9 @@ internal static class ClientLibrarySuites
         world.AssertOrFailIteration(observer.MemberCount == 1, "a disposed client must have left its groups");
         for (var number = 1; number <= 3; number++)
         {
-            CheckOutcomeMatchesDeliveries(world, await sends[number - 1], observer.Messages.Count(message => message.Payload.Length == 1 && message.Payload[0] == number));
+            CheckOutcomeMatchesDeliveries(
+                world, await sends[number - 1],
+                observer.Messages.Count(message => message.Payload.Length == 1 && message.Payload[0] == number));
         }
 
         observer.CompleteRequestStream();
@@ -88,7 +105,9 @@ internal static class ClientLibrarySuites
                 if (update is not GroupUpdate.Message { Payload: var payload }) continue;
                 var number = payload.Span[0];
                 world.AssertOrFailIteration(numbers.Count == 0 || number > numbers[^1], "messages must arrive once and in order");
-                world.AssertOrFailIteration(!expectsNoGap || number == (numbers.Count == 0 ? number : numbers[^1] + 1), "messages may be missing only after an Interrupted update");
+                world.AssertOrFailIteration(
+                    !expectsNoGap || number == (numbers.Count == 0 ? number : numbers[^1] + 1),
+                    "messages may be missing only after an Interrupted update");
                 numbers.Add(number);
                 expectsNoGap = true;
                 if (number >= 6) return;
@@ -117,7 +136,10 @@ internal static class ClientLibrarySuites
         await client.DisposeAsync();
     });
 
-    /// <summary>Stops the daemon while its client is sending. A member on the other node compares the messages that it received with the outcomes that the sender got.</summary>
+    /// <summary>
+    /// Stops the daemon while its client is sending. A member on the other node compares the messages that it received with the outcomes
+    /// that the sender got.
+    /// </summary>
     public static void StopDaemon(IExploration exploration) => DeterministicRuntime.Run(exploration, async world =>
     {
         var network = new MemoryNetwork(world);
@@ -129,13 +151,17 @@ internal static class ClientLibrarySuites
         var group = await client.JoinAsync("g", new GroupOptions { WithoutUpdates = true });
         await observer.WaitUntilAsync(() => observer.MemberCount == 2);
         var level = world.ChooseBoolean() ? DeliveryLevel.Safe : DeliveryLevel.Agreed;
-        Task<ReportedOutcome>[] sends = [.. Enumerable.Range(1, 3).Select(number => SendAndGetOutcomeAsync(group, world, (byte)number, level))];
+        Task<ReportedOutcome>[] sends =
+            [.. Enumerable.Range(1, 3).Select(number => SendAndGetOutcomeAsync(group, world, (byte)number, level))];
         var stopping = world.StartActor("stop", nodes[0].StopAsync);
         foreach (var send in sends) await send;
         await stopping;
         await observer.WaitUntilAsync(() => observer.MemberCount == 1);
         await observer.CatchUpAsync();
-        for (var number = 1; number <= 3; number++) CheckOutcomeMatchesDeliveries(world, await sends[number - 1], observer.Messages.Count(message => message.Payload.Length == 1 && message.Payload[0] == number));
+        for (var number = 1; number <= 3; number++)
+            CheckOutcomeMatchesDeliveries(
+                world, await sends[number - 1],
+                observer.Messages.Count(message => message.Payload.Length == 1 && message.Payload[0] == number));
         await client.DisposeAsync();
         observer.CompleteRequestStream();
         await observer.ServerTask;
@@ -152,11 +178,18 @@ internal static class ClientLibrarySuites
     private static void CheckOutcomeMatchesDeliveries(DeterministicRuntime world, ReportedOutcome outcome, int deliveryCount)
     {
         world.AssertOrFailIteration(deliveryCount <= 1, "a message must not be delivered twice");
-        world.AssertOrFailIteration(outcome is not ReportedOutcome.Delivered || deliveryCount == 1, "a message with a receipt must have been delivered");
-        world.AssertOrFailIteration(outcome is not ReportedOutcome.NotSent || deliveryCount == 0, "a message reported as not sent must not have been delivered");
+        world.AssertOrFailIteration(
+            outcome is not ReportedOutcome.Delivered || deliveryCount == 1, "a message with a receipt must have been delivered");
+        world.AssertOrFailIteration(
+            outcome is not ReportedOutcome.NotSent || deliveryCount == 0, "a message reported as not sent must not have been delivered");
     }
 
-    private static async Task<ReportedOutcome> SendAndGetOutcomeAsync(ProcessGroup group, DeterministicRuntime world, byte number = 1, DeliveryLevel level = DeliveryLevel.Agreed, CancellationToken cancellationToken = default)
+    private static async Task<ReportedOutcome> SendAndGetOutcomeAsync(
+        ProcessGroup group,
+        DeterministicRuntime world,
+        byte number = 1,
+        DeliveryLevel level = DeliveryLevel.Agreed,
+        CancellationToken cancellationToken = default)
     {
         try
         {
@@ -177,10 +210,14 @@ internal static class ClientLibrarySuites
         }
     }
 
-    private static MembershipClient CreateClient(DeterministicRuntime world, InMemorySessionInvoker invoker, TimeSpan reconnectFor) => MembershipClient.Create(
-        new MembershipClientOptions { TimeProvider = world.Time, ProgramName = "test", ReconnectFor = reconnectFor }, static () => new Random(1), invoker);
+    private static MembershipClient CreateClient(DeterministicRuntime world, InMemorySessionInvoker invoker, TimeSpan reconnectFor) =>
+        MembershipClient.Create(
+            new MembershipClientOptions { TimeProvider = world.Time, ProgramName = "test", ReconnectFor = reconnectFor },
+            static () => new Random(1), invoker);
 
-    private static void Run(IExploration exploration, Func<DeterministicRuntime, InMemorySessionInvoker, MembershipClient, InMemoryDaemon, Task> body) => DeterministicRuntime.Run(exploration, async world =>
+    private static void Run(
+        IExploration exploration, Func<DeterministicRuntime, InMemorySessionInvoker, MembershipClient, InMemoryDaemon, Task> body) =>
+        DeterministicRuntime.Run(exploration, async world =>
     {
         var network = new MemoryNetwork(world);
         var node = new InMemoryDaemon(network, 1, 1);

@@ -19,7 +19,9 @@ internal static class ConfigurationReloadSuites
 {
     private const string KeyFileName = "k";
 
-    /// <summary>Runs two overlapping reloads on one daemon, with a change of the key file between them, while the other node leaves or crashes.</summary>
+    /// <summary>
+    /// Runs two overlapping reloads on one daemon, with a change of the key file between them, while the other node leaves or crashes.
+    /// </summary>
     public static void DuringViewChange(IExploration exploration)
     {
         var folder = Directory.CreateTempSubdirectory("membership-exploration-");
@@ -53,17 +55,26 @@ internal static class ConfigurationReloadSuites
         await first;
         await second;
         await leaving;
-        world.AssertOrFailIteration(responses.Count == 2 && responses.TrueForAll(result => result.Applied && result.Mistakes.Count == 0), "a reload of valid files must be applied");
+        world.AssertOrFailIteration(
+            responses.Count == 2 && responses.TrueForAll(result => result.Applied && result.Mistakes.Count == 0),
+            "a reload of valid files must be applied");
 
         await world.Time.Delay(TimeSpan.FromSeconds(2));   // long enough for the node to send a hello with the active key
         var dryRun = await reload.RunAsync(apply: false, CancellationToken.None);
         world.AssertOrFailIteration(dryRun.Mistakes.Count == 0, "the configuration and key files must be valid");
         var keyIdInUse = await nodes[0].Host.QueryAsync(_ => (int)nodes[0].Transport.LastKeyId, CancellationToken.None);
         var reportsKeysMatch = dryRun.Differences.All(difference => difference.What != "keys");
-        world.AssertOrFailIteration(keyIdInUse == reload.Keys.Single(key => key.Active).Id, $"a successful reload must activate the keys that it reports, but node 1 encrypts with key {keyIdInUse}");
-        world.AssertOrFailIteration(reportsKeysMatch == (keyIdInUse == ParseActiveKeyId(File.ReadAllText(Path.Combine(folder, KeyFileName)))), "the daemon must report a key difference exactly when it does not use the key file's active key");
-        var restartedNode = new InMemoryDaemon(network, 2, 2, incarnation: 2, keys: [new ClusterKey(1, keyIdInUse == 1, CreateKey(1)), new ClusterKey(2, keyIdInUse == 2, CreateKey(2))]);
-        await world.RunInOrderUntilAsync(() => nodes[0].MemberCount == 2 && restartedNode.MemberCount == 2, "a view with both nodes, using the new keys");
+        world.AssertOrFailIteration(
+            keyIdInUse == reload.Keys.Single(key => key.Active).Id,
+            $"a successful reload must activate the keys that it reports, but node 1 encrypts with key {keyIdInUse}");
+        world.AssertOrFailIteration(
+            reportsKeysMatch == (keyIdInUse == ParseActiveKeyId(File.ReadAllText(Path.Combine(folder, KeyFileName)))),
+            "the daemon must report a key difference exactly when it does not use the key file's active key");
+        var restartedNode = new InMemoryDaemon(
+            network, 2, 2, incarnation: 2,
+            keys: [new ClusterKey(1, keyIdInUse == 1, CreateKey(1)), new ClusterKey(2, keyIdInUse == 2, CreateKey(2))]);
+        await world.RunInOrderUntilAsync(
+            () => nodes[0].MemberCount == 2 && restartedNode.MemberCount == 2, "a view with both nodes, using the new keys");
         await restartedNode.StopAsync();
         await nodes[0].StopAsync();
 
@@ -77,9 +88,12 @@ internal static class ConfigurationReloadSuites
     private static ClusterConfiguration WriteConfiguration(string folder, params string[] keys)
     {
         var file = Path.Combine(folder, "m.yaml");
-        File.WriteAllText(file, $"cluster: web\nkey_file: {KeyFileName}\ntiming: lan\nnodes:\n  - {{ name: n1, id: 1, links: [\"127.0.0.1:5405\"] }}\n  - {{ name: n2, id: 2, links: [\"127.0.0.2:5405\"] }}\n");
+        File.WriteAllText(
+            file,
+            $"cluster: web\nkey_file: {KeyFileName}\ntiming: lan\nnodes:\n  - {{ name: n1, id: 1, links: [\"127.0.0.1:5405\"] }}\n  - {{ name: n2, id: 2, links: [\"127.0.0.2:5405\"] }}\n");
         WriteKeys(folder, keys);
-        return ConfigurationReader.ReadFile(file, "n1").Configuration ?? throw new InvalidOperationException("the suite's own configuration file is invalid");
+        return ConfigurationReader.ReadFile(file, "n1").Configuration
+            ?? throw new InvalidOperationException("the suite's own configuration file is invalid");
     }
 
     private static void WriteKeys(string folder, string[] keys)
@@ -89,7 +103,9 @@ internal static class ConfigurationReloadSuites
         File.SetUnixFileMode(file, UnixFileMode.UserRead | UnixFileMode.UserWrite);
     }
 
-    private static int ParseActiveKeyId(string text) => int.Parse(text.Split('\n').Single(line => line.Contains("active", StringComparison.Ordinal)).Split(' ')[0], CultureInfo.InvariantCulture);
+    private static int ParseActiveKeyId(string text) =>
+        int.Parse(
+            text.Split('\n').Single(line => line.Contains("active", StringComparison.Ordinal)).Split(' ')[0], CultureInfo.InvariantCulture);
 
     private static byte[] CreateKey(byte keyId) => SHA256.HashData([keyId]);
 

@@ -8,8 +8,9 @@ namespace Membership.Exploration.Hosts.Suites;
 
 /// <summary>Explores the group sessions of one daemon, with its ring thread, sessions, disk and clients interleaved in any order.</summary>
 /// <remarks>
-/// Safety: the invariants that <see cref="GroupSessionTestClient"/> checks hold in each session, and members of a group on one daemon see the same messages in the same order.
-/// Liveness: every accepted message gets a receipt or a rejection, or its stream ends. No task hangs, and nothing is delivered after a stream has ended.
+/// Safety: the invariants that <see cref="GroupSessionTestClient"/> checks hold in each session, and members of a group on one daemon see
+/// the same messages in the same order. Liveness: every accepted message gets a receipt or a rejection, or its stream ends. No task hangs,
+/// and nothing is delivered after a stream has ended.
 /// </remarks>
 internal static class GroupSessionSuites
 {
@@ -29,7 +30,8 @@ internal static class GroupSessionSuites
             late.Leave();
             late.CompleteRequestStream();
             await late.ReaderTask;
-            world.AssertOrFailIteration(late.FinalStatus?.StatusCode is StatusCode.OK, "a session that the client completes must end with OK");
+            world.AssertOrFailIteration(
+                late.FinalStatus?.StatusCode is StatusCode.OK, "a session that the client completes must end with OK");
         });
         var change = world.StartActor("view change", async () =>
         {
@@ -48,29 +50,33 @@ internal static class GroupSessionSuites
         await node.StopAsync();
     });
 
-    /// <summary>Runs two sessions that join, send and leave. Each task has its own thread and can be preempted at any access to shared state.</summary>
-    public static void Threads(IExploration exploration) => Run(new DeterministicRuntime(exploration) { UsesThreadPerActor = true }, 1, async (world, nodes) =>
-    {
-        var node = nodes[0];
-        world.PreemptionBudget = 6;
-        GroupSessionTestClient[] clients = [GroupSessionTestClient.Open(world, node, "one"), GroupSessionTestClient.Open(world, node, "two")];
-        foreach (var client in clients) client.Join("g");
-        foreach (var client in clients) client.Send(2);
-        foreach (var client in clients) await client.WaitUntilAsync(() => client.IsMember() && client.Receipts.Count == 2);
-        await CheckSameOrderAsync(world, clients[0], clients[1]);
-        clients[0].Leave();
-        clients[1].Send(1);
-        await clients[1].WaitUntilAsync(() => clients[1].Receipts.Count == clients[1].SentCount && clients[1].MemberCount == 1);
-        foreach (var client in clients)
+    /// <summary>
+    /// Runs two sessions that join, send and leave. Each task has its own thread and can be preempted at any access to shared state.
+    /// </summary>
+    public static void Threads(IExploration exploration) =>
+        Run(new DeterministicRuntime(exploration) { UsesThreadPerActor = true }, 1, async (world, nodes) =>
         {
-            world.AssertOrFailIteration(client.FinalStatus is null, "a session must not end before its client completes it");
-            client.CompleteRequestStream();
-            await client.ServerTask;
-            await client.ReaderTask;
-        }
+            var node = nodes[0];
+            world.PreemptionBudget = 6;
+            GroupSessionTestClient[] clients =
+                [GroupSessionTestClient.Open(world, node, "one"), GroupSessionTestClient.Open(world, node, "two")];
+            foreach (var client in clients) client.Join("g");
+            foreach (var client in clients) client.Send(2);
+            foreach (var client in clients) await client.WaitUntilAsync(() => client.IsMember() && client.Receipts.Count == 2);
+            await CheckSameOrderAsync(world, clients[0], clients[1]);
+            clients[0].Leave();
+            clients[1].Send(1);
+            await clients[1].WaitUntilAsync(() => clients[1].Receipts.Count == clients[1].SentCount && clients[1].MemberCount == 1);
+            foreach (var client in clients)
+            {
+                world.AssertOrFailIteration(client.FinalStatus is null, "a session must not end before its client completes it");
+                client.CompleteRequestStream();
+                await client.ServerTask;
+                await client.ReaderTask;
+            }
 
-        await node.StopAsync();
-    });
+            await node.StopAsync();
+        });
 
     /// <summary>Crashes a client while it is sending. Another member of the group must see it leave.</summary>
     public static void Cancel(IExploration exploration) => Run(exploration, 1, async (world, nodes) =>
@@ -95,8 +101,12 @@ internal static class GroupSessionSuites
         await death;
         await dying.ServerTask;
         await observer.CatchUpAsync();   // everything that the crashed client did is ordered before this message
-        var hadJoined = observer.Events.Any(groupEvent => groupEvent.Membership is { Joined.Count: > 0 } change && change.Members.Count == 2);
-        if (hadJoined) await observer.WaitUntilAsync(() => observer.Events.LastOrDefault(groupEvent => groupEvent.Membership is not null)?.Membership is { Members.Count: 1, Reason: Proto.GroupReason.ProcessDown });
+        var hadJoined = observer.Events.Any(
+            groupEvent => groupEvent.Membership is { Joined.Count: > 0 } change && change.Members.Count == 2);
+        if (hadJoined)
+            await observer.WaitUntilAsync(() =>
+                observer.Events.LastOrDefault(groupEvent => groupEvent.Membership is not null)?.Membership
+                    is { Members.Count: 1, Reason: Proto.GroupReason.ProcessDown });
         world.AssertOrFailIteration(node.GrpcGroupService.SessionCount == 1, "the session of a crashed client must no longer be counted");
         observer.Send(1);
         await observer.WaitUntilAsync(() => observer.Receipts.Count == observer.SentCount);
@@ -137,7 +147,8 @@ internal static class GroupSessionSuites
     {
         var node = nodes[0];
         world.EarlyTimerBudget = 2;
-        GroupSessionTestClient[] clients = [GroupSessionTestClient.Open(world, node, "one"), GroupSessionTestClient.Open(world, node, "two")];
+        GroupSessionTestClient[] clients =
+            [GroupSessionTestClient.Open(world, node, "one"), GroupSessionTestClient.Open(world, node, "two")];
         foreach (var client in clients) client.Join("g");
         var sending = world.StartActor("sending", async () =>
         {
@@ -158,13 +169,16 @@ internal static class GroupSessionSuites
             await client.ServerTask;
             await client.ReaderTask;
             var statusCode = client.FinalStatus?.StatusCode;
-            world.AssertOrFailIteration(statusCode is StatusCode.Unavailable, $"a session must end with UNAVAILABLE when its daemon stops, but ended with {client.FinalStatus}");
+            world.AssertOrFailIteration(
+                statusCode is StatusCode.Unavailable,
+                $"a session must end with UNAVAILABLE when its daemon stops, but ended with {client.FinalStatus}");
         }
 
         world.AssertOrFailIteration(node.GrpcGroupService.SessionCount == 0, "no session may remain after the daemon has stopped");
         var late = GroupSessionTestClient.Open(world, node, "late");
         await late.ReaderTask;
-        world.AssertOrFailIteration(late.FinalStatus?.StatusCode is StatusCode.Unavailable && !late.IsOpen, "a stopped daemon must reject new sessions");
+        world.AssertOrFailIteration(
+            late.FinalStatus?.StatusCode is StatusCode.Unavailable && !late.IsOpen, "a stopped daemon must reject new sessions");
     }, submitCapacity: 2);
 
     /// <summary>Stops the daemon while it is accepting messages that exceed the byte limit of the ring thread's queue.</summary>
@@ -182,7 +196,9 @@ internal static class GroupSessionSuites
         await stopping;
         await client.ServerTask;
         await client.ReaderTask;
-        world.AssertOrFailIteration(client.FinalStatus?.StatusCode is StatusCode.Unavailable, $"a session must end with UNAVAILABLE when its daemon stops, but ended with {client.FinalStatus}");
+        world.AssertOrFailIteration(
+            client.FinalStatus?.StatusCode is StatusCode.Unavailable,
+            $"a session must end with UNAVAILABLE when its daemon stops, but ended with {client.FinalStatus}");
     });
 
     /// <summary>Runs a client with a small flow control window that grants credit late and in parts.</summary>
@@ -217,7 +233,8 @@ internal static class GroupSessionSuites
         await slow.WaitUntilAsync(() => slow.IsMember());
         for (var i = 0; i < Messages; i++) sender.Send(1, bytes: 10);
         await crediting;
-        world.AssertOrFailIteration(slow.Messages.Count() == Messages, "every message must arrive once the client has granted enough credit");
+        world.AssertOrFailIteration(
+            slow.Messages.Count() == Messages, "every message must arrive once the client has granted enough credit");
         slow.CompleteRequestStream();
         sender.CompleteRequestStream();
         await slow.ServerTask;
@@ -226,18 +243,28 @@ internal static class GroupSessionSuites
     });
 
     /// <summary>Starts the given number of daemons, waits until they form one view, and then runs the test body.</summary>
-    internal static void Run(IExploration exploration, int nodes, Func<DeterministicRuntime, InMemoryDaemon[], Task> body, int submitCapacity = 4096) => Run(new DeterministicRuntime(exploration), nodes, body, submitCapacity);
+    internal static void Run(
+        IExploration exploration, int nodes, Func<DeterministicRuntime, InMemoryDaemon[], Task> body, int submitCapacity = 4096) =>
+        Run(new DeterministicRuntime(exploration), nodes, body, submitCapacity);
 
-    private static void Run(DeterministicRuntime configuredWorld, int nodes, Func<DeterministicRuntime, InMemoryDaemon[], Task> body, int submitCapacity = 4096) => DeterministicRuntime.Run(configuredWorld, async world =>
+    private static void Run(
+        DeterministicRuntime configuredWorld,
+        int nodes,
+        Func<DeterministicRuntime, InMemoryDaemon[], Task> body,
+        int submitCapacity = 4096) => DeterministicRuntime.Run(configuredWorld, async world =>
     {
         var network = new MemoryNetwork(world);
-        InMemoryDaemon[] hosted = [.. Enumerable.Range(1, nodes).Select(id => new InMemoryDaemon(network, (ushort)id, nodes, submitCapacity: submitCapacity))];
-        await world.RunInOrderUntilAsync(() => Array.TrueForAll(hosted, node => node.MemberCount == nodes && node.QuorumStates.Current is { } quorumState), "a view with all nodes");
+        InMemoryDaemon[] hosted =
+            [.. Enumerable.Range(1, nodes).Select(id => new InMemoryDaemon(network, (ushort)id, nodes, submitCapacity: submitCapacity))];
+        await world.RunInOrderUntilAsync(
+            () => Array.TrueForAll(hosted, node => node.MemberCount == nodes && node.QuorumStates.Current is { } quorumState),
+            "a view with all nodes");
         await body(world, hosted);
         foreach (var node in hosted.Where(node => !node.Host.Completion.IsCompleted && !node.HasStopped)) await node.StopAsync();
     });
 
-    // Checks that both clients received the same messages in the same order, from their first common message to the end of the shorter list.
+    // Checks that both clients received the same messages in the same order, from their first common message to the end of the shorter
+    // list.
     private static async Task CheckSameOrderAsync(DeterministicRuntime world, GroupSessionTestClient one, GroupSessionTestClient other)
     {
         await one.CatchUpAsync();
@@ -248,8 +275,10 @@ internal static class GroupSessionSuites
         left = left[from..];
         right = right[right.IndexOf(left[0])..];
         var commonCount = Math.Min(left.Count, right.Count);
-        world.AssertOrFailIteration(left[..commonCount].SequenceEqual(right[..commonCount]), "members of a group must receive the same messages in the same order");
+        world.AssertOrFailIteration(
+            left[..commonCount].SequenceEqual(right[..commonCount]), "members of a group must receive the same messages in the same order");
     }
 
-    private static List<(ulong View, ulong Seq, uint Index)> GetLogPositions(GroupSessionTestClient client) => [.. client.Messages.Select(message => (message.ViewNumber, message.Seq, message.Index))];
+    private static List<(ulong View, ulong Seq, uint Index)> GetLogPositions(GroupSessionTestClient client) =>
+        [.. client.Messages.Select(message => (message.ViewNumber, message.Seq, message.Index))];
 }

@@ -3,7 +3,9 @@ using Membership.Explorer;
 
 namespace Membership.Exploration.Hosts.Suites;
 
-/// <summary>Canary suites whose deliberate bugs go unnoticed unless the <see cref="DeterministicRuntime"/> checks the outcome of every actor.</summary>
+/// <summary>
+/// Canary suites whose deliberate bugs go unnoticed unless the <see cref="DeterministicRuntime"/> checks the outcome of every actor.
+/// </summary>
 internal static class HostCanarySuites
 {
     /// <summary>Cancels the main actor before it has checked anything.</summary>

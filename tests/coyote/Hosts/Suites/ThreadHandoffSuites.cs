@@ -13,10 +13,13 @@ using Membership.Totem;
 
 namespace Membership.Exploration.Hosts.Suites;
 
-/// <summary>Explores the lock-free handoffs between the ring thread and other threads. The models are small enough for an exhaustive search of their interleavings.</summary>
+/// <summary>
+/// Explores the lock-free handoffs between the ring thread and other threads. The models are small enough for an exhaustive search of their
+/// interleavings.
+/// </summary>
 /// <remarks>
-/// Safety: a reader sees each record once and in order. Closing a stream limiter waits for all open streams, and a closed limiter admits no stream.
-/// Liveness: no wake-up is lost, so all readers finish once all writers have finished.
+/// Safety: a reader sees each record once and in order. Closing a stream limiter waits for all open streams, and a closed limiter admits no
+/// stream. Liveness: no wake-up is lost, so all readers finish once all writers have finished.
 /// </remarks>
 internal static class ThreadHandoffSuites
 {
@@ -58,7 +61,8 @@ internal static class ThreadHandoffSuites
         {
             Interlocked.Increment(ref ready);
             if (writerGate.SignalAndTryEnter()) Write();
-            if (Interlocked.Increment(ref finishedSenders) == Senders) world.AssertOrFailIteration(written == Senders, "all requests must have been written when the last sender finishes");
+            if (Interlocked.Increment(ref finishedSenders) == Senders)
+                world.AssertOrFailIteration(written == Senders, "all requests must have been written when the last sender finishes");
         }
 
         void Write()
@@ -103,14 +107,18 @@ internal static class ThreadHandoffSuites
                 var armed = reader.Signal.WaitForNextRaise();
                 reader.Refresh();
                 var before = read;
-                while (reader.ReadNext(out var record, out _, out _) is LogReadResult.Event) world.AssertOrFailIteration(record.SenderCounter == ++read, "a reader must see each record once and in order");
+                while (reader.ReadNext(out var record, out _, out _) is LogReadResult.Event)
+                    world.AssertOrFailIteration(record.SenderCounter == ++read, "a reader must see each record once and in order");
                 if (read == before) session.Await(armed);
             }
         });
         return [writer, session];
     }, ReducedPreemptions);
 
-    /// <summary>A watch is disconnected and a new watch resumes from its position, while the ring thread appends records. The ring thread also handles commands in the middle of a batch.</summary>
+    /// <summary>
+    /// A watch is disconnected and a new watch resumes from its position, while the ring thread appends records. The ring thread also
+    /// handles commands in the middle of a batch.
+    /// </summary>
     public static void Resume(IExploration exploration) => Run(exploration, world =>
     {
         const int Batches = 3;
@@ -135,7 +143,9 @@ internal static class ThreadHandoffSuites
                 return;
             }
             var resumedReader = new GroupEventLogReader(log, new BatchSignal());
-            world.AssertOrFailIteration(router.WatchAfterPosition(resumedReader, "g", position) is not null, "a watch of a retained group must be resumable from the position of the disconnect");
+            world.AssertOrFailIteration(
+                router.WatchAfterPosition(resumedReader, "g", position) is not null,
+                "a watch of a retained group must be resumable from the position of the disconnect");
             router.ReleaseRecording("g");
             Volatile.Write(ref resumed, resumedReader);
             answered.Raise();
@@ -163,7 +173,10 @@ internal static class ThreadHandoffSuites
                 var armed = from.Signal.WaitForNextRaise();
                 from.Refresh();
                 var before = read;
-                if (from.ReadNext(out var record, out _, out _) is LogReadResult.Event) world.AssertOrFailIteration(record.SenderCounter == ++read, "each record must arrive once and in order, from either the disconnected watch or the resumed watch");
+                if (from.ReadNext(out var record, out _, out _) is LogReadResult.Event)
+                    world.AssertOrFailIteration(
+                        record.SenderCounter == ++read,
+                        "each record must arrive once and in order, from either the disconnected watch or the resumed watch");
                 if (read == before)
                 {
                     client.Await(armed);
@@ -247,7 +260,10 @@ internal static class ThreadHandoffSuites
         ];
     }, ReducedPreemptions);
 
-    /// <summary>A session's reading task reserves receipt slots and finishes, the ring thread fills in the results, and the writing task dequeues the receipts.</summary>
+    /// <summary>
+    /// A session's reading task reserves receipt slots and finishes, the ring thread fills in the results, and the writing task dequeues
+    /// the receipts.
+    /// </summary>
     public static void Receipts(IExploration exploration) => Run(exploration, world =>
     {
         const int Messages = 2;
@@ -259,7 +275,9 @@ internal static class ThreadHandoffSuites
         Fiber ring = null!, writing = null!;   // assigned below, before the threads run
         var reading = world.StartThread("reading", () =>
         {
-            for (var message = 0; message < Messages; message++) reservedSlots.Enqueue(window.ReserveAsync(CancellationToken.None).AsTask().Result);   // completes synchronously, because the window has free slots
+            // Completes synchronously, because the window has free slots.
+            for (var message = 0; message < Messages; message++)
+                reservedSlots.Enqueue(window.ReserveAsync(CancellationToken.None).AsTask().Result);
             window.Complete();
             isComplete = true;
         });
@@ -269,7 +287,8 @@ internal static class ThreadHandoffSuites
             {
                 ring.Wait(() => reservedSlots.Count > 0 || isComplete, static () => long.MaxValue);
                 window.OnSubmitResult(reservedSlots.Dequeue(), new SendResult(GroupRequestStatus.Accepted, answered + 1));
-                table.OnDelivered(new Delivery(RingId.None, new Seq(answered + 1), 0, new NodeId(1), 1, answered + 1, DeliveryLevel.Agreed, 0), 0);
+                table.OnDelivered(
+                    new Delivery(RingId.None, new Seq(answered + 1), 0, new NodeId(1), 1, answered + 1, DeliveryLevel.Agreed, 0), 0);
                 table.OnBatchEnd();
             }
         });
@@ -280,7 +299,8 @@ internal static class ThreadHandoffSuites
             {
                 var armed = signal.WaitForNextRaise();
                 var before = receipts;
-                while (window.TryDequeue(out var outcome)) world.AssertOrFailIteration(outcome.Counter == ++receipts, "receipts must arrive once and in send order");
+                while (window.TryDequeue(out var outcome))
+                    world.AssertOrFailIteration(outcome.Counter == ++receipts, "receipts must arrive once and in send order");
                 window.ReleaseDequeued();
                 if (window.HasEnded) break;
                 if (receipts == before) writing.Await(armed);
@@ -291,15 +311,17 @@ internal static class ThreadHandoffSuites
         return [reading, ring, writing];
     }, 1);
 
-    private static void Run(IExploration exploration, Func<DeterministicRuntime, Fiber[]> threads, int preemptions = DefaultPreemptions) => DeterministicRuntime.Run(
-        new DeterministicRuntime(exploration) { PreemptionBudget = preemptions },
-        async world =>
-        {
-            foreach (var thread in threads(world)) await thread.Completion;
-        });
+    private static void Run(IExploration exploration, Func<DeterministicRuntime, Fiber[]> threads, int preemptions = DefaultPreemptions) =>
+        DeterministicRuntime.Run(
+            new DeterministicRuntime(exploration) { PreemptionBudget = preemptions },
+            async world =>
+            {
+                foreach (var thread in threads(world)) await thread.Completion;
+            });
 
     private static GroupDelivery CreateDelivery(string group, ulong counter) => new(
-        string.Intern(group), new GroupMember(new NodeId(2), 1, 1), 1, ViewId.Regular(RingId.None), new Delivery(RingId.None, new Seq(counter), 0, new NodeId(2), 1, counter, DeliveryLevel.Agreed, 0));
+        string.Intern(group), new GroupMember(new NodeId(2), 1, 1), 1, ViewId.Regular(RingId.None),
+        new Delivery(RingId.None, new Seq(counter), 0, new NodeId(2), 1, counter, DeliveryLevel.Agreed, 0));
 
     private static bool IsReadable(PollSet wake, int descriptor)
     {

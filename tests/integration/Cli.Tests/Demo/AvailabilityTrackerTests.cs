@@ -62,7 +62,8 @@ public class AvailabilityTrackerTests
         Assert.Null(DemoServiceInstance.TryParse("404 Not Found"));
     }
 
-    private void RecordRequest(int sentMs, int endedMs, DemoServiceInstance? responder) => _tracker.Add(new RequestResult(ToTimestamp(sentMs), ToTimestamp(endedMs), responder));
+    private void RecordRequest(int sentMs, int endedMs, DemoServiceInstance? responder) =>
+        _tracker.Add(new RequestResult(ToTimestamp(sentMs), ToTimestamp(endedMs), responder));
 
     private static long ToTimestamp(int milliseconds) => milliseconds * TimeProvider.System.TimestampFrequency / 1000;
 }

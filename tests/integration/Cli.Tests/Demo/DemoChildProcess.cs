@@ -34,7 +34,8 @@ internal sealed partial class DemoChildProcess : IAsyncDisposable
 
     public static DemoChildProcess Start(params string[] arguments)
     {
-        // Reset the signal handling. Otherwise the demo would inherit signals that this process ignores (under nohup or as a background job).
+        // Reset the signal handling. Otherwise the demo would inherit signals that this process ignores (under nohup or as a background
+        // job).
         var start = new ProcessStartInfo("env", ["--default-signal=HUP,INT,TERM", SourceTree.MbrLauncher, "demo", .. arguments])
         {
             RedirectStandardInput = true,
@@ -50,7 +51,8 @@ internal sealed partial class DemoChildProcess : IAsyncDisposable
         var startedAt = Stopwatch.GetTimestamp();
         while (!condition(this))
         {
-            if (Stopwatch.GetElapsedTime(startedAt) > WaitTimeout || (_process.HasExited && _reading.IsCompleted)) throw new TimeoutException($"expected {description}, but the demo's output was:\n{Output}");
+            if (Stopwatch.GetElapsedTime(startedAt) > WaitTimeout || (_process.HasExited && _reading.IsCompleted))
+                throw new TimeoutException($"expected {description}, but the demo's output was:\n{Output}");
             await Task.Delay(PollInterval);
         }
     }
@@ -83,7 +85,9 @@ internal sealed partial class DemoChildProcess : IAsyncDisposable
         }
     }
 
-    /// <summary>Lists the processes whose command line or environment contains the demo's folder, including processes started by keepers.</summary>
+    /// <summary>
+    /// Lists the processes whose command line or environment contains the demo's folder, including processes started by keepers.
+    /// </summary>
     public IReadOnlyList<string> ListProcesses()
     {
         var found = new List<string>();
@@ -92,7 +96,9 @@ internal sealed partial class DemoChildProcess : IAsyncDisposable
             try
             {
                 var line = File.ReadAllText($"{process}/cmdline").Replace('\0', ' ');
-                if (line.Contains(Folder, StringComparison.Ordinal) || File.ReadAllText($"{process}/environ").Contains(Folder, StringComparison.Ordinal)) found.Add($"{Path.GetFileName(process)} {line}");
+                if (line.Contains(Folder, StringComparison.Ordinal)
+                    || File.ReadAllText($"{process}/environ").Contains(Folder, StringComparison.Ordinal))
+                    found.Add($"{Path.GetFileName(process)} {line}");
             }
             catch (Exception error) when (error is IOException or UnauthorizedAccessException)
             {
@@ -109,7 +115,8 @@ internal sealed partial class DemoChildProcess : IAsyncDisposable
         var startedAt = Stopwatch.GetTimestamp();
         while (DaemonProcessIds.Any(IsDaemonAlive))
         {
-            if (Stopwatch.GetElapsedTime(startedAt) > WaitTimeout) throw new TimeoutException($"daemons are still running; the demo's output was:\n{Output}");
+            if (Stopwatch.GetElapsedTime(startedAt) > WaitTimeout)
+                throw new TimeoutException($"daemons are still running; the demo's output was:\n{Output}");
             await Task.Delay(PollInterval);
         }
     }

@@ -5,7 +5,8 @@ public class DemoRunTests
 {
     private static readonly string[] Steps =
     [
-        "form a cluster", "order messages", "kill n5", "restart n5", "partition n1 n2 n3 | n4 n5", "heal the partition", "fail a link in one direction", "repair the link",
+        "form a cluster", "order messages", "kill n5", "restart n5", "partition n1 n2 n3 | n4 n5", "heal the partition",
+        "fail a link in one direction", "repair the link",
         "freeze n3 for 5 s", "drop 20 % of packets", "stop cleanly",
     ];
 
@@ -33,7 +34,8 @@ public class DemoRunTests
     public async Task Signal_stops_the_demo_and_all_its_processes(string signal)
     {
         await using var demo = DemoChildProcess.Start("--nodes", "3");
-        await demo.WaitUntilAsync(run => run.Output.Contains("identical on 3 nodes", StringComparison.Ordinal), "an identical message order on three nodes");
+        await demo.WaitUntilAsync(
+            run => run.Output.Contains("identical on 3 nodes", StringComparison.Ordinal), "an identical message order on three nodes");
 
         await demo.SignalAsync(signal);
         await demo.WaitForExitAsync();
@@ -47,7 +49,8 @@ public class DemoRunTests
     public async Task Daemons_exit_with_a_killed_demo_and_the_next_demo_removes_its_folder()
     {
         await using var demo = DemoChildProcess.Start("--nodes", "2");
-        await demo.WaitUntilAsync(run => run.Output.Contains("identical on 2 nodes", StringComparison.Ordinal), "an identical message order on two nodes");
+        await demo.WaitUntilAsync(
+            run => run.Output.Contains("identical on 2 nodes", StringComparison.Ordinal), "an identical message order on two nodes");
 
         await demo.SignalAsync("KILL");
         await demo.WaitForExitAsync();

@@ -42,13 +42,21 @@ public class DemoScreenTests
         }
         cluster.Apply(new DemoEvent.ResourceTableChanged(2, CreateResourceTable(position: 9, owner: 2)));
 
-        var lines = DemoScreen.Draw(cluster, Terminal.Plain with { Width = width, Height = height - 1 }, "/tmp/membership-demo.12345.9f3c51d0").ToString().Split('\n', StringSplitOptions.None)[..^1];
+        var lines = DemoScreen
+            .Draw(cluster, Terminal.Plain with { Width = width, Height = height - 1 }, "/tmp/membership-demo.12345.9f3c51d0")
+            .ToString()
+            .Split('\n', StringSplitOptions.None)[..^1];
 
         Assert.True(lines.Length < height, $"{lines.Length} lines");
         Assert.All(lines, line => Assert.True(line.Length <= width, line));
         Assert.Contains(lines, static line => line.Contains("/tmp/membership-demo.12345.9f3c51d0", StringComparison.Ordinal));
         Assert.Contains(lines, static line => line.StartsWith(" NODE  STATE", StringComparison.Ordinal));
-        Assert.Equal(["n1", "n2", "n3", "n4", "n5"], lines.Where(static line => line.Contains("starting", StringComparison.Ordinal) || line.Contains("no response", StringComparison.Ordinal)).Select(static line => line[1..3]));
+        Assert.Equal(
+            ["n1", "n2", "n3", "n4", "n5"],
+            lines
+                .Where(static line =>
+                    line.Contains("starting", StringComparison.Ordinal) || line.Contains("no response", StringComparison.Ordinal))
+                .Select(static line => line[1..3]));
         Assert.EndsWith("quit", lines[^1], StringComparison.Ordinal);
     }
 
@@ -57,7 +65,8 @@ public class DemoScreenTests
     {
         var cluster = new DemoClusterState(2, TimeProvider.System, new IPEndPoint(IPAddress.Loopback, 20_000));
         cluster.Apply(new DemoEvent.ResourceTableChanged(2, CreateResourceTable(position: 9, owner: 2)));
-        cluster.Apply(new DemoEvent.ResourceTableChanged(1, CreateResourceTable(position: 5, owner: 1))); // n1 was frozen, so its table is stale.
+        // n1 was frozen, so its table is stale.
+        cluster.Apply(new DemoEvent.ResourceTableChanged(1, CreateResourceTable(position: 5, owner: 1)));
 
         var screen = DemoScreen.Draw(cluster, Terminal.Plain, "/tmp/x").ToString();
 
@@ -76,7 +85,13 @@ public class DemoScreenTests
     private static DemoEvent.RingEventsReceived StreamEvent(int node, RingEvent item) => new(node, [item]);
 
     private static ResourceTable CreateResourceTable(ulong position, uint owner) =>
-        new() { Quorate = true, Era = 1, Place = position, Resources = { new ResourceStatus { Name = "web", State = ResourceState.Running, Owner = owner } } };
+        new()
+        {
+            Quorate = true,
+            Era = 1,
+            Place = position,
+            Resources = { new ResourceStatus { Name = "web", State = ResourceState.Running, Owner = owner } },
+        };
 
     private static View CreateView() => new()
     {

@@ -11,7 +11,8 @@ public class FailoverScriptTests
 
     private static readonly string[] Steps =
     [
-        "start the cluster", "kill the active node's daemon", "restart the killed daemon", "freeze the active node's daemon", "isolate the active node", "power off a passive node", "move the service",
+        "start the cluster", "kill the active node's daemon", "restart the killed daemon", "freeze the active node's daemon",
+        "isolate the active node", "power off a passive node", "move the service",
         "stop the active node's daemon",
     ];
 
@@ -42,11 +43,14 @@ public class FailoverScriptTests
         await extending;
 
         Assert.True(code == 1, demo.Output);
-        Assert.Contains("FAIL kill the active node's daemon: split brain: two nodes served requests at the same time", demo.Output, StringComparison.Ordinal);
+        Assert.Contains(
+            "FAIL kill the active node's daemon: split brain: two nodes served requests at the same time", demo.Output,
+            StringComparison.Ordinal);
         Assert.Empty(demo.ListProcesses());
     }
 
-    // Writes an expiry that never passes into each keeper's lease page. A running daemon overwrites it on every token rotation, so it takes effect only when the daemon stops doing so.
+    // Writes an expiry that never passes into each keeper's lease page. A running daemon overwrites it on every token rotation, so it takes
+    // effect only when the daemon stops doing so.
     private static async Task ExtendLeasesAsync(string folder, CancellationToken cancellationToken)
     {
         var infiniteExpiry = new byte[sizeof(long)];
@@ -67,7 +71,8 @@ public class FailoverScriptTests
                 }
             }
 
-            await Task.Delay(WriteInterval, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing); // Cancellation means that the demo has exited.
+            // Cancellation means that the demo has exited.
+            await Task.Delay(WriteInterval, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
     }
 }

@@ -10,7 +10,8 @@ public class FaultPlanTests
     {
         var plan = FaultPlan.None with { Minority = [4, 5] };
 
-        var rules = Enumerable.Range(1, 5).SelectMany(node => plan.GetRulesForNode(node, 5).Select(fault => (node, peer: (int)fault.Peer, fault.Direction, fault.Loss)));
+        var rules = Enumerable.Range(1, 5)
+            .SelectMany(node => plan.GetRulesForNode(node, 5).Select(fault => (node, peer: (int)fault.Peer, fault.Direction, fault.Loss)));
 
         Assert.Equal(
             [

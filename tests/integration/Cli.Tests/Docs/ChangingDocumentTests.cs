@@ -1,17 +1,22 @@
 namespace Membership.Cli.Tests.Docs;
 
-/// <summary>Runs every command of docs/operating/changing.md. Each test cluster goes through several sections in turn. Between sections, the test causes the node failures that the next section assumes.</summary>
+/// <summary>
+/// Runs every command of docs/operating/changing.md. Each test cluster goes through several sections in turn. Between sections, the test
+/// causes the node failures that the next section assumes.
+/// </summary>
 public sealed class ChangingDocumentTests
 {
     private const string Majority = "{ mode: majority }";
 
-    private static readonly ILookup<string, DocumentCommand> Sections = MarkdownCommands.ReadBySection(File.ReadAllText(Path.Combine(SourceTree.Root, "docs/operating/changing.md")));
+    private static readonly ILookup<string, DocumentCommand> Sections = MarkdownCommands.ReadBySection(
+        File.ReadAllText(Path.Combine(SourceTree.Root, "docs/operating/changing.md")));
 
     [Fact]
     [Trait("Depth", "system")]
     public async Task Documented_cluster_changes_work_and_never_cause_split_brain()
     {
-        using (var buildHost = new ManualExampleHosts(["builder"])) await buildHost.RunAsync(new DocumentCommand(0, ["builder"], "./mbr version", [0]));
+        using (var buildHost = new ManualExampleHosts(["builder"]))
+            await buildHost.RunAsync(new DocumentCommand(0, ["builder"], "./mbr version", [0]));
 
         var completedSections = await Task.WhenAll(GrowAndShrinkAsync(), LoseAndRecoverAsync(), ReplaceWitnessAndNodesAsync());
 
@@ -73,7 +78,9 @@ public sealed class ChangingDocumentTests
         foreach (var node in (string[])["n1", "n2"])
         {
             await cluster.RunCommandAsync("witness", $"mbr ca issue {node} --san membership://web/node/{node} --dir /etc/membership");
-            await cluster.RunCommandAsync("witness", $"cd /etc/membership; for end in pem key; do scp -p {node}.$end {node}:/etc/membership/node.$end; done; scp ca.pem {node}:/etc/membership/");
+            await cluster.RunCommandAsync(
+                "witness",
+                $"cd /etc/membership; for end in pem key; do scp -p {node}.$end {node}:/etc/membership/node.$end; done; scp ca.pem {node}:/etc/membership/");
             await cluster.RunCommandAsync(node, "systemctl enable --now membershipd");
         }
         await cluster.RunCommandAsync("n2", "mbr check quorum");

@@ -14,7 +14,12 @@ public sealed class DocumentTests
         var sections = MarkdownCommands.ReadBySection(ReadPage("first-cluster.md"));
         string[] packageSections = ["Install", "5. Add a virtual IP", "Upgrade and remove"];
         Assert.All(packageSections, title => Assert.True(sections.Contains(title), title));
-        DocumentCommand[] commands = [.. sections[FromSource], .. sections.Where(section => section.Key != FromSource && !packageSections.Contains(section.Key)).SelectMany(static section => section)];
+        DocumentCommand[] commands =
+        [
+            .. sections[FromSource],
+            .. sections.Where(section => section.Key != FromSource && !packageSections.Contains(section.Key))
+                .SelectMany(static section => section),
+        ];
         using var machines = new ManualExampleHosts(["n1", "n2", "n3"], "10.0.0.");
 
         foreach (var command in commands)
@@ -32,7 +37,9 @@ public sealed class DocumentTests
         string[] names = ["alpha", "beta", "gamma"];
         using var machines = new ManualExampleHosts(names, "10.20.0.", "10.21.0.") { RunsMbrInProcess = true };
         foreach (var machine in names)
-            machines.WriteHostFile(machine, "/etc/corosync/corosync.conf", await File.ReadAllTextAsync(Path.Combine(SourceTree.Root, "tests/integration/Cli.Tests/corosync/pcs-three.conf")));
+            machines.WriteHostFile(
+                machine, "/etc/corosync/corosync.conf",
+                await File.ReadAllTextAsync(Path.Combine(SourceTree.Root, "tests/integration/Cli.Tests/corosync/pcs-three.conf")));
 
         foreach (var command in MarkdownCommands.ReadBySection(ReadPage("first-cluster.md"))[FromSource])
             await machines.RunAsync(command with { Machines = names });
@@ -45,7 +52,8 @@ public sealed class DocumentTests
     [Fact]
     public void Markdown_commands_are_parsed_with_their_hosts_and_exit_codes()
     {
-        var commands = MarkdownCommands.Read("# x\n```sh a b\nmbr status   # exits 2 or 7: why\n\nmbr version # said so\n```\n```text\nno command\n```\n");
+        var commands = MarkdownCommands.Read(
+            "# x\n```sh a b\nmbr status   # exits 2 or 7: why\n\nmbr version # said so\n```\n```text\nno command\n```\n");
 
         Assert.Equal([(3, "mbr status"), (5, "mbr version")], commands.Select(static command => (command.Line, command.Text)));
         Assert.Equal([2, 7], commands[0].ExitCodes);

@@ -2,7 +2,10 @@ using System.Security.Cryptography;
 
 namespace Membership.Cli.Tests.Docs;
 
-/// <summary>The manual's example cluster <c>web</c>, on which sections of a page are run command by command. After each command, at most one partition may be quorate, and a cluster that had quorum must still have it.</summary>
+/// <summary>
+/// The manual's example cluster <c>web</c>, on which sections of a page are run command by command. After each command, at most one
+/// partition may be quorate, and a cluster that had quorum must still have it.
+/// </summary>
 internal sealed class ManualExampleCluster : IDisposable
 {
     private readonly ILookup<string, DocumentCommand> _sections;
@@ -14,7 +17,8 @@ internal sealed class ManualExampleCluster : IDisposable
     {
         _sections = sections;
         Hosts = new ManualExampleHosts(machines, "10.0.0.") { RunsMbrInProcess = true };
-        foreach (var machine in machines) Hosts.InstallUnitAndPrograms(machine, machine == "witness" ? "membership-witness.service" : "membershipd.service");
+        foreach (var machine in machines)
+            Hosts.InstallUnitAndPrograms(machine, machine == "witness" ? "membership-witness.service" : "membershipd.service");
     }
 
     /// <summary>The simulated hosts on which the cluster runs.</summary>
@@ -24,10 +28,13 @@ internal sealed class ManualExampleCluster : IDisposable
     public IReadOnlyList<string> CompletedSections => _completedSections;
 
     /// <summary>Writes the same configuration and key to the given hosts, and lists them as the initial nodes.</summary>
-    /// <remarks>The timing is <c>lan</c> because several clusters share one busy host. Shorter timeouts would mistake its stalls for node failures.</remarks>
+    /// <remarks>
+    /// The timing is <c>lan</c> because several clusters share one busy host. Shorter timeouts would mistake its stalls for node failures.
+    /// </remarks>
     public void ConfigureHosts(IReadOnlyList<string> machines, string quorum)
     {
-        var nodes = machines.Select(static (name, index) => $$"""  - { name: {{name}}, id: {{index + 1}}, links: ["10.0.0.{{index + 1}}:5405"] }""");
+        var nodes = machines.Select(
+            static (name, index) => $$"""  - { name: {{name}}, id: {{index + 1}}, links: ["10.0.0.{{index + 1}}:5405"] }""");
         var text = $"cluster: web\nkey_file: web.key\ntiming: lan\nquorum: {quorum}\nnodes:\n{string.Join('\n', nodes)}\n";
         var key = $"1 active {Convert.ToBase64String(RandomNumberGenerator.GetBytes(32))}\n";
         foreach (var machine in machines)
@@ -53,7 +60,9 @@ internal sealed class ManualExampleCluster : IDisposable
         _completedSections.Add(title);
     }
 
-    /// <summary>Simulates a sudden power loss of hosts, by default with the loss of their state directories. The programs stay installed.</summary>
+    /// <summary>
+    /// Simulates a sudden power loss of hosts, by default with the loss of their state directories. The programs stay installed.
+    /// </summary>
     public void CrashHosts(IReadOnlyList<string> machines, bool loseState = true)
     {
         foreach (var machine in machines) Hosts.CrashHost(machine, loseState);

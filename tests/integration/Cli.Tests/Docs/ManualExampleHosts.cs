@@ -6,7 +6,10 @@ using Membership.Cli.Run;
 
 namespace Membership.Cli.Tests.Docs;
 
-/// <summary>Simulates the hosts of a manual page on the local host. Each has its own directory tree, loopback addresses and installed programs. systemctl and scp are replaced by shell functions.</summary>
+/// <summary>
+/// Simulates the hosts of a manual page on the local host. Each has its own directory tree, loopback addresses and installed programs.
+/// systemctl and scp are replaced by shell functions.
+/// </summary>
 internal sealed partial class ManualExampleHosts : IDisposable
 {
     /// <summary>How long a read-only command is retried until its result matches the manual.</summary>
@@ -17,17 +20,25 @@ internal sealed partial class ManualExampleHosts : IDisposable
     private static readonly TimeSpan RetryInterval = TimeSpan.FromMilliseconds(200);
 
     /// <summary>The directories of which each simulated host has a private copy.</summary>
-    private static readonly string[] PerHostDirectories = ["/etc/membership", "/etc/corosync", "/etc/systemd/system", "/run/membership", "/var/lib/membership", "/opt/membership", "/usr/bin", "/usr/sbin"];
+    private static readonly string[] PerHostDirectories =
+    [
+        "/etc/membership", "/etc/corosync", "/etc/systemd/system", "/run/membership", "/var/lib/membership", "/opt/membership", "/usr/bin",
+        "/usr/sbin",
+    ];
 
     private static readonly string[] InProcessCommands = ["mbr quorum ", "mbr check ", "mbr config diff", "mbr config reload", "mbr ca "];
 
     private const int FirstLoopbackSubnet = 64, LastLoopbackSubnet = 250;
 
-    private static int _lastUsedSubnet = Random.Shared.Next(FirstLoopbackSubnet, LastLoopbackSubnet);   // Random, so that concurrent test runs on this host are unlikely to collide.
+    // Random, so that concurrent test runs on this host are unlikely to collide.
+    private static int _lastUsedSubnet = Random.Shared.Next(FirstLoopbackSubnet, LastLoopbackSubnet);
 
     private readonly string _root = Directory.CreateTempSubdirectory("mbr-doc-").FullName;
     private readonly Dictionary<string, string> _networks = [];
-    private readonly string _loopbackPrefix = string.Create(CultureInfo.InvariantCulture, $"127.{FirstLoopbackSubnet + (Interlocked.Increment(ref _lastUsedSubnet) % (LastLoopbackSubnet - FirstLoopbackSubnet))}.");   // Each instance gets its own range, because several clusters run in parallel.
+    // Each instance gets its own range, because several clusters run in parallel.
+    private readonly string _loopbackPrefix = string.Create(
+        CultureInfo.InvariantCulture,
+        $"127.{FirstLoopbackSubnet + (Interlocked.Increment(ref _lastUsedSubnet) % (LastLoopbackSubnet - FirstLoopbackSubnet))}.");
 
     /// <summary>Creates each host's directories and maps the manual's network prefixes to loopback ranges.</summary>
     public ManualExampleHosts(IEnumerable<string> machines, params ReadOnlySpan<string> networks)
@@ -39,13 +50,21 @@ internal sealed partial class ManualExampleHosts : IDisposable
                 Directory.CreateDirectory(Path.Combine(_root, machine, folder));
     }
 
-    /// <summary>Whether simple <c>mbr</c> commands without a pipe run inside the test process. That takes a tenth of the CPU time of starting the program.</summary>
+    /// <summary>
+    /// Whether simple <c>mbr</c> commands without a pipe run inside the test process. That takes a tenth of the CPU time of starting the
+    /// program.
+    /// </summary>
     public bool RunsMbrInProcess { get; init; }
 
-    /// <summary>Installs a systemd unit and this source tree's programs at the paths of the installation guide. The programs are symlinked, not copied.</summary>
+    /// <summary>
+    /// Installs a systemd unit and this source tree's programs at the paths of the installation guide. The programs are symlinked, not
+    /// copied.
+    /// </summary>
     public void InstallUnitAndPrograms(string machine, string unit)
     {
-        var programs = new DirectoryInfo(Path.Combine(SourceTree.Root, ".build/current")).ResolveLinkTarget(returnFinalTarget: true)!.FullName;   // The launcher scripts create this symlink.
+        // The launcher scripts create this symlink.
+        var programs =
+            new DirectoryInfo(Path.Combine(SourceTree.Root, ".build/current")).ResolveLinkTarget(returnFinalTarget: true)!.FullName;
         File.CreateSymbolicLink(Path.Combine(_root, machine, "usr/bin/mbr"), Path.Combine(programs, "mbr/mbr"));
         File.CreateSymbolicLink(Path.Combine(_root, machine, "usr/sbin/membershipd"), Path.Combine(programs, "membershipd/membershipd"));
         File.Copy(Path.Combine(SourceTree.Root, "packaging/systemd", unit), Path.Combine(_root, machine, "loaded"));
@@ -53,7 +72,11 @@ internal sealed partial class ManualExampleHosts : IDisposable
 
     /// <summary>The API socket paths of the running daemons.</summary>
     public IReadOnlyList<string> RunningDaemonSockets =>
-        [.. Directory.EnumerateFiles(_root, "membershipd.pid", SearchOption.AllDirectories).Where(IsRunning).Select(static file => Path.Combine(Path.GetDirectoryName(file)!, "run/membership/api.sock"))];
+        [
+            .. Directory.EnumerateFiles(_root, "membershipd.pid", SearchOption.AllDirectories)
+                .Where(IsRunning)
+                .Select(static file => Path.Combine(Path.GetDirectoryName(file)!, "run/membership/api.sock")),
+        ];
 
     /// <summary>Simulates a power loss by killing the host's daemon, and optionally deletes its state directory.</summary>
     public void CrashHost(string machine, bool loseState)
@@ -83,14 +106,18 @@ internal sealed partial class ManualExampleHosts : IDisposable
                 await Task.Delay(RetryInterval);
                 (code, output) = await ExecuteAsync(machine, command.Text);
             }
-            Assert.True(MatchesManual(command, code, output), $"line {command.Line} on {machine}: {command.Text}\nexited with code {code}\n{output}\n{command.ExpectedOutput}\n{ReadLogTails()}");
+            Assert.True(
+                MatchesManual(command, code, output),
+                $"line {command.Line} on {machine}: {command.Text}\nexited with code {code}\n{output}\n{command.ExpectedOutput}\n{ReadLogTails()}");
         }
     }
 
     private static bool MatchesManual(DocumentCommand command, int code, string output) =>
-        command.ExitCodes.Contains(code) && (command.ExpectedOutput is null || NormalizeOutput(command.ExpectedOutput) == NormalizeOutput(output));
+        command.ExitCodes.Contains(code)
+        && (command.ExpectedOutput is null || NormalizeOutput(command.ExpectedOutput) == NormalizeOutput(output));
 
-    // Removes what varies between runs: the view number and ID, durations, whether the token rotation has been measured yet, column widths and notes about stalls on a busy host.
+    // Removes what varies between runs: the view number and ID, durations, whether the token rotation has been measured yet, column widths
+    // and notes about stalls on a busy host.
     private static string NormalizeOutput(string screen)
     {
         var text = ViewRegex().Replace(StallNoteRegex().Replace(screen, ""), "view");
@@ -126,7 +153,8 @@ internal sealed partial class ManualExampleHosts : IDisposable
 
     private async Task<(int Code, string Output)> ExecuteAsync(string machine, string text)
     {
-        if (RunsMbrInProcess && InProcessCommands.Any(each => text.StartsWith(each, StringComparison.Ordinal)) && !text.Contains('|', StringComparison.Ordinal))
+        if (RunsMbrInProcess && InProcessCommands.Any(each => text.StartsWith(each, StringComparison.Ordinal))
+            && !text.Contains('|', StringComparison.Ordinal))
         {
             var setup = new MbrSetup(new DaemonConnector(static _ => null))
             {
@@ -203,7 +231,8 @@ internal sealed partial class ManualExampleHosts : IDisposable
         return text;
     }
 
-    private string MapAddresses(string text) => _networks.Aggregate(text, static (result, network) => result.Replace(network.Key, network.Value, StringComparison.Ordinal));
+    private string MapAddresses(string text) =>
+        _networks.Aggregate(text, static (result, network) => result.Replace(network.Key, network.Value, StringComparison.Ordinal));
 
     /// <summary>Returns the last 15 log lines of each host.</summary>
     public string ReadLogTails()

@@ -10,7 +10,10 @@ internal static class SplitBrainCheck
     private static readonly TimeSpan SettleTimeout = TimeSpan.FromSeconds(60);
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(100);
 
-    /// <summary>Polls until all daemons respond and all quorate ones are in the same view. Fails immediately if two quorate views have no member in common.</summary>
+    /// <summary>
+    /// Polls until all daemons respond and all quorate ones are in the same view. Fails immediately if two quorate views have no member in
+    /// common.
+    /// </summary>
     /// <returns>Whether a partition is quorate.</returns>
     /// <param name="machines">The hosts whose daemons are queried.</param>
     /// <param name="requireQuorum">Whether to keep polling until a partition is quorate.</param>
@@ -21,11 +24,14 @@ internal static class SplitBrainCheck
             var states = await Task.WhenAll(machines.RunningDaemonSockets.Select(QueryQuorumAsync));
             var quorateStates = states.OfType<Quorum>().Where(static state => state.Quorate).ToList();
             var views = quorateStates.Select(static state => state.View.Id).Distinct().Count();
-            if (quorateStates.Any(one => quorateStates.Any(other => !one.View.Members.Intersect(other.View.Members).Any()))) Assert.Fail($"split brain: two partitions are quorate:\n{FormatDiagnostics()}");
+            if (quorateStates.Any(one => quorateStates.Any(other => !one.View.Members.Intersect(other.View.Members).Any())))
+                Assert.Fail($"split brain: two partitions are quorate:\n{FormatDiagnostics()}");
             if (views <= 1 && (views == 1 || !requireQuorum) && !states.Contains(null)) return views == 1;
-            if (Stopwatch.GetElapsedTime(started) > SettleTimeout) Assert.Fail($"the cluster did not settle on a single quorate partition within {SettleTimeout}:\n{FormatDiagnostics()}");
+            if (Stopwatch.GetElapsedTime(started) > SettleTimeout)
+                Assert.Fail($"the cluster did not settle on a single quorate partition within {SettleTimeout}:\n{FormatDiagnostics()}");
 
-            string FormatDiagnostics() => $"{string.Join('\n', states.Select(static state => state is null ? "no response" : $"{state.View?.Id}: {state.Reason}"))}\n{machines.ReadLogTails()}";
+            string FormatDiagnostics() =>
+                $"{string.Join('\n', states.Select(static state => state is null ? "no response" : $"{state.View?.Id}: {state.Reason}"))}\n{machines.ReadLogTails()}";
         }
     }
 

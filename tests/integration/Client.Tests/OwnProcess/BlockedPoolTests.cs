@@ -2,7 +2,9 @@ using Xunit;
 
 namespace Membership.Client.Tests.OwnProcess;
 
-/// <summary>Tests the SDK in a process whose thread pool is permanently blocked. Any work that the SDK queued to the pool would never run.</summary>
+/// <summary>
+/// Tests the SDK in a process whose thread pool is permanently blocked. Any work that the SDK queued to the pool would never run.
+/// </summary>
 public sealed class BlockedPoolTests
 {
     [Fact]

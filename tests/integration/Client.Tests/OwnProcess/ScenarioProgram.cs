@@ -2,12 +2,17 @@ using System.Collections.Concurrent;
 
 namespace Membership.Client.Tests.OwnProcess;
 
-/// <summary>The entry point of the test assembly. It runs scenarios that affect or observe a whole process, and each scenario prints the steps that it reaches.</summary>
+/// <summary>
+/// The entry point of the test assembly. It runs scenarios that affect or observe a whole process, and each scenario prints the steps that
+/// it reaches.
+/// </summary>
 internal static class ScenarioProgram
 {
     private const int RenewalCount = 2;
 
-    /// <summary>Runs the scenario named by the first argument against the endpoint in the second. Certificate paths come from environment variables.</summary>
+    /// <summary>
+    /// Runs the scenario named by the first argument against the endpoint in the second. Certificate paths come from environment variables.
+    /// </summary>
     public static void Main(string[] arguments)
     {
         var options = new MembershipClientOptions { Endpoint = arguments[1], CallTimeout = TimeSpan.FromSeconds(30) };
@@ -21,7 +26,9 @@ internal static class ScenarioProgram
         }
     }
 
-    /// <summary>Blocks the thread pool and the thread that reads from the daemon, fills the socket buffer, and waits for lease renewals.</summary>
+    /// <summary>
+    /// Blocks the thread pool and the thread that reads from the daemon, fills the socket buffer, and waits for lease renewals.
+    /// </summary>
     private static void RunLeaseRenewalScenario(MembershipClient client)
     {
         var held = client.Locks.AcquireAsync("job").GetAwaiter().GetResult();
@@ -42,7 +49,10 @@ internal static class ScenarioProgram
         Console.WriteLine(held.IsHeld ? "renewed" : "lost");
     }
 
-    /// <summary>Holds every kind of lock, blocks the thread pool, and waits until every kind of loss token is cancelled, although each callback blocks forever.</summary>
+    /// <summary>
+    /// Holds every kind of lock, blocks the thread pool, and waits until every kind of loss token is cancelled, although each callback
+    /// blocks forever.
+    /// </summary>
     private static void RunLockLossScenario(MembershipClient client)
     {
         var elected = new TaskCompletionSource<(HeldLock Held, CancellationToken Token)>();
@@ -91,7 +101,10 @@ internal static class ScenarioProgram
             .ContinueWith(static all => all.Exception, TaskScheduler.Default);
     }
 
-    /// <summary>Blocks the SDK's reader thread and the thread pool. A caller resumes on the reader thread only if earlier callers were quick, so this method acquires locks until it does.</summary>
+    /// <summary>
+    /// Blocks the SDK's reader thread and the thread pool. A caller resumes on the reader thread only if earlier callers were quick, so
+    /// this method acquires locks until it does.
+    /// </summary>
     private static async Task BlockReaderAndPoolAsync(MembershipClient client, ManualResetEventSlim isBlocking)
     {
         for (var attempt = 0; Thread.CurrentThread.Name != "membership read"; attempt++)

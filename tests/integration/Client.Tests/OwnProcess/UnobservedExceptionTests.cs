@@ -3,7 +3,9 @@ using Xunit;
 
 namespace Membership.Client.Tests.OwnProcess;
 
-/// <summary>Tests that tasks that the SDK stops waiting for do not raise <see cref="TaskScheduler.UnobservedTaskException"/> in the application.</summary>
+/// <summary>
+/// Tests that tasks that the SDK stops waiting for do not raise <see cref="TaskScheduler.UnobservedTaskException"/> in the application.
+/// </summary>
 public sealed class UnobservedExceptionTests
 {
     [Fact]

@@ -16,7 +16,9 @@ using Membership.V1;
 
 namespace Membership.Daemon.Tests.Access;
 
-/// <summary>A test gRPC server with access control. It listens on a Unix socket and with mutual TLS on loopback, and has its own CA.</summary>
+/// <summary>
+/// A test gRPC server with access control. It listens on a Unix socket and with mutual TLS on loopback, and has its own CA.
+/// </summary>
 internal sealed class AccessControlTestServer : IAsyncDisposable
 {
     public static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(20);
@@ -34,7 +36,8 @@ internal sealed class AccessControlTestServer : IAsyncDisposable
         var node = IssueCertificate(CertificateUse.Node, "n1", ["127.0.0.1", "localhost"]);
         ReplaceFileAtomically("node.pem", node.CertificatePem);
         ReplaceFileAtomically("node.key", node.KeyPem);
-        ServerTlsFiles = new TlsFiles { Authorities = GetFilePath("ca.pem"), Certificate = GetFilePath("node.pem"), Key = GetFilePath("node.key") };
+        ServerTlsFiles =
+            new TlsFiles { Authorities = GetFilePath("ca.pem"), Certificate = GetFilePath("node.pem"), Key = GetFilePath("node.key") };
     }
 
     public RecordingLog Log { get; } = new();
@@ -58,17 +61,27 @@ internal sealed class AccessControlTestServer : IAsyncDisposable
 
     public string Socket => GetFilePath("api.sock");
 
-    /// <summary>Starts a server. Each role is written as ROLE=GRANTEE, for example <c>read=others</c>. If <paramref name="within"/> is given, the server listens on all addresses but accepts only connections to local addresses in that network.</summary>
-    public static async Task<AccessControlTestServer> StartAsync(ConnectionLimits? limits = null, IPNetwork? within = null, params string[] roles)
+    /// <summary>
+    /// Starts a server. Each role is written as ROLE=GRANTEE, for example <c>read=others</c>. If <paramref name="within"/> is given, the
+    /// server listens on all addresses but accepts only connections to local addresses in that network.
+    /// </summary>
+    public static async Task<AccessControlTestServer> StartAsync(
+        ConnectionLimits? limits = null, IPNetwork? within = null, params string[] roles)
     {
         var server = new AccessControlTestServer(roles);
-        server.Listener = new TlsListener(new IPEndPoint(within is null ? IPAddress.Loopback : IPAddress.Any, 0), TlsCredentials.Load(server.ServerTlsFiles))
+        server.Listener = new TlsListener(
+            new IPEndPoint(within is null ? IPAddress.Loopback : IPAddress.Any, 0), TlsCredentials.Load(server.ServerTlsFiles))
         {
             Refused = server.Audit.LogRejectedConnection,
             Limits = limits ?? new ConnectionLimits(),
             Within = within,
         };
-        var settings = new GrpcServerSettings { SocketPath = server.Socket, Tls = server.Listener, Options = server.Control.WithAuthorization(new GrpcServerOptions()) };
+        var settings = new GrpcServerSettings
+        {
+            SocketPath = server.Socket,
+            Tls = server.Listener,
+            Options = server.Control.WithAuthorization(new GrpcServerOptions()),
+        };
         server._server = await GrpcServer.StartAsync(
             settings with { LoggerFactory = UnexpectedErrorLogger.Create(server.Errors) },
             map =>
@@ -84,15 +97,18 @@ internal sealed class AccessControlTestServer : IAsyncDisposable
     }
 
     public RoleAssignments CreateRoleAssignments(params string[] roles) => new(
-        roles.Select((text, index) => RoleGrant.Parse(Enum.Parse<Role>(text.Split('=', 2)[0], ignoreCase: true), text.Split('=', 2)[1], $"api.roles[{index}]")!),
+        roles.Select((text, index) =>
+            RoleGrant.Parse(Enum.Parse<Role>(text.Split('=', 2)[0], ignoreCase: true), text.Split('=', 2)[1], $"api.roles[{index}]")!),
         LocalAccounts.Read(), UnixPeer.OwnUserId);
 
     public GrpcChannel ConnectLocal() => DisposeWithServer(UnixChannel.Open(Socket));
 
     /// <summary>Opens a TLS channel with a newly issued client certificate for the given name.</summary>
-    public GrpcChannel ConnectRemote(string name, params string[] alternativeNames) => ConnectRemote(IssueClientFiles(name, alternativeNames));
+    public GrpcChannel ConnectRemote(string name, params string[] alternativeNames) =>
+        ConnectRemote(IssueClientFiles(name, alternativeNames));
 
-    public GrpcChannel ConnectRemote(TlsFiles files, string? host = null) => DisposeWithServer(TlsChannel.Open(host is null ? TcpAddress : new UriBuilder(TcpAddress) { Host = host }.Uri, files));
+    public GrpcChannel ConnectRemote(TlsFiles files, string? host = null) =>
+        DisposeWithServer(TlsChannel.Open(host is null ? TcpAddress : new UriBuilder(TcpAddress) { Host = host }.Uri, files));
 
     public TlsFiles IssueClientFiles(string name, params string[] alternativeNames) =>
         WriteTlsFiles(name, IssueCertificate(CertificateUse.Client, name, alternativeNames), GetFilePath("ca.pem"));
@@ -107,7 +123,8 @@ internal sealed class AccessControlTestServer : IAsyncDisposable
     public IssuedCertificate IssueCertificate(CertificateUse use, string name, string[] alternativeNames, TimeSpan? lifetime = null) =>
         IssueCertificate(Authority, use, name, alternativeNames, lifetime);
 
-    public static IssuedCertificate IssueCertificate(IssuedCertificate authority, CertificateUse use, string name, string[] alternativeNames, TimeSpan? lifetime = null)
+    public static IssuedCertificate IssueCertificate(
+        IssuedCertificate authority, CertificateUse use, string name, string[] alternativeNames, TimeSpan? lifetime = null)
     {
         using var signer = X509Certificate2.CreateFromPem(authority.CertificatePem, authority.KeyPem);
         return CertificateAuthority.Issue(signer, use, name, alternativeNames, DateTimeOffset.UtcNow, lifetime ?? TimeSpan.FromDays(1));
@@ -158,18 +175,24 @@ internal sealed class StubMembershipService : MembershipService.MembershipServic
     /// <summary>Completes when a call to <see cref="Subscribe"/> has ended.</summary>
     public Task SubscribeEnded => _subscribeEnded.Task;
 
-    public override Task<GetStatusResponse> GetStatus(GetStatusRequest request, ServerCallContext context) => Task.FromResult(new GetStatusResponse());
+    public override Task<GetStatusResponse> GetStatus(GetStatusRequest request, ServerCallContext context) =>
+        Task.FromResult(new GetStatusResponse());
 
-    public override async Task WatchViews(WatchViewsRequest request, IServerStreamWriter<WatchViewsResponse> responseStream, ServerCallContext context)
+    public override async Task WatchViews(
+        WatchViewsRequest request, IServerStreamWriter<WatchViewsResponse> responseStream, ServerCallContext context)
     {
         await responseStream.WriteAsync(new WatchViewsResponse(), context.CancellationToken);
         await Task.Delay(Timeout.Infinite, context.CancellationToken);
     }
 
     /// <summary>Sends responses endlessly, as fast as the client reads them.</summary>
-    public override async Task Subscribe(SubscribeRequest request, IServerStreamWriter<SubscribeResponse> responseStream, ServerCallContext context)
+    public override async Task Subscribe(
+        SubscribeRequest request, IServerStreamWriter<SubscribeResponse> responseStream, ServerCallContext context)
     {
-        var largeResponse = new SubscribeResponse { Events = { new RingEvent { Message = new RingMessage { Payload = Google.Protobuf.ByteString.CopyFrom(new byte[64 * 1024]) } } } };
+        var largeResponse = new SubscribeResponse
+        {
+            Events = { new RingEvent { Message = new RingMessage { Payload = Google.Protobuf.ByteString.CopyFrom(new byte[64 * 1024]) } } },
+        };
         _subscribeStarted.TrySetResult();
         try
         {
@@ -181,14 +204,21 @@ internal sealed class StubMembershipService : MembershipService.MembershipServic
         }
     }
 
-    public override async Task Multicast(IAsyncStreamReader<MulticastRequest> requestStream, IServerStreamWriter<MulticastResponse> responseStream, ServerCallContext context)
+    public override async Task Multicast(
+        IAsyncStreamReader<MulticastRequest> requestStream,
+        IServerStreamWriter<MulticastResponse> responseStream,
+        ServerCallContext context)
     {
-        while (await requestStream.MoveNext(context.CancellationToken)) await responseStream.WriteAsync(new MulticastResponse(), context.CancellationToken);
+        while (await requestStream.MoveNext(context.CancellationToken))
+            await responseStream.WriteAsync(new MulticastResponse(), context.CancellationToken);
     }
 }
 
-/// <summary>An admin service that implements only WhoAmI. The tests need no other method, because authorization runs before the method does.</summary>
+/// <summary>
+/// An admin service that implements only WhoAmI. The tests need no other method, because authorization runs before the method does.
+/// </summary>
 internal sealed class WhoAmIOnlyAdminService(AccessControl control) : AdminService.AdminServiceBase
 {
-    public override Task<WhoAmIResponse> WhoAmI(WhoAmIRequest request, ServerCallContext context) => Task.FromResult(control.DescribeCaller(context, request.Can));
+    public override Task<WhoAmIResponse> WhoAmI(WhoAmIRequest request, ServerCallContext context) =>
+        Task.FromResult(control.DescribeCaller(context, request.Can));
 }

@@ -6,7 +6,10 @@ using Membership.V1;
 
 namespace Membership.Daemon.Tests.Access;
 
-/// <summary>Tests the authorization check that every gRPC call passes, over real connections. Calls from other local users are tested in tests/system/EndToEnd.</summary>
+/// <summary>
+/// Tests the authorization check that every gRPC call passes, over real connections. Calls from other local users are tested in
+/// tests/system/EndToEnd.
+/// </summary>
 public sealed class AccessControlTests
 {
     [Fact]
@@ -59,7 +62,9 @@ public sealed class AccessControlTests
         {
             var name = method.Name.Split('/');
             using var timeout = new CancellationTokenSource(AccessControlTestServer.WaitTimeout);
-            var call = invoker.AsyncDuplexStreamingCall(new Method<byte[], byte[]>(MethodType.DuplexStreaming, name[0], name[1], raw, raw), null, new CallOptions(cancellationToken: timeout.Token));
+            var call = invoker.AsyncDuplexStreamingCall(
+                new Method<byte[], byte[]>(MethodType.DuplexStreaming, name[0], name[1], raw, raw), null,
+                new CallOptions(cancellationToken: timeout.Token));
             await call.RequestStream.CompleteAsync();
             var status = await GetStatusCodeAsync(call);
             if (rank >= (int)method.RequiredRole) Assert.NotEqual(StatusCode.PermissionDenied, status);
@@ -85,7 +90,8 @@ public sealed class AccessControlTests
     {
         await using var server = await AccessControlTestServer.StartAsync(roles: "read=cert:c");
         var bytes = Marshallers.Create(static value => value, static (byte[] value) => value);
-        var neverEndingRequest = new Method<byte[], byte[]>(MethodType.ClientStreaming, "membership.v1.MembershipService", "GetStatus", bytes, bytes);
+        var neverEndingRequest =
+            new Method<byte[], byte[]>(MethodType.ClientStreaming, "membership.v1.MembershipService", "GetStatus", bytes, bytes);
 
         using var call = server.ConnectRemote("nobody").CreateCallInvoker().AsyncClientStreamingCall(neverEndingRequest, null, default);
         var failure = await Assert.ThrowsAsync<RpcException>(() => call.ResponseAsync.WaitAsync(AccessControlTestServer.WaitTimeout));
@@ -112,13 +118,15 @@ public sealed class AccessControlTests
     {
         await using var server = await AccessControlTestServer.StartAsync(roles: ["read=cert:loser", "read=cert:keeper"]);
         using var losing = new MembershipService.MembershipServiceClient(server.ConnectRemote("loser")).WatchViews(new WatchViewsRequest());
-        using var keeping = new MembershipService.MembershipServiceClient(server.ConnectRemote("keeper")).WatchViews(new WatchViewsRequest());
+        using var keeping = new MembershipService.MembershipServiceClient(server.ConnectRemote("keeper"))
+            .WatchViews(new WatchViewsRequest());
         Assert.True(await losing.ResponseStream.MoveNext(CancellationToken.None));
         Assert.True(await keeping.ResponseStream.MoveNext(CancellationToken.None));
 
         server.Control.ReplaceRoles(server.CreateRoleAssignments("read=cert:keeper"));
 
-        var failure = await Assert.ThrowsAsync<RpcException>(() => losing.ResponseStream.MoveNext(CancellationToken.None).WaitAsync(AccessControlTestServer.WaitTimeout));
+        var failure = await Assert.ThrowsAsync<RpcException>(
+            () => losing.ResponseStream.MoveNext(CancellationToken.None).WaitAsync(AccessControlTestServer.WaitTimeout));
         Assert.Equal(StatusCode.PermissionDenied, failure.StatusCode);
         Assert.False(keeping.ResponseStream.MoveNext(CancellationToken.None).IsCompleted);
     }
@@ -129,13 +137,16 @@ public sealed class AccessControlTests
         await using var server = await AccessControlTestServer.StartAsync(roles: "admin=cert:ops");
         var admin = new AdminService.AdminServiceClient(server.ConnectRemote("ops"));
 
-        await Assert.ThrowsAsync<RpcException>(async () => await admin.ReloadAsync(new ReloadRequest()));   // a dry run, as mbr doctor requests it; not audited
+        // A dry run, as mbr doctor requests it; not audited.
+        await Assert.ThrowsAsync<RpcException>(async () => await admin.ReloadAsync(new ReloadRequest()));
         await Assert.ThrowsAsync<RpcException>(async () => await admin.SetVotesAsync(new SetVotesRequest { Node = 3, Votes = 5 }));
         await admin.WhoAmIAsync(new WhoAmIRequest());
 
         await server.Log.WaitForFirstLineAsync(6030).WaitAsync(AccessControlTestServer.WaitTimeout);
         var line = Assert.Single(server.Log.GetLines(6030));
-        Assert.StartsWith("audit: cert:ops (admin) called membership.v1.AdminService/SetVotes { \"node\": 3, \"votes\": \"5\" }: Unimplemented", line, StringComparison.Ordinal);
+        Assert.StartsWith(
+            "audit: cert:ops (admin) called membership.v1.AdminService/SetVotes { \"node\": 3, \"votes\": \"5\" }: Unimplemented", line,
+            StringComparison.Ordinal);
     }
 
     [Fact]
@@ -148,7 +159,8 @@ public sealed class AccessControlTests
         server.Audit.LogAllSummaries();
 
         Assert.Equal("audit: cert:knocker (none) was denied membership.v1.AdminService/Leave, which requires the role operate. " +
-            "To allow the call, add the caller to api.roles.operate and send SIGHUP; otherwise investigate the caller", server.Log.GetLines(6031)[0]);
+            "To allow the call, add the caller to api.roles.operate and send SIGHUP; otherwise investigate the caller",
+            server.Log.GetLines(6031)[0]);
         Assert.InRange(server.Log.GetLines(6031).Count, 1, 10);
         Assert.Contains(server.Log.GetLines(6032), line => line.Contains("cert:knocker", StringComparison.Ordinal));
         Assert.Equal(1000, server.Control.DeniedCallCount);
@@ -158,7 +170,11 @@ public sealed class AccessControlTests
     public async Task Control_characters_in_certificate_names_are_escaped_in_logs_and_errors()
     {
         await using var server = await AccessControlTestServer.StartAsync();
-        var admin = new AdminService.AdminServiceClient(server.ConnectRemote(server.WriteTlsFiles("hostile", server.IssueCertificate(Membership.Grpc.Tls.CertificateUse.Client, "a\u001b[31m\nb<script>", []), server.GetFilePath("ca.pem"))));
+        var admin = new AdminService.AdminServiceClient(
+            server.ConnectRemote(
+                server.WriteTlsFiles(
+                    "hostile", server.IssueCertificate(Membership.Grpc.Tls.CertificateUse.Client, "a\u001b[31m\nb<script>", []),
+                    server.GetFilePath("ca.pem"))));
 
         var failure = await Assert.ThrowsAsync<RpcException>(async () => await admin.LeaveAsync(new LeaveRequest()));
 
@@ -173,7 +189,8 @@ public sealed class AccessControlTests
         await using var server = await AccessControlTestServer.StartAsync();
         var admin = new AdminService.AdminServiceClient(server.ConnectLocal());
 
-        var failure = await Assert.ThrowsAsync<RpcException>(async () => await admin.WhoAmIAsync(new WhoAmIRequest { Can = "no.Such/Thing" }));
+        var failure = await Assert.ThrowsAsync<RpcException>(
+            async () => await admin.WhoAmIAsync(new WhoAmIRequest { Can = "no.Such/Thing" }));
 
         Assert.Equal(StatusCode.NotFound, failure.StatusCode);
         Assert.Equal("UNKNOWN_METHOD", RichError.From(failure)?.Reason);
@@ -183,7 +200,8 @@ public sealed class AccessControlTests
     {
         try
         {
-            await call.ResponseStream.MoveNext(CancellationToken.None);   // a first response, like a normal end of the stream, shows that the call was allowed
+            // A first response, like a normal end of the stream, shows that the call was allowed.
+            await call.ResponseStream.MoveNext(CancellationToken.None);
             return StatusCode.OK;
         }
         catch (RpcException failure)

@@ -10,7 +10,9 @@ using Microsoft.Extensions.Logging;
 
 namespace Membership.Daemon.Tests.Access;
 
-/// <summary>Tests how the daemon logs failed gRPC calls: a bug in a service is logged once, and a client disconnect is not logged at all.</summary>
+/// <summary>
+/// Tests how the daemon logs failed gRPC calls: a bug in a service is logged once, and a client disconnect is not logged at all.
+/// </summary>
 public sealed class CallLogTests
 {
     private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(20);
@@ -33,7 +35,9 @@ public sealed class CallLogTests
         Assert.IsType<InvalidOperationException>(line.Exception);
     }
 
-    /// <summary>The server sees a killed client process as a socket that closes without notice, so the test just closes the socket.</summary>
+    /// <summary>
+    /// The server sees a killed client process as a socket that closes without notice, so the test just closes the socket.
+    /// </summary>
     [Theory]
     [InlineData("unary")]
     [InlineData("half a request")]
@@ -53,7 +57,8 @@ public sealed class CallLogTests
 
             client.CloseSocket();
 
-            await Assert.ThrowsAnyAsync<Exception>(() => call.WaitAsync(WaitTimeout));   // the client's exception is irrelevant; the test checks the server's log
+            // The client's exception is irrelevant; the test checks the server's log.
+            await Assert.ThrowsAnyAsync<Exception>(() => call.WaitAsync(WaitTimeout));
             Assert.True(await host.CallEnded.WaitAsync(WaitTimeout));
         }
 
@@ -80,7 +85,8 @@ public sealed class CallLogTests
 
             public bool IsEnabled(LogLevel logLevel) => logLevel >= LogLevel.Warning;
 
-            public void Log<TState>(LogLevel logLevel, EventId eventId, TState state, Exception? exception, Func<TState, Exception?, string> formatter)
+            public void Log<TState>(
+                LogLevel logLevel, EventId eventId, TState state, Exception? exception, Func<TState, Exception?, string> formatter)
             {
                 if (IsEnabled(logLevel)) log.Lines.Enqueue(new LogLine(logLevel, eventId.Id, name, formatter(state, exception), exception));
             }
@@ -154,7 +160,8 @@ public sealed class CallLogTests
                     return new NetworkStream(_socket);
                 },
             };
-            _channel = GrpcChannel.ForAddress("http://localhost", new GrpcChannelOptions { HttpHandler = handler, DisposeHttpClient = true });
+            _channel = GrpcChannel.ForAddress(
+                "http://localhost", new GrpcChannelOptions { HttpHandler = handler, DisposeHttpClient = true });
         }
 
         public void CloseSocket() => _socket.Dispose();
@@ -168,7 +175,8 @@ public sealed class CallLogTests
                     await service.GetStatusAsync(new GetStatusRequest());
                     break;
                 case "replies":
-                    using (var call = service.Subscribe(new SubscribeRequest())) await foreach (var _ in call.ResponseStream.ReadAllAsync()) continue;
+                    using (var call = service.Subscribe(new SubscribeRequest()))
+                        await foreach (var _ in call.ResponseStream.ReadAllAsync()) continue;
                     break;
                 case "half a request":
                     await SendIncompleteRequestAsync();
@@ -176,7 +184,8 @@ public sealed class CallLogTests
                 default:
                     using (var call = service.Multicast())
                     {
-                        await call.RequestStream.WriteAsync(new MulticastRequest { Level = kind == "session" ? DeliveryLevel.Safe : DeliveryLevel.Agreed });
+                        await call.RequestStream.WriteAsync(
+                            new MulticastRequest { Level = kind == "session" ? DeliveryLevel.Safe : DeliveryLevel.Agreed });
                         await foreach (var _ in call.ResponseStream.ReadAllAsync()) continue;
                     }
                     break;
@@ -193,7 +202,8 @@ public sealed class CallLogTests
         private async Task SendIncompleteRequestAsync()
         {
             var bytes = Marshallers.Create(static value => value, static (byte[] value) => value);
-            var method = new Method<byte[], byte[]>(MethodType.ClientStreaming, "membership.v1.MembershipService", "GetStatus", bytes, bytes);
+            var method =
+                new Method<byte[], byte[]>(MethodType.ClientStreaming, "membership.v1.MembershipService", "GetStatus", bytes, bytes);
             using var call = _channel.CreateCallInvoker().AsyncClientStreamingCall(method, null, default);
             await call.RequestStream.WriteAsync(new GetStatusRequest().ToByteArray());
             await call;
@@ -202,11 +212,17 @@ public sealed class CallLogTests
 
     private sealed class FailingService : MembershipService.MembershipServiceBase
     {
-        public override Task<GetStatusResponse> GetStatus(GetStatusRequest request, ServerCallContext context) => throw new InvalidOperationException("a bug");
+        public override Task<GetStatusResponse> GetStatus(GetStatusRequest request, ServerCallContext context) =>
+            throw new InvalidOperationException("a bug");
 
-        public override Task Subscribe(SubscribeRequest request, IServerStreamWriter<SubscribeResponse> responseStream, ServerCallContext context) => throw new InvalidOperationException("a bug");
+        public override Task Subscribe(
+            SubscribeRequest request, IServerStreamWriter<SubscribeResponse> responseStream, ServerCallContext context) =>
+            throw new InvalidOperationException("a bug");
 
-        public override async Task Multicast(IAsyncStreamReader<MulticastRequest> requestStream, IServerStreamWriter<MulticastResponse> responseStream, ServerCallContext context)
+        public override async Task Multicast(
+            IAsyncStreamReader<MulticastRequest> requestStream,
+            IServerStreamWriter<MulticastResponse> responseStream,
+            ServerCallContext context)
         {
             await requestStream.MoveNext(context.CancellationToken);
             throw new InvalidOperationException("a bug");
@@ -226,14 +242,21 @@ public sealed class CallLogTests
             return new GetStatusResponse();
         }
 
-        public override async Task Subscribe(SubscribeRequest request, IServerStreamWriter<SubscribeResponse> responseStream, ServerCallContext context)
+        public override async Task Subscribe(
+            SubscribeRequest request, IServerStreamWriter<SubscribeResponse> responseStream, ServerCallContext context)
         {
-            var reply = new SubscribeResponse { Events = { new RingEvent { Message = new RingMessage { Payload = ByteString.CopyFrom(new byte[1000]) } } } };
+            var reply = new SubscribeResponse
+            {
+                Events = { new RingEvent { Message = new RingMessage { Payload = ByteString.CopyFrom(new byte[1000]) } } },
+            };
             CallStarted.Release();
             while (true) await responseStream.WriteAsync(reply, context.CancellationToken);
         }
 
-        public override async Task Multicast(IAsyncStreamReader<MulticastRequest> requestStream, IServerStreamWriter<MulticastResponse> responseStream, ServerCallContext context)
+        public override async Task Multicast(
+            IAsyncStreamReader<MulticastRequest> requestStream,
+            IServerStreamWriter<MulticastResponse> responseStream,
+            ServerCallContext context)
         {
             await requestStream.MoveNext(context.CancellationToken);
             CallStarted.Release();

@@ -19,7 +19,9 @@ public sealed class MethodTableTests
         Assert.Empty(missing);
     }
 
-    /// <summary>Every method that requires the operate or admin role is marked as mutating, and so audited, except for two read-only methods.</summary>
+    /// <summary>
+    /// Every method that requires the operate or admin role is marked as mutating, and so audited, except for two read-only methods.
+    /// </summary>
     [Fact]
     public void Operator_and_admin_methods_are_audited_except_the_two_read_only_ones()
     {
@@ -27,7 +29,8 @@ public sealed class MethodTableTests
             from service in MethodAccessTable.GetDeclaredServices()
             from method in service.Methods
             let options = method.GetOptions()
-            where options?.GetExtension(AccessExtensions.Role) is Role.Operate or Role.Admin && !options.GetExtension(AccessExtensions.Mutates)
+            where options?.GetExtension(AccessExtensions.Role) is Role.Operate or Role.Admin
+                && !options.GetExtension(AccessExtensions.Mutates)
             select method.Name;
 
         Assert.Equal(["GetDecisions", "TestMachine"], unaudited.Order(StringComparer.Ordinal));
@@ -37,7 +40,14 @@ public sealed class MethodTableTests
     public void Method_table_covers_every_service_in_the_proto_files()
     {
         var declared = typeof(AccessReflection).Assembly.GetTypes()
-            .Where(type => type.GetMethod("BindService", [typeof(global::Grpc.Core.ServiceBinderBase), type.GetNestedTypes().FirstOrDefault(nested => nested.Name.EndsWith("Base", StringComparison.Ordinal)) ?? typeof(object)]) is not null)
+            .Where(type =>
+                type.GetMethod(
+                    "BindService",
+                    [
+                        typeof(global::Grpc.Core.ServiceBinderBase),
+                        type.GetNestedTypes().FirstOrDefault(nested => nested.Name.EndsWith("Base", StringComparison.Ordinal))
+                            ?? typeof(object),
+                    ]) is not null)
             .Select(type => type.Name).Order(StringComparer.Ordinal);
 
         Assert.Equal(declared, MethodAccessTable.GetDeclaredServices().Select(service => service.Name).Order(StringComparer.Ordinal));
@@ -73,7 +83,14 @@ public sealed class MethodTableTests
             Name = "careless.proto",
             Package = "careless",
             MessageType = { new DescriptorProto { Name = "M" } },
-            Service = { new ServiceDescriptorProto { Name = "S", Method = { new MethodDescriptorProto { Name = "Run", InputType = ".careless.M", OutputType = ".careless.M" } } } },
+            Service =
+            {
+                new ServiceDescriptorProto
+                {
+                    Name = "S",
+                    Method = { new MethodDescriptorProto { Name = "Run", InputType = ".careless.M", OutputType = ".careless.M" } },
+                },
+            },
         };
         var services = FileDescriptor.BuildFromByteStrings([file.ToByteString()])[0].Services;
 

@@ -3,7 +3,10 @@ using System.Text;
 
 namespace Membership.Daemon.Tests.Access;
 
-/// <summary>Builds the raw bytes of an HTTP/2 client that opens every flow-control window to the maximum and makes a single call. No client library behaves this way.</summary>
+/// <summary>
+/// Builds the raw bytes of an HTTP/2 client that opens every flow-control window to the maximum and makes a single call. No client library
+/// behaves this way.
+/// </summary>
 internal static class RawHttp2
 {
     // RFC 9113, 6; RFC 7541, 6.2.2 and appendix A.
@@ -47,5 +50,6 @@ internal static class RawHttp2
         return frame;
     }
 
-    private static byte[] EncodeString(string text) => [(byte)text.Length, .. Encoding.ASCII.GetBytes(text)];   // the one-byte length prefix requires fewer than 127 characters
+    // The one-byte length prefix requires fewer than 127 characters.
+    private static byte[] EncodeString(string text) => [(byte)text.Length, .. Encoding.ASCII.GetBytes(text)];
 }

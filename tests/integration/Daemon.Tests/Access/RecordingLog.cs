@@ -28,12 +28,14 @@ internal sealed class RecordingLog : ILogger, ILoggerFactory
 
     public bool IsEnabled(LogLevel logLevel) => true;
 
-    public void Log<TState>(LogLevel logLevel, EventId eventId, TState state, Exception? exception, Func<TState, Exception?, string> formatter)
+    public void Log<TState>(
+        LogLevel logLevel, EventId eventId, TState state, Exception? exception, Func<TState, Exception?, string> formatter)
     {
         var text = formatter(state, exception);
         _lines.Enqueue((eventId.Id, text));
         GetFirstLineSource(eventId.Id).TrySetResult(text);
     }
 
-    private TaskCompletionSource<string> GetFirstLineSource(int id) => _firstLines.GetOrAdd(id, static _ => new TaskCompletionSource<string>(TaskCreationOptions.RunContinuationsAsynchronously));
+    private TaskCompletionSource<string> GetFirstLineSource(int id) =>
+        _firstLines.GetOrAdd(id, static _ => new TaskCompletionSource<string>(TaskCreationOptions.RunContinuationsAsynchronously));
 }

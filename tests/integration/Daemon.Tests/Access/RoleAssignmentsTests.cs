@@ -10,7 +10,10 @@ public sealed class RoleAssignmentsTests
     private const uint DaemonUserId = 990;
 
     private static readonly LocalAccounts Accounts = new(
-        ["root:x:0:0:root:/:/bin/sh", "alice:x:1000:1000::/:/bin/sh", "bob:x:1001:1001::/:/bin/sh", "not a line", "bad:x:-1:0::/:", "dup:x:7:7::/:", "dup:x:8:8::/:"],
+        [
+            "root:x:0:0:root:/:/bin/sh", "alice:x:1000:1000::/:/bin/sh", "bob:x:1001:1001::/:/bin/sh", "not a line", "bad:x:-1:0::/:",
+            "dup:x:7:7::/:", "dup:x:8:8::/:",
+        ],
         ["root:x:0:", "ops:x:50:alice,bob", "dev:x:51:"]);
 
     [Fact]
@@ -28,7 +31,8 @@ public sealed class RoleAssignmentsTests
     [Fact]
     public void Users_and_groups_match_by_name_or_id_and_the_reason_names_the_matching_entry()
     {
-        var assignments = CreateAssignments((Role.App, "user:alice"), (Role.Read, "user:1001"), (Role.Operate, "group:ops"), (Role.Admin, "group:51"));
+        var assignments = CreateAssignments(
+            (Role.App, "user:alice"), (Role.Read, "user:1001"), (Role.Operate, "group:ops"), (Role.Admin, "group:51"));
 
         Assert.Equal(Role.App, assignments.ResolveRole(CreateProcessCaller(1000)).Role);
         Assert.Equal("api.roles[0] lists user:alice", assignments.ResolveRole(CreateProcessCaller(1000)).Reason);
@@ -62,14 +66,18 @@ public sealed class RoleAssignmentsTests
     [Fact]
     public void Unknown_user_and_group_names_match_nobody_and_are_reported_as_unresolved()
     {
-        var assignments = CreateAssignments((Role.Admin, "user:carol"), (Role.Admin, "group:nobodies"), (Role.Admin, "user:bad"), (Role.Read, "user:dup"));
+        var assignments = CreateAssignments(
+            (Role.Admin, "user:carol"), (Role.Admin, "group:nobodies"), (Role.Admin, "user:bad"), (Role.Read, "user:dup"));
 
         Assert.Equal(["user:carol", "group:nobodies", "user:bad"], assignments.UnresolvedGrants.Select(grant => grant.Text));
         Assert.Equal(Role.Read, assignments.ResolveRole(CreateProcessCaller(7)).Role);
         Assert.Equal(Role.Unspecified, assignments.ResolveRole(CreateProcessCaller(8)).Role);
     }
 
-    /// <summary>Checks every subset of eight grants, for each kind of caller, against a one-line model: the result is the highest role among the matching grants.</summary>
+    /// <summary>
+    /// Checks every subset of eight grants, for each kind of caller, against a one-line model: the result is the highest role among the
+    /// matching grants.
+    /// </summary>
     [Fact]
     public void The_role_is_the_highest_that_any_matching_entry_grants()
     {
@@ -93,7 +101,10 @@ public sealed class RoleAssignmentsTests
             var assignments = CreateAssignments(chosen);
             foreach (var (caller, matches) in callers)
             {
-                var expected = chosen.Where(each => matches.Contains(each.Text)).Select(each => each.Role).DefaultIfEmpty(Role.Unspecified).Max();
+                var expected = chosen.Where(each => matches.Contains(each.Text))
+                    .Select(each => each.Role)
+                    .DefaultIfEmpty(Role.Unspecified)
+                    .Max();
                 Assert.Equal(expected, assignments.ResolveRole(caller).Role);
             }
         }
@@ -102,5 +113,6 @@ public sealed class RoleAssignmentsTests
     private static RoleAssignments CreateAssignments(params (Role Role, string Text)[] grants) =>
         new(grants.Select((each, index) => RoleGrant.Parse(each.Role, each.Text, $"api.roles[{index}]")!), Accounts, DaemonUserId);
 
-    private static ApiCaller.Process CreateProcessCaller(uint user, uint? group = null, params uint[] groups) => new(new UnixPeer(77, user, group ?? user), groups);
+    private static ApiCaller.Process CreateProcessCaller(uint user, uint? group = null, params uint[] groups) =>
+        new(new UnixPeer(77, user, group ?? user), groups);
 }

@@ -13,7 +13,9 @@ using Membership.V1;
 
 namespace Membership.Daemon.Tests.Access;
 
-/// <summary>Tests which connections mutual TLS rejects, and certificate rotation while the daemon runs. All connections use loopback.</summary>
+/// <summary>
+/// Tests which connections mutual TLS rejects, and certificate rotation while the daemon runs. All connections use loopback.
+/// </summary>
 public sealed class TlsTests
 {
     [Theory]
@@ -21,7 +23,8 @@ public sealed class TlsTests
     [InlineData("cn", new[] { "a.example" }, "cert:a.example")]
     [InlineData("cn", new[] { "a.example", "spiffe://example/b" }, "cert:spiffe://example/b")]
     [InlineData("cn", new[] { "10.0.0.7" }, "cert:cn")]
-    public async Task Certificate_identity_is_its_uri_then_its_dns_name_then_its_common_name(string name, string[] alternatives, string identity)
+    public async Task Certificate_identity_is_its_uri_then_its_dns_name_then_its_common_name(
+        string name, string[] alternatives, string identity)
     {
         await using var server = await AccessControlTestServer.StartAsync(roles: "read=cert:*");
 
@@ -30,7 +33,10 @@ public sealed class TlsTests
         Assert.Equal((identity, Role.Read), (response.Identity, response.Role));
     }
 
-    /// <summary>When a certificate is renewed in place, the modification time of a symbolic link to it does not change. The reload must check the link's target.</summary>
+    /// <summary>
+    /// When a certificate is renewed in place, the modification time of a symbolic link to it does not change. The reload must check the
+    /// link's target.
+    /// </summary>
     [Fact]
     public void Certificates_behind_symbolic_links_are_reloaded_when_renewed()
     {
@@ -55,7 +61,8 @@ public sealed class TlsTests
         var (key, certificate) = (Path.Combine(directory.FullName, "node.key"), Path.Combine(directory.FullName, "node.pem"));
         File.CreateSymbolicLink(key, Path.Combine(directory.FullName, "new.key"));
         File.CreateSymbolicLink(certificate, Path.Combine(directory.FullName, "new.pem"));
-        var credentials = TlsCredentials.Load(new TlsFiles { Authorities = Write("ca.pem", authority.CertificatePem), Certificate = certificate, Key = key });
+        var credentials = TlsCredentials.Load(
+            new TlsFiles { Authorities = Write("ca.pem", authority.CertificatePem), Certificate = certificate, Key = key });
         var before = credentials.Current.ExpiresAt;
 
         Renew(TimeSpan.FromDays(5));
@@ -68,11 +75,14 @@ public sealed class TlsTests
     public async Task Client_without_a_certificate_or_with_one_from_another_CA_fails_the_handshake()
     {
         await using var server = await AccessControlTestServer.StartAsync(roles: "admin=cert:*");
-        var other = CertificateAuthority.Create("test authority", DateTimeOffset.UtcNow, TimeSpan.FromDays(1));   // same name as the server's CA
-        var foreign = server.WriteTlsFiles("foreign", AccessControlTestServer.IssueCertificate(other, CertificateUse.Client, "ops", []), server.GetFilePath("ca.pem"));
+        // Same name as the server's CA.
+        var other = CertificateAuthority.Create("test authority", DateTimeOffset.UtcNow, TimeSpan.FromDays(1));
+        var foreign = server.WriteTlsFiles(
+            "foreign", AccessControlTestServer.IssueCertificate(other, CertificateUse.Client, "ops", []), server.GetFilePath("ca.pem"));
 
         var foreignCaFailure = await Assert.ThrowsAsync<RpcException>(async () => await WhoAmI(server, foreign));
-        var noCertificateFailure = await Assert.ThrowsAnyAsync<Exception>(() => HandshakeAndReadAsync(server, new SslClientAuthenticationOptions { EnabledSslProtocols = SslProtocols.Tls13 }));
+        var noCertificateFailure = await Assert.ThrowsAnyAsync<Exception>(
+            () => HandshakeAndReadAsync(server, new SslClientAuthenticationOptions { EnabledSslProtocols = SslProtocols.Tls13 }));
 
         Assert.True(foreignCaFailure.StatusCode is StatusCode.Unavailable or StatusCode.Unauthenticated, foreignCaFailure.ToString());
         Assert.True(noCertificateFailure is IOException or AuthenticationException, noCertificateFailure.ToString());
@@ -87,12 +97,14 @@ public sealed class TlsTests
     {
         await using var server = await AccessControlTestServer.StartAsync(roles: "admin=cert:*");
         using var signer = X509Certificate2.CreateFromPem(server.Authority.CertificatePem, server.Authority.KeyPem);
-        var expired = CertificateAuthority.Issue(signer, CertificateUse.Client, "ended", [], DateTimeOffset.UtcNow, TimeSpan.FromMinutes(-1));
+        var expired = CertificateAuthority.Issue(
+            signer, CertificateUse.Client, "ended", [], DateTimeOffset.UtcNow, TimeSpan.FromMinutes(-1));
         var selfSigned = CertificateAuthority.Create("self", DateTimeOffset.UtcNow, TimeSpan.FromDays(1));
 
         foreach (var (name, issued) in new[] { ("ended", expired), ("self", selfSigned) })
         {
-            var failure = await Assert.ThrowsAsync<RpcException>(async () => await WhoAmI(server, server.WriteTlsFiles(name, issued, server.GetFilePath("ca.pem"))));
+            var failure = await Assert.ThrowsAsync<RpcException>(
+                async () => await WhoAmI(server, server.WriteTlsFiles(name, issued, server.GetFilePath("ca.pem"))));
             Assert.True(failure.StatusCode is StatusCode.Unavailable or StatusCode.Unauthenticated, failure.ToString());
         }
     }
@@ -104,8 +116,18 @@ public sealed class TlsTests
         var files = server.IssueClientFiles("old");
         using var certificate = X509Certificate2.CreateFromPemFile(files.Certificate, files.Key);
 
-        await Assert.ThrowsAnyAsync<Exception>(() => HandshakeAndReadAsync(server, new SslClientAuthenticationOptions { EnabledSslProtocols = SslProtocols.Tls12, ClientCertificates = [certificate] }));
-        await HandshakeAndReadAsync(server, new SslClientAuthenticationOptions { EnabledSslProtocols = SslProtocols.Tls13, ClientCertificates = [certificate], ApplicationProtocols = [SslApplicationProtocol.Http2] });
+        await Assert.ThrowsAnyAsync<Exception>(() =>
+            HandshakeAndReadAsync(
+                server,
+                new SslClientAuthenticationOptions { EnabledSslProtocols = SslProtocols.Tls12, ClientCertificates = [certificate] }));
+        await HandshakeAndReadAsync(
+            server,
+            new SslClientAuthenticationOptions
+            {
+                EnabledSslProtocols = SslProtocols.Tls13,
+                ClientCertificates = [certificate],
+                ApplicationProtocols = [SslApplicationProtocol.Http2],
+            });
     }
 
     [Fact]
@@ -116,7 +138,8 @@ public sealed class TlsTests
         var other = CertificateAuthority.Create("other", DateTimeOffset.UtcNow, TimeSpan.FromDays(1));
         server.ReplaceFileAtomically("other.pem", other.CertificatePem);
 
-        var authority = await Assert.ThrowsAsync<RpcException>(async () => await WhoAmI(server, good with { Authorities = server.GetFilePath("other.pem") }));
+        var authority = await Assert.ThrowsAsync<RpcException>(
+            async () => await WhoAmI(server, good with { Authorities = server.GetFilePath("other.pem") }));
         ReplaceServerCertificate(server, CertificateUse.Node, ["another.host"]);
         var name = await Assert.ThrowsAsync<RpcException>(async () => await WhoAmI(server, good));
         ReplaceServerCertificate(server, CertificateUse.Client, ["127.0.0.1"]);
@@ -124,7 +147,9 @@ public sealed class TlsTests
         ReplaceServerCertificate(server, CertificateUse.Node, ["127.0.0.1"]);
         await WhoAmI(server, good);
 
-        Assert.Equal([StatusCode.Unauthenticated, StatusCode.Unauthenticated, StatusCode.Unauthenticated], [authority.StatusCode, name.StatusCode, purpose.StatusCode]);
+        Assert.Equal(
+            [StatusCode.Unauthenticated, StatusCode.Unauthenticated, StatusCode.Unauthenticated],
+            [authority.StatusCode, name.StatusCode, purpose.StatusCode]);
     }
 
     [Fact]
@@ -155,14 +180,19 @@ public sealed class TlsTests
         server.ReplaceFileAtomically("ca.pem", server.Authority.CertificatePem + second.CertificatePem);
         server.Listener.Refresh();
         using var first = Watch(server, server.IssueClientFiles("first") with { Authorities = server.GetFilePath("both.pem") });
-        using var other = Watch(server, server.WriteTlsFiles("other", AccessControlTestServer.IssueCertificate(second, CertificateUse.Client, "other", []), server.GetFilePath("both.pem")));
+        using var other = Watch(
+            server,
+            server.WriteTlsFiles(
+                "other", AccessControlTestServer.IssueCertificate(second, CertificateUse.Client, "other", []),
+                server.GetFilePath("both.pem")));
         Assert.True(await first.ResponseStream.MoveNext(CancellationToken.None));
         Assert.True(await other.ResponseStream.MoveNext(CancellationToken.None));
 
         server.ReplaceFileAtomically("ca.pem", server.Authority.CertificatePem);
         server.Listener.Refresh();
 
-        await Assert.ThrowsAsync<RpcException>(() => other.ResponseStream.MoveNext(CancellationToken.None).WaitAsync(AccessControlTestServer.WaitTimeout));
+        await Assert.ThrowsAsync<RpcException>(
+            () => other.ResponseStream.MoveNext(CancellationToken.None).WaitAsync(AccessControlTestServer.WaitTimeout));
         Assert.False(first.ResponseStream.MoveNext(CancellationToken.None).IsCompleted);
         Assert.Contains(server.Log.GetLines(6055), line => line.Contains("is no longer signed by a trusted CA", StringComparison.Ordinal));
     }
@@ -173,7 +203,8 @@ public sealed class TlsTests
         await using var server = await AccessControlTestServer.StartAsync(roles: "admin=cert:*");
         var (root, intermediate, leaf) = IssueWithIntermediateCa();
         server.ReplaceFileAtomically("ca.pem", server.Authority.CertificatePem + root.ExportCertificatePem() + "\n");
-        var files = server.WriteTlsFiles("leaf", leaf with { CertificatePem = leaf.CertificatePem + intermediate.CertificatePem }, server.GetFilePath("ca.pem"));
+        var files = server.WriteTlsFiles(
+            "leaf", leaf with { CertificatePem = leaf.CertificatePem + intermediate.CertificatePem }, server.GetFilePath("ca.pem"));
         using var watch = Watch(server, files);
         Assert.True(await watch.ResponseStream.MoveNext(CancellationToken.None));
 
@@ -181,17 +212,25 @@ public sealed class TlsTests
 
         Assert.Equal(Role.Admin, (await WhoAmI(server, files)).Role);
         Assert.False(watch.ResponseStream.MoveNext(CancellationToken.None).IsCompleted);
-        Assert.DoesNotContain(server.Log.GetLines(6055), static line => line.Contains("no longer signed by a trusted CA", StringComparison.Ordinal));
+        Assert.DoesNotContain(
+            server.Log.GetLines(6055), static line => line.Contains("no longer signed by a trusted CA", StringComparison.Ordinal));
     }
 
     private static (X509Certificate2 Root, IssuedCertificate Between, IssuedCertificate Leaf) IssueWithIntermediateCa()
     {
         using var rootKey = ECDsa.Create(ECCurve.NamedCurves.nistP256);
         using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
-        var root = CreateCaRequest("CN=root", rootKey).CreateSelfSigned(DateTimeOffset.UtcNow.AddMinutes(-1), DateTimeOffset.UtcNow.AddHours(1));
-        using var signed = CreateCaRequest("CN=between", key).Create(root, DateTimeOffset.UtcNow.AddMinutes(-1), DateTimeOffset.UtcNow.AddMinutes(50), [7]);
-        var intermediate = CertificateAuthority.Create("any", DateTimeOffset.UtcNow, TimeSpan.FromDays(1)) with { CertificatePem = signed.ExportCertificatePem() + "\n", KeyPem = key.ExportPkcs8PrivateKeyPem() };
-        return (root, intermediate, AccessControlTestServer.IssueCertificate(intermediate, CertificateUse.Client, "leaf", [], TimeSpan.FromMinutes(10)));
+        var root = CreateCaRequest("CN=root", rootKey)
+            .CreateSelfSigned(DateTimeOffset.UtcNow.AddMinutes(-1), DateTimeOffset.UtcNow.AddHours(1));
+        using var signed = CreateCaRequest("CN=between", key)
+            .Create(root, DateTimeOffset.UtcNow.AddMinutes(-1), DateTimeOffset.UtcNow.AddMinutes(50), [7]);
+        var intermediate = CertificateAuthority.Create("any", DateTimeOffset.UtcNow, TimeSpan.FromDays(1)) with
+        {
+            CertificatePem = signed.ExportCertificatePem() + "\n",
+            KeyPem = key.ExportPkcs8PrivateKeyPem(),
+        };
+        return (root, intermediate,
+            AccessControlTestServer.IssueCertificate(intermediate, CertificateUse.Client, "leaf", [], TimeSpan.FromMinutes(10)));
     }
 
     private static CertificateRequest CreateCaRequest(string name, ECDsa key)
@@ -212,7 +251,8 @@ public sealed class TlsTests
     [InlineData("0.0.0.0:7801", "0.0.0.0:7801", null)]
     public void Listener_waits_for_an_address_if_the_host_has_none_in_the_configured_network(string tcp, string at, string? awaited)
     {
-        var listenAddress = TcpListenAddress.Resolve(tcp, [IPAddress.Parse("10.0.0.1")], [IPAddress.Parse("10.0.0.0"), IPAddress.Parse("192.0.2.8"), IPAddress.Parse("192.0.2.7")]);
+        var listenAddress = TcpListenAddress.Resolve(
+            tcp, [IPAddress.Parse("10.0.0.1")], [IPAddress.Parse("10.0.0.0"), IPAddress.Parse("192.0.2.8"), IPAddress.Parse("192.0.2.7")]);
 
         Assert.Equal((at, awaited), (listenAddress.At.ToString(), listenAddress.Awaited?.ToString()));
     }
@@ -224,10 +264,12 @@ public sealed class TlsTests
         var files = server.IssueClientFiles("c");
 
         var served = await new AdminService.AdminServiceClient(server.ConnectRemote(files, "127.0.0.1")).WhoAmIAsync(new WhoAmIRequest());
-        var refused = await Assert.ThrowsAsync<RpcException>(async () => await new AdminService.AdminServiceClient(server.ConnectRemote(files, "127.0.0.2")).WhoAmIAsync(new WhoAmIRequest()));
+        var refused = await Assert.ThrowsAsync<RpcException>(async () =>
+            await new AdminService.AdminServiceClient(server.ConnectRemote(files, "127.0.0.2")).WhoAmIAsync(new WhoAmIRequest()));
 
         Assert.Equal((Role.Read, StatusCode.Unavailable), (served.Role, refused.StatusCode));
-        Assert.Contains(server.Log.GetLines(6055), line => line.Contains("the local address 127.0.0.2 is outside the configured network", StringComparison.Ordinal));
+        Assert.Contains(server.Log.GetLines(6055), line =>
+            line.Contains("the local address 127.0.0.2 is outside the configured network", StringComparison.Ordinal));
     }
 
     [Fact]
@@ -237,7 +279,8 @@ public sealed class TlsTests
         using var first = Watch(server, server.IssueClientFiles("c"));
         Assert.True(await first.ResponseStream.MoveNext(CancellationToken.None));
         using var idle = new TcpClient();
-        await idle.ConnectAsync(server.TcpAddress.Host, server.TcpAddress.Port);   // never starts the TLS handshake, but counts towards the limit
+        // Never starts the TLS handshake, but counts towards the limit.
+        await idle.ConnectAsync(server.TcpAddress.Host, server.TcpAddress.Port);
 
         var failure = await EventuallyFailsAsync(() => WhoAmI(server, server.IssueClientFiles("d")));
 
@@ -283,7 +326,12 @@ public sealed class TlsTests
         var directory = Directory.CreateTempSubdirectory("membership-tls-").FullName;
         var authority = CertificateAuthority.Create("a", DateTimeOffset.UtcNow, TimeSpan.FromDays(1));
         var otherAuthority = CertificateAuthority.Create("b", DateTimeOffset.UtcNow, TimeSpan.FromDays(1));
-        var files = new TlsFiles { Authorities = Path.Combine(directory, "ca"), Certificate = Path.Combine(directory, "cert"), Key = Path.Combine(directory, "key") };
+        var files = new TlsFiles
+        {
+            Authorities = Path.Combine(directory, "ca"),
+            Certificate = Path.Combine(directory, "cert"),
+            Key = Path.Combine(directory, "key"),
+        };
 
         Assert.Contains("does not exist. Create it with mbr ca issue", GetLoadError(), StringComparison.Ordinal);
         File.WriteAllText(files.Authorities, "nothing");
@@ -327,16 +375,19 @@ public sealed class TlsTests
         return stream.RemoteCertificate!.GetSerialNumberString();   // not null, because the handshake succeeded
     }
 
-    // In TLS 1.3 the client finishes its handshake before the server checks the client certificate. A rejection therefore shows only on the first read.
+    // In TLS 1.3 the client finishes its handshake before the server checks the client certificate. A rejection therefore shows only on the
+    // first read.
     private static async Task HandshakeAndReadAsync(AccessControlTestServer server, SslClientAuthenticationOptions options)
     {
         using var client = new TcpClient();
         await client.ConnectAsync(server.TcpAddress.Host, server.TcpAddress.Port);
-        await using var stream = new SslStream(client.GetStream(), false, (_, certificate, _, _) => certificate is not null); // this test does not verify the server's certificate
+        // This test does not verify the server's certificate.
+        await using var stream = new SslStream(client.GetStream(), false, (_, certificate, _, _) => certificate is not null);
         options.TargetHost = "127.0.0.1";
         await stream.AuthenticateAsClientAsync(options).WaitAsync(AccessControlTestServer.WaitTimeout);
         await stream.WriteAsync("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n\0\0\0\x04\0\0\0\0\0"u8.ToArray());
-        if (await stream.ReadAsync(new byte[9]).AsTask().WaitAsync(AccessControlTestServer.WaitTimeout) == 0) throw new IOException("the server closed the connection");
+        if (await stream.ReadAsync(new byte[9]).AsTask().WaitAsync(AccessControlTestServer.WaitTimeout) == 0)
+            throw new IOException("the server closed the connection");
     }
 
     private static async Task EventuallyAsync(Func<bool> condition)

@@ -9,7 +9,8 @@ public sealed class CanonicalConfigurationParserTests
 {
     private const string Witness = "address: \"[2001:db8::7]:5403\", ca_file: ca.pem, certificate_file: n.pem, key_file: n.key";
 
-    private static readonly ClusterConfiguration Local = ReadValid("timing: fast\n", 1, "api: { socket: /run/here.sock, page: \"127.0.0.1:7800\" }\n");
+    private static readonly ClusterConfiguration Local = ReadValid(
+        "timing: fast\n", 1, "api: { socket: /run/here.sock, page: \"127.0.0.1:7800\" }\n");
 
     public static TheoryData<string, int> Files => new()
     {
@@ -25,7 +26,10 @@ public sealed class CanonicalConfigurationParserTests
         { "quorum: { tie_breaker: [n3, n1], expected_votes: 5, expected_votes_tracking: true }\n", 4 },
         { $"quorum: {{ witness: {{ algorithm: ffsplit, {Witness} }} }}\n", 4 },
         { $"quorum: {{ witness: {{ algorithm: ffsplit, tie_breaker: highest, {Witness} }} }}\n", 4 },
-        { $"quorum: {{ witness: {{ algorithm: lms, votes: 2, timeout: 1500ms, tie_breaker: [n2], {Witness.Replace("[2001:db8::7]", "witness.example", StringComparison.Ordinal)} }} }}\n", 4 },
+        {
+            $"quorum: {{ witness: {{ algorithm: lms, votes: 2, timeout: 1500ms, tie_breaker: [n2], {Witness.Replace("[2001:db8::7]", "witness.example", StringComparison.Ordinal)} }} }}\n",
+            4
+        },
     };
 
     [Theory]
@@ -41,7 +45,9 @@ public sealed class CanonicalConfigurationParserTests
         Assert.Equal((remote.Digest, remote.RingDigest), (parsed.Digest, parsed.RingDigest));
         Assert.Equal(remote.Timing, parsed.Timing);
         Assert.Equal(remote.NodeTable.All, parsed.NodeTable.All);
-        Assert.Equal((Local.FilePath, Local.KeyFile, Local.Api, Local.Telemetry, Local.Resources), (parsed.FilePath, parsed.KeyFile, parsed.Api, parsed.Telemetry, parsed.Resources));
+        Assert.Equal(
+            (Local.FilePath, Local.KeyFile, Local.Api, Local.Telemetry, Local.Resources),
+            (parsed.FilePath, parsed.KeyFile, parsed.Api, parsed.Telemetry, parsed.Resources));
     }
 
     [Fact]
@@ -91,19 +97,27 @@ public sealed class CanonicalConfigurationParserTests
     public void Witness_certificates_and_heuristics_come_from_the_local_file()
     {
         var remote = ReadValid($"quorum: {{ witness: {{ algorithm: lms, {Witness} }} }}\n", 4);
-        var local = ReadValid("quorum: { witness: { algorithm: ffsplit, address: \"old:1\", ca_file: /own.pem, certificate_file: n.pem, key_file: n.key, heuristics: [/bin/true] } }\n", 2);
+        var local = ReadValid(
+            "quorum: { witness: { algorithm: ffsplit, address: \"old:1\", ca_file: /own.pem, certificate_file: n.pem, key_file: n.key, heuristics: [/bin/true] } }\n",
+            2);
 
         var witness = ParseValid(local, ConfigurationDigest.ToCanonicalText(remote)).Quorum.Witness;
 
-        Assert.Equal(("2001:db8::7", "/own.pem", 1, true), (witness?.Host, witness?.Tls.Authorities, witness?.Heuristics.Commands.Count, witness?.HasClientCertificate));
+        Assert.Equal(
+            ("2001:db8::7", "/own.pem", 1, true),
+            (witness?.Host, witness?.Tls.Authorities, witness?.Heuristics.Commands.Count, witness?.HasClientCertificate));
     }
 
     [Theory]
     [InlineData("timing 10000000 12000000 6000000", "timing 10000000 10000000 6000000", "timing.consensus is 1s, below 1.2 x token")]
-    [InlineData("timing 10000000 12000000 6000000", "timing 99999999999999999999 12000000 6000000", "timing.token is 99999999999999999999, but must be a duration")]
+    [InlineData(
+        "timing 10000000 12000000 6000000", "timing 99999999999999999999 12000000 6000000",
+        "timing.token is 99999999999999999999, but must be a duration")]
     [InlineData("timing 10000000 12000000 6000000", "timing 1s 12000000 6000000", "which this version writes as")]
     [InlineData("timing 10000000 12000000 6000000", "timing 010000000 12000000 6000000", "which this version writes as")]
-    [InlineData("timing 10000000 12000000 6000000", "timing 10000000 12000000", "the line \"timing 10000000 12000000\", which this version cannot parse")]
+    [InlineData(
+        "timing 10000000 12000000 6000000", "timing 10000000 12000000",
+        "the line \"timing 10000000 12000000\", which this version cannot parse")]
     [InlineData("membership 1", "membership 2", "the line \"membership 2\", which this version cannot parse")]
     [InlineData("membership 1\n", "", "which this version writes as")]
     [InlineData("cluster web\n", "", "cluster is missing")]
@@ -140,7 +154,8 @@ public sealed class CanonicalConfigurationParserTests
         var text = ConfigurationDigest.ToCanonicalText(ReadValid("", NodeTable.NodesMax));
 
         Assert.Null(CanonicalConfigurationParser.Parse(Local, text + "node 65 n65 1 10.0.0.65:5405 [fd00::65]:5405\n", out var tooMany));
-        Assert.Null(CanonicalConfigurationParser.Parse(Local, new string('\n', CanonicalConfigurationParser.LengthMax + 1), out var tooLong));
+        Assert.Null(
+            CanonicalConfigurationParser.Parse(Local, new string('\n', CanonicalConfigurationParser.LengthMax + 1), out var tooLong));
 
         Assert.Contains("nodes has 65 entries, above the maximum of 64", tooMany, StringComparison.Ordinal);
         Assert.Contains("above the limit of 131072", tooLong, StringComparison.Ordinal);
@@ -151,15 +166,19 @@ public sealed class CanonicalConfigurationParserTests
     {
         const string SpecialCharacters = "0123456789 \n,:.[]-+aLn\0\u001b\u202e\ud800";
         var random = new Random(21);
-        var validText = ConfigurationDigest.ToCanonicalText(ReadValid($"quorum: {{ witness: {{ algorithm: ffsplit, tie_breaker: [n2], {Witness} }} }}\n", 4));
+        var validText = ConfigurationDigest.ToCanonicalText(
+            ReadValid($"quorum: {{ witness: {{ algorithm: ffsplit, tie_breaker: [n2], {Witness} }} }}\n", 4));
         for (var run = 0; run < 2000; run++)
         {
-            var text = new StringBuilder(validText, 0, random.Next(2) == 0 ? validText.Length : random.Next(validText.Length), validText.Length);
-            for (var change = random.Next(1, 4); change > 0 && text.Length > 0; change--) text[random.Next(text.Length)] = SpecialCharacters[random.Next(SpecialCharacters.Length)];
+            var text =
+                new StringBuilder(validText, 0, random.Next(2) == 0 ? validText.Length : random.Next(validText.Length), validText.Length);
+            for (var change = random.Next(1, 4); change > 0 && text.Length > 0; change--)
+                text[random.Next(text.Length)] = SpecialCharacters[random.Next(SpecialCharacters.Length)];
 
             var read = CanonicalConfigurationParser.Parse(Local, text.ToString(), out var reason);
 
-            Assert.True(read is null ? reason.Length > 0 : ConfigurationDigest.ToCanonicalText(read) == text.ToString(), $"seed 21, run {run}");
+            Assert.True(
+                read is null ? reason.Length > 0 : ConfigurationDigest.ToCanonicalText(read) == text.ToString(), $"seed 21, run {run}");
         }
     }
 
@@ -171,7 +190,9 @@ public sealed class CanonicalConfigurationParserTests
 
         var configuration = ParseValid(local, text).WithNonVotingNodes(local.Nodes);
 
-        Assert.Equal([(1, 1UL, false), (2, 1UL, false), (3, 0UL, true)], configuration.Nodes.Select(node => ((int)node.Id.Value, node.Votes, node.IsNonVotingMember)));
+        Assert.Equal(
+            [(1, 1UL, false), (2, 1UL, false), (3, 0UL, true)],
+            configuration.Nodes.Select(node => ((int)node.Id.Value, node.Votes, node.IsNonVotingMember)));
         Assert.Equal(3, configuration.CreateLinkOptions(new NodeId(3), []).Nodes.Count);
         Assert.Equal([1UL, 1UL, 0UL], configuration.CreateTotemOptions(new NodeId(3)).Votes);
         Assert.Equal([new Voter(new NodeId(1), 1), new Voter(new NodeId(2), 1)], configuration.CreateQuorumOptions(new NodeId(3)).Voters);
@@ -188,8 +209,11 @@ public sealed class CanonicalConfigurationParserTests
 
     private static ClusterConfiguration ReadValid(string extraYaml, int nodes, string api = "")
     {
-        var list = string.Concat(Enumerable.Range(1, nodes).Select(id => $"  - {{ name: n{id}, id: {id}, links: [\"10.0.0.{id}:5405\", \"[fd00::{id:x}]:5405\"] }}\n"));
-        var result = ConfigurationReader.Read("/etc/m.yaml", Encoding.UTF8.GetBytes($"cluster: web\nkey_file: k\n{extraYaml}{api}nodes:\n{list}"), null);
+        var list = string.Concat(
+            Enumerable.Range(1, nodes)
+                .Select(id => $"  - {{ name: n{id}, id: {id}, links: [\"10.0.0.{id}:5405\", \"[fd00::{id:x}]:5405\"] }}\n"));
+        var result = ConfigurationReader.Read(
+            "/etc/m.yaml", Encoding.UTF8.GetBytes($"cluster: web\nkey_file: k\n{extraYaml}{api}nodes:\n{list}"), null);
         Assert.Empty(result.Errors.Select(error => error.ToString()));
         return result.Configuration!;   // not null: there are no errors
     }

@@ -12,8 +12,11 @@ public sealed class CertificateCheckTests : IDisposable
     public void Dispose() => Directory.Delete(_folder, recursive: true);
 
     [Theory]
-    [InlineData("api: { tcp: \"10.0.0.0/24:7801\", tls: { ca: ca.pem, certificate: node.pem, key: node.key } }", "remote clients will be rejected")]
-    [InlineData("quorum: { witness: { address: \"w:5403\", algorithm: ffsplit, ca_file: ca.pem, certificate_file: node.pem, key_file: node.key } }", "the witness will reject this node")]
+    [InlineData(
+        "api: { tcp: \"10.0.0.0/24:7801\", tls: { ca: ca.pem, certificate: node.pem, key: node.key } }", "remote clients will be rejected")]
+    [InlineData(
+        "quorum: { witness: { address: \"w:5403\", algorithm: ffsplit, ca_file: ca.pem, certificate_file: node.pem, key_file: node.key } }",
+        "the witness will reject this node")]
     public async Task Missing_or_expired_api_and_witness_certificates_cause_a_warning(string section, string consequence)
     {
         File.WriteAllText(Path.Combine(_folder, "m.yaml"), $$"""
@@ -23,17 +26,20 @@ public sealed class CertificateCheckTests : IDisposable
             nodes: [{ name: n1, id: 1, links: ["10.0.0.1:5405"] }, { name: n2, id: 2, links: ["10.0.0.2:5405"] }]
             """);
 
-        Assert.Equal(3, (await CheckAsync()).Split("does not exist on this host. The daemon will not start without it, because").Length - 1);
+        Assert.Equal(
+            3, (await CheckAsync()).Split("does not exist on this host. The daemon will not start without it, because").Length - 1);
         WriteCertificates(TimeSpan.FromDays(1));
         Assert.DoesNotContain(".pem", await CheckAsync(), StringComparison.Ordinal);
         WriteCertificates(TimeSpan.FromDays(-1));
-        Assert.Contains($", so {consequence}. Issue a new certificate with mbr ca issue. (warning)", await CheckAsync(), StringComparison.Ordinal);
+        Assert.Contains(
+            $", so {consequence}. Issue a new certificate with mbr ca issue. (warning)", await CheckAsync(), StringComparison.Ordinal);
     }
 
     private async Task<string> CheckAsync()
     {
         using var errors = new StringWriter();
-        var code = await ConfigurationCheck.RunAsync(CommandLine.Parse(["--check-config", Path.Combine(_folder, "m.yaml")]), TextWriter.Null, errors);
+        var code = await ConfigurationCheck.RunAsync(
+            CommandLine.Parse(["--check-config", Path.Combine(_folder, "m.yaml")]), TextWriter.Null, errors);
         Assert.Equal(0, code);
         return errors.ToString();
     }

@@ -38,26 +38,33 @@ public sealed class ConfigurationTests
     [Fact]
     public void Scalars_are_parsed_according_to_the_type_of_their_field()
     {
-        var configuration = ReadValid(WithNodes("  - { name: no, id: 1, links: [10.0.0.1:5405] }\n  - { name: 1.10, id: 2, links: [10.0.0.2:5405] }"));
+        var configuration = ReadValid(
+            WithNodes("  - { name: no, id: 1, links: [10.0.0.1:5405] }\n  - { name: 1.10, id: 2, links: [10.0.0.2:5405] }"));
 
         Assert.Equal(["no", "1.10"], configuration.Nodes.Select(n => n.Name));
     }
 
     [Fact]
     public void A_comment_may_begin_with_tabs() =>
-        Assert.Equal("web", ReadValid(WithNodes("\t# the nodes\n  - { name: n1, id: 1, links: [10.0.0.1:5405] }\n \t\t#- { name: n2 }\n\t\n")).ClusterName);
+        Assert.Equal(
+            "web",
+            ReadValid(WithNodes("\t# the nodes\n  - { name: n1, id: 1, links: [10.0.0.1:5405] }\n \t\t#- { name: n2 }\n\t\n")).ClusterName);
 
     [Theory]
     [InlineData("otlp: \"http://10.0.0.9:4318\"", OtlpProtocol.Http)]
     [InlineData("otlp: \"http://10.0.0.9:4317\"", OtlpProtocol.Grpc)]
     [InlineData("otlp: \"http://10.0.0.9:4318\", protocol: grpc", OtlpProtocol.Grpc)]
     public void Otlp_protocol_defaults_from_the_collector_port(string telemetry, object protocol) =>
-        Assert.Equal(protocol, ReadValid($"{WithNodes("  - { name: n1, id: 1, links: [10.0.0.1:5405] }")}\ntelemetry: {{ {telemetry} }}\n").Telemetry.Protocol);
+        Assert.Equal(
+            protocol,
+            ReadValid(
+                $"{WithNodes("  - { name: n1, id: 1, links: [10.0.0.1:5405] }")}\ntelemetry: {{ {telemetry} }}\n").Telemetry.Protocol);
 
     [Fact]
     public void Json_is_read_even_when_it_is_indented_with_tabs()
     {
-        var configuration = ReadValid("{\n\t\"cluster\":\"web\",\n\t\"key_file\":\"k\",\n\t\"nodes\":[{\"name\":\"n1\",\"id\":1,\"links\":[\"[fd00::1]:5405\"]}]}");
+        var configuration = ReadValid(
+            "{\n\t\"cluster\":\"web\",\n\t\"key_file\":\"k\",\n\t\"nodes\":[{\"name\":\"n1\",\"id\":1,\"links\":[\"[fd00::1]:5405\"]}]}");
 
         Assert.Equal("[fd00::1]:5405", configuration.Nodes[0].Links[0].ToString());
     }
@@ -72,7 +79,10 @@ public sealed class ConfigurationTests
         Assert.Equal(expectedSettings, string.Join(' ', differences.Select(static each => each.What).Order(StringComparer.Ordinal)));
 
         static ClusterConfiguration Read(string extraYaml) =>
-            ConfigurationReader.Read("m.yaml", Encoding.UTF8.GetBytes("cluster: web\nkey_file: k\nnodes: [{ name: n1, id: 1, links: [\"10.0.0.1:5405\"] }]\n" + extraYaml), null).Configuration!;
+            ConfigurationReader.Read(
+                "m.yaml",
+                Encoding.UTF8.GetBytes("cluster: web\nkey_file: k\nnodes: [{ name: n1, id: 1, links: [\"10.0.0.1:5405\"] }]\n" + extraYaml),
+                null).Configuration!;
     }
 
     [Fact]
@@ -90,7 +100,9 @@ public sealed class ConfigurationTests
     {
         var timing = ReadValid("timing: { token: 500ms }\n" + WithNodes(NodeYaml)).Timing;
 
-        Assert.Equal(("custom", 600.0, 300.0), (timing.Profile, timing.ConsensusTimeout.TotalMilliseconds, timing.LinkDownTimeout.TotalMilliseconds));
+        Assert.Equal(
+            ("custom", 600.0, 300.0),
+            (timing.Profile, timing.ConsensusTimeout.TotalMilliseconds, timing.LinkDownTimeout.TotalMilliseconds));
     }
 
     [Theory]
@@ -118,7 +130,9 @@ public sealed class ConfigurationTests
         var result = ConfigurationReader.Read("m.yaml", Encoding.UTF8.GetBytes(Example), "n4");
 
         var error = Assert.Single(result.Errors);
-        Assert.Equal("m.yaml:6:3: nodes does not include this node, n4; it lists only n1, n3, n2. Add the node, or start with --node n1.", error.ToString());
+        Assert.Equal(
+            "m.yaml:6:3: nodes does not include this node, n4; it lists only n1, n3, n2. Add the node, or start with --node n1.",
+            error.ToString());
     }
 
     [Fact]
@@ -162,7 +176,8 @@ public sealed class ConfigurationTests
         for (var run = 0; run < 3000; run++)
         {
             var bytes = (byte[])valid.Clone();
-            for (var change = random.Next(1, 6); change > 0; change--) bytes[random.Next(bytes.Length)] = SpecialBytes[random.Next(SpecialBytes.Length)];
+            for (var change = random.Next(1, 6); change > 0; change--)
+                bytes[random.Next(bytes.Length)] = SpecialBytes[random.Next(SpecialBytes.Length)];
             var length = random.Next(2) == 0 ? bytes.Length : random.Next(bytes.Length);
 
             var result = ConfigurationReader.Read("m.yaml", bytes.AsSpan(0, length), "n1");
@@ -206,9 +221,13 @@ public sealed class ConfigurationTests
         var configuration = ReadValid(Quorum + WithNodes(nodes));
 
         var options = configuration.CreateQuorumOptions(new NodeId(2));
-        Assert.Equal((true, 5UL, true, WitnessAlgorithm.FiftyFiftySplit, 1UL), (options.WaitForAll, options.ExpectedVotes, options.TrackExpectedVotes, options.Witness, options.WitnessVotes));
+        Assert.Equal(
+            (true, 5UL, true, WitnessAlgorithm.FiftyFiftySplit, 1UL),
+            (options.WaitForAll, options.ExpectedVotes, options.TrackExpectedVotes, options.Witness, options.WitnessVotes));
         var witness = configuration.Quorum.Witness!;
-        Assert.Equal(("2001:db8::7", 5403, TimeSpan.FromSeconds(3), "/etc/membership/ca.pem", "/etc/n1.pem"), (witness.Host, witness.Port, witness.Timeout, witness.Tls.Authorities, witness.Tls.Certificate));
+        Assert.Equal(
+            ("2001:db8::7", 5403, TimeSpan.FromSeconds(3), "/etc/membership/ca.pem", "/etc/n1.pem"),
+            (witness.Host, witness.Port, witness.Timeout, witness.Tls.Authorities, witness.Tls.Certificate));
         Assert.Equal(["/usr/bin/ping", "-c", "1", "10.0.0.254"], Assert.Single(witness.Heuristics.Commands));
         Assert.Equal([new NodeId(3), new NodeId(1)], witness.TieBreakerNodes);
         var text = EffectiveConfiguration.Format(configuration);
@@ -242,7 +261,8 @@ public sealed class ConfigurationTests
     [Fact]
     public void Mixing_loopback_and_routable_addresses_causes_a_warning()
     {
-        var nodes = NodeYaml + "  - { name: n2, id: 2, links: [\"10.0.0.2:5405\"] }\n  - { name: n3, id: 3, links: [\"127.0.0.1:5405\"] }\n";
+        var nodes = NodeYaml
+            + "  - { name: n2, id: 2, links: [\"10.0.0.2:5405\"] }\n  - { name: n3, id: 3, links: [\"127.0.0.1:5405\"] }\n";
 
         var warning = Assert.Single(Read(WithNodes(nodes)).Warnings);
 
@@ -255,7 +275,8 @@ public sealed class ConfigurationTests
 
     private static string WithNodes(string nodes) => $"cluster: web\nkey_file: k\nnodes:\n{nodes}\n";
 
-    private static ConfigurationResult Read(string text) => ConfigurationReader.Read("/etc/membership/membership.yaml", Encoding.UTF8.GetBytes(text), null);
+    private static ConfigurationResult Read(string text) =>
+        ConfigurationReader.Read("/etc/membership/membership.yaml", Encoding.UTF8.GetBytes(text), null);
 
     private static ClusterConfiguration ReadValid(string text)
     {

@@ -9,7 +9,9 @@ using Membership.Links;
 
 namespace Membership.Daemon.Tests.Configuration;
 
-/// <summary>Tests what <c>config check</c> and the status report about risky fence devices that do not prevent the daemon from starting.</summary>
+/// <summary>
+/// Tests what <c>config check</c> and the status report about risky fence devices that do not prevent the daemon from starting.
+/// </summary>
 public sealed partial class FenceReviewTests : IDisposable
 {
     private const string TwoNodeQuorum = "quorum: { mode: two-node }\n";
@@ -79,7 +81,9 @@ public sealed partial class FenceReviewTests : IDisposable
         Assert.Equal((0, 2), (code, lines.Length));
         Assert.Contains("both nodes could power each other off. Set off_within: 40s ", lines[0], StringComparison.Ordinal);
         Assert.Equal("fence-timeout:n1", Assert.Single(problems).Id);
-        Assert.Equal((TimeSpan.FromSeconds(10), TimeSpan.FromSeconds(12)), (LoadConfiguration().Nodes[0].MaxFencingTime, LoadConfiguration().Fencing.Delay));
+        Assert.Equal(
+            (TimeSpan.FromSeconds(10), TimeSpan.FromSeconds(12)),
+            (LoadConfiguration().Nodes[0].MaxFencingTime, LoadConfiguration().Fencing.Delay));
         await AssertNoFindingsAsync(2, $"{{ {WriteAgent("")}, plug: @, off_within: 10s }}", TwoNodeQuorum);
     }
 
@@ -125,7 +129,8 @@ public sealed partial class FenceReviewTests : IDisposable
     [InlineData("{ agent: fence_apc, ip: pdu, plug: 1 }", "{ agent: fence_apc, ip: pdu, plug: 2 }", false, false)]
     [InlineData("{ agent: fence_ipmilan, ip: bmc, ipport: 6231 }", "{ agent: fence_ipmilan, ip: bmc, ipport: 6232 }", false, false)]
     [InlineData("{ agent: /a, cuts: power, ip: x, username: 1 }", "{ agent: /a, cuts: power, ip: x, username: 2 }", false, false)]
-    public void Device_shared_by_two_nodes_is_reported_and_not_used_as_their_first_level(string one, string other, bool isShared, bool isRefused)
+    public void Device_shared_by_two_nodes_is_reported_and_not_used_as_their_first_level(
+        string one, string other, bool isShared, bool isRefused)
     {
         WriteConfiguration([one, other, "{ agent: fence_ipmilan, ip: third }"]);
 
@@ -147,7 +152,8 @@ public sealed partial class FenceReviewTests : IDisposable
     [Fact]
     public async Task Setting_after_off_on_a_later_level_applies_to_the_whole_node()
     {
-        var (code, lines, problems) = await ReviewAsync(3, $"[{{ {WriteAgent("", "bmc")}, plug: @ }}, {{ {WriteAgent("")}, plug: @, after: off }}]");
+        var (code, lines, problems) = await ReviewAsync(
+            3, $"[{{ {WriteAgent("", "bmc")}, plug: @ }}, {{ {WriteAgent("")}, plug: @, after: off }}]");
 
         Assert.Equal((0, 3), (code, lines.Length));
         Assert.Equal("fence-after:n1", Assert.Single(problems).Id);
@@ -167,7 +173,8 @@ public sealed partial class FenceReviewTests : IDisposable
         Assert.Equal(0, code);
         Assert.Contains($"secret_files: {{ {name}: FILE }}", Assert.Single(lines), StringComparison.Ordinal);
         Assert.Equal("fence-secret:n1", Assert.Single(problems).Id);
-        Assert.DoesNotContain("hunter2", $"{lines[0]}{problems[0]}{EffectiveConfiguration.Format(LoadConfiguration())}", StringComparison.Ordinal);
+        Assert.DoesNotContain(
+            "hunter2", $"{lines[0]}{problems[0]}{EffectiveConfiguration.Format(LoadConfiguration())}", StringComparison.Ordinal);
         Assert.Equal([name], GetKeeperDevice(0).SecretParameters);
         File.SetUnixFileMode(YamlFile, OwnerOnly);
         await AssertNoFindingsAsync(1, device);
@@ -203,7 +210,9 @@ public sealed partial class FenceReviewTests : IDisposable
         Assert.Contains(expected, Assert.Single(ConfigurationCheck.Read(YamlFile, null).Errors).ToString(), StringComparison.Ordinal);
     }
 
-    /// <summary>Writes a fake fence agent that declares plug and the given parameters. Each is NAME=DEFAULT, or NAME!=DEFAULT if it is required.</summary>
+    /// <summary>
+    /// Writes a fake fence agent that declares plug and the given parameters. Each is NAME=DEFAULT, or NAME!=DEFAULT if it is required.
+    /// </summary>
     private string WriteAgent(string defaults, string name = "agent")
     {
         var parameters = $"plug= {defaults}".Split(' ', StringSplitOptions.RemoveEmptyEntries)
@@ -219,7 +228,9 @@ public sealed partial class FenceReviewTests : IDisposable
         return $"agent: {path}, cuts: power";
     }
 
-    /// <summary>Writes the configuration file, which is world-readable when newly created. In a device, @ is replaced by the node's id.</summary>
+    /// <summary>
+    /// Writes the configuration file, which is world-readable when newly created. In a device, @ is replaced by the node's id.
+    /// </summary>
     private void WriteConfiguration(IEnumerable<string> fences, string extraYaml = "")
     {
         var nodes = fences.Select(static (fence, i) =>
@@ -229,7 +240,9 @@ public sealed partial class FenceReviewTests : IDisposable
         if (isNew) File.SetUnixFileMode(YamlFile, OwnerOnly | UnixFileMode.OtherRead);
     }
 
-    /// <summary>Returns the exit code and the fencing-related lines of --check-config, and the problems that a daemon started with the file reports.</summary>
+    /// <summary>
+    /// Returns the exit code and the fencing-related lines of --check-config, and the problems that a daemon started with the file reports.
+    /// </summary>
     private async Task<(int Code, string[] Lines, Problem[] Problems)> ReviewAsync(int nodes, string fence, string extraYaml = "")
     {
         WriteConfiguration(Enumerable.Repeat(fence, nodes), extraYaml);
@@ -248,11 +261,16 @@ public sealed partial class FenceReviewTests : IDisposable
         Assert.Equal(0, code);
     }
 
-    private Problem[] DetectProblems(IReadOnlyDictionary<string, FenceAgentQueryResult> agents) => [.. FenceSetupProblems.Detect(new ProblemFactsBuilder(3).Facts with
-    {
-        Configuration = LoadConfiguration(),
-        Host = HostFacts.Healthy with { FenceAgentMetadata = agents, IsConfigReadableByOthers = FenceConfigurationReview.IsReadableByOthers(YamlFile) },
-    })];
+    private Problem[] DetectProblems(IReadOnlyDictionary<string, FenceAgentQueryResult> agents) =>
+        [.. FenceSetupProblems.Detect(new ProblemFactsBuilder(3).Facts with
+        {
+            Configuration = LoadConfiguration(),
+            Host = HostFacts.Healthy with
+            {
+                FenceAgentMetadata = agents,
+                IsConfigReadableByOthers = FenceConfigurationReview.IsReadableByOthers(YamlFile),
+            },
+        })];
 
     /// <summary>Reads the configuration file as the daemon does at startup or on reload.</summary>
     private ClusterConfiguration LoadConfiguration()
@@ -263,7 +281,8 @@ public sealed partial class FenceReviewTests : IDisposable
     }
 
     /// <summary>Returns a node's first fence device in the form that is sent to the keeper.</summary>
-    private FenceDeviceSpec GetKeeperDevice(int node) => KeeperFencingClient.CreateCommand(LoadConfiguration().Nodes[node], PowerAction.Off, 0, null).Levels[0][0];
+    private FenceDeviceSpec GetKeeperDevice(int node) =>
+        KeeperFencingClient.CreateCommand(LoadConfiguration().Nodes[node], PowerAction.Off, 0, null).Levels[0][0];
 
     [GeneratedRegex(@", off_within: \w+")]
     private static partial Regex OffWithinRegex();

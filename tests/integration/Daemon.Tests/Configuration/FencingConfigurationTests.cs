@@ -29,9 +29,13 @@ public sealed class FencingConfigurationTests
         Assert.Equal([2, 1], nodes[0].FencingLevels.Select(static level => level.Count));
         Assert.Equal(["ip=10.0.9.2", "plug=3"], Parameters(nodes[0].FencingLevels[0][1]));
         var ipmi = nodes[0].FencingLevels[1][0];
-        Assert.Equal(("fence_ipmilan", "/etc/membership/ipmi.secret", TimeSpan.FromSeconds(15), true), (ipmi.Agent, ipmi.SecretFile, ipmi.OffWithin, ipmi.StaysOff));
+        Assert.Equal(
+            ("fence_ipmilan", "/etc/membership/ipmi.secret", TimeSpan.FromSeconds(15), true),
+            (ipmi.Agent, ipmi.SecretFile, ipmi.OffWithin, ipmi.StaysOff));
         Assert.Equal(["ip=10.0.9.11", "lanplus=true", "username=ha"], Parameters(ipmi));
-        Assert.Equal([new WatchdogConfiguration("/dev/watchdog", false), new WatchdogConfiguration("/dev/watchdog1", true), null], nodes.Select(static node => node.Watchdog));
+        Assert.Equal(
+            [new WatchdogConfiguration("/dev/watchdog", false), new WatchdogConfiguration("/dev/watchdog1", true), null],
+            nodes.Select(static node => node.Watchdog));
         var only = Assert.Single(Assert.Single(nodes[2].FencingLevels));
         Assert.Equal((null, TimeSpan.FromSeconds(10), false), (only.SecretFile, only.OffWithin, only.StaysOff));
 
@@ -74,19 +78,28 @@ public sealed class FencingConfigurationTests
     [Fact]
     public void Differences_and_effective_configuration_show_fence_devices_but_hide_secrets()
     {
-        string[] nodes = ["fence: { agent: fence_pve, ip: 10.0.9.1, token_secret: hunter2, secret_file: /s }", "watchdog: { device: /dev/watchdog }", ""];
+        string[] nodes =
+        [
+            "fence: { agent: fence_pve, ip: 10.0.9.1, token_secret: hunter2, secret_file: /s }", "watchdog: { device: /dev/watchdog }", "",
+        ];
         var (before, after) = (ReadValid(["", "", ""]), ReadValid(nodes, "fencing: { for_locks: true }\n"));
 
         var differences = ConfigurationDifferences.Compare(before, after).ToDictionary(static each => each.What, static each => each.File);
         var text = EffectiveConfiguration.Format(after);
-        var json = EffectiveConfiguration.FormatCheckResultJson("m.yaml", new ConfigurationResult(after, [], []), self: null, effective: true);
+        var json = EffectiveConfiguration.FormatCheckResultJson(
+            "m.yaml", new ConfigurationResult(after, [], []), self: null, effective: true);
 
         Assert.Equal(["fencing.for_locks", "nodes.n1.fence", "nodes.n2.watchdog"], differences.Keys.Order(StringComparer.Ordinal));
         Assert.Equal("fence_pve ip=10.0.9.1 token_secret=(hidden) secret_file /s off_within 10s after on", differences["nodes.n1.fence"]);
         Assert.Contains("node 1 = n1 votes 1 links 10.0.0.1:5405 fence fence_pve ip=10.0.9.1 ", text, StringComparison.Ordinal);
         Assert.Contains("node 2 = n2 votes 1 links 10.0.0.2:5405 watchdog /dev/watchdog\n", text, StringComparison.Ordinal);
         Assert.DoesNotContain("hunter2", text + json, StringComparison.Ordinal);
-        Assert.Equal("10.0.9.1", JsonDocument.Parse(json).RootElement.GetProperty("effective").GetProperty("nodes")[0].GetProperty("fence")[0][0].GetProperty("parameters").GetProperty("ip").GetString());
+        Assert.Equal(
+            "10.0.9.1",
+            JsonDocument.Parse(json).RootElement.GetProperty("effective").GetProperty("nodes")[0].GetProperty("fence")[0][0]
+                .GetProperty("parameters")
+                .GetProperty("ip")
+                .GetString());
     }
 
     [Theory]
@@ -118,12 +131,22 @@ public sealed class FencingConfigurationTests
 
     [Theory]
     [InlineData("quorum: { mode: two-node }\n", Ipmi, "", "Only n1 can be fenced")]
-    [InlineData("quorum: { mode: two-node }\n", "watchdog: { device: /dev/watchdog }", "", "has a watchdog, but self-fencing does not work in quorum.mode two-node without a witness")]
-    [InlineData("quorum: { mode: two-node, witness: { address: \"w:5403\", algorithm: ffsplit, ca_file: a, certificate_file: b, key_file: c } }\n", "watchdog: { device: /dev/watchdog }", "", "")]
-    [InlineData("quorum: { mode: two-node }\n", "fence: [{ agent: fence_apc, plug: 1 }, { agent: fence_apc, plug: 2 }]", Ipmi, "put them in one level")]
+    [InlineData(
+        "quorum: { mode: two-node }\n", "watchdog: { device: /dev/watchdog }", "",
+        "has a watchdog, but self-fencing does not work in quorum.mode two-node without a witness")]
+    [InlineData(
+        "quorum: { mode: two-node, witness: { address: \"w:5403\", algorithm: ffsplit, ca_file: a, certificate_file: b, key_file: c } }\n",
+        "watchdog: { device: /dev/watchdog }", "", "")]
+    [InlineData(
+        "quorum: { mode: two-node }\n", "fence: [{ agent: fence_apc, plug: 1 }, { agent: fence_apc, plug: 2 }]", Ipmi,
+        "put them in one level")]
     public void Ineffective_fencing_in_a_two_node_cluster_causes_a_warning(string quorum, string one, string other, string expected)
     {
-        var warnings = Read([one, other], quorum).Warnings.Where(static warning => warning.Text.Contains("fence device", StringComparison.Ordinal) || warning.Text.Contains("watchdog", StringComparison.Ordinal) || warning.Text.Contains("level", StringComparison.Ordinal)).ToList();
+        var warnings = Read([one, other], quorum).Warnings
+            .Where(static warning =>
+                warning.Text.Contains("fence device", StringComparison.Ordinal)
+                || warning.Text.Contains("watchdog", StringComparison.Ordinal) || warning.Text.Contains("level", StringComparison.Ordinal))
+            .ToList();
 
         Assert.Equal(expected.Length == 0 ? 0 : 1, warnings.Count);
         Assert.All(warnings, warning => Assert.Contains(expected, warning.ToString(), StringComparison.Ordinal));
@@ -131,8 +154,11 @@ public sealed class FencingConfigurationTests
 
     private static ConfigurationResult Read(string[] nodes, string extraYaml = "")
     {
-        var list = string.Concat(nodes.Select(static (settings, i) => $"  - {{ name: n{i + 1}, id: {i + 1}, links: [\"10.0.0.{i + 1}:5405\"]{(settings.Length == 0 ? "" : $", {settings}")} }}\n"));
-        return ConfigurationReader.Read("/etc/membership/m.yaml", Encoding.UTF8.GetBytes($"cluster: web\nkey_file: k\nnodes:\n{list}{extraYaml}"), null);
+        var list = string.Concat(
+            nodes.Select(static (settings, i) =>
+                $"  - {{ name: n{i + 1}, id: {i + 1}, links: [\"10.0.0.{i + 1}:5405\"]{(settings.Length == 0 ? "" : $", {settings}")} }}\n"));
+        return ConfigurationReader.Read(
+            "/etc/membership/m.yaml", Encoding.UTF8.GetBytes($"cluster: web\nkey_file: k\nnodes:\n{list}{extraYaml}"), null);
     }
 
     private static ClusterConfiguration ReadValid(string[] nodes, string extraYaml = "")

@@ -6,7 +6,8 @@ namespace Membership.Daemon.Tests.Configuration;
 /// <summary>Checks that each invalid configuration in wrong-files.txt is rejected with exactly the error lines listed there.</summary>
 public sealed class InvalidConfigurationFileTests
 {
-    private const string ValidNodes = "nodes:\n  - { name: n1, id: 1, links: [\"10.0.0.1:5405\"] }\n  - { name: n2, id: 2, links: [\"10.0.0.2:5405\"] }\n";
+    private const string ValidNodes =
+        "nodes:\n  - { name: n1, id: 1, links: [\"10.0.0.1:5405\"] }\n  - { name: n2, id: 2, links: [\"10.0.0.2:5405\"] }\n";
 
     private static readonly string DataFile = Path.Combine(AppContext.BaseDirectory, "Configuration", "wrong-files.txt");
 
@@ -49,7 +50,8 @@ public sealed class InvalidConfigurationFileTests
         {
             var title = part[..part.IndexOf('\n')];
             var halves = part[(title.Length + 1)..].Split("----\n");
-            cases.Add(new Case(title, halves[0], halves.Length > 1 ? [.. halves[1].Split('\n', StringSplitOptions.RemoveEmptyEntries)] : []));
+            cases.Add(
+                new Case(title, halves[0], halves.Length > 1 ? [.. halves[1].Split('\n', StringSplitOptions.RemoveEmptyEntries)] : []));
         }
         return cases;
     }
@@ -57,7 +59,8 @@ public sealed class InvalidConfigurationFileTests
     private static void RegenerateDataFile(List<Case> cases)
     {
         var text = new StringBuilder(File.ReadAllText(DataFile).Split("=== ")[0]);
-        foreach (var testCase in cases) text.Append($"=== {testCase.Title}\n{testCase.File}----\n{string.Join('\n', GetErrorLines(testCase))}\n");
+        foreach (var testCase in cases)
+            text.Append($"=== {testCase.Title}\n{testCase.File}----\n{string.Join('\n', GetErrorLines(testCase))}\n");
         File.WriteAllText(Path.Combine(SourceFolder(), "wrong-files.txt"), text.ToString());
     }
 

@@ -14,7 +14,9 @@ public sealed class KeyFileTests
     {
         var errors = new ConfigurationErrorList("web.key");
 
-        var keys = KeyFile.Parse("web.key", Encoding.UTF8.GetBytes($"# keys of web\n\n 7  active\t{Secrets[0]}  # the new one\r\n1 accepted {Secrets[1]}\n"), errors);
+        var keys = KeyFile.Parse(
+            "web.key", Encoding.UTF8.GetBytes($"# keys of web\n\n 7  active\t{Secrets[0]}  # the new one\r\n1 accepted {Secrets[1]}\n"),
+            errors);
 
         Assert.True(errors.HasNoErrors);
         Assert.Equal([(7, true), (1, false)], keys.Select(k => ((int)k.Id, k.Active)));
@@ -54,20 +56,26 @@ public sealed class KeyFileTests
     {
         var errors = new ConfigurationErrorList("web.key");
 
-        Assert.Single(KeyFile.Parse("web.key", [.. Encoding.UTF8.Preamble, .. Encoding.UTF8.GetBytes($"# keys\n1 active {Secrets[0]}\n")], errors));
+        Assert.Single(
+            KeyFile.Parse("web.key", [.. Encoding.UTF8.Preamble, .. Encoding.UTF8.GetBytes($"# keys\n1 active {Secrets[0]}\n")], errors));
         Assert.Empty(errors.Errors);
     }
 
     [Fact]
     public void Key_file_may_contain_at_most_eight_keys()
     {
-        static string Lines(int count) => string.Concat(Enumerable.Range(1, count).Select(static id => $"{id} {(id == 1 ? "active" : "accepted")} {Convert.ToBase64String(SHA256.HashData([(byte)id]))}\n"));
+        static string Lines(int count) =>
+            string.Concat(
+                Enumerable.Range(1, count).Select(
+                    static id => $"{id} {(id == 1 ? "active" : "accepted")} {Convert.ToBase64String(SHA256.HashData([(byte)id]))}\n"));
         var (validErrors, tooManyErrors) = (new ConfigurationErrorList("web.key"), new ConfigurationErrorList("web.key"));
 
         Assert.Equal(8, KeyFile.Parse("web.key", Encoding.UTF8.GetBytes(Lines(8)), validErrors).Count);
         Assert.Empty(KeyFile.Parse("web.key", Encoding.UTF8.GetBytes(Lines(9)), tooManyErrors));
 
-        Assert.Equal("web.key: the key file has 9 keys, above the maximum of 8. Delete the oldest keys that are marked accepted.", Assert.Single(tooManyErrors.Errors).ToString());
+        Assert.Equal(
+            "web.key: the key file has 9 keys, above the maximum of 8. Delete the oldest keys that are marked accepted.",
+            Assert.Single(tooManyErrors.Errors).ToString());
     }
 
     [Fact]

@@ -7,7 +7,9 @@ using Membership.Settings;
 
 namespace Membership.Daemon.Tests.Configuration;
 
-/// <summary>Tests how the <c>resources</c> section of the configuration is parsed. Invalid sections are covered by wrong-files.txt.</summary>
+/// <summary>
+/// Tests how the <c>resources</c> section of the configuration is parsed. Invalid sections are covered by wrong-files.txt.
+/// </summary>
 public sealed class ResourceConfigurationTests
 {
     private const string Nodes = """
@@ -79,10 +81,13 @@ public sealed class ResourceConfigurationTests
 
     [Theory]
     [InlineData("type: systemd, unit: nginx", """{"unit":"nginx.service","check_interval_ms":10000,"check_timeout_ms":10000}""")]
-    [InlineData("type: systemd, unit: data.mount, check: 2s, start_timeout: 5m", """{"unit":"data.mount","check_interval_ms":2000,"check_timeout_ms":2000,"start_timeout_ms":300000}""")]
+    [InlineData(
+        "type: systemd, unit: data.mount, check: 2s, start_timeout: 5m",
+        """{"unit":"data.mount","check_interval_ms":2000,"check_timeout_ms":2000,"start_timeout_ms":300000}""")]
     [InlineData("type: consumer", "{}")]
     [InlineData("type: script, script: x, monitor: true", """{"script":"x","check_interval_ms":10000,"check_timeout_ms":10000}""")]
-    [InlineData("type: script, script: x, monitor: false", """{"script":"x","monitor":false,"check_interval_ms":10000,"check_timeout_ms":10000}""")]
+    [InlineData(
+        "type: script, script: x, monitor: false", """{"script":"x","monitor":false,"check_interval_ms":10000,"check_timeout_ms":10000}""")]
     [InlineData(
         "type: script, script: x, monitor: false, exclusive: true",
         """{"script":"x","monitor":false,"confirms_stop":true,"check_interval_ms":10000,"check_timeout_ms":10000}""")]
@@ -101,7 +106,9 @@ public sealed class ResourceConfigurationTests
         Assert.Empty(resource.Prefer.Concat(resource.Only));
         Assert.Empty(resource.After.Concat(resource.ApartFrom));
         Assert.Null(resource.With);
-        Assert.Equal((Failback.Never, 3, TimeSpan.FromMinutes(1), false), (resource.Failback, resource.Restarts, resource.StopTimeout, resource.Exclusive));
+        Assert.Equal(
+            (Failback.Never, 3, TimeSpan.FromMinutes(1), false),
+            (resource.Failback, resource.Restarts, resource.StopTimeout, resource.Exclusive));
     }
 
     [Theory]
@@ -119,7 +126,10 @@ public sealed class ResourceConfigurationTests
     public void Node_reference_matches_a_name_before_an_id()
     {
         const string NumericNames = "cluster: web\nkey_file: k\nnodes:\n  - { name: 2, id: 1, links: [\"10.0.0.1:5405\"] }\n  - { name: 1, id: 2, links: [\"10.0.0.2:5405\"] }\n  - { name: n3, id: 3, links: [\"10.0.0.3:5405\"] }\n";
-        var result = ConfigurationReader.Read("m.yaml", Encoding.UTF8.GetBytes(NumericNames + "resources: [{ name: db, type: process, command: [/usr/bin/db], prefer: [1, 3] }]\n"), null);
+        var result = ConfigurationReader.Read(
+            "m.yaml",
+            Encoding.UTF8.GetBytes(NumericNames + "resources: [{ name: db, type: process, command: [/usr/bin/db], prefer: [1, 3] }]\n"),
+            null);
 
         Assert.Equal([new NodeId(2), new NodeId(3)], result.Configuration!.Resources[0].Prefer);
     }
@@ -158,7 +168,9 @@ public sealed class ResourceConfigurationTests
     public void Two_node_mode_accepts_a_resource_that_is_exclusive_or_serve_both(string setting)
     {
         const string TwoNode = "cluster: web\nkey_file: k\nquorum: { mode: two-node }\nnodes:\n  - { name: n1, id: 1, links: [\"10.0.0.1:5405\"] }\n  - { name: n2, id: 2, links: [\"10.0.0.2:5405\"] }\n";
-        var result = ConfigurationReader.Read("m.yaml", Encoding.UTF8.GetBytes(TwoNode + "resources: [{ name: db, type: process, command: [/usr/bin/db], " + setting + " }]\n"), null);
+        var result = ConfigurationReader.Read(
+            "m.yaml",
+            Encoding.UTF8.GetBytes(TwoNode + "resources: [{ name: db, type: process, command: [/usr/bin/db], " + setting + " }]\n"), null);
 
         Assert.Empty(result.Errors);
         Assert.Equal(setting.StartsWith("split", StringComparison.Ordinal), result.Configuration!.Resources[0].ServesBothSides);
@@ -166,12 +178,16 @@ public sealed class ResourceConfigurationTests
 
     [Theory]
     [InlineData("", 1)]
-    [InlineData("quorum: { witness: { address: \"w:5403\", algorithm: ffsplit, ca_file: ca.pem, certificate_file: node.pem, key_file: node.key } }\n", 0)]
+    [InlineData(
+        "quorum: { witness: { address: \"w:5403\", algorithm: ffsplit, ca_file: ca.pem, certificate_file: node.pem, key_file: node.key } }\n",
+        0)]
     public void Serve_both_in_majority_mode_causes_a_warning_only_without_a_witness(string quorum, int warnings)
     {
         var result = Read(quorum + "resources: [{ name: db, type: process, command: [/usr/bin/db], split: serve-both }]\n");
 
-        Assert.Equal(warnings, result.Warnings.Count(static warning => warning.ToString().Contains(".split has no effect", StringComparison.Ordinal)));
+        Assert.Equal(
+            warnings,
+            result.Warnings.Count(static warning => warning.ToString().Contains(".split has no effect", StringComparison.Ordinal)));
     }
 
     [Fact]
@@ -179,17 +195,23 @@ public sealed class ResourceConfigurationTests
     {
         var warnings = Read("resources: [{ name: db, type: process, command: [/usr/bin/db], failback: always }]\n").Warnings;
 
-        Assert.Contains("m.yaml:7:74: resources[0].failback has no effect without prefer: there is no preferred node to fail back to.", warnings.Select(warning => warning.ToString()));
+        Assert.Contains(
+            "m.yaml:7:74: resources[0].failback has no effect without prefer: there is no preferred node to fail back to.",
+            warnings.Select(warning => warning.ToString()));
     }
 
     [Fact]
     public void At_most_500_resources_are_accepted()
     {
-        var lines = string.Concat(Enumerable.Range(0, ConfigurationLimits.ResourcesMax).Select(i => $"  - {{ name: r{i}, type: process, command: [/bin/a]{(i == 0 ? "" : $", with: r{i - 1}")} }}\n"));
+        var lines = string.Concat(
+            Enumerable.Range(0, ConfigurationLimits.ResourcesMax)
+                .Select(i => $"  - {{ name: r{i}, type: process, command: [/bin/a]{(i == 0 ? "" : $", with: r{i - 1}")} }}\n"));
 
         Assert.Equal(ConfigurationLimits.ResourcesMax, ReadValid("resources:\n" + lines).Resources.Count);
         var error = Assert.Single(Read("resources:\n" + lines + "  - { name: more, type: process, command: [/bin/a] }\n").Errors);
-        Assert.Equal("m.yaml:8:3: resources has 501 entries, above the maximum of 500. Combine related services into one resource.", error.ToString());
+        Assert.Equal(
+            "m.yaml:8:3: resources has 501 entries, above the maximum of 500. Combine related services into one resource.",
+            error.ToString());
     }
 
     [Fact]
@@ -198,18 +220,25 @@ public sealed class ResourceConfigurationTests
         var result = Read(SectionWithEveryKey);
 
         var text = EffectiveConfiguration.Format(result.Configuration!);
-        var json = JsonDocument.Parse(EffectiveConfiguration.FormatCheckResultJson("m.yaml", result, self: null, effective: true)).RootElement.GetProperty("effective");
+        var json = JsonDocument
+            .Parse(EffectiveConfiguration.FormatCheckResultJson("m.yaml", result, self: null, effective: true)).RootElement
+            .GetProperty("effective");
 
         Assert.Contains("\nresources = 5\n", text, StringComparison.Ordinal);
-        Assert.Contains("\nresource web-ip = ip prefer n1 failback always restarts 3 stop_timeout 60s exclusive false {\"address\":\"10.0.0.100/24\",\"interface\":\"eth0\"}\n", text, StringComparison.Ordinal);
-        Assert.Contains("\nresource report = process with web-ip after db,log apart_from batch prefer n2,n1 only n1,n2 failback after 600s restarts 0 stop_timeout 5s exclusive true {\"command\":", text, StringComparison.Ordinal);
+        Assert.Contains(
+            "\nresource web-ip = ip prefer n1 failback always restarts 3 stop_timeout 60s exclusive false {\"address\":\"10.0.0.100/24\",\"interface\":\"eth0\"}\n",
+            text, StringComparison.Ordinal);
+        Assert.Contains(
+            "\nresource report = process with web-ip after db,log apart_from batch prefer n2,n1 only n1,n2 failback after 600s restarts 0 stop_timeout 5s exclusive true {\"command\":",
+            text, StringComparison.Ordinal);
         var report = json.GetProperty("resources")[0];
         Assert.Equal("/usr/bin/report", report.GetProperty("settings").GetProperty("command")[0].GetString());
         Assert.Equal(["n2", "n1"], report.GetProperty("prefer").EnumerateArray().Select(node => node.GetString()));
         Assert.Equal(5000, report.GetProperty("stop_timeout_ms").GetDouble());
     }
 
-    private static ConfigurationResult Read(string section) => ConfigurationReader.Read("m.yaml", Encoding.UTF8.GetBytes(Nodes + section), null);
+    private static ConfigurationResult Read(string section) =>
+        ConfigurationReader.Read("m.yaml", Encoding.UTF8.GetBytes(Nodes + section), null);
 
     private static ClusterConfiguration ReadValid(string section)
     {

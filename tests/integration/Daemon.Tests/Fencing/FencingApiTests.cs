@@ -17,20 +17,24 @@ namespace Membership.Daemon.Tests.Fencing;
 public sealed class FencingApiTests
 {
     private static readonly NodeId Other = new(2);
-    private static readonly FenceDevice Bmc = new("fence_ipmilan", new Dictionary<string, string> { ["ip"] = "10.0.9.12" }, null, TimeSpan.FromSeconds(10), false);
-    private static readonly MachineState Reachable = new(Other, [KeyValuePair.Create(new NodeId(1), new PowerMeans(Other, true, true, "it is on"))]);
+    private static readonly FenceDevice Bmc =
+        new("fence_ipmilan", new Dictionary<string, string> { ["ip"] = "10.0.9.12" }, null, TimeSpan.FromSeconds(10), false);
+    private static readonly MachineState Reachable =
+        new(Other, [KeyValuePair.Create(new NodeId(1), new PowerMeans(Other, true, true, "it is on"))]);
 
     [Theory]
     [InlineData(1, true, 2, true, "OWN_MACHINE")]
     [InlineData(2, false, 2, false, "NO_DEVICE")]
     [InlineData(2, true, 1, true, "OLDER_RULES")]
     [InlineData(2, true, 2, false, "NOBODY_CAN")]
-    public async Task Fence_request_is_rejected_with_a_reason_when_fencing_is_impossible(uint target, bool hasDevice, uint protocolVersion, bool isReachable, string reason)
+    public async Task Fence_request_is_rejected_with_a_reason_when_fencing_is_impossible(
+        uint target, bool hasDevice, uint protocolVersion, bool isReachable, string reason)
     {
         await using var node = await TelemetryTestNode.StartAsync();
         var api = CreateApi(node, hasDevice, protocolVersion, isReachable);
 
-        var refused = await Assert.ThrowsAsync<RpcException>(() => api.SwitchMachine(new Proto.SwitchMachineRequest { Node = target }, new StubServerCallContext()));
+        var refused = await Assert.ThrowsAsync<RpcException>(
+            () => api.SwitchMachine(new Proto.SwitchMachineRequest { Node = target }, new StubServerCallContext()));
 
         Assert.Equal((StatusCode.FailedPrecondition, reason), (refused.StatusCode, RichError.From(refused)?.Reason));
     }
@@ -40,8 +44,11 @@ public sealed class FencingApiTests
     {
         await using var node = await TelemetryTestNode.StartAsync();
 
-        var response = await CreateApi(node, hasDevice: true, 2, isReachable: true).TestMachine(new Proto.TestMachineRequest { Node = 2 }, new StubServerCallContext());
-        var refused = await Assert.ThrowsAsync<RpcException>(() => CreateApi(node, hasDevice: false, 2, isReachable: true).TestMachine(new Proto.TestMachineRequest { Node = 2 }, new StubServerCallContext()));
+        var response = await CreateApi(node, hasDevice: true, 2, isReachable: true)
+            .TestMachine(new Proto.TestMachineRequest { Node = 2 }, new StubServerCallContext());
+        var refused = await Assert.ThrowsAsync<RpcException>(() =>
+            CreateApi(node, hasDevice: false, 2, isReachable: true)
+                .TestMachine(new Proto.TestMachineRequest { Node = 2 }, new StubServerCallContext()));
 
         Assert.Equal((Proto.PowerAnswer.Unknown, "the local keeper is not connected"), (response.Answer, response.Reason));
         Assert.Equal("NO_DEVICE", RichError.From(refused)?.Reason);
@@ -51,13 +58,19 @@ public sealed class FencingApiTests
     private static FencingApi CreateApi(TelemetryTestNode node, bool hasDevice, uint protocolVersion, bool isReachable)
     {
         var first = node.Configuration.Nodes[0];
-        var current = new CurrentConfiguration(node.Configuration with { Nodes = [first, first with { Name = "n2", Id = Other, FencingLevels = hasDevice ? [[Bmc]] : [] }] });
+        var current = new CurrentConfiguration(
+            node.Configuration with { Nodes = [first, first with { Name = "n2", Id = Other, FencingLevels = hasDevice ? [[Bmc]] : [] }] });
         var quorumStates = new QuorumHistory(new ViewHistory());
         quorumStates.Add(new QuorumState(null, true, 2, 2, 2, "", [], 1, false, false, []) { ProtocolVersion = protocolVersion }, 0, 0);
         var feed = new ResourceOutputRouter(null);
-        feed.StateHistory.Add(FailoverState.Unknown with { IsPrimary = true, Place = new LogPosition(1, 1), Machines = isReachable ? [Reachable] : [] }, 0);
+        feed.StateHistory.Add(
+            FailoverState.Unknown with { IsPrimary = true, Place = new LogPosition(1, 1), Machines = isReachable ? [Reachable] : [] }, 0);
         return new FencingApi(
-            first.Id, new ResourceOperationSubmitter(node.Host, feed, TimeProvider.System), current, feed.StateHistory, quorumStates, new FencingStateMapper(current, new QuorumProtoMapper(current, new ViewProtoMapper(current)), quorumStates, static _ => null),
-            new FenceDeviceTester(node.Host, feed.FencingClient), new FencingHistory(node.GetFilePath("state"), static id => $"n{id}", static text => text, static () => { }, TimeProvider.System), TimeProvider.System);
+            first.Id, new ResourceOperationSubmitter(node.Host, feed, TimeProvider.System), current, feed.StateHistory, quorumStates,
+            new FencingStateMapper(current, new QuorumProtoMapper(current, new ViewProtoMapper(current)), quorumStates, static _ => null),
+            new FenceDeviceTester(node.Host, feed.FencingClient),
+            new FencingHistory(
+                node.GetFilePath("state"), static id => $"n{id}", static text => text, static () => { }, TimeProvider.System),
+            TimeProvider.System);
     }
 }

@@ -25,7 +25,9 @@ public sealed class FencingHistoryTests : IDisposable
         var started = Assert.Single(history.Records);
         history.Update(State(MissingNode() with { Shots = [SampleLogPosition], Outcome = "node 1 says that it is off" }));
 
-        Assert.Equal(("n2", "n1", "the node was missing, and db could not start elsewhere until it was fenced", "", 4UL, 17UL), (started.Machine, started.By, started.Why, started.Outcome, started.Era, started.Place));
+        Assert.Equal(
+            ("n2", "n1", "the node was missing, and db could not start elsewhere until it was fenced", "", 4UL, 17UL),
+            (started.Machine, started.By, started.Why, started.Outcome, started.Era, started.Place));
         Assert.Equal(started with { Outcome = "n1 says that it is off" }, Assert.Single(history.Records));
     }
 
@@ -60,7 +62,8 @@ public sealed class FencingHistoryTests : IDisposable
         history.Update(State(MissingNode() with { Shooter = new NodeId(1), ShotAt = SampleLogPosition, IsWantedOff = true }));
         history.Update(State(MissingNode() with { Shooter = new NodeId(1), ShotAt = new LogPosition(4, 18) }) with { Resources = [stuck] });
 
-        Assert.Equal(["requested by an operator", "db failed to stop on the node"], history.Records.Select(static operation => operation.Why));
+        Assert.Equal(
+            ["requested by an operator", "db failed to stop on the node"], history.Records.Select(static operation => operation.Why));
     }
 
     [Fact]
@@ -82,7 +85,8 @@ public sealed class FencingHistoryTests : IDisposable
     public void Malformed_lines_are_skipped_and_the_oldest_records_are_dropped()
     {
         var file = Path.Combine(_directory.FullName, FencingHistory.FileName);
-        for (ulong step = 1; step <= FencingHistory.RecordsMax + 3; step++) CreateHistory(load: true).Update(State(MissingNode() with { Shots = [new LogPosition(4, step)], Outcome = "it is off" }));
+        for (ulong step = 1; step <= FencingHistory.RecordsMax + 3; step++)
+            CreateHistory(load: true).Update(State(MissingNode() with { Shots = [new LogPosition(4, step)], Outcome = "it is off" }));
         File.AppendAllText(file, "{}\n{\"at\":\n\0\n");
 
         var history = CreateHistory(load: true);
@@ -94,7 +98,8 @@ public sealed class FencingHistoryTests : IDisposable
     [Fact]
     public void Write_failure_is_reported_and_the_record_is_kept_in_memory()
     {
-        Directory.CreateDirectory(Path.Combine(_directory.FullName, FencingHistory.FileName));   // a directory at the file's path makes every write fail
+        // A directory at the file's path makes every write fail.
+        Directory.CreateDirectory(Path.Combine(_directory.FullName, FencingHistory.FileName));
         var history = CreateHistory();
 
         history.Update(State(MissingNode() with { Shots = [SampleLogPosition] }));
@@ -103,15 +108,20 @@ public sealed class FencingHistoryTests : IDisposable
     }
 
     private static readonly ResourceStatus Db = new(
-        new ResourceSpec("db", "systemd", "{}") { Exclusive = true }, ResourceState.Blocked, null, null, "", 1, false, false, null, [], [], new NodeId(2), true);
+        new ResourceSpec("db", "systemd", "{}") { Exclusive = true }, ResourceState.Blocked, null, null, "", 1, false, false, null, [], [],
+        new NodeId(2), true);
 
     private static MachineState MissingNode() => new(new NodeId(2), []);
 
-    private static FailoverState State(MachineState machine) => FailoverState.Unknown with { IsPrimary = true, Resources = [Db], Machines = [machine] };
+    private static FailoverState State(MachineState machine) =>
+        FailoverState.Unknown with { IsPrimary = true, Resources = [Db], Machines = [machine] };
 
     private FencingHistory CreateHistory(bool load = false)
     {
-        var history = new FencingHistory(_directory.FullName, static node => $"n{node}", static text => Daemon.Views.ReplicatedText.ReplaceNodeIdsWithNames(text, static node => $"n{node}"), () => _failureCount++, _time);
+        var history = new FencingHistory(
+            _directory.FullName, static node => $"n{node}",
+            static text => Daemon.Views.ReplicatedText.ReplaceNodeIdsWithNames(text, static node => $"n{node}"), () => _failureCount++,
+            _time);
         if (load) history.Load();
         return history;
     }

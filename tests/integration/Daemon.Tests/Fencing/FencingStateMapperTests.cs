@@ -14,14 +14,17 @@ namespace Membership.Daemon.Tests.Fencing;
 /// <summary>Tests how the API presents each node's fence devices and power state.</summary>
 public sealed class FencingStateMapperTests
 {
-    private static readonly FenceDevice Bmc = new("fence_ipmilan", new Dictionary<string, string> { ["ip"] = "10.0.9.12", ["username"] = "ha", ["plug"] = "3" }, "/etc/membership/ipmi.secret", TimeSpan.FromSeconds(10), false);
+    private static readonly FenceDevice Bmc = new(
+        "fence_ipmilan", new Dictionary<string, string> { ["ip"] = "10.0.9.12", ["username"] = "ha", ["plug"] = "3" },
+        "/etc/membership/ipmi.secret", TimeSpan.FromSeconds(10), false);
 
     [Fact]
     public void Fence_device_is_shown_with_its_address_but_without_credentials()
     {
         var machine = MapToProto(new MachineState(new NodeId(2), []));
 
-        Assert.Equal(new Proto.PowerDevice { Level = 1, Agent = "fence_ipmilan", Address = "10.0.9.12 plug 3" }, Assert.Single(machine.Devices));
+        Assert.Equal(
+            new Proto.PowerDevice { Level = 1, Agent = "fence_ipmilan", Address = "10.0.9.12 plug 3" }, Assert.Single(machine.Devices));
         Assert.DoesNotContain("secret", machine.ToString(), StringComparison.Ordinal);
         Assert.DoesNotContain("ha\"", machine.ToString(), StringComparison.Ordinal);
     }
@@ -29,9 +32,18 @@ public sealed class FencingStateMapperTests
     [Fact]
     public void Device_reachability_is_listed_per_node_with_node_names_in_the_reason()
     {
-        var machine = MapToProto(new MachineState(new NodeId(2), [KeyValuePair.Create(new NodeId(1), new PowerMeans(new NodeId(2), true, false, "node 1 has no route to it")), KeyValuePair.Create(new NodeId(3), new PowerMeans(new NodeId(2), false, true, ""))]));
+        var machine = MapToProto(new MachineState(
+            new NodeId(2),
+            [
+                KeyValuePair.Create(new NodeId(1), new PowerMeans(new NodeId(2), true, false, "node 1 has no route to it")),
+                KeyValuePair.Create(new NodeId(3), new PowerMeans(new NodeId(2), false, true, "")),
+            ]));
 
-        Assert.Equal([new Proto.PowerReach { Node = 1, MaySwitchOff = true, Asked = true, Reason = "node n1 has no route to it" }, new Proto.PowerReach { Node = 3, Answers = true }], machine.Reach);
+        Assert.Equal(
+            [
+                new Proto.PowerReach { Node = 1, MaySwitchOff = true, Asked = true, Reason = "node n1 has no route to it" },
+                new Proto.PowerReach { Node = 3, Answers = true },
+            ], machine.Reach);
         Assert.Equal(5000, machine.AnsweredMsAgo);
     }
 
@@ -39,14 +51,24 @@ public sealed class FencingStateMapperTests
     [InlineData(true, false, false, false, false, false, Proto.MachineState.On)]
     [InlineData(true, true, false, false, false, false, Proto.MachineState.GoingOff)]
     [InlineData(false, false, false, false, false, false, Proto.MachineState.Missing)]
-    [InlineData(false, false, true, true, false, false, Proto.MachineState.Missing)]      // recovery is waiting for the node, and its power-off is not confirmed
+    // Recovery is waiting for the node, and its power-off is not confirmed.
+    [InlineData(false, false, true, true, false, false, Proto.MachineState.Missing)]
     [InlineData(false, false, false, true, true, false, Proto.MachineState.ComingBack)]
     [InlineData(false, true, false, true, true, false, Proto.MachineState.Off)]           // an operator requested that the node stays off
     [InlineData(false, false, false, false, true, true, Proto.MachineState.Starting)]
     [InlineData(false, false, false, false, true, false, Proto.MachineState.Off)]
-    public void Fencing_flags_map_to_a_single_power_state(bool isPresent, bool isWantedOff, bool isAwaited, bool isToComeBack, bool isConfirmed, bool hasPower, Proto.MachineState state)
+    public void Fencing_flags_map_to_a_single_power_state(
+        bool isPresent, bool isWantedOff, bool isAwaited, bool isToComeBack, bool isConfirmed, bool hasPower, Proto.MachineState state)
     {
-        var machine = MapToProto(new MachineState(new NodeId(2), []) { IsWantedOff = isWantedOff, IsAwaited = isAwaited, IsToComeBack = isToComeBack, IsStarting = hasPower }, isPresent, isConfirmed);
+        var machine = MapToProto(
+            new MachineState(new NodeId(2), [])
+            {
+                IsWantedOff = isWantedOff,
+                IsAwaited = isAwaited,
+                IsToComeBack = isToComeBack,
+                IsStarting = hasPower,
+            },
+            isPresent, isConfirmed);
 
         Assert.Equal(state, machine.State);
     }
@@ -57,18 +79,32 @@ public sealed class FencingStateMapperTests
         var machine = MapToProto(new MachineState(new NodeId(2), []) { IsAwaited = true, NeedsOperator = true }, isPresent: false);
 
         Assert.True(machine.NeedsOperator);
-        Assert.EndsWith("Check the host, and only if it is powered off run: mbr node confirm-down n2", machine.Text, StringComparison.Ordinal);
+        Assert.EndsWith(
+            "Check the host, and only if it is powered off run: mbr node confirm-down n2", machine.Text, StringComparison.Ordinal);
     }
 
     private static Proto.Machine MapToProto(MachineState machine, bool isPresent = true, bool isConfirmed = false)
     {
-        var nodes = string.Concat(Enumerable.Range(1, 3).Select(id => $"  - {{ name: n{id}, id: {id}, links: [\"127.0.0.{id}:5405\"] }}\n"));
-        var read = ConfigurationReader.Read("m.yaml", Encoding.UTF8.GetBytes($"cluster: lab\nkey_file: k\nnodes:\n{nodes}"), "n1").Configuration!;   // not null: the file is valid
-        var current = new CurrentConfiguration(read with { Nodes = [.. read.Nodes.Select(node => node.Id == machine.Node ? node with { FencingLevels = [[Bmc]] } : node)] });
+        var nodes = string.Concat(
+            Enumerable.Range(1, 3).Select(id => $"  - {{ name: n{id}, id: {id}, links: [\"127.0.0.{id}:5405\"] }}\n"));
+        // Not null: the file is valid.
+        var read =
+            ConfigurationReader.Read("m.yaml", Encoding.UTF8.GetBytes($"cluster: lab\nkey_file: k\nnodes:\n{nodes}"), "n1").Configuration!;
+        var current = new CurrentConfiguration(
+            read with { Nodes = [.. read.Nodes.Select(node => node.Id == machine.Node ? node with { FencingLevels = [[Bmc]] } : node)] });
         var quorumStates = new QuorumHistory(new ViewHistory());
-        quorumStates.Add(new QuorumState(null, true, 3, 2, 3, "", [new QuorumMember(machine.Node, 1, isPresent)], 1, false, false, []), 0, 0);
-        var mapper = new FencingStateMapper(current, new QuorumProtoMapper(current, new ViewProtoMapper(current)), quorumStates, static name => name == "n2" ? TimeSpan.FromSeconds(5) : null);
-        var state = FailoverState.Unknown with { IsPrimary = true, Place = new LogPosition(1, 1), Machines = [machine], ConfirmedDown = isConfirmed ? [machine.Node] : [] };
+        quorumStates.Add(
+            new QuorumState(null, true, 3, 2, 3, "", [new QuorumMember(machine.Node, 1, isPresent)], 1, false, false, []), 0, 0);
+        var mapper = new FencingStateMapper(
+            current, new QuorumProtoMapper(current, new ViewProtoMapper(current)), quorumStates,
+            static name => name == "n2" ? TimeSpan.FromSeconds(5) : null);
+        var state = FailoverState.Unknown with
+        {
+            IsPrimary = true,
+            Place = new LogPosition(1, 1),
+            Machines = [machine],
+            ConfirmedDown = isConfirmed ? [machine.Node] : [],
+        };
         return mapper.ToProto(new ResourceSnapshot(state, 1, 0)).Machines[machine.Node.Value - 1];
     }
 }

@@ -61,5 +61,6 @@ public sealed class LongLockWaitDetectorTests
 
     private static LockEntryState Waiting() => new("order", new SessionId(Self, 1, 7), 1, null, LockMode.Exclusive, 0, false, 1, false);
 
-    private static LockEntryState Held(NodeId node, bool isLost) => new("order", new SessionId(node, 1, 8), 1, LockMode.Exclusive, null, 5, isLost, 1, false);
+    private static LockEntryState Held(NodeId node, bool isLost) =>
+        new("order", new SessionId(node, 1, 8), 1, LockMode.Exclusive, null, 5, isLost, 1, false);
 }

@@ -41,7 +41,8 @@ public sealed class FastPathTests
     public async Task Connections_that_send_no_ticket_time_out_and_do_not_lock_out_other_clients()
     {
         await using var daemons = await InProcessCluster.StartAsync(1);
-        var silent = await Task.WhenAll(Enumerable.Range(0, 100).Select(_ => TestFastPathClient.ConnectAsync(daemons[0], ByteString.Empty)));
+        var silent = await Task.WhenAll(
+            Enumerable.Range(0, 100).Select(_ => TestFastPathClient.ConnectAsync(daemons[0], ByteString.Empty)));
 
         await using var session = await TestGroupSession.OpenAsync(daemons[0], usesFastPath: true);
 
@@ -75,7 +76,8 @@ public sealed class FastPathTests
         await using var fastPath = await TestFastPathClient.ConnectAsync(daemons[0], await OpenAndGetTicketAsync(call));
 
         await fastPath!.WriteAsync(bytes);   // not null, because the ticket was valid
-        var end = await Assert.ThrowsAsync<RpcException>(() => call.ResponseStream.MoveNext(CancellationToken.None).WaitAsync(InProcessCluster.WaitTimeout));
+        var end = await Assert.ThrowsAsync<RpcException>(
+            () => call.ResponseStream.MoveNext(CancellationToken.None).WaitAsync(InProcessCluster.WaitTimeout));
 
         Assert.Equal(status, end.StatusCode);
         Assert.Null(await fastPath.NextResponseAsync());
@@ -89,9 +91,13 @@ public sealed class FastPathTests
         using var call = daemons[0].CreateGroupClient(channel).Session();
         await using var fastPath = await TestFastPathClient.ConnectAsync(daemons[0], await OpenAndGetTicketAsync(call));
         var random = new Random(7);
-        var payloads = Enumerable.Range(0, 60).Select(number => ByteString.CopyFrom(new byte[number % 7 == 0 ? FastPathOffer.RingThreadIoBytesMax * 3 : number])).ToList();
+        var payloads = Enumerable.Range(0, 60)
+            .Select(number => ByteString.CopyFrom(new byte[number % 7 == 0 ? FastPathOffer.RingThreadIoBytesMax * 3 : number]))
+            .ToList();
         using var all = new MemoryStream();
-        foreach (var request in payloads.Select(static payload => new Proto.GroupRequest { Send = new Proto.SendToGroup { Handle = 1, Payloads = { payload } } }).Prepend(new Proto.GroupRequest { Join = new Proto.JoinGroup { Handle = 1, Group = "g" } }))
+        foreach (var request in payloads
+            .Select(static payload => new Proto.GroupRequest { Send = new Proto.SendToGroup { Handle = 1, Payloads = { payload } } })
+            .Prepend(new Proto.GroupRequest { Join = new Proto.JoinGroup { Handle = 1, Group = "g" } }))
         {
             all.Write(BitConverter.GetBytes(request.CalculateSize()));
             request.WriteTo(all);
@@ -108,7 +114,11 @@ public sealed class FastPathTests
             }
         });
         List<int> sizes = [];
-        while (sizes.Count < payloads.Count) sizes.AddRange((await fastPath!.NextResponseAsync())!.Events.Where(static groupEvent => groupEvent.Message is not null).Select(static groupEvent => groupEvent.Message.Payload.Length));
+        while (sizes.Count < payloads.Count)
+            sizes.AddRange(
+                (await fastPath!.NextResponseAsync())!.Events
+                    .Where(static groupEvent => groupEvent.Message is not null)
+                    .Select(static groupEvent => groupEvent.Message.Payload.Length));
         await writing;
 
         Assert.Equal(payloads.Select(static payload => payload.Length), sizes);
@@ -116,7 +126,8 @@ public sealed class FastPathTests
 
     private static async Task<ByteString> OpenAndGetTicketAsync(AsyncDuplexStreamingCall<Proto.GroupRequest, Proto.GroupResponse> call)
     {
-        await call.RequestStream.WriteAsync(new Proto.GroupRequest { Open = new Proto.OpenSession { Lane = true, WindowBytes = uint.MaxValue } });
+        await call.RequestStream.WriteAsync(
+            new Proto.GroupRequest { Open = new Proto.OpenSession { Lane = true, WindowBytes = uint.MaxValue } });
         Assert.True(await call.ResponseStream.MoveNext(CancellationToken.None).WaitAsync(InProcessCluster.WaitTimeout));
         return Assert.Single(call.ResponseStream.Current.Events).Opened.Lane;
     }

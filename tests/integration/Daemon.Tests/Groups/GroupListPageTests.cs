@@ -37,12 +37,14 @@ public sealed class GroupListPageTests
     [Fact]
     public void Consecutive_pages_return_all_groups_in_utf8_byte_order()
     {
-        string[] names = [.. Names(2500), "\u00e4", "\uffee", "\U0001f600"];   // the last two sort the other way round in UTF-16 than in UTF-8
+        // The last two sort the other way round in UTF-16 than in UTF-8.
+        string[] names = [.. Names(2500), "\u00e4", "\uffee", "\U0001f600"];
         var listed = new List<string>();
         Proto.ListGroupsResponse page;
         do
         {
-            page = new GroupListPage(new Proto.ListGroupsRequest { After = listed.LastOrDefault() ?? "", Limit = 999 }).Build(names, _ => Members(1));
+            page = new GroupListPage(new Proto.ListGroupsRequest { After = listed.LastOrDefault() ?? "", Limit = 999 })
+                .Build(names, _ => Members(1));
             listed.AddRange(page.Groups.Select(group => group.Name));
         }
         while (page.More);
@@ -52,5 +54,6 @@ public sealed class GroupListPageTests
 
     private static string[] Names(int count) => [.. Enumerable.Range(0, count).Select(number => $"g{number:d5}")];
 
-    private static GroupMember[] Members(int count) => [.. Enumerable.Range(1, count).Select(session => new GroupMember(new NodeId(1), 1, (uint)session))];
+    private static GroupMember[] Members(int count) =>
+        [.. Enumerable.Range(1, count).Select(session => new GroupMember(new NodeId(1), 1, (uint)session))];
 }

@@ -95,15 +95,21 @@ public sealed class GroupReaderTests
             foreach (var group in groups) _router.Watch(reader, group);
             return reader;
         }).ToArray();
-        var expected = interests.Select(groups => Enumerable.Range(0, Messages).Count(i => groups.Contains(GetGroupOfMessage(i)))).ToArray();
+        var expected = interests.Select(groups => Enumerable.Range(0, Messages).Count(i => groups.Contains(GetGroupOfMessage(i))))
+            .ToArray();
 
-        var reading = readers.Select((reader, at) => Task.Run(() => ReadAllAsync(reader, interests[at], expected[at], last => Volatile.Write(ref read[at], last)))).ToArray();
+        var reading = readers
+            .Select((reader, at) =>
+                Task.Run(() => ReadAllAsync(reader, interests[at], expected[at], last => Volatile.Write(ref read[at], last))))
+            .ToArray();
         for (var i = 0; i < Messages; i++)
         {
             Deliver(GetGroupOfMessage(i));
             if (i % 7 == 0) _router.OnBatchEnd();
             // Keep the writer at most half of the log ahead of the readers. Another test covers readers that are overrun.
-            SpinWait.SpinUntil(() => Enumerable.Range(0, interests.Length).All(at => i - Volatile.Read(ref read[at]) < 500) || reading.Any(task => task.IsFaulted));
+            SpinWait.SpinUntil(() =>
+                Enumerable.Range(0, interests.Length).All(at => i - Volatile.Read(ref read[at]) < 500)
+                || reading.Any(task => task.IsFaulted));
         }
         _router.OnBatchEnd();
 
@@ -137,7 +143,8 @@ public sealed class GroupReaderTests
     private void Deliver(string group)
     {
         var order = new Delivery(Ring, new Seq(++_counter), 0, new NodeId(2), 9, _counter, DeliveryLevel.Agreed, 2);
-        _router.OnMessage(new GroupDelivery(group, new GroupMember(new NodeId(2), 5, 6), 1, ViewId.Regular(Ring), order), "0123456789"u8, 1);
+        _router.OnMessage(
+            new GroupDelivery(group, new GroupMember(new NodeId(2), 5, 6), 1, ViewId.Regular(Ring), order), "0123456789"u8, 1);
     }
 
     private static List<ulong> Read(GroupEventLogReader reader)

@@ -8,7 +8,9 @@ using Membership.Totem;
 
 namespace Membership.Daemon.Tests.Groups;
 
-/// <summary>Tests watches that resume after a log position. Such a watch gets exactly the later events of its group, or it is rejected.</summary>
+/// <summary>
+/// Tests watches that resume after a log position. Such a watch gets exactly the later events of its group, or it is rejected.
+/// </summary>
 public sealed class GroupResumeTests
 {
     private const int LogBytes = 256 * 1024;
@@ -39,7 +41,8 @@ public sealed class GroupResumeTests
             Assert.Equal(Positions(i => i % 3 == 0).Where(position => position > after), Read(Resume("b", after)));
         }
 
-        static IEnumerable<long> Positions(Func<int, bool> isOfGroup) => Enumerable.Range(0, 300).Where(isOfGroup).Select(i => StartPositions + i + 1L);
+        static IEnumerable<long> Positions(Func<int, bool> isOfGroup) =>
+            Enumerable.Range(0, 300).Where(isOfGroup).Select(i => StartPositions + i + 1L);
 
     }
 
@@ -227,7 +230,8 @@ public sealed class GroupResumeTests
 
         Assert.Null(_router.WatchAfterPosition(NewReader(), "g", 2));
         resumed.MarkOverrun(offset);
-        Assert.Equal((2L, true), (resumed.Position, resumed.IsOverrun));   // an event that could not be delivered does not advance the position
+        // An event that could not be delivered does not advance the position.
+        Assert.Equal((2L, true), (resumed.Position, resumed.IsOverrun));
     }
 
     [Fact]

@@ -59,7 +59,9 @@ public class GroupServiceTests
         Assert.Equal(seen[0], seen[2]);
         Assert.Equal(3 * PerSession, seen[0].Distinct().Count());
         foreach (var node in new[] { 1, 2, 3 })
-            Assert.Equal(Enumerable.Range(0, PerSession).Select(n => $"{node}:{n}"), seen[0].Select(m => m.Text).Where(t => t.StartsWith($"{node}:", StringComparison.Ordinal)));
+            Assert.Equal(
+                Enumerable.Range(0, PerSession).Select(n => $"{node}:{n}"),
+                seen[0].Select(m => m.Text).Where(t => t.StartsWith($"{node}:", StringComparison.Ordinal)));
         foreach (var session in sessions) await session.DisposeAsync();
     }
 
@@ -126,7 +128,9 @@ public class GroupServiceTests
         var again = await session.NextMembershipAsync();
 
         Assert.Equal(["membership", "message", "membership"], events.Select(e => e.EventCase.ToString().ToLowerInvariant()));
-        Assert.Equal(("before", Proto.GroupReason.Leave, 0), (events[1].Message.Payload.ToStringUtf8(), events[2].Membership.Reason, events[2].Membership.Members.Count));
+        Assert.Equal(
+            ("before", Proto.GroupReason.Leave, 0),
+            (events[1].Message.Payload.ToStringUtf8(), events[2].Membership.Reason, events[2].Membership.Members.Count));
         Assert.Equal((1U, "NOT_JOINED"), (refused.Handle, refused.Reason));
         Assert.Equal((1U, "h"), (again.Handle, again.Group));
     }
@@ -201,7 +205,8 @@ public class GroupServiceTests
         using var call = daemons[0].CreateGroupClient(channel).Session();
         await call.RequestStream.WriteAsync(new Proto.GroupRequest { Join = new Proto.JoinGroup { Handle = 1, Group = "g" } });
 
-        var refused = await Assert.ThrowsAsync<RpcException>(() => call.ResponseStream.MoveNext(CancellationToken.None).WaitAsync(InProcessCluster.WaitTimeout));
+        var refused = await Assert.ThrowsAsync<RpcException>(
+            () => call.ResponseStream.MoveNext(CancellationToken.None).WaitAsync(InProcessCluster.WaitTimeout));
 
         Assert.Equal((StatusCode.InvalidArgument, "NOT_OPENED"), (refused.StatusCode, RichError.From(refused)?.Reason));
     }
@@ -245,7 +250,8 @@ public class GroupServiceTests
         await using var reader = await OpenAsync(daemons[1]);
         await reader.JoinAsync("g");
         await reader.WaitForMemberCountAsync(1);
-        await using var sender = await OpenAsync(daemons[0], window: uint.MaxValue, givesCredit: false);   // one task writes, another one reads
+        // One task writes, another one reads.
+        await using var sender = await OpenAsync(daemons[0], window: uint.MaxValue, givesCredit: false);
         await sender.JoinAsync("g", withoutOwn: true);
         await reader.WaitForMemberCountAsync(2);
         var sending = SendUntilSessionEndsAsync(sender, level);
@@ -263,10 +269,13 @@ public class GroupServiceTests
         Assert.Equal((StatusCode.Unavailable, "NODE_LEAVING"), (failure.StatusCode, RichError.From(failure)?.Reason));
         Assert.InRange(receipts.Count, 1, sent);
         var ordered = receipts.TakeWhile(receipt => receipt.Failure.Length == 0).ToList();
-        Assert.All(receipts.Skip(ordered.Count), receipt => Assert.NotEqual("", receipt.Failure));   // no message is delivered after one that failed
+        // No message is delivered after one that failed.
+        Assert.All(receipts.Skip(ordered.Count), receipt => Assert.NotEqual("", receipt.Failure));
         Assert.DoesNotContain(receipts, receipt => receipt.Failure.Contains("unknown", StringComparison.OrdinalIgnoreCase));
         Assert.Equal(ordered.Select(receipt => (receipt.Seq, receipt.Index)), delivered.Select(message => (message.Seq, message.Index)));
-        Assert.Equal(Enumerable.Range(0, ordered.Count).Select(number => $"{number}"), delivered.Select(message => message.Payload.ToStringUtf8().TrimEnd()));
+        Assert.Equal(
+            Enumerable.Range(0, ordered.Count).Select(number => $"{number}"),
+            delivered.Select(message => message.Payload.ToStringUtf8().TrimEnd()));
     }
 
     [Fact]
@@ -277,11 +286,14 @@ public class GroupServiceTests
         await using var opened = await OpenAsync(daemons[0]);
         using var silent = daemons[0].CreateGroupClient(channel).Session();
 
-        var timedOut = await Assert.ThrowsAsync<RpcException>(() => silent.ResponseStream.MoveNext(CancellationToken.None).WaitAsync(InProcessCluster.WaitTimeout));
+        var timedOut = await Assert.ThrowsAsync<RpcException>(
+            () => silent.ResponseStream.MoveNext(CancellationToken.None).WaitAsync(InProcessCluster.WaitTimeout));
         await opened.JoinAsync("g");
         await opened.WaitForMemberCountAsync(1);
 
-        Assert.Equal((StatusCode.DeadlineExceeded, "NOT_OPENED_IN_TIME", "5000"), (timedOut.StatusCode, RichError.From(timedOut)?.Reason, RichError.From(timedOut)?.Metadata["limit_ms"]));
+        Assert.Equal(
+            (StatusCode.DeadlineExceeded, "NOT_OPENED_IN_TIME", "5000"),
+            (timedOut.StatusCode, RichError.From(timedOut)?.Reason, RichError.From(timedOut)?.Metadata["limit_ms"]));
         Assert.Equal(1, daemons[0].Groups.SessionCount);
     }
 
@@ -301,7 +313,8 @@ public class GroupServiceTests
         var first = await client.ListGroupsAsync(new Proto.ListGroupsRequest { Limit = 10 });
         var last = await client.ListGroupsAsync(new Proto.ListGroupsRequest { After = "g19", WithMembers = true });
         var one = await client.GetGroupAsync(new Proto.GetGroupRequest { Group = "g03" });
-        var missing = await Assert.ThrowsAsync<RpcException>(async () => await client.GetGroupAsync(new Proto.GetGroupRequest { Group = "nobody\nhere" }));
+        var missing = await Assert.ThrowsAsync<RpcException>(
+            async () => await client.GetGroupAsync(new Proto.GetGroupRequest { Group = "nobody\nhere" }));
 
         Assert.Equal((10, "g00", "g09", true), (first.Groups.Count, first.Groups[0].Name, first.Groups[^1].Name, first.More));
         Assert.Equal((5, "g20", false), (last.Groups.Count, last.Groups[0].Name, last.More));
@@ -321,7 +334,8 @@ public class GroupServiceTests
         await session.JoinAsync("g");
         await session.WaitForMemberCountAsync(1);
         using var channel = daemons[1].OpenChannel();
-        using var watch = daemons[1].CreateGroupClient(channel).WatchGroup(new Proto.WatchGroupRequest { Group = "g", Payloads = payloads });
+        using var watch = daemons[1].CreateGroupClient(channel)
+            .WatchGroup(new Proto.WatchGroupRequest { Group = "g", Payloads = payloads });
         Assert.True(await watch.ResponseStream.MoveNext(CancellationToken.None).WaitAsync(InProcessCluster.WaitTimeout));
         var initialMembership = Assert.Single(watch.ResponseStream.Current.Events).Membership;
 
@@ -337,13 +351,16 @@ public class GroupServiceTests
         }
 
         Assert.Equal(("g", session.Self), (initialMembership.Group, Assert.Single(initialMembership.Members)));
-        Assert.Equal((payloads ? "hello" : "", 5U, session.Self), (events[0].Message.Payload.ToStringUtf8(), events[0].Message.Size, events[0].Message.Sender));
+        Assert.Equal(
+            (payloads ? "hello" : "", 5U, session.Self),
+            (events[0].Message.Payload.ToStringUtf8(), events[0].Message.Size, events[0].Message.Sender));
         Assert.Equal((Proto.GroupReason.Leave, 0), (events[1].Membership.Reason, events[1].Membership.Members.Count));
         if (payloads) Assert.Empty(hashes);
         else Assert.Equal(System.Security.Cryptography.SHA256.HashData("hello"u8)[..8], Assert.Single(hashes));
     }
 
-    private Task<TestGroupSession> OpenAsync(InProcessDaemon daemon, uint window = 0, bool givesCredit = true) => TestGroupSession.OpenAsync(daemon, window, givesCredit, usesFastPath: UsesFastPath);
+    private Task<TestGroupSession> OpenAsync(InProcessDaemon daemon, uint window = 0, bool givesCredit = true) =>
+        TestGroupSession.OpenAsync(daemon, window, givesCredit, usesFastPath: UsesFastPath);
 
     private static async Task<int> SendUntilSessionEndsAsync(TestGroupSession session, Proto.DeliveryLevel level)
     {
@@ -351,7 +368,9 @@ public class GroupServiceTests
         {
             try
             {
-                await session.SendAsync(Enumerable.Range(sent, 20).Select(number => ByteString.CopyFromUtf8($"{number}".PadRight(16 * 1024))), level: level);   // large payloads, so that many messages queue up for the ring
+                // Large payloads, so that many messages queue up for the ring.
+                await session.SendAsync(
+                    Enumerable.Range(sent, 20).Select(number => ByteString.CopyFromUtf8($"{number}".PadRight(16 * 1024))), level: level);
             }
             catch (Exception ended) when (ended is RpcException or InvalidOperationException)
             {
@@ -360,7 +379,8 @@ public class GroupServiceTests
         }
     }
 
-    private static async Task<RpcException> ReadReceiptsUntilSessionEndsAsync(TestGroupSession session, List<Proto.Receipt> receipts, TaskCompletionSource firstReceipt)
+    private static async Task<RpcException> ReadReceiptsUntilSessionEndsAsync(
+        TestGroupSession session, List<Proto.Receipt> receipts, TaskCompletionSource firstReceipt)
     {
         try
         {
@@ -376,14 +396,17 @@ public class GroupServiceTests
         }
     }
 
-    private static async Task<List<Proto.GroupMessage>> ReadMessagesUntilMemberLeavesAsync(TestGroupSession session, Proto.GroupMember leavingMember)
+    private static async Task<List<Proto.GroupMessage>> ReadMessagesUntilMemberLeavesAsync(
+        TestGroupSession session, Proto.GroupMember leavingMember)
     {
         List<Proto.GroupMessage> messages = [];
         while (true)
         {
             var groupEvent = await session.NextEventAsync();
             if (groupEvent.EventCase == Proto.GroupEvent.EventOneofCase.Message) messages.Add(groupEvent.Message);
-            else if (groupEvent.EventCase == Proto.GroupEvent.EventOneofCase.Membership && groupEvent.Membership.Left.Contains(leavingMember)) return messages;
+            else if (groupEvent.EventCase == Proto.GroupEvent.EventOneofCase.Membership
+                && groupEvent.Membership.Left.Contains(leavingMember))
+                return messages;
         }
     }
 

@@ -8,7 +8,10 @@ using Proto = Membership.V1;
 
 namespace Membership.Daemon.Tests.Groups;
 
-/// <summary>Tests resuming a group watch after a disconnect or a lost connection. The watch either continues without gaps or duplicates, or fails with an error that says why it cannot.</summary>
+/// <summary>
+/// Tests resuming a group watch after a disconnect or a lost connection. The watch either continues without gaps or duplicates, or fails
+/// with an error that says why it cannot.
+/// </summary>
 public sealed class GroupWatchTests
 {
     private static readonly TimeSpan OneTick = TimeSpan.FromTicks(1);
@@ -23,8 +26,10 @@ public sealed class GroupWatchTests
         await sender.WaitForMemberCountAsync(1);
         await sender.WaitForMemberCountAsync(1);
         using var channel = daemons[0].OpenChannel();
-        await using var first = await GroupWatchClient.BeginAsync(daemons[0], channel, new Proto.WatchGroupRequest { Group = "g", Payloads = true });
-        await using var otherGroupWatch = await GroupWatchClient.BeginAsync(daemons[0], channel, new Proto.WatchGroupRequest { Group = "other", Payloads = true });
+        await using var first = await GroupWatchClient.BeginAsync(
+            daemons[0], channel, new Proto.WatchGroupRequest { Group = "g", Payloads = true });
+        await using var otherGroupWatch = await GroupWatchClient.BeginAsync(
+            daemons[0], channel, new Proto.WatchGroupRequest { Group = "other", Payloads = true });
         for (var i = 0; i < 40; i++) await sender.SendAsync($"{i}", handle: i % 4 == 0 ? 2U : 1U);
         await sender.SendAsync([ByteString.CopyFrom(new byte[40_000])]);   // large enough to be stored outside the circular buffer
         await sender.LeaveAsync();
@@ -33,7 +38,9 @@ public sealed class GroupWatchTests
 
         for (var at = 0; at < all.Count; at++)
         {
-            await using var again = await GroupWatchClient.BeginAsync(daemons[0], channel, new Proto.WatchGroupRequest { Group = "g", Payloads = true, AfterPosition = all[at].Position, Boot = first.Incarnation });
+            await using var again = await GroupWatchClient.BeginAsync(
+                daemons[0], channel,
+                new Proto.WatchGroupRequest { Group = "g", Payloads = true, AfterPosition = all[at].Position, Boot = first.Incarnation });
             foreach (var expected in all.Skip(at + 1)) Assert.Equal(Summarize(expected), Summarize(await again.NextAsync()));
             if (at == all.Count - 1)
             {
@@ -43,7 +50,8 @@ public sealed class GroupWatchTests
         }
 
         static (ulong, long, string, int) Summarize(Proto.GroupEvent groupEvent) =>
-            (groupEvent.Position, groupEvent.TNs, groupEvent.Message?.Payload.ToStringUtf8() ?? $"{groupEvent.Membership.Reason}", (int)(groupEvent.Message?.Seq ?? 0));
+            (groupEvent.Position, groupEvent.TNs, groupEvent.Message?.Payload.ToStringUtf8() ?? $"{groupEvent.Membership.Reason}",
+                (int)(groupEvent.Message?.Seq ?? 0));
     }
 
     [Fact]
@@ -58,7 +66,8 @@ public sealed class GroupWatchTests
         await session.JoinAsync("g");
         await session.WaitForMemberCountAsync(1);
 
-        await using var again = await GroupWatchClient.BeginAsync(daemons[0], channel, new Proto.WatchGroupRequest { Group = "g", AfterPosition = begin.Position, Boot = first.Incarnation });
+        await using var again = await GroupWatchClient.BeginAsync(
+            daemons[0], channel, new Proto.WatchGroupRequest { Group = "g", AfterPosition = begin.Position, Boot = first.Incarnation });
 
         Assert.NotEqual(0UL, begin.Position);
         Assert.Equal(Proto.GroupReason.Join, (await again.NextAsync()).Membership.Reason);
@@ -72,27 +81,35 @@ public sealed class GroupWatchTests
         await using var watch = await GroupWatchClient.BeginAsync(daemons[0], channel, new Proto.WatchGroupRequest { Group = "other" });
         var last = (await watch.NextAsync()).Position;
 
-        var notRecorded = await ExpectOutOfRangeAsync(daemons[0], channel, new Proto.WatchGroupRequest { Group = "g", AfterPosition = last, Boot = watch.Incarnation });
+        var notRecorded = await ExpectOutOfRangeAsync(
+            daemons[0], channel, new Proto.WatchGroupRequest { Group = "g", AfterPosition = last, Boot = watch.Incarnation });
         await using var begun = await GroupWatchClient.BeginAsync(daemons[0], channel, new Proto.WatchGroupRequest { Group = "g" });
         var since = (await begun.NextAsync()).Position;
         var before = await ExpectOutOfRangeAsync(daemons[0], channel, new Proto.WatchGroupRequest { Group = "g", AfterPosition = last });
-        var ahead = await ExpectOutOfRangeAsync(daemons[0], channel, new Proto.WatchGroupRequest { Group = "g", AfterPosition = since + 1 });
-        var beyondAll = await ExpectOutOfRangeAsync(daemons[0], channel, new Proto.WatchGroupRequest { Group = "g", AfterPosition = ulong.MaxValue });
-        var otherIncarnation = await ExpectOutOfRangeAsync(daemons[0], channel, new Proto.WatchGroupRequest { Group = "g", AfterPosition = since, Boot = "00000000000000ff" });
+        var ahead = await ExpectOutOfRangeAsync(
+            daemons[0], channel, new Proto.WatchGroupRequest { Group = "g", AfterPosition = since + 1 });
+        var beyondAll = await ExpectOutOfRangeAsync(
+            daemons[0], channel, new Proto.WatchGroupRequest { Group = "g", AfterPosition = ulong.MaxValue });
+        var otherIncarnation = await ExpectOutOfRangeAsync(
+            daemons[0], channel, new Proto.WatchGroupRequest { Group = "g", AfterPosition = since, Boot = "00000000000000ff" });
         await OverwriteLogAsync(daemons[0], "g");
-        var overwritten = await ExpectOutOfRangeAsync(daemons[0], channel, new Proto.WatchGroupRequest { Group = "g", AfterPosition = since });
+        var overwritten = await ExpectOutOfRangeAsync(
+            daemons[0], channel, new Proto.WatchGroupRequest { Group = "g", AfterPosition = since });
 
         Assert.Equal(("POSITION_GONE", "0"), (notRecorded.Reason, notRecorded.Oldest));
         Assert.Contains("group g was not recorded continuously since position", notRecorded.Sentence, StringComparison.Ordinal);
         Assert.Equal(("POSITION_GONE", $"{since}"), (before.Reason, before.Oldest));
-        Assert.Contains($"Restart the watch with after_position {since}, or with 0 for new events only.", before.Sentence, StringComparison.Ordinal);
+        Assert.Contains(
+            $"Restart the watch with after_position {since}, or with 0 for new events only.", before.Sentence, StringComparison.Ordinal);
         Assert.Equal(("POSITION_AHEAD", $"{since}"), (ahead.Reason, ahead.Oldest));
         Assert.Equal(("POSITION_AHEAD", $"{since}"), (beyondAll.Reason, beyondAll.Oldest));
         Assert.Equal(("POSITION_GONE", "0"), (otherIncarnation.Reason, otherIncarnation.Oldest));
         Assert.Contains(watch.Incarnation, otherIncarnation.Sentence, StringComparison.Ordinal);
         Assert.Equal("POSITION_GONE", overwritten.Reason);
         Assert.Contains("no longer available", overwritten.Sentence, StringComparison.Ordinal);
-        await using var resumed = await GroupWatchClient.BeginAsync(daemons[0], channel, new Proto.WatchGroupRequest { Group = "g", AfterPosition = ulong.Parse(overwritten.Oldest), Payloads = true });
+        await using var resumed = await GroupWatchClient.BeginAsync(
+            daemons[0], channel,
+            new Proto.WatchGroupRequest { Group = "g", AfterPosition = ulong.Parse(overwritten.Oldest), Payloads = true });
         Assert.Equal(ulong.Parse(overwritten.Oldest) + 1, (await resumed.NextAsync()).Position);
     }
 
@@ -103,7 +120,8 @@ public sealed class GroupWatchTests
         await using var daemons = await InProcessCluster.StartAsync(1, time);
         await using var sender = await TestGroupSession.OpenAsync(daemons[0]);
         var writer = new BlockingWriter();
-        var watching = daemons[0].Groups.WatchGroup(new Proto.WatchGroupRequest { Group = "g", Payloads = true }, writer, new StubServerCallContext());
+        var watching = daemons[0].Groups.WatchGroup(
+            new Proto.WatchGroupRequest { Group = "g", Payloads = true }, writer, new StubServerCallContext());
         await writer.Blocked.WaitAsync(InProcessCluster.WaitTimeout);
         await sender.JoinAsync("g");
         await sender.WaitForMemberCountAsync(1);
@@ -123,14 +141,22 @@ public sealed class GroupWatchTests
         await other.WaitForMemberCountAsync(1);
         using var channel = daemons[0].OpenChannel();
         var cut = writer.Events[^1].Cut;
-        await using var again = await GroupWatchClient.BeginAsync(daemons[0], channel, new Proto.WatchGroupRequest { Group = "g", Payloads = true, AfterPosition = cut.Resume, Boot = writer.Incarnation });
+        await using var again = await GroupWatchClient.BeginAsync(
+            daemons[0], channel,
+            new Proto.WatchGroupRequest { Group = "g", Payloads = true, AfterPosition = cut.Resume, Boot = writer.Incarnation });
         var missed = await again.ReadUntilAsync(groupEvent => groupEvent.Membership?.Joined.Contains(other.Self) == true);
 
-        Assert.Equal((1, "did not read"), (daemons[0].Groups.ClientStats.DisconnectedAsSlow, cut.Reason.Contains("did not read", StringComparison.Ordinal) ? "did not read" : cut.Reason));
+        Assert.Equal(
+            (1, "did not read"),
+            (daemons[0].Groups.ClientStats.DisconnectedAsSlow,
+                cut.Reason.Contains("did not read", StringComparison.Ordinal) ? "did not read" : cut.Reason));
         Assert.Contains($"Restart the watch with after_position {cut.Resume}.", cut.Reason, StringComparison.Ordinal);
-        var all = writer.Events.Where(groupEvent => groupEvent.Cut is null).Concat(missed).Skip(1).ToList();   // the first event is the initial membership
+        // The first event is the initial membership.
+        var all = writer.Events.Where(groupEvent => groupEvent.Cut is null).Concat(missed).Skip(1).ToList();
         Assert.Equal(all.Select(groupEvent => groupEvent.Position).Distinct().Order(), all.Select(groupEvent => groupEvent.Position));
-        Assert.Equal(["join", "1", "leave", "join"], all.Select(groupEvent => groupEvent.Message?.Payload.ToStringUtf8() ?? $"{groupEvent.Membership.Reason}".ToLowerInvariant()));
+        Assert.Equal(
+            ["join", "1", "leave", "join"],
+            all.Select(groupEvent => groupEvent.Message?.Payload.ToStringUtf8() ?? $"{groupEvent.Membership.Reason}".ToLowerInvariant()));
     }
 
     [Fact]
@@ -175,17 +201,25 @@ public sealed class GroupWatchTests
         await again.JoinAsync("g");
         var join = await again.NextEventAsync(Proto.GroupEvent.EventOneofCase.Membership);
         using var channel = daemons[0].OpenChannel();
-        await using var watch = await GroupWatchClient.BeginAsync(daemons[0], channel, new Proto.WatchGroupRequest { Group = "g", Payloads = true, AfterPosition = cut.Resume, Boot = again.OpenedResponse.Boot });
+        await using var watch = await GroupWatchClient.BeginAsync(
+            daemons[0], channel,
+            new Proto.WatchGroupRequest { Group = "g", Payloads = true, AfterPosition = cut.Resume, Boot = again.OpenedResponse.Boot });
         var missed = await watch.ReadUntilAsync(groupEvent => groupEvent.Position >= join.Position);
 
-        Assert.Contains("Open a new session and rejoin. To read a group's missed events, call WatchGroup with payloads after that position", cut.Reason, StringComparison.Ordinal);
+        Assert.Contains(
+            "Open a new session and rejoin. To read a group's missed events, call WatchGroup with payloads after that position", cut.Reason,
+            StringComparison.Ordinal);
         Assert.Equal(sessionEvents[^1].Position, cut.Resume);
         Assert.Equal(join.Position, missed[^1].Position);
-        var texts = sessionEvents.Concat(missed).Where(groupEvent => groupEvent.Message is not null).Select(groupEvent => groupEvent.Message.Payload.ToStringUtf8().TrimEnd());
+        var texts = sessionEvents.Concat(missed)
+            .Where(groupEvent => groupEvent.Message is not null)
+            .Select(groupEvent => groupEvent.Message.Payload.ToStringUtf8().TrimEnd());
         Assert.Equal([.. Enumerable.Range(0, 50).Select(number => $"{number}"), "while nobody here was in it"], texts);
         Assert.Equal(
             [Proto.GroupReason.Join, Proto.GroupReason.ProcessDown, Proto.GroupReason.Join],
-            sessionEvents.Concat(missed).Where(groupEvent => groupEvent.Membership is not null).Select(groupEvent => groupEvent.Membership.Reason));
+            sessionEvents.Concat(missed)
+                .Where(groupEvent => groupEvent.Membership is not null)
+                .Select(groupEvent => groupEvent.Membership.Reason));
     }
 
     [Fact]
@@ -201,10 +235,13 @@ public sealed class GroupWatchTests
         var request = new Proto.WatchGroupRequest { Group = "g", AfterPosition = begin };
 
         time.Advance(RetainedGroups.RetentionPeriod - RetainedGroups.ExpiryCheckInterval);
-        await using (var early = await GroupWatchClient.BeginAsync(daemons[0], channel, request)) Assert.Equal(watch.Incarnation, early.Incarnation);
+        await using (var early = await GroupWatchClient.BeginAsync(daemons[0], channel, request))
+            Assert.Equal(watch.Incarnation, early.Incarnation);
         await WaitUntilAsync(() => daemons[0].Groups.WatchCount == 0);
-        time.Advance(RetainedGroups.RetentionPeriod - RetainedGroups.ExpiryCheckInterval);   // the retention period counts from the most recent watch
-        await using (var later = await GroupWatchClient.BeginAsync(daemons[0], channel, request)) Assert.Equal(watch.Incarnation, later.Incarnation);
+        // The retention period counts from the most recent watch.
+        time.Advance(RetainedGroups.RetentionPeriod - RetainedGroups.ExpiryCheckInterval);
+        await using (var later = await GroupWatchClient.BeginAsync(daemons[0], channel, request))
+            Assert.Equal(watch.Incarnation, later.Incarnation);
         await WaitUntilAsync(() => daemons[0].Groups.WatchCount == 0);
         await WaitUntilAsync(() =>
         {
@@ -230,8 +267,11 @@ public sealed class GroupWatchTests
             await WaitUntilAsync(() => daemons[0].Groups.WatchCount == 0);
         }
 
-        Assert.Equal("0", (await ExpectOutOfRangeAsync(daemons[0], channel, new Proto.WatchGroupRequest { Group = "g0", AfterPosition = first })).Oldest);
-        await using var second = await GroupWatchClient.BeginAsync(daemons[0], channel, new Proto.WatchGroupRequest { Group = "g1", AfterPosition = first + 1 });
+        Assert.Equal(
+            "0",
+            (await ExpectOutOfRangeAsync(daemons[0], channel, new Proto.WatchGroupRequest { Group = "g0", AfterPosition = first })).Oldest);
+        await using var second = await GroupWatchClient.BeginAsync(
+            daemons[0], channel, new Proto.WatchGroupRequest { Group = "g1", AfterPosition = first + 1 });
     }
 
     private static async Task WaitUntilAsync(Func<bool> condition)
@@ -240,7 +280,8 @@ public sealed class GroupWatchTests
         while (!condition()) await Task.Delay(1, timeout.Token);
     }
 
-    private static async Task<(List<Proto.GroupEvent> Events, Proto.Cut Cut)> ReadUntilDisconnectedAsync(TestGroupSession session, ManualTimeProvider time)
+    private static async Task<(List<Proto.GroupEvent> Events, Proto.Cut Cut)> ReadUntilDisconnectedAsync(
+        TestGroupSession session, ManualTimeProvider time)
     {
         List<Proto.GroupEvent> events = [];
         while (true)
@@ -257,10 +298,12 @@ public sealed class GroupWatchTests
         }
     }
 
-    private static async Task<(string? Reason, string Oldest, string Sentence)> ExpectOutOfRangeAsync(InProcessDaemon daemon, GrpcChannel channel, Proto.WatchGroupRequest request)
+    private static async Task<(string? Reason, string Oldest, string Sentence)> ExpectOutOfRangeAsync(
+        InProcessDaemon daemon, GrpcChannel channel, Proto.WatchGroupRequest request)
     {
         using var call = daemon.CreateGroupClient(channel).WatchGroup(request);
-        var refused = await Assert.ThrowsAsync<RpcException>(() => call.ResponseStream.MoveNext(CancellationToken.None).WaitAsync(InProcessCluster.WaitTimeout));
+        var refused = await Assert.ThrowsAsync<RpcException>(
+            () => call.ResponseStream.MoveNext(CancellationToken.None).WaitAsync(InProcessCluster.WaitTimeout));
         Assert.Equal(StatusCode.OutOfRange, refused.StatusCode);
         var error = RichError.From(refused);
         return (error?.Reason, error?.Metadata["oldest_position"] ?? "", refused.Status.Detail);
@@ -326,7 +369,9 @@ public sealed class GroupWatchTests
         }
     }
 
-    /// <summary>A fake WatchGroup response stream that blocks the first write until the test releases it. Later writes complete immediately.</summary>
+    /// <summary>
+    /// A fake WatchGroup response stream that blocks the first write until the test releases it. Later writes complete immediately.
+    /// </summary>
     private sealed class BlockingWriter : IServerStreamWriter<EncodedResponse>
     {
         private readonly TaskCompletionSource _blocked = new(TaskCreationOptions.RunContinuationsAsynchronously);

@@ -4,7 +4,10 @@ using Proto = Membership.V1;
 
 namespace Membership.Tests.Groups;
 
-/// <summary>The error codes and messages of rejected joins, which must be the same for a real daemon and for a test cluster. This file is linked into the test projects of both.</summary>
+/// <summary>
+/// The error codes and messages of rejected joins, which must be the same for a real daemon and for a test cluster. This file is linked
+/// into the test projects of both.
+/// </summary>
 internal static class JoinRejectionAssertions
 {
     private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(60);
@@ -14,7 +17,8 @@ internal static class JoinRejectionAssertions
         (1, "GROUP_NAME", "The group name is empty. Use 1 to 255 bytes of UTF-8."),
         (1, "HANDLE_IN_USE", "handle 1 is already in use for group \"the first, of many\". Choose another handle."),
         (1, "HANDLE_IN_USE", "handle 1 is already in use for group \"the first, of many\". Choose another handle."),
-        (2, "ALREADY_JOINED", "the session is already in the group, or its leave is still pending. Wait for the leave event, or join from another session."),
+        (2, "ALREADY_JOINED",
+            "the session is already in the group, or its leave is still pending. Wait for the leave event, or join from another session."),
         (9999, "GROUPS_LIMIT", "the session has reached the limit of 4096 groups. Leave a group, or open another session."),
         (1, "HANDLE_IN_USE", "handle 1 is already in use for group \"the first, of many\". Choose another handle."),
     ];
@@ -41,15 +45,23 @@ internal static class JoinRejectionAssertions
     }
 
     private static async Task JoinAsync(
-        AsyncDuplexStreamingCall<Proto.GroupRequest, Proto.GroupResponse> session, uint handle, string group, List<(uint Handle, string Reason, string Message)> refused)
+        AsyncDuplexStreamingCall<Proto.GroupRequest, Proto.GroupResponse> session,
+        uint handle,
+        string group,
+        List<(uint Handle, string Reason, string Message)> refused)
     {
         await session.RequestStream.WriteAsync(new Proto.GroupRequest { Join = new Proto.JoinGroup { Handle = handle, Group = group } });
-        await ReadUntilAsync(session, groupEvent => groupEvent.Refused?.Handle == handle || groupEvent.Membership is { Joined.Count: 1 } joined && joined.Handle == handle, refused);
+        await ReadUntilAsync(
+            session,
+            groupEvent => groupEvent.Refused?.Handle == handle
+                || groupEvent.Membership is { Joined.Count: 1 } joined && joined.Handle == handle, refused);
     }
 
     // A response may hold several events. Only one request is outstanding at a time, so the awaited event is the last one in its response.
     private static async Task ReadUntilAsync(
-        AsyncDuplexStreamingCall<Proto.GroupRequest, Proto.GroupResponse> session, Func<Proto.GroupEvent, bool> isLast, List<(uint Handle, string Reason, string Message)> refused)
+        AsyncDuplexStreamingCall<Proto.GroupRequest, Proto.GroupResponse> session,
+        Func<Proto.GroupEvent, bool> isLast,
+        List<(uint Handle, string Reason, string Message)> refused)
     {
         for (var isDone = false; !isDone;)
         {

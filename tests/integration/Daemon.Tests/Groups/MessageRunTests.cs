@@ -9,7 +9,10 @@ using Proto = Membership.V1;
 
 namespace Membership.Daemon.Tests.Groups;
 
-/// <summary>Tests runs, which pack consecutive messages or receipts into one entry. A client that accepts runs gets the same information as any other client, in fewer bytes.</summary>
+/// <summary>
+/// Tests runs, which pack consecutive messages or receipts into one entry. A client that accepts runs gets the same information as any
+/// other client, in fewer bytes.
+/// </summary>
 public sealed class MessageRunTests
 {
     [Fact]
@@ -31,7 +34,8 @@ public sealed class MessageRunTests
         Assert.Equal(single, runs.SelectMany(ExpandRun));
         Assert.Equal(readers[0].Position, readers[1].Position);
         Assert.InRange(runs.Count, 1, single.Count * 2 / 3);
-        Assert.All(runs.Where(static run => run.Message?.Following.Count > 0), static run => Assert.InRange(run.Message.Size + run.Message.Following.Sum(static payload => payload.Length), 0, 2048));
+        Assert.All(runs.Where(static run => run.Message?.Following.Count > 0), static run =>
+            Assert.InRange(run.Message.Size + run.Message.Following.Sum(static payload => payload.Length), 0, 2048));
     }
 
     [Fact]
@@ -46,13 +50,19 @@ public sealed class MessageRunTests
         await withoutRuns.WaitForMemberCountAsync(2);
         var payloads = Enumerable.Range(0, Messages).Select(static number => ByteString.CopyFromUtf8($"{number}")).ToList();
 
-        await sender.SendAsync(payloads[..TooLargeAt].Append(ByteString.CopyFrom(new byte[sender.OpenedResponse.MessageBytesMax + 1])).Concat(payloads[TooLargeAt..]));
+        await sender.SendAsync(
+            payloads[..TooLargeAt].Append(ByteString.CopyFrom(new byte[sender.OpenedResponse.MessageBytesMax + 1]))
+                .Concat(payloads[TooLargeAt..]));
         List<Proto.GroupMessage> messages = [];
         while (messages.Count < Messages) messages.Add(await withoutRuns.NextMessageAsync());
         List<Proto.Receipt> runs = [];
         while (runs.Sum(static run => 1 + run.Following) <= Messages) runs.AddRange(await sender.ReadReceiptsAsync(1));
 
-        var receipts = runs.SelectMany(static run => Enumerable.Range(0, 1 + (int)run.Following).Select(offsetInRun => (run.Failure, run.Counter + (ulong)offsetInRun, run.Seq, run.Index + (uint)offsetInRun))).ToList();
+        var receipts = runs
+            .SelectMany(static run =>
+                Enumerable.Range(0, 1 + (int)run.Following)
+                    .Select(offsetInRun => (run.Failure, run.Counter + (ulong)offsetInRun, run.Seq, run.Index + (uint)offsetInRun)))
+            .ToList();
         Assert.Contains("exceeds the limit", receipts[TooLargeAt].Failure, StringComparison.Ordinal);
         receipts.RemoveAt(TooLargeAt);
         Assert.Equal(messages.Select(static message => ("", message.Counter, message.Seq, message.Index)), receipts);
@@ -60,7 +70,8 @@ public sealed class MessageRunTests
         Assert.InRange(runs.Count, 2, Messages / 2);
     }
 
-    // Delivers random frames in which the group, sender session or level occasionally changes between entries. Some entries belong to a group that is not recorded, and some are membership changes.
+    // Delivers random frames in which the group, sender session or level occasionally changes between entries. Some entries belong to a
+    // group that is not recorded, and some are membership changes.
     private static void DeliverFrames(GroupEventRouter router, Random random)
     {
         string[] groups = ["a", "b", "of another reader", "of nobody"];
@@ -79,13 +90,16 @@ public sealed class MessageRunTests
                     case 2: level = level == DeliveryLevel.Safe ? DeliveryLevel.Agreed : DeliveryLevel.Safe; break;
                     case 3:
                         counter++;
-                        if (random.Next(2) == 0) router.OnMembershipChanged(new GroupChange(group, ViewId.Regular(ring), [], [], [], GroupChangeReason.Join, 1), frame);
+                        if (random.Next(2) == 0)
+                            router.OnMembershipChanged(
+                                new GroupChange(group, ViewId.Regular(ring), [], [], [], GroupChangeReason.Join, 1), frame);
                         continue;
                 }
                 var payload = new byte[random.Next(10) == 0 ? random.Next(1500) : random.Next(100)];
                 random.NextBytes(payload);
                 var order = new Delivery(ring, new Seq(seq), index, new NodeId(2), 9, ++counter, level, 2);
-                router.OnMessage(new GroupDelivery(group, new GroupMember(order.Sender, 5, session), 1, ViewId.Regular(ring), order), payload, frame);
+                router.OnMessage(
+                    new GroupDelivery(group, new GroupMember(order.Sender, 5, session), 1, ViewId.Regular(ring), order), payload, frame);
             }
         }
         router.OnBatchEnd();

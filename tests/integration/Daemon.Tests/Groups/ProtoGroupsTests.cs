@@ -9,9 +9,11 @@ public sealed class ProtoGroupsTests
 {
     [Fact]
     public void Every_group_change_reason_maps_to_the_proto_value_of_the_same_name() =>
-        Assert.All(Enum.GetValues<GroupChangeReason>(), reason => Assert.Equal(reason.ToString(), GroupProtoConverter.ToProtoReason(reason).ToString()));
+        Assert.All(Enum.GetValues<GroupChangeReason>(), reason =>
+            Assert.Equal(reason.ToString(), GroupProtoConverter.ToProtoReason(reason).ToString()));
 
     [Fact]
     public void Unknown_group_change_reason_throws() =>
-        Assert.Throws<UnreachableException>(() => GroupProtoConverter.ToProtoReason((GroupChangeReason)Enum.GetValues<GroupChangeReason>().Length));
+        Assert.Throws<UnreachableException>(
+            () => GroupProtoConverter.ToProtoReason((GroupChangeReason)Enum.GetValues<GroupChangeReason>().Length));
 }

@@ -12,7 +12,10 @@ using Proto = Membership.V1;
 
 namespace Membership.Daemon.Tests.Groups;
 
-/// <summary>Tests the in-place parsing of send requests. The result must match protobuf's, and the buffer is kept only as long as the ring thread needs it.</summary>
+/// <summary>
+/// Tests the in-place parsing of send requests. The result must match protobuf's, and the buffer is kept only as long as the ring thread
+/// needs it.
+/// </summary>
 public sealed class SendBatchTests
 {
     [Fact]
@@ -21,8 +24,14 @@ public sealed class SendBatchTests
         var random = new Random(3);
         for (var run = 0; run < 500; run++)
         {
-            var send = new Proto.SendToGroup { Handle = (uint)random.Next(), Level = (Proto.DeliveryLevel)random.Next(4), WithoutReceipts = random.Next(2) == 1 };
-            for (var count = random.Next(5); count > 0; count--) send.Payloads.Add(ByteString.CopyFrom(RandomBytes(random, random.Next(300))));
+            var send = new Proto.SendToGroup
+            {
+                Handle = (uint)random.Next(),
+                Level = (Proto.DeliveryLevel)random.Next(4),
+                WithoutReceipts = random.Next(2) == 1,
+            };
+            for (var count = random.Next(5); count > 0; count--)
+                send.Payloads.Add(ByteString.CopyFrom(RandomBytes(random, random.Next(300))));
             var bytes = new Proto.GroupRequest { Send = send }.ToByteArray();
 
             using var read = GroupSessionRequest.Parse(new ReadOnlySequence<byte>(bytes)).SendBatch;
@@ -43,20 +52,24 @@ public sealed class SendBatchTests
         {
             // Set the fields that are encoded after the payloads too. The parser must not mistake them for a payload.
             var send = new Proto.SendToGroup { Handle = 1, Level = Proto.DeliveryLevel.Safe, WithoutReceipts = true };
-            for (var count = random.Next(100); count > 0; count--) send.Payloads.Add(ByteString.CopyFrom(RandomBytes(random, random.Next(8) == 0 ? random.Next(5000) : random.Next(3) * 40)));
+            for (var count = random.Next(100); count > 0; count--)
+                send.Payloads.Add(ByteString.CopyFrom(RandomBytes(random, random.Next(8) == 0 ? random.Next(5000) : random.Next(3) * 40)));
             using var batch = SendBatch.From(send);
             var sink = new RecordingSink();
             List<byte[]> payloads = [];
             while (batch.TryReadNextPayload(out var first))
             {
                 var maxFollowing = random.Next(50);
-                var submission = new Submission(first, batch.Level, 1, sink, (ulong)payloads.Count, batch.TakeFollowingPayloads(maxFollowing, out var following));
+                var submission = new Submission(
+                    first, batch.Level, 1, sink, (ulong)payloads.Count, batch.TakeFollowingPayloads(maxFollowing, out var following));
                 var end = payloads.Count + 1 + following;
                 do payloads.Add(submission.Payload.ToArray());
                 while (submission.CompleteAndAdvance(default));
 
                 Assert.InRange(following, 0, maxFollowing);
-                Assert.Equal([.. Enumerable.Repeat(false, following), true], sink.Results[(end - 1 - following)..].Select(static result => result.IsLast));
+                Assert.Equal(
+                    [.. Enumerable.Repeat(false, following), true],
+                    sink.Results[(end - 1 - following)..].Select(static result => result.IsLast));
                 batchedCount += following;
             }
 
@@ -69,7 +82,8 @@ public sealed class SendBatchTests
     [Fact]
     public void Requests_with_unknown_fields_and_non_send_requests_fall_back_to_protobuf_objects()
     {
-        var send = new Proto.GroupRequest { Send = new Proto.SendToGroup { Handle = 3, Payloads = { ByteString.CopyFromUtf8("a") } } }.ToByteArray();
+        var send = new Proto.GroupRequest { Send = new Proto.SendToGroup { Handle = 3, Payloads = { ByteString.CopyFromUtf8("a") } } }
+            .ToByteArray();
         byte[] withUnknownField = [.. send, 0x7a, 1, 0];   // field 15 of the request
 
         Assert.Equal(3U, ParseAsObject(withUnknownField).Send.Handle);
@@ -84,12 +98,21 @@ public sealed class SendBatchTests
     {
         var parser = Proto.GroupRequest.Parser.WithDiscardUnknownFields(true);   // the daemon parses all requests this way
         var random = new Random(4);
-        var whole = new Proto.GroupRequest { Send = new Proto.SendToGroup { Handle = 300, Payloads = { ByteString.CopyFrom(RandomBytes(random, 40)), ByteString.Empty }, Level = Proto.DeliveryLevel.Safe } }.ToByteArray();
+        var whole = new Proto.GroupRequest
+        {
+            Send = new Proto.SendToGroup
+            {
+                Handle = 300,
+                Payloads = { ByteString.CopyFrom(RandomBytes(random, 40)), ByteString.Empty },
+                Level = Proto.DeliveryLevel.Safe,
+            },
+        }.ToByteArray();
         var refused = 0;
         for (var run = 0; run < 20_000; run++)
         {
             var bytes = whole[..(random.Next(4) == 0 ? random.Next(whole.Length + 1) : whole.Length)];
-            for (var flips = random.Next(3); flips > 0 && bytes.Length > 0; flips--) bytes[random.Next(Math.Min(bytes.Length, 8))] = (byte)random.Next(256);
+            for (var flips = random.Next(3); flips > 0 && bytes.Length > 0; flips--)
+                bytes[random.Next(Math.Min(bytes.Length, 8))] = (byte)random.Next(256);
 
             Proto.GroupRequest? expected = null;
             try
@@ -109,7 +132,10 @@ public sealed class SendBatchTests
             var read = GroupSessionRequest.Parse(new ReadOnlySequence<byte>(bytes));
             using var send = read.SendBatch;
             if (send is null) Assert.Equal(expected, read.Message);
-            else Assert.Equal(expected.Send.Payloads.Select(payload => payload.ToByteArray()).Prepend(BitConverter.GetBytes(expected.Send.Handle)), ReadPayloads(send).Prepend(BitConverter.GetBytes(send.GroupHandle)));
+            else
+                Assert.Equal(
+                    expected.Send.Payloads.Select(payload => payload.ToByteArray()).Prepend(BitConverter.GetBytes(expected.Send.Handle)),
+                    ReadPayloads(send).Prepend(BitConverter.GetBytes(send.GroupHandle)));
         }
         Assert.InRange(refused, 1000, 19_000);
     }
@@ -120,8 +146,16 @@ public sealed class SendBatchTests
         var window = new ReceiptWindow(new ReceiptTable(1024), new BatchSignal());
         var tag = await window.ReserveAsync(CancellationToken.None);   // the window is not full, so the test continues on this thread
         window.Reserve(1, bytes: 0, receiptOnFailureOnly: false);
-        var request = new Proto.GroupRequest { Send = new Proto.SendToGroup { Handle = 1, Payloads = { ByteString.CopyFrom(new byte[3000]), ByteString.CopyFrom(new byte[3000]) } } };
-        var send = GroupSessionRequest.Parse(new ReadOnlySequence<byte>(request.ToByteArray())).SendBatch!;   // not null, because the request is a send
+        var request = new Proto.GroupRequest
+        {
+            Send = new Proto.SendToGroup
+            {
+                Handle = 1,
+                Payloads = { ByteString.CopyFrom(new byte[3000]), ByteString.CopyFrom(new byte[3000]) },
+            },
+        };
+        // Not null, because the request is a send.
+        var send = GroupSessionRequest.Parse(new ReadOnlySequence<byte>(request.ToByteArray())).SendBatch!;
         Assert.True(send.TryReadNextPayload(out var first));
         var sink = send.AddSubmissionReference(window);
         Assert.True(send.TryReadNextPayload(out _));
@@ -141,7 +175,11 @@ public sealed class SendBatchTests
     [Fact]
     public void Parsing_a_send_allocates_only_the_batch_object_regardless_of_payload_size()
     {
-        var bytes = new ReadOnlySequence<byte>(new Proto.GroupRequest { Send = new Proto.SendToGroup { Handle = 1, Payloads = { Enumerable.Repeat(ByteString.CopyFrom(new byte[1024]), 100) } } }.ToByteArray());
+        var bytes = new ReadOnlySequence<byte>(
+            new Proto.GroupRequest
+            {
+                Send = new Proto.SendToGroup { Handle = 1, Payloads = { Enumerable.Repeat(ByteString.CopyFrom(new byte[1024]), 100) } },
+            }.ToByteArray());
         Consume();
 
         var allocated = AllocationMeter.MeasureAllocatedBytes(() =>

@@ -5,7 +5,10 @@ using Xunit.Abstractions;
 
 namespace Membership.Daemon.Tests.Groups;
 
-/// <summary>Measures the memory that the daemon uses for clients that do not read. The measurement covers the whole process, so no other test may run at the same time.</summary>
+/// <summary>
+/// Measures the memory that the daemon uses for clients that do not read. The measurement covers the whole process, so no other test may
+/// run at the same time.
+/// </summary>
 [Collection(NonParallelCollection.Name)]
 public sealed class SlowClientMemoryTests(ITestOutputHelper output)
 {
@@ -22,7 +25,8 @@ public sealed class SlowClientMemoryTests(ITestOutputHelper output)
         var sessions = new List<TestGroupSession>();
         for (var i = 0; i < StalledClients; i++)
         {
-            sessions.Add(await TestGroupSession.OpenAsync(daemons[0], window: uint.MaxValue, channel: OpenSmallWindowChannel(daemons[0].Socket)));
+            sessions.Add(
+                await TestGroupSession.OpenAsync(daemons[0], window: uint.MaxValue, channel: OpenSmallWindowChannel(daemons[0].Socket)));
             await sessions[^1].JoinAsync("g");
         }
         await readingSession.WaitForMemberCountAsync(StalledClients + 1);
@@ -30,7 +34,8 @@ public sealed class SlowClientMemoryTests(ITestOutputHelper output)
         await SendAllAsync(readingSession, Messages);
 
         var growthBytes = GC.GetTotalMemory(forceFullCollection: true) - before;
-        output.WriteLine($"Memory grew by {growthBytes / 1048576.0:F1} MiB with {StalledClients} clients, including the clients' own buffers in this process");
+        output.WriteLine(
+            $"Memory grew by {growthBytes / 1048576.0:F1} MiB with {StalledClients} clients, including the clients' own buffers in this process");
         Assert.InRange(growthBytes, long.MinValue, 64L * 1024 * 1024);
         foreach (var session in sessions) await session.DisposeAsync();
     }

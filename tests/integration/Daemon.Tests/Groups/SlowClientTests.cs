@@ -103,12 +103,15 @@ public class SlowClientTests
         for (var received = 0; received < 500; received++) Assert.Equal(1024, (await session.NextMessageAsync()).Payload.Length);
     }
 
-    private Task<TestGroupSession> OpenAsync(InProcessDaemon daemon, uint window = 0, bool givesCredit = true) => TestGroupSession.OpenAsync(daemon, window, givesCredit, usesFastPath: UsesFastPath);
+    private Task<TestGroupSession> OpenAsync(InProcessDaemon daemon, uint window = 0, bool givesCredit = true) =>
+        TestGroupSession.OpenAsync(daemon, window, givesCredit, usesFastPath: UsesFastPath);
 
     private static async Task SendAsync(TestGroupSession session, int messages)
     {
         const int BatchSize = 256;
-        for (var sent = 0; sent < messages; sent += BatchSize) await session.SendAsync(Enumerable.Range(0, Math.Min(BatchSize, messages - sent)).Select(_ => ByteString.CopyFrom(new byte[1024])));
+        for (var sent = 0; sent < messages; sent += BatchSize)
+            await session.SendAsync(
+                Enumerable.Range(0, Math.Min(BatchSize, messages - sent)).Select(_ => ByteString.CopyFrom(new byte[1024])));
     }
 
     private static async Task ReadMessagesAsync(TestGroupSession session, int count)
@@ -128,7 +131,8 @@ public class SlowClientTests
         }
     }
 
-    // Reads the messages that fit into the flow-control window. The same loop writes rejections and events, so a rejection with no event before it shows that the session is waiting for credit.
+    // Reads the messages that fit into the flow-control window. The same loop writes rejections and events, so a rejection with no event
+    // before it shows that the session is waiting for credit.
     private static async Task<List<Proto.GroupEvent>> ReadFullWindowAsync(TestGroupSession session)
     {
         List<Proto.GroupEvent> window = [];

@@ -42,7 +42,9 @@ internal sealed class TestFastPathClient : IAsyncDisposable
 
     /// <summary>Reads the next response of any type, such as that of a lock session, or returns null if the connection is closed.</summary>
     public async Task<T?> NextResponseAsync<T>(MessageParser<T> parser) where T : class, IMessage<T> =>
-        await ReadAsync(4) is { } length && await ReadAsync(BinaryPrimitives.ReadInt32LittleEndian(length)) is { } response ? parser.ParseFrom(response) : null;
+        await ReadAsync(4) is { } length && await ReadAsync(BinaryPrimitives.ReadInt32LittleEndian(length)) is { } response
+            ? parser.ParseFrom(response)
+            : null;
 
     public ValueTask DisposeAsync() => _stream.DisposeAsync();
 

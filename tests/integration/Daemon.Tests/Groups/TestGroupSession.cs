@@ -13,7 +13,8 @@ internal sealed class TestGroupSession : IAsyncDisposable
     private readonly Queue<Proto.GroupEvent> _events = new();
     private TestFastPathClient? _fastPath;
 
-    private TestGroupSession(GrpcChannel channel, AsyncDuplexStreamingCall<Proto.GroupRequest, Proto.GroupResponse> call) => (_channel, _call) = (channel, call);
+    private TestGroupSession(GrpcChannel channel, AsyncDuplexStreamingCall<Proto.GroupRequest, Proto.GroupResponse> call) =>
+        (_channel, _call) = (channel, call);
 
     public Proto.GroupMember Self { get; private set; } = new();
 
@@ -22,15 +23,26 @@ internal sealed class TestGroupSession : IAsyncDisposable
     /// <summary>Whether the session grants flow-control credit for every event that it receives.</summary>
     public bool GrantsFlowControlCredit { get; init; } = true;
 
-    public static async Task<TestGroupSession> OpenAsync(InProcessDaemon daemon, uint window = 0, bool givesCredit = true, GrpcChannel? channel = null, bool usesFastPath = false, bool readsRuns = false)
+    public static async Task<TestGroupSession> OpenAsync(
+        InProcessDaemon daemon,
+        uint window = 0,
+        bool givesCredit = true,
+        GrpcChannel? channel = null,
+        bool usesFastPath = false,
+        bool readsRuns = false)
     {
         channel ??= daemon.OpenChannel();
         var session = new TestGroupSession(channel, daemon.CreateGroupClient(channel).Session()) { GrantsFlowControlCredit = givesCredit };
-        await session.WriteRequestAsync(new Proto.GroupRequest { Open = new Proto.OpenSession { Name = "test", WindowBytes = window, Lane = usesFastPath, Runs = readsRuns } });
+        await session.WriteRequestAsync(new Proto.GroupRequest
+        {
+            Open = new Proto.OpenSession { Name = "test", WindowBytes = window, Lane = usesFastPath, Runs = readsRuns },
+        });
         session.OpenedResponse = (await session.NextEventAsync()).Opened;
         session.Self = session.OpenedResponse.Self;
         Assert.Equal(usesFastPath, !session.OpenedResponse.Lane.IsEmpty);
-        if (usesFastPath) session._fastPath = await TestFastPathClient.ConnectAsync(daemon, session.OpenedResponse.Lane) ?? throw new InvalidOperationException("the daemon rejected the fast-path ticket that it issued");
+        if (usesFastPath)
+            session._fastPath = await TestFastPathClient.ConnectAsync(daemon, session.OpenedResponse.Lane)
+                ?? throw new InvalidOperationException("the daemon rejected the fast-path ticket that it issued");
         return session;
     }
 
@@ -47,19 +59,29 @@ internal sealed class TestGroupSession : IAsyncDisposable
     }
 
     public Task JoinAsync(string group, uint handle = 1, bool withoutOwn = false) =>
-        WriteRequestAsync(new Proto.GroupRequest { Join = new Proto.JoinGroup { Handle = handle, Group = group, WithoutOwn = withoutOwn } });
+        WriteRequestAsync(
+            new Proto.GroupRequest { Join = new Proto.JoinGroup { Handle = handle, Group = group, WithoutOwn = withoutOwn } });
 
-    public Task LeaveAsync(uint handle = 1) => WriteRequestAsync(new Proto.GroupRequest { Leave = new Proto.LeaveGroup { Handle = handle } });
+    public Task LeaveAsync(uint handle = 1) =>
+        WriteRequestAsync(new Proto.GroupRequest { Leave = new Proto.LeaveGroup { Handle = handle } });
 
     public Task SendAsync(string text, uint handle = 1) => SendAsync([ByteString.CopyFromUtf8(text)], handle);
 
-    public Task SendAsync(IEnumerable<ByteString> payloads, uint handle = 1, bool withoutReceipts = false, Proto.DeliveryLevel level = Proto.DeliveryLevel.Agreed) =>
-        WriteRequestAsync(new Proto.GroupRequest { Send = new Proto.SendToGroup { Handle = handle, Payloads = { payloads }, WithoutReceipts = withoutReceipts, Level = level } });
+    public Task SendAsync(
+        IEnumerable<ByteString> payloads,
+        uint handle = 1,
+        bool withoutReceipts = false,
+        Proto.DeliveryLevel level = Proto.DeliveryLevel.Agreed) =>
+        WriteRequestAsync(new Proto.GroupRequest
+        {
+            Send = new Proto.SendToGroup { Handle = handle, Payloads = { payloads }, WithoutReceipts = withoutReceipts, Level = level },
+        });
 
     public Task CompleteAsync() => _fastPath?.WriteAsync(new Proto.GroupRequest()) ?? _call.RequestStream.CompleteAsync();
 
     /// <summary>Reads the next event. Throws if the stream has ended.</summary>
-    public async Task<Proto.GroupEvent> NextEventAsync() => await NextEventOrNullAsync() ?? throw new InvalidOperationException("the stream ended");
+    public async Task<Proto.GroupEvent> NextEventAsync() =>
+        await NextEventOrNullAsync() ?? throw new InvalidOperationException("the stream ended");
 
     /// <summary>Reads the next event, or returns null if the stream has ended.</summary>
     public async Task<Proto.GroupEvent?> NextEventOrNullAsync()
@@ -69,7 +91,8 @@ internal sealed class TestGroupSession : IAsyncDisposable
             if (await ReadResponseAsync() is not { } response) return null;
             foreach (var groupEvent in response.Events) _events.Enqueue(groupEvent);
             var bytes = response.Events.Where(e => e.Position > 0).Sum(e => e.CalculateSize());
-            if (GrantsFlowControlCredit && bytes > 0) await WriteRequestAsync(new Proto.GroupRequest { Credit = new Proto.Credit { Bytes = (ulong)bytes } });
+            if (GrantsFlowControlCredit && bytes > 0)
+                await WriteRequestAsync(new Proto.GroupRequest { Credit = new Proto.Credit { Bytes = (ulong)bytes } });
         }
         return _events.Dequeue();
     }
@@ -84,7 +107,8 @@ internal sealed class TestGroupSession : IAsyncDisposable
         }
     }
 
-    public async Task<Proto.GroupMembership> NextMembershipAsync() => (await NextEventAsync(Proto.GroupEvent.EventOneofCase.Membership)).Membership;
+    public async Task<Proto.GroupMembership> NextMembershipAsync() =>
+        (await NextEventAsync(Proto.GroupEvent.EventOneofCase.Membership)).Membership;
 
     public async Task<Proto.GroupMessage> NextMessageAsync() => (await NextEventAsync(Proto.GroupEvent.EventOneofCase.Message)).Message;
 
@@ -104,7 +128,8 @@ internal sealed class TestGroupSession : IAsyncDisposable
     public async Task<List<Proto.Receipt>> ReadReceiptsAsync(int count)
     {
         List<Proto.Receipt> receipts = [];
-        while (receipts.Count < count) receipts.AddRange((await NextEventAsync(Proto.GroupEvent.EventOneofCase.Receipts)).Receipts.Receipts);
+        while (receipts.Count < count)
+            receipts.AddRange((await NextEventAsync(Proto.GroupEvent.EventOneofCase.Receipts)).Receipts.Receipts);
         return receipts;
     }
 
@@ -119,6 +144,8 @@ internal sealed class TestGroupSession : IAsyncDisposable
     private async Task<Proto.GroupResponse?> ReadResponseAsync()
     {
         if (_fastPath is { } fastPath && await fastPath.NextResponseAsync() is { } response) return response;
-        return await _call.ResponseStream.MoveNext(CancellationToken.None).WaitAsync(InProcessCluster.WaitTimeout) ? _call.ResponseStream.Current : null;
+        return await _call.ResponseStream.MoveNext(CancellationToken.None).WaitAsync(InProcessCluster.WaitTimeout)
+            ? _call.ResponseStream.Current
+            : null;
     }
 }

@@ -38,7 +38,8 @@ public class CommandTextTests
     ];
 
     [Fact]
-    public void Requests_are_shown_as_commands() => Assert.All(Cases, each => Assert.Equal($"root {each.Expected} on n1", Describe(each.Request)));
+    public void Requests_are_shown_as_commands() =>
+        Assert.All(Cases, each => Assert.Equal($"root {each.Expected} on n1", Describe(each.Request)));
 
     [Fact]
     public void Every_state_changing_method_of_a_node_has_a_case()

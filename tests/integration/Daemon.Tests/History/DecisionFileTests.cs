@@ -16,7 +16,14 @@ public sealed class DecisionFileTests : IDisposable
     public void Replay_confirms_matching_decisions_or_reports_the_first_difference()
     {
         var log = new DecisionLog { Now = new Instant(5_000_000_000) };
-        var input = new QuorumInput(new QuorumOptions { Self = default, Voters = [new Voter(new NodeId(1), 1), new Voter(new NodeId(2), 1), new Voter(new NodeId(3), 1)] }, QuorumRecord.Empty, [new PresentNode(new NodeId(1), false, false, false), new PresentNode(new NodeId(2), false, false, false)], false);
+        var input = new QuorumInput(
+            new QuorumOptions
+            {
+                Self = default,
+                Voters = [new Voter(new NodeId(1), 1), new Voter(new NodeId(2), 1), new Voter(new NodeId(3), 1)],
+            },
+            QuorumRecord.Empty, [new PresentNode(new NodeId(1), false, false, false), new PresentNode(new NodeId(2), false, false, false)],
+            false);
         log.Count(input, new QuorumState(null, true, 2, 2, 3, "", [], 1, false, false, []));
         Write(log);
         Assert.Equal((0, "Replayed 1 decision of node 1"), Replay(29));
@@ -39,7 +46,8 @@ public sealed class DecisionFileTests : IDisposable
 
     public void Dispose() => File.Delete(_file);
 
-    private void Write(DecisionLog log) => File.WriteAllBytes(_file, DecisionLogFile.Create(new NodeId(1), log.Steps, log.IsCut, new Instant(10_000_000_000), Now).ToBytes());
+    private void Write(DecisionLog log) =>
+        File.WriteAllBytes(_file, DecisionLogFile.Create(new NodeId(1), log.Steps, log.IsCut, new Instant(10_000_000_000), Now).ToBytes());
 
     private (int Code, string Output) Replay(int prefixLength)
     {

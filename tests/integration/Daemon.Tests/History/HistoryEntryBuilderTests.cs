@@ -20,9 +20,14 @@ public sealed class HistoryEntryBuilderTests
 
     public HistoryEntryBuilderTests()
     {
-        var nodes = string.Concat(Enumerable.Range(1, 3).Select(static id => $"  - {{ name: n{id}, id: {id}, links: [\"10.0.0.{id}:5405\"] }}\n"));
-        var configuration = ConfigurationReader.Read("/m.yaml", System.Text.Encoding.UTF8.GetBytes($"cluster: lab\nkey_file: k\ntiming: lan\nnodes:\n{nodes}"), "n2").Configuration!;   // not null: the file is valid
-        _builder = new HistoryEntryBuilder(new NodeId(2), new CurrentConfiguration(configuration), [new HistoryEntry(Start, "resource", "old runs on n1", ["old", "n1"]) { Id = "old 1 Running" }]);
+        var nodes = string.Concat(
+            Enumerable.Range(1, 3).Select(static id => $"  - {{ name: n{id}, id: {id}, links: [\"10.0.0.{id}:5405\"] }}\n"));
+        // Not null: the file is valid.
+        var configuration = ConfigurationReader.Read(
+            "/m.yaml", System.Text.Encoding.UTF8.GetBytes($"cluster: lab\nkey_file: k\ntiming: lan\nnodes:\n{nodes}"), "n2").Configuration!;
+        _builder = new HistoryEntryBuilder(
+            new NodeId(2), new CurrentConfiguration(configuration),
+            [new HistoryEntry(Start, "resource", "old runs on n1", ["old", "n1"]) { Id = "old 1 Running" }]);
     }
 
     [Fact]
@@ -37,14 +42,16 @@ public sealed class HistoryEntryBuilderTests
         SetResourceState(10.9, ResourceState.Starting, 2);
         SetResourceState(11, ResourceState.Running, 2, "node 2 has the least to do");
 
-        Assert.Equal(["n1 is lost", $"web is running on n2, moved from n1 (n1 is lost; node n2 has the least to do; {1000 + 600} ms)"], _lines);
+        Assert.Equal(
+            ["n1 is lost", $"web is running on n2, moved from n1 (n1 is lost; node n2 has the least to do; {1000 + 600} ms)"], _lines);
     }
 
     [Fact]
     public void Node_that_left_gracefully_is_recorded_as_left()
     {
         InstallView(0, 1, 2, 3);
-        HandleEvent(5, new RingEvent.FromNode(new NodeLogEvent.Peer(new NodeId(3), default, PeerState.Dead, PeerChangeReason.Left), default));
+        HandleEvent(
+            5, new RingEvent.FromNode(new NodeLogEvent.Peer(new NodeId(3), default, PeerState.Dead, PeerChangeReason.Left), default));
         InstallView(5, 1, 2);
 
         Assert.Equal("n3 left the cluster", _lines[^1]);
@@ -104,7 +111,11 @@ public sealed class HistoryEntryBuilderTests
     public void Released_locks_of_a_lost_node_are_recorded_by_name()
     {
         InstallView(0, 1, 2, 3);
-        HandleEvent(1, new RingEvent.FromNode(new NodeLogEvent.LocksFreed(new LocksFreedByDaemonFailure(new NodeId(1), 12, ["invoices", "mail", "orders"]), new LogPosition(3, 4)), default));
+        HandleEvent(
+            1,
+            new RingEvent.FromNode(
+                new NodeLogEvent.LocksFreed(
+                    new LocksFreedByDaemonFailure(new NodeId(1), 12, ["invoices", "mail", "orders"]), new LogPosition(3, 4)), default));
         Assert.Equal("locks held by clients on n1 were released: invoices, mail, orders and 9 more", _lines[^1]);
     }
 
@@ -137,21 +148,47 @@ public sealed class HistoryEntryBuilderTests
     private void InstallView(double at, params int[] members)
     {
         var ring = new RingId(new NodeId((ushort)members[0]), ++_rings, 1);
-        HandleEvent(at, new RingEvent.View(new View(ViewId.Regular(ring), [.. members.Select(static id => new ViewMember(new NodeId((ushort)id), 1))], null, [], []), default));
+        HandleEvent(
+            at,
+            new RingEvent.View(
+                new View(ViewId.Regular(ring), [.. members.Select(static id => new ViewMember(new NodeId((ushort)id), 1))], null, [], []),
+                default));
     }
 
-    private void SetLinkState(double at, int node, LinkState state) => HandleEvent(at, new RingEvent.FromNode(new NodeLogEvent.Link(new NodeId((ushort)node), new LinkId(0), state), default));
+    private void SetLinkState(double at, int node, LinkState state) =>
+        HandleEvent(at, new RingEvent.FromNode(new NodeLogEvent.Link(new NodeId((ushort)node), new LinkId(0), state), default));
 
-    private void SetResourceState(double at, ResourceState state, int owner, string reason = "", bool needsOperator = false, (ushort Node, string Reason)? failures = null, string attributes = "{}", string name = "web")
+    private void SetResourceState(
+        double at,
+        ResourceState state,
+        int owner,
+        string reason = "",
+        bool needsOperator = false,
+        (ushort Node, string Reason)? failures = null,
+        string attributes = "{}",
+        string name = "web")
     {
         var where = owner == 0 ? (NodeId?)null : new NodeId((ushort)owner);
-        var resource = new ResourceStatus(new ResourceSpec(name, "process", attributes), state, where, where, reason, 1, false, false, null, failures is { } failed ? [KeyValuePair.Create(new NodeId(failed.Node), new ResourceFailure(1, 1, failed.Reason))] : [], [], null, needsOperator);
-        RecordLines(_builder.CreateEntries(FailoverState.Unknown with { IsPrimary = true, Place = new LogPosition(1, (ulong)(at * 1000)), Resources = [resource], Section = SpecText.Digest([resource.Spec]) }, Start.AddSeconds(at)));
+        var resource = new ResourceStatus(
+            new ResourceSpec(name, "process", attributes), state, where, where, reason, 1, false, false, null,
+            failures is { } failed ? [KeyValuePair.Create(new NodeId(failed.Node), new ResourceFailure(1, 1, failed.Reason))] : [], [],
+            null, needsOperator);
+        RecordLines(_builder.CreateEntries(
+            FailoverState.Unknown with
+            {
+                IsPrimary = true,
+                Place = new LogPosition(1, (ulong)(at * 1000)),
+                Resources = [resource],
+                Section = SpecText.Digest([resource.Spec]),
+            },
+            Start.AddSeconds(at)));
     }
 
     private void HandleEvent(double at, RingEvent ringEvent) => RecordLines(_builder.CreateEntries(ringEvent, Start.AddSeconds(at)));
 
     private void FlushSettledLinks(double at) => RecordLines(_builder.CreateSettledLinkEntries(Start.AddSeconds(at)));
 
-    private void RecordLines(IEnumerable<HistoryEntry> entries) => _lines.AddRange(entries.Select(static each => each.Kind == "resource" ? $"{each.Text} ({each.Reason}; {each.SilentMs} ms)" : each.Text));
+    private void RecordLines(IEnumerable<HistoryEntry> entries) =>
+        _lines.AddRange(
+            entries.Select(static each => each.Kind == "resource" ? $"{each.Text} ({each.Reason}; {each.SilentMs} ms)" : each.Text));
 }

@@ -30,7 +30,8 @@ public sealed class HistoryFileTests : IDisposable
     {
         var file = Open();
         var padding = new string('x', 100_000);
-        for (var number = 0; number < 100; number++) file.Append([new HistoryEntry(DateTimeOffset.UnixEpoch.AddSeconds(number), "view", $"{number} {padding}", [])]);
+        for (var number = 0; number < 100; number++)
+            file.Append([new HistoryEntry(DateTimeOffset.UnixEpoch.AddSeconds(number), "view", $"{number} {padding}", [])]);
 
         Assert.InRange(_directory.GetFiles().Sum(static each => each.Length), 1, 2 * HistoryFile.BytesMax);
         Assert.StartsWith("99 ", file.Read()[^1].Text, StringComparison.Ordinal);
@@ -40,7 +41,8 @@ public sealed class HistoryFileTests : IDisposable
     [Fact]
     public void Write_failure_is_reported()
     {
-        new HistoryFile(Path.Combine(_directory.FullName, "none"), () => _failures++).Append([new HistoryEntry(DateTimeOffset.UnixEpoch, "view", "n1 is lost", [])]);
+        new HistoryFile(Path.Combine(_directory.FullName, "none"), () => _failures++)
+            .Append([new HistoryEntry(DateTimeOffset.UnixEpoch, "view", "n1 is lost", [])]);
 
         Assert.Equal(1, _failures);
     }

@@ -22,7 +22,8 @@ public sealed class HistoryRecorderTests : IDisposable
         await RunAsync(module, () =>
         {
             module.BeginShutdown();
-            module.RecordRingEvent(new RingEvent.FromNode(new NodeLogEvent.LocksFreed(new LocksFreedByDaemonFailure(new NodeId(2), 1, ["disk"]), default), default));
+            module.RecordRingEvent(new RingEvent.FromNode(
+                new NodeLogEvent.LocksFreed(new LocksFreedByDaemonFailure(new NodeId(2), 1, ["disk"]), default), default));
             module.RecordCommand(new AuditedCall("root", "uid:0 pid:7", "membership.v1.AdminService/Leave", new V1.LeaveRequest(), null));
         });
 
@@ -40,7 +41,9 @@ public sealed class HistoryRecorderTests : IDisposable
         await RunAsync(Open(), static () => { });
         await RunAsync(Open(), static () => { });
 
-        var starts = Read().Where(static each => each.Kind == "start").Select(static each => each.Reason.EndsWith("did not shut down cleanly", StringComparison.Ordinal));
+        var starts = Read()
+            .Where(static each => each.Kind == "start")
+            .Select(static each => each.Reason.EndsWith("did not shut down cleanly", StringComparison.Ordinal));
 
         Assert.Equal([false, false, true], starts);
     }
@@ -58,7 +61,12 @@ public sealed class HistoryRecorderTests : IDisposable
 
     private HistoryRecorder Open()
     {
-        var configuration = ConfigurationReader.Read("/m.yaml", "cluster: lab\nkey_file: k\nnodes:\n  - { name: n1, id: 1, links: [\"10.0.0.1:5405\"] }\n"u8.ToArray(), "n1").Configuration!;   // not null: the file is valid
-        return new HistoryRecorder(new NodeId(1), new CurrentConfiguration(configuration), new HistoryFile(_directory.FullName, static () => { }), TimeProvider.System);
+        // Not null: the file is valid.
+        var configuration = ConfigurationReader.Read(
+            "/m.yaml", "cluster: lab\nkey_file: k\nnodes:\n  - { name: n1, id: 1, links: [\"10.0.0.1:5405\"] }\n"u8.ToArray(),
+            "n1").Configuration!;
+        return new HistoryRecorder(
+            new NodeId(1), new CurrentConfiguration(configuration), new HistoryFile(_directory.FullName, static () => { }),
+            TimeProvider.System);
     }
 }

@@ -12,9 +12,12 @@ public sealed class CommandLineTests
     [Fact]
     public void Option_value_may_follow_a_space_or_an_equals_sign()
     {
-        var line = CommandLine.Parse(["--config", "/a", "--node=n1", "--log-level", "debug", "--log-format=json", "--allow-fault-injection"]);
+        var line = CommandLine.Parse(
+            ["--config", "/a", "--node=n1", "--log-level", "debug", "--log-format=json", "--allow-fault-injection"]);
 
-        Assert.Equal(("/a", "n1", LogLevel.Debug, LogFormat.Json, true), (line.ConfigFile, line.NodeName, line.LogLevel, line.LogFormat, line.AllowFaultInjection));
+        Assert.Equal(
+            ("/a", "n1", LogLevel.Debug, LogFormat.Json, true),
+            (line.ConfigFile, line.NodeName, line.LogLevel, line.LogFormat, line.AllowFaultInjection));
         Assert.Equal(CommandLine.DefaultStateDirectory, line.StateDirectory);
     }
 
@@ -77,14 +80,18 @@ public sealed class CommandLineTests
         var name = $"notify-{Guid.NewGuid():N}";
         using var listener = new Socket(AddressFamily.Unix, SocketType.Dgram, ProtocolType.Unspecified) { ReceiveTimeout = 10_000 };
         listener.Bind(new UnixDomainSocketEndPoint("\0" + name));
-        var start = new ProcessStartInfo(Path.Combine(AppContext.BaseDirectory, "membershipd"), ["--config", "/nonexistent/m.yaml"]) { RedirectStandardError = true, Environment = { ["NOTIFY_SOCKET"] = "@" + name } };
+        var start = new ProcessStartInfo(
+            Path.Combine(AppContext.BaseDirectory, "membershipd"),
+            ["--config", "/nonexistent/m.yaml"]) { RedirectStandardError = true, Environment = { ["NOTIFY_SOCKET"] = "@" + name } };
 
         using var daemon = Process.Start(start)!;
         var standardError = await daemon.StandardError.ReadToEndAsync();
         await daemon.WaitForExitAsync();
 
         var buffer = new byte[1000];
-        Assert.Equal((ExitCode.Configuration, $"STATUS=failed to start: {standardError.TrimEnd()}"), (daemon.ExitCode, Encoding.UTF8.GetString(buffer, 0, listener.Receive(buffer))));
+        Assert.Equal(
+            (ExitCode.Configuration, $"STATUS=failed to start: {standardError.TrimEnd()}"),
+            (daemon.ExitCode, Encoding.UTF8.GetString(buffer, 0, listener.Receive(buffer))));
     }
 
     [Fact]
@@ -115,5 +122,6 @@ public sealed class CommandLineTests
         Assert.Null(new SystemdNotifier("@nobody", "10000000", "1", (_, _) => Assert.Fail("sent")).WatchdogFeedInterval);
 
     [Fact]
-    public void No_notification_is_sent_without_a_systemd_socket() => new SystemdNotifier(null, "1000", null, (_, _) => Assert.Fail("sent")).NotifyReady("x");
+    public void No_notification_is_sent_without_a_systemd_socket() =>
+        new SystemdNotifier(null, "1000", null, (_, _) => Assert.Fail("sent")).NotifyReady("x");
 }

@@ -8,7 +8,9 @@ namespace Membership.Daemon.Tests.Locks;
 /// <summary>Tests lock clients that use the local fast-path socket.</summary>
 public sealed class LockFastPathTests
 {
-    /// <summary>A client that disconnects without closing its session may still be using its locks, and is entitled to until its lease expires.</summary>
+    /// <summary>
+    /// A client that disconnects without closing its session may still be using its locks, and is entitled to until its lease expires.
+    /// </summary>
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
@@ -28,10 +30,16 @@ public sealed class LockFastPathTests
         await AcquireAsync(other);
 
         if (closesCleanly) Assert.Equal(StatusCode.OK, await WaitForStatusAsync(call));
-        else Assert.True(Stopwatch.GetElapsedTime(requestedAt) > leaseDuration, $"another client got the lock after {Stopwatch.GetElapsedTime(requestedAt)}, but the previous holder's lease was {leaseDuration}");
+        else
+            Assert.True(
+                Stopwatch.GetElapsedTime(requestedAt) > leaseDuration,
+                $"another client got the lock after {Stopwatch.GetElapsedTime(requestedAt)}, but the previous holder's lease was {leaseDuration}");
     }
 
-    /// <summary>The daemon's clock for delays is frozen in this test, so the call would never end if the daemon first waited for the client process to exit. During such a wait, the client's requests would go unanswered.</summary>
+    /// <summary>
+    /// The daemon's clock for delays is frozen in this test, so the call would never end if the daemon first waited for the client process
+    /// to exit. During such a wait, the client's requests would go unanswered.
+    /// </summary>
     [Theory]
     [InlineData(false, StatusCode.Aborted)]
     [InlineData(true, StatusCode.InvalidArgument)]
@@ -47,7 +55,8 @@ public sealed class LockFastPathTests
         Assert.Equal(code, (await Assert.ThrowsAsync<RpcException>(() => WaitForStatusAsync(call))).StatusCode);
     }
 
-    private static async Task<TestFastPathClient> ConnectFastPathAsync(InProcessDaemon daemon, AsyncDuplexStreamingCall<HoldRequest, HoldResponse> call)
+    private static async Task<TestFastPathClient> ConnectFastPathAsync(
+        InProcessDaemon daemon, AsyncDuplexStreamingCall<HoldRequest, HoldResponse> call)
     {
         Assert.True(await call.ResponseStream.MoveNext(CancellationToken.None).WaitAsync(InProcessCluster.WaitTimeout));
         var fastPath = await TestFastPathClient.ConnectAsync(daemon, call.ResponseStream.Current.Opened.Lane);
@@ -55,10 +64,14 @@ public sealed class LockFastPathTests
         return fastPath;
     }
 
-    /// <summary>Acquires the lock and keeps requesting lease time, as a client must do even while it waits. Returns when the last request was sent, and how long the lease lasts from that moment.</summary>
+    /// <summary>
+    /// Acquires the lock and keeps requesting lease time, as a client must do even while it waits. Returns when the last request was sent,
+    /// and how long the lease lasts from that moment.
+    /// </summary>
     private static async Task<(long Asked, TimeSpan Run)> AcquireAsync(TestFastPathClient fastPath)
     {
-        await fastPath.WriteAsync(new HoldRequest { Acquire = new LockAcquire { Request = 1, Name = "orders", Mode = LockMode.Exclusive } });
+        await fastPath.WriteAsync(
+            new HoldRequest { Acquire = new LockAcquire { Request = 1, Name = "orders", Mode = LockMode.Exclusive } });
         for (var isGranted = false; ; await Task.Delay(50))
         {
             var requestedAt = Stopwatch.GetTimestamp();
@@ -67,7 +80,9 @@ public sealed class LockFastPathTests
             if (response?.Granted is not null) (isGranted, response) = (true, await fastPath.NextResponseAsync(HoldResponse.Parser));
             Assert.NotNull(response?.Time);
             if (!isGranted) continue;
-            Assert.True(response.Time.RunMs > 0, "a client that is granted a lock must have lease time to use it, even in a ring that has just formed");
+            Assert.True(
+                response.Time.RunMs > 0,
+                "a client that is granted a lock must have lease time to use it, even in a ring that has just formed");
             return (requestedAt, TimeSpan.FromMilliseconds(response.Time.RunMs));
         }
     }

@@ -37,8 +37,12 @@ public sealed class CallMetricTests
         var (_, page) = await node.GetAsync("metrics");
 
         const string Service = "membership.v1.MembershipService";
-        Assert.Contains($"\nrpc_server_call_duration_seconds_count{{method=\"{Service}/GetStatus\",status=\"OK\"}} 2\n", page, StringComparison.Ordinal);
-        Assert.Contains($"\nrpc_server_call_duration_seconds_count{{method=\"{Service}/Multicast\",status=\"PERMISSION_DENIED\"}} 1\n", page, StringComparison.Ordinal);
+        Assert.Contains(
+            $"\nrpc_server_call_duration_seconds_count{{method=\"{Service}/GetStatus\",status=\"OK\"}} 2\n", page,
+            StringComparison.Ordinal);
+        Assert.Contains(
+            $"\nrpc_server_call_duration_seconds_count{{method=\"{Service}/Multicast\",status=\"PERMISSION_DENIED\"}} 1\n", page,
+            StringComparison.Ordinal);
         Assert.DoesNotContain($"duration_seconds_count{{method=\"{Service}/WatchViews\"", page, StringComparison.Ordinal);
         Assert.Contains($"\nrpc_server_call_active{{method=\"{Service}/WatchViews\"}} 1\n", page, StringComparison.Ordinal);
         Assert.Contains($"\nrpc_server_call_active{{method=\"{Service}/GetStatus\"}} 0\n", page, StringComparison.Ordinal);
@@ -71,8 +75,12 @@ public sealed class CallMetricTests
         await Assert.ThrowsAsync<RpcException>(() => refused.ResponseStream.MoveNext(CancellationToken.None).WaitAsync(WaitTimeout));
         Assert.True(spans.TryTake(out var denied, WaitTimeout));
 
-        Assert.Equal(("membership.v1.MembershipService/GetStatus", ActivityKind.Server, caller.SpanId), (succeeded.DisplayName, succeeded.Kind, succeeded.ParentSpanId));
-        Assert.Equal("rpc.system=grpc rpc.service=membership.v1.MembershipService rpc.method=GetStatus rpc.grpc.status_code=0", string.Join(' ', succeeded.TagObjects.Select(tag => $"{tag.Key}={tag.Value}")));
+        Assert.Equal(
+            ("membership.v1.MembershipService/GetStatus", ActivityKind.Server, caller.SpanId),
+            (succeeded.DisplayName, succeeded.Kind, succeeded.ParentSpanId));
+        Assert.Equal(
+            "rpc.system=grpc rpc.service=membership.v1.MembershipService rpc.method=GetStatus rpc.grpc.status_code=0",
+            string.Join(' ', succeeded.TagObjects.Select(tag => $"{tag.Key}={tag.Value}")));
         Assert.InRange(succeeded.Duration, TimeSpan.FromTicks(1), WaitTimeout);
         Assert.Equal((int)StatusCode.PermissionDenied, denied.GetTagItem("rpc.grpc.status_code"));
         Assert.Equal(ActivityStatusCode.Unset, denied.Status);   // a client error does not mark the server span as failed
@@ -94,7 +102,9 @@ public sealed class CallMetricTests
                 ended.TrySetResult();
             },
         };
-        await using (var server = await GrpcServer.StartAsync(new GrpcServerSettings { SocketPath = socket, Options = options }, map => map.MapGrpcService(new StubMembershipService()), CancellationToken.None))
+        await using (var server = await GrpcServer.StartAsync(
+            new GrpcServerSettings { SocketPath = socket, Options = options }, map => map.MapGrpcService(new StubMembershipService()),
+            CancellationToken.None))
         {
             using var channel = UnixChannel.Open(socket);
             using var watch = new MembershipService.MembershipServiceClient(channel).WatchViews(new WatchViewsRequest());
@@ -112,7 +122,9 @@ public sealed class CallMetricTests
     public async Task A_failed_write_to_the_state_directory_is_counted_and_the_disk_is_unhealthy()
     {
         await using var node = await TelemetryTestNode.StartAsync();
-        using var state = StateDirectory.Open(node.GetFilePath("disk"), acceptNewIdentity: false, onWriteFailed: node.Counters.RecordDiskError);   // a separate directory, so that the node's own stays intact
+        // A separate directory, so that the node's own stays intact.
+        using var state = StateDirectory.Open(
+            node.GetFilePath("disk"), acceptNewIdentity: false, onWriteFailed: node.Counters.RecordDiskError);
         var sink = new RecordingReservationSink();
         Directory.Delete(node.GetFilePath("disk"), recursive: true);
 
@@ -120,7 +132,9 @@ public sealed class CallMetricTests
         await sink.Failed.WaitAsync(WaitTimeout);
 
         Assert.Contains("\nmembership_disk_errors_total 1\n", (await node.GetAsync("metrics")).Text, StringComparison.Ordinal);
-        Assert.Contains("[-] disk: n1 failed to write to its state directory within the last minute", (await node.GetAsync("healthz?verbose")).Text, StringComparison.Ordinal);
+        Assert.Contains(
+            "[-] disk: n1 failed to write to its state directory within the last minute", (await node.GetAsync("healthz?verbose")).Text,
+            StringComparison.Ordinal);
     }
 
     [Theory]
@@ -137,7 +151,10 @@ public sealed class CallMetricTests
         var check = HealthChecks.Evaluate(node.Source.LastSnapshot, "keys_expiring");
 
         Assert.Equal(days is null, !page.Contains("\nmembership_certificate_left_seconds ", StringComparison.Ordinal));
-        if (days is { } whole) Assert.Contains(FormattableString.Invariant($"\nmembership_certificate_left_seconds {(whole * 86400) + 0.5}\n"), page, StringComparison.Ordinal);
+        if (days is { } whole)
+            Assert.Contains(
+                FormattableString.Invariant($"\nmembership_certificate_left_seconds {(whole * 86400) + 0.5}\n"), page,
+                StringComparison.Ordinal);
         Assert.Equal(isHealthy, check.IsHealthy);
         Assert.Contains(text, check.Detail, StringComparison.Ordinal);
     }
@@ -156,8 +173,13 @@ public sealed class CallMetricTests
     // Starts a server that records call metrics and denies Multicast to every caller.
     private static Task<GrpcServer> ServeAsync(TelemetryTestNode node)
     {
-        var options = new GrpcServerOptions { Authorize = context => context.Method.EndsWith("/Multicast", StringComparison.Ordinal) ? new Status(StatusCode.PermissionDenied, "no") : null };
+        var options = new GrpcServerOptions
+        {
+            Authorize = context =>
+                context.Method.EndsWith("/Multicast", StringComparison.Ordinal) ? new Status(StatusCode.PermissionDenied, "no") : null,
+        };
         return GrpcServer.StartAsync(
-            new GrpcServerSettings { SocketPath = node.GetFilePath("api.sock"), Options = node.Counters.Calls.Instrument(options) }, map => map.MapGrpcService(new StubMembershipService()), CancellationToken.None);
+            new GrpcServerSettings { SocketPath = node.GetFilePath("api.sock"), Options = node.Counters.Calls.Instrument(options) },
+            map => map.MapGrpcService(new StubMembershipService()), CancellationToken.None);
     }
 }

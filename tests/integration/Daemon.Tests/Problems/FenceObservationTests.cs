@@ -75,7 +75,8 @@ public sealed class FenceObservationTests
     }
 
     private static IEnumerable<Problem> DetectTimeoutProblems(KeeperFencingClient client, int offWithin) =>
-        ProblemDetectors.DetectAll(HealthyFacts with { Configuration = ConfigurationWithDevice(offWithin), LatePowerOffs = client.LatePowerOffs.DelaysByNode })
+        ProblemDetectors.DetectAll(
+            HealthyFacts with { Configuration = ConfigurationWithDevice(offWithin), LatePowerOffs = client.LatePowerOffs.DelaysByNode })
             .Where(static problem => problem.Id == "fence-timeout:n2");
 
     /// <summary>Executes a fence command for n2 against a fake keeper that responds after the given number of seconds.</summary>

@@ -24,13 +24,16 @@ public sealed class FenceProblemsTests
         var problem = Assert.Single(Detect(StateWithExclusiveResource()));
 
         Assert.Equal(("fence-missing:lab", ProblemLevel.Note), (problem.Id, problem.Level));
-        Assert.Equal("n1, n2 and n3 have no fence device and no usable watchdog. If one of them is lost, web stays blocked until an operator confirms that the node is down.", problem.Text);
+        Assert.Equal(
+            "n1, n2 and n3 have no fence device and no usable watchdog. If one of them is lost, web stays blocked until an operator confirms that the node is down.",
+            problem.Text);
     }
 
     [Fact]
     public void Missing_fencing_is_not_reported_with_a_device_a_watchdog_or_protocol_version_1()
     {
-        MachineState[] safe = [Machine(1) with { Watchdog = TimeSpan.FromSeconds(10) }, Machine(2, Capability(1)), Machine(3, Capability(1))];
+        MachineState[] safe =
+            [Machine(1) with { Watchdog = TimeSpan.FromSeconds(10) }, Machine(2, Capability(1)), Machine(3, Capability(1))];
 
         Assert.Empty(Detect(StateWithExclusiveResource(safe)));
         Assert.Empty(Detect(StateWithExclusiveResource(), protocolVersion: 1));
@@ -43,27 +46,38 @@ public sealed class FenceProblemsTests
 
         var problem = Assert.Single(Detect(ProblemFactsBuilder.CreateFailoverState() with { Machines = [unresponsive] }));
 
-        Assert.Equal(("fence-device:n2", ProblemLevel.Warning, "mbr fence test n2", "n1"), (problem.Id, problem.Level, problem.SuggestedCommand, problem.NodeToRunCommandOn));
+        Assert.Equal(
+            ("fence-device:n2", ProblemLevel.Warning, "mbr fence test n2", "n1"),
+            (problem.Id, problem.Level, problem.SuggestedCommand, problem.NodeToRunCommandOn));
         Assert.Equal("The fence devices of n2 do not respond to n1 and n3: no route to 10.0.9.12.", problem.Text);
-        Assert.Empty(Detect(ProblemFactsBuilder.CreateFailoverState() with { Machines = [unresponsive] }, isMissing: true));   // a missing node's BMC may have lost power too
+        // A missing node's BMC may have lost power too.
+        Assert.Empty(Detect(ProblemFactsBuilder.CreateFailoverState() with { Machines = [unresponsive] }, isMissing: true));
     }
 
     [Fact]
     public void One_unresponsive_device_among_several_is_reported_by_the_node_that_checked_it()
     {
-        var problem = Assert.Single(new ProblemFactsBuilder(3) { Resources = ProblemFactsBuilder.CreateFailoverState() with { Machines = [Machine(2, Capability(1))] } }.DetectProblems(static facts => facts with
-        {
-            Quorum = facts.Quorum! with { ProtocolVersion = 2 },   // the scenario always has a quorum state
-            UnresponsiveFenceDevices = new Dictionary<string, string> { ["n2"] = "fence_apc 10.0.9.2 has not answered in 10 s." },
-        }));
+        var problem = Assert.Single(
+            new ProblemFactsBuilder(3)
+            {
+                Resources = ProblemFactsBuilder.CreateFailoverState() with { Machines = [Machine(2, Capability(1))] },
+            }
+                .DetectProblems(static facts => facts with
+                {
+                    Quorum = facts.Quorum! with { ProtocolVersion = 2 },   // the scenario always has a quorum state
+                    UnresponsiveFenceDevices = new Dictionary<string, string> { ["n2"] = "fence_apc 10.0.9.2 has not answered in 10 s." },
+                }));
 
-        Assert.Equal(("fence-device:n2", true, "A fence device of n2 failed a check from n1: fence_apc 10.0.9.2 has not answered in 10 s."), (problem.Id, problem.IsObservedLocally, problem.Text));
+        Assert.Equal(
+            ("fence-device:n2", true, "A fence device of n2 failed a check from n1: fence_apc 10.0.9.2 has not answered in 10 s."),
+            (problem.Id, problem.IsObservedLocally, problem.Text));
     }
 
     [Fact]
     public void A_device_failure_from_before_a_reload_is_not_reported()
     {
-        var notAsked = KeyValuePair.Create(ProblemFactsBuilder.NodeIdAt(0), new PowerMeans(Second, MayShoot: true, Answers: true, Reason: ""));
+        var notAsked = KeyValuePair.Create(
+            ProblemFactsBuilder.NodeIdAt(0), new PowerMeans(Second, MayShoot: true, Answers: true, Reason: ""));
 
         Assert.Empty(DetectWithFaultyDevice(Machine(2, notAsked), isMissing: false));
     }
@@ -84,8 +98,15 @@ public sealed class FenceProblemsTests
 
         var problems = new ProblemFactsBuilder(2) { Resources = StateWithExclusiveResource() }.DetectProblems(facts => facts with
         {
-            Configuration = facts.Configuration with { Nodes = [.. facts.Configuration.Nodes.Select(node => node with { FencingLevels = [[device]] })] },
-            Quorum = facts.Quorum! with { ProtocolVersion = 2, Members = [new QuorumMember(ProblemFactsBuilder.NodeIdAt(0), 1, true), new QuorumMember(Second, 1, false)] },
+            Configuration = facts.Configuration with
+            {
+                Nodes = [.. facts.Configuration.Nodes.Select(node => node with { FencingLevels = [[device]] })],
+            },
+            Quorum = facts.Quorum! with
+            {
+                ProtocolVersion = 2,
+                Members = [new QuorumMember(ProblemFactsBuilder.NodeIdAt(0), 1, true), new QuorumMember(Second, 1, false)],
+            },
         });
 
         Assert.DoesNotContain(problems, static problem => problem.Id == "fence-missing:lab");
@@ -94,7 +115,9 @@ public sealed class FenceProblemsTests
     [Fact]
     public void Fencing_in_progress_is_reported_with_the_executing_node()
     {
-        var problem = Assert.Single(Detect(ProblemFactsBuilder.CreateFailoverState() with { Machines = [Machine(2, Capability(1)) with { Shooter = new NodeId(1) }] }, isMissing: true));
+        var problem = Assert.Single(Detect(
+            ProblemFactsBuilder.CreateFailoverState() with { Machines = [Machine(2, Capability(1)) with { Shooter = new NodeId(1) }] },
+            isMissing: true));
 
         Assert.Equal(("fence-running:n2", "n1 is fencing n2."), (problem.Id, problem.Text));
     }
@@ -109,7 +132,9 @@ public sealed class FenceProblemsTests
 
         var problem = Assert.Single(Detect(table, isMissing: true));
 
-        Assert.Equal(("machine-off:n2", ProblemLevel.Note, text, "mbr fence on n2"), (problem.Id, problem.Level, problem.Text, problem.SuggestedCommand));
+        Assert.Equal(
+            ("machine-off:n2", ProblemLevel.Note, text, "mbr fence on n2"),
+            (problem.Id, problem.Level, problem.Text, problem.SuggestedCommand));
         Assert.Empty(Detect(table with { Machines = [machine with { IsStarting = true }] }, isMissing: true));   // the node is booting
     }
 
@@ -119,7 +144,10 @@ public sealed class FenceProblemsTests
         var machine = Machine(2, Capability(1)) with { Shots = [new LogPosition(1, 1), new LogPosition(1, 2), new LogPosition(1, 3)] };
 
         Assert.Equal("fence-limit:n2", Assert.Single(Detect(ProblemFactsBuilder.CreateFailoverState() with { Machines = [machine] })).Id);
-        Assert.Equal("fence-running:n2", Assert.Single(Detect(ProblemFactsBuilder.CreateFailoverState() with { Machines = [machine with { IsWantedOff = true }] })).Id);   // the limit does not apply to fencing requested by an operator
+        // The limit does not apply to fencing requested by an operator.
+        Assert.Equal(
+            "fence-running:n2",
+            Assert.Single(Detect(ProblemFactsBuilder.CreateFailoverState() with { Machines = [machine with { IsWantedOff = true }] })).Id);
     }
 
     [Fact]
@@ -127,37 +155,59 @@ public sealed class FenceProblemsTests
     {
         IReadOnlyList<Problem> DetectWithTimeout(long milliseconds) => new ProblemFactsBuilder(3).DetectProblems(facts => facts with
         {
-            Configuration = facts.Configuration with { Nodes = [.. facts.Configuration.Nodes.Select(static node => node with { Watchdog = new WatchdogConfiguration("/dev/null", false) })] },
-            Keeper = new KeeperFacts(true, DaemonVersion.Text) { Watchdog = new KeeperEvent.WatchdogStatus(milliseconds, "softdog is kept by the kernel alone") },
+            Configuration = facts.Configuration with
+            {
+                Nodes =
+                [
+                    .. facts.Configuration.Nodes.Select(
+                        static node => node with { Watchdog = new WatchdogConfiguration("/dev/null", false) }),
+                ],
+            },
+            Keeper = new KeeperFacts(true, DaemonVersion.Text)
+            {
+                Watchdog = new KeeperEvent.WatchdogStatus(milliseconds, "softdog is kept by the kernel alone"),
+            },
         });
 
         var problem = Assert.Single(DetectWithTimeout(0));
 
-        Assert.Equal(("watchdog:n1", true, "The watchdog of n1 cannot be used for self-fencing: softdog is kept by the kernel alone."), (problem.Id, problem.IsObservedLocally, problem.Text));
+        Assert.Equal(
+            ("watchdog:n1", true, "The watchdog of n1 cannot be used for self-fencing: softdog is kept by the kernel alone."),
+            (problem.Id, problem.IsObservedLocally, problem.Text));
         Assert.Empty(DetectWithTimeout(10_000));
     }
 
     [Fact]
     public void Unconfirmed_power_off_asks_the_operator_to_check_the_host()
     {
-        var web = ProblemFactsBuilder.CreateResourceStatus(ResourceState.Blocked, null, "its power devices do not answer") with { LostWith = Second, NeedsOperator = true };
+        var web = ProblemFactsBuilder.CreateResourceStatus(
+            ResourceState.Blocked, null, "its power devices do not answer") with { LostWith = Second, NeedsOperator = true };
 
-        var problem = Assert.Single(Detect(ProblemFactsBuilder.CreateFailoverState(web) with { Machines = [Machine(2, Capability(1)) with { IsAwaited = true, NeedsOperator = true }] }, isMissing: true));
+        var problem = Assert.Single(Detect(
+            ProblemFactsBuilder.CreateFailoverState(web) with
+            {
+                Machines = [Machine(2, Capability(1)) with { IsAwaited = true, NeedsOperator = true }],
+            }, isMissing: true));
 
         Assert.Equal("mbr node confirm-down n2", problem.SuggestedCommand);
         Assert.StartsWith("Check the host of n2", problem.NextStep, StringComparison.Ordinal);
     }
 
     private static IReadOnlyList<Problem> DetectWithFaultyDevice(MachineState machine, bool isMissing) =>
-        new ProblemFactsBuilder(3) { Resources = ProblemFactsBuilder.CreateFailoverState() with { Machines = [machine] } }.DetectProblems(facts => facts with
-        {
-            Quorum = facts.Quorum! with { ProtocolVersion = 2, Members = [new QuorumMember(Second, 1, !isMissing)] },   // the scenario always has a quorum state
-            UnresponsiveFenceDevices = new Dictionary<string, string> { ["n2"] = "fence_apc says off" },
-        });
+        new ProblemFactsBuilder(3) { Resources = ProblemFactsBuilder.CreateFailoverState() with { Machines = [machine] } }
+            .DetectProblems(facts => facts with
+            {
+                // The scenario always has a quorum state.
+                Quorum = facts.Quorum! with { ProtocolVersion = 2, Members = [new QuorumMember(Second, 1, !isMissing)] },
+                UnresponsiveFenceDevices = new Dictionary<string, string> { ["n2"] = "fence_apc says off" },
+            });
 
-    private static MachineState Machine(int node, params KeyValuePair<NodeId, PowerMeans>[] capabilities) => new(ProblemFactsBuilder.NodeIdAt(node - 1), capabilities);
+    private static MachineState Machine(int node, params KeyValuePair<NodeId, PowerMeans>[] capabilities) =>
+        new(ProblemFactsBuilder.NodeIdAt(node - 1), capabilities);
 
-    private static KeyValuePair<NodeId, PowerMeans> Capability(int executor, string? failure = null) => KeyValuePair.Create(ProblemFactsBuilder.NodeIdAt(executor - 1), new PowerMeans(Second, true, failure is null, failure ?? "it is on"));
+    private static KeyValuePair<NodeId, PowerMeans> Capability(int executor, string? failure = null) =>
+        KeyValuePair.Create(
+            ProblemFactsBuilder.NodeIdAt(executor - 1), new PowerMeans(Second, true, failure is null, failure ?? "it is on"));
 
     private static FailoverState StateWithExclusiveResource(params MachineState[] machines)
     {
@@ -165,8 +215,10 @@ public sealed class FenceProblemsTests
         return ProblemFactsBuilder.CreateFailoverState(web with { Spec = web.Spec with { Exclusive = true } }) with { Machines = machines };
     }
 
-    private static IReadOnlyList<Problem> Detect(FailoverState state, bool isMissing = false, uint protocolVersion = 2) => new ProblemFactsBuilder(3) { Resources = state }.DetectProblems(facts => facts with
-    {
-        Quorum = facts.Quorum! with { ProtocolVersion = protocolVersion, Members = [new QuorumMember(Second, 1, !isMissing)] },   // the scenario always has a quorum state
-    });
+    private static IReadOnlyList<Problem> Detect(FailoverState state, bool isMissing = false, uint protocolVersion = 2) =>
+        new ProblemFactsBuilder(3) { Resources = state }.DetectProblems(facts => facts with
+        {
+            // The scenario always has a quorum state.
+            Quorum = facts.Quorum! with { ProtocolVersion = protocolVersion, Members = [new QuorumMember(Second, 1, !isMissing)] },
+        });
 }

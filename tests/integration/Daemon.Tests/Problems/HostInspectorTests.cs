@@ -10,7 +10,9 @@ public sealed class HostInspectorTests : IDisposable
 
     private readonly DirectoryInfo _directory = Directory.CreateTempSubdirectory("membership-look-");
 
-    /// <summary>The daemon may have reloaded the file between two inspections, so a stale result would be reported as a pending change.</summary>
+    /// <summary>
+    /// The daemon may have reloaded the file between two inspections, so a stale result would be reported as a pending change.
+    /// </summary>
     [Fact]
     public void Changed_configuration_file_is_seen_by_the_very_next_inspection()
     {
@@ -23,7 +25,10 @@ public sealed class HostInspectorTests : IDisposable
         File.WriteAllText(file, $"{Text}timing: fast\n");
 
         Assert.NotEqual(before, inspector.CollectFacts(active).ConfigurationText);
-        Assert.Equal(EffectiveConfiguration.Format(ConfigurationReader.ReadFile(file, "n1").Configuration!), inspector.CollectFacts(active).ConfigurationText);   // not null: the file is valid
+        // Not null: the file is valid.
+        Assert.Equal(
+            EffectiveConfiguration.Format(ConfigurationReader.ReadFile(file, "n1").Configuration!),
+            inspector.CollectFacts(active).ConfigurationText);
     }
 
     /// <summary>A CA rotation has two steps. The second step removes the old CA and does not change the node's certificate file.</summary>
@@ -32,8 +37,11 @@ public sealed class HostInspectorTests : IDisposable
     {
         var old = CertificateAuthority.Create("old", DateTimeOffset.UtcNow, TimeSpan.FromDays(5));
         var next = CertificateAuthority.Create("next", DateTimeOffset.UtcNow, TimeSpan.FromDays(300));
-        var nodeCertificate = Access.AccessControlTestServer.IssueCertificate(next, CertificateUse.Client, "n1", [], TimeSpan.FromDays(200));
-        var file = Write("m.yaml", $"{Text}  - {{ name: n2, id: 2, links: [\"127.0.0.2:5405\"] }}\nquorum: {{ witness: {{ address: \"127.0.0.1:5403\", algorithm: ffsplit, ca_file: ca.pem, certificate_file: node.pem, key_file: node.key }} }}\n");
+        var nodeCertificate = Access.AccessControlTestServer
+            .IssueCertificate(next, CertificateUse.Client, "n1", [], TimeSpan.FromDays(200));
+        var file = Write(
+            "m.yaml",
+            $"{Text}  - {{ name: n2, id: 2, links: [\"127.0.0.2:5405\"] }}\nquorum: {{ witness: {{ address: \"127.0.0.1:5403\", algorithm: ffsplit, ca_file: ca.pem, certificate_file: node.pem, key_file: node.key }} }}\n");
         Write("ca.pem", old.CertificatePem + next.CertificatePem);
         Write("node.pem", nodeCertificate.CertificatePem);
         Write("node.key", nodeCertificate.KeyPem);

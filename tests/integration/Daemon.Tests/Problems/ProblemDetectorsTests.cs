@@ -14,7 +14,12 @@ namespace Membership.Daemon.Tests.Problems;
 public sealed class ProblemDetectorsTests
 {
     [Fact]
-    public void Healthy_cluster_has_no_problems() => Assert.Empty(new ProblemFactsBuilder(3) { Resources = ProblemFactsBuilder.CreateFailoverState(ProblemFactsBuilder.CreateResourceStatus(ResourceState.Running)) }.DetectProblems());
+    public void Healthy_cluster_has_no_problems() =>
+        Assert.Empty(
+            new ProblemFactsBuilder(3)
+            {
+                Resources = ProblemFactsBuilder.CreateFailoverState(ProblemFactsBuilder.CreateResourceStatus(ResourceState.Running)),
+            }.DetectProblems());
 
     [Theory]
     [InlineData("", "node-lost:n3", "n3 is unreachable: probably the host is down or disconnected from the network.", "")]
@@ -29,14 +34,21 @@ public sealed class ProblemDetectorsTests
 
     [Fact]
     public void Node_removed_while_in_standby_is_not_reported() =>
-        Assert.Empty(new ProblemFactsBuilder(3) { Resources = ProblemFactsBuilder.CreateFailoverState(ProblemFactsBuilder.CreateResourceStatus(ResourceState.Running)) with { Standby = [ProblemFactsBuilder.NodeIdAt(4)] } }.DetectProblems());
+        Assert.Empty(
+            new ProblemFactsBuilder(3)
+            {
+                Resources = ProblemFactsBuilder.CreateFailoverState(
+                    ProblemFactsBuilder.CreateResourceStatus(ResourceState.Running)) with { Standby = [ProblemFactsBuilder.NodeIdAt(4)] },
+            }.DetectProblems());
 
     [Fact]
     public void Unresponsive_daemon_on_a_responding_host_is_reported_as_frozen()
     {
-        var problem = Assert.Single(new ProblemFactsBuilder(3) { ConnectedTripwires = NodeSet.FromPosition(2) }.MakeNodeUnreachable(3).DetectProblems());
+        var problem = Assert.Single(
+            new ProblemFactsBuilder(3) { ConnectedTripwires = NodeSet.FromPosition(2) }.MakeNodeUnreachable(3).DetectProblems());
 
-        Assert.Equal(("node-frozen:n3", "systemctl restart membershipd", "n3"), (problem.Id, problem.SuggestedCommand, problem.NodeToRunCommandOn));
+        Assert.Equal(
+            ("node-frozen:n3", "systemctl restart membershipd", "n3"), (problem.Id, problem.SuggestedCommand, problem.NodeToRunCommandOn));
     }
 
     [Fact]
@@ -50,7 +62,10 @@ public sealed class ProblemDetectorsTests
     [Fact]
     public void Peers_also_report_a_node_that_can_send_but_not_receive()
     {
-        var scenario = new ProblemFactsBuilder(3, self: 2).ChangePeerStatus(1, static peer => peer with { State = PeerState.OneWay, Hears = NodeSet.Empty, Links = [ProblemFactsBuilder.CreateLinkStatus(true, false)] }).ChangePeerStatus(3, static peer => peer with { Hears = peer.Hears.Without(0) });
+        var scenario = new ProblemFactsBuilder(3, self: 2)
+            .ChangePeerStatus(1, static peer =>
+                peer with { State = PeerState.OneWay, Hears = NodeSet.Empty, Links = [ProblemFactsBuilder.CreateLinkStatus(true, false)] })
+            .ChangePeerStatus(3, static peer => peer with { Hears = peer.Hears.Without(0) });
         (scenario.NodeStates[0], scenario.ReachableNodes) = ((NodeMembershipState.HeldOut, default), scenario.ReachableNodes.Without(0));
 
         Assert.Equal("node-deaf:n1", Assert.Single(scenario.DetectProblems()).Id);
@@ -60,33 +75,70 @@ public sealed class ProblemDetectorsTests
     [Fact]
     public void One_way_partition_has_the_same_problem_id_on_all_three_nodes()
     {
-        var receiver = new ProblemFactsBuilder(3).MakeNodeUnreachable(3).ChangePeerStatus(2, static peer => peer with { Hears = peer.Hears.With(2) });
-        var middle = new ProblemFactsBuilder(3, self: 2).ChangePeerStatus(1, static peer => peer with { Hears = peer.Hears.Without(2) }).ChangePeerStatus(3, static peer => peer with { Hears = peer.Hears.Without(0) });
+        var receiver = new ProblemFactsBuilder(3)
+            .MakeNodeUnreachable(3)
+            .ChangePeerStatus(2, static peer => peer with { Hears = peer.Hears.With(2) });
+        var middle = new ProblemFactsBuilder(3, self: 2)
+            .ChangePeerStatus(1, static peer => peer with { Hears = peer.Hears.Without(2) })
+            .ChangePeerStatus(3, static peer => peer with { Hears = peer.Hears.Without(0) });
         middle.NodeStates[2] = (NodeMembershipState.HeldOut, default);
-        var sender = new ProblemFactsBuilder(3, self: 3).ChangePeerStatus(1, static peer => peer with { State = PeerState.OneWay, Hears = peer.Hears.Without(2), Links = [ProblemFactsBuilder.CreateLinkStatus(true, false)] });
-        (sender.NodeStates[0], sender.NodeStates[1], sender.ReachableNodes) = ((NodeMembershipState.HeldOut, default), (NodeMembershipState.HeldOut, default), sender.ReachableNodes.Without(0));
+        var sender = new ProblemFactsBuilder(3, self: 3)
+            .ChangePeerStatus(
+                1,
+                static peer => peer with
+                {
+                    State = PeerState.OneWay,
+                    Hears = peer.Hears.Without(2),
+                    Links = [ProblemFactsBuilder.CreateLinkStatus(true, false)],
+                });
+        (sender.NodeStates[0], sender.NodeStates[1], sender.ReachableNodes) =
+            ((NodeMembershipState.HeldOut, default), (NodeMembershipState.HeldOut, default), sender.ReachableNodes.Without(0));
 
         Problem[] problems = [.. receiver.DetectProblems(), .. middle.DetectProblems(), .. sender.DetectProblems()];
 
         Assert.Equal(["node-unheard:n1-n3", "node-unheard:n1-n3", "node-unheard:n1-n3"], problems.Select(static problem => problem.Id));
-        Assert.Equal(["n1 receives no packets from n3, although n2 can reach both.", "n1 receives no packets from n3, but n3 receives packets from n1."], problems.Where(static problem => problem.IsObservedLocally).Select(static problem => problem.Text));
+        Assert.Equal(
+            [
+                "n1 receives no packets from n3, although n2 can reach both.",
+                "n1 receives no packets from n3, but n3 receives packets from n1.",
+            ],
+            problems.Where(static problem => problem.IsObservedLocally).Select(static problem => problem.Text));
     }
 
     [Fact]
     public void Node_with_a_different_key_is_reported_as_wrong_key_and_not_as_stopped()
     {
-        var scenario = new ProblemFactsBuilder(3).MakeNodeUnreachable(3, "left").ChangePeerStatus(3, static peer => peer with { TimeSinceKeyMismatch = TimeSpan.FromSeconds(1) });
+        var scenario = new ProblemFactsBuilder(3)
+            .MakeNodeUnreachable(3, "left")
+            .ChangePeerStatus(3, static peer => peer with { TimeSinceKeyMismatch = TimeSpan.FromSeconds(1) });
 
         Assert.Equal("wrong-key:n3", Assert.Single(scenario.DetectProblems()).Id);
-        Assert.Equal("wrong-key:n1", Assert.Single(scenario.MakeNodeUnreachable(2).ChangePeerStatus(2, static peer => peer with { TimeSinceKeyMismatch = TimeSpan.FromSeconds(1) }).DetectProblems()).Id);
+        Assert.Equal(
+            "wrong-key:n1",
+            Assert.Single(
+                scenario.MakeNodeUnreachable(2)
+                    .ChangePeerStatus(2, static peer => peer with { TimeSinceKeyMismatch = TimeSpan.FromSeconds(1) })
+                    .DetectProblems()).Id);
     }
 
     [Fact]
     public void Failed_redundant_link_has_the_same_problem_id_at_both_ends()
     {
-        static PeerStatus OneDown(PeerStatus peer) => peer with { Links = [ProblemFactsBuilder.CreateLinkStatus(true, true), ProblemFactsBuilder.CreateLinkStatus(false, false) with { Link = new LinkId(1) }] };
+        static PeerStatus OneDown(PeerStatus peer) =>
+            peer with
+            {
+                Links =
+                [
+                    ProblemFactsBuilder.CreateLinkStatus(true, true),
+                    ProblemFactsBuilder.CreateLinkStatus(false, false) with { Link = new LinkId(1) },
+                ],
+            };
 
-        Problem[] problems = [.. new ProblemFactsBuilder(2).ChangePeerStatus(2, OneDown).DetectProblems(), .. new ProblemFactsBuilder(2, self: 2).ChangePeerStatus(1, OneDown).DetectProblems()];
+        Problem[] problems =
+        [
+            .. new ProblemFactsBuilder(2).ChangePeerStatus(2, OneDown).DetectProblems(),
+            .. new ProblemFactsBuilder(2, self: 2).ChangePeerStatus(1, OneDown).DetectProblems(),
+        ];
 
         Assert.Equal(["link-down:B:n1-n2", "link-down:B:n1-n2"], problems.Select(static problem => problem.Id));
     }
@@ -98,7 +150,11 @@ public sealed class ProblemDetectorsTests
     [InlineData(ResourceState.Failed, "resource-down:web", ProblemLevel.Critical)]
     public void Resource_that_should_run_but_does_not_is_a_warning_or_critical(ResourceState state, string id, ProblemLevel level)
     {
-        var problem = Assert.Single(new ProblemFactsBuilder(3) { Resources = ProblemFactsBuilder.CreateFailoverState(ProblemFactsBuilder.CreateResourceStatus(state)) }.DetectProblems());
+        var problem = Assert.Single(
+            new ProblemFactsBuilder(3)
+            {
+                Resources = ProblemFactsBuilder.CreateFailoverState(ProblemFactsBuilder.CreateResourceStatus(state)),
+            }.DetectProblems());
 
         Assert.Equal((id, level), (problem.Id, problem.Level));
     }
@@ -106,11 +162,16 @@ public sealed class ProblemDetectorsTests
     [Fact]
     public void Failed_resource_is_reported_with_the_nodes_and_the_last_error()
     {
-        var failed = ProblemFactsBuilder.CreateResourceStatus(ResourceState.Failed, null, "it can run nowhere", (1, 4, "bind: address in use"), (2, 5, "no such file: /srv/data"));
+        var failed = ProblemFactsBuilder.CreateResourceStatus(
+            ResourceState.Failed, null, "it can run nowhere", (1, 4, "bind: address in use"), (2, 5, "no such file: /srv/data"));
 
-        var problem = Assert.Single(new ProblemFactsBuilder(3) { Resources = ProblemFactsBuilder.CreateFailoverState(failed) }.DetectProblems());
+        var problem = Assert.Single(
+            new ProblemFactsBuilder(3) { Resources = ProblemFactsBuilder.CreateFailoverState(failed) }.DetectProblems());
 
-        Assert.Equal(("web is not running on any node. It failed on n1 and n2. Last error on n2: no such file: /srv/data.", "mbr resource clear web"), (problem.Text, problem.SuggestedCommand));
+        Assert.Equal(
+            ("web is not running on any node. It failed on n1 and n2. Last error on n2: no such file: /srv/data.",
+                "mbr resource clear web"),
+            (problem.Text, problem.SuggestedCommand));
     }
 
     [Theory]
@@ -118,7 +179,12 @@ public sealed class ProblemDetectorsTests
     [InlineData(4, ProblemLevel.Warning)]
     public void Past_failures_are_a_note_and_become_a_warning_above_the_restart_limit(int count, ProblemLevel level)
     {
-        var problem = Assert.Single(new ProblemFactsBuilder(3) { Resources = ProblemFactsBuilder.CreateFailoverState(ProblemFactsBuilder.CreateResourceStatus(ResourceState.Running, 1, "", (2, count, "gone"))) }.DetectProblems());
+        var problem = Assert.Single(
+            new ProblemFactsBuilder(3)
+            {
+                Resources = ProblemFactsBuilder.CreateFailoverState(
+                    ProblemFactsBuilder.CreateResourceStatus(ResourceState.Running, 1, "", (2, count, "gone"))),
+            }.DetectProblems());
 
         Assert.Equal(("resource-failures:web", level), (problem.Id, problem.Level));
     }
@@ -126,50 +192,94 @@ public sealed class ProblemDetectorsTests
     [Fact]
     public void Suggested_command_unmasks_a_masked_unit_and_otherwise_only_clears_failures()
     {
-        Problem Detect(string reason) => Assert.Single(new ProblemFactsBuilder(3) { Resources = ProblemFactsBuilder.CreateFailoverState(ProblemFactsBuilder.CreateResourceStatus(ResourceState.Failed, null, "", (2, 4, reason)) is var failed ? failed with { Spec = failed.Spec with { Settings = "{\"unit\":\"web.service\"}" } } : failed) }.DetectProblems());
+        Problem Detect(string reason) =>
+            Assert.Single(
+                new ProblemFactsBuilder(3)
+                {
+                    Resources = ProblemFactsBuilder.CreateFailoverState(
+                        ProblemFactsBuilder.CreateResourceStatus(ResourceState.Failed, null, "", (2, 4, reason)) is var failed
+                            ? failed with { Spec = failed.Spec with { Settings = "{\"unit\":\"web.service\"}" } }
+                            : failed),
+                }.DetectProblems());
 
-        Assert.Equal(("systemctl unmask web.service && mbr resource clear web", "n2"), (Detect("Unit web.service is masked.").SuggestedCommand, Detect("Unit web.service is masked.").NodeToRunCommandOn));
+        Assert.Equal(
+            ("systemctl unmask web.service && mbr resource clear web", "n2"),
+            (Detect("Unit web.service is masked.").SuggestedCommand, Detect("Unit web.service is masked.").NodeToRunCommandOn));
         Assert.Equal(("mbr resource clear web", ""), (Detect("exit code 1").SuggestedCommand, Detect("exit code 1").NodeToRunCommandOn));
-        Assert.Contains("Find the cause in the journal on n2: journalctl -n 20 -u web.service.", Detect("exit code 1").NextStep, StringComparison.Ordinal);
+        Assert.Contains(
+            "Find the cause in the journal on n2: journalctl -n 20 -u web.service.", Detect("exit code 1").NextStep,
+            StringComparison.Ordinal);
     }
 
     [Fact]
     public void Differing_resources_sections_are_a_note_but_critical_if_none_is_active()
     {
-        ProblemLevel Detect(ulong section) => Assert.Single(new ProblemFactsBuilder(3) { Resources = ProblemFactsBuilder.CreateFailoverState() with { Differing = [ProblemFactsBuilder.NodeIdAt(1)], Section = section } }.DetectProblems()).Level;
+        ProblemLevel Detect(ulong section) =>
+            Assert.Single(
+                new ProblemFactsBuilder(3)
+                {
+                    Resources =
+                        ProblemFactsBuilder.CreateFailoverState() with { Differing = [ProblemFactsBuilder.NodeIdAt(1)], Section = section },
+                }.DetectProblems()).Level;
 
         Assert.Equal((ProblemLevel.Note, ProblemLevel.Critical), (Detect(7), Detect(0)));
     }
 
     [Fact]
     public void Resource_state_that_is_not_yet_synchronized_is_reported() =>
-        Assert.Equal("ring-forming:lab", Assert.Single(new ProblemFactsBuilder(3) { Resources = ProblemFactsBuilder.CreateFailoverState(ProblemFactsBuilder.CreateResourceStatus(ResourceState.Running)) with { IsPrimary = false } }.DetectProblems()).Id);
+        Assert.Equal(
+            "ring-forming:lab",
+            Assert.Single(
+                new ProblemFactsBuilder(3)
+                {
+                    Resources = ProblemFactsBuilder.CreateFailoverState(
+                        ProblemFactsBuilder.CreateResourceStatus(ResourceState.Running)) with { IsPrimary = false },
+                }.DetectProblems()).Id);
 
     [Fact]
     public void Keeper_scan_warnings_become_locally_observed_problems()
     {
-        ScanWarning[] warnings = [new("web-ip", "claimed", "another machine, aa:bb:cc:00:11:22, says that it has 10.0.0.100", ""), new("web", "starts-by-itself", "web.service is enabled at boot", "systemctl disable web.service")];
+        ScanWarning[] warnings =
+        [
+            new("web-ip", "claimed", "another machine, aa:bb:cc:00:11:22, says that it has 10.0.0.100", ""),
+            new("web", "starts-by-itself", "web.service is enabled at boot", "systemctl disable web.service"),
+        ];
 
-        var problems = new ProblemFactsBuilder(3).DetectProblems(facts => facts with { Keeper = new KeeperFacts(true, DaemonVersion.Text) { ScanWarnings = warnings } });
+        var problems = new ProblemFactsBuilder(3)
+            .DetectProblems(facts => facts with { Keeper = new KeeperFacts(true, DaemonVersion.Text) { ScanWarnings = warnings } });
 
-        Assert.Equal([("resource-elsewhere:web-ip", "", true), ("starts-by-itself:web:n1", "systemctl disable web.service", true)], problems.Select(static problem => (problem.Id, problem.SuggestedCommand, problem.IsObservedLocally)));
+        Assert.Equal(
+            [("resource-elsewhere:web-ip", "", true), ("starts-by-itself:web:n1", "systemctl disable web.service", true)],
+            problems.Select(static problem => (problem.Id, problem.SuggestedCommand, problem.IsObservedLocally)));
         Assert.Equal("web-ip on n1: another machine, aa:bb:cc:00:11:22, says that it has 10.0.0.100.", problems[0].Text);
     }
 
     [Fact]
     public void Resource_running_on_two_nodes_is_reported_with_both_nodes()
     {
-        var web = ProblemFactsBuilder.CreateResourceStatus(ResourceState.Running) with { Beside = [ProblemFactsBuilder.NodeIdAt(1)], MayRunOutside = true };
+        var web = ProblemFactsBuilder.CreateResourceStatus(ResourceState.Running) with
+        {
+            Beside = [ProblemFactsBuilder.NodeIdAt(1)],
+            MayRunOutside = true,
+        };
 
         var problems = new ProblemFactsBuilder(2) { Resources = ProblemFactsBuilder.CreateFailoverState(web) }.DetectProblems();
 
-        Assert.Equal(["web is also running on n2, where the cluster did not start it.", "Possible split brain: web may be running on both n1 and n2. They cannot reach each other, and split: serve-both allows both to run it."], problems.Select(static problem => problem.Text));
+        Assert.Equal(
+            [
+                "web is also running on n2, where the cluster did not start it.",
+                "Possible split brain: web may be running on both n1 and n2. They cannot reach each other, and split: serve-both allows both to run it."
+            ],
+            problems.Select(static problem => problem.Text));
     }
 
     [Fact]
     public void Hold_stop_and_standby_by_an_operator_are_notes()
     {
-        var table = ProblemFactsBuilder.CreateFailoverState(ProblemFactsBuilder.CreateResourceStatus(ResourceState.Stopped, null) with { IsStopped = true, IsHandsOff = true }) with { Standby = [ProblemFactsBuilder.NodeIdAt(1)] };
+        var table = ProblemFactsBuilder.CreateFailoverState(
+            ProblemFactsBuilder.CreateResourceStatus(
+                ResourceState.Stopped,
+                null) with { IsStopped = true, IsHandsOff = true }) with { Standby = [ProblemFactsBuilder.NodeIdAt(1)] };
 
         var problems = new ProblemFactsBuilder(3) { Resources = table }.DetectProblems();
 
@@ -179,12 +289,21 @@ public sealed class ProblemDetectorsTests
 
     [Fact]
     public void Operator_stop_in_progress_is_not_reported_as_stopped() =>
-        Assert.Equal(["resource-moving:web"], new ProblemFactsBuilder(3) { Resources = ProblemFactsBuilder.CreateFailoverState(ProblemFactsBuilder.CreateResourceStatus(ResourceState.Stopping) with { IsStopped = true }) }.DetectProblems().Select(static problem => problem.Id));
+        Assert.Equal(
+            ["resource-moving:web"],
+            new ProblemFactsBuilder(3)
+            {
+                Resources = ProblemFactsBuilder.CreateFailoverState(
+                    ProblemFactsBuilder.CreateResourceStatus(ResourceState.Stopping) with { IsStopped = true }),
+            }
+                .DetectProblems()
+                .Select(static problem => problem.Id));
 
     [Fact]
     public void Missing_keeper_is_reported_before_a_failover_needs_it()
     {
-        var table = ProblemFactsBuilder.CreateFailoverState(ProblemFactsBuilder.CreateResourceStatus(ResourceState.Running)) with { WithoutKeeper = [ProblemFactsBuilder.NodeIdAt(1)] };
+        var table = ProblemFactsBuilder.CreateFailoverState(
+            ProblemFactsBuilder.CreateResourceStatus(ResourceState.Running)) with { WithoutKeeper = [ProblemFactsBuilder.NodeIdAt(1)] };
 
         var problems = new ProblemFactsBuilder(3) { Resources = table }.DetectProblems();
 
@@ -196,9 +315,13 @@ public sealed class ProblemDetectorsTests
     [InlineData(40, true)]
     public void Keeper_that_is_unresponsive_for_too_long_is_critical(int seconds, bool isReported)
     {
-        var problems = new ProblemFactsBuilder(3).DetectProblems(facts => facts with { Keeper = new KeeperFacts(true, DaemonVersion.Text) { TimeSinceLastMessage = TimeSpan.FromSeconds(seconds) } });
+        var problems = new ProblemFactsBuilder(3)
+            .DetectProblems(facts =>
+                facts with { Keeper = new KeeperFacts(true, DaemonVersion.Text) { TimeSinceLastMessage = TimeSpan.FromSeconds(seconds) } });
 
-        Assert.Equal(isReported ? [("keeper-missing:n1", ProblemLevel.Critical, "systemctl restart membership-keeper")] : [], problems.Select(static problem => (problem.Id, problem.Level, problem.SuggestedCommand)));
+        Assert.Equal(
+            isReported ? [("keeper-missing:n1", ProblemLevel.Critical, "systemctl restart membership-keeper")] : [],
+            problems.Select(static problem => (problem.Id, problem.Level, problem.SuggestedCommand)));
     }
 
     [Fact]
@@ -206,7 +329,9 @@ public sealed class ProblemDetectorsTests
     {
         var error = new ConfigurationError("/etc/m.yaml", 7, 3, "timing", "is fats, not a profile.");
 
-        var problem = Assert.Single(new ProblemFactsBuilder(3).DetectProblems(facts => facts with { Host = HostFacts.Healthy with { ConfigurationError = error } }));
+        var problem = Assert.Single(
+            new ProblemFactsBuilder(3)
+                .DetectProblems(facts => facts with { Host = HostFacts.Healthy with { ConfigurationError = error } }));
 
         Assert.Equal(("file-mistake:n1", "mbr config check /etc/m.yaml"), (problem.Id, problem.SuggestedCommand));
         Assert.Contains("on line 7", problem.Text, StringComparison.Ordinal);
@@ -215,10 +340,14 @@ public sealed class ProblemDetectorsTests
     [Fact]
     public void Settings_that_need_a_restart_are_reported_by_the_affected_node()
     {
-        var nodeLocal = Assert.Single(new ProblemFactsBuilder(3).DetectProblems(facts => facts with { SettingsAwaitingRestart = ["nodes.n1.links"] }));
-        var clusterWide = Assert.Single(new ProblemFactsBuilder(3).DetectProblems(facts => facts with { SettingsAwaitingRestart = ["api.page", "ring.window"] }));
+        var nodeLocal = Assert.Single(
+            new ProblemFactsBuilder(3).DetectProblems(facts => facts with { SettingsAwaitingRestart = ["nodes.n1.links"] }));
+        var clusterWide = Assert.Single(
+            new ProblemFactsBuilder(3).DetectProblems(facts => facts with { SettingsAwaitingRestart = ["api.page", "ring.window"] }));
 
-        Assert.Equal(("restart-needed:n1", true, "systemctl restart membershipd", "n1"), (nodeLocal.Id, nodeLocal.IsObservedLocally, nodeLocal.SuggestedCommand, nodeLocal.NodeToRunCommandOn));
+        Assert.Equal(
+            ("restart-needed:n1", true, "systemctl restart membershipd", "n1"),
+            (nodeLocal.Id, nodeLocal.IsObservedLocally, nodeLocal.SuggestedCommand, nodeLocal.NodeToRunCommandOn));
         Assert.Contains("To apply ring.window, stop membershipd on all nodes", clusterWide.NextStep, StringComparison.Ordinal);
         Assert.Equal("", clusterWide.SuggestedCommand);
     }
@@ -237,7 +366,11 @@ public sealed class ProblemDetectorsTests
     [InlineData(2, -2, null)]
     public void Clock_skew_is_attributed_to_the_node_far_from_the_median(int second, int third, string? id)
     {
-        var clocks = new Dictionary<NodeId, TimeSpan> { [ProblemFactsBuilder.NodeIdAt(1)] = TimeSpan.FromSeconds(second), [ProblemFactsBuilder.NodeIdAt(2)] = TimeSpan.FromSeconds(third) };
+        var clocks = new Dictionary<NodeId, TimeSpan>
+        {
+            [ProblemFactsBuilder.NodeIdAt(1)] = TimeSpan.FromSeconds(second),
+            [ProblemFactsBuilder.NodeIdAt(2)] = TimeSpan.FromSeconds(third),
+        };
 
         Assert.Equal(id, new ProblemFactsBuilder(3).DetectProblems(facts => facts with { ClockOffsets = clocks }).SingleOrDefault()?.Id);
     }
@@ -245,7 +378,8 @@ public sealed class ProblemDetectorsTests
     [Fact]
     public void Nodes_of_different_versions_are_a_note()
     {
-        var problem = Assert.Single(new ProblemFactsBuilder(3).ChangePeerStatus(3, static peer => peer with { ProductVersion = "9.9" }).DetectProblems());
+        var problem = Assert.Single(
+            new ProblemFactsBuilder(3).ChangePeerStatus(3, static peer => peer with { ProductVersion = "9.9" }).DetectProblems());
 
         Assert.Equal((ProblemKind.MixedVersions, ProblemLevel.Note), (problem.Kind, problem.Level));
         Assert.Contains("n3 9.9", problem.Text, StringComparison.Ordinal);
@@ -256,5 +390,9 @@ public sealed class ProblemDetectorsTests
     [InlineData(10, ProblemLevel.Note)]
     [InlineData(100, null)]
     public void Certificate_is_reported_before_it_expires(int days, ProblemLevel? level) =>
-        Assert.Equal(level, new ProblemFactsBuilder(3).DetectProblems(facts => facts with { Host = HostFacts.Healthy with { WitnessCertificateLeft = TimeSpan.FromDays(days) } }).SingleOrDefault()?.Level);
+        Assert.Equal(
+            level,
+            new ProblemFactsBuilder(3)
+                .DetectProblems(facts => facts with { Host = HostFacts.Healthy with { WitnessCertificateLeft = TimeSpan.FromDays(days) } })
+                .SingleOrDefault()?.Level);
 }

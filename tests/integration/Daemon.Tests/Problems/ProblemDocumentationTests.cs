@@ -9,9 +9,13 @@ public sealed partial class ProblemDocumentationTests
     [Fact]
     public void Documentation_has_a_row_for_each_problem_kind_with_its_levels()
     {
-        var rows = Row().Matches(File.ReadAllText(Path.Combine(FindRepositoryRoot(), "docs", "operating", "problems.md"))).Select(static row => (row.Groups[1].Value, row.Groups[2].Value, row.Groups[3].Value));
+        var rows = Row()
+            .Matches(File.ReadAllText(Path.Combine(FindRepositoryRoot(), "docs", "operating", "problems.md")))
+            .Select(static row => (row.Groups[1].Value, row.Groups[2].Value, row.Groups[3].Value));
 
-        Assert.Equal(ProblemKind.All.Select(static kind => (kind.Name, kind.Name, string.Join(", ", kind.Levels).ToLowerInvariant())).Order(), rows.Order());
+        Assert.Equal(
+            ProblemKind.All.Select(static kind => (kind.Name, kind.Name, string.Join(", ", kind.Levels).ToLowerInvariant())).Order(),
+            rows.Order());
     }
 
     [GeneratedRegex("^\\| <a id=\"([a-z-]+)\"></a>`([a-z-]+)` \\| ([a-z, ]+) \\| [^|]+ \\| [^|]+ \\|$", RegexOptions.Multiline)]
@@ -20,7 +24,8 @@ public sealed partial class ProblemDocumentationTests
     private static string FindRepositoryRoot()
     {
         var folder = AppContext.BaseDirectory;
-        while (!File.Exists(Path.Combine(folder, "Membership.sln"))) folder = Path.GetDirectoryName(folder)!;   // the tests run inside the repository
+        // The tests run inside the repository.
+        while (!File.Exists(Path.Combine(folder, "Membership.sln"))) folder = Path.GetDirectoryName(folder)!;
         return folder;
     }
 }

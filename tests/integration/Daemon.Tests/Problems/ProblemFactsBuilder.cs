@@ -14,7 +14,9 @@ using Problem = Membership.Daemon.Problems.Problem;
 
 namespace Membership.Daemon.Tests.Problems;
 
-/// <summary>Builds the problem detectors' input: a cluster n1, n2, ... as seen from one node. The cluster is healthy until a test changes it.</summary>
+/// <summary>
+/// Builds the problem detectors' input: a cluster n1, n2, ... as seen from one node. The cluster is healthy until a test changes it.
+/// </summary>
 internal sealed class ProblemFactsBuilder
 {
     private readonly ClusterConfiguration _configuration;
@@ -27,8 +29,10 @@ internal sealed class ProblemFactsBuilder
     /// <param name="extraYaml">Additional lines for the configuration file.</param>
     public ProblemFactsBuilder(int nodes, int self = 1, string extraYaml = "")
     {
-        var list = string.Concat(Enumerable.Range(1, nodes).Select(id => $"  - {{ name: n{id}, id: {id}, links: [\"10.0.0.{id}:5405\"] }}\n"));
-        var result = ConfigurationReader.Read("m.yaml", Encoding.UTF8.GetBytes($"cluster: lab\nkey_file: k\n{extraYaml}nodes:\n{list}"), $"n{self}");
+        var list = string.Concat(
+            Enumerable.Range(1, nodes).Select(id => $"  - {{ name: n{id}, id: {id}, links: [\"10.0.0.{id}:5405\"] }}\n"));
+        var result = ConfigurationReader.Read(
+            "m.yaml", Encoding.UTF8.GetBytes($"cluster: lab\nkey_file: k\n{extraYaml}nodes:\n{list}"), $"n{self}");
         Assert.Empty(result.Errors.Select(static error => error.ToString()));
         _configuration = result.Configuration!;   // not null: there are no errors
         _current = new CurrentConfiguration(_configuration);
@@ -38,7 +42,10 @@ internal sealed class ProblemFactsBuilder
         ReachableNodes = _configuration.NodeTable.All;
         for (var position = 0; position < nodes; position++)
         {
-            if (position != _self) _peers[position] = new PeerStatus(NodeIdAt(position), default, DaemonVersion.Text, PeerState.Reachable, _configuration.NodeTable.All, [CreateLinkStatus(true, true)]);
+            if (position != _self)
+                _peers[position] = new PeerStatus(
+                    NodeIdAt(position), default, DaemonVersion.Text, PeerState.Reachable, _configuration.NodeTable.All,
+                    [CreateLinkStatus(true, true)]);
         }
     }
 
@@ -53,17 +60,22 @@ internal sealed class ProblemFactsBuilder
     public FailoverState? Resources { get; set; }
 
     public ProblemFacts Facts => new(
-        _configuration, _configuration.Nodes[_self], Ring, IsFresh: true, Quorum, Resources is null ? null : new ResourceSnapshot(Resources, 1, 0),
-        ProcessMetricsSnapshot.Capture(new DaemonCounters(TimeProvider.System), "k", "/"), new QuorumProtoMapper(_current, new ViewProtoMapper(_current)));
+        _configuration, _configuration.Nodes[_self], Ring, IsFresh: true, Quorum,
+        Resources is null ? null : new ResourceSnapshot(Resources, 1, 0),
+        ProcessMetricsSnapshot.Capture(new DaemonCounters(TimeProvider.System), "k", "/"),
+        new QuorumProtoMapper(_current, new ViewProtoMapper(_current)));
 
     private RingSnapshot Ring => new(
-        _configuration, new Instant(3_600_000_000_000), TotemState.Operational, null, Quorum, "", ReachableNodes, [.. _peers.Values], NodeStates, AbsenceReasons, [], new Dictionary<string, long>(), new Dictionary<string, long>())
+        _configuration, new Instant(3_600_000_000_000), TotemState.Operational, null, Quorum, "", ReachableNodes, [.. _peers.Values],
+        NodeStates, AbsenceReasons, [], new Dictionary<string, long>(), new Dictionary<string, long>())
     { ConnectedTripwires = ConnectedTripwires };
 
     private QuorumState Quorum => new(null, true, 3, 2, 3, "", [], 1, false, false, []) { ProtocolVersion = 1 };
 
     public static LinkStatus CreateLinkStatus(bool hears, bool heardByPeer) => new(
-        new LinkId(0), (hears, heardByPeer) switch { (true, true) => LinkState.Up, (false, false) => LinkState.Down, _ => LinkState.OneWay }, hears, heardByPeer, null, null, 0, null, new DurationHistogram().TakeSnapshot());
+        new LinkId(0),
+        (hears, heardByPeer) switch { (true, true) => LinkState.Up, (false, false) => LinkState.Down, _ => LinkState.OneWay }, hears,
+        heardByPeer, null, null, 0, null, new DurationHistogram().TakeSnapshot());
 
     /// <summary>Makes a node unreachable from all other nodes.</summary>
     public ProblemFactsBuilder MakeNodeUnreachable(int node, string absenceReason = "")
@@ -85,14 +97,22 @@ internal sealed class ProblemFactsBuilder
 
     /// <summary>Runs all problem detectors. Disk space problems are omitted, because they depend on the test host.</summary>
     public IReadOnlyList<Problem> DetectProblems(Func<ProblemFacts, ProblemFacts>? change = null) =>
-        [.. ProblemDetectors.DetectAll((change ?? (static facts => facts))(Facts)).Where(static problem => problem.Kind != ProblemKind.DiskFull && problem.Kind != ProblemKind.DiskLow)];
+        [
+            .. ProblemDetectors.DetectAll((change ?? (static facts => facts))(Facts))
+                .Where(static problem => problem.Kind != ProblemKind.DiskFull && problem.Kind != ProblemKind.DiskLow),
+        ];
 
     public static NodeId NodeIdAt(int position) => new((ushort)(position + 1));
 
     /// <summary>Creates the status of a systemd resource named web.</summary>
-    public static ResourceStatus CreateResourceStatus(ResourceState state, int? owner = 1, string reason = "it is so", params (int Node, int Count, string Reason)[] failures) => new(
+    public static ResourceStatus CreateResourceStatus(
+        ResourceState state, int? owner = 1, string reason = "it is so", params (int Node, int Count, string Reason)[] failures) => new(
         new ResourceSpec("web", "systemd", "{}"), state, owner is { } node ? NodeIdAt(node - 1) : null, null, reason, 1, false, false, null,
-        [.. failures.Select(static failure => KeyValuePair.Create(NodeIdAt(failure.Node - 1), new ResourceFailure(1, failure.Count, failure.Reason)))], [], null, false);
+        [
+            .. failures.Select(
+                static failure => KeyValuePair.Create(NodeIdAt(failure.Node - 1), new ResourceFailure(1, failure.Count, failure.Reason))),
+        ], [], null, false);
 
-    public static FailoverState CreateFailoverState(params ResourceStatus[] resources) => new(true, true, new LogPosition(1, 1), resources, [], [], [], []);
+    public static FailoverState CreateFailoverState(params ResourceStatus[] resources) =>
+        new(true, true, new LogPosition(1, 1), resources, [], [], [], []);
 }

@@ -84,14 +84,17 @@ public sealed class ProblemRegistryTests
         var (registry, other) = (new ProblemRegistry(N1, _time), new ProblemRegistry(N2, _time));
         registry.ReceiveReport(N2, other.BuildReport([DiskFullProblem("n3", "at first hand")])!);
 
-        Assert.Equal("at first hand", Assert.Single(registry.RebuildProblemList([DiskFullProblem("n3", "only concluded") with { IsObservedLocally = false }])).Text);
+        Assert.Equal(
+            "at first hand",
+            Assert.Single(registry.RebuildProblemList([DiskFullProblem("n3", "only concluded") with { IsObservedLocally = false }])).Text);
     }
 
     [Fact]
     public void Problem_becomes_critical_after_its_time_limit()
     {
         var registry = new ProblemRegistry(N1, _time);
-        var slow = new Problem(ProblemKind.ResourceMoving, "web", "web is being started.", "Wait.") { CriticalAfter = TimeSpan.FromMinutes(1) };
+        var slow =
+            new Problem(ProblemKind.ResourceMoving, "web", "web is being started.", "Wait.") { CriticalAfter = TimeSpan.FromMinutes(1) };
 
         Assert.Equal(ProblemLevel.Warning, Assert.Single(registry.RebuildProblemList([slow])).Level);
         _time.Advance(TimeSpan.FromMinutes(1));
@@ -117,7 +120,13 @@ public sealed class ProblemRegistryTests
     [Fact]
     public void Text_from_other_nodes_is_sanitized_and_truncated()
     {
-        var report = new ProblemReport { Problems = { new V1.Problem { Id = "x:\u001b[2J", Text = new string('a', 5000), Command = "true\nrm -r /", Level = ProblemLevel.Note } } };
+        var report = new ProblemReport
+        {
+            Problems =
+            {
+                new V1.Problem { Id = "x:\u001b[2J", Text = new string('a', 5000), Command = "true\nrm -r /", Level = ProblemLevel.Note },
+            },
+        };
         var registry = new ProblemRegistry(N1, _time);
 
         registry.ReceiveReport(N2, report.ToByteArray());
@@ -139,7 +148,10 @@ public sealed class ProblemRegistryTests
         registry.Hide("disk-full:n2", TimeSpan.Zero);
         other.ReceiveReport(N1, registry.BuildReport([])!);
 
-        Assert.Equal((0, 0), (Assert.Single(registry.RebuildProblemList([])).HiddenMs, Assert.Single(other.RebuildProblemList([DiskFullProblem("n2", "full")])).HiddenMs));
+        Assert.Equal(
+            (0, 0),
+            (Assert.Single(registry.RebuildProblemList([])).HiddenMs,
+                Assert.Single(other.RebuildProblemList([DiskFullProblem("n2", "full")])).HiddenMs));
     }
 
     [Fact]
@@ -149,7 +161,8 @@ public sealed class ProblemRegistryTests
         var registry = new ProblemRegistry(N1, _time);
         registry.RebuildProblemList([DiskFullProblem("n1", "full")]);
         registry.Hide("disk-full:n1", TimeSpan.FromHours(8));
-        new HiddenProblemsFile(directory.FullName, () => Assert.Fail("the hidden problems file cannot be written")).SaveIfChanged(registry.HiddenEntries);
+        new HiddenProblemsFile(directory.FullName, () => Assert.Fail("the hidden problems file cannot be written"))
+            .SaveIfChanged(registry.HiddenEntries);
 
         var next = new ProblemRegistry(N1, _time);
         next.RestoreHidden(new HiddenProblemsFile(directory.FullName, () => Assert.Fail("the hidden problems file cannot be read")).Read());
@@ -169,5 +182,6 @@ public sealed class ProblemRegistryTests
         Assert.Equal("report-unreadable:2", Assert.Single(registry.RebuildProblemList([])).Id);
     }
 
-    private static Problem DiskFullProblem(string node, string text) => new(ProblemKind.DiskFull, node, text, "Make room.") { IsObservedLocally = true };
+    private static Problem DiskFullProblem(string node, string text) =>
+        new(ProblemKind.DiskFull, node, text, "Make room.") { IsObservedLocally = true };
 }

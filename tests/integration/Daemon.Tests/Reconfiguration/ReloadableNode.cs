@@ -15,7 +15,10 @@ using Membership.Quorum;
 
 namespace Membership.Daemon.Tests.Reconfiguration;
 
-/// <summary>A test node that follows its configuration file as the daemon does. It uses real loopback sockets and a state directory that survives a restart, and has no clients.</summary>
+/// <summary>
+/// A test node that follows its configuration file as the daemon does. It uses real loopback sockets and a state directory that survives a
+/// restart, and has no clients.
+/// </summary>
 internal sealed class ReloadableNode : IAsyncDisposable
 {
     private static readonly ClusterKey[] Keys = [new(1, true, SHA256.HashData("k"u8))];
@@ -38,14 +41,29 @@ internal sealed class ReloadableNode : IAsyncDisposable
         ActiveConfiguration.Value = CommittedConfigurationApplier.ResolveStartupConfiguration(configuration, _state.QuorumRecord, out _);
         var incarnation = new IncarnationId((ulong)Random.Shared.NextInt64(), (ulong)Random.Shared.NextInt64());
         _records = new RingEventStores(
-            new DeliveryLog(), _views, new QuorumHistory(_views), new PendingChanges(), new GroupEventRouter(self.Id, new GroupEventLog()), new ReceiptTable(configuration.Ring.MessageBytesMax), new NodeStateTracker(self.Id));
+            new DeliveryLog(), _views, new QuorumHistory(_views), new PendingChanges(), new GroupEventRouter(self.Id, new GroupEventLog()),
+            new ReceiptTable(configuration.Ring.MessageBytesMax), new NodeStateTracker(self.Id));
         var start = new NodeStartOptions(
-            ActiveConfiguration.Value.CreateLinkOptions(self.Id, Keys), ActiveConfiguration.Value.CreateTotemOptions(self.Id), configuration.CreateQuorumOptions(self.Id), _state.QuorumRecord, ClusterConfiguration.CreateGroupOptions(self.Id), incarnation, _state.RingSequence, _state.RingSequence, self.Id.Value)
-        { ConfigurationText = ConfigurationDigest.ToCanonicalText(configuration), Resources = configuration.Resources, PersistedTables = _state.Tables };
-        var options = new RingHostOptions { Peers = [.. ActiveConfiguration.Value.Nodes.Select(static node => new RingPeer(node.Id, node.Links))], Self = self.Id, TripwireRetryInterval = configuration.Timing.LinkDownTimeout };
-        Host = RingHost.Start(options, start, new AesGcmSuite(), new RingObserver(self.Id, incarnation.ShortId, _records, _ => { }, configuration: _signals), _state);
+            ActiveConfiguration.Value.CreateLinkOptions(self.Id, Keys), ActiveConfiguration.Value.CreateTotemOptions(self.Id),
+            configuration.CreateQuorumOptions(self.Id), _state.QuorumRecord, ClusterConfiguration.CreateGroupOptions(self.Id), incarnation,
+            _state.RingSequence, _state.RingSequence, self.Id.Value)
+        {
+            ConfigurationText = ConfigurationDigest.ToCanonicalText(configuration),
+            Resources = configuration.Resources,
+            PersistedTables = _state.Tables,
+        };
+        var options = new RingHostOptions
+        {
+            Peers = [.. ActiveConfiguration.Value.Nodes.Select(static node => new RingPeer(node.Id, node.Links))],
+            Self = self.Id,
+            TripwireRetryInterval = configuration.Timing.LinkDownTimeout,
+        };
+        Host = RingHost.Start(
+            options, start, new AesGcmSuite(), new RingObserver(self.Id, incarnation.ShortId, _records, _ => { }, configuration: _signals),
+            _state);
         Reload = new ConfigurationReloader(Host, configuration, name, Keys, ActiveConfiguration);
-        var follower = new CommittedConfigurationApplier(Host, configuration, self, ActiveConfiguration, Reload, _signals, _ => { }, new RecordingLog());
+        var follower = new CommittedConfigurationApplier(
+            Host, configuration, self, ActiveConfiguration, Reload, _signals, _ => { }, new RecordingLog());
         _signals.NotifyChanged();
         _loops = [follower.RunAsync(_shutdown.Token), new ReloadLoop(_signals, Reload, new RecordingLog()).RunAsync(_shutdown.Token)];
     }
@@ -57,7 +75,8 @@ internal sealed class ReloadableNode : IAsyncDisposable
     public ConfigurationReloader Reload { get; }
 
     /// <summary>The ids of the members of the node's current view, in ascending order.</summary>
-    public IReadOnlyList<int> ViewMemberIds => [.. (_views.LastRegularView?.View.Members ?? []).Select(static member => (int)member.Node.Value).Order()];
+    public IReadOnlyList<int> ViewMemberIds =>
+        [.. (_views.LastRegularView?.View.Members ?? []).Select(static member => (int)member.Node.Value).Order()];
 
     /// <summary>Requests a configuration reload, as SIGHUP does.</summary>
     public void RequestReload() => _signals.RequestReload();
@@ -65,12 +84,14 @@ internal sealed class ReloadableNode : IAsyncDisposable
     /// <summary>Returns the response that <c>mbr config diff</c> would get from this node.</summary>
     public async Task<V1.GetConfigurationResponse> GetConfigurationResponseAsync()
     {
-        var (configuration, resources) = await Host.QueryAsync(static ring => (ring.Node.Configuration, ring.Node.Resources), CancellationToken.None);
+        var (configuration, resources) = await Host.QueryAsync(
+            static ring => (ring.Node.Configuration, ring.Node.Resources), CancellationToken.None);
         return new ConfigurationProtoMapper(ActiveConfiguration, _views, Reload).ToProto(configuration, resources);
     }
 
     /// <summary>Returns this node's view of the cluster's active configuration.</summary>
-    public Task<ClusterConfigurationState> GetConfigurationStateAsync() => Host.QueryAsync(static ring => ring.Node.Configuration, CancellationToken.None);
+    public Task<ClusterConfigurationState> GetConfigurationStateAsync() =>
+        Host.QueryAsync(static ring => ring.Node.Configuration, CancellationToken.None);
 
     /// <summary>Returns this node's view of the resource state.</summary>
     public Task<FailoverState> GetResourcesAsync() => Host.QueryAsync(static ring => ring.Node.Resources, CancellationToken.None);

@@ -4,7 +4,10 @@ using Membership.Daemon.Configuration;
 
 namespace Membership.Daemon.Tests.Reconfiguration;
 
-/// <summary>Tests configuration changes in a running cluster: a reload, followed by a rolling restart. No running node may be lost, and all nodes must report the same state of the configuration files.</summary>
+/// <summary>
+/// Tests configuration changes in a running cluster: a reload, followed by a rolling restart. No running node may be lost, and all nodes
+/// must report the same state of the configuration files.
+/// </summary>
 [Collection(NonParallelCollection.Name)]
 public sealed class RollingReconfigurationTests : IAsyncLifetime
 {
@@ -14,13 +17,16 @@ public sealed class RollingReconfigurationTests : IAsyncLifetime
     private readonly int _port = FreePorts.AllocateEndpoint(IPAddress.Loopback).Port;
     private readonly ReloadableNode?[] _nodes = new ReloadableNode?[3];
 
-    /// <summary>Each letter is a network, and each word lists a node's links. One word applies to all nodes; three words apply to n1, n2 and n3.</summary>
+    /// <summary>
+    /// Each letter is a network, and each word lists a node's links. One word applies to all nodes; three words apply to n1, n2 and n3.
+    /// </summary>
     [Theory]
     [InlineData("A", "A A C", 1, 2, 3)]
     [InlineData("A", "C D A", 2, 3, 1)]
     [InlineData("A", "BA", 1, 2, 3)]
     [InlineData("AB", "B", 3, 2, 1)]
-    public async Task Running_node_is_reached_at_its_old_address_until_it_restarts_with_the_new_file(string before, string after, params int[] order)
+    public async Task Running_node_is_reached_at_its_old_address_until_it_restarts_with_the_new_file(
+        string before, string after, params int[] order)
     {
         WriteConfigurations(before, 1, 2, 3);
         foreach (var node in order) Start(node);
@@ -28,8 +34,11 @@ public sealed class RollingReconfigurationTests : IAsyncLifetime
 
         WriteConfigurations(after, 1, 2, 3);
         foreach (var node in _nodes) node!.RequestReload();   // not null: all nodes are running
-        var text = ConfigurationDigest.ToCanonicalText(ConfigurationReader.ReadFile(GetFilePath(1), null).Configuration!);   // not null: this test wrote a valid file
-        await WaitOnAllNodesAsync(async node => (await node.GetConfigurationStateAsync()).Active.ClusterConfigurationText == text, "the new configuration is active");
+        // Not null: this test wrote a valid file.
+        var text = ConfigurationDigest.ToCanonicalText(ConfigurationReader.ReadFile(GetFilePath(1), null).Configuration!);
+        await WaitOnAllNodesAsync(
+            async node => (await node.GetConfigurationStateAsync()).Active.ClusterConfigurationText == text,
+            "the new configuration is active");
         await Task.Delay(TimingConfiguration.Fast.MaxFailureDetectionTime);   // long enough for a lost node to be removed from the view
         await WaitForFullViewAsync();
 
@@ -62,20 +71,33 @@ public sealed class RollingReconfigurationTests : IAsyncLifetime
         AddResource("1", 1, 2, 3);
         for (var node = 1; node <= 3; node++) Start(node);
         await WaitForFullViewAsync();
-        await WaitOnAllNodesAsync(static async node => (await node.GetResourcesAsync()).Section != 0, "the resources section is active");   // Settled would not do: it is also true for a node that is alone
+        // Settled would not do: it is also true for a node that is alone.
+        await WaitOnAllNodesAsync(static async node => (await node.GetResourcesAsync()).Section != 0, "the resources section is active");
 
         WriteConfigurations("A", 2);
         AddResource("2", 2);
         _nodes[1]!.RequestReload();   // not null: the node is running
-        await WaitOnAllNodesAsync(static async node => await node.GetConfigurationResponseAsync() is { Settled: false } response && response.Files.Where(static file => file.State != V1.NodeFileState.InForce).Select(static file => file.Name).SequenceEqual(["n2"]) && response.State.Contains("n2", StringComparison.Ordinal), "n2 is reported with a different resources section");
+        await WaitOnAllNodesAsync(
+            static async node => await node.GetConfigurationResponseAsync() is { Settled: false } response
+                && response.Files.Where(static file => file.State != V1.NodeFileState.InForce)
+                    .Select(static file => file.Name)
+                    .SequenceEqual(["n2"])
+                && response.State.Contains("n2", StringComparison.Ordinal),
+            "n2 is reported with a different resources section");
 
         WriteConfigurations("A", 1, 3);
         AddResource("2", 1, 3);
-        Assert.Equal(["resources.web"], (await _nodes[0]!.Reload.RunAsync(apply: false, CancellationToken.None)).Differences.Select(static difference => difference.What));   // not null: the node is running
+        // Not null: the node is running.
+        Assert.Equal(
+            ["resources.web"],
+            (await _nodes[0]!.Reload.RunAsync(apply: false, CancellationToken.None)).Differences
+                .Select(static difference => difference.What));
         _nodes[0]!.RequestReload();
         _nodes[2]!.RequestReload();
         await WaitOnAllNodesAsync(static async node => (await node.GetConfigurationResponseAsync()).Settled, "all nodes have the new file");
-        await WaitOnAllNodesAsync(static async node => (await node.Reload.RunAsync(apply: false, CancellationToken.None)).Differences.Count == 0, "no file differs from the active configuration");
+        await WaitOnAllNodesAsync(
+            static async node => (await node.Reload.RunAsync(apply: false, CancellationToken.None)).Differences.Count == 0,
+            "no file differs from the active configuration");
     }
 
     public Task InitializeAsync() => Task.CompletedTask;
@@ -101,15 +123,19 @@ public sealed class RollingReconfigurationTests : IAsyncLifetime
         var linksByNode = links.Split(' ');
         var nodes = Enumerable.Range(1, 3).Select(node => string.Create(CultureInfo.InvariantCulture,
             $"  - {{ name: n{node}, id: {node}, links: [{string.Join(", ", linksByNode[linksByNode.Length == 1 ? 0 : node - 1].Select(network => $"\"127.0.{network - 'A'}.{node}:{_port}\""))}] }}"));
-        foreach (var file in files) File.WriteAllText(GetFilePath(file), $"cluster: web\nkey_file: k\ntiming: fast\nnodes:\n{string.Join('\n', nodes)}\n");
+        foreach (var file in files)
+            File.WriteAllText(GetFilePath(file), $"cluster: web\nkey_file: k\ntiming: fast\nnodes:\n{string.Join('\n', nodes)}\n");
     }
 
     private void AddResource(string argument, params int[] files)
     {
-        foreach (var file in files) File.AppendAllText(GetFilePath(file), $"resources: [{{ name: web, type: process, command: [/usr/bin/sleep, \"{argument}\"] }}]\n");
+        foreach (var file in files)
+            File.AppendAllText(
+                GetFilePath(file), $"resources: [{{ name: web, type: process, command: [/usr/bin/sleep, \"{argument}\"] }}]\n");
     }
 
-    private Task WaitForFullViewAsync() => WaitOnAllNodesAsync(static node => Task.FromResult(node.ViewMemberIds.SequenceEqual([1, 2, 3])), "all three nodes are in one view");
+    private Task WaitForFullViewAsync() =>
+        WaitOnAllNodesAsync(static node => Task.FromResult(node.ViewMemberIds.SequenceEqual([1, 2, 3])), "all three nodes are in one view");
 
     private async Task WaitOnAllNodesAsync(Func<ReloadableNode, Task<bool>> condition, string description)
     {
@@ -118,7 +144,9 @@ public sealed class RollingReconfigurationTests : IAsyncLifetime
         {
             while (!await condition(node))
             {
-                Assert.True(TimeProvider.System.GetElapsedTime(start) < WaitTimeout, $"timed out after {WaitTimeout} waiting until {description}; {string.Join("; ", _nodes.Select(static each => $"[{string.Join(',', each?.ViewMemberIds ?? [])}]"))}");
+                Assert.True(
+                    TimeProvider.System.GetElapsedTime(start) < WaitTimeout,
+                    $"timed out after {WaitTimeout} waiting until {description}; {string.Join("; ", _nodes.Select(static each => $"[{string.Join(',', each?.ViewMemberIds ?? [])}]"))}");
                 await Task.Delay(TimeSpan.FromMilliseconds(5), TimeProvider.System);
             }
         }

@@ -21,7 +21,8 @@ public sealed class ConfirmedDownStoreTests : IDisposable
     {
         using (var store = new ConfirmedDownStore(StoreFile, ConfirmedDownStore.GetHostBootId())) store.Save([First, Third]);
 
-        using (var next = new ConfirmedDownStore(StoreFile, ConfirmedDownStore.GetHostBootId())) Assert.Equal([First, Third], next.RecoveredConfirmations);
+        using (var next = new ConfirmedDownStore(StoreFile, ConfirmedDownStore.GetHostBootId()))
+            Assert.Equal([First, Third], next.RecoveredConfirmations);
         using var later = new ConfirmedDownStore(StoreFile, ConfirmedDownStore.GetHostBootId());
         Assert.Empty(later.RecoveredConfirmations);   // the second daemon did not save the confirmations again
     }
@@ -58,7 +59,8 @@ public sealed class ConfirmedDownStoreTests : IDisposable
         using (var store = new ConfirmedDownStore(StoreFile, ConfirmedDownStore.GetHostBootId())) store.Save([First]);
         var lease = LeasePage.Create(Path.Combine(_directory.FullName, "lease"));
         lease.WriteDeadline(isLeaseValid ? long.MaxValue : 1);
-        using var feed = new ResourceOutputRouter(lease, confirmedDown: new ConfirmedDownStore(StoreFile, ConfirmedDownStore.GetHostBootId()));
+        using var feed =
+            new ResourceOutputRouter(lease, confirmedDown: new ConfirmedDownStore(StoreFile, ConfirmedDownStore.GetHostBootId()));
 
         Assert.Equal(isLeaseValid ? [First] : [], feed.TakeRecoveredConfirmations());
         Assert.Empty(feed.TakeRecoveredConfirmations());

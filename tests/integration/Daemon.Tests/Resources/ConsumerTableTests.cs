@@ -4,7 +4,9 @@ using Membership.V1;
 
 namespace Membership.Daemon.Tests.Resources;
 
-/// <summary>Tests clients that serve the consumer resource "report" on one node with a lease of one second. All times are in milliseconds.</summary>
+/// <summary>
+/// Tests clients that serve the consumer resource "report" on one node with a lease of one second. All times are in milliseconds.
+/// </summary>
 public sealed class ConsumerTableTests : IConsumerEffects
 {
     private const long Millisecond = 1_000_000;
@@ -66,7 +68,9 @@ public sealed class ConsumerTableTests : IConsumerEffects
         AdvanceTime(LeaseMs);
         Start(8);
 
-        Assert.Equal(["offered report", "failed 7: the disk is full", "failed 8 on lease expiry: was not started: this node's lease has expired"], _events);
+        Assert.Equal(
+            ["offered report", "failed 7: the disk is full", "failed 8 on lease expiry: was not started: this node's lease has expired"],
+            _events);
         Assert.Empty(TakeResponses(_client));
     }
 
@@ -152,7 +156,8 @@ public sealed class ConsumerTableTests : IConsumerEffects
         RequestLeaseRenewal(reconnected, 7, sent: 1);
         _table.AdoptRecoveredResources();
         RequestLeaseRenewal(reconnected, 7, sent: 2);
-        Assert.Equal(["time 7 sent 1: 400, 500", "time 7 sent 2: 900, 1000"], TakeResponses(reconnected));   // the granted time is extended only after the node has adopted the resource
+        // The granted time is extended only after the node has adopted the resource.
+        Assert.Equal(["time 7 sent 1: 400, 500", "time 7 sent 2: 900, 1000"], TakeResponses(reconnected));
 
         _table = new ConsumerResourceTable(this, _persisted, before * Millisecond);
         AdvanceTime((LeaseMs / 2) + MarginMs);
@@ -230,17 +235,20 @@ public sealed class ConsumerTableTests : IConsumerEffects
     void IConsumerEffects.NotifyNode(KeeperEvent keeperEvent) => _events.Add(keeperEvent switch
     {
         KeeperEvent.Running running => $"running {running.Hold}",
-        KeeperEvent.Stopped stopped => $"{(stopped.Failed ? "failed" : "stopped")} {stopped.Hold}{(stopped.LeaseEnded ? " on lease expiry" : "")}: {stopped.Reason}",
+        KeeperEvent.Stopped stopped =>
+            $"{(stopped.Failed ? "failed" : "stopped")} {stopped.Hold}{(stopped.LeaseEnded ? " on lease expiry" : "")}: {stopped.Reason}",
         _ => $"{keeperEvent}",
     });
 
     void IConsumerEffects.OnOffered(string name) => _events.Add($"offered {name}");
 
-    private void Start(ulong hold, long stopTimeout = 60_000) => _table.Start(new KeeperCommand.Start("report", hold, "consumer", "{}", stopTimeout), Time);
+    private void Start(ulong hold, long stopTimeout = 60_000) =>
+        _table.Start(new KeeperCommand.Start("report", hold, "consumer", "{}", stopTimeout), Time);
 
     private void Stop(ulong hold) => _table.Stop(new KeeperCommand.Stop("report", hold), Time);
 
-    private void RequestLeaseRenewal(ResourceServingClient client, ulong hold, ulong sent = 0) => _table.HandleRenewalRequest(client, new ServeAsk { Hold = hold, Sent = sent }, Time);
+    private void RequestLeaseRenewal(ResourceServingClient client, ulong hold, ulong sent = 0) =>
+        _table.HandleRenewalRequest(client, new ServeAsk { Hold = hold, Sent = sent }, Time);
 
     private void RenewLease() => _leaseEnd = _now + LeaseMs;
 

@@ -16,7 +16,8 @@ public sealed class KeeperDirectoryLockTests : IDisposable
             var refused = Assert.Throws<DaemonStartException>(() => KeeperDirectoryLock.Acquire(_directory, static _ => null));
 
             Assert.Equal(ExitCode.BadStateDirectory, refused.ExitCode);
-            Assert.Contains($"is already used by another membershipd (process {Environment.ProcessId})", refused.Message, StringComparison.Ordinal);
+            Assert.Contains(
+                $"is already used by another membershipd (process {Environment.ProcessId})", refused.Message, StringComparison.Ordinal);
             Assert.Contains("--keeper-dir DIR", refused.Message, StringComparison.Ordinal);
         }
 

@@ -11,7 +11,8 @@ public class KeeperFencingClientTests
 {
     private static readonly NodeConfiguration Target = new("n2", new NodeId(2), [], 1)
     {
-        FencingLevels = [[new FenceDevice("fence_apc", new Dictionary<string, string> { ["plug"] = "3" }, "/secret", TimeSpan.FromSeconds(10), false)]],
+        FencingLevels =
+            [[new FenceDevice("fence_apc", new Dictionary<string, string> { ["plug"] = "3" }, "/secret", TimeSpan.FromSeconds(10), false)]],
     };
 
     private readonly ManualTimeProvider _time = new();
@@ -43,7 +44,9 @@ public class KeeperFencingClientTests
         var command = await _sent.Reader.ReadAsync();
 
         var device = Assert.Single(Assert.Single(command.Levels));
-        Assert.Equal(("n2", "fence_apc", "3", "/secret", 10_000), (command.Node, device.Agent, device.Parameters["plug"], device.SecretFile, device.TimeoutMs));
+        Assert.Equal(
+            ("n2", "fence_apc", "3", "/secret", 10_000),
+            (command.Node, device.Agent, device.Parameters["plug"], device.SecretFile, device.TimeoutMs));
         Assert.InRange(command.Until, before + 10_000_000_000, LeasePage.MonotonicNowNs + 10_000_000_000);
         Assert.Null(command.Breaks);
         Assert.False(pending.IsCompleted);
@@ -53,16 +56,20 @@ public class KeeperFencingClientTests
     public async Task Missing_disconnected_or_older_keeper_gives_an_unknown_state_with_the_reason()
     {
         var client = new KeeperFencingClient(_time);
-        Assert.Equal("the local keeper is not connected", (await client.ExecuteAsync(Target, PowerAction.Status, CancellationToken.None)).Reason);
+        Assert.Equal(
+            "the local keeper is not connected", (await client.ExecuteAsync(Target, PowerAction.Status, CancellationToken.None)).Reason);
 
         client.OnConnected(null);
-        Assert.Contains("Restart membership-keeper", (await client.ExecuteAsync(Target, PowerAction.Status, CancellationToken.None)).Reason, StringComparison.Ordinal);
+        Assert.Contains(
+            "Restart membership-keeper", (await client.ExecuteAsync(Target, PowerAction.Status, CancellationToken.None)).Reason,
+            StringComparison.Ordinal);
 
         client.OnConnected(Send);
         var lost = client.ExecuteAsync(Target, PowerAction.Status, CancellationToken.None);
         await _sent.Reader.ReadAsync();
         client.OnDisconnected();
-        Assert.Equal(new FenceDeviceResult(PowerState.Unknown, "the connection to the local keeper was lost before it responded", null), await lost);
+        Assert.Equal(
+            new FenceDeviceResult(PowerState.Unknown, "the connection to the local keeper was lost before it responded", null), await lost);
         Assert.Null(client.GetLastResult("n2"));
     }
 
@@ -87,5 +94,6 @@ public class KeeperFencingClientTests
         return client;
     }
 
-    private ValueTask<bool> Send(KeeperCommand command, CancellationToken cancellationToken) => ValueTask.FromResult(_sent.Writer.TryWrite((KeeperCommand.Fence)command));
+    private ValueTask<bool> Send(KeeperCommand command, CancellationToken cancellationToken) =>
+        ValueTask.FromResult(_sent.Writer.TryWrite((KeeperCommand.Fence)command));
 }

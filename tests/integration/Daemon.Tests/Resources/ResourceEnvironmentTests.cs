@@ -9,11 +9,16 @@ public sealed class ResourceEnvironmentTests
 {
     [Theory]
     [InlineData("""{"command":["/bin/web"]}""", """{"MEMBERSHIP_NODE":"n2","MEMBERSHIP_RESOURCE":"web"}""")]
-    [InlineData("""{"command":["/bin/web"],"environment":{"LANG":"C.UTF-8"}}""", """{"LANG":"C.UTF-8","MEMBERSHIP_NODE":"n2","MEMBERSHIP_RESOURCE":"web"}""")]
-    [InlineData("""{"command":["/bin/web"],"environment":{"MEMBERSHIP_NODE":"mine"}}""", """{"MEMBERSHIP_NODE":"mine","MEMBERSHIP_RESOURCE":"web"}""")]
+    [InlineData(
+        """{"command":["/bin/web"],"environment":{"LANG":"C.UTF-8"}}""",
+        """{"LANG":"C.UTF-8","MEMBERSHIP_NODE":"n2","MEMBERSHIP_RESOURCE":"web"}""")]
+    [InlineData(
+        """{"command":["/bin/web"],"environment":{"MEMBERSHIP_NODE":"mine"}}""",
+        """{"MEMBERSHIP_NODE":"mine","MEMBERSHIP_RESOURCE":"web"}""")]
     public void Process_gets_node_and_resource_variables_unless_the_configuration_overrides_them(string settings, string environment)
     {
-        var start = Assert.IsType<KeeperCommand.Start>(ResourceEnvironment.AddTo(new KeeperCommand.Start("web", 7, "process", settings, 100), "n2"));
+        var start = Assert.IsType<KeeperCommand.Start>(
+            ResourceEnvironment.AddTo(new KeeperCommand.Start("web", 7, "process", settings, 100), "n2"));
 
         var parsed = JsonNode.Parse(start.Settings)!.AsObject();   // not null: the settings are still a JSON object
         Assert.Equal(environment, parsed["environment"]!.ToJsonString());   // not null: every case expects an environment
@@ -24,7 +29,8 @@ public sealed class ResourceEnvironmentTests
     [Fact]
     public void Other_keeper_commands_are_left_unchanged()
     {
-        KeeperCommand[] commands = [new KeeperCommand.Start("ip", 7, "ip", """{"address":"10.0.0.1/24"}""", 100), new KeeperCommand.Stop("web", 7)];
+        KeeperCommand[] commands =
+            [new KeeperCommand.Start("ip", 7, "ip", """{"address":"10.0.0.1/24"}""", 100), new KeeperCommand.Stop("web", 7)];
 
         Assert.All(commands, command => Assert.Same(command, ResourceEnvironment.AddTo(command, "n2")));
     }

@@ -16,9 +16,14 @@ public sealed class ResourceFeedTests
         {
             using var feed = new ResourceOutputRouter(LeasePage.Create(file));
             var commands = feed.ResetCommandQueue();
-            FailoverState StateInEra(ulong era, bool isPrimary = true) => FailoverState.Unknown with { IsPrimary = isPrimary, Place = new LogPosition(era, 1) };
+            FailoverState StateInEra(ulong era, bool isPrimary = true) =>
+                FailoverState.Unknown with { IsPrimary = isPrimary, Place = new LogPosition(era, 1) };
 
-            foreach (var state in new[] { StateInEra(4), StateInEra(4), StateInEra(4, isPrimary: false), StateInEra(5), StateInEra(6, isPrimary: false) }) feed.AnnounceAddressesIfNewEra(state);
+            foreach (var state in new[]
+            {
+                StateInEra(4), StateInEra(4), StateInEra(4, isPrimary: false), StateInEra(5), StateInEra(6, isPrimary: false),
+            })
+                feed.AnnounceAddressesIfNewEra(state);
 
             Assert.True(commands.TryRead(out var first) && commands.TryRead(out _));
             Assert.IsType<KeeperCommand.Announce>(first);

@@ -10,16 +10,20 @@ namespace Membership.Daemon.Tests.Resources;
 /// <summary>Tests how the resource state is mapped to API messages.</summary>
 public sealed class ResourceStateMapperTests
 {
-    private static readonly FailoverState PrimaryState = FailoverState.Unknown with { IsPrimary = true, Differing = [new NodeId(1)], WithoutKeeper = [new NodeId(1), new NodeId(2)] };
+    private static readonly FailoverState PrimaryState =
+        FailoverState.Unknown with { IsPrimary = true, Differing = [new NodeId(1)], WithoutKeeper = [new NodeId(1), new NodeId(2)] };
 
     [Fact]
     public void Nodes_with_a_different_resources_section_or_without_a_keeper_are_flagged()
     {
-        var web = new ResourceStatus(new ResourceSpec("web", "process", "{}"), ResourceState.Stopped, null, null, "", 1, false, false, null, [], [], null, false);
+        var web = new ResourceStatus(
+            new ResourceSpec("web", "process", "{}"), ResourceState.Stopped, null, null, "", 1, false, false, null, [], [], null, false);
 
         var table = CreateMapper().ToProto(new ResourceSnapshot(PrimaryState with { Resources = [web] }, 1, 0));
 
-        Assert.Equal([("n1", true, true), ("n2", false, true), ("n3", false, false)], table.Nodes.Select(node => (node.Name, node.SectionDiffers, node.KeeperMissing)));
+        Assert.Equal(
+            [("n1", true, true), ("n2", false, true), ("n3", false, false)],
+            table.Nodes.Select(node => (node.Name, node.SectionDiffers, node.KeeperMissing)));
     }
 
     [Fact]
@@ -27,7 +31,8 @@ public sealed class ResourceStateMapperTests
     {
         var table = CreateMapper().ToProto(new ResourceSnapshot(PrimaryState, 1, 0));
 
-        Assert.Equal([(true, false), (false, false), (false, false)], table.Nodes.Select(node => (node.SectionDiffers, node.KeeperMissing)));
+        Assert.Equal(
+            [(true, false), (false, false), (false, false)], table.Nodes.Select(node => (node.SectionDiffers, node.KeeperMissing)));
     }
 
     [Fact]
@@ -46,7 +51,10 @@ public sealed class ResourceStateMapperTests
     public void Removed_node_is_listed_while_recovery_still_waits_for_it()
     {
         var absence = new Absence(new NodeId(7), 5);
-        var snapshot = new ResourceSnapshot(PrimaryState with { Awaited = [absence] }, 1, 0) { MissingSince = new Dictionary<Absence, long> { [absence] = System.Diagnostics.Stopwatch.GetTimestamp() - 60_000_000_000 } };
+        var snapshot = new ResourceSnapshot(PrimaryState with { Awaited = [absence] }, 1, 0)
+        {
+            MissingSince = new Dictionary<Absence, long> { [absence] = System.Diagnostics.Stopwatch.GetTimestamp() - 60_000_000_000 },
+        };
 
         var node = CreateMapper().ToProto(snapshot).Nodes[^1];
 
@@ -56,9 +64,13 @@ public sealed class ResourceStateMapperTests
 
     private static ResourceStateMapper CreateMapper()
     {
-        var nodes = string.Concat(Enumerable.Range(1, 3).Select(id => $"  - {{ name: n{id}, id: {id}, links: [\"127.0.0.{id}:5405\"] }}\n"));
-        var configuration = ConfigurationReader.Read("m.yaml", Encoding.UTF8.GetBytes($"cluster: lab\nkey_file: k\nnodes:\n{nodes}"), "n1").Configuration!;   // not null: the file is valid
+        var nodes = string.Concat(
+            Enumerable.Range(1, 3).Select(id => $"  - {{ name: n{id}, id: {id}, links: [\"127.0.0.{id}:5405\"] }}\n"));
+        // Not null: the file is valid.
+        var configuration =
+            ConfigurationReader.Read("m.yaml", Encoding.UTF8.GetBytes($"cluster: lab\nkey_file: k\nnodes:\n{nodes}"), "n1").Configuration!;
         var current = new CurrentConfiguration(configuration);
-        return new ResourceStateMapper(current, new QuorumProtoMapper(current, new ViewProtoMapper(current)), new QuorumHistory(new ViewHistory()));
+        return new ResourceStateMapper(
+            current, new QuorumProtoMapper(current, new ViewProtoMapper(current)), new QuorumHistory(new ViewHistory()));
     }
 }

@@ -4,7 +4,10 @@ using Membership.Totem;
 
 namespace Membership.Daemon.Tests.Ring;
 
-/// <summary>Tests that the ring thread's longest backpressure pause is too short to cause a token timeout or a link timeout, whatever the client load.</summary>
+/// <summary>
+/// Tests that the ring thread's longest backpressure pause is too short to cause a token timeout or a link timeout, whatever the client
+/// load.
+/// </summary>
 public sealed class BackpressurePauseTests
 {
     [Theory]
@@ -12,7 +15,8 @@ public sealed class BackpressurePauseTests
     [InlineData(64, 1000, 600, 3.906)]
     [InlineData(3, 50, 30, 1.875)]
     [InlineData(2, 10000, 6000, 20.0)]
-    public void Longest_pause_stays_within_a_quarter_of_the_token_and_link_down_timeouts(int nodes, int tokenMs, int linkDownMs, double expectedMs)
+    public void Longest_pause_stays_within_a_quarter_of_the_token_and_link_down_timeouts(
+        int nodes, int tokenMs, int linkDownMs, double expectedMs)
     {
         var timing = new TotemOptions
         {

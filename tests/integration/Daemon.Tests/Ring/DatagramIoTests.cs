@@ -64,7 +64,8 @@ public sealed class DatagramIoTests(ITestOutputHelper output)
         datagrams = counters.Received.DatagramsReceived - datagrams;
         var perSend = (double)datagrams / (counters.Sent.SendCalls - sends);
         var perReceive = (double)datagrams / (counters.Received.ReceiveCalls - receives);
-        output.WriteLine($"{datagrams} datagrams, {perSend:F1} per send call, {perReceive:F1} per receive call, {allocated} bytes allocated");
+        output.WriteLine(
+            $"{datagrams} datagrams, {perSend:F1} per send call, {perReceive:F1} per receive call, {allocated} bytes allocated");
         Assert.Equal(AllocationMeter.RoundCount * Bursts * Segments, datagrams);
         Assert.Equal(0, allocated);
         Assert.True(perSend >= 40, $"{perSend:F1} datagrams per send call");
@@ -90,7 +91,8 @@ public sealed class DatagramIoTests(ITestOutputHelper output)
         for (var round = 0; round < 50; round++)
         {
             first.Transmit(LinkA, NodeSet.FromPosition(1).With(2), RandomBytes(100), 100);
-            first.Transmit(LinkA, NodeSet.FromPosition(1).With(2), RandomBytes(100), 100); // this send gets the ICMP error that the first one caused
+            // This send gets the ICMP error that the first one caused.
+            first.Transmit(LinkA, NodeSet.FromPosition(1).With(2), RandomBytes(100), 100);
             unreachable |= Poll(first, new RecordingHandler());
         }
 
@@ -163,7 +165,11 @@ public sealed class DatagramIoTests(ITestOutputHelper output)
         var received = pair.ReceiveAtSecond(passed);
         faults.SetRules([new FaultRule(null, LinkA, FaultDirection.In, 1)]);
         pair.Second.Transmit(LinkA, NodeSet.FromPosition(0), RandomBytes(10), 10);
-        PollUntil(() => pair.First.Counters[0].DatagramsReceived > 0, () => Poll(pair.First, new RecordingHandler { AfterEachDatagram = () => Assert.Fail("a datagram was delivered that should have been dropped") }));
+        PollUntil(
+            () => pair.First.Counters[0].DatagramsReceived > 0,
+            () => Poll(
+                pair.First,
+                new RecordingHandler { AfterEachDatagram = () => Assert.Fail("a datagram was delivered that should have been dropped") }));
 
         Assert.InRange(passed, 150, 250);
         Assert.Equal(passed, received.Count);
@@ -181,7 +187,8 @@ public sealed class DatagramIoTests(ITestOutputHelper output)
 
         using var io = new DatagramIo(nodes, Options(peers, 0), null);
         io.Open(new Instant(0), reader);
-        var missing = Assert.IsType<RingHostEvent.LinkNotBound>(reader.HostEvents.Single(hostEvent => hostEvent is RingHostEvent.LinkNotBound));
+        var missing = Assert.IsType<RingHostEvent.LinkNotBound>(
+            reader.HostEvents.Single(hostEvent => hostEvent is RingHostEvent.LinkNotBound));
         occupant.Dispose();
         io.OnTick(new Instant(999_999_999), reader);
         Assert.False(io.Counters[1].IsBound);
@@ -249,7 +256,10 @@ public sealed class DatagramIoTests(ITestOutputHelper output)
         return io.Receive(poll, reader);
     }
 
-    /// <summary>Calls <paramref name="pollOnce"/> until the condition holds, and fails the test after 20 s. Each call is expected to wait on the sockets.</summary>
+    /// <summary>
+    /// Calls <paramref name="pollOnce"/> until the condition holds, and fails the test after 20 s. Each call is expected to wait on the
+    /// sockets.
+    /// </summary>
     internal static void PollUntil(Func<bool> condition, Action pollOnce)
     {
         var start = TimeProvider.System.GetTimestamp();

@@ -21,7 +21,8 @@ public sealed class InputCpuMeterTests
         Thread.Sleep(TimeSpan.FromMilliseconds(20));
         var waited = _meter.End(_clock.Now);
 
-        Assert.InRange(worked!.Value, TimeSpan.FromMilliseconds(20), TimeSpan.FromSeconds(5));   // not null, because the input was slow enough to be measured
+        // Not null, because the input was slow enough to be measured.
+        Assert.InRange(worked!.Value, TimeSpan.FromMilliseconds(20), TimeSpan.FromSeconds(5));
         Assert.Null(waited);
     }
 

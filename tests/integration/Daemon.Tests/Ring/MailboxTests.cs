@@ -93,7 +93,8 @@ public sealed class MailboxTests
     {
         var mailbox = new RingThreadMailbox(64);
         var sink = new LastResultSink();
-        mailbox.SubmissionQueue.Writer.TryWrite(new Submission(default, DeliveryLevel.Agreed, 0, sink, 3, FollowingPayloads: new byte[] { 0x12, 0, 0x12, 1, 7 }));
+        mailbox.SubmissionQueue.Writer
+            .TryWrite(new Submission(default, DeliveryLevel.Agreed, 0, sink, 3, FollowingPayloads: new byte[] { 0x12, 0, 0x12, 1, 7 }));
 
         mailbox.Close(new RingStoppedException("over"));
 
@@ -107,7 +108,8 @@ public sealed class MailboxTests
         const int Size = 1024 * 1024;
         var mailbox = new RingThreadMailbox(4096);
         var large = new Submission(new byte[Size], DeliveryLevel.Agreed, 0, new LastResultSink(), 0);
-        for (var bytes = 0L; bytes < RingThreadMailbox.SubmitBytesMax; bytes += Size) Assert.True(mailbox.SubmissionQueue.Writer.TryWrite(large));
+        for (var bytes = 0L; bytes < RingThreadMailbox.SubmitBytesMax; bytes += Size)
+            Assert.True(mailbox.SubmissionQueue.Writer.TryWrite(large));
 
         Assert.False(mailbox.SubmissionQueue.Writer.TryWrite(large));
         Assert.True(mailbox.SubmissionQueue.Writer.TryWrite(default));   // an empty message uses none of the byte budget

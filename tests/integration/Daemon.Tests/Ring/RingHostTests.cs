@@ -14,8 +14,13 @@ using Xunit.Abstractions;
 
 namespace Membership.Daemon.Tests.Ring;
 
-/// <summary>Tests complete ring hosts in one process, with real loopback sockets and real time. Every wait is for a condition and has a timeout.</summary>
-/// <remarks>These tests run alone. With other tests in parallel, a ring thread could wait for a CPU for longer than the token timeout, which would cause a view change.</remarks>
+/// <summary>
+/// Tests complete ring hosts in one process, with real loopback sockets and real time. Every wait is for a condition and has a timeout.
+/// </summary>
+/// <remarks>
+/// These tests run alone. With other tests in parallel, a ring thread could wait for a CPU for longer than the token timeout, which would
+/// cause a view change.
+/// </remarks>
 [Collection(NonParallelCollection.Name)]
 public sealed class RingHostTests(ITestOutputHelper output)
 {
@@ -30,7 +35,8 @@ public sealed class RingHostTests(ITestOutputHelper output)
 
         var sending = cluster.Nodes.Select(node => node.SendAsync(PerNode)).ToArray();
         await Task.WhenAll(sending).WaitAsync(WaitTimeout);
-        await cluster.WaitUntilAsync(() => cluster.Nodes.All(node => node.Observer.Delivered.Count == 3 * PerNode), "all messages delivered on every node");
+        await cluster.WaitUntilAsync(
+            () => cluster.Nodes.All(node => node.Observer.Delivered.Count == 3 * PerNode), "all messages delivered on every node");
 
         var order = cluster.Nodes[0].Observer.Delivered.ToArray();
         Assert.All(cluster.Nodes, node => Assert.Equal(order, node.Observer.Delivered.ToArray()));
@@ -39,11 +45,13 @@ public sealed class RingHostTests(ITestOutputHelper output)
 
         var stopped = cluster.Nodes[2].Host.Clock.ToMonotonicNanoseconds(cluster.Nodes[2].Host.Clock.Now);
         await cluster.Nodes[2].Host.DisposeAsync();
-        await cluster.WaitUntilAsync(() => cluster.Nodes[..2].All(node => node.Observer.Members is [1, 2]), "a ring of the two remaining nodes");
+        await cluster.WaitUntilAsync(
+            () => cluster.Nodes[..2].All(node => node.Observer.Members is [1, 2]), "a ring of the two remaining nodes");
         foreach (var node in cluster.Nodes[..2])
         {
             output.WriteLine($"node {node.Id}: view without node 3 after {(node.Observer.LastViewAt - stopped) / 1e6:F1} ms");
-            Assert.InRange(node.Observer.LastViewAt - stopped, 0, 2_200_000_000); // token timeout + consensus timeout: the bound that holds even without fast crash detection
+            // Token timeout + consensus timeout: the bound that holds even without fast crash detection.
+            Assert.InRange(node.Observer.LastViewAt - stopped, 0, 2_200_000_000);
         }
     }
 
@@ -62,7 +70,9 @@ public sealed class RingHostTests(ITestOutputHelper output)
         Assert.False(cluster.Nodes[0].Host.TrySubmit(new Submission(new byte[1], DeliveryLevel.Agreed, 0, cluster.Nodes[0].Sink, 0)));
         await Assert.ThrowsAsync<RingStoppedException>(() => cluster.Nodes[0].Host.QueryAsync(view => view.Now, CancellationToken.None));
         await Assert.ThrowsAsync<RingStoppedException>(() =>
-            cluster.Nodes[0].Host.SubmitAsync(new Submission(new byte[1], DeliveryLevel.Agreed, 0, cluster.Nodes[0].Sink, 0), CancellationToken.None).AsTask());
+            cluster.Nodes[0].Host
+                .SubmitAsync(new Submission(new byte[1], DeliveryLevel.Agreed, 0, cluster.Nodes[0].Sink, 0), CancellationToken.None)
+                .AsTask());
     }
 
     [Fact]
@@ -74,7 +84,9 @@ public sealed class RingHostTests(ITestOutputHelper output)
         var tripwires = NodeSet.Empty;
         var thread = "";
         while (tripwires != NodeSet.FromPosition(1).With(2))
-            (tripwires, thread) = await cluster.Nodes[0].Host.QueryAsync(view => (view.Tripwires, Thread.CurrentThread.Name ?? ""), CancellationToken.None).WaitAsync(WaitTimeout);
+            (tripwires, thread) = await cluster.Nodes[0].Host
+                .QueryAsync(view => (view.Tripwires, Thread.CurrentThread.Name ?? ""), CancellationToken.None)
+                .WaitAsync(WaitTimeout);
 
         Assert.Equal("ring", thread);
     }
@@ -89,10 +101,12 @@ public sealed class RingHostTests(ITestOutputHelper output)
             loop =>
             {
                 loop.Node.JoinGroup(loop.Now, 1, 1, "a", loop);
-                InputCpuMeterTests.BurnCpu(new TotemOptions { Nodes = new NodeTable([new NodeId(1)]), Self = new NodeId(1) }.LinkDownTimeout / 3);
+                InputCpuMeterTests.BurnCpu(
+                    new TotemOptions { Nodes = new NodeTable([new NodeId(1)]), Self = new NodeId(1) }.LinkDownTimeout / 3);
             },
             CancellationToken.None);
-        await cluster.Nodes[0].Host.QueryAsync(_ => true, CancellationToken.None);   // once this query returns, the previous input has been reported
+        // Once this query returns, the previous input has been reported.
+        await cluster.Nodes[0].Host.QueryAsync(_ => true, CancellationToken.None);
 
         var slow = Assert.Single(cluster.Nodes[0].Observer.HostEvents.OfType<RingHostEvent.SlowInput>());
         Assert.StartsWith("join-group", slow.Input, StringComparison.Ordinal);
@@ -102,13 +116,16 @@ public sealed class RingHostTests(ITestOutputHelper output)
     public async Task Fault_injection_is_rejected_unless_enabled_and_can_partition_the_ring()
     {
         await using var withoutFaultInjection = new TestCluster(1);
-        await Assert.ThrowsAsync<InvalidOperationException>(() => withoutFaultInjection.Nodes[0].Host.SetFaults([], CancellationToken.None));
-        await Assert.ThrowsAsync<InvalidOperationException>(() => withoutFaultInjection.Nodes[0].Host.Freeze(TimeSpan.FromSeconds(1), CancellationToken.None));
+        await Assert.ThrowsAsync<InvalidOperationException>(
+            () => withoutFaultInjection.Nodes[0].Host.SetFaults([], CancellationToken.None));
+        await Assert.ThrowsAsync<InvalidOperationException>(
+            () => withoutFaultInjection.Nodes[0].Host.Freeze(TimeSpan.FromSeconds(1), CancellationToken.None));
 
         await using var cluster = new TestCluster(3, faults: true);
         await cluster.WaitUntilAsync(() => cluster.Nodes.All(node => node.Observer.Members is [1, 2, 3]), "a ring of three");
         await cluster.Nodes[2].Host.SetFaults([new FaultRule(null, null, FaultDirection.Both, 1)], CancellationToken.None);
-        await cluster.WaitUntilAsync(() => cluster.Nodes[0].Observer.Members is [1, 2] && cluster.Nodes[2].Observer.Members is [3], "two rings");
+        await cluster.WaitUntilAsync(
+            () => cluster.Nodes[0].Observer.Members is [1, 2] && cluster.Nodes[2].Observer.Members is [3], "two rings");
         await cluster.Nodes[2].Host.SetFaults([], CancellationToken.None);
         await cluster.WaitUntilAsync(() => cluster.Nodes.All(node => node.Observer.Members is [1, 2, 3]), "one ring again");
     }
@@ -123,7 +140,8 @@ public sealed class RingHostTests(ITestOutputHelper output)
         var before = cluster.Nodes[1].Host.Clock.Now;
         await cluster.Nodes[1].Host.Freeze(length, CancellationToken.None).WaitAsync(WaitTimeout);
         await cluster.WaitUntilAsync(() => cluster.Nodes[0].Observer.Members is [1, 3], "a ring without the frozen node");
-        var respondedAt = await cluster.Nodes[1].Host.QueryAsync(view => view.Now, CancellationToken.None).WaitAsync(WaitTimeout);   // sent while the host is frozen, so the response comes only after the freeze
+        // Sent while the host is frozen, so the response comes only after the freeze.
+        var respondedAt = await cluster.Nodes[1].Host.QueryAsync(view => view.Now, CancellationToken.None).WaitAsync(WaitTimeout);
         Assert.InRange(respondedAt - before, length, TimeSpan.MaxValue);
 
         await cluster.WaitUntilAsync(() => cluster.Nodes.All(node => node.Observer.Members is [1, 2, 3]), "all three again");
@@ -161,7 +179,8 @@ public sealed class RingHostTests(ITestOutputHelper output)
     {
         await using var cluster = new TestCluster(3);
         await cluster.WaitUntilAsync(() => cluster.Nodes.All(node => node.Observer.Members is [1, 2, 3]), "a ring of three");
-        await cluster.WaitUntilAsync(() => cluster.Nodes.All(node => node.Observer.SinceLastEvent > TimeSpan.FromSeconds(1)), "one second without events");
+        await cluster.WaitUntilAsync(
+            () => cluster.Nodes.All(node => node.Observer.SinceLastEvent > TimeSpan.FromSeconds(1)), "one second without events");
 
         var iterations = await GetAverageIterationsAsync();
         await Task.Delay(TimeSpan.FromSeconds(2), TimeProvider.System);
@@ -172,7 +191,8 @@ public sealed class RingHostTests(ITestOutputHelper output)
 
         async Task<double> GetAverageIterationsAsync()
         {
-            var all = await Task.WhenAll(cluster.Nodes.Select(node => node.Host.QueryAsync(view => view.Iterations, CancellationToken.None)));
+            var all = await Task.WhenAll(
+                cluster.Nodes.Select(node => node.Host.QueryAsync(view => view.Iterations, CancellationToken.None)));
             return all.Average();
         }
     }
@@ -193,11 +213,13 @@ public sealed class RingHostTests(ITestOutputHelper output)
             await SendAsync(messages);
             if (messages == 0) await Task.Delay(TimeSpan.FromSeconds(2), TimeProvider.System);
             var after = await AllocatedAsync();
-            output.WriteLine($"{after.Bytes - bytes} bytes allocated in {after.Turns - iterations} loop iterations for {messages} messages");
+            output.WriteLine(
+                $"{after.Bytes - bytes} bytes allocated in {after.Turns - iterations} loop iterations for {messages} messages");
             allocated.Add(after.Bytes - bytes);
         }
 
-        // On a busy host the frame backlog may reach a new peak, which allocates buffers once. An allocation per message or per iteration would show in every round, so check the minimum.
+        // On a busy host the frame backlog may reach a new peak, which allocates buffers once. An allocation per message or per iteration
+        // would show in every round, so check the minimum.
         Assert.InRange(allocated.Min(), 0, 64 * 1024);
 
         async Task SendAsync(int count)
@@ -231,10 +253,12 @@ public sealed class RingHostTests(ITestOutputHelper output)
         {
             var expected = message;
             await cluster.Nodes[0].SendAsync(1).WaitAsync(WaitTimeout);
-            await cluster.WaitUntilAsync(() => cluster.Nodes.All(node => node.Observer.DeliveryCount == expected), "the message delivered on every node");
+            await cluster.WaitUntilAsync(
+                () => cluster.Nodes.All(node => node.Observer.DeliveryCount == expected), "the message delivered on every node");
         }
 
-        Assert.All(pauseQueryTimes.Take(10).Zip(pauseQueryTimes.Skip(1)), pair => Assert.InRange(pair.Second - pair.First, pause, TimeSpan.MaxValue));
+        Assert.All(pauseQueryTimes.Take(10).Zip(pauseQueryTimes.Skip(1)), pair =>
+            Assert.InRange(pair.Second - pair.First, pause, TimeSpan.MaxValue));
         Assert.NotEqual(TimeSpan.Zero, pause);
         Assert.InRange(pauseQueryTimes.Count, 11, int.MaxValue);
         Assert.Equal(views, cluster.Nodes.Select(node => node.Observer.LastViewAt));
@@ -263,7 +287,8 @@ public sealed class RingHostTests(ITestOutputHelper output)
             foreach (var node in cluster.Nodes) await ReplaceAsync(node.Host, keys).WaitAsync(WaitTimeout);
         }
 
-        static Task ReplaceAsync(RingHost host, IReadOnlyList<ClusterKey> keys) => host.InvokeAsync(loop => loop.Node.ReplaceKeys(loop.Now, keys, loop), CancellationToken.None);
+        static Task ReplaceAsync(RingHost host, IReadOnlyList<ClusterKey> keys) =>
+            host.InvokeAsync(loop => loop.Node.ReplaceKeys(loop.Now, keys, loop), CancellationToken.None);
     }
 
     [Fact]
@@ -329,12 +354,17 @@ public sealed class RingHostTests(ITestOutputHelper output)
             {
                 foreach (var node in Nodes)
                 {
-                    if (node.Host.Completion is { IsCompleted: true } ended && (await ended).Code == ExitCode.Internal && node.Observer.OnDeliver is null)
+                    if (node.Host.Completion is { IsCompleted: true } ended && (await ended).Code == ExitCode.Internal
+                        && node.Observer.OnDeliver is null)
                         Assert.Fail((await ended).Message);
                 }
 
                 if (TimeProvider.System.GetElapsedTime(start) > WaitTimeout)
-                    Assert.Fail($"timed out after {WaitTimeout} waiting for: {description}; " + string.Join("; ", Nodes.Select(node => $"{node.Id}: [{string.Join(",", node.Observer.Members)}] {node.Observer.Delivered.Count} delivered")));
+                    Assert.Fail($"timed out after {WaitTimeout} waiting for: {description}; "
+                        + string.Join(
+                            "; ",
+                            Nodes.Select(node =>
+                                $"{node.Id}: [{string.Join(",", node.Observer.Members)}] {node.Observer.Delivered.Count} delivered")));
                 await Task.Delay(TimeSpan.FromMilliseconds(2), TimeProvider.System);
             }
         }
@@ -360,8 +390,12 @@ public sealed class RingHostTests(ITestOutputHelper output)
                 LinkDownTimeout = TimeSpan.FromMilliseconds(600),
             };
             var totem = new TotemOptions { Nodes = nodes, Self = id };
-            var start = new NodeStartOptions(links, totem, new QuorumOptions { Self = id, Voters = [.. peers.Select(peer => new Voter(peer.Node, 1))] }, null, new CpgOptions { Self = id }, new IncarnationId((ulong)Random.Shared.NextInt64(), (ulong)Random.Shared.NextInt64()), 0, 1024, id.Value);
-            var options = new RingHostOptions { Peers = peers, Self = id, AllowFaultInjection = faults, SubmitQueueCapacity = submitCapacity };
+            var start = new NodeStartOptions(
+                links, totem, new QuorumOptions { Self = id, Voters = [.. peers.Select(peer => new Voter(peer.Node, 1))] }, null,
+                new CpgOptions { Self = id }, new IncarnationId((ulong)Random.Shared.NextInt64(), (ulong)Random.Shared.NextInt64()), 0,
+                1024, id.Value);
+            var options =
+                new RingHostOptions { Peers = peers, Self = id, AllowFaultInjection = faults, SubmitQueueCapacity = submitCapacity };
             Host = RingHost.Start(options, start, new AesGcmSuite(), Observer, reservations);
         }
 

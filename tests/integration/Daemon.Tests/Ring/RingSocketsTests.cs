@@ -4,7 +4,10 @@ using Membership.Links;
 
 namespace Membership.Daemon.Tests.Ring;
 
-/// <summary>Tests the loopback sockets of nodes 5 and 7 while other nodes are added to and removed from the configuration. The test thread drives the sockets.</summary>
+/// <summary>
+/// Tests the loopback sockets of nodes 5 and 7 while other nodes are added to and removed from the configuration. The test thread drives
+/// the sockets.
+/// </summary>
 public sealed class RingSocketsTests
 {
     private static readonly LinkId LinkA = new(0);
@@ -40,7 +43,10 @@ public sealed class RingSocketsTests
         using var seven = new TestEndpoint(7, five.Peers);
         five.Sockets.SetNeighbours(default, NodeSet.FromPosition(1));
         seven.Sockets.SetNeighbours(default, NodeSet.FromPosition(0));
-        DatagramIoTests.PollUntil(() => five.Sockets.EstablishedTripwires == NodeSet.FromPosition(1) && seven.Sockets.EstablishedTripwires == NodeSet.FromPosition(0), () => five.PollOnce(seven));
+        DatagramIoTests.PollUntil(
+            () => five.Sockets.EstablishedTripwires == NodeSet.FromPosition(1)
+                && seven.Sockets.EstablishedTripwires == NodeSet.FromPosition(0),
+            () => five.PollOnce(seven));
 
         five.Reconfigure([five.Peers[0], five.Peers[2]]);
         seven.Sockets.Transmit(LinkA, NodeSet.FromPosition(0), [4], 1);
@@ -78,7 +84,8 @@ public sealed class RingSocketsTests
         five.Reconfigure([Peer(5, "127.0.0.4"), five.Peers[1]]);
         five.Sockets.SetNeighbours(default, NodeSet.FromPosition(1));
 
-        DatagramIoTests.PollUntil(() => seven.Sockets.EstablishedTripwires == NodeSet.FromPosition(0), () => five.PollOnce(seven));   // node 7 identifies node 5 by the connection's source address
+        // Node 7 identifies node 5 by the connection's source address.
+        DatagramIoTests.PollUntil(() => seven.Sockets.EstablishedTripwires == NodeSet.FromPosition(0), () => five.PollOnce(seven));
     }
 
     [Fact]
@@ -88,21 +95,24 @@ public sealed class RingSocketsTests
         faults.SetRules([new FaultRule(new NodeId(7), null, FaultDirection.Out, 1)]);
 
         faults.Reconfigure(new NodeTable([new NodeId(3), new NodeId(5), new NodeId(7)]));
-        Assert.Equal([false, false, true], Enumerable.Range(0, 3).Select(position => faults.ShouldDrop(LinkA, position, FaultDirection.Out)));
+        Assert.Equal(
+            [false, false, true], Enumerable.Range(0, 3).Select(position => faults.ShouldDrop(LinkA, position, FaultDirection.Out)));
         faults.Reconfigure(new NodeTable([new NodeId(3), new NodeId(5)]));
         Assert.Equal([false, false], Enumerable.Range(0, 2).Select(position => faults.ShouldDrop(LinkA, position, FaultDirection.Out)));
         faults.Reconfigure(new NodeTable([new NodeId(5), new NodeId(7)]));
         Assert.True(faults.ShouldDrop(LinkA, 1, FaultDirection.Out));
     }
 
-    private static RingPeer Peer(int id, string address) => new(new NodeId((ushort)id), [FreePorts.AllocateEndpoint(IPAddress.Parse(address))]);
+    private static RingPeer Peer(int id, string address) =>
+        new(new NodeId((ushort)id), [FreePorts.AllocateEndpoint(IPAddress.Parse(address))]);
 
     private sealed class TestEndpoint : IDatagramHandler, IDisposable
     {
         public TestEndpoint(int id, RingPeer[] peers)
         {
             Peers = peers;
-            Sockets = new RingSockets(new NodeTable(peers.Select(peer => peer.Node)), new RingHostOptions { Peers = peers, Self = new NodeId((ushort)id) }, null);
+            Sockets = new RingSockets(
+                new NodeTable(peers.Select(peer => peer.Node)), new RingHostOptions { Peers = peers, Self = new NodeId((ushort)id) }, null);
             Sockets.Open(default, this);
         }
 

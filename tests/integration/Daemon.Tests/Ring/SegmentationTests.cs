@@ -7,7 +7,10 @@ using Membership.Links;
 
 namespace Membership.Daemon.Tests.Ring;
 
-/// <summary>Tests the code paths that loopback's 64 KiB MTU never reaches. Each test runs in a temporary network namespace created by its own thread.</summary>
+/// <summary>
+/// Tests the code paths that loopback's 64 KiB MTU never reaches. Each test runs in a temporary network namespace created by its own
+/// thread.
+/// </summary>
 public sealed partial class SegmentationTests
 {
     private const int CloneNewNet = 0x4000_0000;
@@ -58,7 +61,9 @@ public sealed partial class SegmentationTests
         });
     }
 
-    /// <summary>Runs a test on a dedicated thread in a new network namespace. The namespace is destroyed when the thread and its sockets are gone.</summary>
+    /// <summary>
+    /// Runs a test on a dedicated thread in a new network namespace. The namespace is destroyed when the thread and its sockets are gone.
+    /// </summary>
     private static void RunInNetworkNamespace(int mtu, Action test)
     {
         Exception? failure = null;
@@ -67,7 +72,8 @@ public sealed partial class SegmentationTests
             try
             {
                 Assert.True(Unshare(CloneNewNet) == 0, $"unshare: errno {Marshal.GetLastPInvokeError()}");
-                using var ip = Process.Start("ip", ["link", "set", "lo", "up", "mtu", mtu.ToString(System.Globalization.CultureInfo.InvariantCulture)]);
+                using var ip = Process.Start(
+                    "ip", ["link", "set", "lo", "up", "mtu", mtu.ToString(System.Globalization.CultureInfo.InvariantCulture)]);
                 ip.WaitForExit();
                 Assert.Equal(0, ip.ExitCode);
                 test();
@@ -92,7 +98,8 @@ public sealed partial class SegmentationTests
 
         public SocketPair(IPEndPoint? extra = null)
         {
-            List<RingPeer> peers = [.. new byte[] { 1, 2 }.Select(id => new RingPeer(new NodeId(id), [new IPEndPoint(new IPAddress([127, 0, 0, id]), 5405)]))];
+            List<RingPeer> peers =
+                [.. new byte[] { 1, 2 }.Select(id => new RingPeer(new NodeId(id), [new IPEndPoint(new IPAddress([127, 0, 0, id]), 5405)]))];
             if (extra is not null) peers.Add(new RingPeer(new NodeId(3), [extra]));
             var nodes = new NodeTable(peers.Select(peer => peer.Node));
             First = new DatagramIo(nodes, new RingHostOptions { Peers = peers, Self = new NodeId(1) }, null);

@@ -6,7 +6,9 @@ using Membership.Linux;
 
 namespace Membership.Daemon.Tests.Ring;
 
-/// <summary>Tests tripwires (idle TCP connections that detect a crash) between two nodes on loopback. The test supplies the thread and the clock.</summary>
+/// <summary>
+/// Tests tripwires (idle TCP connections that detect a crash) between two nodes on loopback. The test supplies the thread and the clock.
+/// </summary>
 public sealed class TripwireTests
 {
     private static readonly TimeSpan RetryInterval = TimeSpan.FromMilliseconds(100);
@@ -135,7 +137,10 @@ public sealed class TripwireTests
         private bool _isDisposed;
 
         public TestEndpoint(string first, string second, int self, TestEndpoint? other = null)
-            : this(other?.Peers ?? [DatagramIoTests.CreatePeers(first, 1)[0], DatagramIoTests.CreatePeers(second, 1)[0] with { Node = new NodeId(2) }], self)
+            : this(
+                other?.Peers
+                ?? [DatagramIoTests.CreatePeers(first, 1)[0], DatagramIoTests.CreatePeers(second, 1)[0] with { Node = new NodeId(2) }],
+                self)
         {
         }
 

@@ -10,7 +10,8 @@ public sealed class QuorumRecordPersistenceTests
 {
     private static readonly VotingConfiguration Voting = new(4, [new Voter(new NodeId(2), 3)], [new NodeId(5)], 6, [new NodeId(1)]);
 
-    private static QuorumRecord Record(ulong epoch) => new(epoch, [new NodeId(1), new NodeId(2)], Voting, [Voting with { Number = 5, Excluded = [] }], 7);
+    private static QuorumRecord Record(ulong epoch) =>
+        new(epoch, [new NodeId(1), new NodeId(2)], Voting, [Voting with { Number = 5, Excluded = [] }], 7);
 
     private static void Persist(TemporaryStateDirectory temporary, params ulong[] epochs)
     {

@@ -19,7 +19,8 @@ public sealed class StateDirectoryTests
 
         Assert.Equal(0UL, state.RingSequence);
         Assert.Null(state.LoadWarning);
-        Assert.True(StateDirectory.ReservationFileFormat.TryDecode(File.ReadAllBytes(temporary.GetFilePath("ring.0")), out _, out var written));
+        Assert.True(
+            StateDirectory.ReservationFileFormat.TryDecode(File.ReadAllBytes(temporary.GetFilePath("ring.0")), out _, out var written));
         Assert.Equal(0UL, written.UpTo);
     }
 
@@ -103,7 +104,8 @@ public sealed class StateDirectoryTests
         var refused = Assert.Throws<StateDirectoryException>(() => temporary.Open());
 
         Assert.Equal(ExitCode.BadStateDirectory, refused.ExitCode);
-        Assert.Contains(string.Create(CultureInfo.InvariantCulture, $"process {Environment.ProcessId}"), refused.Message, StringComparison.Ordinal);
+        Assert.Contains(
+            string.Create(CultureInfo.InvariantCulture, $"process {Environment.ProcessId}"), refused.Message, StringComparison.Ordinal);
         first.Dispose();
         using var second = temporary.Open();
     }
@@ -113,7 +115,8 @@ public sealed class StateDirectoryTests
     {
         using var temporary = new TemporaryStateDirectory();
         Directory.CreateDirectory(temporary.Path);
-        File.SetUnixFileMode(temporary.Path, UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute | UnixFileMode.OtherWrite);
+        File.SetUnixFileMode(
+            temporary.Path, UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute | UnixFileMode.OtherWrite);
 
         Assert.Equal(ExitCode.BadStateDirectory, Assert.Throws<StateDirectoryException>(() => temporary.Open()).ExitCode);
     }
@@ -142,7 +145,8 @@ public sealed class StateDirectoryTests
     [InlineData("ring.0")]
     [InlineData("ring.1")]
     public void One_file_with_a_flipped_bit_skips_the_safety_margin_and_never_reuses_a_sequence(string name) =>
-        AssertRecoveryFromOneDamagedFile(name, intact => Enumerable.Range(0, intact.Length).Select(at => Flipped(intact, (at * 8) + (at % 8))));
+        AssertRecoveryFromOneDamagedFile(
+            name, intact => Enumerable.Range(0, intact.Length).Select(at => Flipped(intact, (at * 8) + (at % 8))));
 
     [Fact]
     public void Reservation_file_with_any_flipped_bit_is_rejected()
@@ -150,7 +154,8 @@ public sealed class StateDirectoryTests
         var intact = StateDirectory.ReservationFileFormat.Encode(1, new RingSequenceReservation(5000));
 
         Assert.True(StateDirectory.ReservationFileFormat.TryDecode(intact, out _, out _));
-        Assert.All(Enumerable.Range(0, intact.Length * 8), bit => Assert.False(StateDirectory.ReservationFileFormat.TryDecode(Flipped(intact, bit), out _, out _)));
+        Assert.All(Enumerable.Range(0, intact.Length * 8), bit =>
+            Assert.False(StateDirectory.ReservationFileFormat.TryDecode(Flipped(intact, bit), out _, out _)));
     }
 
     [Theory]
@@ -210,7 +215,8 @@ public sealed class StateDirectoryTests
 
         for (var torn = 0; torn <= next.One.Length; torn++)
         {
-            // Simulate a crash during the first write, then during the second. After the first (not yet confirmed), at least the old number must survive. After the second, the new number must.
+            // Simulate a crash during the first write, then during the second. After the first (not yet confirmed), at least the old number
+            // must survive. After the second, the new number must.
             Assert.InRange(SequenceAfterCrash([.. next.One[..torn]], old.Zero), 5000UL, 9_000_000UL);
             Assert.InRange(SequenceAfterCrash(next.One, [.. next.Zero[..torn]]), 9_000_000UL, 9_000_000UL + SafetyMargin);
         }

@@ -4,19 +4,26 @@ using Membership.Replication;
 
 namespace Membership.Daemon.Tests.State;
 
-/// <summary>A state directory inside a new temporary directory. It is placed in /dev/shm if possible, because tests write thousands of damaged files and each write would wait for the disk.</summary>
+/// <summary>
+/// A state directory inside a new temporary directory. It is placed in /dev/shm if possible, because tests write thousands of damaged files
+/// and each write would wait for the disk.
+/// </summary>
 internal sealed class TemporaryStateDirectory : IDisposable
 {
     private const string SharedMemoryDirectory = "/dev/shm";
 
     private readonly DirectoryInfo _root =
-        Directory.CreateDirectory(System.IO.Path.Combine(Directory.Exists(SharedMemoryDirectory) ? SharedMemoryDirectory : System.IO.Path.GetTempPath(), $"membership-state-{Guid.NewGuid():N}"));
+        Directory.CreateDirectory(
+            System.IO.Path.Combine(
+                Directory.Exists(SharedMemoryDirectory) ? SharedMemoryDirectory : System.IO.Path.GetTempPath(),
+                $"membership-state-{Guid.NewGuid():N}"));
 
     public string Path => System.IO.Path.Combine(_root.FullName, "state");
 
     public string GetFilePath(string name) => System.IO.Path.Combine(Path, name);
 
-    public StateDirectory Open(bool acceptNewIdentity = false, int year = 1970) => StateDirectory.Open(Path, acceptNewIdentity, new FixedYearClock(year));
+    public StateDirectory Open(bool acceptNewIdentity = false, int year = 1970) =>
+        StateDirectory.Open(Path, acceptNewIdentity, new FixedYearClock(year));
 
     /// <summary>Opens the state directory, reserves ring sequence numbers up to the given one, and closes it.</summary>
     public void ReserveRingSequences(ulong upTo)

@@ -12,11 +12,13 @@ public sealed class FastPathConnectionTests
     public async Task Large_request_completed_by_the_ring_thread_is_returned_without_waiting_for_more_data()
     {
         using var client = new ScriptedConnection();
-        var lengths = new FastPathRequestFormat<string>(static (in ReadOnlySequence<byte> bytes) => $"{bytes.Length} bytes", static _ => true);
+        var lengths =
+            new FastPathRequestFormat<string>(static (in ReadOnlySequence<byte> bytes) => $"{bytes.Length} bytes", static _ => true);
         using var fastPath = new FastPathConnection<string>(client, 1 << 20, lengths);
         var last = CreateFrame(FastPathOffer.RingThreadIoBytesMax - 1);
         client.SupplyBytes([.. CreateFrame(33_000), .. CreateFrame(1), .. last[..3]]);   // the first request enlarges the receive buffer
-        for (var request = 0; request < 2; request++) Assert.True(await fastPath.MoveNext(CancellationToken.None).WaitAsync(InProcessCluster.WaitTimeout));
+        for (var request = 0; request < 2; request++)
+            Assert.True(await fastPath.MoveNext(CancellationToken.None).WaitAsync(InProcessCluster.WaitTimeout));
         var next = fastPath.MoveNext(CancellationToken.None);
 
         client.SupplyBytes(last[3..]);

@@ -22,7 +22,8 @@ public sealed class ReaderBackpressureTests
     {
         using var registration = _log.Backpressure.TrackReader(_log.CreateReaderFromNow());
 
-        for (var written = 1200; written < RingBytes * ReaderBackpressure.ThrottleThreshold; written += 1200) Assert.Equal(0.0, AppendAndGetPressure(1000));
+        for (var written = 1200; written < RingBytes * ReaderBackpressure.ThrottleThreshold; written += 1200)
+            Assert.Equal(0.0, AppendAndGetPressure(1000));
     }
 
     [Fact]

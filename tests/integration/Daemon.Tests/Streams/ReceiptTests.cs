@@ -17,7 +17,8 @@ public sealed class ReceiptTests
     public async Task Receipts_come_in_submission_order_even_if_outcomes_arrive_out_of_order()
     {
         var window = new ReceiptWindow(_table, new BatchSignal());
-        for (var i = 0; i < 3; i++) window.OnSubmitResult(await window.ReserveAsync(default), new SendResult(GroupRequestStatus.Accepted, (ulong)i + 1));
+        for (var i = 0; i < 3; i++)
+            window.OnSubmitResult(await window.ReserveAsync(default), new SendResult(GroupRequestStatus.Accepted, (ulong)i + 1));
 
         _table.OnDelivered(Delivery(2), 20);
         Assert.Empty(DrainReceipts(window));
@@ -45,7 +46,8 @@ public sealed class ReceiptTests
     public async Task Full_receipt_window_blocks_the_client_until_receipts_are_read()
     {
         var window = new ReceiptWindow(_table, new BatchSignal());
-        for (var i = 0; i < ReceiptWindow.Capacity; i++) window.OnSubmitResult(await window.ReserveAsync(default), new SendResult(GroupRequestStatus.Accepted, (ulong)i + 1));
+        for (var i = 0; i < ReceiptWindow.Capacity; i++)
+            window.OnSubmitResult(await window.ReserveAsync(default), new SendResult(GroupRequestStatus.Accepted, (ulong)i + 1));
 
         var waiting = window.ReserveAsync(default).AsTask();
         Assert.False(waiting.IsCompleted);
@@ -120,13 +122,16 @@ public sealed class ReceiptTests
     public async Task When_the_node_leaves_pending_messages_fail_as_not_sent_or_with_an_unknown_outcome()
     {
         var window = new ReceiptWindow(_table, new BatchSignal());
-        for (var i = 0; i < 2; i++) window.OnSubmitResult(await window.ReserveAsync(default), new SendResult(GroupRequestStatus.Accepted, (ulong)i + 1));
+        for (var i = 0; i < 2; i++)
+            window.OnSubmitResult(await window.ReserveAsync(default), new SendResult(GroupRequestStatus.Accepted, (ulong)i + 1));
 
         _table.OnNeverOrdered(2, 8);
         _table.OnNodeLeft(9);
 
         var receipts = DrainReceipts(window);
-        Assert.Equal([(1UL, ReceiptTable.OrderedButUndeliveredText), (2UL, ReceiptTable.NeverOrderedText)], receipts.Select(r => (r.Counter, r.Failure)));
+        Assert.Equal(
+            [(1UL, ReceiptTable.OrderedButUndeliveredText), (2UL, ReceiptTable.NeverOrderedText)],
+            receipts.Select(r => (r.Counter, r.Failure)));
     }
 
     private static List<Proto.Receipt> DrainReceipts(ReceiptWindow window)

@@ -24,7 +24,8 @@ public sealed class SlowClientLogTests
     [Fact]
     public async Task Overrun_watch_is_counted_and_logged_as_a_slow_client_disconnect()
     {
-        await using var daemons = await InProcessCluster.StartAsync(1, new ManualTimeProvider());   // the frozen clock keeps the stall timeout from disconnecting the watch first
+        // The frozen clock keeps the stall timeout from disconnecting the watch first.
+        await using var daemons = await InProcessCluster.StartAsync(1, new ManualTimeProvider());
         var watch = new BlockingWriter();
         var watching = daemons[0].Groups.WatchGroup(new Proto.WatchGroupRequest { Group = "g" }, watch, new StubServerCallContext());
         await watch.Blocked.WaitAsync(InProcessCluster.WaitTimeout);
@@ -36,7 +37,9 @@ public sealed class SlowClientLogTests
         Assert.Contains("read too slowly", watch.Last.Cut.Reason, StringComparison.Ordinal);
         Assert.Equal(1, daemons[0].Groups.ClientStats.DisconnectedAsSlow);
         Assert.Equal(
-            ["client unknown was disconnected from its watch of group g: the client read too slowly, and its unread events were overwritten. For 30 s the client can restart the watch from the resume position that it was sent. Find out why the client is not reading"],
+            [
+                "client unknown was disconnected from its watch of group g: the client read too slowly, and its unread events were overwritten. For 30 s the client can restart the watch from the resume position that it was sent. Find out why the client is not reading"
+            ],
             daemons[0].Log.GetLines(6018));
     }
 
@@ -57,8 +60,9 @@ public sealed class SlowClientLogTests
 
         Assert.Contains("granted no credit", cut.Cut.Reason, StringComparison.Ordinal);
         Assert.Equal(
-            [$"client uid:{UnixPeer.OwnUserId} pid:{Environment.ProcessId} was disconnected from its session test (another, g): the client granted no credit for its flow-control window of 16384 bytes for 4 s "
-                + "while events were pending. The client must open a new session and rejoin. For 30 s it can read the missed events by watching its groups from the resume position that it was sent. Find out why the client is not reading"],
+            [
+                $"client uid:{UnixPeer.OwnUserId} pid:{Environment.ProcessId} was disconnected from its session test (another, g): the client granted no credit for its flow-control window of 16384 bytes for 4 s "
+                    + "while events were pending. The client must open a new session and rejoin. For 30 s it can read the missed events by watching its groups from the resume position that it was sent. Find out why the client is not reading"],
             daemons[0].Log.GetLines(6018));
     }
 
@@ -72,7 +76,8 @@ public sealed class SlowClientLogTests
         await slow.JoinAsync("g");
         var read = await slow.NextEventAsync(Proto.GroupEvent.EventOneofCase.Membership);
         await slow.SendAsync(Enumerable.Repeat(ByteString.CopyFrom(new byte[1024]), 100));
-        for (var bytes = read.CalculateSize(); bytes < Window; bytes += read.CalculateSize()) read = await slow.NextEventAsync(Proto.GroupEvent.EventOneofCase.Message);
+        for (var bytes = read.CalculateSize(); bytes < Window; bytes += read.CalculateSize())
+            read = await slow.NextEventAsync(Proto.GroupEvent.EventOneofCase.Message);
 
         for (var step = 0; step < 4; step++)
         {
@@ -93,8 +98,10 @@ public sealed class SlowClientLogTests
         using var ended = new CancellationTokenSource();
         await ended.CancelAsync();
 
-        for (var i = 0; i < 100; i++) slowClients.RecordDisconnect(open, "pid:1", "its session", "It did not read.", "It has to join again");
-        for (var i = 0; i < 100; i++) slowClients.RecordDisconnect(open, $"pid:{i + 2}", "its session", "It did not read.", "It has to join again");
+        for (var i = 0; i < 100; i++)
+            slowClients.RecordDisconnect(open, "pid:1", "its session", "It did not read.", "It has to join again");
+        for (var i = 0; i < 100; i++)
+            slowClients.RecordDisconnect(open, $"pid:{i + 2}", "its session", "It did not read.", "It has to join again");
         await slowClients.RunAsync(ended.Token);
 
         Assert.Equal(LogRateLimiter.LinesPerSecondMax, log.GetLines(6018).Count);
@@ -107,7 +114,9 @@ public sealed class SlowClientLogTests
     {
         Assert.Equal("no group", SlowClientLog.FormatGroupList([]));
         Assert.Equal("a, b", SlowClientLog.FormatGroupList(["b", "a"]));
-        Assert.Equal("g10, g11, g12, g13, g14, g15, g16, g17 and 12 more", SlowClientLog.FormatGroupList([.. Enumerable.Range(10, 20).Select(i => $"g{i}")]));
+        Assert.Equal(
+            "g10, g11, g12, g13, g14, g15, g16, g17 and 12 more",
+            SlowClientLog.FormatGroupList([.. Enumerable.Range(10, 20).Select(i => $"g{i}")]));
     }
 
     [Fact]
@@ -142,7 +151,9 @@ public sealed class SlowClientLogTests
         }
     }
 
-    /// <summary>A fake WatchGroup response stream that blocks the first write until the test releases it. Later writes complete immediately.</summary>
+    /// <summary>
+    /// A fake WatchGroup response stream that blocks the first write until the test releases it. Later writes complete immediately.
+    /// </summary>
     private sealed class BlockingWriter : IServerStreamWriter<EncodedResponse>
     {
         private readonly TaskCompletionSource _blocked = new(TaskCreationOptions.RunContinuationsAsynchronously);

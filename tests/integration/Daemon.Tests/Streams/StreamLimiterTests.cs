@@ -4,7 +4,10 @@ using Membership.Grpc.Errors;
 
 namespace Membership.Daemon.Tests.Streams;
 
-/// <summary>Tests the limit on open streams of one kind, and the counters of closed streams. The suite wakeups-gate in tests/coyote covers concurrent use.</summary>
+/// <summary>
+/// Tests the limit on open streams of one kind, and the counters of closed streams. The suite wakeups-gate in tests/coyote covers
+/// concurrent use.
+/// </summary>
 public sealed class StreamLimiterTests
 {
     [Fact]

@@ -18,7 +18,8 @@ public sealed class HealthApiTests
         await using var server = await ServeAsync(node, new HealthApi(node.Source, TimeProvider.System));
         using var channel = UnixChannel.Open(GetSocketPath(node));
         var client = new Health.HealthClient(channel);
-        async Task<HealthCheckResponse.Types.ServingStatus> CheckStatusAsync(string name) => (await client.CheckAsync(new HealthCheckRequest { Service = name })).Status;
+        async Task<HealthCheckResponse.Types.ServingStatus> CheckStatusAsync(string name) =>
+            (await client.CheckAsync(new HealthCheckRequest { Service = name })).Status;
 
         Assert.Equal(HealthCheckResponse.Types.ServingStatus.Serving, await CheckStatusAsync(""));
         Assert.Equal(HealthCheckResponse.Types.ServingStatus.Serving, await CheckStatusAsync("membership.v1.MembershipService"));
@@ -83,10 +84,13 @@ public sealed class HealthApiTests
         foreach (var watch in watches) watch.Dispose();
     }
 
-    private static string GetSocketPath(TelemetryTestNode node) => Path.Combine(Path.GetDirectoryName(node.Configuration.FilePath)!, "api.sock");   // not null, because the path includes a directory
+    // Not null, because the path includes a directory.
+    private static string GetSocketPath(TelemetryTestNode node) =>
+        Path.Combine(Path.GetDirectoryName(node.Configuration.FilePath)!, "api.sock");
 
     private static Task<GrpcServer> ServeAsync(TelemetryTestNode node, HealthApi api) =>
-        GrpcServer.StartAsync(new GrpcServerSettings { SocketPath = GetSocketPath(node) }, map => map.MapGrpcService(api), CancellationToken.None);
+        GrpcServer.StartAsync(
+            new GrpcServerSettings { SocketPath = GetSocketPath(node) }, map => map.MapGrpcService(api), CancellationToken.None);
 
     /// <summary>A time provider that counts the periodic timers created through it.</summary>
     private sealed class TimerCountingTimeProvider : TimeProvider

@@ -64,7 +64,8 @@ public sealed partial class MetricTests
     [Fact]
     public void Every_stable_metric_keeps_its_name_kind_and_unit()
     {
-        Assert.All(StableMetrics, expected => Assert.Contains(MetricTable.All, metric => (metric.Name, metric.Kind, metric.Unit) == expected));
+        Assert.All(
+            StableMetrics, expected => Assert.Contains(MetricTable.All, metric => (metric.Name, metric.Kind, metric.Unit) == expected));
         Assert.Equal(MetricTable.All.Count, MetricTable.All.Select(PrometheusText.GetPrometheusName).Distinct().Count());
         Assert.All(MetricTable.All, metric => Assert.Matches("^[a-z]+(\\.[a-z_]+)+$", metric.Name));
     }
@@ -81,7 +82,9 @@ public sealed partial class MetricTests
         {
             if (TypeLineRegex().Match(line) is { Success: true } type) Assert.True(described.Add(type.Groups["name"].Value), line);
             else if (!line.StartsWith("# HELP ", StringComparison.Ordinal))
-                Assert.Contains(HistogramSuffixRegex().Replace(SampleLineRegex().Match(line).Groups["name"].Value, ""), described.Select(name => HistogramSuffixRegex().Replace(name, "")));
+                Assert.Contains(
+                    HistogramSuffixRegex().Replace(SampleLineRegex().Match(line).Groups["name"].Value, ""),
+                    described.Select(name => HistogramSuffixRegex().Replace(name, "")));
         }
         Assert.Contains("membership_packet_io_bytes_total", described);
         Assert.Contains("membership_groups", described);
@@ -109,7 +112,8 @@ public sealed partial class MetricTests
         await sink.AllSubmitted.WaitAsync(TimeSpan.FromSeconds(30));
 
         var page = "";
-        for (var attempt = 0; attempt < 1000 && !page.Contains("delivered_total{delivery=\"safe\"} 1", StringComparison.Ordinal); attempt++) page = (await node.GetAsync("metrics")).Text;
+        for (var attempt = 0; attempt < 1000 && !page.Contains("delivered_total{delivery=\"safe\"} 1", StringComparison.Ordinal); attempt++)
+            page = (await node.GetAsync("metrics")).Text;
 
         Assert.Contains("\nmembership_message_sent_total{delivery=\"agreed\"} 2\n", page, StringComparison.Ordinal);
         Assert.Contains("\nmembership_message_delivered_total{delivery=\"agreed\"} 2\n", page, StringComparison.Ordinal);
@@ -123,11 +127,13 @@ public sealed partial class MetricTests
         await using var node = await TelemetryTestNode.StartAsync();
         var histogram = new DurationHistogram();
         foreach (var nanoseconds in (long[])[40_000, 60_000, 70_000, 3_000_000, 20_000_000_000]) histogram.Add(nanoseconds);
-        MetricDefinition metric = new("test.duration", MetricKind.Histogram, "s", "For the test.", _ => [Sample.Create(histogram.TakeSnapshot())]);
+        MetricDefinition metric =
+            new("test.duration", MetricKind.Histogram, "s", "For the test.", _ => [Sample.Create(histogram.TakeSnapshot())]);
         using var bridge = new MeterBridge([metric, .. MetricTable.All], node.Source);
         List<double> recorded = [];
         HashSet<string> seen = [];
-        using var listener = new MeterListener { InstrumentPublished = (instrument, listening) => listening.EnableMeasurementEvents(instrument) };
+        using var listener =
+            new MeterListener { InstrumentPublished = (instrument, listening) => listening.EnableMeasurementEvents(instrument) };
         listener.SetMeasurementEventCallback<double>((instrument, value, _, _) =>
         {
             lock (seen) seen.Add(instrument.Name);
@@ -146,7 +152,10 @@ public sealed partial class MetricTests
         listener.RecordObservableInstruments();
 
         Assert.Equal([40e-6, 65e-6, 65e-6, 3e-3, 20, 80e-6], recorded.Select(value => Math.Round(value, 9)));
-        Assert.Empty(MetricTable.All.Where(m => m is { IsProvidedByRuntime: false, Kind: not MetricKind.Histogram } && m.Read(snapshot!).Any()).Select(m => m.Name).Except(seen));
+        Assert.Empty(
+            MetricTable.All.Where(m => m is { IsProvidedByRuntime: false, Kind: not MetricKind.Histogram } && m.Read(snapshot!).Any())
+                .Select(m => m.Name)
+                .Except(seen));
     }
 
     [Fact]
@@ -199,7 +208,9 @@ public sealed partial class MetricTests
     {
         var metrics = new RingMetrics(new NodeId(1));
         var now = new Instant(0);
-        for (var stall = 0; stall < 10; stall++) metrics.RecordNodeEvent(new Membership.Node.NodeLogEvent.Ring(new TotemLogEvent.LocalNodeStalled(TimeSpan.FromMilliseconds(300), false)), now);
+        for (var stall = 0; stall < 10; stall++)
+            metrics.RecordNodeEvent(
+                new Membership.Node.NodeLogEvent.Ring(new TotemLogEvent.LocalNodeStalled(TimeSpan.FromMilliseconds(300), false)), now);
 
         Assert.Equal(RingMetrics.HealthScoreMax, metrics.TakeSnapshot(now, []).GetHealthScore);
         Assert.Equal(RingMetrics.HealthScoreMax - 2, metrics.TakeSnapshot(now + TimeSpan.FromSeconds(61), []).GetHealthScore);

@@ -9,20 +9,25 @@ using Microsoft.Extensions.DependencyInjection;
 
 namespace Membership.Daemon.Tests.Telemetry;
 
-/// <summary>Tests that telemetry reaches an OTLP collector over both gRPC and HTTP. The fake collector accepts every request and stores its bytes.</summary>
+/// <summary>
+/// Tests that telemetry reaches an OTLP collector over both gRPC and HTTP. The fake collector accepts every request and stores its bytes.
+/// </summary>
 public sealed class OtlpTests
 {
     private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(60);
 
     [Theory]
-    [InlineData("grpc", "/opentelemetry.proto.collector.metrics.v1.MetricsService/Export", "/opentelemetry.proto.collector.trace.v1.TraceService/Export")]
+    [InlineData(
+        "grpc", "/opentelemetry.proto.collector.metrics.v1.MetricsService/Export",
+        "/opentelemetry.proto.collector.trace.v1.TraceService/Export")]
     [InlineData("http", "/v1/metrics", "/v1/traces")]
     public async Task Collector_receives_metrics_and_the_span_of_a_view_change(string protocol, string metricsPath, string tracesPath)
     {
         await using var collector = await FakeOtlpCollector.StartAsync(protocol == "grpc" ? HttpProtocols.Http2 : HttpProtocols.Http1);
         Environment.SetEnvironmentVariable("OTEL_RESOURCE_ATTRIBUTES", "site=north,membership.cluster.name=of the environment");
 
-        await using (var node = await TelemetryTestNode.StartAsync($"telemetry: {{ otlp: \"{collector.Address}\", protocol: {protocol}, interval: 1s }}\n", nodes: 2))
+        await using (var node = await TelemetryTestNode.StartAsync(
+            $"telemetry: {{ otlp: \"{collector.Address}\", protocol: {protocol}, interval: 1s }}\n", nodes: 2))
         {
             using var stop = new CancellationTokenSource();
             var running = Task.WhenAll(node.Telemetry!.Start(stop.Token));   // set by StartAsync
@@ -33,7 +38,8 @@ public sealed class OtlpTests
             Assert.Contains("north", metrics, StringComparison.Ordinal);
             Assert.DoesNotContain("of the environment", metrics, StringComparison.Ordinal);
             var views = node.Views.LastRevision;
-            await node.Host.Freeze(TimeSpan.FromSeconds(1), CancellationToken.None);   // much longer than a short stall, so the node forms a new ring
+            // Much longer than a short stall, so the node forms a new ring.
+            await node.Host.Freeze(TimeSpan.FromSeconds(1), CancellationToken.None);
             await node.Views.WaitForNewerRevisionAsync(views, CancellationToken.None).AsTask().WaitAsync(WaitTimeout);
             var spans = await collector.WaitForBodyAsync(tracesPath, Daemon.Telemetry.ViewChangeTracer.SpanName);
             Assert.Contains("gather", spans, StringComparison.Ordinal);
@@ -46,13 +52,16 @@ public sealed class OtlpTests
     [Fact]
     public async Task Unreachable_collector_is_logged_and_does_not_affect_the_daemon()
     {
-        await using var node = await TelemetryTestNode.StartAsync($"telemetry: {{ otlp: \"http://127.0.0.1:{FreePorts.AllocateEndpoint(IPAddress.Loopback).Port}\", interval: 1s }}\n");
+        await using var node = await TelemetryTestNode.StartAsync(
+            $"telemetry: {{ otlp: \"http://127.0.0.1:{FreePorts.AllocateEndpoint(IPAddress.Loopback).Port}\", interval: 1s }}\n");
         using var stop = new CancellationTokenSource();
 
         var running = Task.WhenAll(node.Telemetry!.Start(stop.Token));   // set by StartAsync
         for (var attempt = 0; attempt < 3; attempt++) Assert.Equal(HttpStatusCode.OK, (await node.GetAsync("livez")).Status);
 
-        Assert.Contains("over Grpc; data is lost until the export works again", await node.Log.WaitForFirstLineAsync(6041).WaitAsync(WaitTimeout), StringComparison.Ordinal);
+        Assert.Contains(
+            "over Grpc; data is lost until the export works again", await node.Log.WaitForFirstLineAsync(6041).WaitAsync(WaitTimeout),
+            StringComparison.Ordinal);
         Assert.False(running.IsFaulted);
         await stop.CancelAsync();
         await running.WaitAsync(WaitTimeout);
@@ -90,8 +99,11 @@ public sealed class OtlpTests
         {
             while (true)
             {
-                if (_received.FirstOrDefault(r => r.Path == path && r.Body.Contains(text, StringComparison.Ordinal)) is { Body: { } body }) return body;
-                Assert.True(await _requestArrived.WaitAsync(WaitTimeout), $"no request to {path} contained {text}; paths received: {string.Join(' ', _received.Select(r => r.Path).Distinct())}");
+                if (_received.FirstOrDefault(r => r.Path == path && r.Body.Contains(text, StringComparison.Ordinal)) is { Body: { } body })
+                    return body;
+                Assert.True(
+                    await _requestArrived.WaitAsync(WaitTimeout),
+                    $"no request to {path} contained {text}; paths received: {string.Join(' ', _received.Select(r => r.Path).Distinct())}");
             }
         }
 

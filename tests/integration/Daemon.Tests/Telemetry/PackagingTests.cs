@@ -18,12 +18,19 @@ public sealed partial class PackagingTests
         node.Counters.RecordDeniedCall("membership.v1.AdminService/SetVotes", "read");
         node.CertificateTimeToExpiry = static () => TimeSpan.FromDays(20);
         node.WitnessGranted = static () => true;
-        await using var runner = await TelemetryTestNode.StartAsync(ResourceMetricTests.ResourcesSection);   // a quorate one-node cluster, because a node without quorum exports no resource metrics
+        // A quorate one-node cluster, because a node without quorum exports no resource metrics.
+        await using var runner = await TelemetryTestNode.StartAsync(ResourceMetricTests.ResourcesSection);
         await ResourceMetricTests.SimulateResourceStartAsync(runner);
-        var exported = ExportedMetricNameRegex().Matches((await node.GetAsync("metrics")).Text + (await runner.GetAsync("metrics")).Text).Select(found => found.Groups["name"].Value).ToHashSet();
+        var exported = ExportedMetricNameRegex()
+            .Matches((await node.GetAsync("metrics")).Text + (await runner.GetAsync("metrics")).Text)
+            .Select(found => found.Groups["name"].Value)
+            .ToHashSet();
 
         var rules = AlertExpressionRegex().Matches(await File.ReadAllTextAsync(AlertRulesPath)).Select(found => found.Value);
-        var referenced = rules.Concat(ReadDashboardExpressions()).SelectMany(text => MetricNameRegex().Matches(text)).Select(found => found.Value).ToHashSet();
+        var referenced = rules.Concat(ReadDashboardExpressions())
+            .SelectMany(text => MetricNameRegex().Matches(text))
+            .Select(found => found.Value)
+            .ToHashSet();
 
         Assert.True(referenced.Count > 20, string.Join(' ', referenced));
         Assert.Empty(referenced.Except(exported));
@@ -34,10 +41,13 @@ public sealed partial class PackagingTests
     {
         var rules = await File.ReadAllTextAsync(AlertRulesPath);
         var alerts = AlertNameRegex().Matches(rules).Select(found => found.Groups["name"].Value).ToList();
-        var documented = AnchorRegex().Matches(await File.ReadAllTextAsync(Path.Combine(FindRepositoryRoot(), "docs", "operating", "monitoring.md"))).Select(found => found.Groups["name"].Value);
+        var documented = AnchorRegex()
+            .Matches(await File.ReadAllTextAsync(Path.Combine(FindRepositoryRoot(), "docs", "operating", "monitoring.md")))
+            .Select(found => found.Groups["name"].Value);
 
         Assert.Equal(alerts, documented);
-        Assert.All(alerts, alert => Assert.Contains($"docs/operating/monitoring.md#{alert.ToLowerInvariant()}\n", rules, StringComparison.Ordinal));
+        Assert.All(alerts, alert =>
+            Assert.Contains($"docs/operating/monitoring.md#{alert.ToLowerInvariant()}\n", rules, StringComparison.Ordinal));
     }
 
     [Fact]
@@ -57,7 +67,8 @@ public sealed partial class PackagingTests
         Assert.Contains("Type=notify", unit);
         Assert.Contains(unit, line => line.StartsWith("WatchdogSec=", StringComparison.Ordinal));
         Assert.Contains("LimitNICE=-15", unit);
-        Assert.Contains(unit, line => line.StartsWith("ExecStart=", StringComparison.Ordinal) && line.Contains(CommandLine.DefaultConfig, StringComparison.Ordinal));
+        Assert.Contains(unit, line =>
+            line.StartsWith("ExecStart=", StringComparison.Ordinal) && line.Contains(CommandLine.DefaultConfig, StringComparison.Ordinal));
         Assert.Equal("/run/membership/api.sock", CommandLine.DefaultSocket);
         Assert.Contains("RuntimeDirectory=membership", unit);
         Assert.Contains("RuntimeDirectoryPreserve=yes", unit);
@@ -75,7 +86,9 @@ public sealed partial class PackagingTests
         Assert.Contains("Type=notify", unit);
         var command = Assert.Single(unit, line => line.StartsWith("ExecStart=", StringComparison.Ordinal))["ExecStart=/usr/sbin/".Length..];
         Assert.Contains($"\n{command}\n", manual, StringComparison.Ordinal);
-        Assert.Equal($"membershipd --witness --config {CommandLine.DefaultWitnessConfig} --state-dir {CommandLine.DefaultWitnessStateDirectory}", command);
+        Assert.Equal(
+            $"membershipd --witness --config {CommandLine.DefaultWitnessConfig} --state-dir {CommandLine.DefaultWitnessStateDirectory}",
+            command);
         Assert.Contains($"StateDirectory={Path.GetFileName(CommandLine.DefaultWitnessStateDirectory)}", unit);
         Assert.Equal(GetHardeningSettings(daemon), GetHardeningSettings(unit));
         Assert.NotEmpty(GetHardeningSettings(unit));
@@ -87,17 +100,24 @@ public sealed partial class PackagingTests
         var unit = await File.ReadAllLinesAsync(Path.Combine(PackagingDirectory, "systemd", "membership-keeper.service"));
         var daemon = await File.ReadAllLinesAsync(Path.Combine(PackagingDirectory, "systemd", "membershipd.service"));
 
-        string[] needed = ["ExecStart=/usr/sbin/membership-keeper", "KillMode=process", "Restart=always", "RestartSec=100ms", "RuntimeDirectoryPreserve=yes", "NotifyAccess=main", "WatchdogSec=10", "WatchdogSignal=SIGKILL", "FileDescriptorStoreMax=1"];
+        string[] needed =
+        [
+            "ExecStart=/usr/sbin/membership-keeper", "KillMode=process", "Restart=always", "RestartSec=100ms",
+            "RuntimeDirectoryPreserve=yes", "NotifyAccess=main", "WatchdogSec=10", "WatchdogSignal=SIGKILL", "FileDescriptorStoreMax=1",
+        ];
         Assert.Empty(needed.Except(unit));
         Assert.Contains($"RuntimeDirectory={Path.GetFileName(CommandLine.DefaultKeeperDirectory)}", unit);
         Assert.Contains($"ReadWritePaths=-{CommandLine.DefaultKeeperDirectory}", daemon);
         Assert.Contains("Wants=network-online.target membership-keeper.service", daemon);
         Assert.Contains("After=network-online.target membership-keeper.service", daemon);
-        Assert.DoesNotContain(unit.Concat(daemon), line => line.StartsWith("Requires=", StringComparison.Ordinal) || line.StartsWith("BindsTo=", StringComparison.Ordinal));
+        Assert.DoesNotContain(unit.Concat(daemon), line =>
+            line.StartsWith("Requires=", StringComparison.Ordinal) || line.StartsWith("BindsTo=", StringComparison.Ordinal));
     }
 
     private static IEnumerable<string> GetHardeningSettings(string[] unit) =>
-        unit.Where(line => line.Split('=')[0] is "NoNewPrivileges" or "PrivateTmp" or "LockPersonality" || line.StartsWith("Protect", StringComparison.Ordinal) || line.StartsWith("Restrict", StringComparison.Ordinal));
+        unit.Where(line =>
+            line.Split('=')[0] is "NoNewPrivileges" or "PrivateTmp" or "LockPersonality"
+            || line.StartsWith("Protect", StringComparison.Ordinal) || line.StartsWith("Restrict", StringComparison.Ordinal));
 
     private static List<string> ReadDashboardExpressions()
     {
@@ -114,7 +134,9 @@ public sealed partial class PackagingTests
             case JsonValueKind.Object:
                 foreach (var property in element.EnumerateObject())
                 {
-                    if (property.Name is "expr" or "query" && property.Value.ValueKind == JsonValueKind.String) found.Add(property.Value.GetString()!);   // not null, because the value is a string
+                    // Not null, because the value is a string.
+                    if (property.Name is "expr" or "query" && property.Value.ValueKind == JsonValueKind.String)
+                        found.Add(property.Value.GetString()!);
                     else Collect(property.Value, found);
                 }
                 break;
@@ -127,7 +149,8 @@ public sealed partial class PackagingTests
     private static string FindRepositoryRoot()
     {
         var directory = new DirectoryInfo(AppContext.BaseDirectory);
-        while (!File.Exists(Path.Combine(directory.FullName, "Membership.sln"))) directory = directory.Parent ?? throw new InvalidOperationException("the test directory is not inside the repository");
+        while (!File.Exists(Path.Combine(directory.FullName, "Membership.sln")))
+            directory = directory.Parent ?? throw new InvalidOperationException("the test directory is not inside the repository");
         return directory.FullName;
     }
 

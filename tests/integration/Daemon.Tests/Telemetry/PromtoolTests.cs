@@ -16,7 +16,12 @@ public sealed class PromtoolTests
         node.Counters.RecordDeniedCall("membership.v1.AdminService/SetVotes", "read");
         node.CertificateTimeToExpiry = static () => TimeSpan.FromDays(20);
         await using var server = await GrpcServer.StartAsync(
-            new GrpcServerSettings { SocketPath = node.GetFilePath("api.sock"), Options = node.Counters.Calls.Instrument(new GrpcServerOptions()) }, map => map.MapGrpcService(new StubMembershipService()), CancellationToken.None);
+            new GrpcServerSettings
+            {
+                SocketPath = node.GetFilePath("api.sock"),
+                Options = node.Counters.Calls.Instrument(new GrpcServerOptions()),
+            },
+            map => map.MapGrpcService(new StubMembershipService()), CancellationToken.None);
         using var channel = UnixChannel.Open(node.GetFilePath("api.sock"));
         await new MembershipService.MembershipServiceClient(channel).GetStatusAsync(new GetStatusRequest());
         var (_, page) = await node.GetAsync("metrics");

@@ -12,17 +12,22 @@ public sealed class ResourceMetricTests
     private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(30);
     private static readonly Instant Start = new(0);
 
-    /// <summary>Acts as the keeper of a one-node cluster: reports the resource as started once the node assigns it, and waits until it is running.</summary>
+    /// <summary>
+    /// Acts as the keeper of a one-node cluster: reports the resource as started once the node assigns it, and waits until it is running.
+    /// </summary>
     internal static async Task SimulateResourceStartAsync(TelemetryTestNode node)
     {
         node.Resources.SetKeeperStatus(true);
         await node.Host.InvokeAsync(loop => loop.Node.OnKeeper(loop.Now, [], loop), CancellationToken.None);
         var starting = await WaitForStateAsync(node, ResourceState.Starting);
-        await node.Host.InvokeAsync(loop => loop.Node.OnResourceStarted(loop.Now, "web", starting.StartNumber, loop), CancellationToken.None);
+        await node.Host.InvokeAsync(
+            loop => loop.Node.OnResourceStarted(loop.Now, "web", starting.StartNumber, loop), CancellationToken.None);
         await WaitForStateAsync(node, ResourceState.Running);
     }
 
-    /// <summary>Fetches the metrics page, with retries. On a busy host, the ring thread's first response may take longer than the page waits for it.</summary>
+    /// <summary>
+    /// Fetches the metrics page, with retries. On a busy host, the ring thread's first response may take longer than the page waits for it.
+    /// </summary>
     private static async Task<string> GetMetricsPageAsync(TelemetryTestNode node)
     {
         for (var retriesLeft = 20; ; retriesLeft--)
@@ -40,7 +45,9 @@ public sealed class ResourceMetricTests
         var running = await WaitForStateAsync(node, ResourceState.Running);
 
         var page = await GetMetricsPageAsync(node);
-        await node.Host.InvokeAsync(loop => loop.Node.OnResourceEnded(loop.Now, new Operation.Ended("web", running.StartNumber, true, false, "it fell over"), loop), CancellationToken.None);
+        await node.Host.InvokeAsync(
+            loop => loop.Node.OnResourceEnded(loop.Now, new Operation.Ended("web", running.StartNumber, true, false, "it fell over"), loop),
+            CancellationToken.None);
         await WaitForStateAsync(node, ResourceState.Starting);
         var after = await GetMetricsPageAsync(node);
 
@@ -69,7 +76,10 @@ public sealed class ResourceMetricTests
     public void Owner_age_counts_from_the_last_move_and_is_absent_if_the_daemon_did_not_see_the_move()
     {
         var metrics = new ResourceMetrics(static () => null);
-        TimeSpan? Age(int seconds) => metrics.TakeSnapshot(Start + TimeSpan.FromSeconds(seconds)).SinceOwnerChanged.Select(owner => (TimeSpan?)owner.Since).SingleOrDefault();
+        TimeSpan? Age(int seconds) =>
+            metrics.TakeSnapshot(Start + TimeSpan.FromSeconds(seconds)).SinceOwnerChanged
+                .Select(owner => (TimeSpan?)owner.Since)
+                .SingleOrDefault();
 
         metrics.OnStateChanged(State(1), Start);
         Assert.Null(Age(5));                                          // the resource had this owner before the daemon started
@@ -91,7 +101,8 @@ public sealed class ResourceMetricTests
     private static FailoverState State(ushort? owner)
     {
         var node = owner is { } id ? new NodeId(id) : (NodeId?)null;
-        var web = new ResourceStatus(new ResourceSpec("web", "process", "{}"), ResourceState.Running, node, node, "", 1, false, false, null, [], [], null, false);
+        var web = new ResourceStatus(
+            new ResourceSpec("web", "process", "{}"), ResourceState.Running, node, node, "", 1, false, false, null, [], [], null, false);
         return FailoverState.Unknown with { IsPrimary = true, Resources = [web] };
     }
 

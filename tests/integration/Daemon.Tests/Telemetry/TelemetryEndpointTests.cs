@@ -42,7 +42,9 @@ public sealed class TelemetryEndpointTests
     [Fact]
     public async Task Healthz_lists_the_individual_checks_only_in_verbose_mode()
     {
-        await using var node = await TelemetryTestNode.StartAsync("quorum: { witness: { address: \"127.0.0.9:5403\", algorithm: ffsplit, ca_file: a, certificate_file: b, key_file: c } }\n", nodes: 2);
+        await using var node = await TelemetryTestNode.StartAsync(
+            "quorum: { witness: { address: \"127.0.0.9:5403\", algorithm: ffsplit, ca_file: a, certificate_file: b, key_file: c } }\n",
+            nodes: 2);
 
         var (status, verbose) = await node.GetAsync("healthz?verbose");
 
@@ -84,7 +86,8 @@ public sealed class TelemetryEndpointTests
         using var socket = new System.Net.Sockets.TcpClient();
         await socket.ConnectAsync(IPAddress.Loopback, node.HttpPageClient.BaseAddress!.Port);   // set by StartAsync
 
-        await socket.GetStream().WriteAsync(Encoding.ASCII.GetBytes(string.Format(System.Globalization.CultureInfo.InvariantCulture, template, new string('1', length))));
+        await socket.GetStream().WriteAsync(
+            Encoding.ASCII.GetBytes(string.Format(System.Globalization.CultureInfo.InvariantCulture, template, new string('1', length))));
         var response = new byte[12];
         await socket.GetStream().ReadExactlyAsync(response).AsTask().WaitAsync(TimeSpan.FromSeconds(30));
 
@@ -99,7 +102,8 @@ public sealed class TelemetryEndpointTests
         var addressInUse = new IPEndPoint(IPAddress.Loopback, node.HttpPageClient.BaseAddress!.Port);   // set by StartAsync
 
         var refused = await Assert.ThrowsAsync<DaemonStartException>(() => Daemon.Telemetry.DaemonTelemetry.StartAsync(
-            node.Identity, node.Source, node.Host.Clock, addressInUse, Microsoft.Extensions.Logging.Abstractions.NullLoggerFactory.Instance));
+            node.Identity, node.Source, node.Host.Clock, addressInUse,
+            Microsoft.Extensions.Logging.Abstractions.NullLoggerFactory.Instance));
 
         Assert.Equal(ExitCode.InputOutput, refused.ExitCode);
         Assert.Contains("--page HOST:PORT", refused.Message, StringComparison.Ordinal);

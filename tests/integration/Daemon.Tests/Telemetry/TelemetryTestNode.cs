@@ -29,8 +29,11 @@ internal sealed class TelemetryTestNode : IAsyncDisposable
     private TelemetryTestNode(string telemetry, int nodes)
     {
         var file = GetFilePath("m.yaml");
-        var list = string.Concat(Enumerable.Range(1, nodes).Select(id => $"  - {{ name: n{id}, id: {id}, links: [\"127.0.0.{id}:{FreePorts.AllocateEndpoint(IPAddress.Loopback).Port}\"] }}\n"));
-        var result = ConfigurationReader.Read(file, Encoding.UTF8.GetBytes($"cluster: lab\nkey_file: k\ntiming: fast\n{telemetry}nodes:\n{list}"), "n1");
+        var list = string.Concat(
+            Enumerable.Range(1, nodes).Select(id =>
+                $"  - {{ name: n{id}, id: {id}, links: [\"127.0.0.{id}:{FreePorts.AllocateEndpoint(IPAddress.Loopback).Port}\"] }}\n"));
+        var result = ConfigurationReader.Read(
+            file, Encoding.UTF8.GetBytes($"cluster: lab\nkey_file: k\ntiming: fast\n{telemetry}nodes:\n{list}"), "n1");
         Assert.Empty(result.Errors.Select(m => m.ToString()));
         File.WriteAllText(GetFilePath("k"), "a key, for its age");
         Configuration = result.Configuration!;   // not null, because there were no errors
@@ -40,24 +43,45 @@ internal sealed class TelemetryTestNode : IAsyncDisposable
         Resources = new ResourceOutputRouter(Configuration.Resources.Count == 0 ? null : LeasePage.Create(GetFilePath("lease")));
         var states = new NodeStateTracker(self.Id);
         var quorumHistory = new QuorumHistory(Views);
-        var observer = new RingObserver(self.Id, incarnation.ShortId, new RingEventStores(new DeliveryLog(), Views, quorumHistory, new PendingChanges(), new GroupEventRouter(self.Id, new GroupEventLog()), _receipts, states), ringEvent => Telemetry?.EnqueueRingEvent(ringEvent), resources: Resources);
+        var observer = new RingObserver(
+            self.Id, incarnation.ShortId,
+            new RingEventStores(
+                new DeliveryLog(), Views, quorumHistory, new PendingChanges(), new GroupEventRouter(self.Id, new GroupEventLog()),
+                _receipts, states),
+            ringEvent => Telemetry?.EnqueueRingEvent(ringEvent), resources: Resources);
         ClusterKey[] keys = [new(1, true, SHA256.HashData("k"u8))];
-        var start = new NodeStartOptions(Configuration.CreateLinkOptions(self.Id, keys), Configuration.CreateTotemOptions(self.Id), Configuration.CreateQuorumOptions(self.Id), null,
+        var start = new NodeStartOptions(
+            Configuration.CreateLinkOptions(self.Id, keys), Configuration.CreateTotemOptions(self.Id),
+            Configuration.CreateQuorumOptions(self.Id), null,
             ClusterConfiguration.CreateGroupOptions(self.Id), incarnation, _state.RingSequence, _state.RingSequence, 1)
         { Resources = Configuration.Resources };
         Counters.SetKeys(keys);
-        var options = new RingHostOptions { Peers = [.. Configuration.Nodes.Select(n => new RingPeer(n.Id, n.Links))], Self = self.Id, AllowFaultInjection = true };
+        var options = new RingHostOptions
+        {
+            Peers = [.. Configuration.Nodes.Select(n => new RingPeer(n.Id, n.Links))],
+            Self = self.Id,
+            AllowFaultInjection = true,
+        };
         Host = RingHost.Start(options, start, new AesGcmSuite(), observer, _state);
         Identity = new DaemonIdentity(new CurrentConfiguration(Configuration), self, incarnation, AllowFaultInjection: true);
         var ring = new RingSnapshotSource<RingTelemetrySnapshot>(cancel => Host.QueryAsync(
-            view => RingTelemetrySnapshot.Capture(view, states, Configuration, observer.Metrics, Configuration.Telemetry.Groups), cancel), TimeProvider.System);
-        ProcessMetricsSnapshot Process() => ProcessMetricsSnapshot.Capture(Counters, Configuration.KeyFile, _directory.FullName, new DaemonGauges(GetClientStreamStats(), CertificateTimeToExpiry(), WitnessGranted()));
+            view => RingTelemetrySnapshot.Capture(view, states, Configuration, observer.Metrics, Configuration.Telemetry.Groups), cancel),
+            TimeProvider.System);
+        ProcessMetricsSnapshot Process() =>
+            ProcessMetricsSnapshot.Capture(
+                Counters, Configuration.KeyFile, _directory.FullName,
+                new DaemonGauges(GetClientStreamStats(), CertificateTimeToExpiry(), WitnessGranted()));
 
         var current = Identity.Configuration;
-        var status = new RingSnapshotSource<RingSnapshot>(cancel => Host.QueryAsync(view => RingSnapshot.Capture(view, states, observer.Metrics, Configuration), cancel), TimeProvider.System);
+        var status = new RingSnapshotSource<RingSnapshot>(
+            cancel => Host.QueryAsync(view => RingSnapshot.Capture(view, states, observer.Metrics, Configuration), cancel),
+            TimeProvider.System);
         var problemRegistry = new ProblemRegistry(self.Id, TimeProvider.System);
-        var protoQuorum = new QuorumProtoMapper(current, new ViewProtoMapper(current), () => new V1.WitnessState { Address = "127.0.0.9:5403" });
-        var factsCollector = new ProblemFactsCollector(self, current, status, quorumHistory, Resources, Process, new HostInspector(file, _directory.FullName, TimeProvider.System), protoQuorum, problemRegistry, new ConfigurationReloader(Host, Configuration, self.Name, keys, current), allowsFaults: true);
+        var protoQuorum =
+            new QuorumProtoMapper(current, new ViewProtoMapper(current), () => new V1.WitnessState { Address = "127.0.0.9:5403" });
+        var factsCollector = new ProblemFactsCollector(
+            self, current, status, quorumHistory, Resources, Process, new HostInspector(file, _directory.FullName, TimeProvider.System),
+            protoQuorum, problemRegistry, new ConfigurationReloader(Host, Configuration, self.Name, keys, current), allowsFaults: true);
         var monitor = new ProblemMonitor(Host, problemRegistry, factsCollector.CollectAsync, TimeProvider.System);
         GetProblems = async cancel => (await monitor.GetStatusAsync(cancel)).Problems;
         Source = new TelemetrySource(Identity, ring, Process, cancel => GetProblems(cancel));
@@ -103,7 +127,8 @@ internal sealed class TelemetryTestNode : IAsyncDisposable
     {
         var node = new TelemetryTestNode(telemetry, nodes);
         var page = FreePorts.AllocateEndpoint(IPAddress.Loopback);
-        node.Telemetry = await DaemonTelemetry.StartAsync(node.Identity, node.Source, node.Host.Clock, page, node.Log, context => node.WebPage(context));
+        node.Telemetry = await DaemonTelemetry.StartAsync(
+            node.Identity, node.Source, node.Host.Clock, page, node.Log, context => node.WebPage(context));
         node.HttpPageClient = new HttpClient { BaseAddress = node.Telemetry.HttpEndpointUrl, Timeout = TimeSpan.FromSeconds(30) };
         await node.Views.WaitForNewerRevisionAsync(0, CancellationToken.None).AsTask().WaitAsync(TimeSpan.FromSeconds(30));
         return node;

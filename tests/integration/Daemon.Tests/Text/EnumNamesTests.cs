@@ -10,7 +10,11 @@ public sealed partial class EnumNamesTests
     [Fact]
     public void Each_grpc_status_has_its_canonical_name_and_undefined_values_are_UNKNOWN()
     {
-        Assert.All(Enum.GetValues<StatusCode>(), status => Assert.Equal(status == StatusCode.OK ? "OK" : WordStart().Replace(status.ToString(), "_$0").ToUpperInvariant(), EnumNames.GetName(status)));
+        Assert.All(
+            Enum.GetValues<StatusCode>(),
+            status => Assert.Equal(
+                status == StatusCode.OK ? "OK" : WordStart().Replace(status.ToString(), "_$0").ToUpperInvariant(),
+                EnumNames.GetName(status)));
         Assert.Equal(("UNKNOWN", "UNKNOWN"), (EnumNames.GetName((StatusCode)17), EnumNames.GetName((StatusCode)(-1))));
     }
 

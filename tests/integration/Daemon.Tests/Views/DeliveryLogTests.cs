@@ -190,7 +190,9 @@ public sealed class DeliveryLogTests
         var log = new DeliveryLog(SmallBufferBytes);
         var reader = log.CreateReaderFromNow();
         log.Append(Delivery(300), Payload(300, 5), 1_000_000_007);
-        log.Append(Delivery(301) with { Sender = new NodeId(65535), Level = DeliveryLevel.Safe, Seq = new Seq(ulong.MaxValue), Service = 7 }, [], 1_000_000_008);
+        log.Append(
+            Delivery(301) with { Sender = new NodeId(65535), Level = DeliveryLevel.Safe, Seq = new Seq(ulong.MaxValue), Service = 7 }, [],
+            1_000_000_008);
         log.Append(Delivery(302), Payload(302, 200), 1_000_000_009);
         log.Publish();
         encoder.AddView(0, 5, new Proto.View { Id = "1.2a.9f3c51d0", Number = 42 });
@@ -218,7 +220,10 @@ public sealed class DeliveryLogTests
             },
         };
         Assert.Equal(expected, response.Events[1]);
-        Assert.Equal((65535U, ulong.MaxValue, Proto.DeliveryLevel.Safe, 7U, 0U), (response.Events[2].Message.Sender, response.Events[2].Message.Seq, response.Events[2].Message.Level, response.Events[2].Message.Service, response.Events[2].Message.Size));
+        Assert.Equal(
+            (65535U, ulong.MaxValue, Proto.DeliveryLevel.Safe, 7U, 0U),
+            (response.Events[2].Message.Sender, response.Events[2].Message.Seq, response.Events[2].Message.Level,
+                response.Events[2].Message.Service, response.Events[2].Message.Size));
         Assert.Equal(("", "00000000000000ff"), (response.Events[2].Message.RingId, response.Events[2].Message.Boot));
         Assert.Equal(("", ""), (response.Events[3].Message.RingId, response.Events[3].Message.Boot));
         Assert.Equal(response.ToByteArray(), encoder.Response.ToArray());
@@ -250,8 +255,10 @@ public sealed class DeliveryLogTests
             switch (reader.ReadNext(out var record, out var payload))
             {
                 case LogReadResult.Event:
-                    if (record.CounterOrViewRevision != (ulong)record.Position) throw new InvalidOperationException($"counter {record.CounterOrViewRevision} at position {record.Position}");
-                    if (!payload.SequenceEqual(Payload(record.CounterOrViewRevision, (int)(record.CounterOrViewRevision % 100)))) throw new InvalidOperationException($"torn payload at {record.Position}");
+                    if (record.CounterOrViewRevision != (ulong)record.Position)
+                        throw new InvalidOperationException($"counter {record.CounterOrViewRevision} at position {record.Position}");
+                    if (!payload.SequenceEqual(Payload(record.CounterOrViewRevision, (int)(record.CounterOrViewRevision % 100))))
+                        throw new InvalidOperationException($"torn payload at {record.Position}");
                     read++;
                     if (record.CounterOrViewRevision == last) return read;
                     break;
@@ -265,7 +272,8 @@ public sealed class DeliveryLogTests
         }
     }
 
-    private static void Append(DeliveryLog log, ulong counter, int size) => log.Append(Delivery(counter), Payload(counter, size), (long)counter);
+    private static void Append(DeliveryLog log, ulong counter, int size) =>
+        log.Append(Delivery(counter), Payload(counter, size), (long)counter);
 
     private static Delivery Delivery(ulong counter) => new(Ring, new Seq(9), 2, new NodeId(2), 0xff, counter, DeliveryLevel.Agreed, 0);
 

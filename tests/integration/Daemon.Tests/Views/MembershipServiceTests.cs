@@ -55,24 +55,42 @@ public sealed class MembershipServiceTests : IAsyncLifetime
         _state = StateDirectory.Open(Path.Combine(_directory.FullName, "state"), acceptNewIdentity: false);
         var incarnation = new IncarnationId(1, 0xabcdef);
         var states = new NodeStateTracker(self.Id);
-        var observer = new RingObserver(self.Id, incarnation.ShortId, new RingEventStores(_log, _views, _quorumHistory, new PendingChanges(), new GroupEventRouter(self.Id, new GroupEventLog()), _receipts, states), _ => { });
+        var observer = new RingObserver(
+            self.Id, incarnation.ShortId,
+            new RingEventStores(
+                _log, _views, _quorumHistory, new PendingChanges(), new GroupEventRouter(self.Id, new GroupEventLog()), _receipts, states),
+            _ => { });
         ClusterKey[] keys = [new(1, true, SHA256.HashData("k"u8))];
-        var start = new NodeStartOptions(configuration.CreateLinkOptions(self.Id, keys), configuration.CreateTotemOptions(self.Id), configuration.CreateQuorumOptions(self.Id), null, ClusterConfiguration.CreateGroupOptions(self.Id), incarnation, _state.RingSequence, _state.RingSequence, 1);
-        _host = RingHost.Start(new RingHostOptions { Peers = [.. configuration.Nodes.Select(n => new RingPeer(n.Id, n.Links))], Self = self.Id }, start, new AesGcmSuite(), observer, _state);
+        var start = new NodeStartOptions(
+            configuration.CreateLinkOptions(self.Id, keys), configuration.CreateTotemOptions(self.Id),
+            configuration.CreateQuorumOptions(self.Id), null, ClusterConfiguration.CreateGroupOptions(self.Id), incarnation,
+            _state.RingSequence, _state.RingSequence, 1);
+        _host = RingHost.Start(
+            new RingHostOptions { Peers = [.. configuration.Nodes.Select(n => new RingPeer(n.Id, n.Links))], Self = self.Id }, start,
+            new AesGcmSuite(), observer, _state);
 
         var current = new CurrentConfiguration(configuration);
         var protoViews = new ViewProtoMapper(current);
         var protoQuorum = new QuorumProtoMapper(current, protoViews);
-        var report = new StatusResponseBuilder(new DaemonIdentity(current, self, incarnation, AllowFaultInjection: false), protoViews, protoQuorum);
-        var status = new RingSnapshotSource<RingSnapshot>(cancel => _host.QueryAsync(ring => RingSnapshot.Capture(ring, states, observer.Metrics, configuration), cancel), TimeProvider.System);
+        var report =
+            new StatusResponseBuilder(new DaemonIdentity(current, self, incarnation, AllowFaultInjection: false), protoViews, protoQuorum);
+        var status = new RingSnapshotSource<RingSnapshot>(
+            cancel => _host.QueryAsync(ring => RingSnapshot.Capture(ring, states, observer.Metrics, configuration), cancel),
+            TimeProvider.System);
         var problems = new ProblemMonitor(_host, new ProblemRegistry(self.Id, TimeProvider.System), async cancel =>
         {
             var (ring, isFresh) = await status.GetAsync(cancel);
-            return new ProblemFacts(configuration, self, ring, isFresh, _quorumHistory.Current?.State, null, ProcessMetricsSnapshot.Capture(new DaemonCounters(TimeProvider.System), configuration.KeyFile, _directory.FullName), protoQuorum);
+            return new ProblemFacts(
+                configuration, self, ring, isFresh, _quorumHistory.Current?.State, null,
+                ProcessMetricsSnapshot.Capture(new DaemonCounters(TimeProvider.System), configuration.KeyFile, _directory.FullName),
+                protoQuorum);
         }, TimeProvider.System);
-        _api = new MembershipApi(_host, _log, _views, _quorumHistory, _receipts, problems.GetStatusAsync, report, protoViews, configuration.Ring.MessageBytesMax, incarnation.ShortId, new SlowClientLog(NullLogger.Instance, TimeProvider.System), _leaving.Token);
+        _api = new MembershipApi(
+            _host, _log, _views, _quorumHistory, _receipts, problems.GetStatusAsync, report, protoViews, configuration.Ring.MessageBytesMax,
+            incarnation.ShortId, new SlowClientLog(NullLogger.Instance, TimeProvider.System), _leaving.Token);
         var socket = Path.Combine(_directory.FullName, "api.sock");
-        var settings = new GrpcServerSettings { SocketPath = socket, Options = new GrpcServerOptions { MaxReceiveBytes = 64 * 1024 * 1024 } };
+        var settings =
+            new GrpcServerSettings { SocketPath = socket, Options = new GrpcServerOptions { MaxReceiveBytes = 64 * 1024 * 1024 } };
         _server = await GrpcServer.StartAsync(
             settings with { LoggerFactory = UnexpectedErrorLogger.Create(_errors) },
             map =>
@@ -105,7 +123,11 @@ public sealed class MembershipServiceTests : IAsyncLifetime
         var reader = new EventReader(events);
         var view = await reader.NextAsync();
         using var sending = Client.Multicast();
-        await sending.RequestStream.WriteAsync(new Proto.MulticastRequest { Payloads = { ByteString.CopyFromUtf8("one"), ByteString.CopyFromUtf8("two") }, Level = Proto.DeliveryLevel.Safe });
+        await sending.RequestStream.WriteAsync(new Proto.MulticastRequest
+        {
+            Payloads = { ByteString.CopyFromUtf8("one"), ByteString.CopyFromUtf8("two") },
+            Level = Proto.DeliveryLevel.Safe,
+        });
         await sending.RequestStream.CompleteAsync();
         var receipts = await ReadAllReceiptsAsync(sending.ResponseStream);
 
@@ -114,7 +136,9 @@ public sealed class MembershipServiceTests : IAsyncLifetime
         foreach (var (text, receipt) in new[] { "one", "two" }.Zip(receipts))
         {
             var message = (await reader.NextAsync()).Message;
-            Assert.Equal((text, receipt.Counter, receipt.Seq, receipt.Index), (message.Payload.ToStringUtf8(), message.Counter, message.Seq, message.Index));
+            Assert.Equal(
+                (text, receipt.Counter, receipt.Seq, receipt.Index),
+                (message.Payload.ToStringUtf8(), message.Counter, message.Seq, message.Index));
         }
         Assert.Equal(view.View.Id, receipts[0].RingId);
     }
@@ -132,14 +156,20 @@ public sealed class MembershipServiceTests : IAsyncLifetime
         using var resumed = Client.Subscribe(new Proto.SubscribeRequest { AfterPosition = events[19].Position });
         var again = new EventReader(resumed);
 
-        for (var i = 20; i < 50; i++) Assert.Equal((events[i].Position, events[i].Message.Counter), (await again.NextAsync()) is var e ? (e.Position, e.Message.Counter) : default);
+        for (var i = 20; i < 50; i++)
+            Assert.Equal(
+                (events[i].Position, events[i].Message.Counter),
+                (await again.NextAsync()) is var e ? (e.Position, e.Message.Counter) : default);
     }
 
     [Fact]
     public async Task Oversized_message_fails_and_the_next_one_is_delivered()
     {
         using var sending = Client.Multicast();
-        await sending.RequestStream.WriteAsync(new Proto.MulticastRequest { Payloads = { ByteString.CopyFrom(new byte[16 * 1024 * 1024 + 1]), ByteString.CopyFromUtf8("small") } });
+        await sending.RequestStream.WriteAsync(new Proto.MulticastRequest
+        {
+            Payloads = { ByteString.CopyFrom(new byte[16 * 1024 * 1024 + 1]), ByteString.CopyFromUtf8("small") },
+        });
         await sending.RequestStream.CompleteAsync();
 
         var receipts = await ReadAllReceiptsAsync(sending.ResponseStream);
@@ -159,7 +189,9 @@ public sealed class MembershipServiceTests : IAsyncLifetime
 
         Assert.Equal((StatusCode.OutOfRange, StatusCode.OutOfRange), (position.StatusCode, revision.StatusCode));
         Assert.Contains("is ahead of the last position", position.Status.Detail, StringComparison.Ordinal);
-        Assert.Equal(("POSITION_AHEAD", _log.LastPosition.ToString(System.Globalization.CultureInfo.InvariantCulture)), (RichError.From(position)?.Reason, RichError.From(position)?.Metadata["last_position"]));
+        Assert.Equal(
+            ("POSITION_AHEAD", _log.LastPosition.ToString(System.Globalization.CultureInfo.InvariantCulture)),
+            (RichError.From(position)?.Reason, RichError.From(position)?.Metadata["last_position"]));
     }
 
     [Fact]
@@ -188,10 +220,13 @@ public sealed class MembershipServiceTests : IAsyncLifetime
         while (_log.GetOldestResumablePosition() < 2) await SendAsync(Enumerable.Repeat(ByteString.CopyFrom(new byte[65536]), 32));
         using var gone = Client.Subscribe(new Proto.SubscribeRequest { AfterPosition = 1 });
 
-        var refused = await Assert.ThrowsAsync<RpcException>(() => gone.ResponseStream.MoveNext(CancellationToken.None).WaitAsync(WaitTimeout));
+        var refused = await Assert.ThrowsAsync<RpcException>(
+            () => gone.ResponseStream.MoveNext(CancellationToken.None).WaitAsync(WaitTimeout));
 
         Assert.Equal((StatusCode.OutOfRange, "POSITION_GONE"), (refused.StatusCode, RichError.From(refused)?.Reason));
-        Assert.Equal(_log.GetOldestResumablePosition().ToString(System.Globalization.CultureInfo.InvariantCulture), RichError.From(refused)?.Metadata["oldest_position"]);
+        Assert.Equal(
+            _log.GetOldestResumablePosition().ToString(System.Globalization.CultureInfo.InvariantCulture),
+            RichError.From(refused)?.Metadata["oldest_position"]);
     }
 
     [Fact]
@@ -263,12 +298,17 @@ public sealed class MembershipServiceTests : IAsyncLifetime
         });
         var end = await Assert.ThrowsAsync<RpcException>(async () =>
         {
-            while (await sending.ResponseStream.MoveNext(CancellationToken.None).WaitAsync(WaitTimeout)) receipts.AddRange(sending.ResponseStream.Current.Receipts);
+            while (await sending.ResponseStream.MoveNext(CancellationToken.None).WaitAsync(WaitTimeout))
+                receipts.AddRange(sending.ResponseStream.Current.Receipts);
         });
         await ended.WaitAsync(WaitTimeout);
 
         Assert.Equal(Messages, receipts.Count);
-        Assert.All(receipts, receipt => Assert.True(receipt.Failure.Length == 0 || receipt.Failure.StartsWith("not sent: this node ", StringComparison.Ordinal), receipt.Failure));
+        Assert.All(
+            receipts,
+            receipt => Assert.True(
+                receipt.Failure.Length == 0 || receipt.Failure.StartsWith("not sent: this node ", StringComparison.Ordinal),
+                receipt.Failure));
         Assert.Equal((StatusCode.Unavailable, StatusCode.Unavailable), (end.StatusCode, late.StatusCode));
         Assert.Contains("Messages without a receipt were not sent", end.Status.Detail, StringComparison.Ordinal);
     }
@@ -292,7 +332,8 @@ public sealed class MembershipServiceTests : IAsyncLifetime
 
         var large = new Proto.MulticastRequest { Payloads = { ByteString.CopyFrom(new byte[1024 * 1024]) } };
         var sending = Enumerable.Range(0, senders).Select(_ => new FakeMulticastClient(Enumerable.Repeat(large, Messages))).ToList();
-        var calls = sending.Select(sender => _api.Multicast(sender, sender, sender.Context)).ToList();   // each call runs synchronously until it has to wait
+        // Each call runs synchronously until it has to wait.
+        var calls = sending.Select(sender => _api.Multicast(sender, sender, sender.Context)).ToList();
 
         Assert.Equal(limit, _host.QueuedBytes);
         Assert.All(calls, call => Assert.False(call.IsCompleted));
@@ -302,7 +343,8 @@ public sealed class MembershipServiceTests : IAsyncLifetime
         Assert.All(sending, sender => Assert.Equal(Enumerable.Repeat("", Messages), sender.Receipts.Select(receipt => receipt.Failure)));
     }
 
-    private Task SendAsync(int count) => SendAsync(Enumerable.Range(0, count).Select(static number => ByteString.CopyFromUtf8($"m{number}")));
+    private Task SendAsync(int count) =>
+        SendAsync(Enumerable.Range(0, count).Select(static number => ByteString.CopyFromUtf8($"m{number}")));
 
     private async Task SendAsync(IEnumerable<ByteString> payloads)
     {
@@ -328,8 +370,11 @@ public sealed class MembershipServiceTests : IAsyncLifetime
         return result.Configuration ?? throw new InvalidOperationException(string.Join('\n', result.Errors));
     }
 
-    /// <summary>A fake Multicast client without a connection. All its requests are available immediately, and it reads receipts without delay.</summary>
-    private sealed class FakeMulticastClient(IEnumerable<Proto.MulticastRequest> requests) : IAsyncStreamReader<Proto.MulticastRequest>, IServerStreamWriter<EncodedResponse>
+    /// <summary>
+    /// A fake Multicast client without a connection. All its requests are available immediately, and it reads receipts without delay.
+    /// </summary>
+    private sealed class FakeMulticastClient(IEnumerable<Proto.MulticastRequest> requests)
+        : IAsyncStreamReader<Proto.MulticastRequest>, IServerStreamWriter<EncodedResponse>
     {
         private readonly IEnumerator<Proto.MulticastRequest> _requests = requests.GetEnumerator();
 
@@ -372,7 +417,8 @@ public sealed class MembershipServiceTests : IAsyncLifetime
         {
             try
             {
-                Assert.True(await call.ResponseStream.MoveNext(CancellationToken.None).WaitAsync(WaitTimeout), "the stream ended without a status");
+                Assert.True(
+                    await call.ResponseStream.MoveNext(CancellationToken.None).WaitAsync(WaitTimeout), "the stream ended without a status");
                 return null;
             }
             catch (RpcException ended)

@@ -38,11 +38,13 @@ public sealed class QuorumServiceTests
         using var channel = daemons[0].OpenChannel();
         var client = new Proto.QuorumService.QuorumServiceClient(channel);
         using var watch = client.WatchQuorum(new Proto.WatchQuorumRequest());
-        var record = await ReadUntilAsync(watch, quorum => quorum is { Quorate: true, Votes: 2, Rules: > 0 });   // a cluster's first view starts with the oldest protocol version
+        // A cluster's first view starts with the oldest protocol version.
+        var record = await ReadUntilAsync(watch, quorum => quorum is { Quorate: true, Votes: 2, Rules: > 0 });
 
         var first = (await client.GetQuorumAsync(new Proto.GetQuorumRequest())).Quorum;
         var last = first;
-        while (last.ExclusiveInMs > 0 || last.QuorateUntilNs <= first.QuorateUntilNs) last = (await client.GetQuorumAsync(new Proto.GetQuorumRequest())).Quorum;
+        while (last.ExclusiveInMs > 0 || last.QuorateUntilNs <= first.QuorateUntilNs)
+            last = (await client.GetQuorumAsync(new Proto.GetQuorumRequest())).Quorum;
         var now = Stopwatch.GetTimestamp();
         await daemons[1].Host.DisposeAsync();
         var alone = await ReadUntilAsync(watch, quorum => !quorum.Quorate && !quorum.Synchronizing);
@@ -65,7 +67,8 @@ public sealed class QuorumServiceTests
         var responses = new List<Proto.WatchQuorumResponse>();
         while (responses.LastOrDefault()?.Quorum is not { Quorate: true, Votes: 2 }) responses.Add(await NextAsync(watch));
         await daemons[1].Host.DisposeAsync();
-        while (responses[^1].Quorum is not { Quorate: false, View.Members.Count: 1, Synchronizing: false }) responses.Add(await NextAsync(watch));
+        while (responses[^1].Quorum is not { Quorate: false, View.Members.Count: 1, Synchronizing: false })
+            responses.Add(await NextAsync(watch));
         var revisions = responses.Where(r => r.Quorum is not null).Select(r => r.Quorum.Revision).ToList();
 
         using var resumed = client.WatchQuorum(new Proto.WatchQuorumRequest { AfterRevision = revisions[0], Boot = responses[0].Boot });
@@ -88,7 +91,8 @@ public sealed class QuorumServiceTests
     {
         await using var daemons = await InProcessCluster.StartAsync(1);
         using var channel = daemons[0].OpenChannel();
-        using var watch = new Proto.QuorumService.QuorumServiceClient(channel).WatchQuorum(new Proto.WatchQuorumRequest { AfterRevision = 999 });
+        using var watch = new Proto.QuorumService.QuorumServiceClient(channel)
+            .WatchQuorum(new Proto.WatchQuorumRequest { AfterRevision = 999 });
 
         var refused = await Assert.ThrowsAsync<RpcException>(() => NextAsync(watch));
 
@@ -98,11 +102,13 @@ public sealed class QuorumServiceTests
 
     private static async Task<Proto.WatchQuorumResponse> NextAsync(AsyncServerStreamingCall<Proto.WatchQuorumResponse> watch)
     {
-        Assert.True(await watch.ResponseStream.MoveNext(CancellationToken.None).WaitAsync(InProcessCluster.WaitTimeout), "the stream ended");
+        Assert.True(
+            await watch.ResponseStream.MoveNext(CancellationToken.None).WaitAsync(InProcessCluster.WaitTimeout), "the stream ended");
         return watch.ResponseStream.Current;
     }
 
-    private static async Task<Proto.Quorum> ReadUntilAsync(AsyncServerStreamingCall<Proto.WatchQuorumResponse> watch, Func<Proto.Quorum, bool> condition)
+    private static async Task<Proto.Quorum> ReadUntilAsync(
+        AsyncServerStreamingCall<Proto.WatchQuorumResponse> watch, Func<Proto.Quorum, bool> condition)
     {
         while (true)
         {

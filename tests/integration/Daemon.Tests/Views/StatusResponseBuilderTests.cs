@@ -12,16 +12,26 @@ public sealed class StatusResponseBuilderTests
 {
     [Theory]
     [InlineData(true, true, true, Proto.ClusterState.Healthy, "")]
-    [InlineData(false, false, true, Proto.ClusterState.Degraded, "the witness 127.0.0.9:5403 does not respond to this node (why); the next failure may cost this partition its quorum")]
-    [InlineData(false, true, true, Proto.ClusterState.Degraded, "the witness 127.0.0.9:5403 does not respond to this node (why); the next failure may cost this partition its quorum")]
-    [InlineData(true, false, true, Proto.ClusterState.Degraded, "the witness 127.0.0.9:5403 grants no votes to this partition (why); the next failure may cost this partition its quorum")]
+    [InlineData(
+        false, false, true, Proto.ClusterState.Degraded,
+        "the witness 127.0.0.9:5403 does not respond to this node (why); the next failure may cost this partition its quorum")]
+    [InlineData(
+        false, true, true, Proto.ClusterState.Degraded,
+        "the witness 127.0.0.9:5403 does not respond to this node (why); the next failure may cost this partition its quorum")]
+    [InlineData(
+        true, false, true, Proto.ClusterState.Degraded,
+        "the witness 127.0.0.9:5403 grants no votes to this partition (why); the next failure may cost this partition its quorum")]
     [InlineData(true, false, false, Proto.ClusterState.NoQuorum, "the witness 127.0.0.9:5403 grants no votes to this partition (why)")]
-    public async Task Cluster_is_not_healthy_if_the_witness_is_unreachable_or_grants_no_votes(bool isConnected, bool isGranted, bool isQuorate, Proto.ClusterState state, string trouble)
+    public async Task Cluster_is_not_healthy_if_the_witness_is_unreachable_or_grants_no_votes(
+        bool isConnected, bool isGranted, bool isQuorate, Proto.ClusterState state, string trouble)
     {
         await using var node = await TelemetryTestNode.StartAsync(
-            "quorum: { witness: { address: \"127.0.0.9:5403\", algorithm: ffsplit, ca_file: a, certificate_file: b, key_file: c } }\n", nodes: 2);
+            "quorum: { witness: { address: \"127.0.0.9:5403\", algorithm: ffsplit, ca_file: a, certificate_file: b, key_file: c } }\n",
+            nodes: 2);
         var current = node.Identity.Configuration;
-        var captured = await node.Host.QueryAsync(ring => RingSnapshot.Capture(ring, new NodeStateTracker(new NodeId(1)), new RingMetrics(new NodeId(1)), current.Value), CancellationToken.None);
+        var captured = await node.Host.QueryAsync(
+            ring => RingSnapshot.Capture(ring, new NodeStateTracker(new NodeId(1)), new RingMetrics(new NodeId(1)), current.Value),
+            CancellationToken.None);
         var snapshot = captured with
         {
             Peers = [],
@@ -29,12 +39,16 @@ public sealed class StatusResponseBuilderTests
             Quorum = captured.Quorum with { IsQuorate = isQuorate, WitnessGranted = isGranted },
         };
         var views = new ViewProtoMapper(current);
-        var quorum = new QuorumProtoMapper(current, views, () => new Proto.WitnessState { Address = "127.0.0.9:5403", Connected = isConnected, Reason = "why." });
+        var quorum = new QuorumProtoMapper(
+            current, views, () => new Proto.WitnessState { Address = "127.0.0.9:5403", Connected = isConnected, Reason = "why." });
 
         var process = ProcessMetricsSnapshot.Capture(node.Counters, node.Configuration.KeyFile, node.GetFilePath(""));
         var facts = new ProblemFacts(current.Value, node.Identity.Self, snapshot, IsFresh: true, snapshot.Quorum, null, process, quorum);
 
-        var status = new StatusResponseBuilder(node.Identity, views, quorum).Build(snapshot, isFresh: true, null, new ProblemRegistry(new NodeId(1), TimeProvider.System).RebuildProblemList(ProblemDetectors.DetectAll(facts)), default, 0);
+        var status = new StatusResponseBuilder(node.Identity, views, quorum)
+            .Build(
+                snapshot, isFresh: true, null,
+                new ProblemRegistry(new NodeId(1), TimeProvider.System).RebuildProblemList(ProblemDetectors.DetectAll(facts)), default, 0);
 
         Assert.Equal((state, trouble), (status.State, status.WitnessTrouble));
     }
@@ -42,11 +56,18 @@ public sealed class StatusResponseBuilderTests
     [Fact]
     public async Task Outdated_witness_is_reported_as_needing_an_upgrade()
     {
-        await using var node = await TelemetryTestNode.StartAsync("quorum: { witness: { address: \"127.0.0.9:5403\", algorithm: ffsplit, ca_file: a, certificate_file: b, key_file: c } }\n", nodes: 2);
-        var quorumState = (await node.Host.QueryAsync(static ring => ring.Node.Quorum, CancellationToken.None)) with { NodesBlockingUpgrade = [] };
-        string DescribeUpgrade(bool isOlder) => new QuorumProtoMapper(node.Identity.Configuration, new ViewProtoMapper(node.Identity.Configuration), () => new Proto.WitnessState { Address = "127.0.0.9:5403", Outdated = isOlder }).DescribePendingUpgrade(quorumState);
+        await using var node = await TelemetryTestNode.StartAsync(
+            "quorum: { witness: { address: \"127.0.0.9:5403\", algorithm: ffsplit, ca_file: a, certificate_file: b, key_file: c } }\n",
+            nodes: 2);
+        var quorumState =
+            (await node.Host.QueryAsync(static ring => ring.Node.Quorum, CancellationToken.None)) with { NodesBlockingUpgrade = [] };
+        string DescribeUpgrade(bool isOlder) =>
+            new QuorumProtoMapper(node.Identity.Configuration, new ViewProtoMapper(node.Identity.Configuration), () =>
+                new Proto.WitnessState { Address = "127.0.0.9:5403", Outdated = isOlder })
+                .DescribePendingUpgrade(quorumState);
 
         Assert.Equal("", DescribeUpgrade(isOlder: false));
-        Assert.StartsWith("the witness 127.0.0.9:5403 runs an older version: upgrade it", DescribeUpgrade(isOlder: true), StringComparison.Ordinal);
+        Assert.StartsWith(
+            "the witness 127.0.0.9:5403 runs an older version: upgrade it", DescribeUpgrade(isOlder: true), StringComparison.Ordinal);
     }
 }

@@ -22,7 +22,8 @@ public class HistoryFailureTests
     [InlineData("operator", "", false)]
     public void Failure_follows_from_kind_and_id(string kind, string id, bool isFailure)
     {
-        var history = new GetHistoryResponse { Events = { new HistoryEvent { Kind = kind, Id = id, Text = "n2 is lost", About = { "web" } } } };
+        var history =
+            new GetHistoryResponse { Events = { new HistoryEvent { Kind = kind, Id = id, Text = "n2 is lost", About = { "web" } } } };
 
         using var json = JsonDocument.Parse(new WebPageJsonSerializer(showsReasons: false).SerializeHistory(history));
 

@@ -22,7 +22,8 @@ public sealed class HostHeaderAllowListTests
     [InlineData("cluster.example.com.evil.example", false)]
     [InlineData("", false)]
     public async Task Only_IP_addresses_local_names_and_configured_names_are_allowed(string host, bool expected) =>
-        Assert.Equal(expected, await CreateAllowList(static _ => Task.FromResult("server7.example.com")).AllowsAsync(host, CancellationToken.None));
+        Assert.Equal(
+            expected, await CreateAllowList(static _ => Task.FromResult("server7.example.com")).AllowsAsync(host, CancellationToken.None));
 
     [Fact]
     public async Task A_failed_lookup_refuses_the_name_and_is_not_repeated_for_each_request()

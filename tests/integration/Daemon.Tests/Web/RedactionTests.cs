@@ -7,7 +7,10 @@ using Problem = Membership.V1.Problem;
 
 namespace Membership.Daemon.Tests.Web;
 
-/// <summary>Tests that without <c>page_shows: reasons</c>, no unauthenticated endpoint reveals text from a program, a fence device or the configuration.</summary>
+/// <summary>
+/// Tests that without <c>page_shows: reasons</c>, no unauthenticated endpoint reveals text from a program, a fence device or the
+/// configuration.
+/// </summary>
 public sealed class RedactionTests
 {
     private const string Secret = "postgres://app:hunter2@db";
@@ -27,7 +30,8 @@ public sealed class RedactionTests
     {
         var problem = new Problem { Id = $"{kind}:n1", About = "n1", Text = Secret, Next = Secret, Command = Secret, On = Secret };
 
-        AssertShownOnlyWithReasons(json => json.SerializeSnapshot(new GetStatusResponse { Problems = { problem } }, new ResourceTable(), null));
+        AssertShownOnlyWithReasons(
+            json => json.SerializeSnapshot(new GetStatusResponse { Problems = { problem } }, new ResourceTable(), null));
     }
 
     [Fact]
@@ -58,7 +62,8 @@ public sealed class RedactionTests
     public void Notes_and_reasons_of_a_what_if_response_are_redacted()
     {
         AssertShownOnlyWithReasons(static json => json.SerializeSimulation(new SimulateResponse { Notes = { Secret } }));
-        AssertShownOnlyWithReasons(static json => json.SerializeSimulation(new SimulateResponse { Changes = { new SupposedChange { Reason = Secret } } }));
+        AssertShownOnlyWithReasons(
+            static json => json.SerializeSimulation(new SimulateResponse { Changes = { new SupposedChange { Reason = Secret } } }));
     }
 
     [Theory]

@@ -11,7 +11,10 @@ using Microsoft.Extensions.Logging.Abstractions;
 
 namespace Membership.Daemon.Tests.Web;
 
-/// <summary>Tests the web page over a real socket: who may read it, and that a stale snapshot never appears live. Rendering is tested in tests/system/EndToEnd/Browser.</summary>
+/// <summary>
+/// Tests the web page over a real socket: who may read it, and that a stale snapshot never appears live. Rendering is tested in
+/// tests/system/EndToEnd/Browser.
+/// </summary>
 public sealed class WebPageHandlerTests : IAsyncLifetime, IDisposable
 {
     private readonly CancellationTokenSource _shutdown = new();
@@ -23,7 +26,17 @@ public sealed class WebPageHandlerTests : IAsyncLifetime, IDisposable
         RingState = "operational",
         Quorate = true,
         State = ClusterState.Healthy,
-        Problems = { new Problem { Id = "resource-down:db", About = "db", Text = "db runs nowhere: it said password=hunter2.", Level = ProblemLevel.Critical }, new Problem { Id = "disk-low:n1", Text = "The disk of n1 is almost full." } },
+        Problems =
+        {
+            new Problem
+            {
+                Id = "resource-down:db",
+                About = "db",
+                Text = "db runs nowhere: it said password=hunter2.",
+                Level = ProblemLevel.Critical,
+            },
+            new Problem { Id = "disk-low:n1", Text = "The disk of n1 is almost full." },
+        },
     };
 
     public async Task InitializeAsync()
@@ -62,7 +75,9 @@ public sealed class WebPageHandlerTests : IAsyncLifetime, IDisposable
         using var response = await _node.HttpPageClient.GetAsync(new Uri("", UriKind.Relative));
         var (page, script) = (await response.Content.ReadAsStringAsync(), (await _node.GetAsync("page.js")).Text);
 
-        Assert.Contains("default-src 'none'; script-src 'self'", Assert.Single(response.Headers.GetValues("Content-Security-Policy")), StringComparison.Ordinal);
+        Assert.Contains(
+            "default-src 'none'; script-src 'self'", Assert.Single(response.Headers.GetValues("Content-Security-Policy")),
+            StringComparison.Ordinal);
         Assert.DoesNotContain("<style", page, StringComparison.Ordinal);
         Assert.DoesNotMatch("innerHTML|outerHTML|insertAdjacentHTML|document\\.write|eval\\(", script);
     }
@@ -80,7 +95,8 @@ public sealed class WebPageHandlerTests : IAsyncLifetime, IDisposable
     [Fact]
     public async Task Snapshot_is_sent_only_on_change_and_heartbeats_only_while_the_ring_thread_responds()
     {
-        using var live = await _node.HttpPageClient.GetStreamAsync(new Uri("live", UriKind.Relative)).ContinueWith(static stream => new StreamReader(stream.Result), TaskScheduler.Default);
+        using var live = await _node.HttpPageClient.GetStreamAsync(new Uri("live", UriKind.Relative))
+            .ContinueWith(static stream => new StreamReader(stream.Result), TaskScheduler.Default);
         Assert.Equal("shop", (await ExpectEventAsync(live, "picture")).GetProperty("cluster").GetString());
         await ExpectEventAsync(live, "beat");
         await ExpectEventAsync(live, "beat");   // no second snapshot is sent in between
@@ -90,7 +106,8 @@ public sealed class WebPageHandlerTests : IAsyncLifetime, IDisposable
 
         _status = new GetStatusResponse(_status) { RingState = "stalled" };
         var pendingRead = ReadEventAsync(live);
-        while (await Task.WhenAny(pendingRead, Task.Delay(TimeSpan.FromSeconds(1.5))) == pendingRead) pendingRead = ReadEventAsync(live);   // drains events that were already in flight
+        // Drains events that were already in flight.
+        while (await Task.WhenAny(pendingRead, Task.Delay(TimeSpan.FromSeconds(1.5))) == pendingRead) pendingRead = ReadEventAsync(live);
         _status = new GetStatusResponse(_status) { RingState = "operational" };
         Assert.Equal("beat", (await pendingRead).Kind);
     }
@@ -101,7 +118,10 @@ public sealed class WebPageHandlerTests : IAsyncLifetime, IDisposable
         InstallPageHandler(showsReasons: false);
         using var live = new StreamReader(await _node.HttpPageClient.GetStreamAsync(new Uri("live", UriKind.Relative)));
 
-        var problems = (await ExpectEventAsync(live, "picture")).GetProperty("problems").EnumerateArray().Select(static problem => problem.GetProperty("text").GetString());
+        var problems = (await ExpectEventAsync(live, "picture"))
+            .GetProperty("problems")
+            .EnumerateArray()
+            .Select(static problem => problem.GetProperty("text").GetString());
 
         Assert.Equal(["db is not running.", "The disk of n1 is almost full."], problems);
     }
@@ -112,9 +132,12 @@ public sealed class WebPageHandlerTests : IAsyncLifetime, IDisposable
         List<HttpResponseMessage> open = [];
         try
         {
-            for (var reader = 0; reader <= WebPageHandler.LiveStreamsMax; reader++) open.Add(await _node.HttpPageClient.GetAsync(new Uri("live", UriKind.Relative), HttpCompletionOption.ResponseHeadersRead));
+            for (var reader = 0; reader <= WebPageHandler.LiveStreamsMax; reader++)
+                open.Add(await _node.HttpPageClient.GetAsync(new Uri("live", UriKind.Relative), HttpCompletionOption.ResponseHeadersRead));
 
-            Assert.Equal([HttpStatusCode.ServiceUnavailable], open.Select(static response => response.StatusCode).Where(static status => status != HttpStatusCode.OK));
+            Assert.Equal(
+                [HttpStatusCode.ServiceUnavailable],
+                open.Select(static response => response.StatusCode).Where(static status => status != HttpStatusCode.OK));
             Assert.Equal(HttpStatusCode.OK, (await _node.GetAsync("livez")).Status);
         }
         finally
@@ -139,13 +162,16 @@ public sealed class WebPageHandlerTests : IAsyncLifetime, IDisposable
     private void InstallPageHandler(bool showsReasons)
     {
         var current = _node.Identity.Configuration;
-        var context = new DaemonContext(_node.Host, _node.Identity, new QuorumHistory(_node.Views), new QuorumProtoMapper(current, new ViewProtoMapper(current)), _node.Counters, _node.GetFilePath("state"), NullLogger.Instance);
+        var context = new DaemonContext(
+            _node.Host, _node.Identity, new QuorumHistory(_node.Views), new QuorumProtoMapper(current, new ViewProtoMapper(current)),
+            _node.Counters, _node.GetFilePath("state"), NullLogger.Instance);
         var json = new WebPageJsonSerializer(showsReasons);
         var file = new HistoryFile(_node.GetFilePath("state"), static () => { });
         var recorder = new HistoryRecorder(context.LocalNodeId, current, file, TimeProvider.System);
         var history = new HistoryModule(recorder, file, _node.Resources.StateHistory, static _ => throw new NotSupportedException());
         var source = new PageSnapshotSource(context, _ => Task.FromResult(_status), _node.Resources, json, () => _status.GetHashCode());
-        _node.WebPage = new WebPageHandler(source, new WhatIfApi(context, _node.Resources), history, json, current, _shutdown.Token).TryHandleAsync;
+        _node.WebPage =
+            new WebPageHandler(source, new WhatIfApi(context, _node.Resources), history, json, current, _shutdown.Token).TryHandleAsync;
     }
 
     private static async Task<JsonElement> ExpectEventAsync(StreamReader live, string kind)
@@ -158,6 +184,7 @@ public sealed class WebPageHandlerTests : IAsyncLifetime, IDisposable
     private static async Task<(string Kind, JsonElement Data)> ReadEventAsync(StreamReader live)
     {
         var lines = new[] { await live.ReadLineAsync(), await live.ReadLineAsync(), await live.ReadLineAsync() };
-        return (lines[0]!["event: ".Length..], JsonDocument.Parse(lines[1]!["data: ".Length..]).RootElement);   // not null: the stream stays open
+        // Not null: the stream stays open.
+        return (lines[0]!["event: ".Length..], JsonDocument.Parse(lines[1]!["data: ".Length..]).RootElement);
     }
 }

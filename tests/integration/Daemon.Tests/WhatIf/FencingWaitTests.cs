@@ -51,7 +51,8 @@ public sealed class FencingWaitTests
     [Fact]
     public void Without_a_device_the_watchdog_time_is_part_of_the_downtime()
     {
-        var wait = FencingWait.Estimate(ByDevice with { Executor = null, WatchdogWait = TimeSpan.FromSeconds(24) }, TwoNodesWithFencing, hasPower: false);
+        var wait = FencingWait.Estimate(
+            ByDevice with { Executor = null, WatchdogWait = TimeSpan.FromSeconds(24) }, TwoNodesWithFencing, hasPower: false);
 
         Assert.Equal((Expiry + TimeSpan.FromSeconds(24), Expiry + TimeSpan.FromSeconds(24)), (wait.Shortest, wait.Longest));
     }

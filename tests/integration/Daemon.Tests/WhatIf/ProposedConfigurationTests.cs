@@ -24,20 +24,25 @@ public sealed class ProposedConfigurationTests
     }
 
     [Fact]
-    public void Unchanged_file_produces_no_notes() => Assert.Empty(ProposedConfiguration.Parse(CreateProposal(BuildYaml(3)), ActiveConfiguration, Members).Notes);
+    public void Unchanged_file_produces_no_notes() =>
+        Assert.Empty(ProposedConfiguration.Parse(CreateProposal(BuildYaml(3)), ActiveConfiguration, Members).Notes);
 
     [Fact]
     public void Configuration_error_is_reported_with_file_name_and_line()
     {
-        var refused = Assert.Throws<RpcException>(static () => ProposedConfiguration.Parse(CreateProposal(BuildYaml(3, "timing: soon")), ActiveConfiguration, Members));
+        var refused = Assert.Throws<RpcException>(
+            static () => ProposedConfiguration.Parse(CreateProposal(BuildYaml(3, "timing: soon")), ActiveConfiguration, Members));
 
         Assert.Equal(StatusCode.InvalidArgument, refused.StatusCode);
         Assert.Contains("new.yaml:3", refused.Status.Detail, StringComparison.Ordinal);
     }
 
-    private static ClusterConfiguration ActiveConfiguration => ConfigurationReader.Read("/m.yaml", Encoding.UTF8.GetBytes(BuildYaml(3)), "n2").Configuration!;   // not null: the file is valid
+    // Not null: the file is valid.
+    private static ClusterConfiguration ActiveConfiguration =>
+        ConfigurationReader.Read("/m.yaml", Encoding.UTF8.GetBytes(BuildYaml(3)), "n2").Configuration!;
 
-    private static Proto.SupposedFile CreateProposal(string text) => new() { Name = "new.yaml", Yaml = Google.Protobuf.ByteString.CopyFromUtf8(text) };
+    private static Proto.SupposedFile CreateProposal(string text) =>
+        new() { Name = "new.yaml", Yaml = Google.Protobuf.ByteString.CopyFromUtf8(text) };
 
     private static string BuildYaml(int nodes, string extraYaml = "timing: lan") =>
         $"cluster: lab\nkey_file: k\n{extraYaml}\nnodes:\n{string.Concat(Enumerable.Range(1, nodes).Select(static id => $"  - {{ name: n{id}, id: {id}, links: [\"10.0.0.{id}:5405\"] }}\n"))}";

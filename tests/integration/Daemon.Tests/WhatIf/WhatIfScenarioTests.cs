@@ -34,11 +34,18 @@ public sealed class WhatIfScenarioTests
     [Fact]
     public void Operator_commands_keep_their_order()
     {
-        var scenario = ParseScenario("", new Proto.Supposition { Standby = new Proto.SetNodeStandbyRequest { Node = 1, Standby = true } }, new Proto.Supposition { Act = new Proto.ActOnResourceRequest { Name = "web", Action = Proto.ResourceAction.Stop } });
+        var scenario = ParseScenario(
+            "", new Proto.Supposition { Standby = new Proto.SetNodeStandbyRequest { Node = 1, Standby = true } },
+            new Proto.Supposition { Act = new Proto.ActOnResourceRequest { Name = "web", Action = Proto.ResourceAction.Stop } });
 
-        Assert.Equal([new Operation.Standby(new NodeId(1), true), new Operation.Act("web", ResourceAction.Stop, default)], scenario.Operations);
+        Assert.Equal(
+            [new Operation.Standby(new NodeId(1), true), new Operation.Act("web", ResourceAction.Stop, default)], scenario.Operations);
     }
 
     private static WhatIfScenario ParseScenario(string workingLinks, params Proto.Supposition[] suppositions) =>
-        WhatIfScenario.Parse(suppositions, static number => new NodeId((ushort)number), (owner, failedLinks) => [.. workingLinks.Split(' ', StringSplitOptions.RemoveEmptyEntries).Where(link => !failedLinks.Contains((owner, link)))], static node => $"n{node}");
+        WhatIfScenario.Parse(
+            suppositions, static number => new NodeId((ushort)number),
+            (owner, failedLinks) =>
+                [.. workingLinks.Split(' ', StringSplitOptions.RemoveEmptyEntries).Where(link => !failedLinks.Contains((owner, link)))],
+            static node => $"n{node}");
 }

@@ -5,7 +5,10 @@ using Membership.Daemon.Witness.Client;
 
 namespace Membership.Daemon.Tests.Witness;
 
-/// <summary>Tests the witness heuristics, the health check commands that rate a node for the witness's votes. Runs real programs and checks exit codes, timeouts and child processes.</summary>
+/// <summary>
+/// Tests the witness heuristics, the health check commands that rate a node for the witness's votes. Runs real programs and checks exit
+/// codes, timeouts and child processes.
+/// </summary>
 [Collection(NonParallelCollection.Name)]
 public sealed class HeuristicsTests : IDisposable
 {
@@ -49,7 +52,8 @@ public sealed class HeuristicsTests : IDisposable
     {
         var (time, timeout, fifo) = (new ManualTimeProvider(), TimeSpan.FromMilliseconds(500), CreateFifo("fifo"));
         var running = HeuristicsRunner.RunAsync(
-            new HeuristicsOptions([["/bin/true"], ["/bin/sh", "-c", $"exec 3> {fifo.Path}; sleep 60 & echo $$ $! >&3; wait"]], timeout), time, CancellationToken.None);
+            new HeuristicsOptions([["/bin/true"], ["/bin/sh", "-c", $"exec 3> {fifo.Path}; sleep 60 & echo $$ $! >&3; wait"]], timeout),
+            time, CancellationToken.None);
         using var reader = await fifo.OpenReaderAsync();
         var processes = await reader.ReadLineAsync().WaitAsync(TestTimeout);
 
@@ -66,10 +70,12 @@ public sealed class HeuristicsTests : IDisposable
     [Fact]
     public async Task Commands_run_concurrently_and_large_output_does_not_block_them()
     {
-        List<(Fifo Here, Fifo Go)> all = [.. Enumerable.Range(0, 8).Select(number => (CreateFifo($"here{number}"), CreateFifo($"go{number}")))];
+        List<(Fifo Here, Fifo Go)> all =
+            [.. Enumerable.Range(0, 8).Select(number => (CreateFifo($"here{number}"), CreateFifo($"go{number}")))];
         var running = RunAsync(TestTimeout, [.. all.Select(fifo => new[]
         {
-            "/bin/sh", "-c", $"head -c 1000000 /dev/zero; head -c 1000000 /dev/zero >&2; echo here > {fifo.Here.Path}; read go < {fifo.Go.Path}",
+            "/bin/sh", "-c",
+            $"head -c 1000000 /dev/zero; head -c 1000000 /dev/zero >&2; echo here > {fifo.Here.Path}; read go < {fifo.Go.Path}",
         })]);
 
         foreach (var (here, _) in all)
@@ -90,7 +96,9 @@ public sealed class HeuristicsTests : IDisposable
     [Fact]
     public async Task Command_runs_with_a_minimal_environment_and_empty_stdin()
     {
-        Assert.Null(await RunAsync(TestTimeout, ["/bin/sh", "-c", "test \"$LC_ALL\" = C && test -z \"$HOME$USER$DOTNET_ROOT\" && test -z \"$(cat)\" && test \"$PWD\" = /"]));
+        Assert.Null(await RunAsync(
+            TestTimeout,
+            ["/bin/sh", "-c", "test \"$LC_ALL\" = C && test -z \"$HOME$USER$DOTNET_ROOT\" && test -z \"$(cat)\" && test \"$PWD\" = /"]));
     }
 
     [Fact]
@@ -99,7 +107,8 @@ public sealed class HeuristicsTests : IDisposable
         var fifo = CreateFifo("fifo");
         using var stop = new CancellationTokenSource();
         var running = HeuristicsRunner.RunAsync(
-            new HeuristicsOptions([["/bin/sh", "-c", $"exec 3> {fifo.Path}; echo here >&3; exec sleep 60"]], TestTimeout), new ManualTimeProvider(), stop.Token);
+            new HeuristicsOptions([["/bin/sh", "-c", $"exec 3> {fifo.Path}; echo here >&3; exec sleep 60"]], TestTimeout),
+            new ManualTimeProvider(), stop.Token);
         using var reader = await fifo.OpenReaderAsync();
         Assert.Equal("here", await reader.ReadLineAsync().WaitAsync(TestTimeout));
 
@@ -131,7 +140,9 @@ public sealed class HeuristicsTests : IDisposable
 
         diskResponds.Set();
         Process? later = null;
-        while (later is null) later = await BackgroundProcessStarter.StartProcessAsync(program, static process => process.Start(), CancellationToken.None).WaitAsync(TestTimeout);
+        while (later is null)
+            later = await BackgroundProcessStarter.StartProcessAsync(program, static process => process.Start(), CancellationToken.None)
+                .WaitAsync(TestTimeout);
         using (later) BackgroundProcessStarter.KillProcessTree(later);
     }
 

@@ -10,7 +10,10 @@ using Membership.V1;
 
 namespace Membership.Daemon.Tests.Witness;
 
-/// <summary>A fake witness on loopback. Responds to every report immediately with the values that the test has set, and records the requests it receives.</summary>
+/// <summary>
+/// A fake witness on loopback. Responds to every report immediately with the values that the test has set, and records the requests it
+/// receives.
+/// </summary>
 internal sealed class ScriptedWitness : WitnessService.WitnessServiceBase, IAsyncDisposable
 {
     private static readonly TimeSpan RequestTimeout = TimeSpan.FromSeconds(20);
@@ -24,13 +27,21 @@ internal sealed class ScriptedWitness : WitnessService.WitnessServiceBase, IAsyn
 
     public int Port => new Uri(_server!.Addresses.Single()).Port; // set by StartAsync
 
-    /// <summary>Starts a fake witness with a certificate from the given CA. Also writes n1.pem, the certificate of node n1 in cluster web, to the same folder.</summary>
+    /// <summary>
+    /// Starts a fake witness with a certificate from the given CA. Also writes n1.pem, the certificate of node n1 in cluster web, to the
+    /// same folder.
+    /// </summary>
     public static async Task<ScriptedWitness> StartAsync(TestCertificateAuthority authority, string folder)
     {
         authority.WriteCaCertificate(Path.Combine(folder, "ca.pem"));
         authority.WriteServerCertificate(folder, "witness", IPAddress.Loopback);
         authority.WriteNodeCertificate(folder, "n1", "web", "n1");
-        var files = new TlsFiles { Authorities = Path.Combine(folder, "ca.pem"), Certificate = Path.Combine(folder, "witness.pem"), Key = Path.Combine(folder, "witness.key") };
+        var files = new TlsFiles
+        {
+            Authorities = Path.Combine(folder, "ca.pem"),
+            Certificate = Path.Combine(folder, "witness.pem"),
+            Key = Path.Combine(folder, "witness.key"),
+        };
         var settings = new GrpcServerSettings
         {
             Tls = new TlsListener(new IPEndPoint(IPAddress.Loopback, 0), TlsCredentials.Load(files)),
@@ -52,7 +63,8 @@ internal sealed class ScriptedWitness : WitnessService.WitnessServiceBase, IAsyn
         }
     }
 
-    public override async Task Session(IAsyncStreamReader<WitnessRequest> requests, IServerStreamWriter<WitnessAnswer> responses, ServerCallContext context)
+    public override async Task Session(
+        IAsyncStreamReader<WitnessRequest> requests, IServerStreamWriter<WitnessAnswer> responses, ServerCallContext context)
     {
         var lease = 0u;
         try
@@ -63,7 +75,17 @@ internal sealed class ScriptedWitness : WitnessService.WitnessServiceBase, IAsyn
                 _received.Writer.TryWrite(request);
                 if (request.Hello is { } hello) lease = hello.LeaseMs;
                 if (request.Report is not { } report) continue;
-                await responses.WriteAsync(new WitnessAnswer { Number = report.Number, Ring = report.Ring, Verdict = Verdict, Epoch = 3, LeaseMs = lease, HoldMs = lease * 2, Reason = "as the test says", Terms = VotingNumber });
+                await responses.WriteAsync(new WitnessAnswer
+                {
+                    Number = report.Number,
+                    Ring = report.Ring,
+                    Verdict = Verdict,
+                    Epoch = 3,
+                    LeaseMs = lease,
+                    HoldMs = lease * 2,
+                    Reason = "as the test says",
+                    Terms = VotingNumber,
+                });
             }
         }
         catch (Exception closed) when (closed is OperationCanceledException or IOException)

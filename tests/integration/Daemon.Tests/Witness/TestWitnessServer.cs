@@ -25,7 +25,13 @@ internal sealed class TestWitnessServer : IAsyncDisposable
     private readonly Task _running;
     private readonly GrpcServer _server;
 
-    private TestWitnessServer(WitnessGrantStore store, Task running, GrpcServer server, string folder, TestCertificateAuthority authority, CancellationTokenSource stop)
+    private TestWitnessServer(
+        WitnessGrantStore store,
+        Task running,
+        GrpcServer server,
+        string folder,
+        TestCertificateAuthority authority,
+        CancellationTokenSource stop)
     {
         (_store, _running, _server, _folder, _authority, _stop) = (store, running, server, folder, authority, stop);
         Port = new Uri(server.Addresses.Single()).Port;
@@ -33,7 +39,9 @@ internal sealed class TestWitnessServer : IAsyncDisposable
 
     public int Port { get; }
 
-    /// <summary>The errors that the witness logged. Disposing the host throws if there is one that the test has not declared as expected.</summary>
+    /// <summary>
+    /// The errors that the witness logged. Disposing the host throws if there is one that the test has not declared as expected.
+    /// </summary>
     public required UnexpectedErrorCollector Errors { get; init; }
 
     public static async Task<TestWitnessServer> StartAsync(params WitnessedCluster[] clusters)
@@ -43,7 +51,8 @@ internal sealed class TestWitnessServer : IAsyncDisposable
         authority.WriteCaCertificate(Path.Combine(folder, "ca.pem"));
         authority.WriteServerCertificate(folder, "witness", IPAddress.Loopback);
         var files = TlsFilesFor(folder, "witness");
-        var configuration = new WitnessServerConfiguration(new IPEndPoint(IPAddress.Loopback, 0), files, clusters.Length == 0 ? null : clusters);
+        var configuration =
+            new WitnessServerConfiguration(new IPEndPoint(IPAddress.Loopback, 0), files, clusters.Length == 0 ? null : clusters);
         var store = WitnessGrantStore.Open(Path.Combine(folder, "state"));
         var loop = new WitnessLoop(store, new MonotonicClock(), NullLogger.Instance);
         var stop = new CancellationTokenSource();
@@ -55,7 +64,9 @@ internal sealed class TestWitnessServer : IAsyncDisposable
             Tls = new TlsListener(configuration.Listen, TlsCredentials.Load(files)),
             Options = new GrpcServerOptions { MaxReceiveBytes = WitnessCodec.MessageBytesMax },
         };
-        var server = await GrpcServer.StartAsync(settings, map => map.MapGrpcService(new WitnessApi(configuration, loop, new PeerRejectionLog(NullLogger.Instance))), CancellationToken.None);
+        var server = await GrpcServer.StartAsync(
+            settings, map => map.MapGrpcService(new WitnessApi(configuration, loop, new PeerRejectionLog(NullLogger.Instance))),
+            CancellationToken.None);
         return new TestWitnessServer(store, running, server, folder, authority, stop) { Errors = errors };
     }
 

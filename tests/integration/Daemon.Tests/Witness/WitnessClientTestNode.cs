@@ -16,7 +16,9 @@ using Microsoft.Extensions.Logging.Abstractions;
 
 namespace Membership.Daemon.Tests.Witness;
 
-/// <summary>Runs node 1 of a two-node cluster on its own, with a real ring thread and the follower that connects to the configured witness.</summary>
+/// <summary>
+/// Runs node 1 of a two-node cluster on its own, with a real ring thread and the follower that connects to the configured witness.
+/// </summary>
 internal sealed class WitnessClientTestNode : IRingObserver, INodeStateStore, IAsyncDisposable
 {
     private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(20);
@@ -24,7 +26,9 @@ internal sealed class WitnessClientTestNode : IRingObserver, INodeStateStore, IA
     private readonly DirectoryInfo _directory = Directory.CreateTempSubdirectory("witnessed-node.");
     private readonly TestCertificateAuthority _authority = new();
     private readonly CancellationTokenSource _stop = new();
-    private readonly string _nodes = string.Concat(Enumerable.Range(1, 2).Select(id => $"  - {{ name: n{id}, id: {id}, links: [\"127.0.0.{id}:{FreePorts.AllocateEndpoint(IPAddress.Loopback).Port}\"] }}\n"));
+    private readonly string _nodes = string.Concat(
+        Enumerable.Range(1, 2).Select(
+            id => $"  - {{ name: n{id}, id: {id}, links: [\"127.0.0.{id}:{FreePorts.AllocateEndpoint(IPAddress.Loopback).Port}\"] }}\n"));
     private Task _running = Task.CompletedTask;
 
     public WitnessReportSource Feed { get; } = new();
@@ -44,8 +48,12 @@ internal sealed class WitnessClientTestNode : IRingObserver, INodeStateStore, IA
     /// <summary>Creates a cluster configuration with the given witness, or without a witness if it is null.</summary>
     public ClusterConfiguration CreateConfiguration(ScriptedWitness? witness, int timeout = 2)
     {
-        var quorum = witness is null ? "" : $"quorum: {{ witness: {{ address: \"127.0.0.1:{witness.Port}\", algorithm: ffsplit, ca_file: ca.pem, certificate_file: n1.pem, key_file: n1.key, timeout: {timeout}s }} }}\n";
-        var result = ConfigurationReader.Read(Path.Combine(_directory.FullName, "m.yaml"), Encoding.UTF8.GetBytes($"cluster: web\nkey_file: k\ntiming: fast\n{quorum}nodes:\n{_nodes}"), "n1");
+        var quorum = witness is null
+            ? ""
+            : $"quorum: {{ witness: {{ address: \"127.0.0.1:{witness.Port}\", algorithm: ffsplit, ca_file: ca.pem, certificate_file: n1.pem, key_file: n1.key, timeout: {timeout}s }} }}\n";
+        var result = ConfigurationReader.Read(
+            Path.Combine(_directory.FullName, "m.yaml"),
+            Encoding.UTF8.GetBytes($"cluster: web\nkey_file: k\ntiming: fast\n{quorum}nodes:\n{_nodes}"), "n1");
         Assert.Empty(result.Errors.Select(error => error.ToString()));
         return result.Configuration!;   // not null, because there are no errors
     }
@@ -55,9 +63,12 @@ internal sealed class WitnessClientTestNode : IRingObserver, INodeStateStore, IA
         var self = configuration.Nodes[0];
         var incarnation = new IncarnationId(1, 0xabcdef);
         var start = new NodeStartOptions(
-            configuration.CreateLinkOptions(self.Id, [new ClusterKey(1, true, SHA256.HashData("k"u8))]), configuration.CreateTotemOptions(self.Id), configuration.CreateQuorumOptions(self.Id), null,
+            configuration.CreateLinkOptions(self.Id, [new ClusterKey(1, true, SHA256.HashData("k"u8))]),
+            configuration.CreateTotemOptions(self.Id), configuration.CreateQuorumOptions(self.Id), null,
             ClusterConfiguration.CreateGroupOptions(self.Id), incarnation, 0, 1024, 1);
-        Host = RingHost.Start(new RingHostOptions { Peers = [.. configuration.Nodes.Select(node => new RingPeer(node.Id, node.Links))], Self = self.Id }, start, new AesGcmSuite(), this, this);
+        Host = RingHost.Start(
+            new RingHostOptions { Peers = [.. configuration.Nodes.Select(node => new RingPeer(node.Id, node.Links))], Self = self.Id },
+            start, new AesGcmSuite(), this, this);
         Follower = new WitnessClientSupervisor(self, incarnation, Feed, Host, NullLogger.Instance);
         Follower.ApplyConfiguration(configuration);
         _running = Follower.RunAsync(_stop.Token);

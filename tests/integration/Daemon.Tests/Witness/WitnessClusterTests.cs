@@ -52,7 +52,9 @@ public class WitnessClusterTests
     [Fact]
     public void New_grant_has_a_higher_era_than_the_previous_grant()
     {
-        var cluster = new WitnessClusterState(InstantAtSeconds(0), new PersistedWitnessGrant(7, CreateRingId(2000, 11), CreateViewMembers(11), TimeSpan.FromSeconds(HoldSeconds)) { Era = 2016 });
+        var cluster = new WitnessClusterState(
+            InstantAtSeconds(0),
+            new PersistedWitnessGrant(7, CreateRingId(2000, 11), CreateViewMembers(11), TimeSpan.FromSeconds(HoldSeconds)) { Era = 2016 });
         Join(cluster, 3, session: 2, 21);
 
         var response = RequestVotes(cluster, HoldSeconds, 2, 1, 8, 21);
@@ -68,7 +70,8 @@ public class WitnessClusterTests
         var cluster = new WitnessClusterState(InstantAtSeconds(0), null);
         Join(cluster, 20, session: 1, 11);
         Join(cluster, 20, session: 2, 21);
-        Assert.Equal((1UL, (ulong?)null), EpochAndLastGrantElsewhere(RequestVotes(cluster, 20, 1, 1, 4, 11, 21)));   // unknown, because the witness may have lost its saved state
+        // Unknown, because the witness may have lost its saved state.
+        Assert.Equal((1UL, (ulong?)null), EpochAndLastGrantElsewhere(RequestVotes(cluster, 20, 1, 1, 4, 11, 21)));
         Assert.Equal((2UL, (ulong?)0), EpochAndLastGrantElsewhere(RequestVotes(cluster, 21, 1, 2, 5, 11)));
 
         // Node 2 has not been part of a grant since then.
@@ -77,20 +80,25 @@ public class WitnessClusterTests
         cluster.Evaluate(InstantAtSeconds(22), out _);
         cluster.OpenSession(InstantAtSeconds(21 + HoldSeconds), 3, Hello(21));
         Assert.Null(cluster.RecordNodeReport(InstantAtSeconds(21 + HoldSeconds), 3, 1, CreateReport(21, CreateRingId(6, 21), 2, 21), 0));
-        Assert.Equal((3UL, (ulong?)2), EpochAndLastGrantElsewhere(Assert.Single(cluster.Evaluate(InstantAtSeconds(21 + HoldSeconds), out var record))));
+        Assert.Equal(
+            (3UL, (ulong?)2),
+            EpochAndLastGrantElsewhere(Assert.Single(cluster.Evaluate(InstantAtSeconds(21 + HoldSeconds), out var record))));
 
         var restarted = new WitnessClusterState(InstantAtSeconds(0), record);
         Join(restarted, 20, session: 1, 11);
         Assert.Equal((4UL, (ulong?)3), EpochAndLastGrantElsewhere(RequestVotes(restarted, 20, 1, 1, 7, 11)));
 
         // After a first grant, or a grant saved by an older witness that did not record these numbers, the response names no earlier grant.
-        restarted = new WitnessClusterState(InstantAtSeconds(0), new PersistedWitnessGrant(7, CreateRingId(8, 21), CreateViewMembers(21), TimeSpan.FromSeconds(HoldSeconds)));
+        restarted = new WitnessClusterState(
+            InstantAtSeconds(0),
+            new PersistedWitnessGrant(7, CreateRingId(8, 21), CreateViewMembers(21), TimeSpan.FromSeconds(HoldSeconds)));
         Join(restarted, 20, session: 1, 11);
         Join(restarted, 20, session: 2, 21);
         Assert.Null(RequestVotes(restarted, 20, 2, 1, 8, 21).LastGrantWithoutNode);
         Assert.Null(RequestVotes(restarted, 20, 1, 1, 9, 11).LastGrantWithoutNode);
 
-        static (ulong Epoch, ulong? Elsewhere) EpochAndLastGrantElsewhere(WitnessSessionResponse response) => (response.Epoch, response.LastGrantWithoutNode);
+        static (ulong Epoch, ulong? Elsewhere) EpochAndLastGrantElsewhere(WitnessSessionResponse response) =>
+            (response.Epoch, response.LastGrantWithoutNode);
     }
 
     [Fact]
@@ -110,7 +118,9 @@ public class WitnessClusterTests
         var cluster = new WitnessClusterState(InstantAtSeconds(0), null);
         Assert.Null(cluster.OpenSession(InstantAtSeconds(20), 1, HelloWithVotingNumber(11)));
 
-        Assert.Equal(41UL, RequestWithVotingNumber(cluster, 20, 1, 1, 8, votingNumber: (40UL << VotingConfiguration.GrantNumberShift) + 3, 11).Epoch);
+        Assert.Equal(
+            41UL,
+            RequestWithVotingNumber(cluster, 20, 1, 1, 8, votingNumber: (40UL << VotingConfiguration.GrantNumberShift) + 3, 11).Epoch);
     }
 
     [Fact]
@@ -141,7 +151,8 @@ public class WitnessClusterTests
     public void Lease_of_a_node_with_a_20_percent_slower_clock_expires_before_the_votes_move(double lease, double settle)
     {
         var cluster = new WitnessClusterState(InstantAtSeconds(0), null);
-        WitnessSessionHello HelloWithTiming(int member) => Hello(member) with { Lease = TimeSpan.FromSeconds(lease), Settle = TimeSpan.FromSeconds(settle) };
+        WitnessSessionHello HelloWithTiming(int member) =>
+            Hello(member) with { Lease = TimeSpan.FromSeconds(lease), Settle = TimeSpan.FromSeconds(settle) };
         Assert.Null(cluster.OpenSession(InstantAtSeconds(100), 1, HelloWithTiming(11)));
         Assert.Equal(VoteDecision.Granted, RequestVotes(cluster, 100, 1, 1, 8, 11).Verdict);
         cluster.CloseSession(1);
@@ -183,12 +194,21 @@ public class WitnessClusterTests
         // Older witnesses checked whether the requesting node itself was the tie-breaker node, and refused the other members of its ring.
         var cluster = new WitnessClusterState(InstantAtSeconds(0), null);
         foreach (var member in new[] { 11, 21, 31, 41 })
-            Assert.Null(cluster.OpenSession(InstantAtSeconds(20), (ulong)member, Hello(member) with { Algorithm = WitnessAlgorithm.LastManStanding, TieBreaker = new WitnessTieBreaker(TieBreakerKind.List, [new NodeId(3)]) }));
-        foreach (var report in CreateReportsForAllMembers(4, 8, [11, 21], [31, 41])) Assert.Null(cluster.RecordNodeReport(InstantAtSeconds(20), report.Incarnation, 1, report, 0));
+            Assert.Null(cluster.OpenSession(
+                InstantAtSeconds(20), (ulong)member,
+                Hello(member) with
+                {
+                    Algorithm = WitnessAlgorithm.LastManStanding,
+                    TieBreaker = new WitnessTieBreaker(TieBreakerKind.List, [new NodeId(3)]),
+                }));
+        foreach (var report in CreateReportsForAllMembers(4, 8, [11, 21], [31, 41]))
+            Assert.Null(cluster.RecordNodeReport(InstantAtSeconds(20), report.Incarnation, 1, report, 0));
 
         var responses = cluster.Evaluate(InstantAtSeconds(23), out _);
 
-        Assert.Equal([(31UL, VoteDecision.Granted), (41UL, VoteDecision.Granted)], responses.Where(response => response.Session > 30).Select(response => (response.Session, response.Verdict)));
+        Assert.Equal(
+            [(31UL, VoteDecision.Granted), (41UL, VoteDecision.Granted)],
+            responses.Where(response => response.Session > 30).Select(response => (response.Session, response.Verdict)));
         Assert.All(responses.Where(response => response.Session < 30), response => Assert.Equal(VoteDecision.Refused, response.Verdict));
     }
 
@@ -209,7 +229,8 @@ public class WitnessClusterTests
 
         Assert.Null(cluster.OpenSession(InstantAtSeconds(20), 1, HelloWithVotingNumber(11)));
         Assert.Null(cluster.OpenSession(InstantAtSeconds(20), 2, HelloWithVotingNumber(21) with { Digest = "other" }));
-        Assert.NotNull(cluster.OpenSession(InstantAtSeconds(20), 3, Hello(31)));   // an older daemon, whose configuration matches only that of node 1
+        // An older daemon, whose configuration matches only that of node 1.
+        Assert.NotNull(cluster.OpenSession(InstantAtSeconds(20), 3, Hello(31)));
         Assert.NotNull(cluster.OpenSession(InstantAtSeconds(20), 4, Hello(41) with { Digest = "other" }));
     }
 
@@ -223,7 +244,8 @@ public class WitnessClusterTests
         var before = RequestWithVotingNumber(cluster, 30, 2, 1, 12, votingNumber: 4, 21);
         var after = RequestWithVotingNumber(cluster, 31, 2, 2, 12, votingNumber: 6, 21);
 
-        Assert.Equal((VoteDecision.Refused, 5UL), (before.Verdict, before.VotingNumber));   // the response carries the number, so that an operator's override can use a higher one
+        // The response carries the number, so that an operator's override can use a higher one.
+        Assert.Equal((VoteDecision.Refused, 5UL), (before.Verdict, before.VotingNumber));
         Assert.Contains("outdated configuration", before.Reason, StringComparison.Ordinal);
         Assert.Equal((VoteDecision.Granted, 6UL), (after.Verdict, after.VotingNumber));
     }
@@ -258,14 +280,16 @@ public class WitnessClusterTests
         var cluster = new WitnessClusterState(InstantAtSeconds(0), null);
         Assert.Null(cluster.OpenSession(InstantAtSeconds(1), 1, HelloWithVotingNumber(11)));
         Assert.Null(cluster.OpenSession(InstantAtSeconds(1), 2, HelloWithVotingNumber(21)));
-        Assert.Null(cluster.RecordNodeReport(InstantAtSeconds(1), 1, 1, CreateReport(11, CreateRingId(8, 11), 2, 11) with { VotingNumber = 5 }, 0));
+        Assert.Null(
+            cluster.RecordNodeReport(InstantAtSeconds(1), 1, 1, CreateReport(11, CreateRingId(8, 11), 2, 11) with { VotingNumber = 5 }, 0));
         cluster.Evaluate(InstantAtSeconds(1), out var record);
         Assert.Equal((5UL, 0), (record?.VotingNumber, record?.Members.Count));
         cluster.CloseSession(1);
 
         Assert.Equal(VoteDecision.Refused, RequestWithVotingNumber(cluster, HoldSeconds + 1, 2, 1, 12, votingNumber: 4, 21).Verdict);
 
-        // The saved record names no grant holder, so after another restart the witness must again wait for unknown earlier grants to expire.
+        // The saved record names no grant holder, so after another restart the witness must again wait for unknown earlier grants to
+        // expire.
         var restarted = new WitnessClusterState(InstantAtSeconds(0), record);
         Assert.Null(restarted.OpenSession(InstantAtSeconds(HoldSeconds - 1), 1, HelloWithVotingNumber(11)));
         Assert.Equal(VoteDecision.Wait, RequestWithVotingNumber(restarted, HoldSeconds - 1, 1, 1, 8, votingNumber: 5, 11).Verdict);
@@ -309,7 +333,9 @@ public class WitnessClusterTests
         // The node requests a shorter lease from now on. The longer lease that it was granted earlier still applies.
         Assert.Null(cluster.OpenSession(InstantAtSeconds(101), 2, HelloWithVotingNumber(11)));
         var response = RequestWithVotingNumber(cluster, 101, 2, 1, 8, votingNumber: 0, 11);
-        Assert.Equal((TimeSpan.FromSeconds(LeaseSeconds), ClockDrift.AddMargin(TimeSpan.FromSeconds(LeaseSeconds + 10))), (response.Lease, response.Hold));
+        Assert.Equal(
+            (TimeSpan.FromSeconds(LeaseSeconds), ClockDrift.AddMargin(TimeSpan.FromSeconds(LeaseSeconds + 10))),
+            (response.Lease, response.Hold));
         cluster.CloseSession(2);
         Assert.Null(cluster.OpenSession(InstantAtSeconds(102), 3, HelloWithVotingNumber(21)));
 
@@ -323,7 +349,8 @@ public class WitnessClusterTests
     {
         var cluster = CreateWithChangedVoting(out var record);
         Assert.Null(cluster.OpenSession(InstantAtSeconds(21), 3, HelloWithVotingNumber(11) with { Lease = TimeSpan.FromSeconds(60) }));
-        Assert.Null(cluster.RecordNodeReport(InstantAtSeconds(21), 3, 1, CreateReport(11, CreateRingId(8, 11), 2, 11) with { VotingNumber = 5 }, 0));
+        Assert.Null(cluster.RecordNodeReport(
+            InstantAtSeconds(21), 3, 1, CreateReport(11, CreateRingId(8, 11), 2, 11) with { VotingNumber = 5 }, 0));
 
         cluster.Evaluate(InstantAtSeconds(21), out var longer);
 
@@ -341,13 +368,18 @@ public class WitnessClusterTests
         foreach (var node in nodes)
         {
             int[] members = node.Member < 30 ? [11, 21] : [31, 41];
-            Assert.Null(cluster.OpenSession(InstantAtSeconds(20), node.Session, node.Member == 21 ? HelloWithVotingNumber(21) with { TieBreaker = highest } : HelloWithVotingNumber(node.Member)));
-            Assert.Null(cluster.RecordNodeReport(InstantAtSeconds(20), node.Session, 1, CreateReport(node.Member, CreateRingId(8, members), 4, members) with { VotingNumber = node.Terms }, 0));
+            Assert.Null(cluster.OpenSession(
+                InstantAtSeconds(20), node.Session,
+                node.Member == 21 ? HelloWithVotingNumber(21) with { TieBreaker = highest } : HelloWithVotingNumber(node.Member)));
+            Assert.Null(cluster.RecordNodeReport(
+                InstantAtSeconds(20), node.Session, 1,
+                CreateReport(node.Member, CreateRingId(8, members), 4, members) with { VotingNumber = node.Terms }, 0));
         }
 
         var responses = cluster.Evaluate(InstantAtSeconds(23), out _);
 
-        Assert.All(responses.Where(response => response.Verdict is VoteDecision.Granted), response => Assert.Equal(winner, response.Ring.Representative.Value));
+        Assert.All(responses.Where(response => response.Verdict is VoteDecision.Granted), response =>
+            Assert.Equal(winner, response.Ring.Representative.Value));
         Assert.Equal(2, responses.Count(response => response.Verdict is VoteDecision.Granted));
     }
 
@@ -372,18 +404,23 @@ public class WitnessClusterTests
     }
 
     private static WitnessSessionHello Hello(int member) => new(
-        new NodeId((ushort)(member / 10)), (ulong)member, "same", WitnessAlgorithm.FiftyFiftySplit, 1, WitnessTieBreaker.Lowest, TimeSpan.FromSeconds(LeaseSeconds), SettleTime);
+        new NodeId((ushort)(member / 10)), (ulong)member, "same", WitnessAlgorithm.FiftyFiftySplit, 1, WitnessTieBreaker.Lowest,
+        TimeSpan.FromSeconds(LeaseSeconds), SettleTime);
 
     /// <summary>Creates the hello message of a daemon that reports its voting configuration number.</summary>
     private static WitnessSessionHello HelloWithVotingNumber(int member) => Hello(member) with { ReportsVotingNumber = true };
 
-    /// <summary>Creates a cluster in which node 1 alone has held the votes since second 20 and has moved to voting configuration 5, which node 2 (session 2) does not know.</summary>
+    /// <summary>
+    /// Creates a cluster in which node 1 alone has held the votes since second 20 and has moved to voting configuration 5, which node 2
+    /// (session 2) does not know.
+    /// </summary>
     private static WitnessClusterState CreateWithChangedVoting(out PersistedWitnessGrant? record)
     {
         var cluster = new WitnessClusterState(InstantAtSeconds(0), null);
         Assert.Null(cluster.OpenSession(InstantAtSeconds(20), 1, HelloWithVotingNumber(11)));
         Assert.Null(cluster.OpenSession(InstantAtSeconds(20), 2, HelloWithVotingNumber(21)));
-        Assert.Null(cluster.RecordNodeReport(InstantAtSeconds(20), 1, 1, CreateReport(11, CreateRingId(8, 11), 2, 11) with { VotingNumber = 5 }, 0));
+        Assert.Null(cluster.RecordNodeReport(
+            InstantAtSeconds(20), 1, 1, CreateReport(11, CreateRingId(8, 11), 2, 11) with { VotingNumber = 5 }, 0));
         var response = Assert.Single(cluster.Evaluate(InstantAtSeconds(20), out record));
         Assert.Equal((VoteDecision.Granted, 5UL), (response.Verdict, response.VotingNumber));
         return cluster;
@@ -395,20 +432,26 @@ public class WitnessClusterTests
         cluster.Evaluate(InstantAtSeconds(at), out _);
     }
 
-    private static WitnessSessionResponse RequestVotes(WitnessClusterState cluster, double at, ulong session, ulong number, ulong ring, params int[] members) =>
+    private static WitnessSessionResponse RequestVotes(
+        WitnessClusterState cluster, double at, ulong session, ulong number, ulong ring, params int[] members) =>
         RequestVotes(cluster, at, session, number, ring, 0UL, members);
 
-    private static WitnessSessionResponse RequestVotes(WitnessClusterState cluster, double at, ulong session, ulong number, ulong ring, ulong grantEpoch, params int[] members) =>
+    private static WitnessSessionResponse RequestVotes(
+        WitnessClusterState cluster, double at, ulong session, ulong number, ulong ring, ulong grantEpoch, params int[] members) =>
         RequestVotes(cluster, at, session, number, CreateReport(members[0], CreateRingId(ring, members), 2, members), grantEpoch);
 
     /// <summary>Sends a report with the given voting configuration number from the first listed member, and returns the response.</summary>
-    private static WitnessSessionResponse RequestWithVotingNumber(WitnessClusterState cluster, double at, ulong session, ulong number, ulong ring, ulong votingNumber, params int[] members)
+    private static WitnessSessionResponse RequestWithVotingNumber(
+        WitnessClusterState cluster, double at, ulong session, ulong number, ulong ring, ulong votingNumber, params int[] members)
     {
         int[] ordered = [.. members.Order()];
-        return RequestVotes(cluster, at, session, number, CreateReport(members[0], CreateRingId(ring, ordered), 2, ordered) with { VotingNumber = votingNumber }, 0);
+        return RequestVotes(
+            cluster, at, session, number,
+            CreateReport(members[0], CreateRingId(ring, ordered), 2, ordered) with { VotingNumber = votingNumber }, 0);
     }
 
-    private static WitnessSessionResponse RequestVotes(WitnessClusterState cluster, double at, ulong session, ulong number, WitnessNodeReport report, ulong grantEpoch)
+    private static WitnessSessionResponse RequestVotes(
+        WitnessClusterState cluster, double at, ulong session, ulong number, WitnessNodeReport report, ulong grantEpoch)
     {
         Assert.Null(cluster.RecordNodeReport(InstantAtSeconds(at), session, number, report, grantEpoch));
         return cluster.Evaluate(InstantAtSeconds(at), out _).Single(response => response.Session == session);

@@ -6,7 +6,9 @@ using Membership.Quorum;
 
 namespace Membership.Daemon.Tests.Witness;
 
-/// <summary>Tests the parsing of witness.yaml: which settings it accepts, and that all errors are reported together with their source locations.</summary>
+/// <summary>
+/// Tests the parsing of witness.yaml: which settings it accepts, and that all errors are reported together with their source locations.
+/// </summary>
 public class WitnessConfigurationTests
 {
     [Fact]
@@ -34,7 +36,8 @@ public class WitnessConfigurationTests
     [Fact]
     public void Clusters_set_to_any_serves_every_cluster()
     {
-        var configuration = Read("listen: \"[::]:5403\"\ntls: { ca: a, certificate: b, key: c }\nclusters: any\n", new ConfigurationErrorList("witness.yaml"));
+        var configuration = Read(
+            "listen: \"[::]:5403\"\ntls: { ca: a, certificate: b, key: c }\nclusters: any\n", new ConfigurationErrorList("witness.yaml"));
 
         Assert.Null(configuration?.GetRejectionReason("whatever", WitnessAlgorithm.LastManStanding));
     }
@@ -43,12 +46,15 @@ public class WitnessConfigurationTests
     public void All_errors_are_reported_together_with_line_and_column()
     {
         var errors = new ConfigurationErrorList("witness.yaml");
-        var configuration = Read("listen: somewhere\ntls: { ca: ca.pem, certificat: x.pem, key: \"\" }\nclusters:\n  - { name: \"a b\", algorithm: fsplit }\n  - { name: web }\n  - { name: web }\ncolour: red\n", errors);
+        var configuration = Read(
+            "listen: somewhere\ntls: { ca: ca.pem, certificat: x.pem, key: \"\" }\nclusters:\n  - { name: \"a b\", algorithm: fsplit }\n  - { name: web }\n  - { name: web }\ncolour: red\n",
+            errors);
 
         Assert.Null(configuration);
         string[] messages = [.. errors.Errors.Select(error => error.ToString())];
         Assert.Contains(messages, line => line.StartsWith("witness.yaml:1:9: listen is somewhere", StringComparison.Ordinal));
-        Assert.Contains(messages, line => line.Contains("witness.yaml:2:20: tls.certificat is not a known key. Did you mean certificate?", StringComparison.Ordinal));
+        Assert.Contains(messages, line =>
+            line.Contains("witness.yaml:2:20: tls.certificat is not a known key. Did you mean certificate?", StringComparison.Ordinal));
         Assert.Contains(messages, line => line.Contains("tls.certificate is missing", StringComparison.Ordinal));
         Assert.Contains(messages, line => line.Contains("tls.key is \"\"", StringComparison.Ordinal));
         Assert.Contains(messages, line => line.Contains(":4:13: clusters[0].name is \"a b\"", StringComparison.Ordinal));
@@ -78,8 +84,11 @@ public class WitnessConfigurationTests
         Assert.Equal(("/etc/membership/witness.yaml", "/var/lib/membership-witness"), (line.ConfigFile, line.StateDirectory));
         Assert.Equal("x.yaml", CommandLine.Parse(["--witness", "--config", "x.yaml"]).ConfigFile);
         Assert.Equal("y", CommandLine.Parse(["--state-dir=y", "--witness"]).StateDirectory);
-        Assert.Contains("--node", Assert.Throws<DaemonStartException>(() => CommandLine.Parse(["--witness", "--node", "n1"])).Message, StringComparison.Ordinal);
+        Assert.Contains(
+            "--node", Assert.Throws<DaemonStartException>(() => CommandLine.Parse(["--witness", "--node", "n1"])).Message,
+            StringComparison.Ordinal);
     }
 
-    private static WitnessServerConfiguration? Read(string text, ConfigurationErrorList errors) => WitnessServerConfiguration.Read(errors.File, Encoding.UTF8.GetBytes(text), errors);
+    private static WitnessServerConfiguration? Read(string text, ConfigurationErrorList errors) =>
+        WitnessServerConfiguration.Read(errors.File, Encoding.UTF8.GetBytes(text), errors);
 }

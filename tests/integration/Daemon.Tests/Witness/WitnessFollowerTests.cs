@@ -39,7 +39,8 @@ public sealed class WitnessFollowerTests
         await WaitUntilAsync(() => node.Feed.LatestObservation is not null);
         var response = new Membership.Quorum.WitnessResponse(node.Feed.LatestObservation!.View.Id.Ring, true, 1, "chosen");
         var renewed = SuspendAwareClock.Now + TimeSpan.FromMilliseconds(600);
-        await node.Host.ReportWitnessResponseAsync(response, SuspendAwareClock.Now + TimeSpan.FromMilliseconds(200), CancellationToken.None);
+        await node.Host.ReportWitnessResponseAsync(
+            response, SuspendAwareClock.Now + TimeSpan.FromMilliseconds(200), CancellationToken.None);
         await node.Host.ReportWitnessResponseAsync(response, renewed, CancellationToken.None);
         await WaitUntilAsync(() => node.GrantHistory.LastOrDefault());
 
@@ -60,8 +61,10 @@ public sealed class WitnessFollowerTests
         node.Follower.ApplyConfiguration(node.CreateConfiguration(other));
         Assert.NotNull(await old.NextMatchingRequestAsync(request => request.Release is not null));
         await other.NextMatchingRequestAsync(request => request.Report is not null);
-        await WaitUntilAsync(() => node.Follower.GetState() is { Granted: true } state && state.Address.EndsWith($"{other.Port}", StringComparison.Ordinal));
-        Assert.Contains(false, node.GrantHistory.SkipWhile(granted => !granted)); // the old witness's grant was not carried over to the new witness
+        await WaitUntilAsync(
+            () => node.Follower.GetState() is { Granted: true } state && state.Address.EndsWith($"{other.Port}", StringComparison.Ordinal));
+        // The old witness's grant was not carried over to the new witness.
+        Assert.Contains(false, node.GrantHistory.SkipWhile(granted => !granted));
 
         node.Follower.ApplyConfiguration(WithoutClientCertificate(node.CreateConfiguration(other)));
         await other.NextMatchingRequestAsync(request => request.Release is not null);
@@ -82,13 +85,21 @@ public sealed class WitnessFollowerTests
 
         node.Feed.QuorumPersisted(QuorumRecord.Empty with { Pending = [VotingConfiguration.Initial with { Number = 5 }] });
         await witness.NextMatchingRequestAsync(request => request.Report is { Terms: 5 });
-        await witness.NextMatchingRequestAsync(request => request.Report is not null); // the previous report was answered, and the ring thread has the response
-        await node.Host.InvokeAsync(loop => loop.Node.ChangeQuorum(loop.Now, new QuorumChange.SetExpectedVotes(2), 1, loop), CancellationToken.None);
+        // The previous report was answered, and the ring thread has the response.
+        await witness.NextMatchingRequestAsync(request => request.Report is not null);
+        await node.Host.InvokeAsync(
+            loop => loop.Node.ChangeQuorum(loop.Now, new QuorumChange.SetExpectedVotes(2), 1, loop), CancellationToken.None);
 
         await WaitUntilAsync(() => node.LastQuorumRecord?.Voting.Number == 8);
     }
 
-    /// <summary>Returns a configuration in which the cluster has a witness, but this node's file has no client certificate for it.</summary>
+    /// <summary>
+    /// Returns a configuration in which the cluster has a witness, but this node's file has no client certificate for it.
+    /// </summary>
     private static ClusterConfiguration WithoutClientCertificate(ClusterConfiguration configuration) =>
-        configuration with { Quorum = configuration.Quorum with { Witness = configuration.Quorum.Witness! with { HasClientCertificate = false } } };   // callers pass only configurations that have a witness
+        // Callers pass only configurations that have a witness.
+        configuration with
+        {
+            Quorum = configuration.Quorum with { Witness = configuration.Quorum.Witness! with { HasClientCertificate = false } },
+        };
 }

@@ -16,7 +16,9 @@ public class WitnessLeaseTests
 {
     private const double LeaseSeconds = 6;
     private readonly WitnessLease _lease = new(
-        new WitnessSessionHello(new NodeId(1), 11, "same", WitnessAlgorithm.FiftyFiftySplit, 1, WitnessTieBreaker.Lowest, TimeSpan.FromSeconds(LeaseSeconds), SettleTime),
+        new WitnessSessionHello(
+            new NodeId(1), 11, "same", WitnessAlgorithm.FiftyFiftySplit, 1, WitnessTieBreaker.Lowest, TimeSpan.FromSeconds(LeaseSeconds),
+            SettleTime),
         new Dictionary<ushort, ulong> { [1] = 1, [2] = 1 });
 
     [Fact]
@@ -126,7 +128,12 @@ public class WitnessLeaseTests
 
         Assert.NotNull(report);
         Assert.Equal((2UL, 2), (report.TotalVotes, report.Members.Count));
-        Assert.NotNull(WitnessCodec.FromProto(report, new WitnessSessionHello(new NodeId(1), 11, "same", WitnessAlgorithm.FiftyFiftySplit, 1, WitnessTieBreaker.Lowest, TimeSpan.FromSeconds(LeaseSeconds), SettleTime), out _));
+        Assert.NotNull(
+            WitnessCodec.FromProto(
+                report,
+                new WitnessSessionHello(
+                    new NodeId(1), 11, "same", WitnessAlgorithm.FiftyFiftySplit, 1, WitnessTieBreaker.Lowest,
+                    TimeSpan.FromSeconds(LeaseSeconds), SettleTime), out _));
     }
 
     [Fact]
@@ -162,7 +169,10 @@ public class WitnessLeaseTests
         _lease.OnResponse(InstantAtSeconds(10.1), CreateResponse(1, 4, WitnessVerdict.Granted));
 
         _lease.UpdateSettings(
-            new WitnessSessionHello(new NodeId(1), 11, "other", WitnessAlgorithm.FiftyFiftySplit, 1, WitnessTieBreaker.Lowest, TimeSpan.FromSeconds(LeaseSeconds / 2), SettleTime), new Dictionary<ushort, ulong> { [1] = 2, [2] = 1 });
+            new WitnessSessionHello(
+                new NodeId(1), 11, "other", WitnessAlgorithm.FiftyFiftySplit, 1, WitnessTieBreaker.Lowest,
+                TimeSpan.FromSeconds(LeaseSeconds / 2), SettleTime),
+            new Dictionary<ushort, ulong> { [1] = 2, [2] = 1 });
 
         Assert.Equal(TimeSpan.FromSeconds(5), _lease.GetRemainingTime(InstantAtSeconds(11)));
         Assert.Null(_lease.TakeDueReport(InstantAtSeconds(11))); // no report is sent on the session that has ended
@@ -178,7 +188,8 @@ public class WitnessLeaseTests
     [InlineData(0.5, 0.1, 1)]
     [InlineData(300, 180, 360)]
     public void Lease_equals_the_timeout_but_covers_at_least_two_settling_times(double timeout, double settle, double lease) =>
-        Assert.Equal(TimeSpan.FromSeconds(lease), WitnessSetup.ComputeLeaseDuration(TimeSpan.FromSeconds(timeout), TimeSpan.FromSeconds(settle)));
+        Assert.Equal(
+            TimeSpan.FromSeconds(lease), WitnessSetup.ComputeLeaseDuration(TimeSpan.FromSeconds(timeout), TimeSpan.FromSeconds(settle)));
 
     private static WireAnswer CreateResponse(ulong number, ulong ring, WitnessVerdict verdict) => new()
     {

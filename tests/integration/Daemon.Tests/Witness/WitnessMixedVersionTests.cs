@@ -11,8 +11,14 @@ using WireAnswer = Membership.V1.WitnessAnswer;
 
 namespace Membership.Daemon.Tests.Witness;
 
-/// <summary>Tests mixed versions of daemon and witness with the timing profile lan. Checks how long a surviving node waits, and that two partitions never hold the votes at once despite 20 % clock drift.</summary>
-/// <remarks>An older daemon does not report its link_down and treats a grant as valid for the full lease. An older witness does not report its hold time (how long it reserves a grant), which is 1.01 x lease + settling time.</remarks>
+/// <summary>
+/// Tests mixed versions of daemon and witness with the timing profile lan. Checks how long a surviving node waits, and that two partitions
+/// never hold the votes at once despite 20 % clock drift.
+/// </summary>
+/// <remarks>
+/// An older daemon does not report its link_down and treats a grant as valid for the full lease. An older witness does not report its hold
+/// time (how long it reserves a grant), which is 1.01 x lease + settling time.
+/// </remarks>
 public class WitnessMixedVersionTests
 {
     private const double LeaseSeconds = 10;
@@ -29,7 +35,8 @@ public class WitnessMixedVersionTests
         foreach (var member in new[] { 11, 21 })
         {
             Assert.Null(cluster.OpenSession(InstantAtSeconds(100), (ulong)member, DecodedHello(member, linkDown)));
-            Assert.Null(cluster.RecordNodeReport(InstantAtSeconds(100), (ulong)member, 1, CreateReport(member, CreateRingId(4, 11, 21), 2, 11, 21), 0));
+            Assert.Null(cluster.RecordNodeReport(
+                InstantAtSeconds(100), (ulong)member, 1, CreateReport(member, CreateRingId(4, 11, 21), 2, 11, 21), 0));
         }
 
         Assert.All(cluster.Evaluate(InstantAtSeconds(100), out _), response => Assert.Equal(VoteDecision.Granted, response.Verdict));
@@ -39,7 +46,8 @@ public class WitnessMixedVersionTests
         Assert.Equal(VoteDecision.Wait, cluster.Evaluate(InstantAtSeconds(101), out _).Single(response => response.Session == 21).Verdict);
 
         Assert.Equal(InstantAtSeconds(101) + TimeSpan.FromSeconds(wait), cluster.NextDeadline);
-        Assert.Equal(VoteDecision.Granted, cluster.Evaluate(cluster.NextDeadline, out _).Single(response => response.Session == 21).Verdict);
+        Assert.Equal(
+            VoteDecision.Granted, cluster.Evaluate(cluster.NextDeadline, out _).Single(response => response.Session == 21).Verdict);
     }
 
     [Theory]
@@ -48,18 +56,23 @@ public class WitnessMixedVersionTests
     [InlineData(false, true)]
     public void Witness_reserves_a_grant_longer_than_the_node_uses_it_in_every_version_mix(bool isDaemonOld, bool isWitnessOld)
     {
-        var hold = isWitnessOld ? (LeaseSeconds * 1.01) + SettleSeconds : WitnessClusterState.GetVoteWithholdTime(DecodedHello(11, 0)).TotalSeconds;
+        var hold = isWitnessOld
+            ? (LeaseSeconds * 1.01) + SettleSeconds
+            : WitnessClusterState.GetVoteWithholdTime(DecodedHello(11, 0)).TotalSeconds;
 
         var validSeconds = isDaemonOld ? LeaseSeconds : GrantValiditySeconds(isWitnessOld ? 0 : (uint)(hold * 1000));
 
-        Assert.True((validSeconds + SettleSeconds) * ClockFactor <= hold + 0.001, $"the node uses the grant for {validSeconds} s, and the witness reserves it for {hold} s");
+        Assert.True(
+            (validSeconds + SettleSeconds) * ClockFactor <= hold + 0.001,
+            $"the node uses the grant for {validSeconds} s, and the witness reserves it for {hold} s");
         Assert.True(validSeconds > LeaseSeconds * 2 / 3, $"a grant that is valid for {validSeconds} s does not survive one lost renewal");
     }
 
     [Fact]
     public void Grant_saved_by_an_older_witness_also_gets_the_clock_drift_margin()
     {
-        var record = new PersistedWitnessGrant(7, CreateRingId(4, 11), CreateViewMembers(11), TimeSpan.FromSeconds((LeaseSeconds * 1.01) + SettleSeconds));
+        var record = new PersistedWitnessGrant(
+            7, CreateRingId(4, 11), CreateViewMembers(11), TimeSpan.FromSeconds((LeaseSeconds * 1.01) + SettleSeconds));
         var cluster = new WitnessClusterState(InstantAtSeconds(0), record);
         Assert.Null(cluster.OpenSession(InstantAtSeconds(5), 2, DecodedHello(21, 0)));
         Assert.Null(cluster.RecordNodeReport(InstantAtSeconds(5), 2, 1, CreateReport(21, CreateRingId(8, 21), 2, 21), 0));
@@ -69,7 +82,9 @@ public class WitnessMixedVersionTests
         Assert.Equal(InstantAtSeconds(14.64), cluster.NextDeadline); // lease plus settling time, plus 20 %
     }
 
-    /// <summary>Returns a node's hello message as the witness decodes it. A <paramref name="linkDown"/> of 0 simulates an older daemon.</summary>
+    /// <summary>
+    /// Returns a node's hello message as the witness decodes it. A <paramref name="linkDown"/> of 0 simulates an older daemon.
+    /// </summary>
     private static WitnessSessionHello DecodedHello(int member, uint linkDown)
     {
         var wire = WitnessCodec.ToProto(Hello(member), "web", "n1");
@@ -78,13 +93,17 @@ public class WitnessMixedVersionTests
     }
 
     private static WitnessSessionHello Hello(int member) => new(
-        new NodeId((ushort)(member / 10)), (ulong)member, "0123456789abcdef", WitnessAlgorithm.FiftyFiftySplit, 1, WitnessTieBreaker.Lowest, TimeSpan.FromSeconds(LeaseSeconds), TimeSpan.FromSeconds(SettleSeconds));
+        new NodeId((ushort)(member / 10)), (ulong)member, "0123456789abcdef", WitnessAlgorithm.FiftyFiftySplit, 1, WitnessTieBreaker.Lowest,
+        TimeSpan.FromSeconds(LeaseSeconds), TimeSpan.FromSeconds(SettleSeconds));
 
-    /// <summary>Returns the number of seconds for which a node treats a grant as valid. A <paramref name="hold"/> of 0 simulates an older witness.</summary>
+    /// <summary>
+    /// Returns the number of seconds for which a node treats a grant as valid. A <paramref name="hold"/> of 0 simulates an older witness.
+    /// </summary>
     private static double GrantValiditySeconds(uint hold)
     {
         var lease = new WitnessLease(Hello(11), new Dictionary<ushort, ulong> { [1] = 1, [2] = 1 });
-        lease.RecordObservation(new ViewObservation(new View(ViewId.Regular(CreateRingId(4, 11)), CreateViewMembers(11), null, [], []), false, null));
+        lease.RecordObservation(
+            new ViewObservation(new View(ViewId.Regular(CreateRingId(4, 11)), CreateViewMembers(11), null, [], []), false, null));
         lease.BeginSession(InstantAtSeconds(100));
         Assert.NotNull(lease.TakeDueReport(InstantAtSeconds(100)));
         Assert.Null(lease.OnResponse(InstantAtSeconds(100), new WireAnswer

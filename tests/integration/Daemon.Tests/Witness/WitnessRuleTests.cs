@@ -6,7 +6,10 @@ using static Membership.Daemon.Tests.Witness.WitnessTestReports;
 
 namespace Membership.Daemon.Tests.Witness;
 
-/// <summary>Tests which partition gets the witness's votes. There is one test for each rule in docs/operating/two-node.md and for each case that older witnesses decided wrongly.</summary>
+/// <summary>
+/// Tests which partition gets the witness's votes. There is one test for each rule in docs/operating/two-node.md and for each case that
+/// older witnesses decided wrongly.
+/// </summary>
 public class WitnessRuleTests
 {
     private const WitnessAlgorithm FiftyFifty = WitnessAlgorithm.FiftyFiftySplit;
@@ -15,7 +18,8 @@ public class WitnessRuleTests
     [Fact]
     public void In_an_even_split_the_half_with_the_lowest_node_id_gets_the_votes()
     {
-        var decision = WitnessVoteRule.Decide(CreateSnapshot(FiftyFifty, CreateReportsForAllMembers(4, 2, [11, 21], [31, 41])), InstantAtSeconds(10));
+        var decision = WitnessVoteRule.Decide(
+            CreateSnapshot(FiftyFifty, CreateReportsForAllMembers(4, 2, [11, 21], [31, 41])), InstantAtSeconds(10));
 
         Assert.Equal(CreateRingId(2, 11, 21), decision.Ring);
         Assert.Contains("nodes 1, 2: preferred to nodes 3, 4", decision.Reason, StringComparison.Ordinal);
@@ -29,7 +33,10 @@ public class WitnessRuleTests
     [InlineData(TieBreakerKind.List, 9, 2)]
     public void Tie_breaker_decides_between_equally_ranked_partitions(TieBreakerKind kind, ushort node, ulong winner)
     {
-        var snapshot = CreateSnapshot(FiftyFifty, CreateReportsForAllMembers(4, 2, [11, 21], [31, 41])) with { TieBreaker = new WitnessTieBreaker(kind, node == 0 ? [] : [new NodeId(node)]) };
+        var snapshot = CreateSnapshot(FiftyFifty, CreateReportsForAllMembers(4, 2, [11, 21], [31, 41])) with
+        {
+            TieBreaker = new WitnessTieBreaker(kind, node == 0 ? [] : [new NodeId(node)]),
+        };
 
         Assert.Equal(winner, WitnessVoteRule.Decide(snapshot, InstantAtSeconds(10)).Ring?.Sequence);
     }
@@ -37,7 +44,11 @@ public class WitnessRuleTests
     [Fact]
     public void With_ffsplit_a_majority_wins_even_with_failed_heuristics()
     {
-        var reports = CreateReportsForAllMembers(4, 2, [11], [21, 31, 41]).Select(report => report.Node.Value == 1 ? report with { Heuristics = HeuristicsResult.Passed } : report with { Heuristics = HeuristicsResult.Failed });
+        var reports = CreateReportsForAllMembers(4, 2, [11], [21, 31, 41])
+            .Select(report =>
+                report.Node.Value == 1
+                    ? report with { Heuristics = HeuristicsResult.Passed }
+                    : report with { Heuristics = HeuristicsResult.Failed });
 
         Assert.Equal(3UL, WitnessVoteRule.Decide(CreateSnapshot(FiftyFifty, reports), InstantAtSeconds(10)).Ring?.Sequence);
     }
@@ -54,7 +65,11 @@ public class WitnessRuleTests
     [Fact]
     public void Better_heuristics_outrank_the_grant_holder_and_the_tie_breaker()
     {
-        var reports = CreateReportsForAllMembers(4, 2, [11, 21], [31, 41]).Select(report => report.Node.Value > 2 ? report with { Heuristics = HeuristicsResult.Passed } : report with { Heuristics = HeuristicsResult.Failed });
+        var reports = CreateReportsForAllMembers(4, 2, [11, 21], [31, 41])
+            .Select(report =>
+                report.Node.Value > 2
+                    ? report with { Heuristics = HeuristicsResult.Passed }
+                    : report with { Heuristics = HeuristicsResult.Failed });
         var snapshot = CreateSnapshot(FiftyFifty, reports) with { LatestGrant = CreateGrant(CreateRingId(2, 11, 21), 11, 21) };
 
         Assert.Equal(3UL, WitnessVoteRule.Decide(snapshot, InstantAtSeconds(10)).Ring?.Sequence);
@@ -63,8 +78,10 @@ public class WitnessRuleTests
     [Fact]
     public void Restarted_node_does_not_take_the_votes_from_the_node_that_kept_running()
     {
-        // Node 1, which the tie-breaker prefers, has restarted and is alone. Node 2 shared a view with node 1's first incarnation and has just lost it.
-        var reports = CreateReportsForAllMembers(2, 8, [12], [21]).Select(report => report.Node.Value == 1 ? report with { WasQuorate = false } : report);
+        // Node 1, which the tie-breaker prefers, has restarted and is alone. Node 2 shared a view with node 1's first incarnation and has
+        // just lost it.
+        var reports = CreateReportsForAllMembers(2, 8, [12], [21])
+            .Select(report => report.Node.Value == 1 ? report with { WasQuorate = false } : report);
         var snapshot = CreateSnapshot(FiftyFifty, reports) with { LatestGrant = CreateGrant(CreateRingId(4, 11, 21), 11, 21) };
 
         var decision = WitnessVoteRule.Decide(snapshot, InstantAtSeconds(10));
@@ -76,7 +93,8 @@ public class WitnessRuleTests
     [Fact]
     public void Restarted_node_that_reports_first_waits_for_the_other_nodes_report()
     {
-        var snapshot = CreateSnapshot(FiftyFifty, [CreateReport(12, CreateRingId(8, 12), 2, 12), CreateReport(21, CreateRingId(4, 11, 21), 2, 11, 21)]) with
+        var snapshot = CreateSnapshot(
+            FiftyFifty, [CreateReport(12, CreateRingId(8, 12), 2, 12), CreateReport(21, CreateRingId(4, 11, 21), 2, 11, 21)]) with
         {
             LatestGrant = CreateGrant(CreateRingId(4, 11, 21), 11, 21),
             OutstandingGrants = [CreateOutstandingGrant(21, CreateRingId(4, 11, 21), 12, 11, 21)],
@@ -109,7 +127,8 @@ public class WitnessRuleTests
     [Fact]
     public void Without_a_grant_holder_the_partition_with_the_latest_primary_view_wins()
     {
-        var reports = CreateReportsForAllMembers(2, 2, [11], [21]).Select(report => report.Node.Value == 2 ? report with { PrimaryEpoch = 8 } : report);
+        var reports = CreateReportsForAllMembers(2, 2, [11], [21])
+            .Select(report => report.Node.Value == 2 ? report with { PrimaryEpoch = 8 } : report);
 
         Assert.Equal(3UL, WitnessVoteRule.Decide(CreateSnapshot(FiftyFifty, reports), InstantAtSeconds(10)).Ring?.Sequence);
     }
@@ -137,7 +156,12 @@ public class WitnessRuleTests
     [Fact]
     public void Grant_holder_keeps_the_votes_while_other_nodes_change_views()
     {
-        var snapshot = CreateSnapshot(FiftyFifty, [.. CreateReportsForAllMembers(4, 8, [11, 21]), CreateReport(31, CreateRingId(9, 31, 41), 4, 31, 41), CreateReport(41, CreateRingId(7, 31, 41), 4, 31, 41)]) with
+        var snapshot = CreateSnapshot(
+            FiftyFifty,
+            [
+                .. CreateReportsForAllMembers(4, 8, [11, 21]), CreateReport(31, CreateRingId(9, 31, 41), 4, 31, 41),
+                CreateReport(41, CreateRingId(7, 31, 41), 4, 31, 41),
+            ]) with
         {
             LatestGrant = CreateGrant(CreateRingId(8, 11, 21), 11, 21),
             TieBreaker = new WitnessTieBreaker(TieBreakerKind.Highest, []),
@@ -150,7 +174,12 @@ public class WitnessRuleTests
     public void Decision_waits_until_the_report_timeout_for_a_half_that_has_not_reported_its_new_view()
     {
         var old = CreateRingId(4, 11, 21, 31, 41);
-        var snapshot = CreateSnapshot(FiftyFifty, [.. CreateReportsForAllMembers(4, 8, [31, 41]), CreateReport(11, old, 4, 11, 21, 31, 41), CreateReport(21, old, 4, 11, 21, 31, 41)]) with { LatestGrant = CreateGrant(old, 11, 21, 31, 41) };
+        var snapshot = CreateSnapshot(
+            FiftyFifty,
+            [
+                .. CreateReportsForAllMembers(4, 8, [31, 41]), CreateReport(11, old, 4, 11, 21, 31, 41),
+                CreateReport(21, old, 4, 11, 21, 31, 41),
+            ]) with { LatestGrant = CreateGrant(old, 11, 21, 31, 41) };
 
         var early = WitnessVoteRule.Decide(snapshot, InstantAtSeconds(0.2));
         var late = WitnessVoteRule.Decide(snapshot, InstantAtSeconds(0.25));
@@ -165,9 +194,11 @@ public class WitnessRuleTests
     [InlineData(21, TieBreakerKind.Highest, 0)]
     [InlineData(21, TieBreakerKind.Lowest, 0.25)]
     [InlineData(11, TieBreakerKind.Highest, 0.25)]
-    public void Survivor_waits_for_a_powered_off_peer_only_if_its_report_could_change_the_decision(int survivor, TieBreakerKind kind, double wait)
+    public void Survivor_waits_for_a_powered_off_peer_only_if_its_report_could_change_the_decision(
+        int survivor, TieBreakerKind kind, double wait)
     {
-        var snapshot = AfterPowerOff(survivor, HeuristicsResult.None, HeuristicsResult.None) with { TieBreaker = new WitnessTieBreaker(kind, []) };
+        var snapshot =
+            AfterPowerOff(survivor, HeuristicsResult.None, HeuristicsResult.None) with { TieBreaker = new WitnessTieBreaker(kind, []) };
 
         Assert.Equal(wait > 0, WitnessVoteRule.Decide(snapshot, InstantAtSeconds(0)).IsAwaitingReports);
         Assert.Equal(CreateRingId(8, survivor), WitnessVoteRule.Decide(snapshot, InstantAtSeconds(wait)).Ring);
@@ -179,7 +210,8 @@ public class WitnessRuleTests
     [InlineData(Heuristics.Failed, Heuristics.Failed, 0.25)]
     [InlineData(Heuristics.Running, Heuristics.Passed, 0.25)]
     [InlineData(Heuristics.None, Heuristics.Failed, 0.25)]
-    public void Survivor_whose_heuristics_have_not_passed_waits_for_a_peer_that_may_score_higher(Heuristics survivorHeuristics, Heuristics peerHeuristics, double wait)
+    public void Survivor_whose_heuristics_have_not_passed_waits_for_a_peer_that_may_score_higher(
+        Heuristics survivorHeuristics, Heuristics peerHeuristics, double wait)
     {
         var snapshot = AfterPowerOff(11, (HeuristicsResult)survivorHeuristics, (HeuristicsResult)peerHeuristics);
 
@@ -190,7 +222,9 @@ public class WitnessRuleTests
     [Fact]
     public void Node_that_is_joining_the_best_view_is_not_refused_based_on_its_old_view()
     {
-        var snapshot = CreateSnapshot(LastManStanding, [CreateReport(11, CreateRingId(8, 11, 21, 31), 4, 11, 21, 31), CreateReport(21, CreateRingId(4, 11, 21), 4, 11, 21)]);
+        var snapshot = CreateSnapshot(
+            LastManStanding,
+            [CreateReport(11, CreateRingId(8, 11, 21, 31), 4, 11, 21, 31), CreateReport(21, CreateRingId(4, 11, 21), 4, 11, 21)]);
 
         Assert.True(WitnessVoteRule.Decide(snapshot, InstantAtSeconds(0.2)).IsAwaitingReports);
         Assert.Equal(8UL, WitnessVoteRule.Decide(snapshot, InstantAtSeconds(0.25)).Ring?.Sequence);
@@ -201,7 +235,11 @@ public class WitnessRuleTests
     {
         // Node 1 of three was absent. Nodes 2 and 3 have lost contact, and node 3 could have formed a view with node 1.
         var old = CreateRingId(4, 21, 31);
-        var snapshot = CreateSnapshot(LastManStanding, [CreateReport(21, CreateRingId(8, 21), 3, 21), CreateReport(31, old, 3, 21, 31)]) with { LatestGrant = CreateGrant(old, 21, 31) };
+        var snapshot = CreateSnapshot(
+            LastManStanding,
+            [
+                CreateReport(21, CreateRingId(8, 21), 3, 21), CreateReport(31, old, 3, 21, 31),
+            ]) with { LatestGrant = CreateGrant(old, 21, 31) };
 
         Assert.True(WitnessVoteRule.Decide(snapshot, InstantAtSeconds(0)).IsAwaitingReports);
     }
@@ -209,7 +247,8 @@ public class WitnessRuleTests
     [Fact]
     public void Decision_waits_for_running_heuristics()
     {
-        var reports = CreateReportsForAllMembers(4, 2, [11, 21], [31, 41]).Select(report => report.Node.Value == 4 ? report with { Heuristics = HeuristicsResult.Running } : report);
+        var reports = CreateReportsForAllMembers(4, 2, [11, 21], [31, 41])
+            .Select(report => report.Node.Value == 4 ? report with { Heuristics = HeuristicsResult.Running } : report);
 
         Assert.True(WitnessVoteRule.Decide(CreateSnapshot(FiftyFifty, reports), InstantAtSeconds(1)).IsAwaitingReports);
         Assert.Equal(2UL, WitnessVoteRule.Decide(CreateSnapshot(FiftyFifty, reports), InstantAtSeconds(2)).Ring?.Sequence);
@@ -218,19 +257,26 @@ public class WitnessRuleTests
     [Fact]
     public void With_lms_the_last_node_that_reaches_the_witness_gets_the_votes()
     {
-        Assert.Equal(CreateRingId(2, 31), WitnessVoteRule.Decide(CreateSnapshot(LastManStanding, CreateReportsForAllMembers(5, 2, [31])), InstantAtSeconds(10)).Ring);
+        Assert.Equal(
+            CreateRingId(2, 31),
+            WitnessVoteRule.Decide(CreateSnapshot(LastManStanding, CreateReportsForAllMembers(5, 2, [31])), InstantAtSeconds(10)).Ring);
     }
 
     [Fact]
     public void With_lms_the_larger_partition_outranks_the_tie_breaker()
     {
-        Assert.Equal(3UL, WitnessVoteRule.Decide(CreateSnapshot(LastManStanding, CreateReportsForAllMembers(5, 2, [11, 21], [31, 41, 51])), InstantAtSeconds(10)).Ring?.Sequence);
+        Assert.Equal(
+            3UL,
+            WitnessVoteRule.Decide(
+                CreateSnapshot(LastManStanding, CreateReportsForAllMembers(5, 2, [11, 21], [31, 41, 51])),
+                InstantAtSeconds(10)).Ring?.Sequence);
     }
 
     [Fact]
     public void With_lms_better_heuristics_outrank_partition_size()
     {
-        var reports = CreateReportsForAllMembers(5, 2, [11], [21, 31, 41, 51]).Select(report => report with { Heuristics = report.Node.Value == 1 ? HeuristicsResult.Passed : HeuristicsResult.Failed });
+        var reports = CreateReportsForAllMembers(5, 2, [11], [21, 31, 41, 51])
+            .Select(report => report with { Heuristics = report.Node.Value == 1 ? HeuristicsResult.Passed : HeuristicsResult.Failed });
 
         Assert.Equal(2UL, WitnessVoteRule.Decide(CreateSnapshot(LastManStanding, reports), InstantAtSeconds(10)).Ring?.Sequence);
     }
@@ -238,7 +284,9 @@ public class WitnessRuleTests
     [Fact]
     public void Larger_partition_does_not_take_the_votes_from_a_smaller_grant_holder()
     {
-        var snapshot = CreateSnapshot(LastManStanding, CreateReportsForAllMembers(5, 8, [11, 21], [32, 42, 52])) with { LatestGrant = CreateGrant(CreateRingId(8, 11, 21), 11, 21) };
+        var snapshot = CreateSnapshot(
+            LastManStanding,
+            CreateReportsForAllMembers(5, 8, [11, 21], [32, 42, 52])) with { LatestGrant = CreateGrant(CreateRingId(8, 11, 21), 11, 21) };
 
         Assert.Equal(8UL, WitnessVoteRule.Decide(snapshot, InstantAtSeconds(10)).Ring?.Sequence);
     }
@@ -246,7 +294,12 @@ public class WitnessRuleTests
     [Fact]
     public void Ring_that_a_member_has_left_gets_no_votes()
     {
-        var snapshot = CreateSnapshot(LastManStanding, [CreateReport(11, CreateRingId(4, 11, 21), 3, 11, 21), CreateReport(21, CreateRingId(6, 21, 31), 3, 21, 31), CreateReport(31, CreateRingId(6, 21, 31), 3, 21, 31)]);
+        var snapshot = CreateSnapshot(
+            LastManStanding,
+            [
+                CreateReport(11, CreateRingId(4, 11, 21), 3, 11, 21), CreateReport(21, CreateRingId(6, 21, 31), 3, 21, 31),
+                CreateReport(31, CreateRingId(6, 21, 31), 3, 21, 31),
+            ]);
 
         Assert.Equal(CreateRingId(6, 21, 31), WitnessVoteRule.Decide(snapshot, InstantAtSeconds(10)).Ring);
     }
@@ -262,9 +315,12 @@ public class WitnessRuleTests
             {
                 for (var reached = 0; reached < 1 << nodes; reached++)
                 {
-                    var reports = CreateReportsForAllMembers(nodes, 2, partitions).Where(report => (reached >> (report.Node.Value - 1) & 1) == 1).ToArray();
+                    var reports = CreateReportsForAllMembers(nodes, 2, partitions)
+                        .Where(report => (reached >> (report.Node.Value - 1) & 1) == 1)
+                        .ToArray();
                     var decision = WitnessVoteRule.Decide(CreateSnapshot(algorithm, reports), InstantAtSeconds(10));
-                    var eligible = partitions.Where(partition => partition.Any(member => reports.Any(report => report.Incarnation == (ulong)member)))
+                    var eligible = partitions
+                        .Where(partition => partition.Any(member => reports.Any(report => report.Incarnation == (ulong)member)))
                         .Where(partition => algorithm is LastManStanding || partition.Length * 2 >= nodes).ToArray();
 
                     Assert.Equal(eligible.Length > 0, decision.Ring is not null);
@@ -278,19 +334,29 @@ public class WitnessRuleTests
         }
     }
 
-    /// <summary>Creates a snapshot in which nodes 1 and 2 held the votes. The survivor reports at second 0 that it is alone. The other node has lost power, and its session is still open with its last report.</summary>
+    /// <summary>
+    /// Creates a snapshot in which nodes 1 and 2 held the votes. The survivor reports at second 0 that it is alone. The other node has lost
+    /// power, and its session is still open with its last report.
+    /// </summary>
     private static WitnessDecisionInput AfterPowerOff(int survivor, HeuristicsResult survivorHeuristics, HeuristicsResult peerHeuristics)
     {
         var old = CreateRingId(4, 11, 21);
         var dead = survivor == 11 ? 21 : 11;
-        return CreateSnapshot(FiftyFifty, [CreateReport(survivor, CreateRingId(8, survivor), 2, survivor) with { Heuristics = survivorHeuristics }, CreateReport(dead, old, 2, 11, 21) with { Heuristics = peerHeuristics }]) with
+        return CreateSnapshot(
+            FiftyFifty,
+            [
+                CreateReport(survivor, CreateRingId(8, survivor), 2, survivor) with { Heuristics = survivorHeuristics },
+                CreateReport(dead, old, 2, 11, 21) with { Heuristics = peerHeuristics },
+            ]) with
         {
             LatestGrant = CreateGrant(old, 11, 21),
             OutstandingGrants = [CreateOutstandingGrant(11, old, 12, 11, 21), CreateOutstandingGrant(21, old, 12, 11, 21)],
         };
     }
 
-    /// <summary>Enumerates all ways to split nodes 1 to n into partitions. Members are encoded as in <see cref="WitnessTestReports.CreateRingId"/>.</summary>
+    /// <summary>
+    /// Enumerates all ways to split nodes 1 to n into partitions. Members are encoded as in <see cref="WitnessTestReports.CreateRingId"/>.
+    /// </summary>
     private static IEnumerable<int[][]> Partitions(int nodes)
     {
         IEnumerable<List<List<int>>> Extend(List<List<int>> partitions, int node)

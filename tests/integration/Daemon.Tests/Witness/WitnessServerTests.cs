@@ -10,7 +10,9 @@ using WitnessAnswer = Membership.V1.WitnessAnswer;
 
 namespace Membership.Daemon.Tests.Witness;
 
-/// <summary>Tests the witness over real TCP and mutual TLS: which clients it accepts, how it responds, and how it handles invalid input.</summary>
+/// <summary>
+/// Tests the witness over real TCP and mutual TLS: which clients it accepts, how it responds, and how it handles invalid input.
+/// </summary>
 public sealed class WitnessServerTests
 {
     private static readonly TimeSpan ResponseTimeout = TimeSpan.FromSeconds(20);
@@ -54,7 +56,8 @@ public sealed class WitnessServerTests
     [Theory]
     [InlineData("web", "n2", "n1", StatusCode.PermissionDenied, "membership://web/node/n1")]
     [InlineData("other", "n1", "n1", StatusCode.PermissionDenied, "membership://web/node/n1")]
-    public async Task Certificate_of_another_node_or_cluster_is_rejected_with_the_required_name(string cluster, string node, string claimed, StatusCode code, string expectedName)
+    public async Task Certificate_of_another_node_or_cluster_is_rejected_with_the_required_name(
+        string cluster, string node, string claimed, StatusCode code, string expectedName)
     {
         await using var witness = await StartAsync();
         using var session = witness.Connect(witness.IssueCertificate(cluster, node)).Session();
@@ -80,7 +83,8 @@ public sealed class WitnessServerTests
             }
         });
 
-        Assert.True(refusal.StatusCode is StatusCode.Unavailable or StatusCode.Cancelled, refusal.ToString()); // the status depends on which layer noticed the closed connection first
+        // The status depends on which layer noticed the closed connection first.
+        Assert.True(refusal.StatusCode is StatusCode.Unavailable or StatusCode.Cancelled, refusal.ToString());
     }
 
     [Fact]
@@ -94,7 +98,8 @@ public sealed class WitnessServerTests
     [Fact]
     public async Task Cluster_is_rejected_if_it_requests_another_algorithm_than_the_witness_allows()
     {
-        await using var witness = await StartAsync(new WitnessedCluster("db", null), new WitnessedCluster(Cluster, WitnessAlgorithm.LastManStanding));
+        await using var witness = await StartAsync(
+            new WitnessedCluster("db", null), new WitnessedCluster(Cluster, WitnessAlgorithm.LastManStanding));
         using var session = OpenSession(witness, "n1", CreateHello());
 
         var refusal = await ReadUntilErrorAsync(session);
@@ -201,7 +206,8 @@ public sealed class WitnessServerTests
         using var flood = OpenSession(witness, "n1", CreateHello());
         try
         {
-            for (ulong number = 1; number <= 10_000; number++) await flood.RequestStream.WriteAsync(new WitnessRequest { Report = CreateReport(number) });
+            for (ulong number = 1; number <= 10_000; number++)
+                await flood.RequestStream.WriteAsync(new WitnessRequest { Report = CreateReport(number) });
         }
         catch (Exception ended) when (ended is RpcException or InvalidOperationException)
         {
@@ -251,7 +257,8 @@ public sealed class WitnessServerTests
         Assert.Equal(1UL, (await NextResponseAsync(session)).Number);
     }
 
-    private static AsyncDuplexStreamingCall<WitnessRequest, WitnessAnswer> OpenSession(TestWitnessServer witness, string node, WitnessHello hello)
+    private static AsyncDuplexStreamingCall<WitnessRequest, WitnessAnswer> OpenSession(
+        TestWitnessServer witness, string node, WitnessHello hello)
     {
         var session = witness.Connect(witness.IssueCertificate(Cluster, node)).Session();
         session.RequestStream.WriteAsync(new WitnessRequest { Hello = hello }).Wait(ResponseTimeout);
@@ -291,10 +298,12 @@ public sealed class WitnessServerTests
                     TargetHost = "127.0.0.1",
                     EnabledSslProtocols = protocol,
                     ApplicationProtocols = [SslApplicationProtocol.Http2],
-                    RemoteCertificateValidationCallback = (_, server, _, _) => server is not null, // this test checks only the server's validation of clients
+                    // This test checks only the server's validation of clients.
+                    RemoteCertificateValidationCallback = (_, server, _, _) => server is not null,
                 },
                 limit.Token);
-            return await stream.ReadAsync(new byte[1], limit.Token) > 0; // with TLS 1.3 the client sees the rejection only on its first read
+            // With TLS 1.3 the client sees the rejection only on its first read.
+            return await stream.ReadAsync(new byte[1], limit.Token) > 0;
         }
         catch (Exception refused) when (refused is IOException or AuthenticationException)
         {

@@ -3,7 +3,10 @@ using Membership.Quorum;
 namespace Membership.Daemon.Tests.Witness;
 
 /// <content>
-/// Models voting configuration changes as the witness sees them. A ring that holds the witness's votes proposes a change, and each member persists it and reports it to the witness. The change is committed when all members have persisted it and the witness has acknowledged it to a member that still holds the votes. From then on, a partition that does not know the change must not get the votes, because under the new configuration other nodes may be quorate without the witness.
+/// Models voting configuration changes as the witness sees them. A ring that holds the witness's votes proposes a change, and each member
+/// persists it and reports it to the witness. The change is committed when all members have persisted it and the witness has acknowledged
+/// it to a member that still holds the votes. From then on, a partition that does not know the change must not get the votes, because under
+/// the new configuration other nodes may be quorate without the witness.
 /// </content>
 internal sealed partial class WitnessSimulation
 {
@@ -18,21 +21,28 @@ internal sealed partial class WitnessSimulation
 
     private void AdvanceVotingChanges()
     {
-        foreach (var ring in _nodes.Where(node => node.IsUp && node.Ring is not null).Select(node => node.Ring!).Distinct()) // the Where clause excludes null
+        // The Where clause excludes null.
+        foreach (var ring in _nodes.Where(node => node.IsUp && node.Ring is not null).Select(node => node.Ring!).Distinct())
         {
             SimulatedNode[] members = [.. _nodes.Where(node => node.IsUp && node.Ring == ring)];
             if (members.Length < ring.Members.Count) continue;
             if (!ring.IsSynchronized) MergeVotingNumbers(ring, members);
             var voters = members.Where(node => node.Lease?.CurrentResponse is { IsGranted: true }).ToArray();
             if (voters.Length == 0) continue;
-            if (ring.ProposedVotingNumber == 0 && OccursRandomly(0.3)) ProposeVotingChange(ring, members, voters.Max(node => node.Lease!.CurrentResponse!.Epoch)); // every voter has a current response
-            else if (ring.ProposedVotingNumber != 0 && members.All(node => node.VotingNumber >= ring.ProposedVotingNumber) && voters.Any(node => node.Lease!.VotingConfigurationNumber >= ring.ProposedVotingNumber)) CommitVotingChange(ring);
+            // Every voter has a current response.
+            if (ring.ProposedVotingNumber == 0 && OccursRandomly(0.3))
+                ProposeVotingChange(ring, members, voters.Max(node => node.Lease!.CurrentResponse!.Epoch));
+            else if (ring.ProposedVotingNumber != 0 && members.All(node => node.VotingNumber >= ring.ProposedVotingNumber)
+                && voters.Any(node => node.Lease!.VotingConfigurationNumber >= ring.ProposedVotingNumber))
+                CommitVotingChange(ring);
         }
 
         foreach (var node in _nodes.Where(node => node.Lease?.CurrentResponse is { IsGranted: true }))
         {
-            var known = _nodes.Where(other => node.Ring!.Members.Any(member => member.Node == other.Id)).Max(other => other.VotingNumber); // a node that holds a grant has a ring
-            if (known < _committedVotingNumber) VotingViolation ??= $"at {_now:0.00}: node {node.Id} has the votes for {node.Ring!.Id}, which knows only voting configuration {known}; the committed one is {_committedVotingNumber}";
+            // A node that holds a grant has a ring.
+            var known = _nodes.Where(other => node.Ring!.Members.Any(member => member.Node == other.Id)).Max(other => other.VotingNumber);
+            if (known < _committedVotingNumber)
+                VotingViolation ??= $"at {_now:0.00}: node {node.Id} has the votes for {node.Ring!.Id}, which knows only voting configuration {known}; the committed one is {_committedVotingNumber}";
         }
     }
 
@@ -44,7 +54,10 @@ internal sealed partial class WitnessSimulation
 
     private void ProposeVotingChange(RingView ring, SimulatedNode[] members, ulong grant)
     {
-        ring.ProposedVotingNumber = Math.Max(members.Max(node => Math.Max(node.VotingNumber, node.Lease!.VotingConfigurationNumber)), grant << VotingConfiguration.GrantNumberShift) + 1; // running nodes have a lease
+        // Running nodes have a lease.
+        ring.ProposedVotingNumber = Math.Max(
+            members.Max(node => Math.Max(node.VotingNumber, node.Lease!.VotingConfigurationNumber)),
+            grant << VotingConfiguration.GrantNumberShift) + 1;
         PersistVotingNumber(members, ring.ProposedVotingNumber);
     }
 
@@ -67,6 +80,8 @@ internal sealed partial class WitnessSimulation
     {
         if (!node.IsUp || node.Incarnation != incarnation || node.VotingNumber >= votingNumber) return;
         node.VotingNumber = votingNumber;
-        if (node.Observation is { } seen) node.Lease!.RecordObservation(node.Observation = seen with { VotingConfigurationNumber = votingNumber }); // a running node has a lease
+        // A running node has a lease.
+        if (node.Observation is { } seen)
+            node.Lease!.RecordObservation(node.Observation = seen with { VotingConfigurationNumber = votingNumber });
     }
 }

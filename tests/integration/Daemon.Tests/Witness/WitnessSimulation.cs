@@ -10,9 +10,15 @@ using WireAnswer = Membership.V1.WitnessAnswer;
 
 namespace Membership.Daemon.Tests.Witness;
 
-/// <summary>Simulates nodes with real witness leases, a real witness core and the network between them, in simulated time. All faults are generated from a seed.</summary>
+/// <summary>
+/// Simulates nodes with real witness leases, a real witness core and the network between them, in simulated time. All faults are generated
+/// from a seed.
+/// </summary>
 /// <remarks>
-/// The ring is modelled only by its guarantees: view sequence numbers increase, and a member leaves a view at most one settling time after another member did. A member's grant counts for the rest of its view for one more settling time, because the others may rely on it until they notice the change. Rings that hold the votes agree on voting configurations as the quorum layer does; see WitnessSimulation.Voting.cs.
+/// The ring is modelled only by its guarantees: view sequence numbers increase, and a member leaves a view at most one settling time after
+/// another member did. A member's grant counts for the rest of its view for one more settling time, because the others may rely on it until
+/// they notice the change. Rings that hold the votes agree on voting configurations as the quorum layer does; see
+/// WitnessSimulation.Voting.cs.
 /// </remarks>
 internal sealed partial class WitnessSimulation
 {
@@ -69,7 +75,9 @@ internal sealed partial class WitnessSimulation
         while (_now < RunSeconds && Violation is null) Step();
     }
 
-    /// <summary>Stops all faults, starts every node and the witness, merges the nodes into one view and lets the simulation run on.</summary>
+    /// <summary>
+    /// Stops all faults, starts every node and the witness, merges the nodes into one view and lets the simulation run on.
+    /// </summary>
     public void RunWithoutFaults()
     {
         _faultsStopped = true;
@@ -131,7 +139,8 @@ internal sealed partial class WitnessSimulation
         _witnessStarted = _now;
         _witnessRate = RandomClockRate();
         _witness = new WitnessClusterState(new Instant(0), _disk);
-        foreach (var node in _nodes.Where(node => node.Session is not null)) DropSession(node, node.Session!.Value); // the Where clause excludes null
+        // The Where clause excludes null.
+        foreach (var node in _nodes.Where(node => node.Session is not null)) DropSession(node, node.Session!.Value);
     }
 
     private void StartNode(SimulatedNode node)
@@ -154,7 +163,9 @@ internal sealed partial class WitnessSimulation
     private WitnessSessionHello RandomHello(SimulatedNode node)
     {
         var lease = TimeSpan.FromSeconds(_random.Next(4) == 0 ? LongLeaseSeconds : LeaseSeconds);
-        return new WitnessSessionHello(node.Id, node.Incarnation, $"{lease}", _algorithm, 1, WitnessTieBreaker.Lowest, lease, TimeSpan.FromSeconds(SettleSeconds)) { ReportsVotingNumber = true };
+        return new WitnessSessionHello(
+            node.Id, node.Incarnation, $"{lease}", _algorithm, 1, WitnessTieBreaker.Lowest, lease,
+            TimeSpan.FromSeconds(SettleSeconds)) { ReportsVotingNumber = true };
     }
 
     /// <summary>Changes the lease setting of a running node. The node keeps its current grant and starts a new session.</summary>
@@ -190,7 +201,10 @@ internal sealed partial class WitnessSimulation
     {
         foreach (var part in parts)
         {
-            if (part.Length > 0 && part.All(node => node.Ring is { } ring && ring == part[0].Ring && ring.Members.Count == part.Length && node.PendingView is null)) continue;
+            if (part.Length > 0
+                && part.All(
+                    node => node.Ring is { } ring && ring == part[0].Ring && ring.Members.Count == part.Length && node.PendingView is null))
+                continue;
             var ring = CreateRing(part);
             foreach (var node in part) ScheduleView(node, ring, _random.NextDouble() * SettleSeconds * 0.9);
         }
@@ -202,7 +216,9 @@ internal sealed partial class WitnessSimulation
         return new RingView(new RingId(ordered[0].Node, _sequence += 4, ordered[0].Incarnation), ordered);
     }
 
-    /// <summary>Schedules the installation of a view on a node. If another view was already scheduled, the earlier of the two times applies.</summary>
+    /// <summary>
+    /// Schedules the installation of a view on a node. If another view was already scheduled, the earlier of the two times applies.
+    /// </summary>
     private void ScheduleView(SimulatedNode node, RingView ring, double delay)
     {
         var at = _now + delay;
@@ -218,7 +234,8 @@ internal sealed partial class WitnessSimulation
         node.Ring = pending.Ring;
         if (old is not null)
         {
-            foreach (var peer in _nodes.Where(peer => peer.IsUp && peer != node && peer.Ring == old && peer.PendingView is null)) ScheduleView(peer, CreateRing([peer]), _random.NextDouble() * SettleSeconds * 0.9);
+            foreach (var peer in _nodes.Where(peer => peer.IsUp && peer != node && peer.Ring == old && peer.PendingView is null))
+                ScheduleView(peer, CreateRing([peer]), _random.NextDouble() * SettleSeconds * 0.9);
         }
 
         var view = new View(ViewId.Regular(pending.Ring.Id), pending.Ring.Members, null, [], []);
@@ -237,8 +254,10 @@ internal sealed partial class WitnessSimulation
         if (node.Session is not { } session || lease.TakeDueReport(now) is not { } report) return;
         Send(node, () =>
         {
-            if (_witness is not { } witness || WitnessCodec.FromProto(report, node.Hello!, out _) is not { } read) return; // a node that sends reports has a hello message
-            if (witness.RecordNodeReport(WitnessNow, session, report.Number, read, report.GrantEpoch) is not null) witness.CloseSession(session);
+            // A node that sends reports has a hello message.
+            if (_witness is not { } witness || WitnessCodec.FromProto(report, node.Hello!, out _) is not { } read) return;
+            if (witness.RecordNodeReport(WitnessNow, session, report.Number, read, report.GrantEpoch) is not null)
+                witness.CloseSession(session);
             Evaluate(witness);
         });
     }
@@ -290,7 +309,10 @@ internal sealed partial class WitnessSimulation
         var responses = witness.Evaluate(WitnessNow, out var record);
         if (record is not null)
         {
-            if (witness.HighestGrantNumber > before && record.Epoch <= _lastEpoch && _nodes.Any(node => node.Lease is { HighestGrantEpoch: > 0 } lease && lease.HighestGrantEpoch >= record.Epoch && node.Session is not null && lease.IsConnected))
+            if (witness.HighestGrantNumber > before && record.Epoch <= _lastEpoch
+                && _nodes.Any(node =>
+                    node.Lease is { HighestGrantEpoch: > 0 } lease && lease.HighestGrantEpoch >= record.Epoch && node.Session is not null
+                    && lease.IsConnected))
                 EpochViolation ??= $"at {_now:0.00}: grant {record.Epoch} after {_lastEpoch}";
             _lastEpoch = Math.Max(_lastEpoch, record.Epoch);
             _disk = record;
@@ -307,7 +329,10 @@ internal sealed partial class WitnessSimulation
         }
     }
 
-    /// <summary>Tracks the periods in which each node holds a grant, and records a violation if two rings without a common member hold one at the same time.</summary>
+    /// <summary>
+    /// Tracks the periods in which each node holds a grant, and records a violation if two rings without a common member hold one at the
+    /// same time.
+    /// </summary>
     private void CheckGrantOverlap()
     {
         foreach (var node in _nodes)
@@ -331,7 +356,8 @@ internal sealed partial class WitnessSimulation
         }
     }
 
-    private void EndGrantPeriod(GrantPeriod period) => period.End = period.Ring.Members.Count == 1 ? _now - StepSeconds : _now + SettleSeconds;
+    private void EndGrantPeriod(GrantPeriod period) =>
+        period.End = period.Ring.Members.Count == 1 ? _now - StepSeconds : _now + SettleSeconds;
 
     private sealed class SimulatedNode(ushort id)
     {

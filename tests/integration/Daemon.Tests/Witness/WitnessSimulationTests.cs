@@ -2,7 +2,10 @@ using Xunit.Abstractions;
 
 namespace Membership.Daemon.Tests.Witness;
 
-/// <summary>Runs seeded simulations of a cluster and its witness with partitions, merges, restarts of nodes and witness, lost and delayed messages, and clock drift.</summary>
+/// <summary>
+/// Runs seeded simulations of a cluster and its witness with partitions, merges, restarts of nodes and witness, lost and delayed messages,
+/// and clock drift.
+/// </summary>
 public class WitnessSimulationTests(ITestOutputHelper output)
 {
     private const int SeedCount = 150;

@@ -94,7 +94,8 @@ public sealed class WitnessStoreTests : IDisposable
             Assert.False(WitnessGrantStore.GrantFileFormat.TryDecode(corrupted, out _, out _));
         }
 
-        for (var length = 0; length < bytes.Length; length++) Assert.False(WitnessGrantStore.GrantFileFormat.TryDecode(bytes.AsSpan(0, length), out _, out _));
+        for (var length = 0; length < bytes.Length; length++)
+            Assert.False(WitnessGrantStore.GrantFileFormat.TryDecode(bytes.AsSpan(0, length), out _, out _));
     }
 
     [Fact]
@@ -107,7 +108,10 @@ public sealed class WitnessStoreTests : IDisposable
 
     public void Dispose() => Directory.Delete(_path, recursive: true);
 
-    private static PersistedWitnessGrant CreateRecord(ulong epoch) => new(epoch, CreateRingId(8, 11, 21), CreateViewMembers(11, 21), TimeSpan.FromSeconds(8)) { Era = 9, VotingNumber = 7, SettleTime = TimeSpan.FromSeconds(2) };
+    private static PersistedWitnessGrant CreateRecord(ulong epoch) =>
+        new(
+            epoch, CreateRingId(8, 11, 21), CreateViewMembers(11, 21),
+            TimeSpan.FromSeconds(8)) { Era = 9, VotingNumber = 7, SettleTime = TimeSpan.FromSeconds(2) };
 
     private void Corrupt(string name)
     {

@@ -14,19 +14,27 @@ internal static class WitnessTestReports
 
     public static Instant InstantAtSeconds(double seconds) => new((long)(seconds * 1e9));
 
-    /// <summary>Creates a ring id from a sequence number and members. A member is written as node id * 10 + incarnation, so 11 is node 1 in its first incarnation and 12 is node 1 in its second.</summary>
-    public static RingId CreateRingId(ulong sequence, params int[] members) => new(new NodeId((ushort)(members[0] / 10)), sequence, (ulong)members[0]);
+    /// <summary>
+    /// Creates a ring id from a sequence number and members. A member is written as node id * 10 + incarnation, so 11 is node 1 in its
+    /// first incarnation and 12 is node 1 in its second.
+    /// </summary>
+    public static RingId CreateRingId(ulong sequence, params int[] members) =>
+        new(new NodeId((ushort)(members[0] / 10)), sequence, (ulong)members[0]);
 
-    public static WeightedMember[] CreateWeightedMembers(params int[] members) => [.. members.Select(member => new WeightedMember(new NodeId((ushort)(member / 10)), (ulong)member, 1))];
+    public static WeightedMember[] CreateWeightedMembers(params int[] members) =>
+        [.. members.Select(member => new WeightedMember(new NodeId((ushort)(member / 10)), (ulong)member, 1))];
 
-    public static ViewMember[] CreateViewMembers(params int[] members) => [.. CreateWeightedMembers(members).Select(member => member.Identity)];
+    public static ViewMember[] CreateViewMembers(params int[] members) =>
+        [.. CreateWeightedMembers(members).Select(member => member.Identity)];
 
     public static WitnessNodeReport CreateReport(int member, RingId ring, int totalVotes, params int[] members) => new(
-        new NodeId((ushort)(member / 10)), (ulong)member, ring, CreateWeightedMembers(members), (ulong)totalVotes, true, 7, HeuristicsResult.None, InstantAtSeconds(0));
+        new NodeId((ushort)(member / 10)), (ulong)member, ring, CreateWeightedMembers(members), (ulong)totalVotes, true, 7,
+        HeuristicsResult.None, InstantAtSeconds(0));
 
     /// <summary>Creates one report per member of each partition, describing that member's partition.</summary>
     public static IEnumerable<WitnessNodeReport> CreateReportsForAllMembers(int totalVotes, ulong sequence, params int[][] partitions) =>
-        partitions.SelectMany((partition, index) => partition.Select(member => CreateReport(member, CreateRingId(sequence + (ulong)index, partition), totalVotes, partition)));
+        partitions.SelectMany((partition, index) =>
+            partition.Select(member => CreateReport(member, CreateRingId(sequence + (ulong)index, partition), totalVotes, partition)));
 
     public static WitnessDecisionInput CreateSnapshot(WitnessAlgorithm algorithm, params IEnumerable<WitnessNodeReport> reports) => new()
     {

@@ -5,7 +5,9 @@ using Xunit.Abstractions;
 
 namespace Membership.Packages.Tests.Debian;
 
-/// <summary>Runs docs/operating/first-cluster.md, from the installation to the removal of the package, on three Debian systems without .NET.</summary>
+/// <summary>
+/// Runs docs/operating/first-cluster.md, from the installation to the removal of the package, on three Debian systems without .NET.
+/// </summary>
 public sealed class DebianPackageTests(ITestOutputHelper output)
 {
     private const string Document = "docs/operating/first-cluster.md";
@@ -16,12 +18,15 @@ public sealed class DebianPackageTests(ITestOutputHelper output)
     [DebootstrapFact]
     public async Task Getting_started_guide_installs_a_cluster_that_fails_over_a_virtual_ip_and_upgrades()
     {
-        var sections = MarkdownCommands.ReadBySection(await File.ReadAllTextAsync(Path.Combine(ExecutablesUnderTest.RepositoryRoot, Document)));
+        var sections = MarkdownCommands.ReadBySection(
+            await File.ReadAllTextAsync(Path.Combine(ExecutablesUnderTest.RepositoryRoot, Document)));
         var folder = Directory.CreateTempSubdirectory("membership-debian-").FullName;
         try
         {
             var package = Run("packaging/debian/build.sh", Path.Combine(folder, "packages")).Split('\n')[0];
-            Run("tests/integration/Packages.Tests/Debian/tree.sh", Path.Combine(folder, "tree"), package, Assert.Single(sections["Install"]).Text);
+            Run(
+                "tests/integration/Packages.Tests/Debian/tree.sh", Path.Combine(folder, "tree"), package,
+                Assert.Single(sections["Install"]).Text);
             using var hosts = new DebianTestHosts(folder, Names, output.WriteLine);
             await Task.WhenAll(Names.Select(hosts.BootAsync));
 
@@ -37,7 +42,8 @@ public sealed class DebianPackageTests(ITestOutputHelper output)
         }
     }
 
-    // Powers off the host that owns the virtual IP and checks that another host takes it over. The old owner must rejoin by itself after a reboot.
+    // Powers off the host that owns the virtual IP and checks that another host takes it over. The old owner must rejoin by itself after a
+    // reboot.
     private static async Task FailOverVirtualIpAsync(DebianTestHosts hosts)
     {
         const string PrintVirtualIpOwner = "until ssh -o ConnectTimeout=5 10.0.0.100 hostname; do sleep 0.1; done";
@@ -82,7 +88,8 @@ public sealed class DebianPackageTests(ITestOutputHelper output)
 
     private string Run(string script, params ReadOnlySpan<string> arguments)
     {
-        var (code, printed, error) = ExternalCommand.Execute("env", ScriptTimeout, ["-C", ExecutablesUnderTest.RepositoryRoot, script, .. arguments]);
+        var (code, printed, error) = ExternalCommand.Execute(
+            "env", ScriptTimeout, ["-C", ExecutablesUnderTest.RepositoryRoot, script, .. arguments]);
         output.WriteLine($"{script}\n{printed}{error}");
         Assert.True(code == 0, $"{script} exited with code {code}");
         return string.Join('\n', printed.Split('\n').SkipWhile(static line => !line.StartsWith('/')));
@@ -93,7 +100,8 @@ public sealed class DebianPackageTests(ITestOutputHelper output)
     {
         public DebootstrapFactAttribute()
         {
-            if (NamespaceTestRequirements.DescribeMissing("debootstrap", "gcc", "dpkg-deb", "nsenter", "pgrep") is { } reason) Skip = reason;
+            if (NamespaceTestRequirements.DescribeMissing("debootstrap", "gcc", "dpkg-deb", "nsenter", "pgrep") is { } reason)
+                Skip = reason;
         }
     }
 }

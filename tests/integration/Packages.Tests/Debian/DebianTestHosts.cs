@@ -6,27 +6,36 @@ using Xunit;
 
 namespace Membership.Packages.Tests.Debian;
 
-/// <summary>The hosts on which a manual page is tested. Each boots its own Debian with systemd in Linux namespaces and runs the page's commands verbatim.</summary>
+/// <summary>
+/// The hosts on which a manual page is tested. Each boots its own Debian with systemd in Linux namespaces and runs the page's commands
+/// verbatim.
+/// </summary>
 internal sealed class DebianTestHosts : IDisposable
 {
     private static readonly TimeSpan CommandTimeout = TimeSpan.FromMinutes(5);
-    private static readonly TimeSpan StateTimeout = TimeSpan.FromSeconds(90);   // Read-only commands are retried this long for the documented exit code.
+    // Read-only commands are retried this long for the documented exit code.
+    private static readonly TimeSpan StateTimeout = TimeSpan.FromSeconds(90);
     private static readonly TimeSpan RetryInterval = TimeSpan.FromMilliseconds(500);
 
     private readonly string _folder;
     private readonly IReadOnlyList<string> _names;
     private readonly Action<string> _output;
     private readonly VirtualNetwork _network;
-    private readonly ConcurrentDictionary<string, (Process Boot, string First)> _running = [];   // The boot script and the init process ID of each running host.
+    // The boot script and the init process ID of each running host.
+    private readonly ConcurrentDictionary<string, (Process Boot, string First)> _running = [];
 
-    /// <param name="folder">The folder with the root file system <c>tree</c>, which <c>tree.sh</c> created. The hosts' disks are created next to it.</param>
+    /// <param name="folder">
+    /// The folder with the root file system <c>tree</c>, which <c>tree.sh</c> created. The hosts' disks are created next to it.
+    /// </param>
     /// <param name="names">The host names. In the manual page, the first host has the address 10.0.0.1, and so on.</param>
     /// <param name="output">Receives each command and its output.</param>
     public DebianTestHosts(string folder, IReadOnlyList<string> names, Action<string> output)
     {
         (_folder, _names, _output) = (folder, names, output);
         _network = new VirtualNetwork(names.Count, 1);
-        File.WriteAllLines(Path.Combine(folder, "tree/etc/hosts"), ["127.0.0.1 localhost", .. names.Select(static (name, index) => $"{VirtualNetwork.Address(index + 1)} {name}")]);
+        File.WriteAllLines(
+            Path.Combine(folder, "tree/etc/hosts"),
+            ["127.0.0.1 localhost", .. names.Select(static (name, index) => $"{VirtualNetwork.Address(index + 1)} {name}")]);
     }
 
     /// <summary>Powers on a host and returns when systemd has finished booting.</summary>
@@ -62,13 +71,20 @@ internal sealed class DebianTestHosts : IDisposable
         foreach (var host in command.Machines)
         {
             var result = Execute(host, command.Text);
-            for (var from = Stopwatch.GetTimestamp(); command.IsReadOnly && !command.ExitCodes.Contains(result.Code) && Stopwatch.GetElapsedTime(from) < StateTimeout; result = Execute(host, command.Text)) Thread.Sleep(RetryInterval);
+            for (var from = Stopwatch.GetTimestamp();
+                command.IsReadOnly && !command.ExitCodes.Contains(result.Code) && Stopwatch.GetElapsedTime(from) < StateTimeout;
+                result = Execute(host, command.Text))
+                Thread.Sleep(RetryInterval);
             _output($"{host}# {command.Text}\n{result.Output}{result.Error}");
-            Assert.True(command.ExitCodes.Contains(result.Code), $"line {command.Line} on {host}: {command.Text}\nexited with code {result.Code}\n{result.Output}{result.Error}");
+            Assert.True(
+                command.ExitCodes.Contains(result.Code),
+                $"line {command.Line} on {host}: {command.Text}\nexited with code {result.Code}\n{result.Output}{result.Error}");
         }
     }
 
-    /// <summary>Runs a command that is not from the manual page and returns its output. Fails the test unless the command succeeds.</summary>
+    /// <summary>
+    /// Runs a command that is not from the manual page and returns its output. Fails the test unless the command succeeds.
+    /// </summary>
     public string Run(string host, string text)
     {
         var (code, output, error) = Execute(host, text);
@@ -82,7 +98,8 @@ internal sealed class DebianTestHosts : IDisposable
     {
         foreach (var name in _names)
         {
-            if (_running.ContainsKey(name)) _output($"{name}:\n{Execute(name, "journalctl --no-pager --output short-precise --unit 'membership*'").Output}");
+            if (_running.ContainsKey(name))
+                _output($"{name}:\n{Execute(name, "journalctl --no-pager --output short-precise --unit 'membership*'").Output}");
             PowerOff(name);
         }
 
@@ -92,6 +109,7 @@ internal sealed class DebianTestHosts : IDisposable
     private int GetHostNumber(string host) => _names.ToList().IndexOf(host) + 1;
 
     private (int Code, string Output, string Error) Execute(string host, string text) => ExternalCommand.Execute(
-        "nsenter", CommandTimeout, "--target", _running[host].First, "--all", "--root", "env", "--ignore-environment", "HOME=/root", "PATH=/usr/sbin:/usr/bin:/sbin:/bin", "bash", "-uo", "pipefail", "-c",
+        "nsenter", CommandTimeout, "--target", _running[host].First, "--all", "--root", "env", "--ignore-environment", "HOME=/root",
+        "PATH=/usr/sbin:/usr/bin:/sbin:/bin", "bash", "-uo", "pipefail", "-c",
         $"cd /root\n{text.Replace("10.0.0.", "10.98.0.", StringComparison.Ordinal)}");
 }

@@ -5,7 +5,9 @@ using Xunit;
 
 namespace Membership.Packages.Tests.Surface;
 
-/// <summary>Tests that mbr, membershipd and membership-keeper keep the commands, flags, defaults and error codes of the last release.</summary>
+/// <summary>
+/// Tests that mbr, membershipd and membership-keeper keep the commands, flags, defaults and error codes of the last release.
+/// </summary>
 public sealed class CommandTests
 {
     private const BindingFlags Static = BindingFlags.Static | BindingFlags.Public | BindingFlags.NonPublic;
@@ -20,7 +22,8 @@ public sealed class CommandTests
             methods.Single(method => method.ReturnType == parameter.ParameterType && method.GetParameters().Length == 0)
                 .Invoke(null, null));
 
-        ReleaseBaseline.AssertNothingRemoved("commands", Describe((RootCommand)build.Invoke(null, [.. arguments])!, "mbr")); // Never null: it returns a RootCommand.
+        // Never null: it returns a RootCommand.
+        ReleaseBaseline.AssertNothingRemoved("commands", Describe((RootCommand)build.Invoke(null, [.. arguments])!, "mbr"));
     }
 
     [Fact]
@@ -28,7 +31,8 @@ public sealed class CommandTests
     {
         var errors = JsonElement.Parse(ProgramsUnderTest.RunAndGetOutput("/", "mbr explain --json")).GetProperty("errors").EnumerateArray();
 
-        ReleaseBaseline.AssertNothingRemoved("error-codes", errors.Select(error => $"{error.GetProperty("code")} exits {error.GetProperty("exit")}"));
+        ReleaseBaseline.AssertNothingRemoved(
+            "error-codes", errors.Select(error => $"{error.GetProperty("code")} exits {error.GetProperty("exit")}"));
     }
 
     // The programs parse all arguments before --version makes them exit.

@@ -52,13 +52,15 @@ public sealed partial class EarlierClusterTests
         await File.WriteAllTextAsync(Path.Combine(cluster.Folder, "changed.jsonl"), changed);
 
         Assert.Equal(0, ProgramsUnderTest.Run(cluster.Folder, "mbr replay decisions.jsonl").Code);
-        Assert.Equal(1, ProgramsUnderTest.Run(cluster.Folder, "mbr replay changed.jsonl").Code);   // Proves that the replay compares the decisions.
+        // Proves that the replay compares the decisions.
+        Assert.Equal(1, ProgramsUnderTest.Run(cluster.Folder, "mbr replay changed.jsonl").Code);
     }
 
     private static void AssertOperatorCommandsAndTokensSurvive(UpgradedCluster cluster)
     {
         var table = cluster.QueryMbrJson("resource list");
-        var token = ProgramsUnderTest.RunAndGetOutput(cluster.Folder, "mbr lock run report --wait 60s --timeout 30s -- printenv MBR_LOCK_TOKEN");
+        var token = ProgramsUnderTest.RunAndGetOutput(
+            cluster.Folder, "mbr lock run report --wait 60s --timeout 30s -- printenv MBR_LOCK_TOKEN");
 
         Assert.Equal("n1", FindByName(table, "resources", "db").GetProperty("owner").GetString());
         Assert.Equal("n2", FindByName(table, "resources", "moved").GetProperty("moved_to").GetString());
@@ -66,7 +68,8 @@ public sealed partial class EarlierClusterTests
         Assert.True(FindByName(table, "resources", "held").GetProperty("held").GetBoolean());
         Assert.True(FindByName(table, "nodes", "n3").GetProperty("standby").GetBoolean());
         Assert.Equal(4, cluster.QueryMbrJson("quorum status").GetProperty("votes").GetInt32());
-        Assert.True(ulong.Parse(token, CultureInfo.InvariantCulture) > ulong.Parse(cluster.ReadArchivedFile("token"), CultureInfo.InvariantCulture));
+        Assert.True(ulong.Parse(token, CultureInfo.InvariantCulture)
+            > ulong.Parse(cluster.ReadArchivedFile("token"), CultureInfo.InvariantCulture));
     }
 
     private static void AssertListed(List<JsonElement> recorded, JsonElement response, params string[] keys)
@@ -89,7 +92,8 @@ public sealed partial class EarlierClusterTests
         ? [line["# TYPE ".Length..]]
         : line.StartsWith('#') ? [] : LabelRegex().Matches(line).Select(label => $"{line.Split('{')[0]} {{{label.Groups[1]}}}");
 
-    // On a busy host a check may warn, so exit code 0 is not compared. The excluded series appear only after certain events; MonitoringNameTests covers them.
+    // On a busy host a check may warn, so exit code 0 is not compared. The excluded series appear only after certain events;
+    // MonitoringNameTests covers them.
     private static bool IsIndependentOfTiming(string fact) => !TimingDependentRegex().IsMatch(fact);
 
     [GeneratedRegex("exits 0$|_input_slowest_|_owner_age_|_devices_answering|_call_active")]

@@ -2,7 +2,9 @@ using Xunit;
 
 namespace Membership.Packages.Tests.Surface;
 
-/// <summary>Tests that every JSON document that <c>mbr</c> could print in the last release keeps its keys, their nesting and their types.</summary>
+/// <summary>
+/// Tests that every JSON document that <c>mbr</c> could print in the last release keeps its keys, their nesting and their types.
+/// </summary>
 public sealed class JsonKeyTests
 {
     [Fact]
@@ -20,7 +22,8 @@ public sealed class JsonKeyTests
     public void A_renamed_key_is_not_hidden_by_another_document_that_has_it() =>
         Assert.Single(FindUnmatched([".a .b", ".a .b .c"], [".a .renamed", ".a .b .c"]));
 
-    // Each released document needs its own current document that contains all its paths. This is a bipartite matching, solved with augmenting paths.
+    // Each released document needs its own current document that contains all its paths. This is a bipartite matching, solved with
+    // augmenting paths.
     private static IEnumerable<string> FindUnmatched(string[] released, string[] current)
     {
         var documents = current.Select(line => line.Split(' ').ToHashSet()).ToList();

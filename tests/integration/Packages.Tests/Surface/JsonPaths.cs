@@ -5,7 +5,10 @@ namespace Membership.Packages.Tests.Surface;
 /// <summary>Reduces JSON output to its keys and value types.</summary>
 internal static class JsonPaths
 {
-    /// <summary>Runs a command line and returns its exit code and every path in the JSON lines that it prints. Each entry starts with the command line.</summary>
+    /// <summary>
+    /// Runs a command line and returns its exit code and every path in the JSON lines that it prints. Each entry starts with the command
+    /// line.
+    /// </summary>
     public static IEnumerable<string> FromCommand(string folder, string commandLine)
     {
         var (code, output, error) = ProgramsUnderTest.Run(folder, commandLine);

@@ -4,13 +4,21 @@ using Mono.Cecil.Cil;
 
 namespace Membership.Packages.Tests.Surface;
 
-/// <summary>Analyzes compiled code to find every JSON document that it can write with <c>Utf8JsonWriter</c>, including those in rare branches.</summary>
-/// <remarks>The analysis walks the IL of each method once, through all branches, and tracks which string constants and delegates each value may be. It follows delegate invocations and calls that pass a writer. The result contains no type or method names, so the code may be renamed, split or moved.</remarks>
+/// <summary>
+/// Analyzes compiled code to find every JSON document that it can write with <c>Utf8JsonWriter</c>, including those in rare branches.
+/// </summary>
+/// <remarks>
+/// The analysis walks the IL of each method once, through all branches, and tracks which string constants and delegates each value may be.
+/// It follows delegate invocations and calls that pass a writer. The result contains no type or method names, so the code may be renamed,
+/// split or moved.
+/// </remarks>
 internal sealed partial class JsonWriterAnalysis
 {
     private const string WriterTypeName = "Utf8JsonWriter";
 
-    /// <summary>The maximum depth to which a method is re-entered. Helpers for nested objects need re-entry, and this limit stops real recursion.</summary>
+    /// <summary>
+    /// The maximum depth to which a method is re-entered. Helpers for nested objects need re-entry, and this limit stops real recursion.
+    /// </summary>
     private const int MaxRecursionDepth = 6;
 
     private readonly ModuleDefinition _module;
@@ -69,7 +77,8 @@ internal sealed partial class JsonWriterAnalysis
             case (Code.Dup or Code.Castclass, _): return operands[0];
             case (Code.Stfld, FieldReference field): return _fields[KeyOf(field)] = operands[1];
             case (Code.Ldfld, FieldReference field): return _fields.GetValueOrDefault(KeyOf(field), []);
-            case (Code.Newobj, MethodReference { Parameters: [_, { ParameterType.Name: "IntPtr" }] }): return operands[1];   // Creates a delegate.
+            // Creates a delegate.
+            case (Code.Newobj, MethodReference { Parameters: [_, { ParameterType.Name: "IntPtr" }] }): return operands[1];
             case (Code.Call or Code.Callvirt, MethodReference { Name: "Invoke", HasThis: true }):
                 foreach (var target in operands[0].OfType<MethodReference>()) Call(target, target.HasThis ? operands : operands[1..]);
                 return [];
@@ -117,7 +126,8 @@ internal sealed partial class JsonWriterAnalysis
         {
             _documents[^1].Add($"{path}:{kind.Replace("start", "", StringComparison.Ordinal)}");
             if (arguments is not [_, _, var values]) continue;
-            _documents[^1].UnionWith(values.OfType<string>().Where(value => EnumeratedValueRegex().IsMatch(value)).Select(value => $"{path}={value}"));
+            _documents[^1].UnionWith(
+                values.OfType<string>().Where(value => EnumeratedValueRegex().IsMatch(value)).Select(value => $"{path}={value}"));
         }
     }
 

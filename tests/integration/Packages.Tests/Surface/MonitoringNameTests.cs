@@ -5,13 +5,18 @@ using Xunit;
 
 namespace Membership.Packages.Tests.Surface;
 
-/// <summary>Tests the stability of names that alerts, dashboards and scripts match on. The names are read from compiled code, so rarely reported ones are covered too.</summary>
+/// <summary>
+/// Tests the stability of names that alerts, dashboards and scripts match on. The names are read from compiled code, so rarely reported
+/// ones are covered too.
+/// </summary>
 public sealed partial class MonitoringNameTests
 {
     [Fact]
     public void Log_events_keep_their_ids() => ReleaseBaseline.AssertNothingRemoved(
         "log-events",
-        from method in ProgramsUnderTest.ReadAllAssemblyIl("membershipd").Append(ProgramsUnderTest.ReadAssemblyIl("mbr", "Membership.Client")).SelectMany(Methods)
+        from method in ProgramsUnderTest.ReadAllAssemblyIl("membershipd")
+            .Append(ProgramsUnderTest.ReadAssemblyIl("mbr", "Membership.Client"))
+            .SelectMany(Methods)
         from call in method.Body.Instructions
         where call.Operand is MethodReference { DeclaringType.Name: "EventId", Name: ".ctor" or "op_Implicit" }
         from id in new[] { call.Previous, call.Previous.Previous }.Select(argument => argument?.Operand).OfType<int>().Take(1)
@@ -21,7 +26,8 @@ public sealed partial class MonitoringNameTests
     [Fact]
     public void Problems_keep_their_ids() => ReleaseBaseline.AssertNothingRemoved(
         "problem-ids",
-        Methods(ProgramsUnderTest.ReadAssemblyIl("membershipd", "membershipd")).Select(method => Constants(method.Body.Instructions).ToList())
+        Methods(ProgramsUnderTest.ReadAssemblyIl("membershipd", "membershipd"))
+            .Select(method => Constants(method.Body.Instructions).ToList())
             .Where(constants => constants.Contains("no-quorum") && constants.Contains("ring-stalled")).SelectMany(constants => constants));
 
     [Fact]
@@ -35,7 +41,8 @@ public sealed partial class MonitoringNameTests
 
     [Fact]
     public void Metrics_of_the_daemon_keep_their_names_units_and_labels() =>
-        ReleaseBaseline.AssertNothingRemoved("metrics", Methods(ProgramsUnderTest.ReadAssemblyIl("membershipd", "membershipd")).SelectMany(MetricsDefinedIn));
+        ReleaseBaseline.AssertNothingRemoved(
+            "metrics", Methods(ProgramsUnderTest.ReadAssemblyIl("membershipd", "membershipd")).SelectMany(MetricsDefinedIn));
 
     [Fact]
     public void Metrics_and_spans_of_the_SDK_keep_their_names_and_tags() => ReleaseBaseline.AssertNothingRemoved(
@@ -48,11 +55,14 @@ public sealed partial class MonitoringNameTests
         where NameRegex().IsMatch(constant)
         select constant);
 
-    // A metric's definition extends from its name to the next metric name. Its labels are the constants in the code that it references within the same namespace.
+    // A metric's definition extends from its name to the next metric name. Its labels are the constants in the code that it references
+    // within the same namespace.
     private static IEnumerable<string> MetricsDefinedIn(MethodDefinition table)
     {
         var code = table.Body.Instructions.ToList();
-        var starts = Enumerable.Range(0, code.Count).Where(at => code[at].Operand is string text && MetricNameRegex().IsMatch(text)).ToList();
+        var starts = Enumerable.Range(0, code.Count)
+            .Where(at => code[at].Operand is string text && MetricNameRegex().IsMatch(text))
+            .ToList();
         if (!table.IsConstructor) return [];
         return
             from range in starts.Zip(starts.Skip(1).Append(code.Count))
@@ -61,7 +71,8 @@ public sealed partial class MonitoringNameTests
             select $"{code[range.First].Operand} {constant}";
     }
 
-    private static List<string> FindReachableConstants(IReadOnlyCollection<Instruction> code, string namespaceName, HashSet<MethodDefinition> seen) =>
+    private static List<string> FindReachableConstants(
+        IReadOnlyCollection<Instruction> code, string namespaceName, HashSet<MethodDefinition> seen) =>
     [
         .. Constants(code),
         .. code.Select(instruction => instruction.Operand).OfType<MethodDefinition>()

@@ -3,13 +3,17 @@ using Xunit;
 
 namespace Membership.Packages.Tests.Surface;
 
-/// <summary>Tests that the configuration files of the last release still load, and that commands that need no daemon keep their output format.</summary>
+/// <summary>
+/// Tests that the configuration files of the last release still load, and that commands that need no daemon keep their output format.
+/// </summary>
 public sealed class OfflineCommandTests : IDisposable
 {
     /// <summary>Configuration files that together use every key and every keyword value.</summary>
     private static readonly string[] Files = ["every-key", "expected-votes", "ffsplit", "last-man-standing", "two-node"];
 
-    /// <summary>The commands under test. The order matters: the first ones create the key and the certificates that the files refer to.</summary>
+    /// <summary>
+    /// The commands under test. The order matters: the first ones create the key and the certificates that the files refer to.
+    /// </summary>
     private static readonly string[] Commands =
     [
         "mbr key generate --out cluster.key --json",

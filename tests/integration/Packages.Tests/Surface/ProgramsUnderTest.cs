@@ -14,7 +14,9 @@ internal static class ProgramsUnderTest
     /// <summary>Returns the full path of a file or folder in the test data.</summary>
     public static string GetDataPath(string path) => Path.Combine(AppContext.BaseDirectory, "Data", path);
 
-    /// <summary>Runs a command line in a folder. The line starts with the name of one of the programs, and no argument may contain a space.</summary>
+    /// <summary>
+    /// Runs a command line in a folder. The line starts with the name of one of the programs, and no argument may contain a space.
+    /// </summary>
     public static (int Code, string Output, string Error) Run(string folder, string commandLine)
     {
         var arguments = commandLine.Split(' ');
@@ -35,8 +37,9 @@ internal static class ProgramsUnderTest
         ModuleDefinition.ReadModule(new MemoryStream(File.ReadAllBytes(Path.Combine(FolderOf(program), $"{assembly}.dll"))));
 
     /// <summary>Reads the IL of all assemblies of a program that this repository builds.</summary>
-    public static IEnumerable<ModuleDefinition> ReadAllAssemblyIl(string program) => Directory.GetFiles(FolderOf(program), "Membership.*.dll")
-        .Select(file => Path.GetFileNameWithoutExtension(file)).Append(program).Select(assembly => ReadAssemblyIl(program, assembly));
+    public static IEnumerable<ModuleDefinition> ReadAllAssemblyIl(string program) =>
+        Directory.GetFiles(FolderOf(program), "Membership.*.dll")
+            .Select(file => Path.GetFileNameWithoutExtension(file)).Append(program).Select(assembly => ReadAssemblyIl(program, assembly));
 
     /// <summary>
     /// Loads one assembly of a program. Third-party assemblies are shared with the tests, so their types are usable here.

@@ -19,7 +19,8 @@ internal sealed class UpgradedCluster : IAsyncDisposable
     /// <summary>Unpacks the state archive of a release without starting any daemon.</summary>
     public UpgradedCluster(string release)
     {
-        using var archive = new GZipStream(File.OpenRead(ProgramsUnderTest.GetDataPath($"{release}/cluster.tar.gz")), CompressionMode.Decompress);
+        using var archive =
+            new GZipStream(File.OpenRead(ProgramsUnderTest.GetDataPath($"{release}/cluster.tar.gz")), CompressionMode.Decompress);
         TarFile.ExtractToDirectory(archive, Folder, overwriteFiles: false);
         foreach (var directory in Directory.GetDirectories(Folder, "*", SearchOption.AllDirectories))
             File.SetUnixFileMode(directory, UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute);
@@ -35,7 +36,8 @@ internal sealed class UpgradedCluster : IAsyncDisposable
     public string ReadArchivedFile(string path) => File.ReadAllText(Path.Combine(Folder, path));
 
     /// <summary>Runs <c>mbr</c> against n1 and parses its JSON output.</summary>
-    public JsonElement QueryMbrJson(string command) => JsonElement.Parse(ProgramsUnderTest.RunAndGetOutput(Folder, $"mbr {command} --json --timeout 30s"));
+    public JsonElement QueryMbrJson(string command) =>
+        JsonElement.Parse(ProgramsUnderTest.RunAndGetOutput(Folder, $"mbr {command} --json --timeout 30s"));
 
     /// <summary>Starts the daemons and waits until all are members and all enabled resources are running.</summary>
     public async Task StartAsync()
@@ -109,7 +111,8 @@ internal sealed class UpgradedCluster : IAsyncDisposable
                 .Count(resource => resource.GetProperty("state").ValueEquals("running")) == 3;
     }
 
-    // The addresses are part of the recorded state, so test runs on one host must take turns. An abstract Unix socket serves as the mutex, because a crash releases it too.
+    // The addresses are part of the recorded state, so test runs on one host must take turns. An abstract Unix socket serves as the mutex,
+    // because a crash releases it too.
     private bool TryReserveAddresses()
     {
         try

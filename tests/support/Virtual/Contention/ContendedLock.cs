@@ -28,7 +28,9 @@ internal sealed class ContendedLock(ContendingLockClient client, ulong request, 
 
     public ulong FencingToken { get; set; }
 
-    /// <summary>The mode in which the client uses the lock, or null if the lock is not granted or the lease has not been valid since the grant.</summary>
+    /// <summary>
+    /// The mode in which the client uses the lock, or null if the lock is not granted or the lease has not been valid since the grant.
+    /// </summary>
     public LockMode? HeldMode { get; set; }
 
     /// <summary>True while a request to convert the lock to another mode is pending.</summary>
@@ -50,7 +52,9 @@ internal sealed class ContendedLock(ContendingLockClient client, ulong request, 
     public bool IsInUse => HeldMode is not null && Client.IsLeaseValid;
 
     /// <summary>Creates the acquire operation for this lock.</summary>
-    public LockOperation.Acquire ToAcquireOperation(uint session) => new(session, RequestId, Name, Mode, WaitsIfBusy, IsCacheable, Slots, FirstRequestOfJob);
+    public LockOperation.Acquire ToAcquireOperation(uint session) =>
+        new(session, RequestId, Name, Mode, WaitsIfBusy, IsCacheable, Slots, FirstRequestOfJob);
 
-    public override string ToString() => $"{Name} {Mode} (request {RequestId}){(HeldMode is { } held ? $", in use as {held}" : IsGranted ? ", granted" : ", waiting")}{(IsConverting ? ", converting" : "")}";
+    public override string ToString() =>
+        $"{Name} {Mode} (request {RequestId}){(HeldMode is { } held ? $", in use as {held}" : IsGranted ? ", granted" : ", waiting")}{(IsConverting ? ", converting" : "")}";
 }

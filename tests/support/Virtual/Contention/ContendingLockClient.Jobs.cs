@@ -5,7 +5,11 @@ namespace Membership.Virtual;
 /// <content>The jobs that the client runs under its locks.</content>
 internal sealed partial class ContendingLockClient
 {
-    private static readonly LockMode[] Modes = [LockMode.Exclusive, LockMode.Exclusive, LockMode.Exclusive, LockMode.Exclusive, LockMode.ProtectedRead, LockMode.ProtectedRead, LockMode.ProtectedWrite, LockMode.ConcurrentWrite, LockMode.ConcurrentRead];
+    private static readonly LockMode[] Modes =
+    [
+        LockMode.Exclusive, LockMode.Exclusive, LockMode.Exclusive, LockMode.Exclusive, LockMode.ProtectedRead, LockMode.ProtectedRead,
+        LockMode.ProtectedWrite, LockMode.ConcurrentWrite, LockMode.ConcurrentRead,
+    ];
 
     private readonly List<Job> _jobs = [];
 
@@ -27,7 +31,9 @@ internal sealed partial class ContendingLockClient
             if (_locks.Count == 0 && _connection is not null) CloseSession();
         }
         else if (_connection is not null && _random.Chance(0.004)) AbortSession();
-        else if (_connection is not null && _contention.ClientsMigrate && !(_checker.IsFaultFree && _contention.HasSmallQueues) && _random.Chance(0.01)) TryMigrate();
+        else if (_connection is not null && _contention.ClientsMigrate && !(_checker.IsFaultFree && _contention.HasSmallQueues)
+            && _random.Chance(0.01))
+            TryMigrate();
         else if (_checker.AllowsFreezes && _random.Chance(0.0005)) RevokeRandomSessionLocks();
         else if (_jobs.Count < _contention.MaxConcurrentJobs && _random.Chance(0.5)) StartJob();
     }
@@ -48,26 +54,38 @@ internal sealed partial class ContendingLockClient
             var roll = _random.NextDouble();
             if (roll < 0.05) RequestAdditionalLock(job);
             else if (roll < 0.10 && clientLock is { Slots: 1, IsConverting: false }) ConvertLockMode(clientLock);
-            else if (roll < 0.20 && clientLock is { Slots: 1, IsConverting: false, HeldMode: LockMode.Exclusive or LockMode.ProtectedWrite }) WriteValue(clientLock, BitConverter.GetBytes(_random.NextUInt64()));
+            else if (roll < 0.20
+                && clientLock is { Slots: 1, IsConverting: false, HeldMode: LockMode.Exclusive or LockMode.ProtectedWrite })
+                WriteValue(clientLock, BitConverter.GetBytes(_random.NextUInt64()));
         }
     }
 
     private void StartJob()
     {
         var isSingleLock = _random.Chance(0.5);
-        List<string> names = isSingleLock ? [LockInvariantChecker.GetLockName(_random.Next(_contention.LockNameCount))] : PickExclusiveNames((int)_random.NextLogUniform(2, _contention.MaxLocksPerRequest + 1));
+        List<string> names = isSingleLock
+            ? [LockInvariantChecker.GetLockName(_random.Next(_contention.LockNameCount))]
+            : PickExclusiveNames((int)_random.NextLogUniform(2, _contention.MaxLocksPerRequest + 1));
         var mode = Modes[_random.Next(Modes.Length)];
-        if (isSingleLock && _locks.Values.FirstOrDefault(clientLock => clientLock.IsCached && clientLock.Name == names[0] && clientLock.Mode == mode) is { } cached)
+        if (isSingleLock
+            && _locks.Values.FirstOrDefault(clientLock => clientLock.IsCached && clientLock.Name == names[0] && clientLock.Mode == mode)
+                is { } cached)
         {
             cached.IsCached = false;
             _jobs.Add(new Job([cached]));
             return;
         }
 
-        foreach (var own in _locks.Values.Where(clientLock => clientLock.IsCached && names.Contains(clientLock.Name)).ToList()) ReleaseLock(own);   // otherwise the client would wait for its own cached lock
+        // Otherwise the client would wait for its own cached lock.
+        foreach (var own in _locks.Values.Where(clientLock => clientLock.IsCached && names.Contains(clientLock.Name)).ToList())
+            ReleaseLock(own);
         var waits = _random.Chance(0.85);
         var first = _lastRequest + 1;
-        List<ContendedLock> locks = [.. names.Select((name, index) => CreateLockRequest(name, index == 0 ? mode : Modes[_random.Next(Modes.Length)], waits, index == 0 ? 0 : first))];
+        List<ContendedLock> locks =
+        [
+            .. names.Select((name, index) =>
+                CreateLockRequest(name, index == 0 ? mode : Modes[_random.Next(Modes.Length)], waits, index == 0 ? 0 : first)),
+        ];
         _jobs.Add(new Job(locks));
         RequestLocks(locks);
     }
@@ -93,16 +111,27 @@ internal sealed partial class ContendingLockClient
     private ContendedLock CreateLockRequest(string name, LockMode mode, bool waits, ulong firstRequestOfJob)
     {
         var slots = LockInvariantChecker.GetSlotCount(name);
-        return _locks[++_lastRequest] = new ContendedLock(this, _lastRequest, name, slots > 1 ? LockMode.Exclusive : mode) { WaitsIfBusy = waits, Slots = slots, FirstRequestOfJob = firstRequestOfJob, IsCacheable = slots == 1 && firstRequestOfJob == 0 };
+        return _locks[++_lastRequest] = new ContendedLock(this, _lastRequest, name, slots > 1 ? LockMode.Exclusive : mode)
+        {
+            WaitsIfBusy = waits,
+            Slots = slots,
+            FirstRequestOfJob = firstRequestOfJob,
+            IsCacheable = slots == 1 && firstRequestOfJob == 0,
+        };
     }
 
-    /// <summary>Picks random lock names that are not semaphores. Deadlock detection does not cover waits for a semaphore, so a job that holds one requests nothing else.</summary>
+    /// <summary>
+    /// Picks random lock names that are not semaphores. Deadlock detection does not cover waits for a semaphore, so a job that holds one
+    /// requests nothing else.
+    /// </summary>
     private List<string> PickExclusiveNames(int count)
     {
         HashSet<string> names = [];
         while (names.Count < count)
         {
-            if (LockInvariantChecker.GetLockName(_random.Next(_contention.LockNameCount)) is var name && LockInvariantChecker.GetSlotCount(name) == 1) names.Add(name);
+            if (LockInvariantChecker.GetLockName(_random.Next(_contention.LockNameCount)) is var name
+                && LockInvariantChecker.GetSlotCount(name) == 1)
+                names.Add(name);
         }
 
         return [.. names];
@@ -110,27 +139,38 @@ internal sealed partial class ContendingLockClient
 
     private void RequestLocks(List<ContendedLock> locks)
     {
-        _connection ??= Connect(Host.IsRunning || !_contention.ClientsMigrate ? Host : _world.Hosts[_random.Next(_world.Hosts.Count)], null);
+        _connection ??= Connect(
+            Host.IsRunning || !_contention.ClientsMigrate ? Host : _world.Hosts[_random.Next(_world.Hosts.Count)], null);
         var connection = _connection;
         Trace($"requests {string.Join("; ", locks)}");
         connection.SendToDaemon((node, session) =>
         {
-            if (node.AcquireLocks(connection.Daemon.LocalTime, session, [.. locks.Select(clientLock => clientLock.ToAcquireOperation(session))], connection.Daemon) == LockSubmitResult.Accepted) return;
-            foreach (var clientLock in locks) connection.SendToClient(() => ProcessEvent(connection, new LockEvent(connection.Id, clientLock.RequestId, LockEventKind.Busy)));
+            if (node.AcquireLocks(
+                connection.Daemon.LocalTime, session, [.. locks.Select(clientLock => clientLock.ToAcquireOperation(session))],
+                connection.Daemon) == LockSubmitResult.Accepted)
+                return;
+            foreach (var clientLock in locks)
+                connection.SendToClient(
+                    () => ProcessEvent(connection, new LockEvent(connection.Id, clientLock.RequestId, LockEventKind.Busy)));
         });
     }
 
     private void ConvertLockMode(ContendedLock clientLock)
     {
-        var (connection, mode, waits) = (_connection!, Modes[_random.Next(Modes.Length)], _random.Chance(0.8));   // not null: a held lock implies a session
+        // Not null: a held lock implies a session.
+        var (connection, mode, waits) = (_connection!, Modes[_random.Next(Modes.Length)], _random.Chance(0.8));
         if (mode == clientLock.Mode) return;
         clientLock.IsConverting = true;
-        clientLock.HeldMode = LockModes.ModeDuringConversion(clientLock.HeldMode!.Value, mode);   // during a conversion only what both modes allow may be used; not null: the lock is held
+        // During a conversion only what both modes allow may be used; not null: the lock is held.
+        clientLock.HeldMode = LockModes.ModeDuringConversion(clientLock.HeldMode!.Value, mode);
         Trace($"converts {clientLock} to {mode}");
         connection.SendToDaemon((node, session) =>
         {
-            if (node.ConvertLock(connection.Daemon.LocalTime, session, new LockOperation.Convert(session, clientLock.RequestId, mode, waits), connection.Daemon) != LockSubmitResult.Accepted)
-                connection.SendToClient(() => ProcessEvent(connection, new LockEvent(connection.Id, clientLock.RequestId, LockEventKind.Busy)));
+            if (node.ConvertLock(
+                connection.Daemon.LocalTime, session, new LockOperation.Convert(session, clientLock.RequestId, mode, waits),
+                connection.Daemon) != LockSubmitResult.Accepted)
+                connection.SendToClient(
+                    () => ProcessEvent(connection, new LockEvent(connection.Id, clientLock.RequestId, LockEventKind.Busy)));
         });
     }
 
@@ -154,7 +194,8 @@ internal sealed partial class ContendingLockClient
         _jobs.Remove(job);
         var first = job.Locks[0];
         foreach (var clientLock in job.Locks.Skip(1)) ReleaseLock(clientLock);
-        if (first is { IsCacheable: true, IsWantedByOtherClient: false, IsConverting: false } && !_isStopping && _random.Chance(0.7)) first.IsCached = true;
+        if (first is { IsCacheable: true, IsWantedByOtherClient: false, IsConverting: false } && !_isStopping && _random.Chance(0.7))
+            first.IsCached = true;
         else ReleaseLock(first);
     }
 
@@ -187,7 +228,8 @@ internal sealed partial class ContendingLockClient
         if (entries.Count == 0) return;
         var session = entries[_random.Next(entries.Count)].Session;
         _checker.RevokedSessions.Add(session);
-        if (node.Quorum.ProtocolVersion == 0) _checker.RevokedSessions.Add(session with { Incarnation = 0 });   // in protocol version 0 the command does not identify the incarnation
+        // In protocol version 0 the command does not identify the incarnation.
+        if (node.Quorum.ProtocolVersion == 0) _checker.RevokedSessions.Add(session with { Incarnation = 0 });
         node.RevokeLocks(Host.LocalTime, session, Host);
     });
 }

@@ -3,8 +3,14 @@ using Membership.Links;
 
 namespace Membership.Virtual;
 
-/// <summary>A simulated client that runs many jobs under many locks. Like the SDK, it has one session, renews the session's lease repeatedly and can migrate it to another daemon.</summary>
-/// <remarks>The client checks its lease against its host's clock. At random it freezes, ends its session in the middle of a job, or cancels a pending request.</remarks>
+/// <summary>
+/// A simulated client that runs many jobs under many locks. Like the SDK, it has one session, renews the session's lease repeatedly and can
+/// migrate it to another daemon.
+/// </summary>
+/// <remarks>
+/// The client checks its lease against its host's clock. At random it freezes, ends its session in the middle of a job, or cancels a
+/// pending request.
+/// </remarks>
 internal sealed partial class ContendingLockClient : ISimulatedLockClient
 {
     private const long StepInterval = 40_000_000;
@@ -20,14 +26,16 @@ internal sealed partial class ContendingLockClient : ISimulatedLockClient
     private readonly List<SimulatedLockConnection> _connections = [];     // this session's connections to all daemons that have served it
     private readonly HashSet<string> _written = [];  // the locks to which this session has written values
     private SimulatedLockConnection? _connection;                         // null if there is no session
-    private SimulatedLockConnection? _previousConnection;                       // the old connection during a migration; closed once the new daemon has all locks
+    // The old connection during a migration; closed once the new daemon has all locks.
+    private SimulatedLockConnection? _previousConnection;
     private HashSet<ulong>? _grantsOnNewDaemon;             // during a migration: the requests that the new daemon has confirmed as granted
     private ulong _lastRequest;
     private Instant _validUntil;
     private long _frozenUntil;
     private bool _isStopping;
 
-    public ContendingLockClient(SimulatedCluster world, SimulatedHost host, SeededRandom random, LockContentionOptions contention, LockInvariantChecker checker)
+    public ContendingLockClient(
+        SimulatedCluster world, SimulatedHost host, SeededRandom random, LockContentionOptions contention, LockInvariantChecker checker)
     {
         (_world, Host, _random, _contention, _checker) = (world, host, random, contention, checker);
         Step();
@@ -48,10 +56,12 @@ internal sealed partial class ContendingLockClient : ISimulatedLockClient
     public string RemainingLocksText => string.Join("; ", _locks.Values);
 
     /// <inheritdoc/>
-    public LockMode? GetHeldMode(string name) => _locks.Values.FirstOrDefault(clientLock => clientLock.Name == name && clientLock.IsInUse)?.HeldMode;
+    public LockMode? GetHeldMode(string name) =>
+        _locks.Values.FirstOrDefault(clientLock => clientLock.Name == name && clientLock.IsInUse)?.HeldMode;
 
     /// <inheritdoc/>
-    public bool OwnsSession(SimulatedHost daemon, uint session, int generation) => _connection?.CarriesSession(daemon, session, generation) == true;
+    public bool OwnsSession(SimulatedHost daemon, uint session, int generation) =>
+        _connection?.CarriesSession(daemon, session, generation) == true;
 
     /// <inheritdoc/>
     public void HandleEvent(LockEvent lockEvent)
@@ -59,7 +69,9 @@ internal sealed partial class ContendingLockClient : ISimulatedLockClient
         if (_connection is { } connection) connection.SendToClient(() => ProcessEvent(connection, lockEvent));
     }
 
-    /// <summary>Makes the client release its locks and request no more. Pending requests stay queued and are released once granted.</summary>
+    /// <summary>
+    /// Makes the client release its locks and request no more. Pending requests stay queued and are released once granted.
+    /// </summary>
     public void Stop() => _isStopping = true;
 
     /// <summary>Ends the client's current freeze.</summary>
@@ -76,7 +88,8 @@ internal sealed partial class ContendingLockClient : ISimulatedLockClient
         if (_connection is not null) MaintainSession();
         if (_grantsOnNewDaemon is null) RunJobs();
         if (_checker.AllowsFreezes && _random.Chance(0.002)) _frozenUntil = _world.Now + (long)_random.NextLogUniform(0.05e9, 5e9);
-        if (!_isStopping || _connection is not null) _world.ScheduleAt(_world.Now + StepInterval + _random.Between(0, StepInterval / 4), Step);
+        if (!_isStopping || _connection is not null)
+            _world.ScheduleAt(_world.Now + StepInterval + _random.Between(0, StepInterval / 4), Step);
     }
 
     /// <summary>Maintains the session: renews its lease and reacts to the loss of its daemon.</summary>
@@ -120,7 +133,8 @@ internal sealed partial class ContendingLockClient : ISimulatedLockClient
         else if (lockEvent.Kind == LockEventKind.Granted) _grantsOnNewDaemon?.Add(lockEvent.Request);
         if (!_locks.TryGetValue(lockEvent.Request, out var clientLock))
         {
-            if (lockEvent.Kind == LockEventKind.Granted && _grantsOnNewDaemon is null) SendRelease(lockEvent.Request);   // the release sent to the previous daemon may have arrived too late
+            // The release sent to the previous daemon may have arrived too late.
+            if (lockEvent.Kind == LockEventKind.Granted && _grantsOnNewDaemon is null) SendRelease(lockEvent.Request);
             return;
         }
 
@@ -135,9 +149,14 @@ internal sealed partial class ContendingLockClient : ISimulatedLockClient
 
     private void HandleGrant(ContendedLock clientLock, LockEvent lockEvent)
     {
-        if (clientLock.IsGranted && (_grantsOnNewDaemon is not null || (lockEvent.Mode == clientLock.Mode && lockEvent.Token == clientLock.FencingToken))) return;   // the new daemon repeats the grant
-        if (clientLock.IsGranted && !clientLock.IsConverting) throw new InvariantViolationException("I48", $"{this} received a duplicate grant for {clientLock}");
-        (clientLock.IsGranted, clientLock.IsConverting, clientLock.Mode, clientLock.FencingToken, clientLock.ReceivedValue) = (true, false, lockEvent.Mode, lockEvent.Token, lockEvent.IsInDoubt ? null : lockEvent.Value);
+        // The new daemon repeats the grant.
+        if (clientLock.IsGranted
+            && (_grantsOnNewDaemon is not null || (lockEvent.Mode == clientLock.Mode && lockEvent.Token == clientLock.FencingToken)))
+            return;
+        if (clientLock.IsGranted && !clientLock.IsConverting)
+            throw new InvariantViolationException("I48", $"{this} received a duplicate grant for {clientLock}");
+        (clientLock.IsGranted, clientLock.IsConverting, clientLock.Mode, clientLock.FencingToken, clientLock.ReceivedValue) =
+            (true, false, lockEvent.Mode, lockEvent.Token, lockEvent.IsInDoubt ? null : lockEvent.Value);
         StartUsingLock(clientLock);
     }
 
@@ -153,7 +172,8 @@ internal sealed partial class ContendingLockClient : ISimulatedLockClient
 
     private void HandleRefusal(ContendedLock clientLock, LockEventKind reason)
     {
-        if (clientLock.IsGranted && !clientLock.IsConverting) throw new InvariantViolationException("I48", $"{this} was refused {clientLock} ({reason}), which it already holds");
+        if (clientLock.IsGranted && !clientLock.IsConverting)
+            throw new InvariantViolationException("I48", $"{this} was refused {clientLock} ({reason}), which it already holds");
         Trace($"is refused {clientLock}: {reason}");
         if (clientLock.IsConverting)
         {
@@ -163,21 +183,28 @@ internal sealed partial class ContendingLockClient : ISimulatedLockClient
         else if (_jobs.Find(job => job.Locks.Contains(clientLock)) is { } job) AbandonJob(job);
     }
 
-    /// <summary>Responds when another client wants a lock: releases it if it is only cached, and otherwise reports that it is in use.</summary>
+    /// <summary>
+    /// Responds when another client wants a lock: releases it if it is only cached, and otherwise reports that it is in use.
+    /// </summary>
     private void HandleLockWanted(ContendedLock clientLock)
     {
         clientLock.IsWantedByOtherClient = true;
         if (clientLock.IsCached) ReleaseLock(clientLock);
-        else if (_grantsOnNewDaemon is null) SendToDaemon((node, session, daemon) => node.UseLock(daemon.LocalTime, session, clientLock.RequestId, daemon));
+        else if (_grantsOnNewDaemon is null)
+            SendToDaemon((node, session, daemon) => node.UseLock(daemon.LocalTime, session, clientLock.RequestId, daemon));
     }
 
-    /// <summary>Abandons the current daemon and resumes the session on a random node. Returns false if the client does not migrate.</summary>
+    /// <summary>
+    /// Abandons the current daemon and resumes the session on a random node. Returns false if the client does not migrate.
+    /// </summary>
     private bool TryMigrate()
     {
-        if (!_contention.ClientsMigrate || (_previousConnection ?? _connection)!.Id == default) return false;   // not null: there is a session
+        // Not null: there is a session.
+        if (!_contention.ClientsMigrate || (_previousConnection ?? _connection)!.Id == default) return false;
         var to = _world.Hosts[_random.Next(_world.Hosts.Count)];
         Trace($"migrates to node {to.Id}");
-        foreach (var name in _written) _checker.OnValueWritten(name, null);   // a recent release may not have been submitted, in which case its value is lost
+        // A recent release may not have been submitted, in which case its value is lost.
+        foreach (var name in _written) _checker.OnValueWritten(name, null);
         _written.Clear();
         if (_previousConnection is null) _previousConnection = _connection;
         else _connection!.Close();
@@ -198,11 +225,15 @@ internal sealed partial class ContendingLockClient : ISimulatedLockClient
         _previousConnection!.Close();   // not null: a migration is in progress
         (_previousConnection, _grantsOnNewDaemon) = (null, null);
         foreach (var request in found.Where(request => !_locks.ContainsKey(request))) SendRelease(request);
-        foreach (var clientLock in _locks.Values.Where(static clientLock => clientLock is { WrittenValue: not null, IsInUse: true, HeldMode: LockMode.Exclusive or LockMode.ProtectedWrite })) WriteValue(clientLock, clientLock.WrittenValue!);   // the previous daemon may not have submitted the write
+        // The previous daemon may not have submitted the write.
+        foreach (var clientLock in _locks.Values.Where(static clientLock =>
+            clientLock is { WrittenValue: not null, IsInUse: true, HeldMode: LockMode.Exclusive or LockMode.ProtectedWrite }))
+            WriteValue(clientLock, clientLock.WrittenValue!);
         foreach (var clientLock in _locks.Values.ToList())
         {
             if (!_locks.ContainsKey(clientLock.RequestId)) continue;   // already released with the other locks of its job
-            if (clientLock.IsConverting) AbandonJob(_jobs.First(job => job.Locks.Contains(clientLock)));   // the client cannot know whether its conversion is still pending
+            // The client cannot know whether its conversion is still pending.
+            if (clientLock.IsConverting) AbandonJob(_jobs.First(job => job.Locks.Contains(clientLock)));
             else if (!found.Contains(clientLock.RequestId)) RequestLocks([clientLock]);
             else if (clientLock.IsWantedByOtherClient) HandleLockWanted(clientLock);
         }
@@ -221,7 +252,9 @@ internal sealed partial class ContendingLockClient : ISimulatedLockClient
     private void LoseLocks(string reason)
     {
         Trace($"lost its locks: {reason}");
-        if (_locks.Values.Any(static clientLock => clientLock.HeldMode is not null)) _checker.OnLocksLost(this, reason, _connection!, _previousConnection is not null);   // not null: there was a session
+        // Not null: there was a session.
+        if (_locks.Values.Any(static clientLock => clientLock.HeldMode is not null))
+            _checker.OnLocksLost(this, reason, _connection!, _previousConnection is not null);
         CloseSession();
     }
 
@@ -249,7 +282,8 @@ internal sealed partial class ContendingLockClient : ISimulatedLockClient
         (_connection, _previousConnection, _grantsOnNewDaemon, _validUntil) = (null, null, null, default);
     }
 
-    private void SendRelease(ulong request) => SendToDaemon((node, session, daemon) => node.ReleaseLock(daemon.LocalTime, session, request, daemon));
+    private void SendRelease(ulong request) =>
+        SendToDaemon((node, session, daemon) => node.ReleaseLock(daemon.LocalTime, session, request, daemon));
 
     private void SendToDaemon(Action<Node.MembershipNode, uint, SimulatedHost> request)
     {
@@ -262,5 +296,6 @@ internal sealed partial class ContendingLockClient : ISimulatedLockClient
         if (_world.TraceSink is not null) _world.Trace(Host, $"{this} {text}");
     }
 
-    public override string ToString() => $"client {(_connection is { } connection ? $"{connection.Id.Node}.{connection.Id.Number}" : "without a session")} on host {Host.Id}";
+    public override string ToString() =>
+        $"client {(_connection is { } connection ? $"{connection.Id.Node}.{connection.Id.Number}" : "without a session")} on host {Host.Id}";
 }

@@ -18,7 +18,9 @@ public sealed record LockContentionOptions
     /// <summary>The maximum duration of a job in nanoseconds.</summary>
     public required long MaxJobDuration { get; init; }
 
-    /// <summary>True if the daemons accept so few pending operations that a client may be unable to migrate before its lease expires.</summary>
+    /// <summary>
+    /// True if the daemons accept so few pending operations that a client may be unable to migrate before its lease expires.
+    /// </summary>
     public required bool HasSmallQueues { get; init; }
 
     /// <summary>True if clients migrate to another node when theirs fails, and occasionally without a reason.</summary>

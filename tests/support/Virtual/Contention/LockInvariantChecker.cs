@@ -31,13 +31,17 @@ internal sealed class LockInvariantChecker(SimulatedCluster world)
     /// <summary>True while clients may freeze at random.</summary>
     public bool AllowsFreezes { get; set; } = true;
 
-    /// <summary>The sessions that an operator has revoked. An entry with incarnation 0 matches that session number in any run of the daemon.</summary>
+    /// <summary>
+    /// The sessions that an operator has revoked. An entry with incarnation 0 matches that session number in any run of the daemon.
+    /// </summary>
     public HashSet<SessionId> RevokedSessions { get; } = [];
 
-    public static string GetLockName(int number) => number % LockNamesPerSemaphore == LockNamesPerSemaphore - 1 ? $"slots {number}" : $"item {number}";
+    public static string GetLockName(int number) =>
+        number % LockNamesPerSemaphore == LockNamesPerSemaphore - 1 ? $"slots {number}" : $"item {number}";
 
     /// <summary>Returns how many clients may hold the named lock at the same time.</summary>
-    public static ushort GetSlotCount(string name) => (ushort)(name.StartsWith("slots", StringComparison.Ordinal) ? 2 + (name.Length % 2) : 1);
+    public static ushort GetSlotCount(string name) =>
+        (ushort)(name.StartsWith("slots", StringComparison.Ordinal) ? 2 + (name.Length % 2) : 1);
 
     /// <summary>Checks I44 and I45 when a client starts to use a lock or continues in another mode.</summary>
     public void OnUseStarted(ContendedLock clientLock)
@@ -46,14 +50,18 @@ internal sealed class LockInvariantChecker(SimulatedCluster world)
         var concurrentHolders = 0;
         foreach (var other in holders)
         {
-            if (other == clientLock || !other.IsInUse || LockModes.AreCompatible(other.HeldMode!.Value, clientLock.HeldMode!.Value) || (clientLock.Slots > 1 && ++concurrentHolders < clientLock.Slots)) continue;   // not null: both locks are in use
+            // Not null: both locks are in use.
+            if (other == clientLock || !other.IsInUse || LockModes.AreCompatible(other.HeldMode!.Value, clientLock.HeldMode!.Value)
+                || (clientLock.Slots > 1 && ++concurrentHolders < clientLock.Slots))
+                continue;
             throw new InvariantViolationException("I44", $"{clientLock.Client} holds {clientLock} while {other.Client} holds {other}");
         }
 
         if (!holders.Contains(clientLock)) holders.Add(clientLock);
         CheckLockValue(clientLock);
         clientLock.ReceivedValue = null;
-        if (clientLock.Slots == 1) world.CheckFencingToken(clientLock.Client.Host, clientLock.Client, clientLock.Name, clientLock.Mode, clientLock.FencingToken);
+        if (clientLock.Slots == 1)
+            world.CheckFencingToken(clientLock.Client.Host, clientLock.Client, clientLock.Name, clientLock.Mode, clientLock.FencingToken);
     }
 
     /// <summary>Records that a client has stopped using a lock.</summary>
@@ -62,22 +70,39 @@ internal sealed class LockInvariantChecker(SimulatedCluster world)
         if (_holdersByLockName.TryGetValue(clientLock.Name, out var holders)) holders.Remove(clientLock);
     }
 
-    /// <summary>Records the value that the last sole holder wrote to a lock. Null means that the write may not have reached the lock table.</summary>
+    /// <summary>
+    /// Records the value that the last sole holder wrote to a lock. Null means that the write may not have reached the lock table.
+    /// </summary>
     public void OnValueWritten(string name, byte[]? value) => _lastWrittenValues[name] = value;
 
-    /// <summary>Checks I50: a lock value that is not marked as in doubt equals the last value written. An empty value is accepted, because the lock may have been removed from the table meanwhile.</summary>
+    /// <summary>
+    /// Checks I50: a lock value that is not marked as in doubt equals the last value written. An empty value is accepted, because the lock
+    /// may have been removed from the table meanwhile.
+    /// </summary>
     private void CheckLockValue(ContendedLock clientLock)
     {
-        if (clientLock is { ReceivedValue: null or [] } or { HeldMode: not (LockMode.ProtectedRead or LockMode.ProtectedWrite or LockMode.Exclusive) } || !_lastWrittenValues.TryGetValue(clientLock.Name, out var last) || last is null) return;
-        if (!clientLock.ReceivedValue.AsSpan().SequenceEqual(last)) throw new InvariantViolationException("I50", $"{clientLock.Client} was granted {clientLock} with the value {Convert.ToHexString(clientLock.ReceivedValue)}, not marked as in doubt, but the last value written was {Convert.ToHexString(last)}");
+        if (clientLock is { ReceivedValue: null or [] }
+            or { HeldMode: not (LockMode.ProtectedRead or LockMode.ProtectedWrite or LockMode.Exclusive) }
+            || !_lastWrittenValues.TryGetValue(clientLock.Name, out var last) || last is null)
+            return;
+        if (!clientLock.ReceivedValue.AsSpan().SequenceEqual(last))
+            throw new InvariantViolationException(
+                "I50",
+                $"{clientLock.Client} was granted {clientLock} with the value {Convert.ToHexString(clientLock.ReceivedValue)}, not marked as in doubt, but the last value written was {Convert.ToHexString(last)}");
     }
 
-    /// <summary>Checks I49: a client loses its locks only if it was disconnected, its lease expired on its own clock, or an operator revoked them.</summary>
+    /// <summary>
+    /// Checks I49: a client loses its locks only if it was disconnected, its lease expired on its own clock, or an operator revoked them.
+    /// </summary>
     public void OnLocksLost(ContendingLockClient worker, string reason, SimulatedLockConnection connection, bool isMigrating)
     {
         if (worker.SessionIds.Any(id => RevokedSessions.Contains(id) || RevokedSessions.Contains(id with { Incarnation = 0 }))) return;
         if (IsFaultFree) throw new InvariantViolationException("I49", $"{worker} lost its locks although no fault is active: {reason}");
-        if (worker.IsLeaseValid && !isMigrating && connection.Daemon == worker.Host && !connection.IsBroken && world.CommandDurabilityChecker is not null && Math.Max(connection.Daemon.LastTimeWithoutQuorum, _lastRollbackAt) < connection.OpenedAt) throw new InvariantViolationException("I49", $"{worker} lost its locks although its lease was valid and its node never lost quorum: {reason}");
+        if (worker.IsLeaseValid && !isMigrating && connection.Daemon == worker.Host && !connection.IsBroken
+            && world.CommandDurabilityChecker is not null
+            && Math.Max(connection.Daemon.LastTimeWithoutQuorum, _lastRollbackAt) < connection.OpenedAt)
+            throw new InvariantViolationException(
+                "I49", $"{worker} lost its locks although its lease was valid and its node never lost quorum: {reason}");
     }
 
     /// <summary>Checks I47: all members have the same lock table at the same log position.</summary>
@@ -92,10 +117,14 @@ internal sealed class LockInvariantChecker(SimulatedCluster world)
         var lines = world.TraceSink is null ? [] : FormatEntries(node);
         if (_tableDigestsByPosition.TryAdd(position, (table, host, lines)) || _tableDigestsByPosition[position].Table == table) return;
         var (_, other, otherLines) = _tableDigestsByPosition[position];
-        throw new InvariantViolationException("I47", $"at {position.LockTablePosition} nodes {other.Id} and {host.Id} have different lock tables{(lines.Count == 0 ? "" : $": {string.Join("; ", otherLines.Except(lines))}; and {string.Join("; ", lines.Except(otherLines))}")}");
+        throw new InvariantViolationException(
+            "I47",
+            $"at {position.LockTablePosition} nodes {other.Id} and {host.Id} have different lock tables{(lines.Count == 0 ? "" : $": {string.Join("; ", otherLines.Except(lines))}; and {string.Join("; ", lines.Except(otherLines))}")}");
     }
 
-    /// <summary>Handles the start of an era. If no member had the newest lock table, an older table becomes valid, with its values and locks.</summary>
+    /// <summary>
+    /// Handles the start of an era. If no member had the newest lock table, an older table becomes valid, with its values and locks.
+    /// </summary>
     private void BeginEra(View view, ulong era)
     {
         if (!view.Members.Any(member => world.Hosts[world.Nodes.GetPosition(member.Node)].LastCheckedLockPosition.Era == _era))
@@ -109,5 +138,9 @@ internal sealed class LockInvariantChecker(SimulatedCluster world)
 
     /// <summary>Formats a lock table for the trace: one line for each holder or waiter, with the lock's value.</summary>
     private static List<string> FormatEntries(MembershipNode node) =>
-        [.. node.Locks.LocksAfter("").SelectMany(static name => name.Entries.Select(line => $"{line.Name} [{Convert.ToHexString(name.Value)}{(name.IsInDoubt ? "?" : "")}] {line.Session.Node}.{line.Session.Number}#{line.Request} holds {line.Held} wants {line.Wanted} token {line.Token:x}"))];
+        [
+            .. node.Locks.LocksAfter("").SelectMany(static name =>
+                name.Entries.Select(line =>
+                    $"{line.Name} [{Convert.ToHexString(name.Value)}{(name.IsInDoubt ? "?" : "")}] {line.Session.Node}.{line.Session.Number}#{line.Request} holds {line.Held} wants {line.Wanted} token {line.Token:x}"))
+        ];
 }

@@ -3,7 +3,10 @@ using Membership.Node;
 
 namespace Membership.Virtual;
 
-/// <summary>A simulated connection from a client to a daemon for one lock session. Messages in each direction arrive in order, and only while the receiver is not frozen.</summary>
+/// <summary>
+/// A simulated connection from a client to a daemon for one lock session. Messages in each direction arrive in order, and only while the
+/// receiver is not frozen.
+/// </summary>
 internal sealed class SimulatedLockConnection
 {
     private const long MessageDelayNanoseconds = 200_000;
@@ -41,7 +44,8 @@ internal sealed class SimulatedLockConnection
     /// <summary>True if the daemon has ended, or was too busy to resume the session.</summary>
     public bool IsBroken => _isRefused || !Daemon.IsRunning || _generation != Daemon.DaemonGeneration;
 
-    public bool CarriesSession(SimulatedHost daemon, uint session, int generation) => Daemon == daemon && _session == session && _generation == generation;
+    public bool CarriesSession(SimulatedHost daemon, uint session, int generation) =>
+        Daemon == daemon && _session == session && _generation == generation;
 
     public void SendToDaemon(Action<MembershipNode> request)
     {
@@ -70,7 +74,8 @@ internal sealed class SimulatedLockConnection
 
     private void DeliverToClient()
     {
-        if (_world.Now < _frozenUntil()) _world.ScheduleAt(Math.Min(_frozenUntil(), _world.Now + ContendingLockClient.WakeCheckInterval), DeliverToClient);
+        if (_world.Now < _frozenUntil())
+            _world.ScheduleAt(Math.Min(_frozenUntil(), _world.Now + ContendingLockClient.WakeCheckInterval), DeliverToClient);
         else _toClient.Dequeue()();
     }
 }

@@ -1,6 +1,9 @@
 namespace Membership.Virtual;
 
-/// <summary>The maximum delays of keepers and resource processes, in nanoseconds. Each actual delay is random, between a fixed minimum and this maximum.</summary>
+/// <summary>
+/// The maximum delays of keepers and resource processes, in nanoseconds. Each actual delay is random, between a fixed minimum and this
+/// maximum.
+/// </summary>
 public sealed record KeeperDelays
 {
     /// <summary>The maximum time until a keeper reports its resources to a new daemon.</summary>

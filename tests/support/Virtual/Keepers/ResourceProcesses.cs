@@ -2,7 +2,10 @@ using Membership.Failover;
 
 namespace Membership.Virtual;
 
-/// <summary>The resource processes that really run on a simulated host, whatever its keeper believes or reports. Only the host and the invariant checks read this.</summary>
+/// <summary>
+/// The resource processes that really run on a simulated host, whatever its keeper believes or reports. Only the host and the invariant
+/// checks read this.
+/// </summary>
 internal sealed class ResourceProcesses
 {
     private readonly SortedDictionary<ulong, ResourceProcess> _processes = [];

@@ -15,7 +15,8 @@ internal sealed partial class VirtualKeeper
     public void InjectDefect(string name, ProgramDefect defect)
     {
         _defects[name] = defect;
-        foreach (var start in _resourceRuns.Values.Where(start => start.Spec.Name == name && !start.IsWaitingForEarlierRun)) ScheduleFailure(start);
+        foreach (var start in _resourceRuns.Values.Where(start => start.Spec.Name == name && !start.IsWaitingForEarlierRun))
+            ScheduleFailure(start);
     }
 
     /// <summary>Removes all defects and ends the processes that could not be stopped.</summary>

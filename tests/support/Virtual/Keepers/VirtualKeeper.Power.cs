@@ -2,7 +2,9 @@ using Membership.Failover;
 
 namespace Membership.Virtual;
 
-/// <content>Fences other hosts and feeds this host's watchdog, both subject to the lease. Also simulates resources that cannot be stopped.</content>
+/// <content>
+/// Fences other hosts and feeds this host's watchdog, both subject to the lease. Also simulates resources that cannot be stopped.
+/// </content>
 internal sealed partial class VirtualKeeper
 {
     private const long MinHangDuration = 3_000_000_000;
@@ -34,7 +36,9 @@ internal sealed partial class VirtualKeeper
         _fenceAgents.Add(agent);
         RunWhenAwake(NextCommandDelay(), () =>
         {
-            var duration = order.Deed == PowerDeed.Ask || TimeSinceKilled(agent) >= 0 ? 0 : outlets.SwitchPower(order.Deed == PowerDeed.SwitchOn, host, () => TimeSinceKilled(agent));
+            var duration = order.Deed == PowerDeed.Ask || TimeSinceKilled(agent) >= 0
+                ? 0
+                : outlets.SwitchPower(order.Deed == PowerDeed.SwitchOn, host, () => TimeSinceKilled(agent));
             var respondsAt = Math.Min(world.Now + duration + outlets.NextResponseDelay(), Math.Max(deadline, world.Now));
             RunWhenAwake(respondsAt - world.Now, () =>
             {
@@ -86,39 +90,45 @@ internal sealed partial class VirtualKeeper
         _fenceAgents.Clear();
     }
 
-    /// <summary>Schedules the next watchdog feed. After the lease has expired, the keeper feeds only if no exclusive resource is left. A keeper that froze just before a feed completes that feed when it wakes, even if the lease has expired.</summary>
-    private void ScheduleWatchdogFeed(SimulatedWatchdog watchdog, int generation, bool isAllowed) => world.ScheduleAt(world.Now + watchdog.FeedInterval, () =>
-    {
-        var run = _generation;
-        if (generation != _watchdogLoopGeneration) return;
-        if (!IsUnavailable) Feed();
-        else world.ScheduleAt(_unavailableUntil, Wake);
-
-        void Wake()
+    /// <summary>
+    /// Schedules the next watchdog feed. After the lease has expired, the keeper feeds only if no exclusive resource is left. A keeper that
+    /// froze just before a feed completes that feed when it wakes, even if the lease has expired.
+    /// </summary>
+    private void ScheduleWatchdogFeed(SimulatedWatchdog watchdog, int generation, bool isAllowed) =>
+        world.ScheduleAt(world.Now + watchdog.FeedInterval, () =>
         {
+            var run = _generation;
             if (generation != _watchdogLoopGeneration) return;
-            if (IsUnavailable)
+            if (!IsUnavailable) Feed();
+            else world.ScheduleAt(_unavailableUntil, Wake);
+
+            void Wake()
             {
-                world.ScheduleAt(_unavailableUntil, Wake);
-                return;
+                if (generation != _watchdogLoopGeneration) return;
+                if (IsUnavailable)
+                {
+                    world.ScheduleAt(_unavailableUntil, Wake);
+                    return;
+                }
+
+                if (isAllowed && run == _generation) watchdog.Feed();
+                Feed();
             }
 
-            if (isAllowed && run == _generation) watchdog.Feed();
-            Feed();
-        }
-
-        void Feed()
-        {
-            var mayFeed = world.Now < _leaseEnd || !_resourceRuns.Values.Any(static start => start.Spec.Exclusive);
-            if (mayFeed) watchdog.Feed();
-            ScheduleWatchdogFeed(watchdog, generation, mayFeed);
-        }
-    });
+            void Feed()
+            {
+                var mayFeed = world.Now < _leaseEnd || !_resourceRuns.Values.Any(static start => start.Spec.Exclusive);
+                if (mayFeed) watchdog.Feed();
+                ScheduleWatchdogFeed(watchdog, generation, mayFeed);
+            }
+        });
 
     /// <summary>Decides at random whether a stop hangs, as for a process that cannot be killed because its disk does not respond.</summary>
     private bool TryHangAtRandom(ResourceRun start)
     {
-        if (start.IsStopHung || world.AreFencingFaultsOver || !start.Spec.FencesOnStopFailure || world.FencingOptions is not { } power || !random.Chance(power.HungStopRate)) return start.IsStopHung;
+        if (start.IsStopHung || world.AreFencingFaultsOver || !start.Spec.FencesOnStopFailure || world.FencingOptions is not { } power
+            || !random.Chance(power.HungStopRate))
+            return start.IsStopHung;
         MarkHung(start);
         world.ScheduleAt(world.Now + RandomDelay(MinHangDuration, MaxHangDuration), () => EndHungProcesses(start));
         return true;
@@ -129,12 +139,18 @@ internal sealed partial class VirtualKeeper
         start.IsStopHung = true;
         HungStopCount++;
         world.Trace(host, $"cannot stop {start.Spec.Name} ({start.StartNumber:x})");
-        RunWhenAwake(Delays!.MaxStopTime, () => ReportHungStops(start));   // not null: without configured delays, every stop completes immediately
+        // Not null: without configured delays, every stop completes immediately.
+        RunWhenAwake(Delays!.MaxStopTime, () => ReportHungStops(start));
     }
 
     private void ReportHungStops(ResourceRun start)
     {
-        if (IsRunTracked(start) && start.IsStopHung) host.DeliverToNode(host.DaemonGeneration, node => node.OnResourceTroubled(host.LocalTime, new Operation.Troubled(start.Spec.Name, start.StartNumber, Trouble.Stuck, "the process does not exit"), host));
+        if (IsRunTracked(start) && start.IsStopHung)
+            host.DeliverToNode(
+                host.DaemonGeneration,
+                node => node.OnResourceTroubled(
+                    host.LocalTime, new Operation.Troubled(start.Spec.Name, start.StartNumber, Trouble.Stuck, "the process does not exit"),
+                    host));
     }
 
     private void EndHungProcesses(ResourceRun start)
@@ -142,6 +158,13 @@ internal sealed partial class VirtualKeeper
         if (!IsRunTracked(start) || !start.IsStopHung) return;
         start.IsStopHung = false;
         Processes.Remove(start.StartNumber);
-        RunWhenAwake(0, () => { if (IsRunTracked(start)) FinishResourceRun(start, hasFailed: start.HasLeaseExpired, leaseEnded: start.HasLeaseExpired, "the process finally exited"); });
+        RunWhenAwake(
+            0,
+            () =>
+            {
+                if (IsRunTracked(start))
+                    FinishResourceRun(
+                        start, hasFailed: start.HasLeaseExpired, leaseEnded: start.HasLeaseExpired, "the process finally exited");
+            });
     }
 }

@@ -2,8 +2,14 @@ using Membership.Failover;
 
 namespace Membership.Virtual;
 
-/// <summary>The simulated keeper (privileged resource executor) of a host. Like src/Keeper, it is a separate process that starts and stops resources for the daemon and stops all of them when the lease expires.</summary>
-/// <remarks>The keeper can freeze or die while its resource processes keep running. On waking or restarting, it first stops the resources that the lease no longer covers.</remarks>
+/// <summary>
+/// The simulated keeper (privileged resource executor) of a host. Like src/Keeper, it is a separate process that starts and stops resources
+/// for the daemon and stops all of them when the lease expires.
+/// </summary>
+/// <remarks>
+/// The keeper can freeze or die while its resource processes keep running. On waking or restarting, it first stops the resources that the
+/// lease no longer covers.
+/// </remarks>
 internal sealed partial class VirtualKeeper(SimulatedCluster world, SimulatedHost host, SeededRandom random)
 {
     private const long CommandDelay = 300_000;
@@ -12,11 +18,13 @@ internal sealed partial class VirtualKeeper(SimulatedCluster world, SimulatedHos
     /// <summary>The maximum number of end reports that <see cref="GetEndReport"/> remembers.</summary>
     private const int MaxEndReports = 1024;
 
-    private readonly SortedDictionary<(string Name, ulong StartNumber), ResourceRun> _resourceRuns = new(Comparer<(string Name, ulong StartNumber)>.Create(static (left, right) =>
-        string.CompareOrdinal(left.Name, right.Name) is var order and not 0 ? order : left.StartNumber.CompareTo(right.StartNumber)));
+    private readonly SortedDictionary<(string Name, ulong StartNumber), ResourceRun> _resourceRuns =
+        new(Comparer<(string Name, ulong StartNumber)>.Create(static (left, right) =>
+            string.CompareOrdinal(left.Name, right.Name) is var order and not 0 ? order : left.StartNumber.CompareTo(right.StartNumber)));
 
     private readonly SortedDictionary<ulong, Operation.Ended> _endReports = [];
-    private readonly SortedDictionary<string, Operation.Ended> _lastEndReports = new(StringComparer.Ordinal);   // how the last run of each resource ended
+    // How the last run of each resource ended.
+    private readonly SortedDictionary<string, Operation.Ended> _lastEndReports = new(StringComparer.Ordinal);
     private long _leaseEnd;
     private bool _isLeaseWatched;
     private bool _isRestartGraceActive;
@@ -63,7 +71,11 @@ internal sealed partial class VirtualKeeper(SimulatedCluster world, SimulatedHos
     public long AvailableAt => Math.Max(world.Now, _unavailableUntil);
 
     /// <summary>The resources that the keeper holds, as it reports them to a daemon.</summary>
-    public IReadOnlyList<HeldResource> HeldResources => [.. _resourceRuns.Values.Select(start => new HeldResource(host.Id, start.Spec.Name, start.StartNumber, start.IsRunning && !start.IsStopping))];
+    public IReadOnlyList<HeldResource> HeldResources =>
+    [
+        .. _resourceRuns.Values.Select(
+            start => new HeldResource(host.Id, start.Spec.Name, start.StartNumber, start.IsRunning && !start.IsStopping)),
+    ];
 
     /// <summary>How the last run of each resource ended, for a daemon that may have missed the report.</summary>
     public IReadOnlyList<Operation.Ended> LastEndReports => [.. _lastEndReports.Values];
@@ -81,7 +93,9 @@ internal sealed partial class VirtualKeeper(SimulatedCluster world, SimulatedHos
         if (world.Now >= _leaseEnd) return null;
         foreach (var start in _resourceRuns.Values)
         {
-            if (start.Spec.Name == name && start is { HasLeaseExpired: false, IsWaitingForEarlierRun: false } && start.ProtocolVersion >= minProtocolVersion) return _leaseEnd;
+            if (start.Spec.Name == name && start is { HasLeaseExpired: false, IsWaitingForEarlierRun: false }
+                && start.ProtocolVersion >= minProtocolVersion)
+                return _leaseEnd;
         }
 
         return null;
@@ -101,7 +115,9 @@ internal sealed partial class VirtualKeeper(SimulatedCluster world, SimulatedHos
         WatchLease();
     }
 
-    /// <summary>Extends the lease for a daemon restart. The resources keep running until the given time, or until the next daemon sets a new expiry.</summary>
+    /// <summary>
+    /// Extends the lease for a daemon restart. The resources keep running until the given time, or until the next daemon sets a new expiry.
+    /// </summary>
     public void ExtendLeaseForRestart(long until)
     {
         RenewLease(until);
@@ -116,11 +132,12 @@ internal sealed partial class VirtualKeeper(SimulatedCluster world, SimulatedHos
     }
 
     /// <summary>Accepts the daemon's command to start a resource, issued under a lease that lasts until the given time.</summary>
-    public void HandleStartCommand(ResourceSpec spec, ulong startNumber, uint protocolVersion, long until = long.MaxValue) => RunWhenAwake(NextCommandDelay(), () =>
-    {
-        StartResource(spec, startNumber, protocolVersion, until);
-        WatchLease();
-    });
+    public void HandleStartCommand(ResourceSpec spec, ulong startNumber, uint protocolVersion, long until = long.MaxValue) =>
+        RunWhenAwake(NextCommandDelay(), () =>
+        {
+            StartResource(spec, startNumber, protocolVersion, until);
+            WatchLease();
+        });
 
     public void HandleStopCommand(string name, ulong startNumber)
     {
@@ -170,7 +187,10 @@ internal sealed partial class VirtualKeeper(SimulatedCluster world, SimulatedHos
         world.ScheduleAt(awake, () => { if (awake == _unavailableUntil) CatchUpOnMissedEvents(); });
     }
 
-    /// <summary>Returns the delay until the next command is executed. Commands arrive through one socket, so a frozen keeper executes them in order when it wakes.</summary>
+    /// <summary>
+    /// Returns the delay until the next command is executed. Commands arrive through one socket, so a frozen keeper executes them in order
+    /// when it wakes.
+    /// </summary>
     private long NextCommandDelay()
     {
         if (Delays is null) return CommandDelay;
@@ -201,7 +221,9 @@ internal sealed partial class VirtualKeeper(SimulatedCluster world, SimulatedHos
             if (start is { IsWaitingForEarlierRun: true, HasLeaseExpired: false } && start.KeeperGeneration == _generation) continue;
             if (start.IsStopHung && Processes.Contains(start.StartNumber)) ReportHungStops(start);
             else if (start.HasLeaseExpired) FinishResourceRun(start, hasFailed: true, leaseEnded: true, "the lease is over");
-            else if (!Processes.Contains(start.StartNumber)) FinishResourceRun(start, hasFailed: !start.IsStopping, leaseEnded: false, start.IsStopping ? "it was stopped" : "it ended by itself");
+            else if (!Processes.Contains(start.StartNumber))
+                FinishResourceRun(
+                    start, hasFailed: !start.IsStopping, leaseEnded: false, start.IsStopping ? "it was stopped" : "it ended by itself");
             else if (start.IsStopping) Stop(start);
             else if (!start.IsRunning) ScheduleStartCompletion(start);
         }
@@ -256,18 +278,24 @@ internal sealed partial class VirtualKeeper(SimulatedCluster world, SimulatedHos
         ScheduleFailure(next);
     }
 
-    private void ScheduleStartCompletion(ResourceRun start) => RunWhenAwake(Delays is { } delays ? RandomDelay(StepDelay, delays.MaxStartTime) : StepDelay, () =>
-    {
-        if (!IsRunTracked(start) || start.HasLeaseExpired || start.IsStopping || start.IsRunning || !Processes.Contains(start.StartNumber)) return;
-        start.IsRunning = true;
-        host.DeliverToNode(host.DaemonGeneration, node => node.OnResourceStarted(host.LocalTime, start.Spec.Name, start.StartNumber, host));
-    });
+    private void ScheduleStartCompletion(ResourceRun start) =>
+        RunWhenAwake(Delays is { } delays ? RandomDelay(StepDelay, delays.MaxStartTime) : StepDelay, () =>
+        {
+            if (!IsRunTracked(start) || start.HasLeaseExpired || start.IsStopping || start.IsRunning
+                || !Processes.Contains(start.StartNumber))
+                return;
+            start.IsRunning = true;
+            host.DeliverToNode(
+                host.DaemonGeneration, node => node.OnResourceStarted(host.LocalTime, start.Spec.Name, start.StartNumber, host));
+        });
 
-    private bool IsRunTracked(ResourceRun start) => _resourceRuns.TryGetValue((start.Spec.Name, start.StartNumber), out var known) && known == start;
+    private bool IsRunTracked(ResourceRun start) =>
+        _resourceRuns.TryGetValue((start.Spec.Name, start.StartNumber), out var known) && known == start;
 
     private void StopResource(string name, ulong startNumber)
     {
-        if (!_resourceRuns.TryGetValue((name, startNumber), out var start)) ReportEnded(new Operation.Ended(name, startNumber, false, false, "nothing of it runs here"));
+        if (!_resourceRuns.TryGetValue((name, startNumber), out var start))
+            ReportEnded(new Operation.Ended(name, startNumber, false, false, "nothing of it runs here"));
         else if (start.IsWaitingForEarlierRun) FinishResourceRun(start, hasFailed: false, leaseEnded: false, "it was stopped");
         else if (!start.IsStopping) Stop(start);
     }
@@ -277,10 +305,12 @@ internal sealed partial class VirtualKeeper(SimulatedCluster world, SimulatedHos
     {
         start.IsStopping = true;
         if (TryHangOnDefect(start) || TryHangAtRandom(start)) return;
-        var duration = RandomDelay(StepDelay, Delays!.MaxStopTime);   // not null: without configured delays, every stop completes immediately
+        // Not null: without configured delays, every stop completes immediately.
+        var duration = RandomDelay(StepDelay, Delays!.MaxStopTime);
         world.Trace(host, $"stops {start.Spec.Name} ({start.StartNumber:x}), which takes {duration / 1_000_000} ms");
         world.ScheduleAt(world.Now + duration, () => Processes.Remove(start.StartNumber));
-        RunWhenAwake(duration, () => { if (IsRunTracked(start)) FinishResourceRun(start, hasFailed: false, leaseEnded: false, "it was stopped"); });
+        RunWhenAwake(
+            duration, () => { if (IsRunTracked(start)) FinishResourceRun(start, hasFailed: false, leaseEnded: false, "it was stopped"); });
     }
 
     private void StopImmediately(string name, ulong startNumber)
@@ -293,7 +323,11 @@ internal sealed partial class VirtualKeeper(SimulatedCluster world, SimulatedHos
     private void FinishResourceRun(ResourceRun start, bool hasFailed, bool leaseEnded, string reason)
     {
         RemoveRun(start);
-        world.Trace(host, leaseEnded ? $"stops {start.Spec.Name}: the lease expired" : $"has no process left of {start.Spec.Name} ({start.StartNumber:x}): {reason}");
+        world.Trace(
+            host,
+            leaseEnded
+                ? $"stops {start.Spec.Name}: the lease expired"
+                : $"has no process left of {start.Spec.Name} ({start.StartNumber:x}): {reason}");
         ReportEnded(new Operation.Ended(start.Spec.Name, start.StartNumber, hasFailed, leaseEnded, reason));
     }
 
@@ -323,7 +357,9 @@ internal sealed partial class VirtualKeeper(SimulatedCluster world, SimulatedHos
         });
     }
 
-    /// <summary>Handles lease expiry. The resources count as released at once, as a virtual IP would be; an awake keeper also stops their processes.</summary>
+    /// <summary>
+    /// Handles lease expiry. The resources count as released at once, as a virtual IP would be; an awake keeper also stops their processes.
+    /// </summary>
     private void HandleLeaseExpiry()
     {
         foreach (var start in _resourceRuns.Values.ToArray())

@@ -15,15 +15,21 @@ public sealed partial class SimulatedCluster
     internal void CheckResourceStart(SimulatedHost host, ResourceSpec spec, ulong startNumber, uint protocolVersion)
     {
         if (KeeperTiming is not null && protocolVersion == 0) return;
-        if (ChecksStartsBeforeFencing && protocolVersion >= 2 && Hosts.FirstOrDefault(other => other.Keeper.IsFencingHost(host)) is { } fencer)
-            throw new InvariantViolationException("I57", $"node {host.Id} starts {spec.Name} ({startNumber:x}) while node {fencer.Id} is about to fence it");
+        if (ChecksStartsBeforeFencing && protocolVersion >= 2
+            && Hosts.FirstOrDefault(other => other.Keeper.IsFencingHost(host)) is { } fencer)
+            throw new InvariantViolationException(
+                "I57", $"node {host.Id} starts {spec.Name} ({startNumber:x}) while node {fencer.Id} is about to fence it");
         var minProtocolVersion = KeeperTiming is null ? 0u : 1;
         foreach (var other in Hosts)
         {
             if (other != host && !spec.ServesBothSides && other.Keeper.GetLeaseExpiry(spec.Name, minProtocolVersion) is { } until)
-                throw new InvariantViolationException("I41", $"node {host.Id} starts {spec.Name} ({startNumber:x}) while node {other.Id} holds it for another {(until - Now) / 1e6:F1} ms");
+                throw new InvariantViolationException(
+                    "I41",
+                    $"node {host.Id} starts {spec.Name} ({startNumber:x}) while node {other.Id} holds it for another {(until - Now) / 1e6:F1} ms");
             if (spec.Exclusive && other.Keeper.Processes.Find(spec.Name) is { } process && process.ProtocolVersion >= minProtocolVersion)
-                throw new InvariantViolationException("I51", $"node {host.Id} starts the exclusive resource {spec.Name} ({startNumber:x}) while it runs on node {other.Id} ({process.StartNumber:x}){(other.Keeper.IsUnavailable ? ", whose keeper is frozen or dead" : "")}");
+                throw new InvariantViolationException(
+                    "I51",
+                    $"node {host.Id} starts the exclusive resource {spec.Name} ({startNumber:x}) while it runs on node {other.Id} ({process.StartNumber:x}){(other.Keeper.IsUnavailable ? ", whose keeper is frozen or dead" : "")}");
         }
     }
 }

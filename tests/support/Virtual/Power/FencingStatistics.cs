@@ -6,5 +6,6 @@ namespace Membership.Virtual;
 /// <param name="HungStopCount">How many resource stops hung.</param>
 public readonly record struct FencingStatistics(int FencedHostCount, int WatchdogResetCount, int HungStopCount)
 {
-    public FencingStatistics Plus(FencingStatistics other) => new(FencedHostCount + other.FencedHostCount, WatchdogResetCount + other.WatchdogResetCount, HungStopCount + other.HungStopCount);
+    public FencingStatistics Plus(FencingStatistics other) =>
+        new(FencedHostCount + other.FencedHostCount, WatchdogResetCount + other.WatchdogResetCount, HungStopCount + other.HungStopCount);
 }

@@ -65,20 +65,26 @@ public sealed partial class SimulatedHost
     }
 
     /// <summary>Schedules the automatic boot of the host after its power has returned.</summary>
-    internal void ScheduleBoot() => _world.ScheduleAt(_world.Now + (long)_random.NextLogUniform(100e6, _world.FencingOptions!.MaxBootTime), () =>   // not null: only fence devices and watchdogs call this
-    {
-        if (_isWithoutPower && HasMainsPower) Start(hasDisk: true);
-    });
+    // Not null: only fence devices and watchdogs call this.
+    internal void ScheduleBoot() =>
+        _world.ScheduleAt(_world.Now + (long)_random.NextLogUniform(100e6, _world.FencingOptions!.MaxBootTime), () =>
+        {
+            if (_isWithoutPower && HasMainsPower) Start(hasDisk: true);
+        });
 
     /// <summary>Passes the fencing configuration to the node, as the daemon does at startup.</summary>
     private void DeliverFencingPlan(MembershipNode node)
     {
         if (_world.FencingOptions is not { } power || SupportedProtocolVersion < FencingProtocolVersion) return;
-        var targets = _world.Hosts.Where(host => host != this && host.Outlets is not null).Select(host => new PowerTarget(host.Id, power.PowerOffTimeout, StaysOff: false));
+        var targets = _world.Hosts.Where(host => host != this && host.Outlets is not null)
+            .Select(host => new PowerTarget(host.Id, power.PowerOffTimeout, StaysOff: false));
         node.OnPowerPlan(LocalTime, new PowerPlan([.. targets], power.TwoNodeFencingDelay, ForLocks: false), this);
     }
 
-    /// <summary>Arms the watchdog once the keeper responds, and reports it to the node. The other nodes must know of the watchdog before they assign resources to this one.</summary>
+    /// <summary>
+    /// Arms the watchdog once the keeper responds, and reports it to the node. The other nodes must know of the watchdog before they assign
+    /// resources to this one.
+    /// </summary>
     private void ArmAndReportWatchdog(MembershipNode node)
     {
         if (Watchdog is null || SupportedProtocolVersion < FencingProtocolVersion) return;
@@ -89,7 +95,8 @@ public sealed partial class SimulatedHost
     void INodeObserver.RunFencingAction(PowerOrder order)
     {
         var target = _world.Hosts.First(host => host.Id == order.Node);
-        if (_world.TraceSink is not null) _world.Trace(this, $"asks its keeper to run {order.Deed} on node {order.Node} within {order.Within.TotalMilliseconds:F0} ms");
+        if (_world.TraceSink is not null)
+            _world.Trace(this, $"asks its keeper to run {order.Deed} on node {order.Node} within {order.Within.TotalMilliseconds:F0} ms");
         if (order.Deed == PowerDeed.SwitchOff) _world.CheckFencingDecision(this, target);
         if (!IsKeeperConnected || target.Outlets is not { } outlets) return;   // the node continues when the action times out
         var generation = DaemonGeneration;
@@ -103,7 +110,9 @@ public sealed partial class SimulatedHost
     /// <summary>Returns true if the other host fenced this one and the two have not shared a view since.</summary>
     internal bool HasNotRejoinedSinceFencedBy(SimulatedHost other) => _fencedBy.Contains(other.Id);
 
-    /// <summary>Returns true if this node's resource table has contained a reason for fencing at some time since the given instant.</summary>
+    /// <summary>
+    /// Returns true if this node's resource table has contained a reason for fencing at some time since the given instant.
+    /// </summary>
     internal bool NeededFencingSince(long instant) => _fencingNeededUntil >= instant;
 
     private void TrackRejoinedFencers(View view) => _fencedBy.ExceptWith(view.Members.Select(static member => member.Node));
@@ -111,7 +120,9 @@ public sealed partial class SimulatedHost
     private void TrackFencingNeed(FailoverState state)
     {
         if (_world.FencingOptions is null) return;
-        var isNeeded = state.IsPrimary && state.Resources.Any(static resource => resource is { Spec.Exclusive: true, State: ResourceState.Blocked or ResourceState.Stopping });
+        var isNeeded = state.IsPrimary
+            && state.Resources.Any(
+                static resource => resource is { Spec.Exclusive: true, State: ResourceState.Blocked or ResourceState.Stopping });
         if (isNeeded) _fencingNeededUntil = long.MaxValue;
         else if (_fencingNeededUntil == long.MaxValue) _fencingNeededUntil = _world.Now;
     }

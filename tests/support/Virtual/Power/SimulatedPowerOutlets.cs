@@ -3,12 +3,18 @@ using Membership.Failover;
 namespace Membership.Virtual;
 
 /// <summary>The fence devices of one simulated host: a switched outlet for each power supply.</summary>
-/// <remarks>The devices are sometimes slow, sometimes report success without acting, and can be unresponsive for a while or for as long as their host has no power.</remarks>
-internal sealed class SimulatedPowerOutlets(SimulatedCluster world, SimulatedHost host, VirtualFencingOptions options, int supplies, SeededRandom random)
+/// <remarks>
+/// The devices are sometimes slow, sometimes report success without acting, and can be unresponsive for a while or for as long as their
+/// host has no power.
+/// </remarks>
+internal sealed class SimulatedPowerOutlets(
+    SimulatedCluster world, SimulatedHost host, VirtualFencingOptions options, int supplies, SeededRandom random)
 {
     private const long MaxNormalDelay = 300_000_000;
 
-    /// <summary>How long after a fencing action has ended, in nanoseconds, a device may still execute a command that it had accepted.</summary>
+    /// <summary>
+    /// How long after a fencing action has ended, in nanoseconds, a device may still execute a command that it had accepted.
+    /// </summary>
     private const long MaxLateExecutionDelay = 1_000_000_000;
 
     private readonly bool[] _isOff = new bool[supplies];
@@ -18,9 +24,14 @@ internal sealed class SimulatedPowerOutlets(SimulatedCluster world, SimulatedHos
     public bool AreAllOff => !_isOff.Contains(false);
 
     /// <summary>The power status that the devices report for the host.</summary>
-    public PowerAnswer Status => IsUnresponsive ? PowerAnswer.Unknown : AreAllOff ? PowerAnswer.Off : host.HasMainsPower ? PowerAnswer.On : options.StatusAfterPowerLoss;
+    public PowerAnswer Status =>
+        IsUnresponsive ? PowerAnswer.Unknown
+        : AreAllOff ? PowerAnswer.Off
+        : host.HasMainsPower ? PowerAnswer.On
+        : options.StatusAfterPowerLoss;
 
-    private bool IsUnresponsive => world.Now < _unresponsiveUntil || (!host.HasMainsPower && options.StatusAfterPowerLoss == PowerAnswer.Unknown);
+    private bool IsUnresponsive =>
+        world.Now < _unresponsiveUntil || (!host.HasMainsPower && options.StatusAfterPowerLoss == PowerAnswer.Unknown);
 
     /// <summary>Makes the devices unresponsive for the given time in nanoseconds.</summary>
     public void MakeUnresponsive(long duration) => _unresponsiveUntil = Math.Max(_unresponsiveUntil, world.Now + duration);
@@ -29,7 +40,8 @@ internal sealed class SimulatedPowerOutlets(SimulatedCluster world, SimulatedHos
     public void Repair() => _unresponsiveUntil = 0;
 
     /// <summary>Returns a random delay for a device response or a switching operation.</summary>
-    public long NextResponseDelay() => (long)random.NextLogUniform(5_000_000, world.AreFencingFaultsOver || random.Chance(0.8) ? MaxNormalDelay : options.MaxSwitchTime);
+    public long NextResponseDelay() =>
+        (long)random.NextLogUniform(5_000_000, world.AreFencingFaultsOver || random.Chance(0.8) ? MaxNormalDelay : options.MaxSwitchTime);
 
     /// <summary>Commands the devices to power the host on or off, and returns how long that takes.</summary>
     /// <param name="isOn">True to power on, false to power off.</param>

@@ -1,6 +1,8 @@
 namespace Membership.Virtual;
 
-/// <summary>The watchdog of a simulated host. It resets the host when the timeout has passed since the last feed, measured on that host's clock.</summary>
+/// <summary>
+/// The watchdog of a simulated host. It resets the host when the timeout has passed since the last feed, measured on that host's clock.
+/// </summary>
 internal sealed class SimulatedWatchdog(SimulatedCluster world, SimulatedHost host, long timeout)
 {
     private long _resetsAt = long.MaxValue;

@@ -5,14 +5,19 @@ namespace Membership.Virtual;
 /// <content>Checks the fencing invariants with a global view of all hosts at the same instant.</content>
 public sealed partial class SimulatedCluster
 {
-    /// <summary>After this uptime in nanoseconds, a node may fence nodes that it has never seen. The value allows for a fast clock.</summary>
+    /// <summary>
+    /// After this uptime in nanoseconds, a node may fence nodes that it has never seen. The value allows for a fast clock.
+    /// </summary>
     private const long StartupFencingDelay = 100_000_000_000;
 
     private readonly SortedSet<NodeId> _nodesWithFencingRequest = [];
 
     internal VirtualFencingOptions? FencingOptions => _options.Fencing;
 
-    public FencingStatistics FencingStatistics => new(Hosts.Sum(static host => host.TimesFenced), Hosts.Sum(static host => host.WatchdogResetCount), Hosts.Sum(static host => host.Keeper.HungStopCount));
+    public FencingStatistics FencingStatistics =>
+        new(
+            Hosts.Sum(static host => host.TimesFenced), Hosts.Sum(static host => host.WatchdogResetCount),
+            Hosts.Sum(static host => host.Keeper.HungStopCount));
 
     /// <summary>The maximum time in nanoseconds from power-on until a host's daemon starts.</summary>
     public long MaxBootTime => FencingOptions?.MaxBootTime ?? 0;
@@ -31,7 +36,9 @@ public sealed partial class SimulatedCluster
         }
     }
 
-    /// <summary>Records that an operator has requested fencing of a node, so that it may be fenced even if no resource waits for it.</summary>
+    /// <summary>
+    /// Records that an operator has requested fencing of a node, so that it may be fenced even if no resource waits for it.
+    /// </summary>
     public void RecordFencingRequest(NodeId node) => _nodesWithFencingRequest.Add(node);
 
     /// <summary>True if an operator has requested fencing of any node during this run.</summary>
@@ -40,25 +47,33 @@ public sealed partial class SimulatedCluster
     /// <summary>Returns true if an operator has requested fencing of this node during this run.</summary>
     public bool WasFencingRequested(NodeId node) => _nodesWithFencingRequest.Contains(node);
 
-    /// <summary>Enables the check of I57. Set it if only one partition at a time can be quorate, so that placement always knows which node is about to be fenced.</summary>
+    /// <summary>
+    /// Enables the check of I57. Set it if only one partition at a time can be quorate, so that placement always knows which node is about
+    /// to be fenced.
+    /// </summary>
     public bool ChecksStartsBeforeFencing { get; set; }
 
     /// <summary>
-    /// Checks a node's decision to fence another. I53: a node does not fence the node that fenced it until the two have shared a view again; otherwise they would fence each other in an endless loop.
-    /// I55: a node is fenced only if an exclusive resource waits for it or failed to stop on it, or if the node can be quorate alone.
+    /// Checks a node's decision to fence another. I53: a node does not fence the node that fenced it until the two have shared a view
+    /// again; otherwise they would fence each other in an endless loop. I55: a node is fenced only if an exclusive resource waits for it or
+    /// failed to stop on it, or if the node can be quorate alone.
     /// </summary>
     internal void CheckFencingDecision(SimulatedHost fencer, SimulatedHost target)
     {
         if (WasFencingRequested(target.Id)) return;
         if (fencer.HasNotRejoinedSinceFencedBy(target) && Now - fencer.PoweredOnAt < StartupFencingDelay)
-            throw new InvariantViolationException("I53", $"node {fencer.Id} fences node {target.Id}, which had fenced it, although the two have not shared a view since");
+            throw new InvariantViolationException(
+                "I53", $"node {fencer.Id} fences node {target.Id}, which had fenced it, although the two have not shared a view since");
         if (fencer.Node!.Quorum.NodesQuorateAlone.Contains(target.Id)) return;   // not null: the node is the caller
-        if (!fencer.NeededFencingSince(Now - (long)(FencingOptions!.PowerOffTimeout * 3).TotalNanoseconds)) throw new InvariantViolationException("I55", $"node {fencer.Id} fences node {target.Id} although no resource requires it");   // not null: there are devices
+        // Not null: there are devices.
+        if (!fencer.NeededFencingSince(Now - (long)(FencingOptions!.PowerOffTimeout * 3).TotalNanoseconds))
+            throw new InvariantViolationException("I55", $"node {fencer.Id} fences node {target.Id} although no resource requires it");
     }
 
     /// <summary>Checks I54: at least one host is not fenced, so that it can power the others on again.</summary>
     internal void CheckNotAllFenced(SimulatedHost fencer, SimulatedHost target)
     {
-        if (Hosts.All(static host => host.IsPoweredOffByFencing)) throw new InvariantViolationException("I54", $"node {fencer.Id} fenced node {target.Id}, and now all hosts are powered off");
+        if (Hosts.All(static host => host.IsPoweredOffByFencing))
+            throw new InvariantViolationException("I54", $"node {fencer.Id} fenced node {target.Id}, and now all hosts are powered off");
     }
 }

@@ -5,7 +5,10 @@ using Xunit;
 
 namespace Membership.EndToEnd.Browser;
 
-/// <summary>Tests the web page in a real browser while daemons are killed, isolated and frozen. The headline must be correct within two seconds, and the layout must not shift.</summary>
+/// <summary>
+/// Tests the web page in a real browser while daemons are killed, isolated and frozen. The headline must be correct within two seconds, and
+/// the layout must not shift.
+/// </summary>
 [Trait("Depth", "system")]
 public sealed class BrowserTests
 {
@@ -19,14 +22,18 @@ public sealed class BrowserTests
         """;
 
     private static readonly TimeSpan UpdateDeadline = TimeSpan.FromSeconds(2);
-    private static readonly TimeSpan FailoverTime = TimeSpan.FromSeconds(1.1);   // The time that a service needs to fail over before the headline can be correct.
+    // The time that a service needs to fail over before the headline can be correct.
+    private static readonly TimeSpan FailoverTime = TimeSpan.FromSeconds(1.1);
     private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(60);
 
     [BrowserFact]
     public async Task Headline_shows_the_current_cluster_state_within_two_seconds()
     {
         var port = FreePort();
-        await using var cluster = new LoopbackCluster(3, Configuration) { ExtraArguments = node => node switch { 1 => ["--allow-fault-injection"], 2 => ["--page", $"127.0.0.1:{port}"], _ => [] } };
+        await using var cluster = new LoopbackCluster(3, Configuration)
+        {
+            ExtraArguments = node => node switch { 1 => ["--allow-fault-injection"], 2 => ["--page", $"127.0.0.1:{port}"], _ => [] },
+        };
         await cluster.StartAllAsync();
         using var browser = OpenBrowser($"http://127.0.0.1:{port}/");
         await WaitForHeadlineAsync(browser, "The cluster is healthy.", WaitTimeout);
@@ -59,7 +66,9 @@ public sealed class BrowserTests
 
         cluster.Kill(1);
         cluster.Kill(3);
-        await WaitForHeadlineAsync(browser, "n2 has no quorum: no services can run on this node.", UpdateDeadline + TimeSpan.FromSeconds(1));   // The extra second is for failure detection.
+        // The extra second is for failure detection.
+        await WaitForHeadlineAsync(
+            browser, "n2 has no quorum: no services can run on this node.", UpdateDeadline + TimeSpan.FromSeconds(1));
         await browser.StandardInput.WriteLineAsync("end");
         await browser.WaitForExitAsync().WaitAsync(WaitTimeout);
     }
@@ -77,7 +86,12 @@ public sealed class BrowserTests
     private static Process OpenBrowser(string url)
     {
         var folder = Environment.GetEnvironmentVariable("REWRITE") == "1" ? "docs" : ".build";
-        var start = new ProcessStartInfo("node", [Path.Combine(AppContext.BaseDirectory, "Browser", "page.cjs"), url, Path.Combine(ExecutablesUnderTest.RepositoryRoot, folder, "page.png")]) { RedirectStandardInput = true, RedirectStandardOutput = true };
+        var start = new ProcessStartInfo(
+            "node",
+            [
+                Path.Combine(AppContext.BaseDirectory, "Browser", "page.cjs"), url,
+                Path.Combine(ExecutablesUnderTest.RepositoryRoot, folder, "page.png"),
+            ]) { RedirectStandardInput = true, RedirectStandardOutput = true };
         start.Environment["NODE_PATH"] = BrowserFactAttribute.Modules;
         return Process.Start(start)!;   // The result is null only with UseShellExecute.
     }
@@ -93,7 +107,8 @@ public sealed class BrowserTests
         }
     }
 
-    private static async Task<string> ReadLineAsync(Process browser, TimeSpan within) => await browser.StandardOutput.ReadLineAsync().WaitAsync(within > TimeSpan.Zero ? within : TimeSpan.Zero) ?? "the browser exited";
+    private static async Task<string> ReadLineAsync(Process browser, TimeSpan within) =>
+        await browser.StandardOutput.ReadLineAsync().WaitAsync(within > TimeSpan.Zero ? within : TimeSpan.Zero) ?? "the browser exited";
 
     private static int FreePort()
     {
@@ -109,7 +124,9 @@ public sealed class BrowserFactAttribute : FactAttribute
 {
     public BrowserFactAttribute()
     {
-        if (ExternalCommand.FindExecutable("chromium") is null || ExternalCommand.FindExecutable("node") is null || !Directory.Exists(Path.Combine(Modules, "playwright-core"))) Skip = "No browser found. ./test.sh system installs playwright-core and Debian's chromium and nodejs.";
+        if (ExternalCommand.FindExecutable("chromium") is null || ExternalCommand.FindExecutable("node") is null
+            || !Directory.Exists(Path.Combine(Modules, "playwright-core")))
+            Skip = "No browser found. ./test.sh system installs playwright-core and Debian's chromium and nodejs.";
     }
 
     /// <summary>The directory into which test.sh restores the Node.js packages.</summary>

@@ -3,13 +3,17 @@ using Membership.Namespaces;
 
 namespace Membership.EndToEnd.Diagnosis;
 
-/// <summary>A cluster layout, set up as in the manual, with a service that prefers n1. The service is a virtual IP and a systemd unit that responds with its host name.</summary>
+/// <summary>
+/// A cluster layout, set up as in the manual, with a service that prefers n1. The service is a virtual IP and a systemd unit that responds
+/// with its host name.
+/// </summary>
 /// <param name="HostNames">The host names. Nodes are named n1, n2 and so on. A host named witness runs the witness.</param>
 /// <param name="LinkCount">The number of network links per host.</param>
 /// <param name="Quorum">The value of <c>quorum</c> in the configuration file.</param>
 /// <param name="ExtraResources">Additional lines for the <c>resources</c> section.</param>
 /// <param name="ExtraServiceKeys">Additional YAML keys for both resources of the service.</param>
-internal sealed record ClusterTopology(IReadOnlyList<string> HostNames, int LinkCount, string Quorum, string ExtraResources = "", string ExtraServiceKeys = "")
+internal sealed record ClusterTopology(
+    IReadOnlyList<string> HostNames, int LinkCount, string Quorum, string ExtraResources = "", string ExtraServiceKeys = "")
 {
     private const string WitnessHostName = "witness";
     private const UnixFileMode SecretFileMode = UnixFileMode.UserRead | UnixFileMode.UserWrite;
@@ -46,15 +50,21 @@ internal sealed record ClusterTopology(IReadOnlyList<string> HostNames, int Link
         """;
 
     /// <summary>Three nodes with two links each.</summary>
-    public static ClusterTopology ThreeNodes { get; } = new(["n1", "n2", "n3"], 2, "{ mode: majority }", "  - { name: db, type: script, script: /usr/sbin/db, prefer: n1, failback: always, check: 1s, check_timeout: 1s }\n");
+    public static ClusterTopology ThreeNodes { get; } = new(
+        ["n1", "n2", "n3"], 2, "{ mode: majority }",
+        "  - { name: db, type: script, script: /usr/sbin/db, prefer: n1, failback: always, check: 1s, check_timeout: 1s }\n");
 
     /// <summary>Two nodes and a witness on a third host.</summary>
     public static ClusterTopology PairWithWitness { get; } = new(
-        ["n1", "n2", WitnessHostName], 1, "{ mode: majority, witness: { address: \"10.98.0.3:5403\", algorithm: ffsplit, ca_file: ca.pem, certificate_file: node.pem, key_file: node.key } }");
+        ["n1", "n2", WitnessHostName], 1,
+        "{ mode: majority, witness: { address: \"10.98.0.3:5403\", algorithm: ffsplit, ca_file: ca.pem, certificate_file: node.pem, key_file: node.key } }");
 
-    /// <summary>Two nodes without a witness. During a partition, the web service runs on both nodes and the exclusive database on at most one.</summary>
+    /// <summary>
+    /// Two nodes without a witness. During a partition, the web service runs on both nodes and the exclusive database on at most one.
+    /// </summary>
     public static ClusterTopology PairWithoutWitness { get; } = new(
-        ["n1", "n2"], 1, "{ mode: two-node }", "  - { name: db, type: script, script: /usr/sbin/db, prefer: n1, failback: always, exclusive: true }\n", ", split: serve-both");
+        ["n1", "n2"], 1, "{ mode: two-node }",
+        "  - { name: db, type: script, script: /usr/sbin/db, prefer: n1, failback: always, exclusive: true }\n", ", split: serve-both");
 
     /// <summary>Returns additional YAML keys for a host's entry in <c>nodes</c>.</summary>
     public Func<string, string> ExtraNodeKeys { get; init; } = static _ => "";
@@ -84,8 +94,11 @@ internal sealed record ClusterTopology(IReadOnlyList<string> HostNames, int Link
         var folder = Directory.CreateTempSubdirectory("membership-ca.").FullName;
         ExternalCommand.Run(ExecutablesUnderTest.CliPath, "ca", "init", "--dir", folder);
         ExternalCommand.Run(ExecutablesUnderTest.CliPath, "ca", "issue", WitnessHostName, "--node", "--san", "10.98.0.3", "--dir", folder);
-        foreach (var name in Nodes) ExternalCommand.Run(ExecutablesUnderTest.CliPath, "ca", "issue", name, "--san", $"membership://web/node/{name}", "--dir", folder);
-        ExternalCommand.Run(ExecutablesUnderTest.CliPath, "ca", "issue", "ending", "--san", "membership://web/node/n2", "--days", "1", "--dir", folder);
+        foreach (var name in Nodes)
+            ExternalCommand.Run(
+                ExecutablesUnderTest.CliPath, "ca", "issue", name, "--san", $"membership://web/node/{name}", "--dir", folder);
+        ExternalCommand.Run(
+            ExecutablesUnderTest.CliPath, "ca", "issue", "ending", "--san", "membership://web/node/n2", "--days", "1", "--dir", folder);
         foreach (var name in HostNames)
         {
             var own = name == WitnessHostName ? name : "node";
@@ -93,8 +106,11 @@ internal sealed record ClusterTopology(IReadOnlyList<string> HostNames, int Link
                 hosts.WriteFile(name, $"/etc/membership/{place}", File.ReadAllText(Path.Combine(folder, file)), SecretFileMode);
         }
 
-        foreach (var end in (string[])["pem", "key"]) hosts.WriteFile("n2", $"/var/lib/ending.{end}", File.ReadAllText(Path.Combine(folder, $"ending.{end}")), SecretFileMode);
-        hosts.WriteFile(WitnessHostName, "/etc/membership/witness.yaml", "listen: \"10.98.0.3:5403\"\ntls: { ca: ca.pem, certificate: witness.pem, key: witness.key }\nclusters: any\n");
+        foreach (var end in (string[])["pem", "key"])
+            hosts.WriteFile("n2", $"/var/lib/ending.{end}", File.ReadAllText(Path.Combine(folder, $"ending.{end}")), SecretFileMode);
+        hosts.WriteFile(
+            WitnessHostName, "/etc/membership/witness.yaml",
+            "listen: \"10.98.0.3:5403\"\ntls: { ca: ca.pem, certificate: witness.pem, key: witness.key }\nclusters: any\n");
         hosts.EnableUnit(WitnessHostName, "membership-witness");
         Directory.Delete(folder, recursive: true);
     }

@@ -10,7 +10,10 @@ namespace Membership.EndToEnd.Diagnosis;
 /// <param name="Plug">The plug number on that device.</param>
 internal sealed record Outlet(string Device, int Plug);
 
-/// <summary>Fake fence devices that power the simulated hosts, controlled through the agent names that the manual uses. A host's processes are dead before the agent gets its response.</summary>
+/// <summary>
+/// Fake fence devices that power the simulated hosts, controlled through the agent names that the manual uses. A host's processes are dead
+/// before the agent gets its response.
+/// </summary>
 /// <remarks>A host with two outlets keeps running as long as one of them is on.</remarks>
 internal sealed class FakeFenceDevices : IAsyncDisposable
 {
@@ -21,7 +24,8 @@ internal sealed class FakeFenceDevices : IAsyncDisposable
     private readonly Socket _socket = new(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
     private readonly CancellationTokenSource _stop = new();
     private readonly ConcurrentBag<Task> _bootTasks = [];
-    private readonly Dictionary<string, HashSet<Outlet>> _poweredOutlets = [];   // The powered outlets of each host. Only the serving loop accesses this.
+    // The powered outlets of each host. Only the serving loop accesses this.
+    private readonly Dictionary<string, HashSet<Outlet>> _poweredOutlets = [];
     private readonly SystemdHosts _hosts;
     private readonly Task _serverTask;
 
@@ -53,7 +57,10 @@ internal sealed class FakeFenceDevices : IAsyncDisposable
 
     private string HookSocketPath => Path.Combine(_folder, "test");
 
-    /// <summary>A wrapper that makes the fake agent look like a real one. It derives the state directory from the address, and adds a default plug for a BMC.</summary>
+    /// <summary>
+    /// A wrapper that makes the fake agent look like a real one. It derives the state directory from the address, and adds a default plug
+    /// for a BMC.
+    /// </summary>
     private string AgentScript => $$"""
         #!/bin/bash
         agent={{Path.Combine(ExecutablesUnderTest.RepositoryRoot, "tests/support/StandIns/fence_standin")}}
@@ -66,14 +73,18 @@ internal sealed class FakeFenceDevices : IAsyncDisposable
 
         """;
 
-    /// <summary>Writes a control file of a device, for example to make it misbehave. tests/support/StandIns/README.md lists the files.</summary>
-    public void SetBehavior(string device, string controlFile, string text = "") => File.WriteAllText(Path.Combine(_folder, device, controlFile), text);
+    /// <summary>
+    /// Writes a control file of a device, for example to make it misbehave. tests/support/StandIns/README.md lists the files.
+    /// </summary>
+    public void SetBehavior(string device, string controlFile, string text = "") =>
+        File.WriteAllText(Path.Combine(_folder, device, controlFile), text);
 
     /// <summary>Deletes a control file of a device, which ends that behaviour.</summary>
     public void ClearBehavior(string device, string controlFile) => File.Delete(Path.Combine(_folder, device, controlFile));
 
     /// <summary>Returns the requests that a device has received, in order, for example <c>off 1</c>.</summary>
-    public IReadOnlyList<string> GetRequests(string device) => Path.Combine(_folder, device, "log") is var log && File.Exists(log) ? File.ReadAllLines(log) : [];
+    public IReadOnlyList<string> GetRequests(string device) =>
+        Path.Combine(_folder, device, "log") is var log && File.Exists(log) ? File.ReadAllLines(log) : [];
 
     /// <inheritdoc/>
     public async ValueTask DisposeAsync()
@@ -112,7 +123,8 @@ internal sealed class FakeFenceDevices : IAsyncDisposable
             {
                 using var hook = new NetworkStream(await _socket.AcceptAsync(_stop.Token), ownsSocket: true);
                 using var reader = new StreamReader(hook, Encoding.ASCII, leaveOpen: true);
-                if (await reader.ReadLineAsync(_stop.Token) is not { } request) continue;   // The hook was killed before it sent its request.
+                // The hook was killed before it sent its request.
+                if (await reader.ReadLineAsync(_stop.Token) is not { } request) continue;
                 var words = request.Split(' ');
                 await SwitchOutletAsync(words[0], new Outlet(words[1], int.Parse(words[2], null)), isOn: words[3] == "on");
                 await RespondAsync(hook);

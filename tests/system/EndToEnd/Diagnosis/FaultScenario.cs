@@ -1,15 +1,22 @@
 namespace Membership.EndToEnd.Diagnosis;
 
-/// <summary>A fault to inject into a running cluster, with the problem that <c>mbr status</c> must report and the steps to repair it.</summary>
+/// <summary>
+/// A fault to inject into a running cluster, with the problem that <c>mbr status</c> must report and the steps to repair it.
+/// </summary>
 /// <param name="Name">A unique description of the fault.</param>
 /// <param name="Inject">Injects the fault.</param>
 /// <param name="ExpectedKeywords">The keywords that a single problem text must contain to identify the cause and the node.</param>
 internal sealed record FaultScenario(string Name, Func<SystemdHosts, Task> Inject, params string[] ExpectedKeywords)
 {
-    /// <summary>The node on which <c>mbr status</c> must show the problem. It stands for a node that the operator can still reach.</summary>
+    /// <summary>
+    /// The node on which <c>mbr status</c> must show the problem. It stands for a node that the operator can still reach.
+    /// </summary>
     public string ObserverNodeName { get; init; } = "n2";
 
-    /// <summary>A repair that the suggested command cannot do, such as reconnecting a cable or freeing disk space. It runs first. Null if the command is enough.</summary>
+    /// <summary>
+    /// A repair that the suggested command cannot do, such as reconnecting a cable or freeing disk space. It runs first. Null if the
+    /// command is enough.
+    /// </summary>
     public Func<SystemdHosts, Task>? ManualRepair { get; init; }
 
     /// <summary>True if the suggested command must also run after the manual repair.</summary>

@@ -5,7 +5,10 @@ using Xunit;
 
 namespace Membership.EndToEnd.Diagnosis;
 
-/// <summary>Runs fault scenarios one after another on a cluster with a service. For each, checks that <c>mbr status</c> names the cause and the node, that the suggested command repairs the fault, and that the service is available.</summary>
+/// <summary>
+/// Runs fault scenarios one after another on a cluster with a service. For each, checks that <c>mbr status</c> names the cause and the
+/// node, that the suggested command repairs the fault, and that the service is available.
+/// </summary>
 internal sealed class FaultScenarioRunner : IAsyncDisposable
 {
     private const string ServiceAddress = "10.98.0.100";
@@ -96,13 +99,18 @@ internal sealed class FaultScenarioRunner : IAsyncDisposable
         var (problem, screen) = await WaitForProblemAsync(scenario);
         var timeToReport = Stopwatch.GetElapsedTime(started);
         _output($"{scenario.ObserverNodeName}# mbr status\n{screen.Text}");
-        await Eventually.HoldsAsync(scenario.ExpectsOutage ? "a service outage" : "a response from the service", WaitTimeout, () => _client.RespondingHost is null == scenario.ExpectsOutage);
+        await Eventually.HoldsAsync(scenario.ExpectsOutage ? "a service outage" : "a response from the service", WaitTimeout, () =>
+            _client.RespondingHost is null == scenario.ExpectsOutage);
 
         if (scenario.ManualRepair is { } manualRepair) await manualRepair(_hosts);
-        if (scenario.ManualRepair is null || scenario.NeedsSuggestedCommand) _hosts.RunOrFail(problem.On.Length > 0 ? _hosts.ResolveHost(problem.On) : scenario.ObserverNodeName, problem.Command);
+        if (scenario.ManualRepair is null || scenario.NeedsSuggestedCommand)
+            _hosts.RunOrFail(problem.On.Length > 0 ? _hosts.ResolveHost(problem.On) : scenario.ObserverNodeName, problem.Command);
         if (scenario.FinalRepair is { } finalRepair)
         {
-            await PollAsync($"a status that no longer reports {string.Join(", ", scenario.ExpectedKeywords)}", () => !StatusScreen.Capture(_hosts, scenario.ObserverNodeName).HasProblem(scenario.ExpectedKeywords), static () => "the problem is still reported");
+            await PollAsync(
+                $"a status that no longer reports {string.Join(", ", scenario.ExpectedKeywords)}",
+                () => !StatusScreen.Capture(_hosts, scenario.ObserverNodeName).HasProblem(scenario.ExpectedKeywords),
+                static () => "the problem is still reported");
             await finalRepair(_hosts);
         }
 
@@ -113,16 +121,27 @@ internal sealed class FaultScenarioRunner : IAsyncDisposable
     private async Task<(ReportedProblem Problem, StatusScreen Screen)> WaitForProblemAsync(FaultScenario scenario)
     {
         StatusScreen? screen = null;
-        await PollAsync($"a status on {scenario.ObserverNodeName} that reports {string.Join(", ", scenario.ExpectedKeywords)}", () => (screen = StatusScreen.Capture(_hosts, scenario.ObserverNodeName)).FindDisplayedProblem(scenario.ExpectedKeywords) is not null, () => $"\n{screen}");
+        await PollAsync(
+            $"a status on {scenario.ObserverNodeName} that reports {string.Join(", ", scenario.ExpectedKeywords)}",
+            () => (screen = StatusScreen.Capture(_hosts, scenario.ObserverNodeName)).FindDisplayedProblem(scenario.ExpectedKeywords)
+                is not null,
+            () => $"\n{screen}");
         return (screen!.FindDisplayedProblem(scenario.ExpectedKeywords)!, screen);
     }
 
-    /// <summary>Waits until the cluster is healthy, the problem is no longer reported, and the service responds from its preferred node.</summary>
+    /// <summary>
+    /// Waits until the cluster is healthy, the problem is no longer reported, and the service responds from its preferred node.
+    /// </summary>
     private async Task WaitUntilHealthyAsync(string observer, params string[] problemKeywords)
     {
         StatusScreen? screen = null;
-        await PollAsync($"a healthy cluster{(problemKeywords.Length > 0 ? $" that does not report {string.Join(", ", problemKeywords)}" : "")}", () => (screen = StatusScreen.Capture(_hosts, observer)).State == "healthy" && !(problemKeywords.Length > 0 && screen.HasProblem(problemKeywords)), () => $"\n{screen}");
-        await Eventually.HoldsAsync("the service on its preferred node", WaitTimeout, () => _client.RespondingHost == "n1", () => $"the service responds from {_client.RespondingHost ?? "nowhere"}");
+        await PollAsync(
+            $"a healthy cluster{(problemKeywords.Length > 0 ? $" that does not report {string.Join(", ", problemKeywords)}" : "")}",
+            () => (screen = StatusScreen.Capture(_hosts, observer)).State == "healthy"
+                && !(problemKeywords.Length > 0 && screen.HasProblem(problemKeywords)),
+            () => $"\n{screen}");
+        await Eventually.HoldsAsync("the service on its preferred node", WaitTimeout, () => _client.RespondingHost == "n1", () =>
+            $"the service responds from {_client.RespondingHost ?? "nowhere"}");
     }
 
     private static async Task PollAsync(string what, Func<bool> condition, Func<string> describeState)
@@ -130,7 +149,9 @@ internal sealed class FaultScenarioRunner : IAsyncDisposable
         var from = Stopwatch.GetTimestamp();
         while (!condition())
         {
-            if (Stopwatch.GetElapsedTime(from) > WaitTimeout) throw new TimeoutException($"timed out after {WaitTimeout.TotalSeconds} s waiting for: {what}; last observed: {describeState()}");
+            if (Stopwatch.GetElapsedTime(from) > WaitTimeout)
+                throw new TimeoutException(
+                    $"timed out after {WaitTimeout.TotalSeconds} s waiting for: {what}; last observed: {describeState()}");
             await Task.Delay(PollInterval);
         }
     }

@@ -4,8 +4,13 @@ using Xunit;
 
 namespace Membership.EndToEnd.Diagnosis;
 
-/// <summary>A cluster with fence devices and two exclusive services: <c>db</c>, a process, and <c>disk</c>, an init script that simulates a mount.</summary>
-/// <remarks>Each service instance takes a lock on a file that all hosts share. The kernel releases the lock when the instance's last process exits, for whatever reason. An instance that cannot get the lock is therefore a second owner, however brief the overlap.</remarks>
+/// <summary>
+/// A cluster with fence devices and two exclusive services: <c>db</c>, a process, and <c>disk</c>, an init script that simulates a mount.
+/// </summary>
+/// <remarks>
+/// Each service instance takes a lock on a file that all hosts share. The kernel releases the lock when the instance's last process exits,
+/// for whatever reason. An instance that cannot get the lock is therefore a second owner, however brief the overlap.
+/// </remarks>
 internal sealed class FencedCluster : IAsyncDisposable
 {
     /// <summary>The timeout for waits. It is long enough for hosts to boot while other tests are running.</summary>
@@ -21,7 +26,8 @@ internal sealed class FencedCluster : IAsyncDisposable
         _output = output;
         Directory.CreateDirectory(LockFileDirectory);
         Hosts = new SystemdHosts(topology.HostNames, topology.LinkCount, output);
-        FenceDevices = new FakeFenceDevices(Hosts, topology.HostNames.ToDictionary(static machine => machine, OutletsOf), "fence_apc", "apc.secret");
+        FenceDevices =
+            new FakeFenceDevices(Hosts, topology.HostNames.ToDictionary(static machine => machine, OutletsOf), "fence_apc", "apc.secret");
         topology.WriteHostFiles(Hosts);
         foreach (var machine in topology.HostNames)
         {
@@ -37,10 +43,13 @@ internal sealed class FencedCluster : IAsyncDisposable
     public const string SecondPduAddress = "10.98.9.2";
 
     /// <summary>Three nodes, of which n3 has two power supplies.</summary>
-    public static ClusterTopology ThreeNodes { get; } = new(["n1", "n2", "n3"], 1, "{ mode: majority }", ResourcesYaml) { ExtraNodeKeys = static name => FormatFenceSetting(name) };
+    public static ClusterTopology ThreeNodes { get; } =
+        new(["n1", "n2", "n3"], 1, "{ mode: majority }", ResourcesYaml) { ExtraNodeKeys = static name => FormatFenceSetting(name) };
 
     /// <summary>Two nodes without a witness.</summary>
-    public static ClusterTopology TwoNodes { get; } = new(["n1", "n2"], 1, "{ mode: two-node }", $"{ResourcesYaml}fencing: {{ delay: {FencingDelay.TotalSeconds}s }}\n", ", split: serve-both") { ExtraNodeKeys = static name => FormatFenceSetting(name, ", off_within: 3s") };
+    public static ClusterTopology TwoNodes { get; } = new(
+        ["n1", "n2"], 1, "{ mode: two-node }", $"{ResourcesYaml}fencing: {{ delay: {FencingDelay.TotalSeconds}s }}\n",
+        ", split: serve-both") { ExtraNodeKeys = static name => FormatFenceSetting(name, ", off_within: 3s") };
 
     /// <summary>The fencing delay of the two-node cluster: how long one node waits so that the other can fence first.</summary>
     public static TimeSpan FencingDelay => TimeSpan.FromSeconds(5);
@@ -67,7 +76,9 @@ internal sealed class FencedCluster : IAsyncDisposable
 
         """;
 
-    /// <summary>The init script of the disk resource. While /run/busy exists, its stop fails like the unmount of a busy file system.</summary>
+    /// <summary>
+    /// The init script of the disk resource. While /run/busy exists, its stop fails like the unmount of a busy file system.
+    /// </summary>
     private const string DiskInitScript = """
         #!/bin/sh
         case $1 in
@@ -88,7 +99,8 @@ internal sealed class FencedCluster : IAsyncDisposable
 
     /// <summary>Boots all hosts and waits until the cluster is healthy and both services are running.</summary>
     /// <param name="prepare">Writes additional files to the hosts' disks before they boot.</param>
-    public static async Task<FencedCluster> StartAsync(ClusterTopology topology, Action<string> output, Action<SystemdHosts>? prepare = null)
+    public static async Task<FencedCluster> StartAsync(
+        ClusterTopology topology, Action<string> output, Action<SystemdHosts>? prepare = null)
     {
         var cluster = new FencedCluster(topology, output);
         prepare?.Invoke(cluster.Hosts);
@@ -114,7 +126,8 @@ internal sealed class FencedCluster : IAsyncDisposable
     /// <returns>The host on which the service started, and the start time.</returns>
     public async Task<(string Machine, DateTime At)> WaitForStartAsync(string service, int after = 0)
     {
-        await Eventually.HoldsAsync($"a start of {service}", WaitTimeout, () => ReadStarts(service).Count > after, () => $"{string.Join("; ", ReadStarts(service))}\n{DescribeAllHosts()}");
+        await Eventually.HoldsAsync($"a start of {service}", WaitTimeout, () => ReadStarts(service).Count > after, () =>
+            $"{string.Join("; ", ReadStarts(service))}\n{DescribeAllHosts()}");
         return ReadStarts(service)[after];
     }
 
@@ -122,7 +135,8 @@ internal sealed class FencedCluster : IAsyncDisposable
     public int CountStarts(string service) => ReadStarts(service).Count;
 
     /// <summary>Asserts that no service ever had two instances running at once.</summary>
-    public void AssertNoSecondOwner() => Assert.DoesNotContain(AllLogLines, static line => line.EndsWith("is the second one", StringComparison.Ordinal));
+    public void AssertNoSecondOwner() =>
+        Assert.DoesNotContain(AllLogLines, static line => line.EndsWith("is the second one", StringComparison.Ordinal));
 
     /// <summary>Waits until <c>mbr status</c> on a running host shows a problem whose text contains all the given keywords.</summary>
     public async Task<ReportedProblem> WaitForProblemAsync(string machine, params string[] keywords)
@@ -145,7 +159,8 @@ internal sealed class FencedCluster : IAsyncDisposable
         StatusScreen? screen = null;
         await Eventually.HoldsAsync("a healthy cluster", WaitTimeout, async () =>
         {
-            screen = StatusScreen.Capture(Hosts, OwnerOf("db"));   // Query db's current owner, because that host is not the one that is rebooting.
+            // Query db's current owner, because that host is not the one that is rebooting.
+            screen = StatusScreen.Capture(Hosts, OwnerOf("db"));
             if (screen.State == "healthy") return true;
             await Task.Delay(PollInterval);
             return false;
@@ -161,21 +176,35 @@ internal sealed class FencedCluster : IAsyncDisposable
         Directory.Delete(_startLogDirectory, recursive: true);
     }
 
-    private string[] AllLogLines => [.. Directory.GetFiles(_startLogDirectory).SelectMany(static file => File.ReadLines(file).Select(line => $"{Path.GetFileName(file)} {line}"))];
+    private string[] AllLogLines =>
+    [
+        .. Directory.GetFiles(_startLogDirectory)
+            .SelectMany(static file => File.ReadLines(file).Select(line => $"{Path.GetFileName(file)} {line}")),
+    ];
 
-    private static Outlet[] OutletsOf(string machine) => machine == "n3" ? [new Outlet(PduAddress, 3), new Outlet(SecondPduAddress, 3)] : [new Outlet(PduAddress, int.Parse(machine[1..], null))];
+    private static Outlet[] OutletsOf(string machine) =>
+        machine == "n3"
+            ? [new Outlet(PduAddress, 3), new Outlet(SecondPduAddress, 3)]
+            : [new Outlet(PduAddress, int.Parse(machine[1..], null))];
 
     /// <summary>Returns a node's <c>fence</c> setting, in the form that the manual uses.</summary>
     private static string FormatFenceSetting(string machine, string more = "") =>
         $", fence: [[{string.Join(", ", OutletsOf(machine).Select(outlet => $"{{ agent: fence_apc, ip: {outlet.Device}, plug: {outlet.Plug}, username: ha, secret_file: apc.secret{more} }}"))}]]";
 
-    private string DescribeAllHosts() => string.Join('\n', Hosts.Names.Where(Hosts.IsPoweredOn).Select(name => $"{name}# mbr status\n{Hosts.Execute(name, "mbr status; mbr why db; mbr why disk").Output}"));
+    private string DescribeAllHosts() =>
+        string.Join(
+            '\n',
+            Hosts.Names.Where(Hosts.IsPoweredOn)
+                .Select(name => $"{name}# mbr status\n{Hosts.Execute(name, "mbr status; mbr why db; mbr why disk").Output}"));
 
     private List<(string Machine, DateTime At)> ReadStarts(string service) =>
     [
-        .. from line in File.Exists(Path.Combine(_startLogDirectory, service)) ? File.ReadAllLines(Path.Combine(_startLogDirectory, service)) : []
-           where line.EndsWith(" begins", StringComparison.Ordinal)
-           let words = line.Split(' ')
-           select (words[0], DateTime.UnixEpoch + TimeSpan.FromSeconds(double.Parse(words[1], CultureInfo.InvariantCulture))),
+        ..
+            from line in File.Exists(Path.Combine(_startLogDirectory, service))
+                ? File.ReadAllLines(Path.Combine(_startLogDirectory, service))
+                : []
+               where line.EndsWith(" begins", StringComparison.Ordinal)
+               let words = line.Split(' ')
+               select (words[0], DateTime.UnixEpoch + TimeSpan.FromSeconds(double.Parse(words[1], CultureInfo.InvariantCulture))),
     ];
 }

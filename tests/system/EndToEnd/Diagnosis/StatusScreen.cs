@@ -19,12 +19,20 @@ internal sealed record StatusScreen(string Text, string State, IReadOnlyList<Rep
         if (jsonOutput.Length == 0) return new StatusScreen(text + error, "", []);
         using var json = JsonDocument.Parse(jsonOutput);
         var problems = json.RootElement.GetProperty("problems").EnumerateArray()
-            .Select(static problem => new ReportedProblem(GetText(problem, "id"), GetText(problem, "level"), GetText(problem, "text"), GetText(problem, "command"), GetText(problem, "on")));
+            .Select(static problem =>
+                new ReportedProblem(
+                    GetText(problem, "id"), GetText(problem, "level"), GetText(problem, "text"), GetText(problem, "command"),
+                    GetText(problem, "on")));
         return new StatusScreen(text + error, GetText(json.RootElement, "state"), [.. problems]);
     }
 
-    /// <summary>Returns the first problem that contains all keywords and appears in the text output with its command, or null if there is none.</summary>
-    public ReportedProblem? FindDisplayedProblem(string[] keywords) => Problems.FirstOrDefault(problem => ContainsAll(problem, keywords) && Text.Contains(problem.Text, StringComparison.Ordinal) && Text.Contains(problem.Command, StringComparison.Ordinal));
+    /// <summary>
+    /// Returns the first problem that contains all keywords and appears in the text output with its command, or null if there is none.
+    /// </summary>
+    public ReportedProblem? FindDisplayedProblem(string[] keywords) =>
+        Problems.FirstOrDefault(problem =>
+            ContainsAll(problem, keywords) && Text.Contains(problem.Text, StringComparison.Ordinal)
+            && Text.Contains(problem.Command, StringComparison.Ordinal));
 
     /// <summary>Returns true if any problem contains all keywords, even if it appears only in the JSON output.</summary>
     public bool HasProblem(string[] keywords) => Problems.Any(problem => ContainsAll(problem, keywords));
@@ -32,7 +40,8 @@ internal sealed record StatusScreen(string Text, string State, IReadOnlyList<Rep
     /// <inheritdoc/>
     public override string ToString() => $"{Text}\n{string.Join('\n', Problems)}";
 
-    private static bool ContainsAll(ReportedProblem problem, string[] keywords) => keywords.All(keyword => problem.Text.Contains(keyword, StringComparison.OrdinalIgnoreCase));
+    private static bool ContainsAll(ReportedProblem problem, string[] keywords) =>
+        keywords.All(keyword => problem.Text.Contains(keyword, StringComparison.OrdinalIgnoreCase));
 
     private static string GetText(JsonElement element, string name) => element.GetProperty(name).GetString() ?? "";
 }

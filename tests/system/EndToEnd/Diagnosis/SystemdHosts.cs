@@ -5,8 +5,14 @@ using Xunit;
 
 namespace Membership.EndToEnd.Diagnosis;
 
-/// <summary>Simulated hosts that behave like production ones. Each boots its own systemd with the packaged units, has its own <c>/etc</c>, <c>/var</c> and <c>/run</c>, and is operated through shell commands.</summary>
-/// <remarks>The hosts are named n1, n2 and so on. Commands can also run on <see cref="ClientHostName"/>, a host outside the cluster, and on <see cref="SwitchHostName"/>.</remarks>
+/// <summary>
+/// Simulated hosts that behave like production ones. Each boots its own systemd with the packaged units, has its own <c>/etc</c>,
+/// <c>/var</c> and <c>/run</c>, and is operated through shell commands.
+/// </summary>
+/// <remarks>
+/// The hosts are named n1, n2 and so on. Commands can also run on <see cref="ClientHostName"/>, a host outside the cluster, and on
+/// <see cref="SwitchHostName"/>.
+/// </remarks>
 internal sealed class SystemdHosts : IAsyncDisposable
 {
     /// <summary>The name of the external host from which the service is used.</summary>
@@ -21,7 +27,8 @@ internal sealed class SystemdHosts : IAsyncDisposable
     private static readonly string[] Units = ["membershipd", "membership-keeper", "membership-witness"];
 
     private readonly string _rootDirectory = Directory.CreateTempSubdirectory("membership-ways.").FullName;
-    private readonly ConcurrentDictionary<string, Process> _runningHosts = [];   // A fence device may power hosts on or off while the test runs commands.
+    // A fence device may power hosts on or off while the test runs commands.
+    private readonly ConcurrentDictionary<string, Process> _runningHosts = [];
     private readonly Action<string> _output;
 
     /// <param name="names">The host names.</param>
@@ -53,15 +60,24 @@ internal sealed class SystemdHosts : IAsyncDisposable
     {
         var host = GetHostNumber(hostName);
         Network.SetAllLinksPlugged(host, plugged: true);
-        var keeper = Path.Combine(Path.GetDirectoryName(Path.GetDirectoryName(ExecutablesUnderTest.DaemonPath))!, "membership-keeper/membership-keeper");
-        var start = new ProcessStartInfo(Path.Combine(ExecutablesUnderTest.RepositoryRoot, "tests/system/EndToEnd/Diagnosis/boot.sh"), [hostName, Network.GetNamespaceName(host), GetDiskDirectory(hostName), ExecutablesUnderTest.CliPath, ExecutablesUnderTest.DaemonPath, keeper]);
+        var keeper = Path.Combine(
+            Path.GetDirectoryName(Path.GetDirectoryName(ExecutablesUnderTest.DaemonPath))!, "membership-keeper/membership-keeper");
+        var start = new ProcessStartInfo(
+            Path.Combine(ExecutablesUnderTest.RepositoryRoot, "tests/system/EndToEnd/Diagnosis/boot.sh"),
+            [
+                hostName, Network.GetNamespaceName(host), GetDiskDirectory(hostName), ExecutablesUnderTest.CliPath,
+                ExecutablesUnderTest.DaemonPath, keeper,
+            ]);
         start.Environment["DOTNET_ROOT"] = ExecutablesUnderTest.DotnetRoot;
         var boot = Process.Start(start)!;
         _runningHosts[hostName] = boot;
         await Eventually.HoldsAsync($"systemd on {hostName}", BootTimeout, () =>
         {
-            if (!_runningHosts.TryGetValue(hostName, out var now) || now != boot) return true;   // The host was powered off again during the boot.
-            return boot.HasExited ? throw new CommandFailedException($"{hostName} failed to boot: {ReadConsole(hostName)}") : File.Exists($"/proc/{boot.Id}/root/run/systemd/private");
+            // The host was powered off again during the boot.
+            if (!_runningHosts.TryGetValue(hostName, out var now) || now != boot) return true;
+            return boot.HasExited
+                ? throw new CommandFailedException($"{hostName} failed to boot: {ReadConsole(hostName)}")
+                : File.Exists($"/proc/{boot.Id}/root/run/systemd/private");
         });
     }
 
@@ -92,13 +108,21 @@ internal sealed class SystemdHosts : IAsyncDisposable
     public (int Code, string Output, string Error) Execute(string hostName, string line) => hostName switch
     {
         SwitchHostName => ExternalCommand.Execute("ip", CommandTimeout, "netns", "exec", Network.BridgeNamespace, "bash", "-c", line),
-        ClientHostName => ExternalCommand.Execute("ip", CommandTimeout, "netns", "exec", Network.GetNamespaceName(VirtualNetwork.FirstExternalHost), "bash", "-c", line),
-        _ => ExternalCommand.Execute("nsenter", CommandTimeout, "--target", $"{_runningHosts[hostName].Id}", "--mount", "--uts", "--net", "--wd=/root",
-            "env", "-i", "PATH=/usr/sbin:/usr/bin:/sbin:/bin", "HOME=/root", "LANG=C.UTF-8", $"DOTNET_ROOT={ExecutablesUnderTest.DotnetRoot}", "bash", "-c", line),
+        ClientHostName => ExternalCommand.Execute(
+            "ip", CommandTimeout, "netns", "exec", Network.GetNamespaceName(VirtualNetwork.FirstExternalHost), "bash", "-c", line),
+        _ => ExternalCommand.Execute(
+            "nsenter", CommandTimeout, "--target", $"{_runningHosts[hostName].Id}", "--mount", "--uts", "--net", "--wd=/root",
+            "env", "-i", "PATH=/usr/sbin:/usr/bin:/sbin:/bin", "HOME=/root", "LANG=C.UTF-8",
+            $"DOTNET_ROOT={ExecutablesUnderTest.DotnetRoot}", "bash", "-c", line),
     };
 
     /// <summary>Writes a file to the disk of a host that has not booted yet.</summary>
-    public void WriteFile(string hostName, string path, string text, UnixFileMode mode = UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute | UnixFileMode.GroupRead | UnixFileMode.OtherRead)
+    public void WriteFile(
+        string hostName,
+        string path,
+        string text,
+        UnixFileMode mode = UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute | UnixFileMode.GroupRead
+            | UnixFileMode.OtherRead)
     {
         var file = GetPathOnDisk(hostName, path);
         Directory.CreateDirectory(Path.GetDirectoryName(file)!);
@@ -114,7 +138,8 @@ internal sealed class SystemdHosts : IAsyncDisposable
     }
 
     /// <summary>Returns the name of the host that has the given name or IP address.</summary>
-    public string ResolveHost(string nameOrAddress) => Names.First(name => nameOrAddress == name || nameOrAddress == $"{VirtualNetwork.Address(GetHostNumber(name))}");
+    public string ResolveHost(string nameOrAddress) =>
+        Names.First(name => nameOrAddress == name || nameOrAddress == $"{VirtualNetwork.Address(GetHostNumber(name))}");
 
     private int GetHostNumber(string hostName) => Names.ToList().IndexOf(hostName) + 1;
 
@@ -135,31 +160,48 @@ internal sealed class SystemdHosts : IAsyncDisposable
         UnexpectedErrorCollector.ThrowIfAnyIn(log);
     }
 
-    /// <summary>Removes a host's virtual IPs, as a real reboot would. They stay in the namespace unless the keeper noticed the lost carrier before it was killed.</summary>
+    /// <summary>
+    /// Removes a host's virtual IPs, as a real reboot would. They stay in the namespace unless the keeper noticed the lost carrier before
+    /// it was killed.
+    /// </summary>
     private void RemoveVirtualIps(int host)
     {
         for (var link = 0; link < Network.LinkCount; link++)
         {
             var interfaceName = $"l{link}";
-            var added = ExternalCommand.Run("ip", "-n", Network.GetNamespaceName(host), "-o", "-4", "address", "show", "dev", interfaceName).Split('\n', StringSplitOptions.RemoveEmptyEntries)
-                .Select(static line => line.Split(' ', StringSplitOptions.RemoveEmptyEntries)[3]).Where(address => !address.StartsWith($"{VirtualNetwork.Address(host, link)}/", StringComparison.Ordinal));
-            foreach (var address in added) ExternalCommand.Run("ip", "-n", Network.GetNamespaceName(host), "address", "delete", address, "dev", interfaceName);
+            var added = ExternalCommand.Run("ip", "-n", Network.GetNamespaceName(host), "-o", "-4", "address", "show", "dev", interfaceName)
+                .Split('\n', StringSplitOptions.RemoveEmptyEntries)
+                .Select(static line => line.Split(' ', StringSplitOptions.RemoveEmptyEntries)[3])
+                .Where(address => !address.StartsWith($"{VirtualNetwork.Address(host, link)}/", StringComparison.Ordinal));
+            foreach (var address in added)
+                ExternalCommand.Run("ip", "-n", Network.GetNamespaceName(host), "address", "delete", address, "dev", interfaceName);
         }
     }
 
-    /// <summary>Removes a host's cgroups, which the kernel allows only after their last process has exited. A host that lost power right after power-on has none yet.</summary>
+    /// <summary>
+    /// Removes a host's cgroups, which the kernel allows only after their last process has exited. A host that lost power right after
+    /// power-on has none yet.
+    /// </summary>
     private static bool RemoveCgroups(string hostName) =>
-        ExternalCommand.Execute("unshare", "--mount", "sh", "-ec", $"mount -t cgroup2 cgroup2 /sys/fs/cgroup; [ ! -e /sys/fs/cgroup/{hostName} ] || find /sys/fs/cgroup/{hostName} -depth -type d -exec rmdir {{}} +").Code == 0;
+        ExternalCommand.Execute(
+            "unshare", "--mount", "sh", "-ec",
+            $"mount -t cgroup2 cgroup2 /sys/fs/cgroup; [ ! -e /sys/fs/cgroup/{hostName} ] || find /sys/fs/cgroup/{hostName} -depth -type d -exec rmdir {{}} +").Code == 0;
 
     private string GetDiskDirectory(string hostName) => Path.Combine(_rootDirectory, hostName);
 
     private string GetPathOnDisk(string hostName, string path) => Path.Combine(GetDiskDirectory(hostName), "changes", path.TrimStart('/'));
 
     /// <summary>Returns the console output of a host's units.</summary>
-    private string ReadConsole(string hostName) => File.Exists(GetPathOnDisk(hostName, "/var/console")) ? File.ReadAllText(GetPathOnDisk(hostName, "/var/console")) : "";
+    private string ReadConsole(string hostName) =>
+        File.Exists(GetPathOnDisk(hostName, "/var/console")) ? File.ReadAllText(GetPathOnDisk(hostName, "/var/console")) : "";
 
-    /// <summary>Returns a packaged unit file, adapted to a systemd user instance, which has a different boot target and no journal.</summary>
-    private static string ReadUnitFile(string name) => File.ReadAllText(Path.Combine(ExecutablesUnderTest.RepositoryRoot, $"packaging/systemd/{name}.service"))
-        .Replace("multi-user.target", "default.target", StringComparison.Ordinal)
-        .Replace("[Service]\n", "[Service]\nStandardOutput=append:/var/console\nStandardError=append:/var/console\n", StringComparison.Ordinal);
+    /// <summary>
+    /// Returns a packaged unit file, adapted to a systemd user instance, which has a different boot target and no journal.
+    /// </summary>
+    private static string ReadUnitFile(string name) =>
+        File.ReadAllText(Path.Combine(ExecutablesUnderTest.RepositoryRoot, $"packaging/systemd/{name}.service"))
+            .Replace("multi-user.target", "default.target", StringComparison.Ordinal)
+            .Replace(
+                "[Service]\n", "[Service]\nStandardOutput=append:/var/console\nStandardError=append:/var/console\n",
+                StringComparison.Ordinal);
 }

@@ -8,13 +8,17 @@ namespace Membership.Fuzz.Engine;
 /// <param name="Kind">The kind of failure: crash, allocation or hang.</param>
 /// <param name="Text">A description of the failure.</param>
 /// <param name="Input">The failing input. It is minimized if the target is stateless.</param>
-/// <param name="Block">The block of executions in which the failure occurred. A stateful target needs the whole block to reproduce it.</param>
+/// <param name="Block">
+/// The block of executions in which the failure occurred. A stateful target needs the whole block to reproduce it.
+/// </param>
 internal sealed record FuzzFailure(string Target, string Kind, string Text, byte[] Input, long Block);
 
 /// <summary>The result of a fuzzing campaign against one target.</summary>
 internal sealed class FuzzTargetResult(FuzzTarget target)
 {
-    /// <summary>The minimum number of times that each expected outcome must be reached. Below that, the campaign is void (inconclusive).</summary>
+    /// <summary>
+    /// The minimum number of times that each expected outcome must be reached. Below that, the campaign is void (inconclusive).
+    /// </summary>
     public const int MinHitsPerOutcome = 100;
 
     public string Name { get; } = target.Name;
@@ -48,14 +52,22 @@ internal sealed class FuzzTargetResult(FuzzTarget target)
     public bool HasPassed => Failures.Count == 0 && !IsInconclusive;
 }
 
-/// <summary>Fuzzes one target on several threads, in blocks of executions. A block is determined entirely by the seed and the block number.</summary>
+/// <summary>
+/// Fuzzes one target on several threads, in blocks of executions. A block is determined entirely by the seed and the block number.
+/// </summary>
 /// <param name="createTarget">Creates an instance of the target. Each thread gets its own.</param>
 /// <param name="seed">The random seed from which all inputs are generated.</param>
 /// <param name="jobs">The number of threads.</param>
 /// <param name="storedInputs">Corpus inputs to use in addition to the target's own seed inputs.</param>
 /// <param name="hangLimit">An execution that takes longer than this counts as a hang. Null selects <see cref="HangLimitDefault"/>.</param>
 /// <param name="clock">Measures the duration of an execution. Null selects the system clock.</param>
-internal sealed class FuzzCampaign(Func<FuzzTarget> createTarget, ulong seed, int jobs, IReadOnlyList<SeedInput> storedInputs, TimeSpan? hangLimit = null, TimeProvider? clock = null)
+internal sealed class FuzzCampaign(
+    Func<FuzzTarget> createTarget,
+    ulong seed,
+    int jobs,
+    IReadOnlyList<SeedInput> storedInputs,
+    TimeSpan? hangLimit = null,
+    TimeProvider? clock = null)
 {
     /// <summary>The number of executions in a block. A stateful target is reset at the start of each block.</summary>
     public const int ExecutionsPerBlock = 2048;
@@ -90,7 +102,8 @@ internal sealed class FuzzCampaign(Func<FuzzTarget> createTarget, ulong seed, in
         {
             while (!worker.Join(HangCheckInterval))
             {
-                if (workers.Select(each => each.HungExecution).FirstOrDefault(hanging => hanging is not null) is { } hanging) return ReportHang(result, hanging.Number, hanging.Input);
+                if (workers.Select(each => each.HungExecution).FirstOrDefault(hanging => hanging is not null) is { } hanging)
+                    return ReportHang(result, hanging.Number, hanging.Input);
             }
         }
 
@@ -110,7 +123,9 @@ internal sealed class FuzzCampaign(Func<FuzzTarget> createTarget, ulong seed, in
     // The hung thread cannot be stopped. It is left running, because the process exits soon.
     private FuzzTargetResult ReportHang(FuzzTargetResult result, long number, byte[] input)
     {
-        result.Failures.Add(new FuzzFailure(result.Name, "hang", string.Create(CultureInfo.InvariantCulture, $"did not finish within {_hangLimit.TotalSeconds} s"), input, number / ExecutionsPerBlock));
+        result.Failures.Add(new FuzzFailure(
+            result.Name, "hang", string.Create(CultureInfo.InvariantCulture, $"did not finish within {_hangLimit.TotalSeconds} s"), input,
+            number / ExecutionsPerBlock));
         return result;
     }
 
@@ -130,7 +145,9 @@ internal sealed class FuzzCampaign(Func<FuzzTarget> createTarget, ulong seed, in
     {
         lock (_gate)
         {
-            if (result.Failures.Count < FailuresMax && !result.Failures.Exists(known => known.Kind == failure.Kind && known.Text == failure.Text)) result.Failures.Add(failure);
+            if (result.Failures.Count < FailuresMax
+                && !result.Failures.Exists(known => known.Kind == failure.Kind && known.Text == failure.Text))
+                result.Failures.Add(failure);
             _isStopRequested |= result.Failures.Count >= FailuresMax;
         }
     }
@@ -159,16 +176,21 @@ internal sealed class FuzzCampaign(Func<FuzzTarget> createTarget, ulong seed, in
             foreach (var bytes in corpus) _runner.WarmUp(bytes);
         }
 
-        /// <summary>The number and input of the current execution if it has exceeded the hang limit, otherwise null. May be read from any thread.</summary>
+        /// <summary>
+        /// The number and input of the current execution if it has exceeded the hang limit, otherwise null. May be read from any thread.
+        /// </summary>
         public (long Number, byte[] Input)? HungExecution
         {
             get
             {
-                if (Volatile.Read(ref _startedAt) is not (var at and not 0) || _campaign._clock.GetElapsedTime(at) <= _campaign._hangLimit) return null;
+                if (Volatile.Read(ref _startedAt) is not (var at and not 0) || _campaign._clock.GetElapsedTime(at) <= _campaign._hangLimit)
+                    return null;
 
-                // A hung execution does not modify its input, so the mutator's buffer still holds it, including any repairs based on the target's state.
+                // A hung execution does not modify its input, so the mutator's buffer still holds it, including any repairs based on the
+                // target's state.
                 (long Number, byte[] Input) hanging = (Volatile.Read(ref _currentExecutionNumber), _mutator.Current.ToArray());
-                return Volatile.Read(ref _startedAt) == at ? hanging : null;   // a changed start time means that the execution has just finished
+                // A changed start time means that the execution has just finished.
+                return Volatile.Read(ref _startedAt) == at ? hanging : null;
             }
         }
 

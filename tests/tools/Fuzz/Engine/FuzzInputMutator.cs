@@ -2,15 +2,20 @@ using System.Buffers.Binary;
 
 namespace Membership.Fuzz.Engine;
 
-/// <summary>Mutates inputs in ways that tend to break parsers. It changes bits, bytes, machine words, lengths and counts; inserts boundary values and dictionary tokens; and moves, truncates and splices ranges.</summary>
+/// <summary>
+/// Mutates inputs in ways that tend to break parsers. It changes bits, bytes, machine words, lengths and counts; inserts boundary values
+/// and dictionary tokens; and moves, truncates and splices ranges.
+/// </summary>
 internal sealed class FuzzInputMutator(IReadOnlyList<byte[]> corpus, IReadOnlyList<byte[]> dictionary, int lengthMax, bool isText)
 {
     private const int MaxMutationsPerInput = 6;
 
     private static readonly ulong[] BoundaryValues =
     [
-        0, 1, 2, 3, 4, 7, 8, 15, 16, 31, 32, 63, 64, 65, 100, 127, 128, 129, 255, 256, 257, 511, 512, 1000, 1023, 1024, 4095, 4096, 32767, 32768, 65535, 65536,
-        (1 << 20) - 1, 1 << 20, 1 << 24, int.MaxValue - 1, int.MaxValue, 1UL << 31, uint.MaxValue - 1, uint.MaxValue, 1UL << 32, 1UL << 56, ulong.MaxValue / 4,
+        0, 1, 2, 3, 4, 7, 8, 15, 16, 31, 32, 63, 64, 65, 100, 127, 128, 129, 255, 256, 257, 511, 512, 1000, 1023, 1024, 4095, 4096, 32767,
+        32768, 65535, 65536,
+        (1 << 20) - 1, 1 << 20, 1 << 24, int.MaxValue - 1, int.MaxValue, 1UL << 31, uint.MaxValue - 1, uint.MaxValue, 1UL << 32, 1UL << 56,
+        ulong.MaxValue / 4,
         long.MaxValue, 1UL << 63, ulong.MaxValue - 1, ulong.MaxValue,
     ];
 
@@ -27,7 +32,8 @@ internal sealed class FuzzInputMutator(IReadOnlyList<byte[]> corpus, IReadOnlyLi
     {
         Load(random.Pick(corpus));
         if (random.OneIn(12)) return _buffer.AsSpan(0, _length);
-        for (var steps = 1 + Math.Min(random.Next(MaxMutationsPerInput), random.Next(MaxMutationsPerInput)); steps > 0; steps--) MutateOnce(ref random);
+        for (var steps = 1 + Math.Min(random.Next(MaxMutationsPerInput), random.Next(MaxMutationsPerInput)); steps > 0; steps--)
+            MutateOnce(ref random);
         return _buffer.AsSpan(0, _length);
     }
 
@@ -130,7 +136,9 @@ internal sealed class FuzzInputMutator(IReadOnlyList<byte[]> corpus, IReadOnlyLi
         else word.AsSpan(0, Math.Min(word.Length, _length - at)).CopyTo(_buffer.AsSpan(at));
     }
 
-    /// <summary>Finds a number that looks like a length or count field, and either corrupts it or truncates the data that it describes.</summary>
+    /// <summary>
+    /// Finds a number that looks like a length or count field, and either corrupts it or truncates the data that it describes.
+    /// </summary>
     private void CorruptLengthField(ref FuzzRandom random)
     {
         if (_length < 2) return;

@@ -2,7 +2,10 @@ using Membership.Virtual;
 
 namespace Membership.Fuzz.Engine;
 
-/// <summary>The random number generator of one fuzz execution. It depends only on the seed and the execution number, so any execution can be repeated on its own.</summary>
+/// <summary>
+/// The random number generator of one fuzz execution. It depends only on the seed and the execution number, so any execution can be
+/// repeated on its own.
+/// </summary>
 internal struct FuzzRandom(ulong seed, ulong number)
 {
     private Xoshiro256 _stream = new(seed, number);

@@ -8,7 +8,9 @@ internal sealed class InputRunner(FuzzTarget target)
     /// <summary>The largest allocation by a single execution, in bytes.</summary>
     public long PeakAllocatedBytes { get; private set; }
 
-    /// <summary>Runs an input to trigger one-time initialization. Failures are ignored here, because they recur when the input is run again.</summary>
+    /// <summary>
+    /// Runs an input to trigger one-time initialization. Failures are ignored here, because they recur when the input is run again.
+    /// </summary>
     public void WarmUp(byte[] input)
     {
         target.Reset();
@@ -28,7 +30,8 @@ internal sealed class InputRunner(FuzzTarget target)
             var allocated = MeasureAllocation(input, out outcome);
             if (allocated <= target.GetAllocationLimit(input.Length) || target.IsStateful) return CheckAllocation(allocated, input);
 
-            // The first run of a code path loads types and strings. Only memory that is allocated again on a rerun is attributed to the parser.
+            // The first run of a code path loads types and strings. Only memory that is allocated again on a rerun is attributed to the
+            // parser.
             allocated = Math.Min(MeasureAllocation(input, out outcome), MeasureAllocation(input, out outcome));
             return CheckAllocation(allocated, input);
         }

@@ -13,7 +13,10 @@ namespace Membership.Fuzz.Targets;
 /// <summary>Classifies the error messages of parsers that report a rejection as text.</summary>
 internal static class ErrorMessageClassifier
 {
-    /// <summary>Returns the index of the first known fragment that an error message contains. An unknown message fails the execution, so each new message must be added to the target's list.</summary>
+    /// <summary>
+    /// Returns the index of the first known fragment that an error message contains. An unknown message fails the execution, so each new
+    /// message must be added to the target's list.
+    /// </summary>
     public static int FindFragmentIndex(string[] knownFragments, string message)
     {
         var index = Array.FindIndex(knownFragments, fragment => message.Contains(fragment, StringComparison.Ordinal));
@@ -25,12 +28,18 @@ internal static class ErrorMessageClassifier
 internal sealed class WitnessHelloTarget : FuzzTarget
 {
     private static readonly string[] ErrorFragments =
-        ["the cluster name is", "the node name is", "is not between 1 and 65535", "the digest is", "unknown algorithm ", "unknown tie-breaker ", "the tie-breaker's node list", "the lease of", "the settling time of"];
+        [
+            "the cluster name is", "the node name is", "is not between 1 and 65535", "the digest is", "unknown algorithm ",
+            "unknown tie-breaker ", "the tie-breaker's node list", "the lease of", "the settling time of",
+        ];
 
     public override string Name => "witness/hello";
 
     public override IReadOnlyList<string> ExpectedOutcomes { get; } =
-        ["taken", "no message", "cluster", "node name", "node", "digest", "method", "tie-breaker", "tie-breaker's nodes", "lease", "settling time"];
+        [
+            "taken", "no message", "cluster", "node name", "node", "digest", "method", "tie-breaker", "tie-breaker's nodes", "lease",
+            "settling time",
+        ];
 
     // Allows for Google.Protobuf's reader and for the error message.
     public override long GetAllocationLimit(int length) => (200L * length) + (16 * 1024);
@@ -88,13 +97,19 @@ internal sealed class WitnessHelloTarget : FuzzTarget
 /// <summary>Fuzzes the report in which a node describes its view to a witness.</summary>
 internal sealed class WitnessReportTarget : FuzzTarget
 {
-    private static readonly string[] ErrorFragments = ["the report number is 0", "has no valid ring id", "unknown heuristics", "the member count", "not valid node ids in ascending order", "does not contain the reporting node", "representative"];
+    private static readonly string[] ErrorFragments =
+    [
+        "the report number is 0", "has no valid ring id", "unknown heuristics", "the member count", "not valid node ids in ascending order",
+        "does not contain the reporting node", "representative",
+    ];
 
-    private readonly WitnessSessionHello _senderHello = WitnessCodec.FromProto(WitnessHelloTarget.CreateValidHello(), out _)!; // not null: this hello is valid
+    // Not null: this hello is valid.
+    private readonly WitnessSessionHello _senderHello = WitnessCodec.FromProto(WitnessHelloTarget.CreateValidHello(), out _)!;
 
     public override string Name => "witness/report";
 
-    public override IReadOnlyList<string> ExpectedOutcomes { get; } = ["taken", "no message", "number", "ring", "heuristics", "number of members", "members", "without itself", "representative"];
+    public override IReadOnlyList<string> ExpectedOutcomes { get; } =
+        ["taken", "no message", "number", "ring", "heuristics", "number of members", "members", "without itself", "representative"];
 
     public override long GetAllocationLimit(int length) => (200L * length) + (16 * 1024);
 
@@ -125,7 +140,14 @@ internal sealed class WitnessReportTarget : FuzzTarget
 
     private static SeedInput CreateSeed(string name, Action<WitnessReport> change)
     {
-        var report = new WitnessReport { Number = 1, Ring = new WitnessRing { Representative = 1, Sequence = 4, Incarnation = 11 }, Heuristics = Heuristics.None, TotalVotes = 3, PrimaryEpoch = 2 };
+        var report = new WitnessReport
+        {
+            Number = 1,
+            Ring = new WitnessRing { Representative = 1, Sequence = 4, Incarnation = 11 },
+            Heuristics = Heuristics.None,
+            TotalVotes = 3,
+            PrimaryEpoch = 2,
+        };
         report.Members.Add(new WitnessMember { Node = 1, Boot = 11, Votes = 1 });
         report.Members.Add(new WitnessMember { Node = 2, Boot = 22, Votes = 1 });
         change(report);
@@ -133,14 +155,19 @@ internal sealed class WitnessReportTarget : FuzzTarget
     }
 }
 
-/// <summary>Fuzzes the entries of <c>api.roles</c> and the resolution of callers' roles. Each input line is an entry, and the first lines also serve as the names in a client certificate.</summary>
+/// <summary>
+/// Fuzzes the entries of <c>api.roles</c> and the resolution of callers' roles. Each input line is an entry, and the first lines also serve
+/// as the names in a client certificate.
+/// </summary>
 internal sealed class RoleTarget : FuzzTarget
 {
-    private static readonly LocalAccounts Accounts = new(["root:x:0:0:root:/:/bin/sh", "alice:x:1000:1000::/:/bin/sh"], ["root:x:0:", "ops:x:50:alice"]);
+    private static readonly LocalAccounts Accounts =
+        new(["root:x:0:0:root:/:/bin/sh", "alice:x:1000:1000::/:/bin/sh"], ["root:x:0:", "ops:x:50:alice"]);
 
     public override string Name => "access/roles";
 
-    public override IReadOnlyList<string> ExpectedOutcomes { get; } = ["no entry", "nobody", "a certificate has a role", "a process has a role"];
+    public override IReadOnlyList<string> ExpectedOutcomes { get; } =
+        ["no entry", "nobody", "a certificate has a role", "a process has a role"];
 
     public override bool IsText => true;
 
@@ -149,7 +176,11 @@ internal sealed class RoleTarget : FuzzTarget
     // Allows for a string per line and name, an object per entry and a message per access decision.
     public override long GetAllocationLimit(int length) => (40L * length) + (32 * 1024);
 
-    public override IReadOnlyList<byte[]> DictionaryTokens { get; } = [.. new[] { "user:", "group:", "cert:", "others", "*", "alice", "ops", "1000", "50", "\n", "spiffe://web/a", ":" }.Select(Encoding.ASCII.GetBytes)];
+    public override IReadOnlyList<byte[]> DictionaryTokens { get; } =
+    [
+        .. new[] { "user:", "group:", "cert:", "others", "*", "alice", "ops", "1000", "50", "\n", "spiffe://web/a", ":" }
+            .Select(Encoding.ASCII.GetBytes),
+    ];
 
     public override IEnumerable<SeedInput> CreateSeedInputs()
     {
@@ -164,13 +195,20 @@ internal sealed class RoleTarget : FuzzTarget
     public override int Run(ReadOnlySpan<byte> input)
     {
         string[] lines = Encoding.UTF8.GetString(input).Split('\n');
-        List<RoleGrant> grants = [.. lines.Select((line, i) => RoleGrant.Parse(RoleText.Grantable[i % RoleText.Grantable.Count], line, $"api.roles[{i}]")).OfType<RoleGrant>()];
+        List<RoleGrant> grants =
+        [
+            .. lines.Select((line, i) => RoleGrant.Parse(RoleText.Grantable[i % RoleText.Grantable.Count], line, $"api.roles[{i}]"))
+                .OfType<RoleGrant>(),
+        ];
         if (grants.Count == 0) return 0;
         var assignments = new RoleAssignments(grants, Accounts, 990);
-        if (assignments.ResolveRole(new ApiCaller.Anonymous()).Role != Role.Unspecified) throw new PropertyViolationException("an anonymous caller was granted a role");
+        if (assignments.ResolveRole(new ApiCaller.Anonymous()).Role != Role.Unspecified)
+            throw new PropertyViolationException("an anonymous caller was granted a role");
         var process = assignments.ResolveRole(new ApiCaller.Process(new UnixPeer(1, 1000, 1000), [50]));
         var certificate = assignments.ResolveRole(new ApiCaller.Certificate([.. lines.Take(3), "spiffe://web/a"]));
-        if (process.Role != Role.Unspecified && !grants.Exists(grant => grant.Role == process.Role && grant.Kind != GranteeKind.Certificate)) throw new PropertyViolationException("a process was given a role that no entry grants");
+        if (process.Role != Role.Unspecified
+            && !grants.Exists(grant => grant.Role == process.Role && grant.Kind != GranteeKind.Certificate))
+            throw new PropertyViolationException("a process was given a role that no entry grants");
         return process.Role != Role.Unspecified ? 3 : certificate.Role != Role.Unspecified ? 2 : 1;
     }
 }

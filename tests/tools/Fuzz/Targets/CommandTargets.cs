@@ -13,12 +13,15 @@ using Membership.Text;
 
 namespace Membership.Fuzz.Targets;
 
-/// <summary>Fuzzes configuration values with units. The first byte selects the parser: duration, size, address with port, or address.</summary>
+/// <summary>
+/// Fuzzes configuration values with units. The first byte selects the parser: duration, size, address with port, or address.
+/// </summary>
 internal sealed class ValueWithUnitTarget : FuzzTarget
 {
     public override string Name => "configuration/units";
 
-    public override IReadOnlyList<string> ExpectedOutcomes { get; } = ["duration", "no duration", "size", "no size", "address and port", "no address and port", "address", "no address"];
+    public override IReadOnlyList<string> ExpectedOutcomes { get; } =
+        ["duration", "no duration", "size", "no size", "address and port", "no address and port", "address", "no address"];
 
     public override bool IsText => true;
 
@@ -27,13 +30,22 @@ internal sealed class ValueWithUnitTarget : FuzzTarget
     // Each character takes two bytes in a string, and each address is an object.
     public override long GetAllocationLimit(int length) => (64L * length) + 4096;
 
-    public override IReadOnlyList<byte[]> DictionaryTokens { get; } = [.. new[] { "us", "ms", "s", "m", "h", "B", "KiB", "MiB", "GiB", ".", "0", "9223372036854775807", "79228162514264337593543950335", "[", "]", ":", "%eth0", "::", "fd00::1" }.Select(Encoding.ASCII.GetBytes)];
+    public override IReadOnlyList<byte[]> DictionaryTokens { get; } =
+    [
+        .. new[]
+        {
+            "us", "ms", "s", "m", "h", "B", "KiB", "MiB", "GiB", ".", "0", "9223372036854775807", "79228162514264337593543950335", "[", "]",
+            ":", "%eth0", "::", "fd00::1",
+        }
+            .Select(Encoding.ASCII.GetBytes),
+    ];
 
     public override IEnumerable<SeedInput> CreateSeedInputs()
     {
         foreach (var (name, text) in new[]
         {
-            ("duration", "0250ms"), ("duration-fraction", "01.5s"), ("no-duration", "0fast"), ("size", "164KiB"), ("no-size", "164kb"), ("end-point", "210.0.0.1:5405"), ("end-point-6", "2[fd00::1]:5405"),
+            ("duration", "0250ms"), ("duration-fraction", "01.5s"), ("no-duration", "0fast"), ("size", "164KiB"), ("no-size", "164kb"),
+            ("end-point", "210.0.0.1:5405"), ("end-point-6", "2[fd00::1]:5405"),
             ("no-end-point", "2localhost:80"), ("address", "310.0.0.1"), ("address-6", "3fe80::1%eth0"), ("no-address", "310.1"),
         }) yield return YamlFuzzing.TextSeed(name, text);
     }
@@ -46,10 +58,14 @@ internal sealed class ValueWithUnitTarget : FuzzTarget
         {
             case 0:
                 if (!Units.TryParseDuration(text, out var duration)) return 1;
-                return Units.TryParseDuration(Units.Format(duration), out var again) && again == duration ? 0 : throw new PropertyViolationException("a duration does not round-trip");
+                return Units.TryParseDuration(Units.Format(duration), out var again) && again == duration
+                    ? 0
+                    : throw new PropertyViolationException("a duration does not round-trip");
             case 1:
                 if (!Units.TryParseSize(text, out var size)) return 3;
-                return Units.TryParseSize(Units.Format(size), out var same) && same == size ? 2 : throw new PropertyViolationException("a size does not round-trip");
+                return Units.TryParseSize(Units.Format(size), out var same) && same == size
+                    ? 2
+                    : throw new PropertyViolationException("a size does not round-trip");
             case 2: return NodeAddress.TryParseEndPoint(text, out _) ? 4 : 5;
             default: return ImportedAddressParser.Parse(text) is null ? 7 : 6;
         }
@@ -61,7 +77,8 @@ internal sealed class CliOptionValuesTarget : FuzzTarget
 {
     public override string Name => "cli/values";
 
-    public override IReadOnlyList<string> ExpectedOutcomes { get; } = ["duration", "no duration", "size", "no size, or out of range", "nodes", "no nodes"];
+    public override IReadOnlyList<string> ExpectedOutcomes { get; } =
+        ["duration", "no duration", "size", "no size, or out of range", "nodes", "no nodes"];
 
     public override bool IsText => true;
 
@@ -72,13 +89,18 @@ internal sealed class CliOptionValuesTarget : FuzzTarget
 
     public override int MinExecutionsPerSecond => 5_000;
 
-    public override IReadOnlyList<byte[]> DictionaryTokens { get; } = [.. new[] { "us", "ms", "s", "m", "h", "kB", "KiB", "MiB", "MB", "n1=10.0.0.1:5405", ",", "+", "=", "[fd00::1]:1" }.Select(Encoding.ASCII.GetBytes)];
+    public override IReadOnlyList<byte[]> DictionaryTokens { get; } =
+    [
+        .. new[] { "us", "ms", "s", "m", "h", "kB", "KiB", "MiB", "MB", "n1=10.0.0.1:5405", ",", "+", "=", "[fd00::1]:1" }
+            .Select(Encoding.ASCII.GetBytes),
+    ];
 
     public override IEnumerable<SeedInput> CreateSeedInputs()
     {
         foreach (var (name, text) in new[]
         {
-            ("duration", "0500ms"), ("duration-plain", "03"), ("no-duration", "0soon"), ("size", "116KiB"), ("too-large", "1999MiB"), ("no-size", "1big"), ("nodes", "2n1=10.0.0.1:5405,n2=10.0.0.2:5405"),
+            ("duration", "0500ms"), ("duration-plain", "03"), ("no-duration", "0soon"), ("size", "116KiB"), ("too-large", "1999MiB"),
+            ("no-size", "1big"), ("nodes", "2n1=10.0.0.1:5405,n2=10.0.0.2:5405"),
             ("two-links", "2n1=10.0.0.1+10.1.0.1,n2=10.0.0.2+10.1.0.2"), ("no-nodes", "2n1"), ("twice", "2n1=10.0.0.1,n1=10.0.0.2"),
         }) yield return YamlFuzzing.TextSeed(name, text);
     }
@@ -99,7 +121,9 @@ internal sealed class CliOptionValuesTarget : FuzzTarget
                     var size = OptionValues.ParseSize("--size", text, 0, 1 << 20);
                     return size is >= 0 and <= 1 << 20 ? 2 : throw new PropertyViolationException("a size outside its limits was accepted");
                 default:
-                    return ConfigInitCommand.ParseNodeList(text).Count > 0 ? 4 : throw new PropertyViolationException("an empty node list was accepted");
+                    return ConfigInitCommand.ParseNodeList(text).Count > 0
+                        ? 4
+                        : throw new PropertyViolationException("an empty node list was accepted");
             }
         }
         catch (CliException)
@@ -129,7 +153,8 @@ internal sealed class DaemonArgumentsTarget : FuzzTarget
 
     public override IReadOnlyList<byte[]> DictionaryTokens { get; } = [.. new[]
     {
-        "--config", "--node", "--state-dir", "--socket", "--page", "--log-format", "--log-level", "--accept-new-identity", "--allow-fault-injection", "--witness", "--check-config", "--effective", "--json", "--version", "--help",
+        "--config", "--node", "--state-dir", "--socket", "--page", "--log-format", "--log-level", "--accept-new-identity",
+        "--allow-fault-injection", "--witness", "--check-config", "--effective", "--json", "--version", "--help",
         "=", "\n", "text", "json", "systemd", "debug", "127.0.0.1:7800", "--",
     }.Select(Encoding.ASCII.GetBytes)];
 
@@ -152,7 +177,9 @@ internal sealed class DaemonArgumentsTarget : FuzzTarget
         }
         catch (DaemonStartException usage)
         {
-            return usage.ExitCode == Daemon.Infrastructure.ExitCode.Usage ? 1 : throw new PropertyViolationException($"exit code {usage.ExitCode}");
+            return usage.ExitCode == Daemon.Infrastructure.ExitCode.Usage
+                ? 1
+                : throw new PropertyViolationException($"exit code {usage.ExitCode}");
         }
     }
 }
@@ -162,7 +189,8 @@ internal sealed class CliArgumentsTarget : FuzzTarget
 {
     private static readonly ParserConfiguration Parser = new() { ResponseFileTokenReplacer = null };
 
-    private readonly RootCommand _root = Mbr.BuildCommandTree(new CliHost(Stream.Null, Stream.Null, Stream.Null) { Connector = new ThrowingConnector() });
+    private readonly RootCommand _root = Mbr.BuildCommandTree(
+        new CliHost(Stream.Null, Stream.Null, Stream.Null) { Connector = new ThrowingConnector() });
 
     public override string Name => "cli/arguments";
 
@@ -181,7 +209,8 @@ internal sealed class CliArgumentsTarget : FuzzTarget
 
     public override IReadOnlyList<byte[]> DictionaryTokens { get; } = [.. new[]
     {
-        "status", "node", "list", "stop", "link", "matrix", "quorum", "set-votes", "group", "send", "ring", "tail", "bench", "key", "generate", "config", "init", "import", "--json", "--socket", "--timeout", "--size", "--nodes", "=", "\n", "--", "[", "@file",
+        "status", "node", "list", "stop", "link", "matrix", "quorum", "set-votes", "group", "send", "ring", "tail", "bench", "key",
+        "generate", "config", "init", "import", "--json", "--socket", "--timeout", "--size", "--nodes", "=", "\n", "--", "[", "@file",
     }.Select(Encoding.ASCII.GetBytes)];
 
     public override IEnumerable<SeedInput> CreateSeedInputs()
@@ -201,9 +230,11 @@ internal sealed class CliArgumentsTarget : FuzzTarget
 
     private sealed class ThrowingConnector : IDaemonConnector
     {
-        public Task<MembershipClient> ConnectAsync(MembershipClientOptions options, CancellationToken cancellationToken) => throw new PropertyViolationException("parsing the command line must not connect to a daemon");
+        public Task<MembershipClient> ConnectAsync(MembershipClientOptions options, CancellationToken cancellationToken) =>
+            throw new PropertyViolationException("parsing the command line must not connect to a daemon");
 
-        public int? GetListenerProcessId(string socket) => throw new PropertyViolationException("parsing the command line must not connect to a daemon");
+        public int? GetListenerProcessId(string socket) =>
+            throw new PropertyViolationException("parsing the command line must not connect to a daemon");
     }
 }
 
@@ -218,14 +249,19 @@ internal sealed class EndpointTarget : FuzzTarget
 
     public override int MaxInputBytes => 200;
 
-    // An invalid UTF-8 byte becomes one replacement character, which Uri escapes as nine (%EF%BF%BD). Those 18 bytes are held in the text, in its parts and in intermediate builders.
+    // An invalid UTF-8 byte becomes one replacement character, which Uri escapes as nine (%EF%BF%BD). Those 18 bytes are held in the text,
+    // in its parts and in intermediate builders.
     public override long GetAllocationLimit(int length) => (256L * length) + 4096;
 
     public override int MinExecutionsPerSecond => 10_000;
 
     public override int CampaignWeight => 3;
 
-    public override IReadOnlyList<byte[]> DictionaryTokens { get; } = [.. new[] { "unix://", "/run/", "https://", "http://", ":", "[::1]", "//", "?", "#", "@", "%2f", "\\" }.Select(Encoding.ASCII.GetBytes)];
+    public override IReadOnlyList<byte[]> DictionaryTokens { get; } =
+    [
+        .. new[] { "unix://", "/run/", "https://", "http://", ":", "[::1]", "//", "?", "#", "@", "%2f", "\\" }
+            .Select(Encoding.ASCII.GetBytes),
+    ];
 
     public override IEnumerable<SeedInput> CreateSeedInputs()
     {
@@ -238,7 +274,8 @@ internal sealed class EndpointTarget : FuzzTarget
 
     public override int Run(ReadOnlySpan<byte> input)
     {
-        if (!Endpoint.TryParse(Encoding.UTF8.GetString(input), out var endpoint, out var error)) return error.Length > 0 ? 3 : throw new PropertyViolationException("an endpoint was rejected without an error message");
+        if (!Endpoint.TryParse(Encoding.UTF8.GetString(input), out var endpoint, out var error))
+            return error.Length > 0 ? 3 : throw new PropertyViolationException("an endpoint was rejected without an error message");
         return endpoint switch { Endpoint.UnixSocket => 0, Endpoint.Tls => 1, _ => 2 };
     }
 }

@@ -12,22 +12,31 @@ internal static class YamlFuzzing
 {
     public static IReadOnlyList<string> Outcomes { get; } =
     [
-        "read", "mistakes in values", "not valid YAML", "not UTF-8", "a control character", "a tab", "empty", "a second document", "anchors, aliases, tags or too deep", "no map",
+        "read", "mistakes in values", "not valid YAML", "not UTF-8", "a control character", "a tab", "empty", "a second document",
+        "anchors, aliases, tags or too deep", "no map",
     ];
 
     public static IReadOnlyList<byte[]> DictionaryTokens { get; } = [.. new[]
     {
-        "cluster", "key_file", "timing", "link_policy", "link_priorities", "datagram_max", "ring", "quorum", "nodes", "api", "telemetry", "resources", "name", "id", "links", "votes", "mode",
-        "majority", "wait_for_all", "socket", "tcp", "tls", "roles", "page", "token", "consensus", "link_down", "listen", "ca", "certificate", "key", "clusters", "algorithm", "any", "true", "false",
-        "null", "~", "250ms", "1s", "64KiB", "0", "-1", "1e9", "99999999999999999999", "0x10", "\"\"", "[]", "{}", ": ", "- ", "\n", "\n  ", "&a ", "*a", "!!str ", "%YAML 1.2\n", "\n---\n", "|\n", ">\n", "? ",
-        "<<: ", "10.0.0.1:5405", "[fd00::1]:5405", "10.0.0.0/24:7801", "user:alice", "cert:*", "others", "type", "process", "command", "with", "after", "apart_from", "only", "/bin/a", "fence", "fencing", "watchdog", "agent", "fence_apc", "cuts", "power", "delay", "\ufeff", "\u0085", "\u2028",
+        "cluster", "key_file", "timing", "link_policy", "link_priorities", "datagram_max", "ring", "quorum", "nodes", "api", "telemetry",
+        "resources", "name", "id", "links", "votes", "mode",
+        "majority", "wait_for_all", "socket", "tcp", "tls", "roles", "page", "token", "consensus", "link_down", "listen", "ca",
+        "certificate", "key", "clusters", "algorithm", "any", "true", "false",
+        "null", "~", "250ms", "1s", "64KiB", "0", "-1", "1e9", "99999999999999999999", "0x10", "\"\"", "[]", "{}", ": ", "- ", "\n", "\n  ",
+        "&a ", "*a", "!!str ", "%YAML 1.2\n", "\n---\n", "|\n", ">\n", "? ",
+        "<<: ", "10.0.0.1:5405", "[fd00::1]:5405", "10.0.0.0/24:7801", "user:alice", "cert:*", "others", "type", "process", "command",
+        "with", "after", "apart_from", "only", "/bin/a", "fence", "fencing", "watchdog", "agent", "fence_apc", "cuts", "power", "delay",
+        "\ufeff", "\u0085", "\u2028",
     }.Select(Encoding.UTF8.GetBytes)];
 
     /// <summary>Returns the index of the outcome that corresponds to the first configuration error, or 0 if there is no error.</summary>
     public static int ClassifyErrors(IReadOnlyList<ConfigurationError> errors)
     {
         if (errors.Count == 0) return 0;
-        if (errors.Any(error => error.Text.Contains("is not allowed in a configuration", StringComparison.Ordinal) || error.Text.Contains("are nested more than", StringComparison.Ordinal))) return 8;
+        if (errors.Any(error =>
+            error.Text.Contains("is not allowed in a configuration", StringComparison.Ordinal)
+            || error.Text.Contains("are nested more than", StringComparison.Ordinal)))
+            return 8;
         var text = errors[0].Text;
         if (text.StartsWith("invalid YAML", StringComparison.Ordinal)) return 2;
         if (text.Contains("is not valid UTF-8", StringComparison.Ordinal)) return 3;
@@ -44,7 +53,8 @@ internal static class YamlFuzzing
         foreach (var error in errors)
         {
             var line = error.ToString();
-            if (line.AsSpan().ContainsAnyInRange('\0', '\u001f') && !line.Contains("\n  (umask", StringComparison.Ordinal)) throw new PropertyViolationException("an error message contains a control character that could corrupt a terminal");
+            if (line.AsSpan().ContainsAnyInRange('\0', '\u001f') && !line.Contains("\n  (umask", StringComparison.Ordinal))
+                throw new PropertyViolationException("an error message contains a control character that could corrupt a terminal");
         }
     }
 
@@ -69,7 +79,11 @@ internal abstract class YamlTarget : FuzzTarget
     {
         var isRead = TryParseConfiguration(input, out var errors);
         YamlFuzzing.CheckErrorsArePrintable(errors);
-        if (isRead != (errors.Count == 0)) throw new PropertyViolationException(isRead ? "the parser returned both a configuration and errors" : "the parser returned neither a configuration nor an error");
+        if (isRead != (errors.Count == 0))
+            throw new PropertyViolationException(
+                isRead
+                    ? "the parser returned both a configuration and errors"
+                    : "the parser returned neither a configuration nor an error");
         return YamlFuzzing.ClassifyErrors(errors);
     }
 
@@ -98,9 +112,14 @@ internal sealed class ConfigurationTarget : YamlTarget
 
             """;
         yield return YamlFuzzing.TextSeed("example", Example);
-        yield return YamlFuzzing.TextSeed("timing", Example.Replace("timing: lan", "timing: { token: 1s, consensus: 1200ms, link_down: 600ms }", StringComparison.Ordinal));
-        yield return YamlFuzzing.TextSeed("ring", Example + "ring: { post_token: 64KiB, window: 1MiB }\nlink_priorities: [2, 1]\nlink_policy: active\n");
-        yield return YamlFuzzing.TextSeed("roles", Example.Replace("page:", "roles: { read: [others], app: [\"user:1000\", \"group:ops\"] }, page:", StringComparison.Ordinal));
+        yield return YamlFuzzing.TextSeed(
+            "timing",
+            Example.Replace("timing: lan", "timing: { token: 1s, consensus: 1200ms, link_down: 600ms }", StringComparison.Ordinal));
+        yield return YamlFuzzing.TextSeed(
+            "ring", Example + "ring: { post_token: 64KiB, window: 1MiB }\nlink_priorities: [2, 1]\nlink_policy: active\n");
+        yield return YamlFuzzing.TextSeed(
+            "roles",
+            Example.Replace("page:", "roles: { read: [others], app: [\"user:1000\", \"group:ops\"] }, page:", StringComparison.Ordinal));
         yield return YamlFuzzing.TextSeed("resources", Example + """
             resources:
               - { name: web-ip, type: ip, address: 10.0.0.100/24, interface: eth0, prefer: [n1, 2], failback: after 10m }
@@ -108,8 +127,15 @@ internal sealed class ConfigurationTarget : YamlTarget
               - { name: db, type: process, command: [/bin/db], after: [web, web-ip], apart_from: web, restarts: 5, stop_timeout: 10s, exclusive: true }
 
             """);
-        yield return YamlFuzzing.TextSeed("power", Example.Replace("votes: 1", "watchdog: { device: /dev/watchdog }, fence: [[{ agent: fence_apc, plug: 3 }, { agent: fence_apc, plug: 4 }], { agent: fence_ipmilan, ip: 10.0.9.1, secret_file: s, off_within: 5s, after: off }]", StringComparison.Ordinal) + "fencing: { delay: 1m, for_locks: true }\n");
-        yield return YamlFuzzing.TextSeed("json", "{\"cluster\":\"web\",\"key_file\":\"k\",\"nodes\":[{\"name\":\"n1\",\"id\":1,\"links\":[\"[fd00::1]:5405\"]}]}");
+        yield return YamlFuzzing.TextSeed(
+            "power",
+            Example.Replace(
+                "votes: 1",
+                "watchdog: { device: /dev/watchdog }, fence: [[{ agent: fence_apc, plug: 3 }, { agent: fence_apc, plug: 4 }], { agent: fence_ipmilan, ip: 10.0.9.1, secret_file: s, off_within: 5s, after: off }]",
+                StringComparison.Ordinal)
+            + "fencing: { delay: 1m, for_locks: true }\n");
+        yield return YamlFuzzing.TextSeed(
+            "json", "{\"cluster\":\"web\",\"key_file\":\"k\",\"nodes\":[{\"name\":\"n1\",\"id\":1,\"links\":[\"[fd00::1]:5405\"]}]}");
         yield return YamlFuzzing.TextSeed("anchor", "cluster: &a web\nkey_file: *a\n");
         yield return YamlFuzzing.TextSeed("tag", "cluster: !!str web\n");
         yield return YamlFuzzing.TextSeed("two-documents", Example + "---\ncluster: other\n");
@@ -141,10 +167,14 @@ internal sealed class WitnessConfigurationTarget : YamlTarget
 
     public override IEnumerable<SeedInput> CreateSeedInputs()
     {
-        yield return YamlFuzzing.TextSeed("any", "listen: \"0.0.0.0:7802\"\ntls: { ca: ca.pem, certificate: witness.pem, key: witness.key }\nclusters: any\n");
-        yield return YamlFuzzing.TextSeed("list", "listen: \"[::]:7802\"\ntls: { ca: ca.pem, certificate: witness.pem, key: witness.key }\nclusters: [{ name: web, algorithm: ffsplit }, { name: db }]\n");
+        yield return YamlFuzzing.TextSeed(
+            "any", "listen: \"0.0.0.0:7802\"\ntls: { ca: ca.pem, certificate: witness.pem, key: witness.key }\nclusters: any\n");
+        yield return YamlFuzzing.TextSeed(
+            "list",
+            "listen: \"[::]:7802\"\ntls: { ca: ca.pem, certificate: witness.pem, key: witness.key }\nclusters: [{ name: web, algorithm: ffsplit }, { name: db }]\n");
         yield return YamlFuzzing.TextSeed("anchor", "listen: &a \"0.0.0.0:7802\"\n");
-        yield return YamlFuzzing.TextSeed("two-documents", "listen: \"0.0.0.0:7802\"\ntls: { ca: a, certificate: b, key: c }\nclusters: any\n---\nmore: 1\n");
+        yield return YamlFuzzing.TextSeed(
+            "two-documents", "listen: \"0.0.0.0:7802\"\ntls: { ca: a, certificate: b, key: c }\nclusters: any\n---\nmore: 1\n");
         yield return YamlFuzzing.TextSeed("unclosed", "tls: { ca: a\n");
         yield return YamlFuzzing.TextSeed("scalar", "listen\n");
         yield return YamlFuzzing.TextSeed("tab", "listen: x\n\ttls: y\n");
@@ -169,7 +199,8 @@ internal sealed class CorosyncImportTarget : FuzzTarget
 
     public override string Name => "import/corosync";
 
-    public override IReadOnlyList<string> ExpectedOutcomes { get; } = ["imported", "no corosync.conf", "a corosync.conf that makes no configuration"];
+    public override IReadOnlyList<string> ExpectedOutcomes { get; } =
+        ["imported", "no corosync.conf", "a corosync.conf that makes no configuration"];
 
     public override bool IsText => true;
 
@@ -182,9 +213,12 @@ internal sealed class CorosyncImportTarget : FuzzTarget
 
     public override IReadOnlyList<byte[]> DictionaryTokens { get; } = [.. new[]
     {
-        "totem {\n", "nodelist {\n", "node {\n", "quorum {\n", "device {\n", "interface {\n", "net {\n", "}\n", "\n", ": ", "version: 2\n", "cluster_name: ", "token: ", "consensus: ", "token_coefficient: ", "link_mode: ", "passive", "rr",
-        "ring0_addr: ", "ring1_addr: ", "nodeid: ", "name: ", "quorum_votes: ", "provider: corosync_votequorum\n", "two_node: 1\n", "wait_for_all: 1\n", "expected_votes: ", "last_man_standing: 1\n", "auto_tie_breaker: 1\n",
-        "auto_tie_breaker_node: ", "allow_downscale: 1\n", "model: net\n", "host: ", "algorithm: ffsplit\n", "knet_link_priority: ", "linknumber: ", "bindnetaddr: ", "mcastport: ", "10.0.0.1", "fd00::1", "0", "1", "4294967296", "-1", "#",
+        "totem {\n", "nodelist {\n", "node {\n", "quorum {\n", "device {\n", "interface {\n", "net {\n", "}\n", "\n", ": ", "version: 2\n",
+        "cluster_name: ", "token: ", "consensus: ", "token_coefficient: ", "link_mode: ", "passive", "rr",
+        "ring0_addr: ", "ring1_addr: ", "nodeid: ", "name: ", "quorum_votes: ", "provider: corosync_votequorum\n", "two_node: 1\n",
+        "wait_for_all: 1\n", "expected_votes: ", "last_man_standing: 1\n", "auto_tie_breaker: 1\n",
+        "auto_tie_breaker_node: ", "allow_downscale: 1\n", "model: net\n", "host: ", "algorithm: ffsplit\n", "knet_link_priority: ",
+        "linknumber: ", "bindnetaddr: ", "mcastport: ", "10.0.0.1", "fd00::1", "0", "1", "4294967296", "-1", "#",
     }.Select(Encoding.ASCII.GetBytes)];
 
     public override IEnumerable<SeedInput> CreateSeedInputs()
@@ -214,9 +248,20 @@ internal sealed class CorosyncImportTarget : FuzzTarget
 
             """;
         yield return YamlFuzzing.TextSeed("example", Example);
-        yield return YamlFuzzing.TextSeed("two-node", Example.Replace("corosync_votequorum", "corosync_votequorum\n    two_node: 1", StringComparison.Ordinal));
-        yield return YamlFuzzing.TextSeed("device", Example.Replace("corosync_votequorum\n", "corosync_votequorum\n    device {\n        model: net\n        net {\n            host: 10.0.0.9\n            algorithm: ffsplit\n        }\n    }\n", StringComparison.Ordinal));
-        yield return YamlFuzzing.TextSeed("interfaces", Example.Replace("    token: 3000\n", "    interface {\n        linknumber: 0\n        knet_link_priority: 2\n        mcastport: 5500\n    }\n    link_mode: rr\n", StringComparison.Ordinal));
+        yield return YamlFuzzing.TextSeed(
+            "two-node", Example.Replace("corosync_votequorum", "corosync_votequorum\n    two_node: 1", StringComparison.Ordinal));
+        yield return YamlFuzzing.TextSeed(
+            "device",
+            Example.Replace(
+                "corosync_votequorum\n",
+                "corosync_votequorum\n    device {\n        model: net\n        net {\n            host: 10.0.0.9\n            algorithm: ffsplit\n        }\n    }\n",
+                StringComparison.Ordinal));
+        yield return YamlFuzzing.TextSeed(
+            "interfaces",
+            Example.Replace(
+                "    token: 3000\n",
+                "    interface {\n        linknumber: 0\n        knet_link_priority: 2\n        mcastport: 5500\n    }\n    link_mode: rr\n",
+                StringComparison.Ordinal));
         yield return YamlFuzzing.TextSeed("unclosed", "totem {\n  version: 2\n");
         yield return YamlFuzzing.TextSeed("text", "this is no configuration\n");
         yield return YamlFuzzing.TextSeed("no-nodes", "totem {\n  version: 2\n}\n");
@@ -229,9 +274,14 @@ internal sealed class CorosyncImportTarget : FuzzTarget
         var root = CorosyncFile.Read(input.ToArray(), notes);
         if (notes.Exists(note => note.IsError)) return 1;
         _ = CorosyncImport.FindHostNames(root);
-        if (CorosyncImport.Run(root, DefaultOptions, notes) is not { } imported) return notes.Exists(note => note.IsError) ? 2 : throw new PropertyViolationException("the import returned neither a configuration nor an error");
+        if (CorosyncImport.Run(root, DefaultOptions, notes) is not { } imported)
+            return notes.Exists(note => note.IsError)
+                ? 2
+                : throw new PropertyViolationException("the import returned neither a configuration nor an error");
         var text = imported.Render(notes);
         var read = ConfigurationReader.Read("membership.yaml", Encoding.UTF8.GetBytes(text), null);
-        return read.Errors.Count == 0 ? 0 : throw new PropertyViolationException($"the imported configuration is invalid: {read.Errors[0].Path} {read.Errors[0].Text}");
+        return read.Errors.Count == 0
+            ? 0
+            : throw new PropertyViolationException($"the imported configuration is invalid: {read.Errors[0].Path} {read.Errors[0].Text}");
     }
 }

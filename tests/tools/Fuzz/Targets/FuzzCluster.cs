@@ -48,7 +48,9 @@ internal sealed class FuzzCluster : IdealCluster<FuzzCluster.FuzzHost>, IDisposa
         {
             Incarnation = Incarnation with { High = 77 };   // must match the stored corpus inputs
             var links = new LinkOptions { ClusterName = "fuzz", Nodes = Table, Self = Id, Keys = [Key], ConfigurationDigest = 42 };
-            BuildProtocolStack(links, new TotemOptions { Nodes = Table, Self = Id, FramesInFlightMax = 1024 }, Table, cluster.CreateCipherSuite(), position);
+            BuildProtocolStack(
+                links, new TotemOptions { Nodes = Table, Self = Id, FramesInFlightMax = 1024 }, Table, cluster.CreateCipherSuite(),
+                position);
         }
 
         public long MalformedPacketCount { get; private set; }
@@ -84,7 +86,9 @@ internal sealed class DatagramForger : IDisposable
     public ReadOnlySpan<byte> Seal(ReadOnlySpan<byte> body, bool isHandshake = false)
     {
         var datagram = _datagram.AsSpan(0, WireHeader.HeaderAndTagBytes + body.Length);
-        var header = new WireHeader(1, isHandshake ? DatagramClass.Handshake : DatagramClass.Sealed, 1, FuzzCluster.FirstLink, Sender, datagram.Length, ++_counter, _incarnation.ShortId);
+        var header = new WireHeader(
+            1, isHandshake ? DatagramClass.Handshake : DatagramClass.Sealed, 1, FuzzCluster.FirstLink, Sender, datagram.Length, ++_counter,
+            _incarnation.ShortId);
         header.Write(datagram);
         Span<byte> nonce = stackalloc byte[WireHeader.NonceBytes];
         header.WriteNonce(nonce);
@@ -99,7 +103,10 @@ internal sealed class DatagramForger : IDisposable
     }
 }
 
-/// <summary>A fake cipher suite that does not encrypt and uses a key byte as the tag. For targets that fuzz the code behind decryption, where only the body matters.</summary>
+/// <summary>
+/// A fake cipher suite that does not encrypt and uses a key byte as the tag. For targets that fuzz the code behind decryption, where only
+/// the body matters.
+/// </summary>
 internal sealed class PlaintextCipherSuite : ICipherSuite
 {
     public ICipher Create(ReadOnlySpan<byte> key) => new Cipher(key[0]);
@@ -112,7 +119,8 @@ internal sealed class PlaintextCipherSuite : ICipherSuite
             sealedBytes[plaintext.Length..].Fill(key);
         }
 
-        public bool TryOpen(ReadOnlySpan<byte> nonce, ReadOnlySpan<byte> associatedData, ReadOnlySpan<byte> sealedBytes, Span<byte> plaintext)
+        public bool TryOpen(
+            ReadOnlySpan<byte> nonce, ReadOnlySpan<byte> associatedData, ReadOnlySpan<byte> sealedBytes, Span<byte> plaintext)
         {
             sealedBytes[..^ICipher.TagBytes].CopyTo(plaintext);
             return sealedBytes[^1] == key;

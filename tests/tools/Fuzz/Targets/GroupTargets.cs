@@ -27,7 +27,10 @@ internal sealed class NullCpgEffects : ICpgEffects
     }
 }
 
-/// <summary>Fuzzes process group messages as the ring delivers them. The first byte selects the sender: node 1, node 2, or (3) a new member whose join list has not arrived.</summary>
+/// <summary>
+/// Fuzzes process group messages as the ring delivers them. The first byte selects the sender: node 1, node 2, or (3) a new member whose
+/// join list has not arrived.
+/// </summary>
 internal sealed class GroupMessageTarget : FuzzTarget
 {
     private static readonly GroupError[] Errors = [.. Enum.GetValues<GroupError>().Where(error => error != GroupError.TooMany)];
@@ -43,14 +46,17 @@ internal sealed class GroupMessageTarget : FuzzTarget
 
     public override string Name => "cpg/message";
 
-    /// <summary>The expected outcomes. TooMany is omitted because it needs 262,144 group memberships on one node; Cpg.Tests covers it.</summary>
+    /// <summary>
+    /// The expected outcomes. TooMany is omitted because it needs 262,144 group memberships on one node; Cpg.Tests covers it.
+    /// </summary>
     public override IReadOnlyList<string> ExpectedOutcomes { get; } = ["taken", .. Errors.Select(error => error.ToString())];
 
     public override int MaxInputBytes => 512;
 
     public override bool IsStateful => true;
 
-    // Each message that changes a group allocates a notification with the full member list. This bound covers 200 members and the group name.
+    // Each message that changes a group allocates a notification with the full member list. This bound covers 200 members and the group
+    // name.
     public override long GetAllocationLimit(int length) => (4L * length) + (256 * 1024);
 
     public override int MinExecutionsPerSecond => 10_000;
@@ -82,7 +88,8 @@ internal sealed class GroupMessageTarget : FuzzTarget
         var sender = input[0] == 3 ? Three : input[0] % 2 == 0 ? Two : One;
         if (input[0] == 3) AddThirdNode();
         var ring = new RingId(new NodeId(1), _ringSequence, 11);
-        _node.OnMessage(new Delivery(ring, new Seq(5), 0, sender.Node, sender.Incarnation, 1, DeliveryLevel.Agreed, 2), input[1..], _effects);
+        _node.OnMessage(
+            new Delivery(ring, new Seq(5), 0, sender.Node, sender.Incarnation, 1, DeliveryLevel.Agreed, 2), input[1..], _effects);
         if (input[0] == 3) RemoveThirdNode();
         for (var i = 0; i < Errors.Length; i++)
         {
@@ -116,11 +123,14 @@ internal sealed class GroupMessageTarget : FuzzTarget
         var ring = new RingId(new NodeId(1), _ringSequence, 11);
         _node.OnView(new View(ViewId.Regular(ring), [One, Two], null, [One, Two], []), _effects);
         var list = EncodeJoinList();
-        foreach (var member in new[] { One, Two }) _node.OnMessage(new Delivery(ring, new Seq(1), 0, member.Node, member.Incarnation, 1, DeliveryLevel.Agreed, 2), list, _effects);
+        foreach (var member in new[] { One, Two })
+            _node.OnMessage(new Delivery(ring, new Seq(1), 0, member.Node, member.Incarnation, 1, DeliveryLevel.Agreed, 2), list, _effects);
         foreach (var member in new[] { One, Two })
         {
             for (byte slot = 1; slot <= 3; slot++)
-                _node.OnMessage(new Delivery(ring, new Seq(2), 0, member.Node, member.Incarnation, slot, DeliveryLevel.Agreed, 2), [2, slot, slot, 100, .. "alpha"u8], _effects);
+                _node.OnMessage(
+                    new Delivery(ring, new Seq(2), 0, member.Node, member.Incarnation, slot, DeliveryLevel.Agreed, 2),
+                    [2, slot, slot, 100, .. "alpha"u8], _effects);
         }
     }
 
@@ -151,7 +161,8 @@ internal sealed class JoinListTarget : FuzzTarget
         yield return new SeedInput("empty", EncodeJoinList(0, GroupWire.LastPartFlag, []));
         yield return new SeedInput("one", EncodeJoinList(0, GroupWire.LastPartFlag, [5, .. "alpha"u8, 1, 1, 7, 100]));
         yield return new SeedInput("two-groups", EncodeJoinList(0, 0, [1, .. "a"u8, 2, 1, 7, 100, 2, 8, 100, 1, .. "b"u8, 1, 3, 7, 100]));
-        yield return new SeedInput("long-numbers", EncodeJoinList(0, GroupWire.LastPartFlag, [1, .. "a"u8, 1, 0xff, 0xff, 0xff, 0xff, 0x0f, 7, 100]));
+        yield return new SeedInput(
+            "long-numbers", EncodeJoinList(0, GroupWire.LastPartFlag, [1, .. "a"u8, 1, 0xff, 0xff, 0xff, 0xff, 0x0f, 7, 100]));
         yield return new SeedInput("other-ring", WithByte(EncodeJoinList(0, GroupWire.LastPartFlag, []), 3, 9));
         yield return new SeedInput("second-part-first", EncodeJoinList(1, 0, [1, .. "a"u8, 1, 1, 7, 100]));
         yield return new SeedInput("name-not-utf8", EncodeJoinList(0, GroupWire.LastPartFlag, [2, 0xc3, 0x28, 1, 1, 7, 100]));

@@ -25,7 +25,8 @@ internal sealed class GrpcErrorDetailsTarget : FuzzTarget
     {
         var info = new ErrorInfo { Reason = "NODE_LEAVING", Domain = RichError.Domain };
         info.Metadata.Add("node", "n1");
-        yield return new SeedInput("ours", new Google.Rpc.Status { Code = 14, Message = "leaving", Details = { Any.Pack(info) } }.ToByteArray());
+        yield return new SeedInput(
+            "ours", new Google.Rpc.Status { Code = 14, Message = "leaving", Details = { Any.Pack(info) } }.ToByteArray());
         yield return new SeedInput("without-details", new Google.Rpc.Status { Code = 5, Message = "gone" }.ToByteArray());
         yield return new SeedInput("garbled", [0xff, 0xff]);
         yield return new SeedInput("text-of-2-gib", [0x1a, 0x12, 0x0a, 0xfe, 0xff, 0xff, 0xff, 7, 0, 0, 0, 0]);

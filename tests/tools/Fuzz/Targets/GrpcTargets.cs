@@ -12,7 +12,8 @@ namespace Membership.Fuzz.Targets;
 internal static class ProtobufParsing
 {
     /// <summary>Parses a message and discards unknown fields. Returns null if the bytes are not a valid message.</summary>
-    public static T? Read<T>(MessageParser<T> parser, byte[] bytes) where T : class, IMessage<T>, new() => (T?)Read((MessageParser)parser.WithDiscardUnknownFields(true), bytes);
+    public static T? Read<T>(MessageParser<T> parser, byte[] bytes) where T : class, IMessage<T>, new() =>
+        (T?)Read((MessageParser)parser.WithDiscardUnknownFields(true), bytes);
 
     /// <summary>Parses a message. Returns null if the bytes are not a valid message.</summary>
     public static IMessage? Read(MessageParser parser, byte[] bytes)
@@ -32,7 +33,14 @@ internal static class ProtobufParsing
 internal sealed class ApiMessageTarget : FuzzTarget
 {
     private static readonly MessageDescriptor[] Messages =
-        [.. new[] { MembershipReflection.Descriptor, AdminReflection.Descriptor, GroupReflection.Descriptor, QuorumReflection.Descriptor, WitnessReflection.Descriptor }.SelectMany(file => file.MessageTypes)];
+        [
+            .. new[]
+            {
+                MembershipReflection.Descriptor, AdminReflection.Descriptor, GroupReflection.Descriptor, QuorumReflection.Descriptor,
+                WitnessReflection.Descriptor,
+            }
+                .SelectMany(file => file.MessageTypes),
+        ];
 
     public override string Name => "grpc/messages";
 
@@ -47,8 +55,10 @@ internal sealed class ApiMessageTarget : FuzzTarget
 
     public override IEnumerable<SeedInput> CreateSeedInputs()
     {
-        for (var i = 0; i < Messages.Length; i++) yield return new SeedInput(Messages[i].Name, [(byte)i, .. CreateExample(Messages[i], 0).ToByteArray()]);
-        yield return new SeedInput("text-of-2-gib", [(byte)Array.IndexOf(Messages, SessionOpened.Descriptor), 0x0a, 0x18, 8, 7, 0x1a, 0xff, 0xff, 0xff, 0xff, 7]);
+        for (var i = 0; i < Messages.Length; i++)
+            yield return new SeedInput(Messages[i].Name, [(byte)i, .. CreateExample(Messages[i], 0).ToByteArray()]);
+        yield return new SeedInput(
+            "text-of-2-gib", [(byte)Array.IndexOf(Messages, SessionOpened.Descriptor), 0x0a, 0x18, 8, 7, 0x1a, 0xff, 0xff, 0xff, 0xff, 7]);
     }
 
     public override int Run(ReadOnlySpan<byte> input)
@@ -57,7 +67,9 @@ internal sealed class ApiMessageTarget : FuzzTarget
         var descriptor = Messages[input[0] % Messages.Length];
         if (ProtobufParsing.Read(KnownFields.ParserOf(descriptor.Parser.ParseFrom([])), input[1..].ToArray()) is not { } message) return 1;
         var size = message.CalculateSize();
-        return message.ToByteArray().Length == size ? 0 : throw new PropertyViolationException("a message's serialized length differs from its calculated size");
+        return message.ToByteArray().Length == size
+            ? 0
+            : throw new PropertyViolationException("a message's serialized length differs from its calculated size");
     }
 
     /// <summary>Creates a message with a value in every field.</summary>
@@ -66,7 +78,9 @@ internal sealed class ApiMessageTarget : FuzzTarget
         var message = descriptor.Parser.ParseFrom(Array.Empty<byte>());
         foreach (var field in descriptor.Fields.InFieldNumberOrder())
         {
-            if (field.IsMap || (field.ContainingOneof is { IsSynthetic: false } one && one.Accessor.GetCaseFieldDescriptor(message) is not null)) continue;
+            if (field.IsMap
+                || (field.ContainingOneof is { IsSynthetic: false } one && one.Accessor.GetCaseFieldDescriptor(message) is not null))
+                continue;
             if (field.FieldType == FieldType.Message && depth > 2) continue;
             var value = CreateExampleValue(field, depth);
             if (!field.IsRepeated) field.Accessor.SetValue(message, value);
@@ -92,7 +106,9 @@ internal sealed class ApiMessageTarget : FuzzTarget
     };
 }
 
-/// <summary>Fuzzes the benchmark's hand-written protobuf reader, starting from the format that the daemon's hand-written encoder sends.</summary>
+/// <summary>
+/// Fuzzes the benchmark's hand-written protobuf reader, starting from the format that the daemon's hand-written encoder sends.
+/// </summary>
 internal sealed class WireReaderTarget : FuzzTarget
 {
     public override string Name => "cli/wire-reader";
@@ -104,7 +120,18 @@ internal sealed class WireReaderTarget : FuzzTarget
     public override IEnumerable<SeedInput> CreateSeedInputs()
     {
         var response = new GroupResponse();
-        response.Events.Add(new GroupEvent { Position = 9, Message = new GroupMessage { Handle = 1, Counter = 3, Payload = ByteString.CopyFrom(new byte[24]), Following = { ByteString.Empty, ByteString.CopyFrom(1, 2) }, Sender = new GroupMember { Node = 1, Pid = 2, Session = 3 } } });
+        response.Events.Add(new GroupEvent
+        {
+            Position = 9,
+            Message = new GroupMessage
+            {
+                Handle = 1,
+                Counter = 3,
+                Payload = ByteString.CopyFrom(new byte[24]),
+                Following = { ByteString.Empty, ByteString.CopyFrom(1, 2) },
+                Sender = new GroupMember { Node = 1, Pid = 2, Session = 3 },
+            },
+        });
         yield return new SeedInput("message", response.ToByteArray());
         response.Events.Add((GroupEvent)ApiMessageTarget.CreateExample(GroupEvent.Descriptor, 0));
         yield return new SeedInput("two", response.ToByteArray());
@@ -142,7 +169,10 @@ internal sealed class WireReaderTarget : FuzzTarget
     }
 }
 
-/// <summary>Fuzzes the group session responses that a client reads. The generated and the hand-written reader must agree on the events, and the hand-written reader must handle any event.</summary>
+/// <summary>
+/// Fuzzes the group session responses that a client reads. The generated and the hand-written reader must agree on the events, and the
+/// hand-written reader must handle any event.
+/// </summary>
 internal sealed class GroupResponseTarget : FuzzTarget
 {
     public override string Name => "client/group-response";
@@ -157,7 +187,11 @@ internal sealed class GroupResponseTarget : FuzzTarget
 
     public override int CampaignWeight => 5;
 
-    public override IEnumerable<SeedInput> CreateSeedInputs() => [.. new WireReaderTarget().CreateSeedInputs(), new SeedInput("wrong-inside", [0x0a, 0x02, 0x08, 0x80]), new SeedInput("bad-text", [0x0a, 0x04, 0x3a, 0x02, 0xff, 0xfe])];
+    public override IEnumerable<SeedInput> CreateSeedInputs() =>
+    [
+        .. new WireReaderTarget().CreateSeedInputs(), new SeedInput("wrong-inside", [0x0a, 0x02, 0x08, 0x80]),
+        new SeedInput("bad-text", [0x0a, 0x04, 0x3a, 0x02, 0xff, 0xfe]),
+    ];
 
     public override int Run(ReadOnlySpan<byte> input)
     {
@@ -180,7 +214,9 @@ internal sealed class GroupResponseTarget : FuzzTarget
         }
 
         if (response is null) return 2;
-        return response.Events.Count >= events ? 0 : throw new PropertyViolationException("the generated and the hand-written reader found different events");
+        return response.Events.Count >= events
+            ? 0
+            : throw new PropertyViolationException("the generated and the hand-written reader found different events");
     }
 
     private static void DecodeEvent(in SessionEvent sessionEvent)
@@ -200,7 +236,10 @@ internal sealed class GroupResponseTarget : FuzzTarget
     }
 }
 
-/// <summary>Fuzzes the responses that a ring subscriber reads. The result must be a sequence of events without gaps, or an exception that locates the gap.</summary>
+/// <summary>
+/// Fuzzes the responses that a ring subscriber reads. The result must be a sequence of events without gaps, or an exception that locates
+/// the gap.
+/// </summary>
 internal sealed class RingEventsTarget : FuzzTarget
 {
     public override string Name => "client/ring-events";
@@ -209,7 +248,8 @@ internal sealed class RingEventsTarget : FuzzTarget
 
     public override IReadOnlyList<string> ExpectedOutcomes { get; } = ["events", "a gap or a cut, told", "no message"];
 
-    // These bytes come from the client's own authenticated daemon, so fields added by later versions are kept. With 100 levels of nested protobuf groups, that costs about 600 bytes per input byte.
+    // These bytes come from the client's own authenticated daemon, so fields added by later versions are kept. With 100 levels of nested
+    // protobuf groups, that costs about 600 bytes per input byte.
     public override long GetAllocationLimit(int length) => (800L * length) + (16 * 1024);
 
     public override int MinExecutionsPerSecond => 5_000;
@@ -219,12 +259,25 @@ internal sealed class RingEventsTarget : FuzzTarget
     public override IEnumerable<SeedInput> CreateSeedInputs()
     {
         var response = new SubscribeResponse { Boot = "0011223344556677" };
-        response.Events.Add(new RingEvent { Position = 1, Message = new RingMessage { RingId = "1.4.9f3c51d0", Seq = 1, Sender = 2, Boot = "00aa", Counter = 1, Payload = ByteString.CopyFromUtf8("a") } });
+        response.Events.Add(new RingEvent
+        {
+            Position = 1,
+            Message = new RingMessage
+            {
+                RingId = "1.4.9f3c51d0",
+                Seq = 1,
+                Sender = 2,
+                Boot = "00aa",
+                Counter = 1,
+                Payload = ByteString.CopyFromUtf8("a"),
+            },
+        });
         response.Events.Add(new RingEvent { Position = 2, Message = new RingMessage { Seq = 2, Sender = 2, Counter = 2 } });
         yield return new SeedInput("two-messages", response.ToByteArray());
         response.Events.Add(new RingEvent { Position = 9, Message = new RingMessage { Seq = 3 } });
         yield return new SeedInput("gap", response.ToByteArray());
-        yield return new SeedInput("cut", new SubscribeResponse { Events = { new RingEvent { Position = 1, Cut = new Cut { Reason = "slow" } } } }.ToByteArray());
+        yield return new SeedInput(
+            "cut", new SubscribeResponse { Events = { new RingEvent { Position = 1, Cut = new Cut { Reason = "slow" } } } }.ToByteArray());
         yield return new SeedInput("everything", ApiMessageTarget.CreateExample(SubscribeResponse.Descriptor, 0).ToByteArray());
     }
 
@@ -239,7 +292,8 @@ internal sealed class RingEventsTarget : FuzzTarget
             cursor.ThrowIfDisconnected();
             for (var i = 1; i < events.Count; i++)
             {
-                if (events[i].Position <= events[i - 1].Position) throw new PropertyViolationException("event positions are not in ascending order");
+                if (events[i].Position <= events[i - 1].Position)
+                    throw new PropertyViolationException("event positions are not in ascending order");
             }
 
             return 0;

@@ -10,7 +10,9 @@ using Membership.Quorum;
 
 namespace Membership.Fuzz.Targets;
 
-/// <summary>Base class for fuzzing a parser that reads a file. Each instance has a temporary directory, which is removed when the process exits.</summary>
+/// <summary>
+/// Base class for fuzzing a parser that reads a file. Each instance has a temporary directory, which is removed when the process exits.
+/// </summary>
 internal abstract class FileParserTarget : FuzzTarget
 {
     private readonly Lazy<string> _folder = new(() =>
@@ -74,14 +76,17 @@ internal sealed class HistoryFileTarget : FileParserTarget
     private static void FailOnDiskError() => throw new PropertyViolationException("invalid file content was reported as a disk error");
 }
 
-/// <summary>Fuzzes the file that <c>mbr record</c> writes. Replaying it must produce a result or an error with an exit code, and never a crash.</summary>
+/// <summary>
+/// Fuzzes the file that <c>mbr record</c> writes. Replaying it must produce a result or an error with an exit code, and never a crash.
+/// </summary>
 internal class ReplayFileTarget : FileParserTarget
 {
     public override string Name => "history/replay";
 
     public override int MaxInputBytes => 8192;
 
-    public override IEnumerable<SeedInput> CreateSeedInputs() => Recordings.Select((steps, index) => new SeedInput($"recording-{index}", EncodeReplayFile(steps)));
+    public override IEnumerable<SeedInput> CreateSeedInputs() =>
+        Recordings.Select((steps, index) => new SeedInput($"recording-{index}", EncodeReplayFile(steps)));
 
     public override int Run(ReadOnlySpan<byte> input)
     {
@@ -104,7 +109,8 @@ internal class ReplayFileTarget : FileParserTarget
 }
 
 /// <summary>
-/// Fuzzes the binary steps inside a replay file, which mutations of the base64 text seldom reach. The input has a kind byte and length-prefixed bytes for each step.
+/// Fuzzes the binary steps inside a replay file, which mutations of the base64 text seldom reach. The input has a kind byte and
+/// length-prefixed bytes for each step.
 /// </summary>
 internal sealed class ReplayStepTarget : ReplayFileTarget
 {
@@ -117,7 +123,8 @@ internal sealed class ReplayStepTarget : ReplayFileTarget
     public override IEnumerable<SeedInput> CreateSeedInputs() => Recordings.Select((steps, index) =>
     {
         var writer = new StateWriter();
-        foreach (var step in steps.OrderBy(step => step.Input == DecisionInput.Settled))   // these steps go last, because a mismatch in one ends the replay
+        // These steps go last, because a mismatch in one ends the replay.
+        foreach (var step in steps.OrderBy(step => step.Input == DecisionInput.Settled))
         {
             writer.WriteByte((byte)step.Input);
             writer.WriteBlob(step.Bytes.Span);

@@ -10,11 +10,15 @@ using Membership.Fuzz.Engine;
 
 namespace Membership.Fuzz.Targets;
 
-/// <summary>Base class for fuzzing the import of another product's files. A successful import must produce a configuration that the daemon accepts.</summary>
+/// <summary>
+/// Base class for fuzzing the import of another product's files. A successful import must produce a configuration that the daemon accepts.
+/// </summary>
 internal abstract class ImportTarget : FuzzTarget
 {
     /// <summary>The import options, including the nodes, that all import targets use.</summary>
-    protected static readonly ImportOptions DefaultOptions = new(null, [new NodeEntry("n1", ["10.0.0.1:5405"]), new NodeEntry("n2", ["10.0.0.2:5405"])], new Dictionary<string, IReadOnlyList<System.Net.IPAddress>>());
+    protected static readonly ImportOptions DefaultOptions = new(
+        null, [new NodeEntry("n1", ["10.0.0.1:5405"]), new NodeEntry("n2", ["10.0.0.2:5405"])],
+        new Dictionary<string, IReadOnlyList<System.Net.IPAddress>>());
 
     public override IReadOnlyList<string> ExpectedOutcomes { get; } = ["imported", "refused"];
 
@@ -22,7 +26,8 @@ internal abstract class ImportTarget : FuzzTarget
 
     public override bool StoresSeedsInCorpus => false;
 
-    // A one-letter word becomes a resource of eight lines, which are then parsed as a configuration. Two input characters can therefore cost 20 KB.
+    // A one-letter word becomes a resource of eight lines, which are then parsed as a configuration. Two input characters can therefore
+    // cost 20 KB.
     public override long GetAllocationLimit(int length) => (10_000L * length) + (1024 * 1024);
 
     public override int MinExecutionsPerSecond => 0;
@@ -32,9 +37,14 @@ internal abstract class ImportTarget : FuzzTarget
     public override int Run(ReadOnlySpan<byte> input)
     {
         var notes = new List<ImportNote>();
-        if (Translate(input.ToArray(), notes) is not { } imported) return notes.Exists(static note => note.IsError) ? 1 : throw new PropertyViolationException("the import returned neither a configuration nor an error");
+        if (Translate(input.ToArray(), notes) is not { } imported)
+            return notes.Exists(static note => note.IsError)
+                ? 1
+                : throw new PropertyViolationException("the import returned neither a configuration nor an error");
         var read = ConfigurationReader.Read("membership.yaml", Encoding.UTF8.GetBytes(imported.Render(notes)), null);
-        return read.Errors.Count == 0 ? 0 : throw new PropertyViolationException($"the imported configuration is invalid: {read.Errors[0].Path} {read.Errors[0].Text}");
+        return read.Errors.Count == 0
+            ? 0
+            : throw new PropertyViolationException($"the imported configuration is invalid: {read.Errors[0].Path} {read.Errors[0].Text}");
     }
 
     protected abstract ImportedConfiguration? Translate(byte[] input, List<ImportNote> notes);
@@ -49,14 +59,19 @@ internal sealed class HeartbeatImportTarget : ImportTarget
 
     public override IReadOnlyList<byte[]> DictionaryTokens { get; } = [.. new[]
     {
-        "node n1 n2\n", "bcast eth0\n", "ucast eth0 10.0.0.1\n", "keepalive ", "deadtime ", "initdead ", "auto_failback on\n", "ping ", "respawn hacluster /usr/lib/heartbeat/ipfail\n", "stonith_host * ", "crm yes\n", FileSeparator,
-        "n1 ", "n2 ", "10.0.0.100", "/24", "/eth0", "/10.0.0.255", "IPaddr::", "IPaddr2::", "IPv6addr::", "fd00::1/64", "::", "Filesystem", "drbddisk::r0", "httpd", "\\\n", "500ms", "\"", "#",
+        "node n1 n2\n", "bcast eth0\n", "ucast eth0 10.0.0.1\n", "keepalive ", "deadtime ", "initdead ", "auto_failback on\n", "ping ",
+        "respawn hacluster /usr/lib/heartbeat/ipfail\n", "stonith_host * ", "crm yes\n", FileSeparator,
+        "n1 ", "n2 ", "10.0.0.100", "/24", "/eth0", "/10.0.0.255", "IPaddr::", "IPaddr2::", "IPv6addr::", "fd00::1/64", "::", "Filesystem",
+        "drbddisk::r0", "httpd", "\\\n", "500ms", "\"", "#",
     }.Select(Encoding.ASCII.GetBytes)];
 
     public override IEnumerable<SeedInput> CreateSeedInputs()
     {
-        yield return YamlFuzzing.TextSeed("pair", $"node n1 n2\nbcast eth0\ndeadtime 10\ninitdead 60\nauto_failback off\n{FileSeparator}n1 10.0.0.100 httpd\n");
-        yield return YamlFuzzing.TextSeed("forms", $"node n1,n2\nucast eth0 10.0.0.1\nping 10.0.0.9\nrespawn root /x/ipfail\n{FileSeparator}n1 drbddisk::r0 Filesystem::/dev/drbd0::/data 10.0.0.100/24/eth0\nn2 IPv6addr::fd00::1/64/eth0 x::a::b\n");
+        yield return YamlFuzzing.TextSeed(
+            "pair", $"node n1 n2\nbcast eth0\ndeadtime 10\ninitdead 60\nauto_failback off\n{FileSeparator}n1 10.0.0.100 httpd\n");
+        yield return YamlFuzzing.TextSeed(
+            "forms",
+            $"node n1,n2\nucast eth0 10.0.0.1\nping 10.0.0.9\nrespawn root /x/ipfail\n{FileSeparator}n1 drbddisk::r0 Filesystem::/dev/drbd0::/data 10.0.0.100/24/eth0\nn2 IPv6addr::fd00::1/64/eth0 x::a::b\n");
         yield return YamlFuzzing.TextSeed("nobody", $"bcast eth0\n{FileSeparator}n1 x\n");
     }
 
@@ -64,7 +79,9 @@ internal sealed class HeartbeatImportTarget : ImportTarget
     {
         var separatorIndex = input.AsSpan().IndexOf(Encoding.ASCII.GetBytes(FileSeparator));
         var (main, groups) = separatorIndex < 0 ? (input, []) : (input[..separatorIndex], input[(separatorIndex + FileSeparator.Length)..]);
-        var host = new HeartbeatNodeFiles("ha.d", HeartbeatFile.ReadDirectives("ha.cf", main), HeartbeatFile.ReadHaresources("haresources", groups), HeartbeatFile.ReadAuthkeys("authkeys", "auth 1\n1 crc\n"u8.ToArray()), UnixFileMode.UserRead);
+        var host = new HeartbeatNodeFiles(
+            "ha.d", HeartbeatFile.ReadDirectives("ha.cf", main), HeartbeatFile.ReadHaresources("haresources", groups),
+            HeartbeatFile.ReadAuthkeys("authkeys", "auth 1\n1 crc\n"u8.ToArray()), UnixFileMode.UserRead);
         return HeartbeatImport.Run([host], DefaultOptions, notes);
     }
 }
@@ -76,14 +93,18 @@ internal sealed class KeepalivedUcarpTarget : ImportTarget
 
     public override IReadOnlyList<byte[]> DictionaryTokens { get; } = [.. new[]
     {
-        "vrrp_instance ", "vrrp_sync_group ", "vrrp_script ", "virtual_ipaddress ", "track_script ", "group ", "{\n", "}\n", "script \"/bin/true\"\n", "state MASTER\n", "interface eth0\n", "priority 100\n", "advert_int 1\n", "preempt_delay 300\n",
-        "notify_master \"/bin/x a\"\n", "notify /bin/y\n", "10.0.0.100", "/24", " dev ", " label ", "fd00::1", "ucarp ", "-i eth0 ", "-s 10.0.0.1 ", "-a 10.0.0.100 ", "--addr=", "--preempt ", "-k 100 ", "\\\n", "iface eth0 inet static\n",
+        "vrrp_instance ", "vrrp_sync_group ", "vrrp_script ", "virtual_ipaddress ", "track_script ", "group ", "{\n", "}\n",
+        "script \"/bin/true\"\n", "state MASTER\n", "interface eth0\n", "priority 100\n", "advert_int 1\n", "preempt_delay 300\n",
+        "notify_master \"/bin/x a\"\n", "notify /bin/y\n", "10.0.0.100", "/24", " dev ", " label ", "fd00::1", "ucarp ", "-i eth0 ",
+        "-s 10.0.0.1 ", "-a 10.0.0.100 ", "--addr=", "--preempt ", "-k 100 ", "\\\n", "iface eth0 inet static\n",
         "ucarp-vip ", "ucarp-vid 1\n", "VIP_ADDRESS=", "OPTIONS=", "\"", "#", "!",
     }.Select(Encoding.ASCII.GetBytes)];
 
     public override IEnumerable<SeedInput> CreateSeedInputs()
     {
-        yield return YamlFuzzing.TextSeed("keepalived", "vrrp_script s {\nscript \"killall -0 x\"\n}\nvrrp_sync_group G {\ngroup { A B }\n}\nvrrp_instance A {\nvirtual_ipaddress { 10.0.0.100/24 dev eth1 }\ntrack_script { s }\nnotify_master \"/bin/x a\"\n}\nvrrp_instance B {\nvirtual_ipaddress {\n10.0.0.101\n}\n}\n");
+        yield return YamlFuzzing.TextSeed(
+            "keepalived",
+            "vrrp_script s {\nscript \"killall -0 x\"\n}\nvrrp_sync_group G {\ngroup { A B }\n}\nvrrp_instance A {\nvirtual_ipaddress { 10.0.0.100/24 dev eth1 }\ntrack_script { s }\nnotify_master \"/bin/x a\"\n}\nvrrp_instance B {\nvirtual_ipaddress {\n10.0.0.101\n}\n}\n");
         yield return YamlFuzzing.TextSeed("command", "ucarp -i eth0 -s 10.0.0.1 -v 1 -p x -a 10.0.0.100 -u /up -d /down -zB\n");
         yield return YamlFuzzing.TextSeed("stanza", "iface eth0 inet static\naddress 10.0.0.1\nucarp-vid 1\nucarp-vip 10.0.0.100\n");
         yield return YamlFuzzing.TextSeed("settings", "VIP_ADDRESS=\"10.0.0.100\"\nOPTIONS=\"-P -k 3\"\n");
@@ -94,7 +115,12 @@ internal sealed class KeepalivedUcarpTarget : ImportTarget
     {
         var text = TextFileDecoder.Decode(input);
         IReadOnlyList<NodeVirtualRouters> hosts = KeepalivedFile.Recognizes(text)
-            ? [KeepalivedImport.Run("keepalived.conf", KeepalivedFile.Read(KeepalivedFile.ReadLines("keepalived.conf", input), notes), LocalHostFacts.Unknown, notes)]
+            ?
+            [
+                KeepalivedImport.Run(
+                    "keepalived.conf", KeepalivedFile.Read(KeepalivedFile.ReadLines("keepalived.conf", input), notes),
+                    LocalHostFacts.Unknown, notes),
+            ]
             : UcarpImport.Run("rc.local", UcarpFile.Read("rc.local", text), notes);
         return new VirtualRouterConfiguration("files", "a password", hosts).Translate(DefaultOptions, notes);
     }

@@ -6,7 +6,8 @@ using Membership.KeeperContract;
 namespace Membership.Fuzz.Targets;
 
 /// <summary>
-/// Base class for fuzzing the JSON lines between daemon and keeper. An accepted message must have no null item and no undefined enum value, and must round-trip.
+/// Base class for fuzzing the JSON lines between daemon and keeper. An accepted message must have no null item and no undefined enum value,
+/// and must round-trip.
 /// </summary>
 internal abstract class KeeperLineTarget : FuzzTarget
 {
@@ -55,7 +56,8 @@ internal abstract class KeeperLineTarget : FuzzTarget
         IEnumerable<object?> parts = value switch
         {
             null => throw new PropertyViolationException("an accepted message has a null item in a collection"),
-            Enum choice when !Enum.IsDefined(choice.GetType(), choice) => throw new PropertyViolationException("an accepted message has an undefined enum value"),
+            Enum choice when !Enum.IsDefined(choice.GetType(), choice) =>
+                throw new PropertyViolationException("an accepted message has an undefined enum value"),
             string or ValueType => [],
             IDictionary map => map.Values.Cast<object?>(),
             IEnumerable list => list.Cast<object?>(),
@@ -92,11 +94,13 @@ internal sealed class KeeperEventTarget : KeeperLineTarget
 
     protected override IEnumerable<byte[]> Examples => new KeeperEvent[]
     {
-        new KeeperEvent.Inventory([new HeldResourceStatus("db", 1, HeldState.Running, "", false)], "0.1.0"), new KeeperEvent.Running("db", 1),
+        new KeeperEvent.Inventory([new HeldResourceStatus("db", 1, HeldState.Running, "", false)], "0.1.0"),
+        new KeeperEvent.Running("db", 1),
         new KeeperEvent.Stopped("db", 1, "exit 1", true, false), new KeeperEvent.Leaving(), new KeeperEvent.Rejected("no"),
         new KeeperEvent.ScanResult(1, ["db"], [new ScanWarning("db", "a", "b", "c")]),
         new KeeperEvent.Troubled("db", 1, HeldResourceProblem.Stuck, "busy"),
-        new KeeperEvent.PrerequisitesRestored("db", 1), new KeeperEvent.ProbeResult(1, true), new KeeperEvent.FenceResult(1, PowerState.Off, ""),
+        new KeeperEvent.PrerequisitesRestored("db", 1), new KeeperEvent.ProbeResult(1, true),
+        new KeeperEvent.FenceResult(1, PowerState.Off, ""),
         new KeeperEvent.WatchdogStatus(5000, ""),
     }.Select(KeeperJson.SerializeLine);
 

@@ -4,7 +4,9 @@ using Membership.Links;
 
 namespace Membership.Fuzz.Targets;
 
-/// <summary>Fuzzes the decrypted body of a datagram from an authenticated member: heartbeats, probes, suspicions, frames and fragments.</summary>
+/// <summary>
+/// Fuzzes the decrypted body of a datagram from an authenticated member: heartbeats, probes, suspicions, frames and fragments.
+/// </summary>
 internal sealed class LinkBodyTarget : FuzzTarget, IDisposable
 {
     private const int Accepted = 0, Malformed = 1, WrongTarget = 2, BadFragment = 3, Left = 4;
@@ -25,7 +27,8 @@ internal sealed class LinkBodyTarget : FuzzTarget, IDisposable
 
     public override string Name => "links/body";
 
-    public override IReadOnlyList<string> ExpectedOutcomes { get; } = ["taken", "Malformed", "WrongTarget", "BadFragment", "said that it leaves"];
+    public override IReadOnlyList<string> ExpectedOutcomes { get; } =
+        ["taken", "Malformed", "WrongTarget", "BadFragment", "said that it leaves"];
 
     public override int MaxInputBytes => 1400;
 
@@ -66,7 +69,8 @@ internal sealed class LinkBodyTarget : FuzzTarget, IDisposable
         yield return new SeedInput("fragment-first", EncodeFragment(8, 0, 3, 150, 60));
         yield return new SeedInput("fragment-last", EncodeFragment(8, 2, 3, 150, 60));
         yield return new SeedInput("fragment-of-64", EncodeFragment(9, 0, 64, 64 * 20, 20));
-        yield return new SeedInput("fragment-targeted", [.. EncodeTargetedBody(DatagramBodyKind.TargetedFragment, 0), .. EncodeFragment(10, 0, 2, 80, 40)[1..]]);
+        yield return new SeedInput(
+            "fragment-targeted", [.. EncodeTargetedBody(DatagramBodyKind.TargetedFragment, 0), .. EncodeFragment(10, 0, 2, 80, 40)[1..]]);
     }
 
     public override void Reset() => ResetState();
@@ -79,7 +83,8 @@ internal sealed class LinkBodyTarget : FuzzTarget, IDisposable
     public override int Run(ReadOnlySpan<byte> input)
     {
         if (input.IsEmpty) return Malformed;
-        var before = (_links.GetDropCount(DropReason.Malformed), _links.GetDropCount(DropReason.WrongTarget), _links.GetDropCount(DropReason.BadFragment));
+        var before = (_links.GetDropCount(DropReason.Malformed), _links.GetDropCount(DropReason.WrongTarget),
+            _links.GetDropCount(DropReason.BadFragment));
         _links.OnDatagram(_cluster.Now, FuzzCluster.FirstLink, new NodeId(2), _forger.Seal(input), _sink);
         if (_links.GetDropCount(DropReason.Malformed) != before.Item1) return Malformed;
         if (_links.GetDropCount(DropReason.WrongTarget) != before.Item2) return WrongTarget;
@@ -88,7 +93,10 @@ internal sealed class LinkBodyTarget : FuzzTarget, IDisposable
         return _hasLeft ? Left : Accepted;
     }
 
-    /// <summary>Turns most leave announcements into another kind of body, because each one ends the peer's session and forces a rebuild of the cluster.</summary>
+    /// <summary>
+    /// Turns most leave announcements into another kind of body, because each one ends the peer's session and forces a rebuild of the
+    /// cluster.
+    /// </summary>
     public override void RepairMutatedInput(Span<byte> input)
     {
         if (input is [(byte)DatagramBodyKind.Leaving, ..]) input[0] = (byte)DatagramBodyKind.Suspicion;
@@ -104,8 +112,10 @@ internal sealed class LinkBodyTarget : FuzzTarget, IDisposable
         _forger = new DatagramForger(_cluster);
         _links = _cluster.Nodes[0].Core.Links;
 
-        // Reassembly allocates a peer's four 64 KiB buffers when its first authenticated fragments arrive, and keeps them. Trigger that here, outside the measurement.
-        for (uint frame = 0; frame < FragmentReassembler.IncompleteFramesMax; frame++) _links.OnDatagram(_cluster.Now, FuzzCluster.FirstLink, new NodeId(2), _forger.Seal(EncodeFragment(frame, 0, 2, 80, 40)), _sink);
+        // Reassembly allocates a peer's four 64 KiB buffers when its first authenticated fragments arrive, and keeps them. Trigger that
+        // here, outside the measurement.
+        for (uint frame = 0; frame < FragmentReassembler.IncompleteFramesMax; frame++)
+            _links.OnDatagram(_cluster.Now, FuzzCluster.FirstLink, new NodeId(2), _forger.Seal(EncodeFragment(frame, 0, 2, 80, 40)), _sink);
     }
 
     public void Dispose()

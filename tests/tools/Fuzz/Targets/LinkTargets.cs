@@ -4,12 +4,16 @@ using Membership.Links;
 
 namespace Membership.Fuzz.Targets;
 
-/// <summary>Fuzzes unauthenticated datagrams from the network: first the header, then decryption (AES-256-GCM). The first byte selects the node whose address is the source.</summary>
+/// <summary>
+/// Fuzzes unauthenticated datagrams from the network: first the header, then decryption (AES-256-GCM). The first byte selects the node
+/// whose address is the source.
+/// </summary>
 internal sealed class DatagramTarget : FuzzTarget, IDisposable
 {
     private static readonly DropReason[] DropReasons =
     [
-        DropReason.TooShort, DropReason.BadLength, DropReason.UnknownVersion, DropReason.UnknownSource, DropReason.UnknownSender, DropReason.UnknownKey,
+        DropReason.TooShort, DropReason.BadLength, DropReason.UnknownVersion, DropReason.UnknownSource, DropReason.UnknownSender,
+        DropReason.UnknownKey,
         DropReason.StaleSession, DropReason.BadTag, DropReason.Replay, DropReason.WrongTarget,
     ];
 
@@ -26,14 +30,16 @@ internal sealed class DatagramTarget : FuzzTarget, IDisposable
 
     public override string Name => "links/datagram";
 
-    public override IReadOnlyList<string> ExpectedOutcomes { get; } = [.. DropReasons.Select(drop => drop.ToString()), "opened, known from before"];
+    public override IReadOnlyList<string> ExpectedOutcomes { get; } =
+        [.. DropReasons.Select(drop => drop.ToString()), "opened, known from before"];
 
     public override int MaxInputBytes => 2048;
 
     public override IEnumerable<SeedInput> CreateSeedInputs()
     {
         var kinds = _recorded.GroupBy(bytes => (bytes[1], bytes.Length)).Select(same => same.Last()).Take(12).ToList();
-        foreach (var (bytes, index) in kinds.Select((bytes, index) => (bytes, index))) yield return new SeedInput($"recorded-{index}", [bytes[4], .. bytes]);
+        foreach (var (bytes, index) in kinds.Select((bytes, index) => (bytes, index)))
+            yield return new SeedInput($"recorded-{index}", [bytes[4], .. bytes]);
         var one = kinds[^1];
         yield return new SeedInput("foreign-address", [0, .. one]);
         yield return new SeedInput("another-boot", [one[4], .. WithByte(one, 16, 99)]);
@@ -90,7 +96,8 @@ internal sealed class HandshakeTarget : FuzzTarget, IDisposable
 
     public override string Name => "links/handshake";
 
-    public override IReadOnlyList<string> ExpectedOutcomes { get; } = ["taken", "Malformed", "WrongTarget", "UnexpectedHandshake", "ConfigurationDiffers", "UnknownVersion"];
+    public override IReadOnlyList<string> ExpectedOutcomes { get; } =
+        ["taken", "Malformed", "WrongTarget", "UnexpectedHandshake", "ConfigurationDiffers", "UnknownVersion"];
 
     public override int MaxInputBytes => 256;
 
@@ -111,7 +118,9 @@ internal sealed class HandshakeTarget : FuzzTarget, IDisposable
     {
         if (input.IsEmpty) return Malformed;
         var links = _cluster.Nodes[0].Core.Links;
-        var before = (links.GetDropCount(DropReason.Malformed), links.GetDropCount(DropReason.WrongTarget), links.GetDropCount(DropReason.UnexpectedHandshake), links.GetDropCount(DropReason.ConfigurationDiffers), links.GetDropCount(DropReason.UnknownVersion));
+        var before = (links.GetDropCount(DropReason.Malformed), links.GetDropCount(DropReason.WrongTarget),
+            links.GetDropCount(DropReason.UnexpectedHandshake), links.GetDropCount(DropReason.ConfigurationDiffers),
+            links.GetDropCount(DropReason.UnknownVersion));
 
 
         // A node answers only twenty hellos per second, so time must advance between messages.
@@ -135,7 +144,8 @@ internal sealed class HandshakeTarget : FuzzTarget, IDisposable
         var body = new byte[HandshakeBody.Bytes];
         var incarnation = kind == HandshakeKind.Hello ? 0 : _cluster.Nodes[0].Incarnation.ShortId;
         new HandshakeBody(
-            kind, new DatagramDestination(new NodeId(target), incarnation, FuzzCluster.FirstLink), version, version, AeadAlgorithm.AesGcm, _cluster.Nodes[1].Incarnation, digest,
+            kind, new DatagramDestination(new NodeId(target), incarnation, FuzzCluster.FirstLink), version, version, AeadAlgorithm.AesGcm,
+            _cluster.Nodes[1].Incarnation, digest,
             new ChallengeBits(1, 2), kind == HandshakeKind.Hello ? default : new ChallengeBits(3, 4)).Write(body, "0.1.0"u8);
         return body;
     }

@@ -13,7 +13,8 @@ using Membership.Fuzz.Engine;
 namespace Membership.Fuzz.Targets;
 
 /// <summary>
-/// Base class for fuzzing the local fast-path socket, where each frame has a four-byte length prefix. The reader must return exactly the frames that were sent.
+/// Base class for fuzzing the local fast-path socket, where each frame has a four-byte length prefix. The reader must return exactly the
+/// frames that were sent.
 /// </summary>
 internal abstract class FastPathFrameTarget : FuzzTarget
 {
@@ -29,7 +30,8 @@ internal abstract class FastPathFrameTarget : FuzzTarget
     public override IEnumerable<SeedInput> CreateSeedInputs()
     {
         yield return new SeedInput("one", AddLengthPrefix([0x7a, 1, 9]));
-        yield return new SeedInput("three", [.. AddLengthPrefix([0x78, 1]), .. AddLengthPrefix([0x7a, 100, .. new byte[100]]), .. AddLengthPrefix([0x78, 2])]);
+        yield return new SeedInput(
+            "three", [.. AddLengthPrefix([0x78, 1]), .. AddLengthPrefix([0x7a, 100, .. new byte[100]]), .. AddLengthPrefix([0x78, 2])]);
         yield return new SeedInput("empty-frame", [.. AddLengthPrefix([0x78, 1]), .. AddLengthPrefix([])]);
         yield return new SeedInput("cut", AddLengthPrefix([0x7a, 1, 9])[..^1]);
     }
@@ -39,7 +41,8 @@ internal abstract class FastPathFrameTarget : FuzzTarget
         var rest = input;
         foreach (var frame in SendAndReadFrames(input.ToArray()))
         {
-            if (!rest.StartsWith(AddLengthPrefix(frame))) throw new PropertyViolationException("the reader returned a frame that was not sent");
+            if (!rest.StartsWith(AddLengthPrefix(frame)))
+                throw new PropertyViolationException("the reader returned a frame that was not sent");
             rest = rest[(sizeof(int) + frame.Length)..];
         }
 

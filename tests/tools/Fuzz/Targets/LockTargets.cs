@@ -64,7 +64,9 @@ internal sealed class LockTableHarness
     {
         var writer = new StateWriter { ProtocolVersion = _protocolVersion };
         Table.BeginSnapshot();
-        return Table.WriteChunk(writer, int.MaxValue) ? writer.ToArray() : throw new PropertyViolationException("the lock table snapshot is incomplete");
+        return Table.WriteChunk(writer, int.MaxValue)
+            ? writer.ToArray()
+            : throw new PropertyViolationException("the lock table snapshot is incomplete");
     }
 
     public bool TryReadSnapshot(ReadOnlySpan<byte> copy)
@@ -75,7 +77,9 @@ internal sealed class LockTableHarness
     }
 }
 
-/// <summary>Fuzzes lock operations by applying them to a live table. Another member must then be able to read that table's snapshot.</summary>
+/// <summary>
+/// Fuzzes lock operations by applying them to a live table. Another member must then be able to read that table's snapshot.
+/// </summary>
 internal sealed class LockOperationTarget : TableOperationTarget
 {
     public override string Name => "locks/operations";
@@ -104,7 +108,8 @@ internal sealed class LockSnapshotTarget : ReplicatedTableTarget
 
     public override IEnumerable<SeedInput> CreateSeedInputs()
     {
-        foreach (var (protocolVersion, count) in ProtocolVersionsToSeed.SelectMany(_ => new[] { 1, 7, 11 }, (protocolVersion, count) => (protocolVersion, count)))
+        foreach (var (protocolVersion, count) in ProtocolVersionsToSeed.SelectMany(
+            _ => new[] { 1, 7, 11 }, (protocolVersion, count) => (protocolVersion, count)))
         {
             var harness = new LockTableHarness(protocolVersion);
             harness.BeginView();
@@ -117,7 +122,8 @@ internal sealed class LockSnapshotTarget : ReplicatedTableTarget
     {
         var harness = new LockTableHarness(SelectProtocolVersion(selector));
         if (!harness.TryReadSnapshot(bytes)) return false;
-        if (!new LockTableHarness(SelectProtocolVersion(selector)).TryReadSnapshot(harness.WriteSnapshot())) throw new PropertyViolationException("an accepted lock table cannot be transferred to another member");
+        if (!new LockTableHarness(SelectProtocolVersion(selector)).TryReadSnapshot(harness.WriteSnapshot()))
+            throw new PropertyViolationException("an accepted lock table cannot be transferred to another member");
         harness.BeginView();
         return true;
     }

@@ -6,7 +6,10 @@ using Membership.Fuzz.Engine;
 
 namespace Membership.Fuzz.Targets;
 
-/// <summary>Base class for fuzzing <c>mbr config import</c> with a Pacemaker file and a fixed corosync.conf. The daemon must accept the resulting configuration.</summary>
+/// <summary>
+/// Base class for fuzzing <c>mbr config import</c> with a Pacemaker file and a fixed corosync.conf. The daemon must accept the resulting
+/// configuration.
+/// </summary>
 internal abstract class PacemakerTarget : FileParserTarget
 {
     // Uses IP addresses instead of host names, so that the import performs no DNS lookups.
@@ -78,7 +81,8 @@ internal sealed class CrmImportTarget : PacemakerTarget
 
     public override IEnumerable<SeedInput> CreateSeedInputs() =>
     [
-        YamlFuzzing.TextSeed("switch", "primitive pdu stonith:fence_apc params ip=10.0.9.1 username=ha password=x pcmk_host_map=\"n1:1;n2:2,3\"\n"),
+        YamlFuzzing.TextSeed(
+            "switch", "primitive pdu stonith:fence_apc params ip=10.0.9.1 username=ha password=x pcmk_host_map=\"n1:1;n2:2,3\"\n"),
         YamlFuzzing.TextSeed("boards", """
             node 1: n1
             node 2: n2

@@ -5,7 +5,10 @@ using Membership.Totem;
 
 namespace Membership.Fuzz.Targets;
 
-/// <summary>Fuzzes quorum messages as the ring delivers them. The first byte selects the sender, and whether the view's reports are still being exchanged.</summary>
+/// <summary>
+/// Fuzzes quorum messages as the ring delivers them. The first byte selects the sender, and whether the view's reports are still being
+/// exchanged.
+/// </summary>
 internal sealed class QuorumMessageTarget : FuzzTarget, IQuorumEffects
 {
     private static readonly ViewMember[] Members = [new(new NodeId(1), 11), new(new NodeId(2), 22), new(new NodeId(3), 33)];
@@ -24,16 +27,24 @@ internal sealed class QuorumMessageTarget : FuzzTarget, IQuorumEffects
 
     public override bool IsStateful => true;
 
-    // The acknowledgement that ends a round makes the node evaluate all queued proposals. Each produces a quorum state whose text names every node. In a real cluster a member has at most QuorumNode.LocalChangesMax (64) proposals pending, so three members have 192. Here only the block size (2048) limits them, and this bound allows 2 KiB for each.
-    // The largest allocation in 1.3 million executions was 203224 bytes, so this target cannot detect smaller allocations caused by a declared length. The record inside a report has its own target (quorum/record), with a bound of 4 KiB plus 40 bytes per input byte.
+    // The acknowledgement that ends a round makes the node evaluate all queued proposals. Each produces a quorum state whose text names
+    // every node. In a real cluster a member has at most QuorumNode.LocalChangesMax (64) proposals pending, so three members have 192. Here
+    // only the block size (2048) limits them, and this bound allows 2 KiB for each.
+    // The largest allocation in 1.3 million executions was 203224 bytes, so this target cannot detect smaller allocations caused by a
+    // declared length. The record inside a report has its own target (quorum/record), with a bound of 4 KiB plus 40 bytes per input byte.
     public override long GetAllocationLimit(int length) => (4L * length) + (4 * 1024 * 1024);
 
     public override IEnumerable<SeedInput> CreateSeedInputs()
     {
-        foreach (var (name, record) in new[] { ("empty", QuorumRecord.Empty), ("small", QuorumRecordExamples.Small), ("wide", QuorumRecordExamples.Wide) })
+        foreach (var (name, record) in new[]
         {
-            yield return CreateSeed($"report-{name}", 2, QuorumMessageKind.Report, Ring, writer => new QuorumReport(false, true, false, record).Write(writer));
-            yield return CreateSeed($"report-{name}-waiting", 130, QuorumMessageKind.Report, Ring, writer => new QuorumReport(true, false, true, record).Write(writer));
+            ("empty", QuorumRecord.Empty), ("small", QuorumRecordExamples.Small), ("wide", QuorumRecordExamples.Wide),
+        })
+        {
+            yield return CreateSeed(
+                $"report-{name}", 2, QuorumMessageKind.Report, Ring, writer => new QuorumReport(false, true, false, record).Write(writer));
+            yield return CreateSeed($"report-{name}-waiting", 130, QuorumMessageKind.Report, Ring, writer =>
+                new QuorumReport(true, false, true, record).Write(writer));
         }
 
         foreach (var kind in Enum.GetValues<ProposalKind>())
@@ -49,7 +60,8 @@ internal sealed class QuorumMessageTarget : FuzzTarget, IQuorumEffects
         }
 
         yield return CreateSeed("acknowledge", 3, QuorumMessageKind.Acknowledge, Ring, writer => writer.WriteUInt64(1));
-        yield return CreateSeed("other-ring", 3, QuorumMessageKind.Acknowledge, Ring with { Sequence = 8 }, writer => writer.WriteUInt64(1));
+        yield return CreateSeed(
+            "other-ring", 3, QuorumMessageKind.Acknowledge, Ring with { Sequence = 8 }, writer => writer.WriteUInt64(1));
         yield return CreateSeed("elsewhere", 2, QuorumMessageKind.LastGrantElsewhere, Ring, writer => writer.WriteUInt32(5));
         yield return CreateSeed("witness", 2, QuorumMessageKind.Witness, Ring, writer =>
         {
@@ -66,7 +78,8 @@ internal sealed class QuorumMessageTarget : FuzzTarget, IQuorumEffects
         var node = input[0] >= 128 ? _nodeAwaitingReports : _node;
         var before = node.MalformedCount;
         var sender = Members[input[0] % 3];
-        node.OnMessage(default, new Delivery(Ring, new Seq(9), 0, sender.Node, sender.Incarnation, 1, DeliveryLevel.Agreed, 1), input[1..], this);
+        node.OnMessage(
+            default, new Delivery(Ring, new Seq(9), 0, sender.Node, sender.Incarnation, 1, DeliveryLevel.Agreed, 1), input[1..], this);
         if (node.MalformedCount != before) return 2;
         var reader = new StateReader(input[1..]);
         reader.ReadByte();
@@ -97,13 +110,22 @@ internal sealed class QuorumMessageTarget : FuzzTarget, IQuorumEffects
         writer.WriteByte((byte)QuorumMessageKind.Report);
         writer.WriteRingId(Ring);
         new QuorumReport(false, false, true, QuorumRecord.Empty).Write(writer);
-        foreach (var member in Members) _node.OnMessage(default, new Delivery(Ring, new Seq(1), 0, member.Node, member.Incarnation, 1, DeliveryLevel.Agreed, 1), writer.ToArray(), this);
+        foreach (var member in Members)
+            _node.OnMessage(
+                default, new Delivery(Ring, new Seq(1), 0, member.Node, member.Incarnation, 1, DeliveryLevel.Agreed, 1), writer.ToArray(),
+                this);
     }
 
     private QuorumNode CreateNode()
     {
         var node = new QuorumNode(
-            new QuorumOptions { Self = new NodeId(1), Voters = [.. Members.Select(member => new Voter(member.Node, 1))], Witness = WitnessAlgorithm.LastManStanding, WitnessVotes = 2 }, 11, null);
+            new QuorumOptions
+            {
+                Self = new NodeId(1),
+                Voters = [.. Members.Select(member => new Voter(member.Node, 1))],
+                Witness = WitnessAlgorithm.LastManStanding,
+                WitnessVotes = 2,
+            }, 11, null);
         node.OnView(default, new View(ViewId.Regular(Ring), Members, null, Members, []), this);
         return node;
     }

@@ -42,7 +42,8 @@ internal sealed class ResourceTableHarness : IFailoverEffects
         new Operation.Guarded(5000),
         new Operation.SwitchPower(Three, false), new Operation.Shoot(Three, 1, 10_000, false) { HasBegun = true },
         new Operation.ShotDone(new LogPosition(1, 21), true, PowerAnswer.Off, true, ""), new Operation.ShotOver(new LogPosition(1, 21)),
-        new Operation.ShotForgotten(Three, new LogPosition(1, 21)), new Operation.CertainlyOff(Three, 1, Enum.GetValues<PowerProof>()[0], true),
+        new Operation.ShotForgotten(Three, new LogPosition(1, 21)),
+        new Operation.CertainlyOff(Three, 1, Enum.GetValues<PowerProof>()[0], true),
         new Operation.SwitchedOn(Three), new Operation.CannotEnd("db", 1), new Operation.LocksWait(true), new Operation.Away(1000),
         new Operation.AwayOver(Two, 2), new Operation.KeeperLeaves(), new Operation.Leaving(),
     ];
@@ -67,7 +68,9 @@ internal sealed class ResourceTableHarness : IFailoverEffects
         var local = report.ToArray();
         local[0] = (byte)KeeperState.There;
         Table.OnQuorumState(new QuorumState(null, true, 2, 2, 3, "", [], 1, false, false, []));
-        Table.BeginView(_position, [new ReplicaMember(One, 1, local, _protocolVersion), new ReplicaMember(Two, 2, local, _protocolVersion)], earlierLeasesExpired: true);
+        Table.BeginView(
+            _position, [new ReplicaMember(One, 1, local, _protocolVersion), new ReplicaMember(Two, 2, local, _protocolVersion)],
+            earlierLeasesExpired: true);
         Settle();
     }
 
@@ -112,7 +115,9 @@ internal sealed class ResourceTableHarness : IFailoverEffects
     }
 }
 
-/// <summary>Fuzzes resource operations by applying them to a live table. Another member must then be able to read that table's state.</summary>
+/// <summary>
+/// Fuzzes resource operations by applying them to a live table. Another member must then be able to read that table's state.
+/// </summary>
 internal sealed class ResourceOperationTarget : TableOperationTarget
 {
     public override string Name => "resources/operations";
@@ -140,7 +145,10 @@ internal sealed class ResourceOperationTarget : TableOperationTarget
     }
 }
 
-/// <summary>Fuzzes the resource table state received from another member or read from disk. The first byte is the protocol version, plus 128 for the on-disk format.</summary>
+/// <summary>
+/// Fuzzes the resource table state received from another member or read from disk. The first byte is the protocol version, plus 128 for the
+/// on-disk format.
+/// </summary>
 internal sealed class ResourceStateTarget : ReplicatedTableTarget
 {
     private const byte DurableFlag = 128;
@@ -149,11 +157,13 @@ internal sealed class ResourceStateTarget : ReplicatedTableTarget
 
     public override IEnumerable<SeedInput> CreateSeedInputs()
     {
-        foreach (var (protocolVersion, operations) in ProtocolVersionsToSeed.SelectMany(_ => new[] { 4, 21, 30 }, (protocolVersion, operations) => (protocolVersion, operations)))
+        foreach (var (protocolVersion, operations) in ProtocolVersionsToSeed.SelectMany(
+            _ => new[] { 4, 21, 30 }, (protocolVersion, operations) => (protocolVersion, operations)))
         {
             var harness = ResourceTableHarness.CreateAfter(protocolVersion, operations);
             yield return new SeedInput($"sent-{protocolVersion}-{operations}", [(byte)protocolVersion, .. harness.SerializeState()]);
-            yield return new SeedInput($"stored-{protocolVersion}-{operations}", [(byte)(protocolVersion | DurableFlag), .. harness.SerializeDurableState()]);
+            yield return new SeedInput(
+                $"stored-{protocolVersion}-{operations}", [(byte)(protocolVersion | DurableFlag), .. harness.SerializeDurableState()]);
         }
     }
 
@@ -165,7 +175,8 @@ internal sealed class ResourceStateTarget : ReplicatedTableTarget
         if (selector >= DurableFlag) harness.Table.ReadDurable(ref reader);
         else harness.Table.Read(ref reader);
 
-        if (reader.HasFailed && !before.SequenceEqual(harness.SerializeState())) throw new PropertyViolationException("a rejected state modified the resource table");
+        if (reader.HasFailed && !before.SequenceEqual(harness.SerializeState()))
+            throw new PropertyViolationException("a rejected state modified the resource table");
         if (reader.IsComplete) harness.BeginView();
         return reader.IsComplete;
     }

@@ -16,7 +16,10 @@ internal static class RingExamples
     public static byte[] StripKindByte(byte[] buffer, int length) => buffer[1..length];
 }
 
-/// <summary>Checks that a parsed packet round-trips by writing it, parsing the result and writing it again. The first parse may translate a foreign node table, but from then on the bytes must not change.</summary>
+/// <summary>
+/// Checks that a parsed packet round-trips by writing it, parsing the result and writing it again. The first parse may translate a foreign
+/// node table, but from then on the bytes must not change.
+/// </summary>
 /// <param name="bytesMax">The maximum size of a written packet, in bytes.</param>
 /// <param name="write">Writes the parsed packet.</param>
 /// <param name="readAgain">Parses the written bytes into a second instance.</param>
@@ -31,7 +34,8 @@ internal sealed class RoundTripChecker(int bytesMax, PacketEncoder write, Packet
     public void Check(string packetKind)
     {
         var length = write(_firstEncoding);
-        if (!readAgain(_firstEncoding.AsSpan(1, length - 1)) || writeAgain(_secondEncoding) != length || !_secondEncoding.AsSpan(0, length).SequenceEqual(_firstEncoding.AsSpan(0, length)))
+        if (!readAgain(_firstEncoding.AsSpan(1, length - 1)) || writeAgain(_secondEncoding) != length
+            || !_secondEncoding.AsSpan(0, length).SequenceEqual(_firstEncoding.AsSpan(0, length)))
             throw new PropertyViolationException($"{packetKind} was accepted but does not round-trip");
     }
 }
@@ -51,7 +55,8 @@ internal sealed class TokenTarget : FuzzTarget
 
     public override string Name => "totem/token";
 
-    public override IReadOnlyList<string> ExpectedOutcomes { get; } = ["read", "too short", "more requests than a token has", "bytes left over or missing", "numbers that cannot be"];
+    public override IReadOnlyList<string> ExpectedOutcomes { get; } =
+        ["read", "too short", "more requests than a token has", "bytes left over or missing", "numbers that cannot be"];
 
     public override IEnumerable<SeedInput> CreateSeedInputs()
     {
@@ -115,7 +120,8 @@ internal sealed class CommitTokenTarget : FuzzTarget
 
     public override string Name => "totem/commit-token";
 
-    public override IReadOnlyList<string> ExpectedOutcomes { get; } = ["read", "too short", "no table of nodes", "a table and nothing that fits it"];
+    public override IReadOnlyList<string> ExpectedOutcomes { get; } =
+        ["read", "too short", "no table of nodes", "a table and nothing that fits it"];
 
     public override IEnumerable<SeedInput> CreateSeedInputs()
     {
@@ -149,7 +155,8 @@ internal sealed class CommitTokenTarget : FuzzTarget
         for (var i = 0; i < members; i++)
         {
             token.AddMember(i, 1000 + (ulong)i, (uint)i + 1, new NodeSet(7));
-            token.SetOldRingState(i, new OldRingState(RingExamples.OldRing, new Seq(10), new Seq(12), new Seq(9), new NodeSet(1), NodeSet.Empty));
+            token.SetOldRingState(
+                i, new OldRingState(RingExamples.OldRing, new Seq(10), new Seq(12), new Seq(9), new NodeSet(1), NodeSet.Empty));
         }
 
         token.HopCount = visits;
@@ -172,7 +179,8 @@ internal sealed class JoinMessageTarget : FuzzTarget
 
     public override string Name => "totem/join";
 
-    public override IReadOnlyList<string> ExpectedOutcomes { get; } = ["read", "too short", "no table of nodes", "a table and nothing that fits it"];
+    public override IReadOnlyList<string> ExpectedOutcomes { get; } =
+        ["read", "too short", "no table of nodes", "a table and nothing that fits it"];
 
     public override IEnumerable<SeedInput> CreateSeedInputs()
     {
@@ -198,7 +206,13 @@ internal sealed class JoinMessageTarget : FuzzTarget
 
     private static byte[] Write(int rows, ulong proposal)
     {
-        var join = new JoinMessage(RingExamples.Table) { GatherEpoch = 3, LastInstalledRing = RingExamples.Ring, HighestRingSequence = 8, ProposedMembers = new NodeSet(proposal) };
+        var join = new JoinMessage(RingExamples.Table)
+        {
+            GatherEpoch = 3,
+            LastInstalledRing = RingExamples.Ring,
+            HighestRingSequence = 8,
+            ProposedMembers = new NodeSet(proposal),
+        };
         for (var i = 0; i < rows; i++) join.SetConnectivityRow(i, new ConnectivityRow(1000 + (ulong)i, 2, new NodeSet(7)));
         var buffer = new byte[JoinMessage.BytesMax];
         return RingExamples.StripKindByte(buffer, join.Write(buffer));
@@ -210,7 +224,11 @@ internal sealed class DataFrameTarget : FuzzTarget
 {
     public override string Name => "totem/data-frame";
 
-    public override IReadOnlyList<string> ExpectedOutcomes { get; } = ["pieces", "an old ring's frame inside", "too short", "no frame, or flags that are unknown", "no number or sender", "pieces or inner frame that make no sense"];
+    public override IReadOnlyList<string> ExpectedOutcomes { get; } =
+    [
+        "pieces", "an old ring's frame inside", "too short", "no frame, or flags that are unknown", "no number or sender",
+        "pieces or inner frame that make no sense",
+    ];
 
     public override int MaxInputBytes => 1500;
 
@@ -223,7 +241,8 @@ internal sealed class DataFrameTarget : FuzzTarget
         yield return new SeedInput("first-fragment", EncodeFrame(0, [MessagePiece.FirstFlag, 0, 4, 0, 0, 0, 100, 0, 0, 0, 1, 2, 3, 4]));
         yield return new SeedInput("last-fragment", EncodeFrame(0, [MessagePiece.LastFlag, 0, 4, 0, 7, 0, 1, 2, 3, 4]));
         yield return new SeedInput("encapsulated", EncodeFrame(DataFrame.EncapsulatedFlag, whole));
-        yield return new SeedInput("encapsulated-twice", EncodeFrame(DataFrame.EncapsulatedFlag, EncodeFrame(DataFrame.EncapsulatedFlag, whole)));
+        yield return new SeedInput(
+            "encapsulated-twice", EncodeFrame(DataFrame.EncapsulatedFlag, EncodeFrame(DataFrame.EncapsulatedFlag, whole)));
         yield return new SeedInput("without-number", EncodeFrame(0, [3, 1, 0, 0], 0));
     }
 
@@ -240,7 +259,8 @@ internal sealed class DataFrameTarget : FuzzTarget
         var pieces = new MessagePieceReader(frame.Body);
         var bytes = 0;
         while (pieces.TryNext(out var piece)) bytes += piece.Payload.Length;
-        if (pieces.IsMalformed || bytes > input.Length) throw new PropertyViolationException("a frame was accepted but its pieces cannot be parsed");
+        if (pieces.IsMalformed || bytes > input.Length)
+            throw new PropertyViolationException("a frame was accepted but its pieces cannot be parsed");
         return 0;
     }
 

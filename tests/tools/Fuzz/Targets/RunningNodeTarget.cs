@@ -5,7 +5,10 @@ using Membership.Totem;
 
 namespace Membership.Fuzz.Targets;
 
-/// <summary>Fuzzes complete, running nodes with arbitrary ring packets from an authenticated member. A node may produce effects, but must never throw.</summary>
+/// <summary>
+/// Fuzzes complete, running nodes with arbitrary ring packets from an authenticated member. A node may produce effects, but must never
+/// throw.
+/// </summary>
 internal sealed class RunningNodeTarget : FuzzTarget, IDisposable
 {
     private const int ExecutionsPerClusterStep = 16;
@@ -27,7 +30,11 @@ internal sealed class RunningNodeTarget : FuzzTarget, IDisposable
 
     public override string Name => "node/packet";
 
-    public override IReadOnlyList<string> ExpectedOutcomes { get; } = [.. Enum.GetValues<PacketKind>().Select(kind => $"{kind} understood"), .. Enum.GetValues<PacketKind>().Where(kind => kind != PacketKind.HoldCancel).Select(kind => $"{kind} malformed"), "no packet"];
+    public override IReadOnlyList<string> ExpectedOutcomes { get; } =
+    [
+        .. Enum.GetValues<PacketKind>().Select(kind => $"{kind} understood"),
+        .. Enum.GetValues<PacketKind>().Where(kind => kind != PacketKind.HoldCancel).Select(kind => $"{kind} malformed"), "no packet",
+    ];
 
     public override int MaxInputBytes => 1400;
 
@@ -42,15 +49,29 @@ internal sealed class RunningNodeTarget : FuzzTarget, IDisposable
 
     public override IEnumerable<SeedInput> CreateSeedInputs()
     {
-        foreach (var (packet, index) in _packets.GroupBy(packet => packet[0]).SelectMany(kind => kind.Take(1).Concat(kind.TakeLast(2))).Select((packet, index) => (packet, index)))
+        foreach (var (packet, index) in _packets.GroupBy(packet => packet[0])
+            .SelectMany(kind => kind.Take(1).Concat(kind.TakeLast(2)))
+            .Select((packet, index) => (packet, index)))
             yield return new SeedInput($"{((PacketKind)packet[0]).ToString().ToLowerInvariant()}-{index}", packet);
         yield return new SeedInput("leave", [(byte)PacketKind.Leave, .. EncodeRingId()]);
         yield return new SeedInput("hold-cancel", [(byte)PacketKind.HoldCancel, .. EncodeRingId()]);
         yield return new SeedInput("announce", EncodeAnnounce());
-        foreach (var target in new FuzzTarget[] { new TokenTarget(), new CommitTokenTarget(), new JoinMessageTarget(), new DataFrameTarget() })
+        foreach (var target in new FuzzTarget[]
         {
-            var kind = target switch { TokenTarget => PacketKind.Token, CommitTokenTarget => PacketKind.CommitToken, JoinMessageTarget => PacketKind.Join, _ => PacketKind.Data };
-            foreach (var seed in target.CreateSeedInputs()) yield return new SeedInput($"{kind.ToString().ToLowerInvariant()}-{seed.Name}", kind == PacketKind.Data ? seed.Bytes : [(byte)kind, .. seed.Bytes]);
+            new TokenTarget(), new CommitTokenTarget(), new JoinMessageTarget(), new DataFrameTarget(),
+        })
+        {
+            var kind = target switch
+            {
+                TokenTarget => PacketKind.Token,
+                CommitTokenTarget => PacketKind.CommitToken,
+                JoinMessageTarget => PacketKind.Join,
+                _ => PacketKind.Data,
+            };
+            foreach (var seed in target.CreateSeedInputs())
+                yield return new SeedInput(
+                    $"{kind.ToString().ToLowerInvariant()}-{seed.Name}",
+                    kind == PacketKind.Data ? seed.Bytes : [(byte)kind, .. seed.Bytes]);
         }
     }
 
@@ -60,12 +81,18 @@ internal sealed class RunningNodeTarget : FuzzTarget, IDisposable
     public override void RepairMutatedInput(Span<byte> input)
     {
         if (input.Length < 40 || _cluster.Nodes[0].Core.View is not { } view) return;
-        var at = (PacketKind)input[0] switch { PacketKind.Token or PacketKind.Leave or PacketKind.HoldCancel => 1, PacketKind.Data => 4, _ => 0 };
+        var at = (PacketKind)input[0] switch
+        {
+            PacketKind.Token or PacketKind.Leave or PacketKind.HoldCancel => 1,
+            PacketKind.Data => 4,
+            _ => 0,
+        };
         if (at == 0) return;
         BinaryPrimitives.WriteUInt16LittleEndian(input[at..], view.Id.Ring.Representative.Value);
         BinaryPrimitives.WriteUInt64LittleEndian(input[(at + 2)..], view.Id.Ring.Sequence);
         BinaryPrimitives.WriteUInt64LittleEndian(input[(at + 10)..], view.Id.Ring.Incarnation);
-        if (at == 1 && input[0] == (byte)PacketKind.Token) BinaryPrimitives.WriteUInt64LittleEndian(input[19..], _lastToken.TokenSeq + 1 + (input[19] & 3UL));
+        if (at == 1 && input[0] == (byte)PacketKind.Token)
+            BinaryPrimitives.WriteUInt64LittleEndian(input[19..], _lastToken.TokenSeq + 1 + (input[19] & 3UL));
     }
 
     public override void PrepareExecution()
@@ -98,7 +125,9 @@ internal sealed class RunningNodeTarget : FuzzTarget, IDisposable
     {
         _cluster.RunFor(TimeSpan.FromMilliseconds(_executionCount % (64 * ExecutionsPerClusterStep) == 0 ? 1500 : 1));
         var sender = _cluster.Nodes[_executionCount / ExecutionsPerClusterStep % 3];
-        _ = sender.Core.Submit(_cluster.Now, "still here"u8, (_executionCount & ExecutionsPerClusterStep) == 0 ? DeliveryLevel.Agreed : DeliveryLevel.Safe, sender);
+        _ = sender.Core.Submit(
+            _cluster.Now, "still here"u8, (_executionCount & ExecutionsPerClusterStep) == 0 ? DeliveryLevel.Agreed : DeliveryLevel.Safe,
+            sender);
         sender.Core.OnSubmitted(_cluster.Now, sender);
         foreach (var node in _cluster.Nodes)
         {
@@ -126,7 +155,12 @@ internal sealed class RunningNodeTarget : FuzzTarget, IDisposable
         foreach (var datagram in _cluster.RecordedDatagrams!)
         {
             if (datagram[1] != (byte)DatagramClass.Sealed) continue;
-            var packet = datagram[24] switch { (byte)DatagramBodyKind.Frame => datagram[25..^16], (byte)DatagramBodyKind.TargetedFrame => datagram[36..^16], _ => [] };
+            var packet = datagram[24] switch
+            {
+                (byte)DatagramBodyKind.Frame => datagram[25..^16],
+                (byte)DatagramBodyKind.TargetedFrame => datagram[36..^16],
+                _ => [],
+            };
             if (packet.Length == 0) continue;
             if (isFirst) _packets.Add(packet);
             if (packet[0] == (byte)PacketKind.Token) _lastToken.TryRead(packet.AsSpan(1));

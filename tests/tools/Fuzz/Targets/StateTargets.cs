@@ -10,20 +10,33 @@ namespace Membership.Fuzz.Targets;
 /// <summary>Example records and helpers for fuzzing the two files in the state directory.</summary>
 internal static class QuorumRecordExamples
 {
-    /// <summary>Returns the memory bound for a quorum record. A 10-byte voting configuration entry on disk takes 24 bytes in a list that doubles as it grows. The files are written by this node and protected by a checksum.</summary>
+    /// <summary>
+    /// Returns the memory bound for a quorum record. A 10-byte voting configuration entry on disk takes 24 bytes in a list that doubles as
+    /// it grows. The files are written by this node and protected by a checksum.
+    /// </summary>
     public static long GetAllocationLimit(int length) => (40L * length) + 4096;
 
     public static QuorumRecord Small { get; } = new(7, [new NodeId(1), new NodeId(2)], VotingConfiguration.Initial, [], 3);
 
     public static QuorumRecord Wide { get; } = new(
         99, [new NodeId(1), new NodeId(2), new NodeId(3)],
-        new VotingConfiguration(5, [new Voter(new NodeId(1), 2), new Voter(new NodeId(3), 7)], [new NodeId(2)], 11, [new NodeId(1), new NodeId(3)])
+        new VotingConfiguration(
+            5, [new Voter(new NodeId(1), 2), new Voter(new NodeId(3), 7)], [new NodeId(2)], 11, [new NodeId(1), new NodeId(3)])
         {
-            VoterSet = new VoterSet(new QuorumOptions { Self = default, Voters = [new Voter(new NodeId(1), 1), new Voter(new NodeId(3), 1)], WitnessName = "w:1" }, "text"),
+            VoterSet = new VoterSet(
+                new QuorumOptions
+                {
+                    Self = default,
+                    Voters = [new Voter(new NodeId(1), 1), new Voter(new NodeId(3), 1)],
+                    WitnessName = "w:1",
+                }, "text"),
         },
         [new VotingConfiguration(6, [], [], 5, []), new VotingConfiguration(8, [new Voter(new NodeId(2), 1)], [], 0, [new NodeId(2)])], 12);
 
-    /// <summary>Checks that a record round-trips. The original input is not compared, because a record from an older version is written with additional fields.</summary>
+    /// <summary>
+    /// Checks that a record round-trips. The original input is not compared, because a record from an older version is written with
+    /// additional fields.
+    /// </summary>
     public static bool RoundTrips(QuorumRecord record)
     {
         var bytes = record.Encode();
@@ -51,7 +64,8 @@ internal sealed class RingSequenceFileTarget : FuzzTarget
     public override IEnumerable<SeedInput> CreateSeedInputs()
     {
         yield return new SeedInput("first", StateDirectory.ReservationFileFormat.Encode(1, new RingSequenceReservation(1024)));
-        yield return new SeedInput("late", StateDirectory.ReservationFileFormat.Encode(ulong.MaxValue, new RingSequenceReservation(ulong.MaxValue / 2)));
+        yield return new SeedInput(
+            "late", StateDirectory.ReservationFileFormat.Encode(ulong.MaxValue, new RingSequenceReservation(ulong.MaxValue / 2)));
     }
 
     public override void RepairMutatedInput(Span<byte> input) => QuorumRecordExamples.FixChecksum(input);
@@ -59,7 +73,9 @@ internal sealed class RingSequenceFileTarget : FuzzTarget
     public override int Run(ReadOnlySpan<byte> input)
     {
         if (StateDirectory.ReservationFileFormat.TryDecode(input, out var generation, out var reservation))
-            return input.SequenceEqual(StateDirectory.ReservationFileFormat.Encode(generation, reservation)) ? 0 : throw new PropertyViolationException("a reservation was accepted but does not round-trip");
+            return input.SequenceEqual(StateDirectory.ReservationFileFormat.Encode(generation, reservation))
+                ? 0
+                : throw new PropertyViolationException("a reservation was accepted but does not round-trip");
         if (input.Length != FileSizeBytes) return 1;
         return input.StartsWith("MBRRING1"u8) ? 3 : 2;
     }
@@ -72,7 +88,8 @@ internal sealed class QuorumFileTarget : FuzzTarget
 
     public override long GetAllocationLimit(int length) => QuorumRecordExamples.GetAllocationLimit(length);
 
-    public override IReadOnlyList<string> ExpectedOutcomes { get; } = ["read", "too short", "another file", "wrong sum", "no record inside"];
+    public override IReadOnlyList<string> ExpectedOutcomes { get; } =
+        ["read", "too short", "another file", "wrong sum", "no record inside"];
 
     public override IEnumerable<SeedInput> CreateSeedInputs()
     {
@@ -85,7 +102,9 @@ internal sealed class QuorumFileTarget : FuzzTarget
     public override int Run(ReadOnlySpan<byte> input)
     {
         if (StateDirectory.QuorumFileFormat.TryDecode(input, out var generation, out var record))
-            return QuorumRecordExamples.RoundTrips(record) ? 0 : throw new PropertyViolationException($"a quorum record of generation {generation} was accepted but does not round-trip");
+            return QuorumRecordExamples.RoundTrips(record)
+                ? 0
+                : throw new PropertyViolationException($"a quorum record of generation {generation} was accepted but does not round-trip");
         if (input.Length < 48) return 1;
         if (!input.StartsWith("MBRQUOR1"u8)) return 2;
         Span<byte> sum = stackalloc byte[SHA256.HashSizeInBytes];
@@ -113,7 +132,9 @@ internal sealed class QuorumRecordTarget : FuzzTarget
     public override int Run(ReadOnlySpan<byte> input)
     {
         if (QuorumRecord.Decode(input) is not { } record) return 1;
-        return QuorumRecordExamples.RoundTrips(record) ? 0 : throw new PropertyViolationException("a quorum record was accepted but does not round-trip");
+        return QuorumRecordExamples.RoundTrips(record)
+            ? 0
+            : throw new PropertyViolationException("a quorum record was accepted but does not round-trip");
     }
 }
 
@@ -122,7 +143,8 @@ internal sealed class KeyFileTarget : FuzzTarget
 {
     private static readonly string[] ErrorPrefixes =
     [
-        "the line has", "the first field is not a key id", "the second field of key", "the secret of key", "key id", "key ", "the key file has",
+        "the line has", "the first field is not a key id", "the second field of key", "the secret of key", "key id", "key ",
+        "the key file has",
     ];
 
     public override string Name => "files/keys";
@@ -135,7 +157,11 @@ internal sealed class KeyFileTarget : FuzzTarget
     // Each error allocates a message for the operator. At most 100 errors are kept (ConfigurationErrorList.Max).
     public override long GetAllocationLimit(int length) => (4L * length) + (100 * 1024);
 
-    public override IReadOnlyList<byte[]> DictionaryTokens { get; } = [.. new[] { "active", "accepted", "1", "255", "256", "0", "#", "\n", "  ", "\t", "=" }.Select(word => System.Text.Encoding.ASCII.GetBytes(word))];
+    public override IReadOnlyList<byte[]> DictionaryTokens { get; } =
+    [
+        .. new[] { "active", "accepted", "1", "255", "256", "0", "#", "\n", "  ", "\t", "=" }
+            .Select(word => System.Text.Encoding.ASCII.GetBytes(word)),
+    ];
 
     public override IEnumerable<SeedInput> CreateSeedInputs()
     {
@@ -153,7 +179,9 @@ internal sealed class KeyFileTarget : FuzzTarget
         yield return TextSeed("four-words", $"1 active {first} more\n");
         yield return TextSeed("short-secret", "1 active aGVsbG8=\n");
         yield return TextSeed("weak-secret", $"1 active {Convert.ToBase64String(new byte[32])}\n");
-        yield return TextSeed("printable-secret", $"1 active {Convert.ToBase64String(System.Text.Encoding.ASCII.GetBytes("correct horse battery staple 123"))}\n");
+        yield return TextSeed(
+            "printable-secret",
+            $"1 active {Convert.ToBase64String(System.Text.Encoding.ASCII.GetBytes("correct horse battery staple 123"))}\n");
         yield return TextSeed("windows", $"1 active {first}\r\n\r\n");
     }
 
@@ -161,7 +189,10 @@ internal sealed class KeyFileTarget : FuzzTarget
     {
         var errors = new ConfigurationErrorList("cluster.key");
         var keys = KeyFile.Parse("cluster.key", input, errors);
-        if (errors.HasNoErrors) return keys.Count(key => key.Active) == 1 ? 0 : throw new PropertyViolationException("a key file was accepted without exactly one active key");
+        if (errors.HasNoErrors)
+            return keys.Count(key => key.Active) == 1
+                ? 0
+                : throw new PropertyViolationException("a key file was accepted without exactly one active key");
         if (keys.Count != 0) throw new PropertyViolationException("the parser returned both keys and errors");
         var text = errors.Errors[0].Text;
         if (text.Contains("is not random", StringComparison.Ordinal)) return 8;

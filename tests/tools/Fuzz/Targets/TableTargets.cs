@@ -29,7 +29,9 @@ internal abstract class ReplicatedTableTarget : FuzzTarget
     protected abstract bool TryFeedTable(byte selector, ReadOnlySpan<byte> bytes);
 }
 
-/// <summary>Base class for fuzzing a sequence of operations from nodes 1 and 2. Each operation is preceded by a sender byte and a length byte.</summary>
+/// <summary>
+/// Base class for fuzzing a sequence of operations from nodes 1 and 2. Each operation is preceded by a sender byte and a length byte.
+/// </summary>
 internal abstract class TableOperationTarget : ReplicatedTableTarget
 {
     private const int OperationsMax = 40;
@@ -42,7 +44,8 @@ internal abstract class TableOperationTarget : ReplicatedTableTarget
     public override IEnumerable<SeedInput> CreateSeedInputs() =>
         from protocolVersion in ProtocolVersionsToSeed
         from count in new[] { 2, 8, Examples.Count() }
-        select new SeedInput($"version-{protocolVersion}-first-{count}", [(byte)protocolVersion, .. Examples.Take(count).SelectMany(AddHeader)]);
+        select new SeedInput(
+            $"version-{protocolVersion}-first-{count}", [(byte)protocolVersion, .. Examples.Take(count).SelectMany(AddHeader)]);
 
     protected override bool TryFeedTable(byte selector, ReadOnlySpan<byte> bytes)
     {
@@ -54,7 +57,8 @@ internal abstract class TableOperationTarget : ReplicatedTableTarget
         }
 
         var accepted = operations.Select(operation => Reencode(operation.Bytes)).OfType<byte[]>().ToList();
-        if (!accepted.TrueForAll(once => Reencode(once)?.SequenceEqual(once) == true)) throw new PropertyViolationException("an accepted operation does not round-trip");
+        if (!accepted.TrueForAll(once => Reencode(once)?.SequenceEqual(once) == true))
+            throw new PropertyViolationException("an accepted operation does not round-trip");
         Apply(SelectProtocolVersion(selector), operations);
         return accepted.Count == operations.Count;
     }

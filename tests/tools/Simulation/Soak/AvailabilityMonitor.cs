@@ -24,19 +24,23 @@ internal sealed class AvailabilityMonitor(SimulatedCluster world, SoakSettings s
         if (world.Now < _firstDisruptionTime) CheckUndisturbed();
 
         // The limit is generous, because hold-down excludes a flapping node for a minute and a fencing operation may have to time out.
-        var limit = (5 * Minute) + (3 * settings.ViewChangeTimeMax) + (long)(3 * (settings.World.Fencing?.PowerOffTimeout.TotalNanoseconds ?? 0));
+        var limit = (5 * Minute) + (3 * settings.ViewChangeTimeMax)
+            + (long)(3 * (settings.World.Fencing?.PowerOffTimeout.TotalNanoseconds ?? 0));
         if (_isMajorityHealthy && _viewCountWhenFormed is not null && world.Now - _lastServedTime > limit)
             throw new InvariantViolationException("I52",
                 $"{SoakSettings.OrdinaryResourceName} has not run for {limit / Minute} minutes, though a majority of the nodes is healthy");
     }
 
     /// <summary>
-    /// Checks that once the cluster has formed, failures of resources, probes, links and fence devices neither change the view nor stop other resources.
+    /// Checks that once the cluster has formed, failures of resources, probes, links and fence devices neither change the view nor stop
+    /// other resources.
     /// </summary>
     private void CheckUndisturbed()
     {
-        var isFullyFormed = world.Hosts.All(host => host.LastRegularView?.Members.Count == world.Hosts.Count && host.Node is { Resources.IsClear: true });
-        if (_viewCountWhenFormed is null && isFullyFormed && world.Now > settings.ViewChangeTimeMax && IsRunning(SoakSettings.OrdinaryResourceName) && IsRunning(SoakSettings.ExclusiveResourceName))
+        var isFullyFormed = world.Hosts.All(
+            host => host.LastRegularView?.Members.Count == world.Hosts.Count && host.Node is { Resources.IsClear: true });
+        if (_viewCountWhenFormed is null && isFullyFormed && world.Now > settings.ViewChangeTimeMax
+            && IsRunning(SoakSettings.OrdinaryResourceName) && IsRunning(SoakSettings.ExclusiveResourceName))
             _viewCountWhenFormed = world.History.RegularViewCount;
         if (_viewCountWhenFormed is not { } views) return;
         if (world.History.RegularViewCount != views)

@@ -5,17 +5,21 @@ using Membership.Virtual;
 namespace Membership.Simulation.Soak;
 
 /// <summary>
-/// Detects leaks: collections in a node that keep growing while a fault lasts. Walks the node's fields by reflection, so new fields are covered automatically.
+/// Detects leaks: collections in a node that keep growing while a fault lasts. Walks the node's fields by reflection, so new fields are
+/// covered automatically.
 /// </summary>
 internal sealed class CollectionLeakDetector
 {
-    /// <summary>A collection counts as a leak if it grew at this many consecutive checks and has at least <see cref="MinItemCountForLeak"/> items.</summary>
+    /// <summary>
+    /// A collection counts as a leak if it grew at this many consecutive checks and has at least <see cref="MinItemCountForLeak"/> items.
+    /// </summary>
     private const int ConsecutiveIncreasesMax = 7;
 
     private const int MinItemCountForLeak = 50;
 
     /// <summary>
-    /// Fields that are exempt because they have their own limit, which takes days to reach: 2 MiB of decisions, 256 ended sessions and one window of frames.
+    /// Fields that are exempt because they have their own limit, which takes days to reach: 2 MiB of decisions, 256 ended sessions and one
+    /// window of frames.
     /// </summary>
     private static readonly string[] ExemptFields = ["DecisionLog._views", "LinkLayer._endedSessions", "FramePool._free"];
 
@@ -26,7 +30,11 @@ internal sealed class CollectionLeakDetector
 
     /// <summary>Measures all running nodes.</summary>
     public void Check(SimulatedCluster world) =>
-        Check(from host in world.Hosts let node = host.Node where node is not null select (host.NodeIndex, host.DaemonGeneration, (object)node));
+        Check(
+            from host in world.Hosts
+            let node = host.Node
+            where node is not null
+            select (host.NodeIndex, host.DaemonGeneration, (object)node));
 
     /// <summary>Measures these objects, and compares each with the earlier sizes recorded for the same position and generation.</summary>
     public void Check(IEnumerable<(int Position, int Generation, object Root)> nodes)
@@ -60,7 +68,8 @@ internal sealed class CollectionLeakDetector
         while (pending.TryPop(out var next))
         {
             var type = next.Value.GetType();
-            if (type.IsPrimitive || next.Value is string or Delegate or SimulatedHost or SimulatedCluster || ExemptFields.Contains(next.Field)
+            if (type.IsPrimitive || next.Value is string or Delegate or SimulatedHost or SimulatedCluster
+                || ExemptFields.Contains(next.Field)
                 || !seen.Add(next.Value)) continue;
             if (next.Value is IEnumerable items && !IsProjectType(type))
             {
@@ -82,7 +91,8 @@ internal sealed class CollectionLeakDetector
         return counts;
     }
 
-    private static bool IsProjectType(Type type) => !type.IsArray && type.Namespace?.StartsWith("Membership.", StringComparison.Ordinal) == true;
+    private static bool IsProjectType(Type type) =>
+        !type.IsArray && type.Namespace?.StartsWith("Membership.", StringComparison.Ordinal) == true;
 
     private static IEnumerable<FieldInfo> Fields(Type? type) => type is null
         ? []

@@ -69,9 +69,11 @@ internal sealed record PersistentFault(PersistentFaultKind Kind, long At, int No
     public bool IsDisruptive => Kind >= PersistentFaultKind.NodeDown;
 
     /// <summary>
-    /// Generates the faults of a run: a resource that fails on every node, and up to four more faults. All start in the first fifth of the run.
+    /// Generates the faults of a run: a resource that fails on every node, and up to four more faults. All start in the first fifth of the
+    /// run.
     /// </summary>
-    public static IReadOnlyList<PersistentFault> Generate(SimulatedClusterOptions world, TimeSpan duration, long budget, SeededRandom random)
+    public static IReadOnlyList<PersistentFault> Generate(
+        SimulatedClusterOptions world, TimeSpan duration, long budget, SeededRandom random)
     {
         var possible = Enum.GetValues<PersistentFaultKind>().Skip(1).Where(kind => IsPossible(kind, world)).ToList();
         var kinds = Enumerable.Range(0, (int)random.Between(1, 4)).Select(_ => possible[random.Next(possible.Count)]);
@@ -80,7 +82,9 @@ internal sealed record PersistentFault(PersistentFaultKind Kind, long At, int No
         return [.. kinds.Prepend(PersistentFaultKind.FailsEverywhere).Distinct().Select(kind => new PersistentFault(
             kind,
             (long)(duration.TotalNanoseconds * random.NextLogUniform(0.05, 0.2)),
-            kind == PersistentFaultKind.Partition ? random.Next(world.NodeCount - 1) : random.Chance(0.8) ? victim : random.Next(world.NodeCount),
+            kind == PersistentFaultKind.Partition ? random.Next(world.NodeCount - 1)
+                : random.Chance(0.8) ? victim
+                : random.Next(world.NodeCount),
             (long)PickPeriod(kind, world, periodPerEvent, random)))];
     }
 
@@ -94,7 +98,8 @@ internal sealed record PersistentFault(PersistentFaultKind Kind, long At, int No
         PersistentFaultKind.DeadFenceDevice => world.Fencing is not null,
         PersistentFaultKind.DeadLink => world.LinkCount > 1,
         PersistentFaultKind.UnreachableWitness => world.Quorum is { Witness: not WitnessAlgorithm.None },
-        PersistentFaultKind.NodeDown or PersistentFaultKind.Partition or PersistentFaultKind.OneWayCut or PersistentFaultKind.FlappingNode =>
+        PersistentFaultKind.NodeDown or PersistentFaultKind.Partition or PersistentFaultKind.OneWayCut
+            or PersistentFaultKind.FlappingNode =>
             world.NodeCount > 1,
         _ => true,
     };
@@ -103,7 +108,8 @@ internal sealed record PersistentFault(PersistentFaultKind Kind, long At, int No
     private static double PickPeriod(PersistentFaultKind kind, SimulatedClusterOptions world, double periodPerEvent, SeededRandom random)
     {
         var linkDown = world.LinkDownTimeout.TotalNanoseconds;
-        var tries = world.NodeCount * (world.Resources.Single(static spec => spec.Name == SoakSettings.AlwaysFailingResourceName).Restarts + 1);
+        var tries = world.NodeCount
+            * (world.Resources.Single(static spec => spec.Name == SoakSettings.AlwaysFailingResourceName).Restarts + 1);
         return kind switch
         {
             // The cost is spread over one round of start attempts and the one-minute pause that follows it.
@@ -111,7 +117,8 @@ internal sealed record PersistentFault(PersistentFaultKind Kind, long At, int No
                 Math.Max(random.NextLogUniform(0.05, 10) * Second, (EventsPerResourceFailure * periodPerEvent) - (60 * Second / tries)),
             PersistentFaultKind.FailsOnSomeNodes or PersistentFaultKind.FlappingProbe =>
                 Math.Max(random.NextLogUniform(2, 900) * Second, EventsPerResourceFailure * periodPerEvent),
-            PersistentFaultKind.FlappingNode => Math.Max(random.NextLogUniform(linkDown, (2 * linkDown) + (100 * Second)), EventsPerViewChange * periodPerEvent),
+            PersistentFaultKind.FlappingNode =>
+                Math.Max(random.NextLogUniform(linkDown, (2 * linkDown) + (100 * Second)), EventsPerViewChange * periodPerEvent),
             PersistentFaultKind.CrashLoop => Math.Max(random.NextLogUniform(5, 1800) * Second, 4 * EventsPerViewChange * periodPerEvent),
             PersistentFaultKind.StopFails => random.NextLogUniform(60, 3600) * Second,
             _ => 0,

@@ -27,7 +27,9 @@ internal sealed class RetryBackoffMonitor(SimulatedCluster world, SoakSettings s
 
         public ulong Era { get; set; }
 
-        /// <summary>The number of the start after which the resource had failed on all nodes, or 0 while it is not in the failed state.</summary>
+        /// <summary>
+        /// The number of the start after which the resource had failed on all nodes, or 0 while it is not in the failed state.
+        /// </summary>
         public ulong StartNumber { get; set; }
 
         public long WaitStartTime { get; set; }
@@ -46,7 +48,8 @@ internal sealed class RetryBackoffMonitor(SimulatedCluster world, SoakSettings s
     /// <summary>Records the resource state that a node reports.</summary>
     public void Observe(SimulatedHost host, FailoverState state)
     {
-        if (!state.IsPrimary || state.Resources.FirstOrDefault(static each => each.Spec.Name == SoakSettings.AlwaysFailingResourceName) is not { } resource)
+        if (!state.IsPrimary
+            || state.Resources.FirstOrDefault(static each => each.Spec.Name == SoakSettings.AlwaysFailingResourceName) is not { } resource)
             return;
         var wait = _retryStates[host.NodeIndex];
         if (wait.Generation != host.DaemonGeneration) (wait.Generation, wait.StartNumber) = (host.DaemonGeneration, 0);
@@ -67,7 +70,8 @@ internal sealed class RetryBackoffMonitor(SimulatedCluster world, SoakSettings s
                 continue;
             if (node.Replication.LeaseExpiresAt > host.LocalTime) wait.TimeInPrimaryView += interval;
 
-            // A node that joins as the first member may start its own pause just before the others would have ended theirs, which doubles the wait.
+            // A node that joins as the first member may start its own pause just before the others would have ended theirs, which doubles
+            // the wait.
             var limit = ((wait.HasViewChanged ? 2 : 1) * MaxBackoff * (1 + MaxClockDrift)) + (2 * interval) + settings.ViewChangeTimeMax;
             if (wait.TimeInPrimaryView > limit) throw CreateViolation(host, $"has seen no retry for {wait.TimeInPrimaryView / Second} s");
         }
@@ -81,7 +85,8 @@ internal sealed class RetryBackoffMonitor(SimulatedCluster world, SoakSettings s
         // With disruptive faults, this node may learn of a failure much later than the first member does.
         var isLossy = settings.Faults.Any(static fault => fault.IsDisruptive);
         if (pause < (wait.MinNextBackoff * (1 - MaxClockDrift)) - (isLossy ? settings.ViewChangeTimeMax : Second))
-            throw CreateViolation(host, $"saw a retry after {pause / 1e9:F1} s although the backoff had grown to {wait.MinNextBackoff / Second} s");
+            throw CreateViolation(
+                host, $"saw a retry after {pause / 1e9:F1} s although the backoff had grown to {wait.MinNextBackoff / Second} s");
         wait.MinNextBackoff = Math.Min(2 * Math.Max(wait.MinNextBackoff, InitialBackoff), MaxBackoff);
     }
 

@@ -7,7 +7,9 @@ namespace Membership.Simulation.Soak;
 /// <summary>Implements the <c>--soak</c> option: runs the seeds and prints their progress.</summary>
 internal static class SoakCommand
 {
-    /// <summary>The default event budget of a six-hour run, in millions. Much longer runs get more, and shorter runs get the same.</summary>
+    /// <summary>
+    /// The default event budget of a six-hour run, in millions. Much longer runs get more, and shorter runs get the same.
+    /// </summary>
     private const double SixHourBudgetMillions = 12;
 
     /// <summary>The event budget per virtual day, in millions. Even the slowest timing needs about this many.</summary>
@@ -21,7 +23,8 @@ internal static class SoakCommand
         var duration = ParseDuration(options, "soak") ?? TimeSpan.Zero;
         if (duration < SoakRun.DurationMin) throw new UsageException($"--soak needs at least {SoakRun.DurationMin.TotalMinutes} minutes");
         var millions =
-            options.GetUInt64("budget", (ulong)Math.Max(SixHourBudgetMillions, DailyBudgetMillions * duration.TotalDays), min: 1, max: 1_000_000);
+            options.GetUInt64(
+                "budget", (ulong)Math.Max(SixHourBudgetMillions, DailyBudgetMillions * duration.TotalDays), min: 1, max: 1_000_000);
         var traceFrom = ParseDuration(options, "trace-from");
         var (passed, failed) = (0, 0);
         var jobs = new ParallelOptions { MaxDegreeOfParallelism = options.GetInt32("jobs", 1, min: 1) };

@@ -19,7 +19,8 @@ internal sealed class SoakFaultInjector(SimulatedCluster world, SoakSettings set
     }
 
     /// <summary>
-    /// Repairs all faults and starts every node. May be called repeatedly, because a fencing operation in progress can still power a host off.
+    /// Repairs all faults and starts every node. May be called repeatedly, because a fencing operation in progress can still power a host
+    /// off.
     /// </summary>
     public void Repair()
     {
@@ -48,16 +49,22 @@ internal sealed class SoakFaultInjector(SimulatedCluster world, SoakSettings set
             case PersistentFaultKind.FailsOnSomeNodes:
                 BreakResource(SoakSettings.PartlyFailingResourceName, fault.Node, new(fault.Period, RunsFirst: true, NeverStops: false));
                 break;
-            case PersistentFaultKind.StopFails: BreakResource(SoakSettings.StopFailingResourceName, 0, new(fault.Period, RunsFirst: true, NeverStops: true)); break;
+            case PersistentFaultKind.StopFails:
+                BreakResource(SoakSettings.StopFailingResourceName, 0, new(fault.Period, RunsFirst: true, NeverStops: true));
+                break;
             case PersistentFaultKind.FlappingProbe:
                 ToggleFaultRepeatedly(fault.Period, fault.Period, fails => host.FailProbes(fails ? [SoakSettings.ProbeName] : []));
                 break;
             case PersistentFaultKind.DeadFenceDevice: host.DisableFenceDevices(long.MaxValue / 2); break;
-            case PersistentFaultKind.DeadLink: ChangeConnectivity((from, to, link) => link == 0 && (from == fault.Node || to == fault.Node), 1); break;
+            case PersistentFaultKind.DeadLink:
+                ChangeConnectivity((from, to, link) => link == 0 && (from == fault.Node || to == fault.Node), 1);
+                break;
             case PersistentFaultKind.UnreachableWitness: witness?.SetReachable(fault.Node, false); break;
             case PersistentFaultKind.NodeDown: host.LosePower(); break;
             case PersistentFaultKind.Partition: ChangeConnectivity((from, to, _) => (from <= fault.Node) != (to <= fault.Node), 1); break;
-            case PersistentFaultKind.OneWayCut: ChangeConnectivity((from, to, _) => from == fault.Node && to == (from + 1) % world.Hosts.Count, 1); break;
+            case PersistentFaultKind.OneWayCut:
+                ChangeConnectivity((from, to, _) => from == fault.Node && to == (from + 1) % world.Hosts.Count, 1);
+                break;
             case PersistentFaultKind.FailingDisk: host.DiskFails = true; break;
             case PersistentFaultKind.LossyNetwork: world.Network.ExtraLossProbability = LossRate; break;
             case PersistentFaultKind.FlappingNode:

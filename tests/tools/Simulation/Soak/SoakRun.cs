@@ -12,7 +12,8 @@ namespace Membership.Simulation.Soak;
 /// One soak run: hours or days of virtual time with persistent faults, followed by a repair after which the cluster must recover fully.
 /// </summary>
 /// <remarks>
-/// The run has twelve or more periods. Each period starts with some message and lock traffic. It ends with a check of the history so far, which is then discarded.
+/// The run has twelve or more periods. Each period starts with some message and lock traffic. It ends with a check of the history so far,
+/// which is then discarded.
 /// </remarks>
 internal sealed class SoakRun
 {
@@ -27,7 +28,9 @@ internal sealed class SoakRun
     private const int ProgressLineCount = 6;
     private const int TrafficNodesMax = 3;
 
-    /// <summary>The maximum size of the history. The run fails if the history reaches this size before it can be checked and truncated.</summary>
+    /// <summary>
+    /// The maximum size of the history. The run fails if the history reaches this size before it can be checked and truncated.
+    /// </summary>
     private const int HistorySizeMax = 1_000_000;
 
     private readonly SoakSettings _settings;
@@ -46,11 +49,15 @@ internal sealed class SoakRun
     public SoakRun(SoakSettings settings, Action<string> progress)
     {
         (_settings, _progress, _random) = (settings, progress, new SeededRandom(settings.Seed).Fork(41));
-        _world = new SimulatedCluster(settings.World, settings.Seed, new KeyedHashCipherSuite()) { ChecksStartsBeforeFencing = settings.HasSingleQuoratePartition };
+        _world = new SimulatedCluster(settings.World, settings.Seed, new KeyedHashCipherSuite())
+        {
+            ChecksStartsBeforeFencing = settings.HasSingleQuoratePartition,
+        };
         _world.Network.Options = settings.Network;
         var quorum = settings.Quorum;
         var witness = quorum.Witness == WitnessAlgorithm.None ? null : new VirtualWitness(_world, quorum.Witness, quorum.WitnessVotes);
-        (_world.History.RequiresSingleQuoratePartition, _world.History.RequiresPrimaryViewOverlap) = (settings.HasSingleQuoratePartition, witness is null);
+        (_world.History.RequiresSingleQuoratePartition, _world.History.RequiresPrimaryViewOverlap) =
+            (settings.HasSingleQuoratePartition, witness is null);
         if (settings.HasSingleQuoratePartition) _world.EnableOperatorCommandCheck();
         _faults = new SoakFaultInjector(_world, settings, witness, _random.Fork(1));
         _retryMonitor = new RetryBackoffMonitor(_world, settings);
@@ -153,7 +160,8 @@ internal sealed class SoakRun
     /// <summary>Has up to three nodes send to the ring and to a group, and use locks briefly.</summary>
     private void SendTraffic()
     {
-        foreach (var host in _world.Hosts.Take(TrafficNodesMax).Where(static host => host is { IsRunning: true, LastRegularView: not null }))
+        foreach (var host in _world.Hosts.Take(TrafficNodesMax)
+            .Where(static host => host is { IsRunning: true, LastRegularView: not null }))
         {
             if (_generationsThatJoinedGroup[host.NodeIndex] != host.DaemonGeneration) host.JoinGroup(0, "soak");
             _generationsThatJoinedGroup[host.NodeIndex] = host.DaemonGeneration;
@@ -168,7 +176,9 @@ internal sealed class SoakRun
         }
     }
 
-    /// <summary>Repairs all faults, and checks that the nodes form one view and run every resource, whatever state the faults left behind.</summary>
+    /// <summary>
+    /// Repairs all faults, and checks that the nodes form one view and run every resource, whatever state the faults left behind.
+    /// </summary>
     private void RepairAndCheckRecovery()
     {
         _world.ResourcesChanged = null;

@@ -53,7 +53,8 @@ internal sealed record SoakSettings(
         var world = WithRandomRingOptions(GenerateSizeAndTiming(random.Fork(1), budget / duration.TotalSeconds), random.Fork(2));
         world = world with { Quorum = GenerateQuorumOptions(world, random.Fork(3)), Fencing = GenerateFencing(world, random.Fork(4)) };
         world = world with { Resources = GenerateResources(world, random.Fork(5)) };
-        var hop = (long)random.NextLogUniform(50_000, Math.Clamp(world.LinkDownTimeout.TotalNanoseconds / (8 * world.NodeCount), 50_000, 10_000_000));
+        var hop = (long)random.NextLogUniform(
+            50_000, Math.Clamp(world.LinkDownTimeout.TotalNanoseconds / (8 * world.NodeCount), 50_000, 10_000_000));
         var network = new NetworkOptions
         {
             Latency = hop,
@@ -71,7 +72,8 @@ internal sealed record SoakSettings(
         $"witness {Quorum.Witness}, off_within {World.Fencing?.PowerOffTimeout.TotalSeconds ?? 0} s; {string.Join(", ", Faults)}");
 
     /// <summary>
-    /// Chooses the cluster size and timing. The idle token and the heartbeats dominate the cost, so links, then nodes, then speed are reduced until the run fits its budget.
+    /// Chooses the cluster size and timing. The idle token and the heartbeats dominate the cost, so links, then nodes, then speed are
+    /// reduced until the run fits its budget.
     /// </summary>
     private static SimulatedClusterOptions GenerateSizeAndTiming(SeededRandom random, double eventsPerSecond)
     {
@@ -102,7 +104,8 @@ internal sealed record SoakSettings(
     }
 
     /// <summary>
-    /// Estimates the events per second from heartbeats between neighbours, the token, heartbeats between other nodes, and attempts to reach a node that is down.
+    /// Estimates the events per second from heartbeats between neighbours, the token, heartbeats between other nodes, and attempts to reach
+    /// a node that is down.
     /// </summary>
     private static double EventsPerSecond(int nodes, int links, double linkDownMs) =>
         (nodes * ((14.0 * links) + 8) * 1000 / linkDownMs) + (links * nodes * Math.Max(0, nodes - 3)) + (links * nodes * 10);
@@ -174,7 +177,9 @@ internal sealed record SoakSettings(
             PowerSupplyCounts = [.. Enumerable.Range(0, world.NodeCount).Select(_ => (int)random.Between(1, 2))],
             StatusAfterPowerLoss = (PowerAnswer)random.Next(3),
             PowerOffTimeout = offWithin,
-            TwoNodeFencingDelay = (offWithin + world.TokenTimeout + world.ConsensusTimeout - world.LinkDownTimeout) * random.NextLogUniform(1, 3),   // at least the minimum
+            // At least the minimum.
+            TwoNodeFencingDelay = (offWithin + world.TokenTimeout + world.ConsensusTimeout - world.LinkDownTimeout)
+                * random.NextLogUniform(1, 3),
             MaxSwitchTime = (long)(offWithin.TotalNanoseconds * random.NextLogUniform(0.01, 0.4)),
             FalseSuccessRate = 0,
             WatchdogTimeouts = [.. Enumerable.Repeat(watchdog, world.NodeCount)],
@@ -185,7 +190,8 @@ internal sealed record SoakSettings(
 
     private static ResourceSpec[] GenerateResources(SimulatedClusterOptions world, SeededRandom random)
     {
-        var servesBoth = world.Quorum is { Mode: QuorumMode.TwoNode };   // in two-node mode, each resource is either exclusive or served by both partitions
+        // In two-node mode, each resource is either exclusive or served by both partitions.
+        var servesBoth = world.Quorum is { Mode: QuorumMode.TwoNode };
         return
         [
             Spec(OrdinaryResourceName, "ip"),

@@ -86,7 +86,9 @@ public sealed class SoakTests(ITestOutputHelper output)
         Assert.Contains(nameof(LeakingObject.Items), found.Message, StringComparison.Ordinal);
     }
 
-    /// <summary>Creates settings for one hour on three nodes with the wan timing profile, a resource that fails on every node, and the given faults.</summary>
+    /// <summary>
+    /// Creates settings for one hour on three nodes with the wan timing profile, a resource that fails on every node, and the given faults.
+    /// </summary>
     private static SoakSettings CreateThreeNodeSettings(params PersistentFault[] faults)
     {
         NodeId[] nodes = [new(1), new(2), new(3)];

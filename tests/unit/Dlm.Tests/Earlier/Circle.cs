@@ -2,17 +2,25 @@ namespace Membership.Dlm.Tests.Earlier;
 
 /// <summary>A deadlock: work units that wait for each other in a cycle. Frozen copy from the first release with locks.</summary>
 /// <remarks>
-/// A waiter waits for every work unit that holds the lock, or gets it first, in a mode that conflicts with the waiter or with a request queued ahead of it. Three kinds of wait are ignored: for a lock that is only cached, for a failed node, whose locks expire on their own, and for one of several slots, which any holder may free.
+/// A waiter waits for every work unit that holds the lock, or gets it first, in a mode that conflicts with the waiter or with a request
+/// queued ahead of it. Three kinds of wait are ignored: for a lock that is only cached, for a failed node, whose locks expire on their own,
+/// and for one of several slots, which any holder may free.
 /// </remarks>
 /// <param name="Last">The waiting request through which the triggering work unit is part of the cycle.</param>
 /// <param name="Words">A description of which client waits for which lock.</param>
 internal sealed record Circle(LockEntry Last, string Words)
 {
-    /// <summary>Finds the cycle that the entry's work unit has entered by waiting for this entry or being waited for. Returns null if there is none. Among several cycles, every member picks the one through the unit's oldest waiting request.</summary>
+    /// <summary>
+    /// Finds the cycle that the entry's work unit has entered by waiting for this entry or being waited for. Returns null if there is none.
+    /// Among several cycles, every member picks the one through the unit's oldest waiting request.
+    /// </summary>
     public static Circle? Of(LockEntry cause)
     {
         if (cause is { Held: null, FirstOfWork: 0 }) return null;   // the work unit holds nothing that others could wait for
-        return cause.Owner.LocksOf(cause.Work).Where(static entry => entry.Wanted is not null).Select(Through).FirstOrDefault(static circle => circle is not null);
+        return cause.Owner.LocksOf(cause.Work)
+            .Where(static entry => entry.Wanted is not null)
+            .Select(Through)
+            .FirstOrDefault(static circle => circle is not null);
     }
 
     private static Circle? Through(LockEntry first)
@@ -48,7 +56,9 @@ internal sealed record Circle(LockEntry Last, string Words)
 
         foreach (var holder in queue.Holders.All)
         {
-            if (holder != wait && !holder.Keeps && !holder.Owner.IsLost && !LockModes.IsCompatibleWithAll(holder.Held!.Value, modes)) yield return holder;   // a holder always has a held mode
+            // A holder always has a held mode.
+            if (holder != wait && !holder.Keeps && !holder.Owner.IsLost && !LockModes.IsCompatibleWithAll(holder.Held!.Value, modes))
+                yield return holder;
         }
     }
 
@@ -67,7 +77,8 @@ internal sealed record Circle(LockEntry Last, string Words)
     {
         var way = new List<LockEntry>();
         for (var wait = end; wait is not null; wait = waitedFor[wait]) way.Insert(0, wait);
-        var between = way.Skip(1).Select(static wait => $" is with a program of node {wait.Owner.Id.Node.Value}, which waits for {wait.Queue.Name}");
+        var between = way.Skip(1)
+            .Select(static wait => $" is with a program of node {wait.Owner.Id.Node.Value}, which waits for {wait.Queue.Name}");
         return new Circle(way[0], way[0].Queue.Name + string.Join(", which", [.. between, " is with this program"]));
     }
 }

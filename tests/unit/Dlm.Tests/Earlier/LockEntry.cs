@@ -1,6 +1,8 @@
 namespace Membership.Dlm.Tests.Earlier;
 
-/// <summary>A session in the lock table, with all locks that it holds or waits for. Frozen copy from the first release with locks.</summary>
+/// <summary>
+/// A session in the lock table, with all locks that it holds or waits for. Frozen copy from the first release with locks.
+/// </summary>
 internal sealed class LockOwner(SessionId id)
 {
     private readonly Dictionary<ulong, LockEntry> _locks = [];
@@ -12,7 +14,10 @@ internal sealed class LockOwner(SessionId id)
     /// <summary>The session's lock entries, keyed by request number.</summary>
     public IReadOnlyDictionary<ulong, LockEntry> Locks => _locks;
 
-    /// <summary>Whether the session's node has left the view. The client may use its locks a little longer, but no member reports the session any more.</summary>
+    /// <summary>
+    /// Whether the session's node has left the view. The client may use its locks a little longer, but no member reports the session any
+    /// more.
+    /// </summary>
     public bool IsLost { get; set; }
 
     /// <summary>Whether an operator revoked the session. It keeps its locks until its lease expires and cannot migrate them.</summary>
@@ -29,7 +34,8 @@ internal sealed class LockOwner(SessionId id)
     public void Remove(LockEntry entry)
     {
         _locks.Remove(entry.Request);
-        if (_furtherLocks.TryGetValue(entry.FirstOfWork, out var further) && further.Remove(entry) && further.Count == 0) _furtherLocks.Remove(entry.FirstOfWork);
+        if (_furtherLocks.TryGetValue(entry.FirstOfWork, out var further) && further.Remove(entry) && further.Count == 0)
+            _furtherLocks.Remove(entry.FirstOfWork);
     }
 
     /// <summary>Returns all lock entries of a work unit.</summary>
@@ -41,7 +47,9 @@ internal sealed class LockOwner(SessionId id)
     }
 }
 
-/// <summary>One session's request for one lock, either held or waiting. A table may have a million entries, so each field's size matters.</summary>
+/// <summary>
+/// One session's request for one lock, either held or waiting. A table may have a million entries, so each field's size matters.
+/// </summary>
 internal sealed class LockEntry(LockQueue queue, LockOwner owner, ulong request)
 {
     public LockQueue Queue { get; } = queue;
@@ -54,7 +62,9 @@ internal sealed class LockEntry(LockQueue queue, LockOwner owner, ulong request)
     /// <summary>The request number of the first lock in this entry's work unit, or 0 if this entry is the first.</summary>
     public ulong FirstOfWork { get; init; }
 
-    /// <summary>The work unit (a client task) that holds or waits for this lock. A work unit finishes only after it has acquired all its locks.</summary>
+    /// <summary>
+    /// The work unit (a client task) that holds or waits for this lock. A work unit finishes only after it has acquired all its locks.
+    /// </summary>
     public ulong Work => FirstOfWork > 0 ? FirstOfWork : Request;
 
     /// <summary>The fencing token of the latest grant in a mode that has tokens, or 0 if there was none.</summary>
@@ -75,12 +85,18 @@ internal sealed class LockEntry(LockQueue queue, LockOwner owner, ulong request)
     /// <summary>The number of exclusive holders allowed at once, including this one.</summary>
     public ushort Slots { get; set; } = 1;
 
-    /// <summary>Whether the client may be caching the lock without using it. On request, the client then releases the lock or reports that it is in use.</summary>
+    /// <summary>
+    /// Whether the client may be caching the lock without using it. On request, the client then releases the lock or reports that it is in
+    /// use.
+    /// </summary>
     public bool Keeps { get; set; }
 
     /// <summary>Whether this is a try-lock, which waits only until it is known whether the lock is free.</summary>
     public bool IsTrying { get; init; }
 
-    /// <summary>Whether the holder has been notified of a waiter. Not part of the replicated state: the notification is repeated if the holder's daemon starts over.</summary>
+    /// <summary>
+    /// Whether the holder has been notified of a waiter. Not part of the replicated state: the notification is repeated if the holder's
+    /// daemon starts over.
+    /// </summary>
     public bool IsAsked { get; set; }
 }

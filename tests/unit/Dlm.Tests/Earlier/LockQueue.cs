@@ -21,7 +21,9 @@ internal sealed class LockQueue(string name)
     /// <summary>The next request to be served, or null if there are no waiters.</summary>
     public LockEntry? Next => _converting is [var first, ..] ? first : _waiting.First;
 
-    /// <summary>The latest era in which a sole, uninterrupted holder released the lock. During that era, no node outside the view holds it.</summary>
+    /// <summary>
+    /// The latest era in which a sole, uninterrupted holder released the lock. During that era, no node outside the view holds it.
+    /// </summary>
     public ulong GivenBackIn { get; set; }
 
     /// <summary>The lock value left by the last writer. It is kept as long as the lock has a holder or a waiter.</summary>
@@ -30,7 +32,10 @@ internal sealed class LockQueue(string name)
     /// <summary>Whether a holder that could have changed <see cref="Value"/> was lost.</summary>
     public bool IsInDoubt { get; set; }
 
-    /// <summary>Whether the table must reevaluate this lock when a view starts or all earlier leases have expired. Set if the lock has waiters, or if it is known to be free and that fact must be kept.</summary>
+    /// <summary>
+    /// Whether the table must reevaluate this lock when a view starts or all earlier leases have expired. Set if the lock has waiters, or
+    /// if it is known to be free and that fact must be kept.
+    /// </summary>
     public bool IsUnsettled { get; set; }
 
     public void Convert(LockEntry entry) => (_converting ??= []).Add(entry);
@@ -53,20 +58,29 @@ internal sealed class LockQueue(string name)
         var beside = 0;
         for (var holder = _holders.First; holder is not null; holder = holder.Next)
         {
-            if (holder == entry || LockModes.AreCompatible(holder.Held!.Value, mode) || (passesKept && holder is { Keeps: true, Owner.IsLost: false })) continue;   // a holder always has a held mode
+            // A holder always has a held mode.
+            if (holder == entry || LockModes.AreCompatible(holder.Held!.Value, mode)
+                || (passesKept && holder is { Keeps: true, Owner.IsLost: false }))
+                continue;
             if (holder.Slots == 1 || ++beside >= slots) return false;
         }
 
         return true;
     }
 
-    /// <summary>Returns whether a holder in the view has a mode which proves that no node outside the view holds the lock in a mode that conflicts with this grant.</summary>
+    /// <summary>
+    /// Returns whether a holder in the view has a mode which proves that no node outside the view holds the lock in a mode that conflicts
+    /// with this grant.
+    /// </summary>
     public bool IsVouchedFor(LockEntry entry, LockMode mode)
     {
         for (var holder = _holders.First; holder is not null; holder = holder.Next)
         {
             // The requester's own hold is proof only if the new mode is no stronger than the held one.
-            if (holder is { Owner.IsLost: false, Slots: 1 } && LockModes.HasFencingToken(holder.Held!.Value) && (holder != entry || LockModes.IsNoStrongerThan(mode, holder.Held.Value))) return true;   // a holder always has a held mode
+            // A holder always has a held mode.
+            if (holder is { Owner.IsLost: false, Slots: 1 } && LockModes.HasFencingToken(holder.Held!.Value)
+                && (holder != entry || LockModes.IsNoStrongerThan(mode, holder.Held.Value)))
+                return true;
         }
 
         return false;
@@ -79,7 +93,10 @@ internal sealed class LockQueue(string name)
     }
 }
 
-/// <summary>An intrusive linked list of lock entries; an entry is in one list at a time. It needs almost no memory for a lock with one holder and no waiters.</summary>
+/// <summary>
+/// An intrusive linked list of lock entries; an entry is in one list at a time. It needs almost no memory for a lock with one holder and no
+/// waiters.
+/// </summary>
 internal struct EntryList
 {
     /// <summary>The first entry, whose <see cref="LockEntry.Previous"/> points to the last entry.</summary>

@@ -4,17 +4,22 @@ using Membership.Quorum;
 namespace Membership.Dlm.Tests.Earlier;
 
 /// <content>
-/// Transfers a snapshot of the table to a member that needs it. The snapshot holds the state at one log position and is written in chunks while the table keeps changing. A lock that is about to change before its turn is serialized first. A chunk is a list of self-contained lock entries, so it can end after any entry.
+/// Transfers a snapshot of the table to a member that needs it. The snapshot holds the state at one log position and is written in chunks
+/// while the table keeps changing. A lock that is about to change before its turn is serialized first. A chunk is a list of self-contained
+/// lock entries, so it can end after any entry.
 /// </content>
 internal sealed partial class LockTable
 {
     private readonly Queue<byte[]> _written = new();                                 // entries that are serialized but not sent yet
-    private readonly HashSet<string> _early = new(StringComparer.Ordinal);           // locks serialized ahead of their turn, or created after the snapshot began
+    // Locks serialized ahead of their turn, or created after the snapshot began.
+    private readonly HashSet<string> _early = new(StringComparer.Ordinal);
     private string? _writtenUpTo;                                                    // null if no snapshot is in progress
     private LockQueue? _read;
 
     /// <summary>A hash of the table's state, used to detect divergence. Equal states have equal digests.</summary>
-    public ulong Digest => _owners.Values.SelectMany(static owner => owner.Locks.Values).Aggregate(0UL, static (sum, entry) => unchecked(sum + DigestOf(entry)));
+    public ulong Digest =>
+        _owners.Values.SelectMany(static owner => owner.Locks.Values)
+            .Aggregate(0UL, static (sum, entry) => unchecked(sum + DigestOf(entry)));
 
     /// <summary>Starts a snapshot of the table's current state.</summary>
     public void BeginCopy()
@@ -46,12 +51,15 @@ internal sealed partial class LockTable
         return true;
     }
 
-    /// <summary>Reads a snapshot chunk into a table that contains only the earlier chunks. Malformed input marks the reader as failed.</summary>
+    /// <summary>
+    /// Reads a snapshot chunk into a table that contains only the earlier chunks. Malformed input marks the reader as failed.
+    /// </summary>
     public void ReadPiece(ref StateReader reader)
     {
         while (!reader.HasFailed && !reader.IsComplete)
         {
-            if (reader.ReadString() is { Length: > 0 } name) _queues.Add(_read = new LockQueue(name) { Value = reader.ReadBlob().ToArray(), IsInDoubt = reader.ReadBoolean() });
+            if (reader.ReadString() is { Length: > 0 } name)
+                _queues.Add(_read = new LockQueue(name) { Value = reader.ReadBlob().ToArray(), IsInDoubt = reader.ReadBoolean() });
             if (_read is null) reader.MarkFailed();
             else ReadEntry(ref reader, _read);
         }
@@ -68,7 +76,9 @@ internal sealed partial class LockTable
         var isFirst = true;
 
         // Converting holders are written in the order in which they wait.
-        foreach (var entry in queue.Holders.All.Where(static entry => entry.Wanted is null).Concat(queue.Converting).Concat(queue.Waiting.All))
+        foreach (var entry in queue.Holders.All.Where(static entry => entry.Wanted is null)
+            .Concat(queue.Converting)
+            .Concat(queue.Waiting.All))
         {
             var writer = new StateWriter();
             writer.WriteString(isFirst ? queue.Name : "");
@@ -136,7 +146,12 @@ internal sealed partial class LockTable
     {
         var (held, wanted) = (entry.Held is { } has ? (ulong)has + 1 : 0, entry.Wanted is { } wants ? (ulong)wants + 1 : 0);
         var sum = entry.Request;
-        foreach (var part in (ReadOnlySpan<ulong>)[entry.Owner.Id.Incarnation, entry.Owner.Id.Number, entry.Token, held, wanted, entry.Slots, entry.Keeps ? 1UL : 0, entry.Queue.IsInDoubt ? 1UL : 0]) sum = Mix(sum, part);
+        foreach (var part in (ReadOnlySpan<ulong>)
+        [
+            entry.Owner.Id.Incarnation, entry.Owner.Id.Number, entry.Token, held, wanted, entry.Slots, entry.Keeps ? 1UL : 0,
+            entry.Queue.IsInDoubt ? 1UL : 0,
+        ])
+            sum = Mix(sum, part);
         foreach (var part in entry.Queue.Value) sum = Mix(sum, part);
         return sum;
     }

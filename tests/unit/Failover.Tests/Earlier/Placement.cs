@@ -13,7 +13,10 @@ internal sealed record Placement(NodeId? Target, string Reason, IReadOnlyList<Ke
 }
 
 /// <summary>Computes the placement of all resources. It is a pure function of the table, so every node gets the same result.</summary>
-/// <remarks>Resources colocated by <c>with</c> are placed as a group. A node that cannot run one of them gets none, unless no node can run the whole group.</remarks>
+/// <remarks>
+/// Resources colocated by <c>with</c> are placed as a group. A node that cannot run one of them gets none, unless no node can run the whole
+/// group.
+/// </remarks>
 internal sealed class PlacementRule(ResourceTable table)
 {
     private readonly Dictionary<string, Placement> _placed = [];
@@ -36,7 +39,8 @@ internal sealed class PlacementRule(ResourceTable table)
     private void PlaceGroup(ResourceEntry first)
     {
         List<ResourceEntry> group = [first];
-        for (var i = 0; i < group.Count; i++) group.AddRange(table.Entries.Where(entry => entry.Spec.With == group[i].Spec.Name && !group.Contains(entry)));
+        for (var i = 0; i < group.Count; i++)
+            group.AddRange(table.Entries.Where(entry => entry.Spec.With == group[i].Spec.Name && !group.Contains(entry)));
         var wanted = group.Where(entry => !entry.IsStopped && !entry.IsRemoved).ToList();
         var placement = Place(first, wanted);
         Note(first, placement);
@@ -74,7 +78,10 @@ internal sealed class PlacementRule(ResourceTable table)
 
         var hasFailed = obstacles.Count > 0 && table.Members.Keys.All(node => IsFailedOn(first, node) || !MayRunOn(first, node));
         var why = obstacles.Count == 0 ? "no node is there" : string.Join("; ", obstacles.Select(obstacle => obstacle.Value));
-        return new Placement(null, $"it can run nowhere: {why}", obstacles) { HasFailed = hasFailed && table.Members.Keys.Any(node => IsFailedOn(first, node)) };
+        return new Placement(null, $"it can run nowhere: {why}", obstacles)
+        {
+            HasFailed = hasFailed && table.Members.Keys.Any(node => IsFailedOn(first, node)),
+        };
     }
 
     private static Placement? Unwanted(ResourceEntry entry)
@@ -92,7 +99,9 @@ internal sealed class PlacementRule(ResourceTable table)
         var obstacles = Obstacles([entry]);
         foreach (var (node, obstacle) in obstacles)
         {
-            if (node == target) return new Placement(null, $"it runs with {with}, and cannot run there: {obstacle}", obstacles) { HasFailed = IsFailedOn(entry, node) };
+            if (node == target)
+                return new Placement(
+                    null, $"it runs with {with}, and cannot run there: {obstacle}", obstacles) { HasFailed = IsFailedOn(entry, node) };
         }
 
         return new Placement(target, $"it runs with {with}", obstacles);
@@ -103,10 +112,16 @@ internal sealed class PlacementRule(ResourceTable table)
     {
         var failed = nodes.ToDictionary(static node => node, node => group.Sum(entry => table.FailedProbes(entry, node)));
         var least = failed.Values.Min();
-        return [.. failed.Where(each => each.Value > least).Select(each => KeyValuePair.Create(each.Key, $"more probes fail on node {each.Key} ({each.Value}) than elsewhere ({least})"))];
+        return
+        [
+            .. failed.Where(each => each.Value > least)
+                .Select(
+                    each => KeyValuePair.Create(each.Key, $"more probes fail on node {each.Key} ({each.Value}) than elsewhere ({least})")),
+        ];
     }
 
-    private List<NodeId> Free(List<KeyValuePair<NodeId, string>> obstacles) => [.. table.Members.Keys.Where(node => !obstacles.Exists(obstacle => obstacle.Key == node))];
+    private List<NodeId> Free(List<KeyValuePair<NodeId, string>> obstacles) =>
+        [.. table.Members.Keys.Where(node => !obstacles.Exists(obstacle => obstacle.Key == node))];
 
     private List<KeyValuePair<NodeId, string>> Obstacles(List<ResourceEntry> group)
     {
@@ -131,8 +146,10 @@ internal sealed class PlacementRule(ResourceTable table)
         if (table.Standby.Contains(node)) return $"node {node} is in standby";
         if (table.Members[node].IsLeaving) return $"node {node} is leaving the cluster";
         if (table.Members[node].Keeper == KeeperState.None) return $"no keeper answers on node {node}";
-        if (table.Members[node].Keeper == KeeperState.Starting && _isAnyKeeperThere) return $"the keeper of node {node} has not answered yet";
-        if (IsFailedOn(entry, node)) return $"{name} failed {entry.Failures[node].Count} times on node {node} ({entry.Failures[node].Reason})";
+        if (table.Members[node].Keeper == KeeperState.Starting && _isAnyKeeperThere)
+            return $"the keeper of node {node} has not answered yet";
+        if (IsFailedOn(entry, node))
+            return $"{name} failed {entry.Failures[node].Count} times on node {node} ({entry.Failures[node].Reason})";
         return ApartFrom(entry, node) is { } other ? $"{other} is on node {node}, and {name} has to be apart from it" : null;
     }
 
@@ -148,7 +165,8 @@ internal sealed class PlacementRule(ResourceTable table)
 
     private static bool MayRunOn(ResourceEntry entry, NodeId node) => entry.Spec.Only.Count == 0 || entry.Spec.Only.Contains(node);
 
-    private static bool IsFailedOn(ResourceEntry entry, NodeId node) => entry.Failures.TryGetValue(node, out var failure) && failure.Count > entry.Spec.Restarts;
+    private static bool IsFailedOn(ResourceEntry entry, NodeId node) =>
+        entry.Failures.TryGetValue(node, out var failure) && failure.Count > entry.Spec.Restarts;
 
     private (NodeId Target, string Reason) Choose(ResourceEntry entry, List<NodeId> free)
     {

@@ -23,10 +23,14 @@ internal sealed class ResourceEntry(ResourceSpec spec)
     /// <summary>The type and settings with which the resource was last started.</summary>
     public string StartedAs { get; private set; } = "";
 
-    /// <summary>True if the last owner released the resource in this view, so that it may start before all earlier leases have expired.</summary>
+    /// <summary>
+    /// True if the last owner released the resource in this view, so that it may start before all earlier leases have expired.
+    /// </summary>
     public bool IsFree { get; set; }
 
-    /// <summary>The node that was lost while it held this exclusive resource. The resource waits until that node rejoins or is confirmed down.</summary>
+    /// <summary>
+    /// The node that was lost while it held this exclusive resource. The resource waits until that node rejoins or is confirmed down.
+    /// </summary>
     public NodeId? LostWith { get; set; }
 
     /// <summary>True if an operator has stopped the resource.</summary>
@@ -92,7 +96,9 @@ internal sealed class ResourceEntry(ResourceSpec spec)
         }
     }
 
-    /// <summary>Writes the state that must survive a restart of all nodes. For an exclusive resource, this includes the node that may be running it.</summary>
+    /// <summary>
+    /// Writes the state that must survive a restart of all nodes. For an exclusive resource, this includes the node that may be running it.
+    /// </summary>
     public void WriteDurable(StateWriter writer)
     {
         SpecText.Write(writer, Spec);
@@ -115,7 +121,8 @@ internal sealed class ResourceEntry(ResourceSpec spec)
         var entry = new ResourceEntry(SpecText.Read(ref reader)) { IsRemoved = reader.ReadBoolean() };
         var phase = reader.ReadByte();
         if (phase > (byte)Phase.Stopping) reader.MarkFailed();
-        (entry.Phase, entry.Owner, entry.Hold, entry.StartedAs, entry.Why) = ((Phase)phase, NodeOrNull(ref reader), reader.ReadUInt64(), reader.ReadString(), reader.ReadString());
+        (entry.Phase, entry.Owner, entry.Hold, entry.StartedAs, entry.Why) =
+            ((Phase)phase, NodeOrNull(ref reader), reader.ReadUInt64(), reader.ReadString(), reader.ReadString());
         entry.LostWith = NodeOrNull(ref reader);
         (entry.IsStopped, entry.IsHeld) = (reader.ReadBoolean(), reader.ReadBoolean());
         entry.MovedTo = NodeOrNull(ref reader);

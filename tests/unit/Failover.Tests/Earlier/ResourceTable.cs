@@ -4,15 +4,22 @@ using Membership.Replication;
 
 namespace Membership.Failover.Tests.Earlier;
 
-/// <summary>A frozen copy of an earlier release's resource table: the resource state that all members of the primary view share, and the starts and stops that follow from placement.</summary>
-/// <remarks>Invariant FAILOVER-1: a resource has at most one owner. It gets a new owner only after the old one has released it in this view, or once all leases outside the view have expired.</remarks>
+/// <summary>
+/// A frozen copy of an earlier release's resource table: the resource state that all members of the primary view share, and the starts and
+/// stops that follow from placement.
+/// </summary>
+/// <remarks>
+/// Invariant FAILOVER-1: a resource has at most one owner. It gets a new owner only after the old one has released it in this view, or once
+/// all leases outside the view have expired.
+/// </remarks>
 internal sealed class ResourceTable
 {
     private readonly List<ResourceEntry> _entries = [];
     private readonly SortedSet<NodeId> _standby = [];
     private readonly SortedSet<NodeId> _confirmedDown = [];
     private readonly Dictionary<string, List<ResourceEntry>> _apart = [];
-    private readonly Dictionary<ulong, IReadOnlyList<ResourceSpec>> _sections = [];   // the resources sections of this node's file, by digest
+    // The resources sections of this node's file, by digest.
+    private readonly Dictionary<ulong, IReadOnlyList<ResourceSpec>> _sections = [];
     private Dictionary<NodeId, IReadOnlyList<string>> _failedProbes = [];   // the probe failures that placement currently uses
     private ulong _starts;
     private LogPosition _place;
@@ -56,9 +63,12 @@ internal sealed class ResourceTable
     public IReadOnlyList<ResourceEntry> ApartFrom(ResourceEntry entry) => _apart.TryGetValue(entry.Spec.Name, out var others) ? others : [];
 
     /// <summary>Returns how many of a resource's probes fail on a node, according to the results that placement uses.</summary>
-    public int FailedProbes(ResourceEntry entry, NodeId node) => _failedProbes.TryGetValue(node, out var failed) ? entry.Spec.Probes.Count(failed.Contains) : 0;
+    public int FailedProbes(ResourceEntry entry, NodeId node) =>
+        _failedProbes.TryGetValue(node, out var failed) ? entry.Spec.Probes.Count(failed.Contains) : 0;
 
-    /// <summary>Registers a resources section that this node's file has or had. The section takes effect when all members report the same digest.</summary>
+    /// <summary>
+    /// Registers a resources section that this node's file has or had. The section takes effect when all members report the same digest.
+    /// </summary>
     public void Know(ulong digest, IReadOnlyList<ResourceSpec> section) => _sections[digest] = section;
 
     /// <summary>Starts a primary view.</summary>
@@ -98,13 +108,20 @@ internal sealed class ResourceTable
     {
         switch (operation)
         {
-            case Operation.Runs runs when Find(runs.Name) is { Phase: Phase.Starting } entry && entry.Owner == sender && entry.Hold == runs.StartNumber: entry.Runs(); break;
-            case Operation.Ended ended when Find(ended.Name) is { } entry && entry.Owner == sender && entry.Hold == ended.StartNumber: End(sender, entry, ended); break;
+            case Operation.Runs runs
+                when Find(runs.Name) is { Phase: Phase.Starting } entry && entry.Owner == sender && entry.Hold == runs.StartNumber:
+                entry.Runs();
+                break;
+            case Operation.Ended ended when Find(ended.Name) is { } entry && entry.Owner == sender && entry.Hold == ended.StartNumber:
+                End(sender, entry, ended);
+                break;
             case Operation.KeeperChanged keeper when Members.TryGetValue(sender, out var facts):
                 Members[sender] = facts with { Keeper = keeper.IsThere ? KeeperState.There : KeeperState.None };
                 if (keeper.IsThere) RunsNothing(sender);
                 break;
-            case Operation.Leaving when Members.TryGetValue(sender, out var facts): Members[sender] = facts with { IsLeaving = true }; break;
+            case Operation.Leaving when Members.TryGetValue(sender, out var facts):
+                Members[sender] = facts with { IsLeaving = true };
+                break;
             case Operation.SectionRead section when Members.TryGetValue(sender, out var facts):
                 Members[sender] = facts with { Digest = section.Digest };
                 TakeSection();
@@ -114,8 +131,12 @@ internal sealed class ResourceTable
                 (ProbeNews, HasProbeNews) = (ProbeNews + 1, true);
                 break;
             case Operation.WeighProbes weigh when weigh.News == ProbeNews: WeighProbes(); break;
-            case Operation.FailbackDue due when Find(due.Name) is { } entry && entry.Hold == due.StartNumber: entry.IsFailbackDue = true; break;
-            case Operation.Forgive forgive when Find(forgive.Name) is { } entry && entry.Hold == forgive.StartNumber: entry.Failures.Clear(); break;
+            case Operation.FailbackDue due when Find(due.Name) is { } entry && entry.Hold == due.StartNumber:
+                entry.IsFailbackDue = true;
+                break;
+            case Operation.Forgive forgive when Find(forgive.Name) is { } entry && entry.Hold == forgive.StartNumber:
+                entry.Failures.Clear();
+                break;
             case Operation.Act act when Find(act.Name) is { } entry: Act(entry, act); break;
             case Operation.Standby standby when standby.IsOn: _standby.Add(standby.Node); break;
             case Operation.Standby standby: _standby.Remove(standby.Node); break;
@@ -134,8 +155,12 @@ internal sealed class ResourceTable
     /// <summary>Replaces the table with serialized state. If the data is malformed, the table stays unchanged.</summary>
     public void Read(ref StateReader reader) => Read(ref reader, ResourceEntry.Read);
 
-    /// <summary>Writes the state that must survive a restart of all nodes: operator commands, the active resources section and the owners of exclusive resources.</summary>
-    public void WriteDurable(StateWriter writer) => Write(writer, [.. _entries.Where(entry => !entry.IsRemoved)], entry => entry.WriteDurable(writer));
+    /// <summary>
+    /// Writes the state that must survive a restart of all nodes: operator commands, the active resources section and the owners of
+    /// exclusive resources.
+    /// </summary>
+    public void WriteDurable(StateWriter writer) =>
+        Write(writer, [.. _entries.Where(entry => !entry.IsRemoved)], entry => entry.WriteDurable(writer));
 
     /// <summary>Reads the state written by <see cref="WriteDurable"/>, in the same way as <see cref="Read(ref StateReader)"/>.</summary>
     public void ReadDurable(ref StateReader reader) => Read(ref reader, ResourceEntry.ReadDurable);
@@ -167,7 +192,9 @@ internal sealed class ResourceTable
         NoteApart();
     }
 
-    private void WeighProbes() => (_failedProbes, HasProbeNews) = (Members.ToDictionary(static member => member.Key, static member => member.Value.FailedProbes), false);
+    private void WeighProbes() =>
+        (_failedProbes, HasProbeNews) =
+            (Members.ToDictionary(static member => member.Key, static member => member.Value.FailedProbes), false);
 
     /// <summary>Records that a node runs nothing, so that the resources lost with it no longer wait for it.</summary>
     private void RunsNothing(NodeId lost)
@@ -178,7 +205,9 @@ internal sealed class ResourceTable
         }
     }
 
-    /// <summary>Activates the resources section if all members have the same one in their files. Until then, the active section stays in use.</summary>
+    /// <summary>
+    /// Activates the resources section if all members have the same one in their files. Until then, the active section stays in use.
+    /// </summary>
     private void TakeSection()
     {
         var digest = Members.Values.First().Digest;
@@ -204,7 +233,9 @@ internal sealed class ResourceTable
         NoteApart();
     }
 
-    /// <summary>Returns true if the node's keeper responds. Such a keeper has stopped every resource that its lease no longer covers.</summary>
+    /// <summary>
+    /// Returns true if the node's keeper responds. Such a keeper has stopped every resource that its lease no longer covers.
+    /// </summary>
     private bool IsAnswering(NodeId node) => Members.TryGetValue(node, out var facts) && facts.Keeper == KeeperState.There;
 
     private void NoteApart()
@@ -227,7 +258,9 @@ internal sealed class ResourceTable
         }
     }
 
-    /// <summary>Reconciles one resource with the current members and their keepers' reports. A resource that was once released counts as not held.</summary>
+    /// <summary>
+    /// Reconciles one resource with the current members and their keepers' reports. A resource that was once released counts as not held.
+    /// </summary>
     private void Correct(ResourceEntry entry, IReadOnlyList<HeldResource> held)
     {
         entry.IsFree = false;
@@ -251,19 +284,27 @@ internal sealed class ResourceTable
             return;
         }
 
-        // If two keepers report the resource, the one with the later start owns it. The other's lease has expired, and its keeper is about to report that.
-        var last = here.Find(resource => resource.Node == entry.Owner && resource.StartNumber == entry.Hold) ?? here.MaxBy(resource => resource.StartNumber)!;
-        if (entry.Spec.ServesBothSides && Dearest(entry, held) is { } dearest) last = here.Find(resource => resource.Node == dearest) ?? last;
+        // If two keepers report the resource, the one with the later start owns it. The other's lease has expired, and its keeper is about
+        // to report that.
+        var last = here.Find(resource => resource.Node == entry.Owner && resource.StartNumber == entry.Hold)
+            ?? here.MaxBy(resource => resource.StartNumber)!;
+        if (entry.Spec.ServesBothSides && Dearest(entry, held) is { } dearest)
+            last = here.Find(resource => resource.Node == dearest) ?? last;
         entry.Found(last.Node, last.StartNumber, last.Runs);
     }
 
-    /// <summary>Chooses the owner after both partitions ran a resource: the node that the root of its colocation group prefers, or else the node that started the root first. The whole group gets the same node.</summary>
+    /// <summary>
+    /// Chooses the owner after both partitions ran a resource: the node that the root of its colocation group prefers, or else the node
+    /// that started the root first. The whole group gets the same node.
+    /// </summary>
     private NodeId? Dearest(ResourceEntry entry, IReadOnlyList<HeldResource> held)
     {
         var first = entry.Spec;
         while (first.With is { } name && Find(name) is { } with) first = with.Spec;
         return held.Where(resource => resource.Name == first.Name)
-            .OrderBy(resource => resource.Runs ? 0 : 1).ThenBy(resource => first.Prefer.TakeWhile(node => node != resource.Node).Count()).ThenBy(resource => resource.StartNumber)
+            .OrderBy(resource => resource.Runs ? 0 : 1)
+            .ThenBy(resource => first.Prefer.TakeWhile(node => node != resource.Node).Count())
+            .ThenBy(resource => resource.StartNumber)
             .FirstOrDefault()?.Node;
     }
 
@@ -294,7 +335,10 @@ internal sealed class ResourceTable
         }
     }
 
-    /// <summary>Performs every start and stop that is possible now. One step can enable another; the pass terminates because each resource starts or stops at most once.</summary>
+    /// <summary>
+    /// Performs every start and stop that is possible now. One step can enable another; the pass terminates because each resource starts or
+    /// stops at most once.
+    /// </summary>
     private void Advance()
     {
         if (_entries.RemoveAll(entry => entry is { IsRemoved: true, Phase: Phase.Idle }) > 0) NoteApart();
@@ -303,18 +347,24 @@ internal sealed class ResourceTable
         {
             if (entry.IsHeld) continue;
             if (entry.Phase is Phase.Starting or Phase.Running && MustStop(entry) && !HasFollowers(entry)) entry.Stop();
-            else if (entry.Phase is Phase.Idle && Placements[entry.Spec.Name].Target is { } target && Waits(entry, target) is null) entry.Start(target, _place.Era << 32 | ++_starts, Placements[entry.Spec.Name].Reason);
+            else if (entry.Phase is Phase.Idle && Placements[entry.Spec.Name].Target is { } target && Waits(entry, target) is null)
+                entry.Start(target, _place.Era << 32 | ++_starts, Placements[entry.Spec.Name].Reason);
         }
     }
 
-    /// <summary>Returns true if the resource is on the wrong node, was started with outdated settings, or is colocated with a resource that is leaving the node.</summary>
+    /// <summary>
+    /// Returns true if the resource is on the wrong node, was started with outdated settings, or is colocated with a resource that is
+    /// leaving the node.
+    /// </summary>
     private bool MustStop(ResourceEntry entry) =>
         Placements[entry.Spec.Name].Target != entry.Owner
         || entry.StartedAs != entry.StartText
-        || (entry.Spec.With is { } name && Find(name) is { } with && !with.IsHeld && (with.Owner != entry.Owner || with.Phase == Phase.Stopping || MustStop(with)));
+        || (entry.Spec.With is { } name && Find(name) is { } with && !with.IsHeld
+            && (with.Owner != entry.Owner || with.Phase == Phase.Stopping || MustStop(with)));
 
     /// <summary>Returns true if a resource colocated with this one must stop first.</summary>
-    private bool HasFollowers(ResourceEntry entry) => _entries.Exists(other => other.Spec.With == entry.Spec.Name && other.Phase != Phase.Idle && !other.IsHeld);
+    private bool HasFollowers(ResourceEntry entry) =>
+        _entries.Exists(other => other.Spec.With == entry.Spec.Name && other.Phase != Phase.Idle && !other.IsHeld);
 
     /// <summary>Returns the reason why a resource cannot start on its target node yet, or null if it can start.</summary>
     public string? Waits(ResourceEntry entry, NodeId target)
@@ -322,10 +372,15 @@ internal sealed class ResourceTable
         if (entry.LostWith is { } lost)
             return $"it was on node {lost}, which is gone and must not run it at the same time; it starts when that node is back, or when an operator confirms that it is down";
         if (!IsClear && !entry.IsFree && !MayRunOutside(entry)) return "a node that is gone may still hold it for a moment";
-        if (entry.Hold == 0 && Members.FirstOrDefault(member => member.Value.Keeper == KeeperState.Starting) is { Value: not null } starting)
+        if (entry.Hold == 0
+            && Members.FirstOrDefault(member => member.Value.Keeper == KeeperState.Starting) is { Value: not null } starting)
             return $"the keeper of node {starting.Key} is starting: where it runs first is decided when all answer";
-        if (entry.Spec.With is { } name && Find(name) is { } with && (with.Phase != Phase.Running || with.Owner != target)) return $"it starts after {name}, which does not run on node {target} yet";
-        if (entry.Spec.After.FirstOrDefault(other => Find(other) is { Phase: not Phase.Running }) is { } first) return $"it starts after {first}, which does not run yet";
-        return ApartFrom(entry).FirstOrDefault(other => other.Owner == target) is { } apart ? $"it has to be apart from {apart.Spec.Name}, which has not left node {target} yet" : null;
+        if (entry.Spec.With is { } name && Find(name) is { } with && (with.Phase != Phase.Running || with.Owner != target))
+            return $"it starts after {name}, which does not run on node {target} yet";
+        if (entry.Spec.After.FirstOrDefault(other => Find(other) is { Phase: not Phase.Running }) is { } first)
+            return $"it starts after {first}, which does not run yet";
+        return ApartFrom(entry).FirstOrDefault(other => other.Owner == target) is { } apart
+            ? $"it has to be apart from {apart.Spec.Name}, which has not left node {target} yet"
+            : null;
     }
 }
