@@ -17,12 +17,14 @@ var options = DetectionBenchmarkOptions.Parse(args);
 if (options is null)
 {
     Console.Error.WriteLine(
-        $"usage: detect [--runs N] [--look SECONDS] [--only {string.Join(',', FailureDetectionBenchmark.All.Keys)}] [--nodes N] [--timing lan|fast]");
+        $"usage: detect [--runs N] [--look SECONDS] [--only {string.Join(',', FailureDetectionBenchmark.All.Keys)}] [--nodes N] [--timing "
+        + $"lan|fast]");
     return 64;
 }
 
 Console.WriteLine(
-    $"{options.Nodes} nodes, two links each, profile {options.Timing}, load 2 x {FailureDetectionBenchmark.LoadMessagesPerSecond} messages/s of {FailureDetectionBenchmark.LoadMessageBytes} bytes, {Environment.ProcessorCount} cores, {options.RunCount} runs");
+    $"{options.Nodes} nodes, two links each, profile {options.Timing}, load 2 x {FailureDetectionBenchmark.LoadMessagesPerSecond} "
+    + $"messages/s of {FailureDetectionBenchmark.LoadMessageBytes} bytes, {Environment.ProcessorCount} cores, {options.RunCount} runs");
 Console.WriteLine();
 Console.WriteLine("| measurement | runs | p50 | p99 | max | target | |");
 Console.WriteLine("| --- | --- | --- | --- | --- | --- | --- |");

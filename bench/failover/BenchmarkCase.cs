@@ -60,7 +60,8 @@ internal sealed record BenchmarkCase(FailoverSystem System, FailoverSystem Confi
             {
                 var outcome = await Failure.RunAsync(round);
                 _roundResults.Add(outcome);
-                LogProgress($"{_roundResults.Count}/{options.Rounds}: {outcome.Time.TotalSeconds:0.000} s, split brain {outcome.SplitBrainTime.TotalSeconds:0.000} s, {outcome.LostPings} pings lost");
+                LogProgress($"{_roundResults.Count}/{options.Rounds}: {outcome.Time.TotalSeconds:0.000} s, "
+                    + $"split brain {outcome.SplitBrainTime.TotalSeconds:0.000} s, {outcome.LostPings} pings lost");
             }
         }
         finally
@@ -72,5 +73,6 @@ internal sealed record BenchmarkCase(FailoverSystem System, FailoverSystem Confi
 
     private void LogProgress(FormattableString text) =>
         Console.Error.WriteLine(
-            $"{DateTime.Now.ToString("HH:mm:ss.fff", CultureInfo.InvariantCulture)} {System.Name}, {Failure.Name}, {text.ToString(CultureInfo.InvariantCulture)}");
+            $"{DateTime.Now.ToString("HH:mm:ss.fff", CultureInfo.InvariantCulture)} {System.Name}, {Failure.Name}, "
+            + $"{text.ToString(CultureInfo.InvariantCulture)}");
 }

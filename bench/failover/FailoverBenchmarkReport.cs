@@ -9,12 +9,14 @@ internal sealed class FailoverBenchmarkReport(FailoverBenchmarkOptions options, 
     private static readonly JsonSerializerOptions IndentedJsonOptions = new() { WriteIndented = true };
 
     private static string HostDescription { get; } =
-        $"{Environment.ProcessorCount} cores ({File.ReadLines("/proc/cpuinfo").FirstOrDefault(line => line.StartsWith("model name", StringComparison.Ordinal))?.Split(": ")[^1] ?? "unknown"}), Linux {Environment.OSVersion.Version}";
+        $"{Environment.ProcessorCount} cores "
+        + $"({File.ReadLines("/proc/cpuinfo").FirstOrDefault(line => line.StartsWith("model name", StringComparison.Ordinal))?.Split(": ")[^1] ?? "unknown"}), Linux {Environment.OSVersion.Version}";
 
     /// <summary>Returns the lines of the Markdown table. Each failure has one row for its times and one for the split-brain time.</summary>
     public IEnumerable<string> FormatTable()
     {
-        yield return $"Times in seconds: median (min-max) of {options.Rounds} rounds. {HostDescription}; {options.Parallel} cases in parallel; total duration {FormatMinutes(totalDuration)}.";
+        yield return $"Times in seconds: median (min-max) of {options.Rounds} rounds. "
+            + $"{HostDescription}; {options.Parallel} cases in parallel; total duration {FormatMinutes(totalDuration)}.";
         yield return "";
         yield return FormatRow(["", .. options.Systems.Select(system => system.Name), "duration"]);
         yield return FormatRow([.. Enumerable.Repeat("---", options.Systems.Count + 2)]);
@@ -43,9 +45,12 @@ internal sealed class FailoverBenchmarkReport(FailoverBenchmarkOptions options, 
         yield return "";
         foreach (var system in options.Systems) yield return $"- {system.Name}: {system.Title}";
         if (cases.Any(benchmarkCase => benchmarkCase.Outcomes.Any(outcome => outcome.EndsInSplitBrain)))
-            yield return $"- `>`: two nodes were still responding when the observation ended, {FailoverRoundRunner.FaultDuration.TotalSeconds:0} s after the failure. The split brain lasted until the failed node was repaired.";
+            yield return $"- `>`: two nodes were still responding when the observation ended, "
+                + $"{FailoverRoundRunner.FaultDuration.TotalSeconds:0} s after the failure. "
+                + $"The split brain lasted until the failed node was repaired.";
         foreach (var benchmarkCase in cases.Where(benchmarkCase => benchmarkCase.Problems.Count > 0))
-            yield return $"- {benchmarkCase.System.Name}, {benchmarkCase.Failure.Title}: {benchmarkCase.Outcomes.Count} of {options.Rounds} rounds measured; {string.Join("; ", benchmarkCase.Problems)}";
+            yield return $"- {benchmarkCase.System.Name}, {benchmarkCase.Failure.Title}: "
+                + $"{benchmarkCase.Outcomes.Count} of {options.Rounds} rounds measured; {string.Join("; ", benchmarkCase.Problems)}";
     }
 
     /// <summary>Returns the results of every round of every case as JSON, with times in seconds.</summary>

@@ -36,7 +36,8 @@ var packages = options.Systems.SelectMany(system => system.RequiredFiles)
 if (packages.Length > 0)
 {
     Console.Error.WriteLine(
-        $"failover: packages are missing. Run: apt-get install --no-install-recommends {string.Join(' ', packages)} (or select other systems with --systems)");
+        $"failover: packages are missing. Run: apt-get install --no-install-recommends {string.Join(' ', packages)} (or select other "
+        + $"systems with --systems)");
     return Missing;
 }
 

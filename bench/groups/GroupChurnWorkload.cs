@@ -197,7 +197,8 @@ internal sealed class GroupChurnWorkload(Func<int, MembershipClient> createClien
                 if (limit.IsCancellationRequested)
                 {
                     _orderChecker.RecordMismatch(
-                        $"{name}: the observers disagree at the end of the run: {string.Join(" and ", observers.Select(observer => $"{observer.GetGroup(name).Recorder.LastEventId} with {observer.GetGroup(name).Group.Members.Count} members"))}");
+                        $"{name}: the observers disagree at the end of the run: "
+                        + $"{string.Join(" and ", observers.Select(observer => $"{observer.GetGroup(name).Recorder.LastEventId} with {observer.GetGroup(name).Group.Members.Count} members"))}");
                     break;
                 }
                 await Task.Delay(ComparePollInterval, CancellationToken.None);

@@ -53,14 +53,18 @@ var result = await GroupChurnWorkload.ForCluster(cluster, Nodes, options).RunAsy
 var after = Enumerable.Range(1, Nodes).Max(node => cluster.Daemon(node).ResidentBytes) / Mebibyte;
 
 Console.WriteLine(
-    $"{options.Groups} groups, {options.Clients} clients on {Nodes} daemons, {options.Time.TotalSeconds:0} s, seed {options.Seed}, {Environment.ProcessorCount} cores");
+    $"{options.Groups} groups, {options.Clients} clients on {Nodes} daemons, {options.Time.TotalSeconds:0} s, seed {options.Seed}, "
+    + $"{Environment.ProcessorCount} cores");
 Console.WriteLine();
 Console.WriteLine(
     "| joins/s | leaves/s | messages/s | events/s received | events compared | mismatches | largest daemon RSS MiB before, after |");
 Console.WriteLine("| --- | --- | --- | --- | --- | --- | --- |");
 var seconds = result.Duration.TotalSeconds;
 Console.WriteLine(string.Create(CultureInfo.InvariantCulture,
-    $"| {result.Joins / seconds:0} | {result.Leaves / seconds:0} | {result.Messages / seconds:0} | {result.Ledger.ReceivedEventCount / seconds:0} | {result.Ledger.DistinctEventCount} x {(double)result.Ledger.ReceivedEventCount / Math.Max(1, result.Ledger.DistinctEventCount):0.0} members | {result.Ledger.MismatchCount} | {before:0.0}, {after:0.0} |"));
+    $"| {result.Joins / seconds:0} | {result.Leaves / seconds:0} | {result.Messages / seconds:0} | "
+    + $"{result.Ledger.ReceivedEventCount / seconds:0} | {result.Ledger.DistinctEventCount} x "
+    + $"{(double)result.Ledger.ReceivedEventCount / Math.Max(1, result.Ledger.DistinctEventCount):0.0} members | "
+    + $"{result.Ledger.MismatchCount} | {before:0.0}, {after:0.0} |"));
 foreach (var finding in result.Ledger.MismatchDescriptions) Console.WriteLine($"- {finding}");
 if (result.InconclusiveReason is { } disturbance) Console.WriteLine($"- inconclusive: {disturbance}");
 if (result.Ledger.MismatchCount > 0) return 1;

@@ -38,10 +38,12 @@ if (NamespaceTestRequirements.DescribeMissing() is { } missing)
 }
 
 Console.WriteLine(
-    $"{links} link(s) per node, {Environment.ProcessorCount} cores, measured for {measurementTime.TotalSeconds:0} s after {warmUpTime.TotalSeconds:0} s of warm-up");
+    $"{links} link(s) per node, {Environment.ProcessorCount} cores, measured for {measurementTime.TotalSeconds:0} s after "
+    + $"{warmUpTime.TotalSeconds:0} s of warm-up");
 Console.WriteLine();
 Console.WriteLine(
-    $"| profile | nodes | CPU % per node | packets/s sent per node and link | packets/s received | bytes/s sent | RSS MiB per node |{(hasResources ? " keeper: CPU % | RSS MiB |" : "")}");
+    $"| profile | nodes | CPU % per node | packets/s sent per node and link | packets/s received | bytes/s sent | RSS MiB per node "
+    + $"|{(hasResources ? " keeper: CPU % | RSS MiB |" : "")}");
 Console.WriteLine($"| --- | --- | --- | --- | --- | --- | --- |{(hasResources ? " --- | --- |" : "")}");
 foreach (var timing in timings)
 {
@@ -70,7 +72,9 @@ foreach (var timing in timings)
         var keeperColumns = !hasResources ? "" : string.Create(CultureInfo.InvariantCulture,
             $" {100 * keeperCpu.TotalSeconds / elapsed / size:0.00} | {keepers.Average(keeper => keeper.WorkingSet64) / (1 << 20):0.0} |");
         Console.WriteLine(string.Create(CultureInfo.InvariantCulture,
-            $"| {timing} | {size} | {100 * cpu.TotalSeconds / elapsed / size:0.00} | {(after.Sent - traffic.Sent) / linkSeconds:0.0} | {(after.Received - traffic.Received) / linkSeconds:0.0} | {(after.Bytes - traffic.Bytes) / linkSeconds:0} | {resident:0.0} |{keeperColumns}"));
+            $"| {timing} | {size} | {100 * cpu.TotalSeconds / elapsed / size:0.00} | {(after.Sent - traffic.Sent) / linkSeconds:0.0} | "
+            + $"{(after.Received - traffic.Received) / linkSeconds:0.0} | {(after.Bytes - traffic.Bytes) / linkSeconds:0} | {resident:0.0} "
+            + $"|{keeperColumns}"));
     }
 }
 

@@ -70,7 +70,8 @@ internal static class ContentionBenchmark
         var failures = results.Where(end => end.Trouble.Length > 0).ToList();
         var lostLocks = (isUnrelatedLockLost ? 1 : 0) + failures.Count;
         Console.WriteLine(
-            $"{ContenderCount} clients contended for the same {LockContenderProcess.LockCount} locks (in one atomic request) for {time.TotalSeconds:0} s, and acquired them {string.Join(", ", results.Select(end => end.Times))} times.\n");
+            $"{ContenderCount} clients contended for the same {LockContenderProcess.LockCount} locks (in one atomic request) for "
+            + $"{time.TotalSeconds:0} s, and acquired them {string.Join(", ", results.Select(end => end.Times))} times.\n");
         Console.WriteLine($"| view changes | lost locks | lost pings (one sent every {PingInterval.TotalMilliseconds:0} ms) |");
         Console.WriteLine("| --- | --- | --- |");
         Console.WriteLine($"| {viewChanges} | {lostLocks} | {lostPings} |");

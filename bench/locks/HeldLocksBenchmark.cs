@@ -43,7 +43,8 @@ internal sealed class HeldLocksBenchmark(LoopbackCluster cluster, int nodes, int
         Console.WriteLine(
             string.Create(
                 CultureInfo.InvariantCulture,
-                $"a joining node has all locks {joined.TotalSeconds:0.00} s after it enters the view; during the transfer, a client on another node acquired a lock in {other.TotalMilliseconds:0} ms"));
+                $"a joining node has all locks {joined.TotalSeconds:0.00} s after it enters the view; during the transfer, "
+                + $"a client on another node acquired a lock in {other.TotalMilliseconds:0} ms"));
     }
 
     private async Task<TimeSpan> MeasureConcurrentAcquireAsync()

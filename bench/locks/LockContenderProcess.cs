@@ -24,7 +24,8 @@ internal sealed class LockContenderProcess : IDisposable
             "dotnet",
             [
                 typeof(LockContenderProcess).Assembly.Location, CommandFlag, socket,
-            ]) { RedirectStandardInput = true, RedirectStandardOutput = true })!;
+            ])
+        { RedirectStandardInput = true, RedirectStandardOutput = true })!;
 
     /// <summary>Waits until the contender has connected and is waiting for <see cref="StartAcquiring"/>.</summary>
     public async Task WaitUntilReadyAsync()

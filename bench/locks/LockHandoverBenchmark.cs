@@ -54,7 +54,8 @@ internal sealed class LockHandoverBenchmark(LoopbackCluster cluster, int rounds)
                 "dotnet",
                 [
                     typeof(LockHandoverBenchmark).Assembly.Location, HolderFlag, cluster.GetSocketPath(1), $"{isCached}",
-                ]) { RedirectStandardOutput = true })!;
+                ])
+            { RedirectStandardOutput = true })!;
             await holder.StandardOutput.ReadLineAsync();
             // Request a held lock before the failure. A request for a cached lock would make the holder give it up.
             var waiting = isCached ? null : next.Locks.AcquireAsync(LockName);

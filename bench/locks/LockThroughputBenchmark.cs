@@ -23,14 +23,16 @@ internal sealed class LockThroughputBenchmark(LoopbackCluster cluster, int nodes
         // Null only with UseShellExecute.
         using var redis = Process.Start(new ProcessStartInfo(
             "redis-server",
-            ["--port", "0", "--unixsocket", redisSocket, "--save", "", "--dir", cluster.Folder]) { RedirectStandardOutput = true })!;
+            ["--port", "0", "--unixsocket", redisSocket, "--save", "", "--dir", cluster.Folder])
+        { RedirectStandardOutput = true })!;
         Func<int, ILocker> createRedisLocker = _ => new RedisLocker(redisSocket);
         Func<int, ILocker> createMembershipLocker = client => new MembershipLocker(cluster.GetSocketPath((client % nodes) + 1));
         Func<int, ILocker> createEtcdLocker = client => new EtcdLocker(EtcdCluster.GetClientUrl((client % nodes) + 1));
         Func<int, ILocker> createZooKeeperLocker = client => new ZooKeeperLocker(ZooKeeperCluster.GetClientPort((client % nodes) + 1));
 
         Console.WriteLine(
-            "| case | Membership pairs/s | etcd pairs/s | ratio | Membership p50 ms | etcd p50 ms | single Redis pairs/s | ZooKeeper pairs/s | ZooKeeper p50 ms |");
+            "| case | Membership pairs/s | etcd pairs/s | ratio | Membership p50 ms | etcd p50 ms | single Redis pairs/s | ZooKeeper "
+            + "pairs/s | ZooKeeper p50 ms |");
         Console.WriteLine("| --- | --- | --- | --- | --- | --- | --- | --- | --- |");
         foreach (var (what, clients, useSameName) in new[]
         {
@@ -53,7 +55,8 @@ internal sealed class LockThroughputBenchmark(LoopbackCluster cluster, int nodes
             Console.WriteLine(
                 string.Create(
                     CultureInfo.InvariantCulture,
-                    $"| {what} | {a.Rate:0} | {b.Rate:0} | {a.Rate / b.Rate:0.0} | {a.Median:0.00} | {b.Median:0.00} | {SelectMedianRound(redisResults).Rate:0} | {c.Rate:0} | {c.Median:0.00} |"));
+                    $"| {what} | {a.Rate:0} | {b.Rate:0} | {a.Rate / b.Rate:0.0} | {a.Median:0.00} | {b.Median:0.00} | "
+                    + $"{SelectMedianRound(redisResults).Rate:0} | {c.Rate:0} | {c.Median:0.00} |"));
         }
 
         redis.Kill();

@@ -124,7 +124,8 @@ public sealed record MembershipClientOptions
         var errors = new List<string>();
         if (!Client.Endpoint.TryParse(Endpoint, out var endpoint, out string? error)) errors.Add($"{nameof(Endpoint)}: {error}");
         if (endpoint is { RequiresTls: true } && Tls is null)
-            errors.Add($"{nameof(Tls)} is not set; {Endpoint} needs certificates. Set it, or all of {TlsFiles.AuthoritiesVariable}, {TlsFiles.CertificateVariable} and {TlsFiles.KeyVariable}.");
+            errors.Add($"{nameof(Tls)} is not set; {Endpoint} needs certificates. Set it, or all of {TlsFiles.AuthoritiesVariable}, "
+                + $"{TlsFiles.CertificateVariable} and {TlsFiles.KeyVariable}.");
         CheckPositive(errors, nameof(CallTimeout), CallTimeout);
         CheckPositive(errors, nameof(SendTimeout), SendTimeout);
         CheckPositive(errors, nameof(ReconnectDelayMin), ReconnectDelayMin);

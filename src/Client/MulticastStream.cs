@@ -253,7 +253,8 @@ public sealed class MulticastStream : IAsyncDisposable
             string? failure = receipt.Failure.Length > 0 ? receipt.Failure : null;
             var given = new MulticastReceipt(
                 number, receipt.Counter, receipt.RingId, receipt.Seq, receipt.Index, receipt.TNs,
-                failure) { IsIndeterminate = receipt.InDoubt };
+                failure)
+            { IsIndeterminate = receipt.InDoubt };
             // An unexpected receipt. It was counted above, so the mismatch is reported when the stream ends.
             if (!_outstandingSizes.TryDequeue(out int bytes)) continue;
             if (_options.DiscardReceipts) _outstanding.Exit(bytes);

@@ -150,7 +150,8 @@ internal sealed class AdminApi(
             throw RichError.Of(
                 StatusCode.DeadlineExceeded,
                 "QUORUM_CHANGE_PENDING",
-                $"the change was not decided within {VoteChangeTimeout.TotalSeconds} s and may still take effect. Check the current state with: mbr quorum status.").ToException();
+                $"the change was not decided within {VoteChangeTimeout.TotalSeconds} s and may still take effect. "
+                + $"Check the current state with: mbr quorum status.").ToException();
         }
         finally
         {

@@ -112,7 +112,8 @@ internal sealed class DaemonModules
             StartupConfiguration.Ring.MessageBytesMax, ClusterConfiguration.CreateGroupOptions(Self.Id).MessageBytesMax);
         var services = new GroupClientDependencies(
             Self.Id, Incarnation, RingHost, records.Groups, _parts.GroupLog, records.Receipts, bytesMax, TimeProvider.System,
-            slowClients) { FastPath = fastPath };
+            slowClients)
+        { FastPath = fastPath };
         return new GroupApi(services, leaving);
     }
 

@@ -104,7 +104,9 @@ internal sealed class DaemonProcess
         var self = (commandLine.NodeName is { } name ? configuration.FindNode(name) : LocalNodeDetector.Detect(configuration.Nodes))
             ?? throw new DaemonStartException(
                 ExitCode.InputOutput,   // systemd retries on this code: a host may boot before its switch and have no address yet
-                $"{commandLine.ConfigFile}: this host ({Dns.GetHostName()}) matches none of the nodes {string.Join(", ", configuration.Nodes.Select(node => node.Name))} by host name or by current IP address. Correct the node names, or start with --node NAME.");
+                $"{commandLine.ConfigFile}: this host ({Dns.GetHostName()}) matches none of the nodes "
+                + $"{string.Join(", ", configuration.Nodes.Select(node => node.Name))} by host name or by current IP address. "
+                + $"Correct the node names, or start with --node NAME.");
         using var loggers = LogSetup.CreateLoggerFactory(commandLine.LogFormat ?? LogSetup.DefaultFormat, commandLine.LogLevel);
         var daemon = new DaemonProcess(commandLine, loggers, configuration, self);
         foreach (var warning in result.Warnings) Log.ConfigurationWarning(daemon._logger, warning.ToString());
@@ -317,7 +319,8 @@ internal sealed class DaemonProcess
         {
             throw new DaemonStartException(
                 ExitCode.InputOutput,
-                $"cannot listen for clients at {_socketPath}{(_startupConfiguration.Api.Tcp is { } tcp ? $" and {tcp}" : "")}: {error.Message} Choose another socket with --socket PATH, or correct api.tcp.");
+                $"cannot listen for clients at {_socketPath}{(_startupConfiguration.Api.Tcp is { } tcp ? $" and {tcp}" : "")}: "
+                + $"{error.Message} Choose another socket with --socket PATH, or correct api.tcp.");
         }
     }
 

@@ -44,7 +44,8 @@ internal sealed class FaultInjectionApi(RingHost host, CurrentConfiguration curr
             peer = fault.Peer <= ushort.MaxValue ? new NodeId((ushort)fault.Peer) : default;
             if (!configuration.NodeTable.TryGetPosition(peer.Value, out _))
                 throw CreateInvalidRuleError(
-                    $"faults[{index}].peer is {fault.Peer}, but must be a configured node ({string.Join(", ", configuration.Nodes.Select(n => n.Id))}) or 0 for all nodes");
+                    $"faults[{index}].peer is {fault.Peer}, "
+                    + $"but must be a configured node ({string.Join(", ", configuration.Nodes.Select(n => n.Id))}) or 0 for all nodes");
         }
         LinkId? link = null;
         var last = (char)('A' + configuration.Nodes[0].Links.Count - 1);

@@ -52,7 +52,8 @@ internal sealed class ServiceManagerNotifier(SystemdNotifier manager, DaemonCont
                 await views.WaitForNewerRevisionAsync(revision, cancellationToken);
                 if (views.LastRegularView is { } installed)
                     manager.NotifyStatus(
-                        $"node {node.Identity.Self.Name} of {node.CurrentConfiguration.Value.ClusterName}: view {installed.View.Number} with {installed.View.Members.Count} of {node.CurrentConfiguration.Value.Nodes.Count} nodes");
+                        $"node {node.Identity.Self.Name} of {node.CurrentConfiguration.Value.ClusterName}: view {installed.View.Number} "
+                        + $"with {installed.View.Members.Count} of {node.CurrentConfiguration.Value.Nodes.Count} nodes");
             }
         }
         catch (OperationCanceledException)

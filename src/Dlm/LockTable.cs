@@ -384,7 +384,8 @@ internal sealed partial class LockTable
     private void EmitGrant(LockEntry entry, LockMode mode, uint acquisitionsAllowed = 0) =>
         PendingEvents.Add(new LockEvent(
             entry.Owner.Id, entry.RequestNumber, LockEventKind.Granted, mode, LockModes.HasFencingToken(mode) ? entry.FencingToken : 0,
-            entry.Queue.Value, entry.Queue.IsValueInDoubt) { LocalAcquisitionsAllowed = acquisitionsAllowed });
+            entry.Queue.Value, entry.Queue.IsValueInDoubt)
+        { LocalAcquisitionsAllowed = acquisitionsAllowed });
 
     /// <summary>
     /// The number of low bits of a fencing token in which the client counts its local acquisitions under one grant. In protocol version 0

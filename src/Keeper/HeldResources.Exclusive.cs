@@ -31,7 +31,8 @@ internal sealed partial class HeldResources
         if (isExclusive is not { } newValue || GetCurrentRecord(supervisor).Exclusive == newValue) return;
         _exclusiveOverrides = _exclusiveOverrides.SetItem(supervisor.Record.Hold, newValue);
         log.WriteLine(
-            $"{supervisor.Record.Name}: {(newValue ? "is now exclusive (must never run on two nodes at once)" : "is no longer exclusive")}");
+            $"{supervisor.Record.Name}: "
+            + $"{(newValue ? "is now exclusive (must never run on two nodes at once)" : "is no longer exclusive")}");
         if (!TrySaveState(out var failure)) log.WriteLine(failure);
     }
 }

@@ -122,7 +122,8 @@ internal sealed partial class HeldResources(
         if (daemon != _daemonEvents) _daemonEvents?.TryComplete();
         (_daemonEvents, _daemonSentVersion, _lastScanResult) = (daemon, hello.Version is not null, null);
         log.WriteLine(
-            $"node {hello.Node}: daemon connected (incarnation {hello.Boot}{(hello.Version is null ? "" : $", version {hello.Version}")}); resources held: {(IsEmpty ? "none" : string.Join(", ", _supervisors.Select(supervisor => supervisor.Record.Name)))}");
+            $"node {hello.Node}: daemon connected (incarnation {hello.Boot}{(hello.Version is null ? "" : $", version {hello.Version}")}); "
+            + $"resources held: {(IsEmpty ? "none" : string.Join(", ", _supervisors.Select(supervisor => supervisor.Record.Name)))}");
         var held = _supervisors.Select(supervisor =>
             new HeldResourceStatus(
                 supervisor.Record.Name, supervisor.Record.Hold, supervisor.Record.State, supervisor.StateDescription,
@@ -322,7 +323,8 @@ internal sealed partial class HeldResources(
         {
             throw new KeeperStartException(
                 ExitCode.DirectoryInUse,
-                $"membership-keeper: cannot adopt resource {record.Name} from the previous keeper version: {e.Message}. Start the previous version, or stop the running resources and remove {stateFile}.");
+                $"membership-keeper: cannot adopt resource {record.Name} from the previous keeper version: {e.Message}. "
+                + $"Start the previous version, or stop the running resources and remove {stateFile}.");
         }
     }
 

@@ -72,7 +72,8 @@ internal sealed record HoldFile(string Boot, long Breaks, IReadOnlyList<HoldReco
         {
             throw new KeeperStartException(
                 ExitCode.IoError, $"membership-keeper: cannot read the previous keeper's state file {path}: {e.Message}. "
-                    + "Stop any resources that are still running (their processes have MEMBERSHIP_HOLD in their environment), then remove the file.");
+                    + "Stop any resources that are still running (their processes have MEMBERSHIP_HOLD in their environment), "
+                    + "then remove the file.");
         }
     }
 

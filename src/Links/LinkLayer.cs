@@ -243,7 +243,8 @@ public sealed partial class LinkLayer : IDisposable
             || options.DatagramBytesMax > DatagramBatch.BytesMax)
         {
             throw new ArgumentException(
-                $"invalid datagram size range of {options.DatagramBytesMin} to {options.DatagramBytesMax} bytes; the supported range is {SupportedPathMtuMin} to {DatagramBatch.BytesMax}",
+                $"invalid datagram size range of {options.DatagramBytesMin} to {options.DatagramBytesMax} bytes; "
+                + $"the supported range is {SupportedPathMtuMin} to {DatagramBatch.BytesMax}",
                 nameof(options));
         }
         if (options.LinkDownTimeout <= TimeSpan.Zero || options.NonNeighbourHeartbeatInterval <= TimeSpan.Zero)

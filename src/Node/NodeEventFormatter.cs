@@ -27,7 +27,8 @@ public static class NodeEventFormatter
     /// <summary>Formats a delivery, for example <c>deliver safe from=3 seq=12.0 counter=4 ring=1.2a.9f3c51d0 size=5</c></summary>
     public static string Format(in Delivery delivery, int size) => string.Create(
         CultureInfo.InvariantCulture,
-        $"deliver {FormatEnumName(delivery.Level)} from={delivery.Sender} seq={delivery.Seq}.{delivery.Index} counter={delivery.Counter} ring={delivery.Ring} size={size}");
+        $"deliver {FormatEnumName(delivery.Level)} from={delivery.Sender} seq={delivery.Seq}.{delivery.Index} counter={delivery.Counter} "
+        + $"ring={delivery.Ring} size={size}");
 
     /// <summary>
     /// Formats a group change, for example <c>group "chat" node-down left=(3.1) members=(1.1,2.1) change=4</c>. Members are shown as
@@ -45,7 +46,9 @@ public static class NodeEventFormatter
     /// <summary>Formats a group message, for example <c>group "chat" message from=3.1 level=safe seq=12.0 counter=4 size=5</c></summary>
     public static string Format(in GroupDelivery message, int size) => string.Create(
         CultureInfo.InvariantCulture,
-        $"group \"{message.Group}\" message from={message.Sender.Node}.{message.Sender.Session} level={FormatEnumName(message.Order.Level)} seq={message.Order.Seq}.{message.Order.Index} counter={message.Order.Counter} size={size}");
+        $"group \"{message.Group}\" message from={message.Sender.Node}.{message.Sender.Session} "
+        + $"level={FormatEnumName(message.Order.Level)} seq={message.Order.Seq}.{message.Order.Index} counter={message.Order.Counter} "
+        + $"size={size}");
 
     /// <summary>
     /// Formats a quorum state, for example <c>quorum yes epoch=4 view=1.2a.9f3c51d0: 3 of 5 votes, need 3; nodes 4 and 5 are missing</c>
@@ -90,9 +93,11 @@ public static class NodeEventFormatter
         TotemLogEvent.Gathering gathering => FormatGathering(gathering),
         TotemLogEvent.ConsensusReached consensus => $"consensus on members={FormatNodes(consensus.Members, nodes)} ring={consensus.Ring}",
         TotemLogEvent.Committing committing =>
-            $"commit of ring={committing.Ring} accepted: proposed={FormatNodes(committing.Members, nodes)} mine={FormatNodes(committing.Proposal, nodes)}",
+            $"commit of ring={committing.Ring} accepted: "
+            + $"proposed={FormatNodes(committing.Members, nodes)} mine={FormatNodes(committing.Proposal, nodes)}",
         TotemLogEvent.CommitRefused refused =>
-            $"commit of ring={refused.Ring} refused: proposed={FormatNodes(refused.Proposed, nodes)} mine={FormatNodes(refused.LocalProposal, nodes)}",
+            $"commit of ring={refused.Ring} refused: "
+            + $"proposed={FormatNodes(refused.Proposed, nodes)} mine={FormatNodes(refused.LocalProposal, nodes)}",
         TotemLogEvent.Recovering recovering =>
             string.Create(
                 CultureInfo.InvariantCulture,

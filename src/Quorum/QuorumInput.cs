@@ -99,7 +99,8 @@ public sealed record QuorumInput(QuorumOptions Options, QuorumRecord Record, IRe
         for (var i = 0; i < present.Length; i++)
             present[i] = new PresentNode(
                 reader.ReadNodeId(), reader.ReadBoolean(), reader.ReadBoolean(), reader.ReadBoolean(),
-                reader.ReadBoolean()) { WitnessGrantNumber = reader.ReadUInt32(), UnaccountedNodes = reader.ReadNodeIds() };
+                reader.ReadBoolean())
+            { WitnessGrantNumber = reader.ReadUInt32(), UnaccountedNodes = reader.ReadNodeIds() };
         var (isGranted, nodesInFiles) = (reader.ReadBoolean(), reader.ReadNodeIds());
         return reader.IsComplete && options is not null && record is not null
             ? new QuorumInput(options, record, present, isGranted) { NodesInConfigurationFiles = nodesInFiles }

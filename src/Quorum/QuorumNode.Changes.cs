@@ -317,7 +317,8 @@ public sealed partial class QuorumNode
     {
         if (Record.Pending.Count >= QuorumRecord.PendingConfigurationsMax)
             return (null,
-                $"{QuorumRecord.PendingConfigurationsMax} earlier changes are still pending; restore quorum so that they can complete, then try again");
+                $"{QuorumRecord.PendingConfigurationsMax} earlier changes are still pending; restore quorum so that they can complete, "
+                + $"then try again");
         switch (proposal.Kind)
         {
             case ProposalKind.SetVotes: return ValidateSetVotes(proposal.Node, proposal.Votes);
@@ -339,11 +340,13 @@ public sealed partial class QuorumNode
         var index = ActiveOptions.Voters.ToList().FindIndex(voter => voter.Node == node);
         if (index < 0)
             return (null,
-                $"node {node} is not configured; the configured node ids are {string.Join(", ", ActiveOptions.Voters.Select(voter => voter.Node))}");
+                $"node {node} is not configured; "
+                + $"the configured node ids are {string.Join(", ", ActiveOptions.Voters.Select(voter => voter.Node))}");
         if (votes > QuorumOptions.VotesMax) return (null, $"{votes} votes exceed the limit of {QuorumOptions.VotesMax} per node");
         if (!_isPrimary)
             return (null,
-                $"votes cannot be changed without quorum ({State.Explanation}); bring the missing nodes back, or lower the expected votes if you are sure that they are down");
+                $"votes cannot be changed without quorum ({State.Explanation}); bring the missing nodes back, "
+                + $"or lower the expected votes if you are sure that they are down");
         var voter = ActiveOptions.Voters[index];
         var others = Record.Voting.Votes.Where(changed => changed.Node != node);
         if (votes != voter.Votes) others = others.Append(new Voter(node, votes));
@@ -359,7 +362,8 @@ public sealed partial class QuorumNode
             return (null, $"{expected} expected votes exceed the limit of {QuorumOptions.ExpectedVotesMax}");
         if (!_isPrimary && !isForced)
             return (null,
-                $"quorum was lost after this change was requested ({State.Explanation}); if you are sure that the missing nodes are down, repeat the request");
+                $"quorum was lost after this change was requested ({State.Explanation}); if you are sure that the missing nodes are down, "
+                + $"repeat the request");
         var witness = ActiveOptions.Witness == WitnessAlgorithm.None ? 0 : ActiveOptions.WitnessVotes;
         var present = 0UL;
         foreach (var voter in ActiveOptions.Voters)

@@ -56,7 +56,8 @@ public sealed partial class QuorumNode
                 IsQuorate = false,
                 Lease = null,
                 IsSynchronizing = true,
-                Explanation = $"node {sender} uses protocol version {active}, but this daemon supports only versions up to {_supportedProtocolVersion}: upgrade this daemon"
+                Explanation = $"node {sender} uses protocol version {active}, but this daemon supports only versions up to "
+                    + $"{_supportedProtocolVersion}: upgrade this daemon"
             }, effects);
         return true;
     }

@@ -181,7 +181,8 @@ public sealed partial class QuorumNode
     private VotingConfiguration CreateVotingFromFile(VoterSet file) =>
         WithAbsentSoloNodes(
             Record.Voting.WithVoterSet(
-                file, ActiveOptions, [.. _presentNodes.Select(static node => node.Node)]) with { Number = NextConfigurationNumber });
+                file, ActiveOptions, [.. _presentNodes.Select(static node => node.Node)]) with
+            { Number = NextConfigurationNumber });
 
     private void PublishConfiguration(IQuorumEffects effects)
     {
@@ -191,7 +192,8 @@ public sealed partial class QuorumNode
         if (_view is not null && _isPrimary && FindAgreedVoterSet() is { } file && file != ActiveVoterSet && !upcoming.Contains(file))
             upcoming.Add(file);
         var state = new ClusterConfigurationState(
-            ActiveVoterSet, upcoming, [.. _memberConfigFiles.Values], waitReason) { RequiredNodes = NodesToReach(upcoming) };
+            ActiveVoterSet, upcoming, [.. _memberConfigFiles.Values], waitReason)
+        { RequiredNodes = NodesToReach(upcoming) };
         if (state.HasSameContent(Configuration)) return;
         Configuration = state;
         effects.ConfigurationChanged(state);
@@ -213,7 +215,8 @@ public sealed partial class QuorumNode
             return $"no configuration is active yet, because this partition has never had quorum{DescribeAbsentListedNodes()}";
         if (!_isPrimary && _presentNodes.Find(static node => node.IsFresh) is { IsFresh: true } fresh
             && DescribeAbsentListedNodes() is { IsEmpty: false } absentListed)
-            return $"node {fresh.Node} has no saved cluster state, so its votes count only when every node listed in any configuration file is present{absentListed}";
+            return $"node {fresh.Node} has no saved cluster state, so its votes count only when every node listed in any configuration "
+                + $"file is present{absentListed}";
         // Only called within a view.
         if (_memberConfigFiles.Values.All(member => member.File == ActiveVoterSet && member.Problem.Length == 0)
             && _memberConfigFiles.Count == _view!.Members.Count)
@@ -225,13 +228,16 @@ public sealed partial class QuorumNode
             .ToList();
         if (withoutFile.Count > 0 && _memberConfigFiles.Values.All(member => member.File == ActiveVoterSet)) return "";
         if (withoutFile.Count > 0)
-            return $"{NodeText.FromNodeList(withoutFile)} {(withoutFile.Count == 1 ? "runs" : "run")} an older version that does not support configuration changes";
+            return $"{NodeText.FromNodeList(withoutFile)} {(withoutFile.Count == 1 ? "runs" : "run")} an older version that does not "
+                + $"support configuration changes";
         if (FindAgreedVoterSet() is not { } file)
-            return $"the configuration files differ: {NodeText.Join("; ", _memberConfigFiles.Values.GroupBy(member => member.File).Select(DescribeFileGroup))}";
+            return $"the configuration files differ: "
+                + $"{NodeText.Join("; ", _memberConfigFiles.Values.GroupBy(member => member.File).Select(DescribeFileGroup))}";
         if (Record.Pending.Count > 0) return "the configuration change is in progress";
         if (!_isPrimary)
             return "all nodes in this partition have the same new configuration file; it will be applied when the partition has quorum";
-        return $"all members have the same new configuration file, but they would not have quorum under it: {EvaluateQuorum(Record with { Voting = CreateVotingFromFile(file) }).Explanation}";
+        return $"all members have the same new configuration file, but they would not have quorum under it: "
+            + $"{EvaluateQuorum(Record with { Voting = CreateVotingFromFile(file) }).Explanation}";
     }
 
     /// <summary>Describes the files that block startup because they list an absent node that another member's file does not list.</summary>
@@ -247,14 +253,16 @@ public sealed partial class QuorumNode
                     node => !Contains(_view!, node) && _memberConfigFiles.Values.Any(other => !NodesListedIn(other.File).Contains(node))),
             ];
             if (absent.Length > 0)
-                clauses.Add($"; the file of node {member.Node} lists {NodeText.FromNodeList(absent)}, which {(absent.Length == 1 ? "is" : "are")} missing");
+                clauses.Add($"; the file of node {member.Node} lists {NodeText.FromNodeList(absent)}, "
+                    + $"which {(absent.Length == 1 ? "is" : "are")} missing");
         }
 
         return NodeText.Join("", clauses);
     }
 
     private NodeText DescribeFileGroup(IGrouping<VoterSet?, MemberConfigurationFile> members) =>
-        $"{NodeText.FromNodeList([.. members.Select(member => member.Node)])} {(members.Key == ActiveVoterSet ? "with the active configuration" : "with a different configuration")}";
+        $"{NodeText.FromNodeList([.. members.Select(member => member.Node)])} "
+        + $"{(members.Key == ActiveVoterSet ? "with the active configuration" : "with a different configuration")}";
 
     /// <summary>
     /// Returns the earlier lease durations if they are longer than those of <paramref name="next"/>, because a node outside the view may

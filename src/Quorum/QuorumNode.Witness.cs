@@ -131,7 +131,8 @@ public sealed partial class QuorumNode
 
     private bool IsQuorateWithoutWitness(QuorumRecord record) =>
         QuorumRule.Decide(new QuorumInput(
-            ActiveOptions, record, _presentNodes, IsWitnessGranted: false) { NodesInConfigurationFiles = NodesInConfigFiles }).IsQuorate;
+            ActiveOptions, record, _presentNodes, IsWitnessGranted: false)
+        { NodesInConfigurationFiles = NodesInConfigFiles }).IsQuorate;
 
     /// <summary>
     /// Returns the record for a view that is about to become primary. It holds the latest grant that any member knows of, and the absent

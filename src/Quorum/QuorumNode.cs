@@ -262,7 +262,8 @@ public sealed partial class QuorumNode
 
     private QuorumDecision EvaluateQuorum(QuorumRecord record) =>
         QuorumRule.Decide(new QuorumInput(
-            ActiveOptions, record, _presentNodes, _grantHolders.Count > 0) { NodesInConfigurationFiles = NodesInConfigFiles });
+            ActiveOptions, record, _presentNodes, _grantHolders.Count > 0)
+        { NodesInConfigurationFiles = NodesInConfigFiles });
 
     /// <summary>
     /// Makes this view primary and persists the new epoch. Every member has now been in a primary view, so none is fresh or waits for all

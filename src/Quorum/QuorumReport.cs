@@ -43,7 +43,8 @@ internal sealed record QuorumReport(bool WaitsForAll, bool WasQuorate, bool IsFr
 
         if (!reader.IsComplete) return null;
         return new QuorumReport(
-            (flags & WaitsForAllFlag) != 0, (flags & WasQuorateFlag) != 0, (flags & IsFreshFlag) != 0, record) { FileVoterSet = file };
+            (flags & WaitsForAllFlag) != 0, (flags & WasQuorateFlag) != 0, (flags & IsFreshFlag) != 0, record)
+        { FileVoterSet = file };
     }
 
     /// <summary>

@@ -135,7 +135,8 @@ public static class QuorumRule
     private static QuorumDecision AsWaitingForAll(QuorumInput input, QuorumDecision decision) => decision with
     {
         IsQuorate = false,
-        Explanation = $"{decision.Explanation}; waiting for all nodes (wait_for_all): since they started, these daemons have seen neither all nodes nor a quorate partition",
+        Explanation = $"{decision.Explanation}; waiting for all nodes (wait_for_all): "
+            + $"since they started, these daemons have seen neither all nodes nor a quorate partition",
         Flags = [.. decision.Flags, "waiting-for-all"],
     };
 

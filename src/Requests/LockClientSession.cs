@@ -62,7 +62,8 @@ public abstract class LockClientSession
                     $"waiting would deadlock: {lockEvent.DeadlockDescription ?? "another holder is already waiting for this one"}"));
                 break;
             case LockEventKind.Lost:
-                Close("the locks of this client are lost: it did not renew its lease, it migrated to another node, or this node was partitioned from the cluster");
+                Close("the locks of this client are lost: it did not renew its lease, it migrated to another node, "
+                    + "or this node was partitioned from the cluster");
                 break;
             case LockEventKind.Resumed: Enqueue(new HoldResponse { Resumed = new LockResumed() }); break;
             default: throw new System.Diagnostics.UnreachableException($"unknown lock event {lockEvent.Kind}");

@@ -106,7 +106,8 @@ public static class LockRequestHandler
             case LockSubmitResult.TooManyWaiters:
                 client.RejectRequest(
                     request, Proto.LockRefusal.Limit,
-                    $"more than {LockNode.WaitersMax} lock requests are waiting; a client that holds a lock cannot request another until fewer are waiting");
+                    $"more than {LockNode.WaitersMax} lock requests are waiting; a client that holds a lock cannot request another until "
+                    + $"fewer are waiting");
                 break;
             case LockSubmitResult.TooLarge:
                 client.RejectRequest(request, Proto.LockRefusal.Limit,

@@ -46,7 +46,8 @@ public static class LockRequests
     {
         if (Validate(request.Request, request.Mode) is { } error) return error;
         if (!LockOperation.IsValidName(request.Name))
-            return $"a lock name must have 1 to {LockOperation.NameBytesMax} bytes of UTF-8; this one has {Encoding.UTF8.GetByteCount(request.Name)}";
+            return $"a lock name must have 1 to {LockOperation.NameBytesMax} bytes of UTF-8; "
+                + $"this one has {Encoding.UTF8.GetByteCount(request.Name)}";
         if (request.Slots > ushort.MaxValue) return $"a lock can have at most {ushort.MaxValue} slots; {request.Slots} were requested";
         return request.Slots > 1 && ToLockMode(request.Mode) != LockMode.Exclusive ? "only EXCLUSIVE locks can have slots" : null;
     }

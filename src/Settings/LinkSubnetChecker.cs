@@ -47,8 +47,11 @@ public static class LinkSubnetChecker
                 .Where(static endpoint => endpoint.Interfaces.Count > 0)
                 .ToList();
             foreach (var other in endpoints.Where(endpoint => !endpoint.Interfaces.Intersect(endpoints[0].Interfaces).Any()).Take(1))
-                yield return $"link {(char)('A' + link)} spans two networks: this host reaches {endpoints[0].Address} ({endpoints[0].Name}) through {endpoints[0].Interfaces[0]}, but {other.Address} ({other.Name}) through {other.Interfaces[0]}. " +
-                    "If either network fails, the nodes lose contact. Use addresses from one network for this link, and add the other network as a separate link";
+                yield return $"link {(char)('A' + link)} spans two networks: "
+                    + $"this host reaches {endpoints[0].Address} ({endpoints[0].Name}) through {endpoints[0].Interfaces[0]}, "
+                    + $"but {other.Address} ({other.Name}) through {other.Interfaces[0]}. " +
+                    "If either network fails, the nodes lose contact. Use addresses from one network for this link, "
+                    + "and add the other network as a separate link";
         }
     }
 

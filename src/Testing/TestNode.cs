@@ -78,7 +78,8 @@ internal sealed class TestNode(TestClusterEnvironment world, NodeTable table, in
         _core = new MembershipNode(
             new NodeStartOptions(
                 links, totem, quorum, _persistedQuorumRecord, new CpgOptions { Self = Id }, boot, from, _reservedRingSequence,
-                seed + position + (int)_incarnation) { PersistedTables = _persistedTables }, new AesGcmSuite());
+                seed + position + (int)_incarnation)
+            { PersistedTables = _persistedTables }, new AesGcmSuite());
         _incarnation = boot.ShortId;
         GroupEventPosition = 0;
         _core.Start(world.Now, this);

@@ -153,7 +153,8 @@ internal sealed class CommitToken(NodeTable nodes)
             var unknownNodes = map.UnknownNodes(obligations);
             _oldRingStates[position] = new OldRingState(
                 old, aru, high, delivered, map.Translate(obligations),
-                map.Translate(reader.ReadUInt64())) { UnknownObligations = unknownNodes.Length == 0 ? null : unknownNodes };
+                map.Translate(reader.ReadUInt64()))
+            { UnknownObligations = unknownNodes.Length == 0 ? null : unknownNodes };
             if (_oldRingStates[position].Aru > _oldRingStates[position].HighestSeq
                 || _oldRingStates[position].DeliveredSeq > _oldRingStates[position].HighestSeq)
                 return false;

@@ -265,7 +265,8 @@ public sealed partial class TotemNode
         var members = ToViewMembers(_transitionalMembers, _memberIncarnations);
         ViewMember[] left = [.. old.Members.Except(members)];
         return new View(
-            new ViewId(_commitToken.Ring, _ring), members, old.Id, [], left) { LeftCleanly = [.. left.Where(HasAnnouncedLeave)] };
+            new ViewId(_commitToken.Ring, _ring), members, old.Id, [], left)
+        { LeftCleanly = [.. left.Where(HasAnnouncedLeave)] };
     }
 
     private bool HasAnnouncedLeave(ViewMember member)

@@ -7,7 +7,8 @@ public static class WebPageFiles
 {
     /// <summary>The Content-Security-Policy header of the page, which limits what the browser may load and connect to.</summary>
     public const string ContentSecurityPolicy =
-        "default-src 'none'; script-src 'self'; style-src 'self'; connect-src 'self'; base-uri 'none'; form-action 'none'; frame-ancestors 'none'; require-trusted-types-for 'script'";
+        "default-src 'none'; script-src 'self'; style-src 'self'; connect-src 'self'; base-uri 'none'; form-action 'none'; "
+        + "frame-ancestors 'none'; require-trusted-types-for 'script'";
 
     /// <summary>The maximum number of history events that the page shows.</summary>
     public const uint HistoryEventsMax = 60;

@@ -162,7 +162,8 @@ public sealed class WitnessClusterState
         {
             if (node == hello.Node || other.Hello.Digest == hello.Digest || (hello.ReportsVotingNumber && other.Hello.ReportsVotingNumber))
                 continue;
-            return $"its configuration ({hello.Digest}) differs from that of node {node} ({other.Hello.Digest}); make the files identical and restart the node that had the wrong one";
+            return $"its configuration ({hello.Digest}) differs from that of node {node} ({other.Hello.Digest}); "
+                + $"make the files identical and restart the node that had the wrong one";
         }
 
         if (_sessions.Count >= SessionsMax && !_sessions.ContainsKey(hello.Node))
@@ -306,12 +307,12 @@ public sealed class WitnessClusterState
 
         return new PersistedWitnessGrant(
             _currentGrant?.Epoch ?? _highestGrantNumber, _currentGrant?.Ring ?? RingId.None, _currentGrant?.Members ?? [], hold)
-            {
-                Era = _currentGrant?.Era ?? _era,
-                VotingNumber = _votingNumber,
-                SettleTime = settle,
-                LastGrantWithoutNode = new SortedDictionary<NodeId, ulong>(_lastGrantWithoutNode),
-            };
+        {
+            Era = _currentGrant?.Era ?? _era,
+            VotingNumber = _votingNumber,
+            SettleTime = settle,
+            LastGrantWithoutNode = new SortedDictionary<NodeId, ulong>(_lastGrantWithoutNode),
+        };
     }
 
     private List<WitnessSessionResponse> BuildResponses(WitnessDecision decision, TimeSpan settle)
@@ -348,8 +349,10 @@ public sealed class WitnessClusterState
             return decision.Ring is null ? decision.Reason : $"the votes were granted to {decision.Reason}";
         var names = WitnessVoteRule.FormatNodes(report.Members.Select(member => member.Node));
         return session.Hello.ReportsVotingNumber
-            ? $"this partition ({names}) has an outdated configuration; it gets the votes after it has been in contact with a node that has the newer configuration (number {_votingNumber}), or after `mbr quorum set-expected`"
-            : $"this partition ({names}) runs an older version that does not report its configuration number; it gets the votes after it has been in contact with a node that has the latest configuration (number {_votingNumber}), or after an upgrade";
+            ? $"this partition ({names}) has an outdated configuration; it gets the votes after it has been in contact with a node that "
+              + $"has the newer configuration (number {_votingNumber}), or after `mbr quorum set-expected`"
+            : $"this partition ({names}) runs an older version that does not report its configuration number; it gets the votes after it "
+              + $"has been in contact with a node that has the latest configuration (number {_votingNumber}), or after an upgrade";
     }
 
     /// <summary>

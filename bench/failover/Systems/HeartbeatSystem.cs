@@ -36,7 +36,8 @@ internal sealed record HeartbeatSystem()
     public override bool IsSettled(FailoverTestBed bed, EmulatedMachine owner) => bed.Machines.All(machine =>
         machine
             .RunShellCommand(
-                $"for node in {string.Join(' ', bed.Machines.Select(node => node.Name))}; do cl_status nodestatus $node; done; cl_status rscstatus")
+                $"for node in {string.Join(' ', bed.Machines.Select(node => node.Name))}; do cl_status nodestatus $node; done; "
+                + $"cl_status rscstatus")
             .Split('\n', StringSplitOptions.RemoveEmptyEntries)
             is ["active", "active", not "transition"]);
 

@@ -39,7 +39,8 @@ internal sealed record KeepalivedSystem(bool IsFast)
         """);
 
     public override string GetBootScript(FailoverTestBed bed, EmulatedMachine machine) =>
-        $"keepalived --vrrp --dont-fork --log-console --use-file '{machine.DiskDirectory}/keepalived.conf' >> /var/log/keepalived.log 2>&1 &";
+        $"keepalived --vrrp --dont-fork --log-console --use-file '{machine.DiskDirectory}/keepalived.conf' >> "
+        + $"/var/log/keepalived.log 2>&1 &";
 
     public override bool IsSettled(FailoverTestBed bed, EmulatedMachine owner) =>
         owner.HostNumber == 1 && bed.Machines.All(machine => GetDaemonProcesses(machine).Count > 0);

@@ -60,7 +60,8 @@ internal sealed record MembershipSystem(string Timing, ResourceGroupKind Group =
     public override void WriteConfiguration(FailoverTestBed bed, EmulatedMachine machine)
     {
         var nodes = bed.Machines.Select(node =>
-            $"  - {{ name: {node.Name}, id: {node.HostNumber}, links: [\"{VirtualNetwork.Address(node.HostNumber)}:5405\"]{(HasFenceDevices ? FormatFenceConfiguration(node) : "")} }}");
+            $"  - {{ name: {node.Name}, id: {node.HostNumber}, links: "
+            + $"[\"{VirtualNetwork.Address(node.HostNumber)}:5405\"]{(HasFenceDevices ? FormatFenceConfiguration(node) : "")} }}");
         machine.WriteFile("/membership.yaml", $$"""
             cluster: bench
             key_file: cluster.key
@@ -77,7 +78,8 @@ internal sealed record MembershipSystem(string Timing, ResourceGroupKind Group =
     }
 
     public override string GetBootScript(FailoverTestBed bed, EmulatedMachine machine) =>
-        $"'{EffectiveBuild.DaemonPath}' --config '{machine.DiskDirectory}/membership.yaml' --node {machine.Name} --state-dir '{machine.DiskDirectory}/state' --socket '{machine.DiskDirectory}/api.sock' >> /var/log/membershipd.log 2>&1 &";
+        $"'{EffectiveBuild.DaemonPath}' --config '{machine.DiskDirectory}/membership.yaml' --node {machine.Name} --state-dir "
+        + $"'{machine.DiskDirectory}/state' --socket '{machine.DiskDirectory}/api.sock' >> /var/log/membershipd.log 2>&1 &";
 
     /// <summary>
     /// Returns only membershipd. The keeper is a separate program that must survive the failure, because it releases the resources.
@@ -100,7 +102,8 @@ internal sealed record MembershipSystem(string Timing, ResourceGroupKind Group =
     };
 
     private static string FormatFenceConfiguration(EmulatedMachine machine) =>
-        $", fence: {{ agent: {ExecutablesUnderTest.RepositoryRoot}/tests/support/StandIns/fence_standin, cuts: power, ip: {machine.Name}, plug: 1, state_dir: {machine.DiskDirectory} }}";
+        $", fence: {{ agent: {ExecutablesUnderTest.RepositoryRoot}/tests/support/StandIns/fence_standin, cuts: power, ip: "
+        + $"{machine.Name}, plug: 1, state_dir: {machine.DiskDirectory} }}";
 
     private string FormatResources(FailoverTestBed bed)
     {
@@ -111,12 +114,14 @@ internal sealed record MembershipSystem(string Timing, ResourceGroupKind Group =
             return string.Join(
                 "\n  ",
                 bed.VirtualIps.Select((each, index) =>
-                    $"- {{ name: {VirtualIpResourceName}-{index}, type: ip, address: {each}/24, prefer: [{string.Join(", ", bed.Machines.Select(machine => machine.Name))}] }}"));
+                    $"- {{ name: {VirtualIpResourceName}-{index}, type: ip, address: {each}/24, prefer: "
+                    + $"[{string.Join(", ", bed.Machines.Select(machine => machine.Name))}] }}"));
         if (Group == ResourceGroupKind.None) return address + (HasFenceDevices ? ", exclusive: true }" : " }");
         var isExclusive = Group == ResourceGroupKind.Exclusive ? ", exclusive: true" : "";
         string[] programs = ["one", "two", "three"];
         var lines = programs.Select((name, index) =>
-            $"- {{ name: {name}, type: process, command: [/usr/bin/sleep, infinity]{(index == 0 ? "" : $", with: {programs[index - 1]}")}{isExclusive} }}");
+            $"- {{ name: {name}, type: process, command: "
+            + $"[/usr/bin/sleep, infinity]{(index == 0 ? "" : $", with: {programs[index - 1]}")}{isExclusive} }}");
         return string.Join("\n  ", [.. lines, $"{address}, with: {programs[^1]}{isExclusive} }}"]);
     }
 

@@ -19,7 +19,8 @@ internal sealed record PacemakerSystem()
     public override void WriteConfiguration(FailoverTestBed bed, EmulatedMachine machine)
     {
         var nodes = bed.Machines.Select(node =>
-            $"    node {{\n        name: {node.Name}\n        nodeid: {node.HostNumber}\n        ring0_addr: {VirtualNetwork.Address(node.HostNumber)}\n    }}");
+            $"    node {{\n        name: {node.Name}\n        nodeid: {node.HostNumber}\n"
+            + $"        ring0_addr: {VirtualNetwork.Address(node.HostNumber)}\n    }}");
         machine.WriteFile("/corosync.conf", $$"""
             totem {
                 version: 2

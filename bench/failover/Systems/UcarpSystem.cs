@@ -14,7 +14,8 @@ internal sealed record UcarpSystem() : FailoverSystem("ucarp", "ucarp, adverts e
     }
 
     public override string GetBootScript(FailoverTestBed bed, EmulatedMachine machine) =>
-        $"ucarp --interface=l0 --srcip=\"$3\" --vhid=1 --pass=bench --addr={bed.VirtualIps[0]} --shutdown {(machine.HostNumber == 1 ? "--preempt" : "--advskew=100")} "
+        $"ucarp --interface=l0 --srcip=\"$3\" --vhid=1 --pass=bench --addr={bed.VirtualIps[0]} --shutdown "
+        + $"{(machine.HostNumber == 1 ? "--preempt" : "--advskew=100")} "
         + $"--upscript='{machine.DiskDirectory}/up' --downscript='{machine.DiskDirectory}/down' >> /var/log/ucarp.log 2>&1 &";
 
     public override bool IsSettled(FailoverTestBed bed, EmulatedMachine owner) =>

@@ -62,7 +62,8 @@ internal sealed class BuildComparisonTable(int rounds)
             .Select(selector => FormatValue(RegressionCheck.Median(complete.Select(selector))));
         return string.Create(
             CultureInfo.InvariantCulture,
-            $"| {row.Name} | {string.Join(" | ", medians)} | {result.Ratio:0.00} | {result.Spread:0.00} | {(result.IsSlower ? "slower" : "not slower")} |");
+            $"| {row.Name} | {string.Join(" | ", medians)} | {result.Ratio:0.00} | {result.Spread:0.00} | "
+            + $"{(result.IsSlower ? "slower" : "not slower")} |");
     }
 
     private static string FormatValue(double value) =>

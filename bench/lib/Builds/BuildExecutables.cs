@@ -22,7 +22,8 @@ internal sealed record BuildExecutables(string DaemonPath, string CliPath)
         var missing = Programs.Where(program => !File.Exists(GetExecutablePath(built, program))).ToList();
         if (missing.Count > 0)
             throw new IncompleteBuildException(
-                $"{built} lacks {string.Join(", ", missing)}. Run ./mbr once in {clone} to build it; that directory must be a clone of this repository");
+                $"{built} lacks {string.Join(", ", missing)}. Run ./mbr once in {clone} to build it; "
+                + $"that directory must be a clone of this repository");
         // Resolve the symbolic link, so that a later build in that clone does not affect the running benchmark.
         built = Directory.ResolveLinkTarget(built, returnFinalTarget: true)?.FullName ?? built;
         return new BuildExecutables(GetExecutablePath(built, Programs[0]), GetExecutablePath(built, Programs[1]));

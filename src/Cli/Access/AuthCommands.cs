@@ -90,7 +90,8 @@ internal static class AuthCommands
                     json.WriteString("role", FormatRole(response.Role));
                     json.WriteString("because", response.Because);
                 },
-                $"{(response.Allowed ? "yes" : "no")}: {method} requires the role {FormatRole(response.Needed)}; {response.Identity} has the role {FormatRole(response.Role)} ({response.Because})");
+                $"{(response.Allowed ? "yes" : "no")}: {method} requires the role {FormatRole(response.Needed)}; "
+                + $"{response.Identity} has the role {FormatRole(response.Role)} ({response.Because})");
             return response.Allowed ? ExitCode.Ok : ExitCode.Denied;
         });
     }

@@ -33,7 +33,8 @@ internal static class KeyGenerateCommand
                 throw new CliException(
                     ErrorCatalogue.InvalidCommandLine,
                     ("problem",
-                        $"the {oldKeys.Count} keys from {accepted.Name} plus the new key exceed the limit of {KeyFileEntry.KeysPerClusterMax} keys per cluster"),
+                        $"the {oldKeys.Count} keys from {accepted.Name} plus the new key exceed the limit of "
+                        + $"{KeyFileEntry.KeysPerClusterMax} keys per cluster"),
                     ("help", "mbr key generate --help"));
             var key = KeyFileEntry.Generate(ChooseId(id.Name, parse.GetValue(id), oldKeys));
             NewFile.Write(file, Render(key, oldKeys), NewFile.SecretMode);

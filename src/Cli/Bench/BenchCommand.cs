@@ -43,7 +43,8 @@ internal static class BenchCommand
         {
             var options = load.Read(
                 parse, ResolveSockets(context, senders.Name, parse.GetValue(senders)),
-                parse.GetValue(receiveOnly)) with { IdleFirst = parse.GetValue(idleFirst) };
+                parse.GetValue(receiveOnly)) with
+            { IdleFirst = parse.GetValue(idleFirst) };
             if (options.ReceiveOnly && options.IdleFirst)
                 throw new CliException(ErrorCatalogue.ConflictingOptions, ("option", receiveOnly.Name), ("other", idleFirst.Name));
             return await RunAsync(context, options, null, cancellationToken);
@@ -55,7 +56,8 @@ internal static class BenchCommand
     {
         var command = new Command(
             "cpg",
-            "Benchmark a process group: join it through the local daemon, send timestamped messages, measure throughput, latency and CPU cost, and verify the message order.");
+            "Benchmark a process group: join it through the local daemon, send timestamped messages, measure throughput, "
+            + "latency and CPU cost, and verify the message order.");
         var group = CreateOption("--group", "The group to join.", "NAME", "bench");
         var members = new Option<int>("--members")
         {

@@ -106,7 +106,8 @@ internal sealed record BenchReport(BenchOptions Options, int DaemonCount, int Se
         value is { } known ? known.ToString(format, CultureInfo.InvariantCulture) + unit : "not measured";
 
     private static string Format(LatencyHistogram histogram) => histogram.Count == 0 ? "-" : string.Create(CultureInfo.InvariantCulture,
-        $"p50 {histogram.Percentile(0.5) / 1e3:0.0}  p99 {histogram.Percentile(0.99) / 1e3:0.0}  p99.9 {histogram.Percentile(0.999) / 1e3:0.0}  max {histogram.MaxNs / 1e3:0.0} us");
+        $"p50 {histogram.Percentile(0.5) / 1e3:0.0}  p99 {histogram.Percentile(0.99) / 1e3:0.0}  p99.9 "
+        + $"{histogram.Percentile(0.999) / 1e3:0.0}  max {histogram.MaxNs / 1e3:0.0} us");
 
     private static void Write(Utf8JsonWriter json, string name, double? value)
     {

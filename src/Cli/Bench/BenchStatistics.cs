@@ -86,6 +86,7 @@ internal sealed class BenchStatistics(string socket, uint runId, ushort index, M
         if (isKnown ? header.SequenceNumber == expected : header.RunId != runId || header.SequenceNumber == 0 || _hasGap)
             return;
         OrderErrorCount++;
-        FirstOrderError ??= $"{socket} delivered message {header.SequenceNumber} from sender {header.RunId:x8}.{header.Sender}, but message {expected} was expected";
+        FirstOrderError ??= $"{socket} delivered message {header.SequenceNumber} from sender {header.RunId:x8}.{header.Sender}, "
+            + $"but message {expected} was expected";
     }
 }

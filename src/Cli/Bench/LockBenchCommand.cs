@@ -22,7 +22,8 @@ internal static class LockBenchCommand
         var same = new Option<bool>("--same-name") { Description = "All clients compete for one lock (default: one lock per client)." };
         var kept = new Option<bool>("--kept")
         {
-            Description = "Let clients cache a released lock until another client requests it, as they normally do (default: every acquire goes through the cluster)."
+            Description = "Let clients cache a released lock until another client requests it, as they normally do (default: "
+                + "every acquire goes through the cluster)."
         };
         var at = new Option<string?>("--at")
         {
@@ -76,7 +77,8 @@ internal static class LockBenchCommand
                     },
                     string.Create(
                         CultureInfo.InvariantCulture,
-                        $"{rate:F0} locks per second acquired and released by {count} clients; acquire latency {Microseconds(0.5):F1} us (median), {Microseconds(0.99):F1} us (p99)"));
+                        $"{rate:F0} locks per second acquired and released by {count} clients; "
+                        + $"acquire latency {Microseconds(0.5):F1} us (median), {Microseconds(0.99):F1} us (p99)"));
                 return ExitCode.Ok;
             });
     }

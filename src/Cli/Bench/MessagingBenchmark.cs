@@ -151,7 +151,8 @@ internal sealed class MessagingBenchmark(CommandContext context, BenchOptions op
             costs.Add(DaemonUsageSample.Read(
                 context.Host.Connector.GetListenerProcessId(socket),
                 await context.ReadStatusAsync(
-                    daemon, cancellationToken)) with { DeliveredMessageCount = client.Statistics.TotalDelivered });
+                    daemon, cancellationToken)) with
+            { DeliveredMessageCount = client.Statistics.TotalDelivered });
         return costs;
     }
 

@@ -30,7 +30,8 @@ internal static class CheckCommands
     {
         var exclusive = new Option<bool>("--exclusive")
         {
-            Description = "Also report critical while a node outside the view may still hold a lease. Use this in scripts that must never run in two partitions at once. The result is valid for the duration it prints.",
+            Description = "Also report critical while a node outside the view may still hold a lease. "
+                + "Use this in scripts that must never run in two partitions at once. The result is valid for the duration it prints.",
         };
         var command = Create(
             host, "quorum", "Critical if quorum is lost. Warning if a node is missing or few spare votes remain.",
@@ -73,8 +74,10 @@ internal static class CheckCommands
     /// <summary>Builds <c>check resources</c>.</summary>
     public static Command CreateResourcesCommand(CliHost host) => Create(
         host, "resources",
-        "Critical if a resource should be running but is not. Warning if a resource has failed or is in transition, or if a node cannot take over resources.",
-        "Warn at this many issues or more (default 1). Counts resources that failed or are in transition, and nodes with no keeper or a different resources section.",
+        "Critical if a resource should be running but is not. Warning if a resource has failed or is in transition, "
+        + "or if a node cannot take over resources.",
+        "Warn at this many issues or more (default 1). Counts resources that failed or are in transition, "
+        + "and nodes with no keeper or a different resources section.",
         "Critical if this many resources or more should be running but are not (default 1).",
         static async (context, _, daemon, warning, critical, cancellationToken) =>
             ResourceChecks.Evaluate(

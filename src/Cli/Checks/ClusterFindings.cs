@@ -23,7 +23,8 @@ internal static class ClusterFindings
         if (response.Mistakes.Count > 0)
             return DoctorFinding.Critical(
                 "drift",
-                $"the daemon's configuration file now has {Plural.Format(response.Mistakes.Count, "error")}; line {response.Mistakes[0].Line}: {response.Mistakes[0].Message}",
+                $"the daemon's configuration file now has {Plural.Format(response.Mistakes.Count, "error")}; "
+                + $"line {response.Mistakes[0].Line}: {response.Mistakes[0].Message}",
                 "run mbr config check and fix the file; the daemon cannot restart with it");
         if (response.Differences.Count == 0)
             return DoctorFinding.Ok("drift", "the active configuration matches the configuration file");
@@ -80,10 +81,12 @@ internal static class ClusterFindings
             "versions", $"{versions.Count} of {status.Nodes.Count} nodes are known to run {string.Join(", ", versions.Distinct())}");
         yield return DoctorFinding.Ok(
             "keys",
-            $"{status.Dropped.GetValueOrDefault("unknown_key") + status.Dropped.GetValueOrDefault("bad_tag")} packets dropped for a wrong key since the daemon started");
+            $"{status.Dropped.GetValueOrDefault("unknown_key") + status.Dropped.GetValueOrDefault("bad_tag")} packets dropped for a wrong "
+            + $"key since the daemon started");
         yield return DoctorFinding.Ok(
             "digests",
-            $"{status.Dropped.GetValueOrDefault("configuration_differs")} handshakes rejected for a configuration mismatch since the daemon started");
+            $"{status.Dropped.GetValueOrDefault("configuration_differs")} handshakes rejected for a configuration mismatch since the "
+            + $"daemon started");
         // The reason includes the vote count.
         yield return DoctorFinding.Ok(
             "quorum",

@@ -34,13 +34,15 @@ internal sealed class Doctor(CommandContext context, DoctorOptions options)
             _findings.Add(
                 DoctorFinding.Critical(
                     "node",
-                    $"this host ({Environment.MachineName}) matches none of the nodes {string.Join(", ", configuration.Nodes.Select(static each => each.Name))} by name or address",
+                    $"this host ({Environment.MachineName}) matches none of the nodes "
+                    + $"{string.Join(", ", configuration.Nodes.Select(static each => each.Name))} by name or address",
                     "correct the node names, or start the daemon with --node NAME"));
         else
             _findings.Add(
                 DoctorFinding.Skipped(
                     "port",
-                    $"the links of {nodeName ?? "this node"} are unknown: the node is not configured or the configuration is invalid (use --config FILE, --node NAME)"));
+                    $"the links of {nodeName ?? "this node"} are unknown: the node is not configured or the configuration is invalid (use "
+                    + $"--config FILE, --node NAME)"));
         _findings.Add(HostChecks.CheckStateDirectory(options.StateDirectory, isDaemonRunning));
         _findings.Add(HostChecks.CheckClockSource());
         _findings.Add(

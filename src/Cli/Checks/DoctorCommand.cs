@@ -32,7 +32,8 @@ internal static class DoctorCommand
         };
         var command = new Command(
             "doctor",
-            "Check the configuration, key, ports, state directory, clock, links, versions and quorum, and suggest fixes. Also works without a running daemon. Exits 7 on warnings, 2 if something is broken.")
+            "Check the configuration, key, ports, state directory, clock, links, versions and quorum, and suggest fixes. "
+            + "Also works without a running daemon. Exits 7 on warnings, 2 if something is broken.")
         {
             file, node, state,
         };

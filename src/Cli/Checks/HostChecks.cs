@@ -101,7 +101,8 @@ internal static class HostChecks
         var limit = linkDownMs > 0 ? linkDownMs : 600; // The default of the lan timing profile.
         var text = string.Create(
             CultureInfo.InvariantCulture,
-            $"the worst delay of {StallSampleCount} timers was {worstDelay.TotalMilliseconds:0.0} ms; a node is considered lost after {limit:0} ms of silence");
+            $"the worst delay of {StallSampleCount} timers was {worstDelay.TotalMilliseconds:0.0} ms; "
+            + $"a node is considered lost after {limit:0} ms of silence");
         return worstDelay.TotalMilliseconds >= limit / 4
             ? DoctorFinding.Warning(
                 "stalls", text,
@@ -120,7 +121,8 @@ internal static class HostChecks
             return isDaemonRunning
                 ? DoctorFinding.Warning(
                     "port", $"{name} is free, but the running daemon should be bound to it",
-                    "the file and the running daemon have different addresses; mbr config diff shows whether a reload or a restart is needed")
+                    "the file and the running daemon have different addresses; "
+                    + "mbr config diff shows whether a reload or a restart is needed")
                 : DoctorFinding.Ok("port", $"{name} is free");
         }
         catch (SocketException inUse) when (inUse.SocketErrorCode == SocketError.AddressAlreadyInUse)

@@ -31,5 +31,6 @@ internal sealed record UnresponsiveDaemon(int ProcessId, bool IsStopped)
             $"resume it (kill -CONT {ProcessId}) or restart it (systemctl restart membershipd)")
         : DoctorFinding.Critical(
             "daemon", $"membershipd (process {ProcessId}) holds the socket and the ports but does not respond",
-            "check the host's load and the daemon's log (journalctl -u membershipd); if the problem persists, restart it (systemctl restart membershipd)");
+            "check the host's load and the daemon's log (journalctl -u membershipd); if the problem persists, "
+            + "restart it (systemctl restart membershipd)");
 }

@@ -18,7 +18,8 @@ internal static class ConfigCommands
         var node = CreateNodeOption();
         var command = new Command(
             "check",
-            "Validate a configuration file. Reports each error with its line, the allowed values and a fix. Exits 78 if there are errors.") { file, node, json };
+            "Validate a configuration file. Reports each error with its line, the allowed values and a fix. "
+            + "Exits 78 if there are errors.") { file, node, json };
         command.SetAction((parse, cancellationToken) =>
             RunAsync(host, parse.GetRequiredValue(file), parse.GetValue(node), parse.GetValue(json) ? ["--json"] : [], cancellationToken));
         return command;

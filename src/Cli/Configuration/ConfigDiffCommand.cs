@@ -21,7 +21,8 @@ internal static class ConfigDiffCommand
     public static Command Create(CliHost host) =>
         new Command(
             "diff",
-            "Show how the nodes' configuration files differ from the active configuration, and which changes need a restart. Exits 0 if every member runs with the settings in its file and every file matches the active configuration, otherwise 1.")
+            "Show how the nodes' configuration files differ from the active configuration, and which changes need a restart. "
+            + "Exits 0 if every member runs with the settings in its file and every file matches the active configuration, otherwise 1.")
             .WithDaemon(host, async (context, _, cancellationToken) =>
             {
                 await using var daemon = await context.ConnectAsync(cancellationToken);

@@ -67,8 +67,10 @@ internal static partial class ConfigInitCommand
                     writer.WriteString("key", Path.GetFullPath(key));
                     writer.WriteNumber("nodes", parsed.Count);
                 })
-                : $"wrote {Escape.ForTerminal(configuration)} and {Escape.ForTerminal(key)} (mode 0600) for {Plural.Format(parsed.Count, "node")}.\n" +
-                  $"next: run mbr config check {Escape.ForTerminal(configuration)}, copy both files to /etc/membership on every node, then start membershipd on each");
+                : $"wrote {Escape.ForTerminal(configuration)} and {Escape.ForTerminal(key)} (mode 0600) for "
+                  + $"{Plural.Format(parsed.Count, "node")}.\n" +
+                  $"next: run mbr config check {Escape.ForTerminal(configuration)}, copy both files to /etc/membership on every node, "
+                  + $"then start membershipd on each");
             return ExitCode.Ok;
         });
         return command;
@@ -128,7 +130,8 @@ internal static partial class ConfigInitCommand
                     DescribeAddressKind(pair.First) != DescribeAddressKind(pair.Second)) is { First: { } other, Second: { } first })
                 throw CreateInvalidNodeListError(
                     part,
-                    $"{other} is {DescribeAddressKind(other)}, but {first} of {nodes[0].Name} is {DescribeAddressKind(first)}; all addresses of a link must be able to reach each other");
+                    $"{other} is {DescribeAddressKind(other)}, but {first} of {nodes[0].Name} is {DescribeAddressKind(first)}; "
+                    + $"all addresses of a link must be able to reach each other");
             if (nodes.Count == NodesMax)
                 throw CreateInvalidNodeListError(part, $"a cluster can have at most {NodesMax} nodes");
             nodes.Add(new NodeEntry(name, links));
@@ -175,7 +178,8 @@ internal static partial class ConfigInitCommand
             """);
         for (var index = 0; index < nodes.Count; index++)
             text.Append(CultureInfo.InvariantCulture,
-                $"  - {{ name: \"{nodes[index].Name}\", id: {index + 1}, links: [{string.Join(", ", nodes[index].Links.Select(static link => $"\"{link}\""))}] }}\n");
+                $"  - {{ name: \"{nodes[index].Name}\", id: {index + 1}, links: "
+                + $"[{string.Join(", ", nodes[index].Links.Select(static link => $"\"{link}\""))}] }}\n");
         return text.ToString();
     }
 

@@ -26,7 +26,8 @@ internal static class ConfigReloadCommand
         };
         var command = new Command(
             "reload",
-            "Apply the configuration file on all nodes without a restart. Copy the same file to every node, then run this once on any node. Exits 78 if the file has errors, 6 if a node does not have the new file yet.") { wait };
+            "Apply the configuration file on all nodes without a restart. Copy the same file to every node, "
+            + "then run this once on any node. Exits 78 if the file has errors, 6 if a node does not have the new file yet.") { wait };
         return command.WithDaemon(host, async (context, parse, cancellationToken) =>
         {
             var limit = OptionValues.ParseDuration(parse, wait, TimeSpan.Zero, WaitMax);

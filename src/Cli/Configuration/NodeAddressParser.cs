@@ -33,7 +33,8 @@ internal static class NodeAddressParser
             ? new IPEndPoint(address.Address, ports.Count == 0 ? ConfigInitCommand.DefaultPort : ports[0])
             : throw CreateInvalidNodeError(
                 name,
-                $"the other nodes use different ports on link {(char)('A' + link)} ({string.Join(", ", ports)}); specify a port, for example {new IPEndPoint(address.Address, ports[0])}");
+                $"the other nodes use different ports on link {(char)('A' + link)} ({string.Join(", ", ports)}); "
+                + $"specify a port, for example {new IPEndPoint(address.Address, ports[0])}");
     }
 
     private static CliException CreateInvalidNodeError(string name, string problem) =>

@@ -27,7 +27,8 @@ internal static class NodeChangeCommands
         var options = new ChangeOptions();
         var command = new Command(
             "add",
-            "Add a node to the configuration file and list the files to copy to each node. The change is validated before it is written. Apply it with mbr config reload.") { name, addresses, id, votes };
+            "Add a node to the configuration file and list the files to copy to each node. The change is validated before it is written. "
+            + "Apply it with mbr config reload.") { name, addresses, id, votes };
         options.AddTo(command);
         command.SetAction((parse, cancellationToken) =>
         {
@@ -60,7 +61,8 @@ internal static class NodeChangeCommands
         var options = new ChangeOptions();
         var command = new Command(
             "remove",
-            "Remove a node from the configuration file and list the steps to take before stopping its daemon. The change is validated before it is written. Apply it with mbr config reload.") { name };
+            "Remove a node from the configuration file and list the steps to take before stopping its daemon. "
+            + "The change is validated before it is written. Apply it with mbr config reload.") { name };
         options.AddTo(command);
         command.SetAction((parse, cancellationToken) =>
         {
@@ -102,7 +104,8 @@ internal static class NodeChangeCommands
 
     private static IEnumerable<string> FormatSummary(string file, NodeListChange change)
     {
-        yield return $"{change.Verb} {change.Node.Name} (id {change.Node.Id}, {string.Join(' ', change.Node.Links)}) {(change.Verb == "added" ? "to" : "from")} {file}";
+        yield return $"{change.Verb} {change.Node.Name} (id {change.Node.Id}, {string.Join(' ', change.Node.Links)}) "
+            + $"{(change.Verb == "added" ? "to" : "from")} {file}";
         yield return "next:";
         foreach (var (index, step) in change.NextSteps.Index())
             yield return $"  {index + 1}. {step}";

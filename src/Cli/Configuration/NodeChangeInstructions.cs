@@ -19,11 +19,13 @@ internal static class NodeChangeInstructions
         if (text.RootMapping.Find("api") is MappingSpan api && api.GetScalarText("tcp") is not null)
         {
             var tls = api.Find("tls") as MappingSpan;
-            steps.Add($"copy {tls?.GetScalarText("ca") ?? "tls/ca.pem"} to {node.Name}, and issue its own {tls?.GetScalarText("certificate") ?? "tls/node.pem"} and {tls?.GetScalarText("key") ?? "tls/node.key"}: " +
+            steps.Add($"copy {tls?.GetScalarText("ca") ?? "tls/ca.pem"} to {node.Name}, and issue its own "
+                + $"{tls?.GetScalarText("certificate") ?? "tls/node.pem"} and {tls?.GetScalarText("key") ?? "tls/node.key"}: " +
                 $"mbr ca issue {node.Name} --node --san {node.Links[0].Address} --dir DIR");
         }
         if ((text.RootMapping.Find("quorum") as MappingSpan)?.Find("witness") is MappingSpan witness)
-            steps.Add($"for the witness, copy {witness.GetScalarText("ca_file")} to {node.Name}, and issue its own {witness.GetScalarText("certificate_file")} and {witness.GetScalarText("key_file")}: " +
+            steps.Add($"for the witness, copy {witness.GetScalarText("ca_file")} to {node.Name}, "
+                + $"and issue its own {witness.GetScalarText("certificate_file")} and {witness.GetScalarText("key_file")}: " +
                 $"mbr ca issue {node.Name} --san membership://{text.RootMapping.GetScalarText("cluster")}/node/{node.Name} --dir DIR");
         return [.. steps, $"start membershipd on {node.Name}{ExplainStartBeforeReload(text, node)}", ReloadInstruction];
     }
@@ -38,7 +40,8 @@ internal static class NodeChangeInstructions
             || text.ListedNodes.Count < 3)
             return "";
         var tolerableFailures = text.ListedNodes.Count - 1 - ((text.ListedNodes.Count / 2) + 1);
-        return $" before the next step: if it is not running by then, {(tolerableFailures == 0 ? "the cluster loses quorum when any other node fails" : $"only {tolerableFailures} of the other nodes can fail without loss of quorum")}";
+        return $" before the next step: if it is not running by then, "
+            + $"{(tolerableFailures == 0 ? "the cluster loses quorum when any other node fails" : $"only {tolerableFailures} of the other nodes can fail without loss of quorum")}";
     }
 
     /// <summary>Returns the steps to take after a node was removed.</summary>

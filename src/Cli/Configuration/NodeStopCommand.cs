@@ -14,7 +14,8 @@ internal static class NodeStopCommand
     {
         var node = new Argument<string?>("NAME")
         {
-            Description = "The node to stop, as a safety check: the command fails if the daemon belongs to another node (default: the daemon's node).",
+            Description = "The node to stop, as a safety check: the command fails if the daemon belongs to another node (default: "
+                + "the daemon's node).",
             Arity = ArgumentArity.ZeroOrOne,
         };
         var at = new Option<string?>("--at")

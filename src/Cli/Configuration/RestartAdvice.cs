@@ -19,12 +19,16 @@ internal static class RestartAdvice
         var (clusterWide, others) = (waiting.Where(static difference => NeedsClusterRestart(difference)),
             waiting.Where(static difference => !NeedsClusterRestart(difference)));
         if (clusterWide.Any())
-            yield return $"to apply {JoinSettingNames(clusterWide)}, restart membershipd on all nodes at the same time with the same file: nodes with different values cannot communicate";
+            yield return $"to apply {JoinSettingNames(clusterWide)}, restart membershipd on all nodes at the same time with the same file: "
+                + $"nodes with different values cannot communicate";
         var nodeSpecific = others.Where(static difference => difference.RestartOf.Length > 0).ToList();
         if (nodeSpecific.Count > 0)
-            yield return $"to apply {JoinSettingNames(nodeSpecific)}, restart membershipd on {string.Join(", then on ", nodeSpecific.Select(static difference => difference.RestartOf))}: until then the other nodes reach {(nodeSpecific.Count == 1 ? "it" : "each")} at its old address";
+            yield return $"to apply {JoinSettingNames(nodeSpecific)}, "
+                + $"restart membershipd on {string.Join(", then on ", nodeSpecific.Select(static difference => difference.RestartOf))}: "
+                + $"until then the other nodes reach {(nodeSpecific.Count == 1 ? "it" : "each")} at its old address";
         if (others.Any(static difference => difference.RestartOf.Length == 0))
-            yield return $"to apply {JoinSettingNames(others.Where(static difference => difference.RestartOf.Length == 0))}, restart membershipd on each node, one at a time";
+            yield return $"to apply {JoinSettingNames(others.Where(static difference => difference.RestartOf.Length == 0))}, "
+                + $"restart membershipd on each node, one at a time";
     }
 
     private static string JoinSettingNames(IEnumerable<ConfigurationDifference> differences) =>

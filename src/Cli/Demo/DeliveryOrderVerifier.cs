@@ -51,7 +51,8 @@ internal sealed class DeliveryOrderVerifier
         if (previousLog is not null && reader.NextOrdinal is { } count && !previousLog.RecordViewChange(view, count))
         {
             ReportDifference(
-                $"n{node} moved from view {previousLog.View} to {view} after {count} messages, but another node had delivered a different set");
+                $"n{node} moved from view {previousLog.View} to {view} after {count} messages, "
+                + $"but another node had delivered a different set");
         }
 
         if (!_viewLogs.TryGetValue(view, out var log)) _viewLogs[view] = log = new ViewDeliveryLog(view);
@@ -109,7 +110,8 @@ internal sealed class DeliveryOrderVerifier
         if (!log.TryConfirmDelivery(ordinal, message))
         {
             ReportDifference(
-                $"message {ordinal} of view {log.View}: n{reader.Node} delivered {message}, but another node delivered {log.MessageAt(ordinal)}");
+                $"message {ordinal} of view {log.View}: n{reader.Node} delivered {message}, "
+                + $"but another node delivered {log.MessageAt(ordinal)}");
         }
 
         return false;

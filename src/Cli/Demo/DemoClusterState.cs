@@ -171,7 +171,8 @@ internal sealed class DemoClusterState
                 this[frozen.Node].FrozenUntil = _time.GetTimestamp() + (long)(frozen.Duration.TotalSeconds * _time.TimestampFrequency);
                 return $"n{frozen.Node} frozen for {frozen.Duration.TotalSeconds:0.#} s";
             case DemoEvent.StepEnded step:
-                return $"{(step.Failure is null ? "PASS" : "FAIL")} {step.Title}{(step.Failure is null ? "" : $": {step.Failure}")} ({DemoText.FormatRequestStatistics(step.Statistics)})";
+                return $"{(step.Failure is null ? "PASS" : "FAIL")} {step.Title}{(step.Failure is null ? "" : $": {step.Failure}")} "
+                    + $"({DemoText.FormatRequestStatistics(step.Statistics)})";
             case DemoEvent.Note note:
                 return note.Text;
             case DemoEvent.Tick:

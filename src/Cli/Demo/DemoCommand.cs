@@ -25,7 +25,8 @@ internal static class DemoCommand
         };
         var script = new Option<string?>("--script")
         {
-            Description = "Run a scripted demo: tour (membership, quorum and message order under faults) or failover (failover of a service). Each step is checked; exits 0 only if all steps pass.",
+            Description = "Run a scripted demo: tour (membership, quorum and message order under faults) or failover (failover of a "
+                + "service). Each step is checked; exits 0 only if all steps pass.",
             HelpName = "NAME",
         };
         var keep = new Option<bool>("--keep") { Description = "Keep the temporary directory with the configuration, state and logs." };
@@ -34,7 +35,8 @@ internal static class DemoCommand
         script.AcceptOnlyFromAmong(TourScriptName, FailoverScriptName);
         var command = new Command(
             "demo",
-            "Run a demo cluster of real daemons on this host, without root. Press keys to kill or freeze nodes, partition the network and watch the failover.") { nodes, script, keep, page, json };
+            "Run a demo cluster of real daemons on this host, without root. "
+            + "Press keys to kill or freeze nodes, partition the network and watch the failover.") { nodes, script, keep, page, json };
         command.SetAction((parse, cancellationToken) =>
         {
             var count = parse.GetValue(nodes);

@@ -51,7 +51,8 @@ internal sealed class DemoScreen : IDemoOutput
         var keys = new Screen(terminal);
         keys.AddLine();
         keys.AddLine(new StyledSpan(
-            $" 1-{cluster.Nodes.Count} kill/start   f+digit or z freeze 5 s   p partition   a one-way link   l 20% loss   m move service   h heal   q quit"));
+            $" 1-{cluster.Nodes.Count} kill/start   f+digit or z freeze 5 s   p partition   a one-way link   l 20% loss   m move service   "
+            + $"h heal   q quit"));
 
         var screen = new Screen(terminal);
         screen.AddLine(new StyledSpan($" membership demo  {cluster.Nodes.Count} nodes on this host  {folder}"));
@@ -68,7 +69,9 @@ internal sealed class DemoScreen : IDemoOutput
                 $" {DemoText.FormatOrder(component, cluster.OrderVerifier)}",
                 cluster.OrderVerifier.DifferenceCount > 0 ? TextStyle.Bad : TextStyle.Good));
         screen.AddLine(new StyledSpan(
-            $" total: {DemoText.FormatCount(cluster.OrderVerifier.ConfirmedMessageCount)} messages compared between nodes, {DemoText.FormatCount(cluster.ReceiptCount)} sends confirmed, {DemoText.FormatCount(cluster.FailedMessageCount)} sends failed"));
+            $" total: {DemoText.FormatCount(cluster.OrderVerifier.ConfirmedMessageCount)} messages compared between nodes, "
+            + $"{DemoText.FormatCount(cluster.ReceiptCount)} sends confirmed, {DemoText.FormatCount(cluster.FailedMessageCount)} "
+            + $"sends failed"));
         if (cluster.ServiceStatus is { } service)
         {
             screen.AddLine(new StyledSpan($" http://{cluster.ServiceAddress} is served by resource {DemoText.FormatService(service)}"));

@@ -35,7 +35,8 @@ internal static class DemoService
     public static string BuildConfiguration(string program, IPEndPoint address, string? dotnetRoot)
     {
         var environment = dotnetRoot is null ? "" : $", environment: {{ DOTNET_ROOT: {Quote(dotnetRoot)} }}";
-        return $"resources:\n  - {{ name: {ResourceName}, type: process, command: [{Quote(program)}, {CommandName}, --address, \"{address}\"]{environment}, stop_timeout: 5s }}\n";
+        return $"resources:\n  - {{ name: {ResourceName}, type: process, command: [{Quote(program)}, {CommandName}, --address, "
+            + $"\"{address}\"]{environment}, stop_timeout: 5s }}\n";
     }
 
     /// <summary>Builds the command.</summary>
@@ -69,7 +70,8 @@ internal static class DemoService
         var response = Encoding.ASCII.GetBytes(
             string.Create(
                 CultureInfo.InvariantCulture,
-                $"HTTP/1.1 200 OK\r\nContent-Type: text/plain\r\nContent-Length: {instance.Text.Length + 1}\r\nConnection: close\r\n\r\n{instance.Text}\n"));
+                $"HTTP/1.1 200 OK\r\nContent-Type: text/plain\r\nContent-Length: {instance.Text.Length + 1}\r\nConnection: close\r\n\r\n"
+                + $"{instance.Text}\n"));
         var pending = new List<Task>();
         try
         {

@@ -20,14 +20,17 @@ internal static class DemoText
     /// Formats request statistics, for example "longest downtime 12 ms, 98 requests served, 0 failed, 0 split-brain responses".
     /// </summary>
     public static string FormatRequestStatistics(RequestStatistics count) =>
-        $"longest downtime {count.LongestDowntime.TotalMilliseconds.ToString("0", CultureInfo.InvariantCulture)} ms, {FormatCount(count.Succeeded)} requests served, {FormatCount(count.Failed)} failed, {FormatCount(count.SplitBrainResponses)} split-brain responses";
+        $"longest downtime {count.LongestDowntime.TotalMilliseconds.ToString("0", CultureInfo.InvariantCulture)} ms, "
+        + $"{FormatCount(count.Succeeded)} requests served, {FormatCount(count.Failed)} failed, {FormatCount(count.SplitBrainResponses)} "
+        + $"split-brain responses";
 
     /// <summary>Formats the first 8 hexadecimal digits of a hash.</summary>
     public static string FormatHash(ulong hash) => hash.ToString("x16", CultureInfo.InvariantCulture)[..8];
 
     /// <summary>Formats the summary that is printed when the demo ends.</summary>
     public static string FormatSummary(DemoClusterState state) =>
-        $"{FormatCount(state.OrderVerifier.ConfirmedMessageCount)} messages compared between nodes in {state.Elapsed.TotalSeconds.ToString("0", CultureInfo.InvariantCulture)} s, " +
+        $"{FormatCount(state.OrderVerifier.ConfirmedMessageCount)} messages compared between nodes in "
+        + $"{state.Elapsed.TotalSeconds.ToString("0", CultureInfo.InvariantCulture)} s, " +
         (state.OrderVerifier.DifferenceCount == 0
             ? "no differences in delivery order"
             : $"DIFFERENT delivery order: {state.OrderVerifier.Differences[0]}");

@@ -180,8 +180,10 @@ internal sealed class FailoverDemoScript(DemoSession session, TimeProvider time)
     {
         var lines = await session.ReadStateAsync(
             state => state.Nodes.Select(node =>
-                $"     n{node.Id}: pid {node.ProcessId?.ToString(CultureInfo.InvariantCulture) ?? "none"}, view {DemoText.FormatNodes(node.ViewMembers)}, " +
-                $"quorum: {node.Status?.QuorumReason ?? "no response"}, {string.Join(", ", node.Resources?.Resources.Select(DemoText.FormatService) ?? ["resources unknown"])}").ToList(),
+                $"     n{node.Id}: pid {node.ProcessId?.ToString(CultureInfo.InvariantCulture) ?? "none"}, "
+                + $"view {DemoText.FormatNodes(node.ViewMembers)}, " +
+                $"quorum: {node.Status?.QuorumReason ?? "no response"}, "
+                + $"{string.Join(", ", node.Resources?.Resources.Select(DemoText.FormatService) ?? ["resources unknown"])}").ToList(),
             cancellationToken);
         foreach (var line in lines) await session.LogAsync(line);
     }

@@ -34,7 +34,8 @@ internal sealed class GuidedTourScript(DemoSession session, TimeProvider time, T
                 RunPartitionStepAsync),
             ("heal the partition", "The partitions must merge into one view automatically.", RunHealStepAsync),
             ("fail a link in one direction",
-                "n1 cannot receive from n2, but n2 still receives from n1. The cluster must exclude one of them and stay stable, without flapping.",
+                "n1 cannot receive from n2, but n2 still receives from n1. The cluster must exclude one of them and stay stable, "
+                + "without flapping.",
                 RunOneWayFailureStepAsync),
             ("repair the link", "All five nodes must be in one view again.", RunHealStepAsync),
             ("freeze n3 for 5 s",
@@ -156,7 +157,8 @@ internal sealed class GuidedTourScript(DemoSession session, TimeProvider time, T
         if (!stable) return FormatTimeout($"no four-node view became stable (unchanged for {StabilityPeriod.TotalSeconds} s)");
         var members = await session.ReadStateAsync(state => GetLargestPartition(state), cancellationToken);
         await session.LogAsync(
-            $"     stable view of {DemoText.FormatNodes(members)} reached after {FormatMilliseconds(time.GetElapsedTime(startedAt, since))} ms");
+            $"     stable view of {DemoText.FormatNodes(members)} reached after "
+            + $"{FormatMilliseconds(time.GetElapsedTime(startedAt, since))} ms");
         return await VerifyDeliveriesAsync(members, cancellationToken);
     }
 
@@ -245,7 +247,8 @@ internal sealed class GuidedTourScript(DemoSession session, TimeProvider time, T
     {
         var lines = await session.ReadStateAsync(
             state => state.Nodes.Select(node =>
-                $"     n{node.Id}: pid {node.ProcessId?.ToString(CultureInfo.InvariantCulture) ?? "none"}, view {node.View?.Id ?? "none"} {DemoText.FormatNodes(node.ViewMembers)}, " +
+                $"     n{node.Id}: pid {node.ProcessId?.ToString(CultureInfo.InvariantCulture) ?? "none"}, "
+                + $"view {node.View?.Id ?? "none"} {DemoText.FormatNodes(node.ViewMembers)}, " +
                 $"ring {node.Status?.RingState ?? "no response"}, quorum: {node.Status?.QuorumReason ?? "no response"}").ToList(),
             cancellationToken);
         foreach (var line in lines) await session.LogAsync(line);

@@ -63,7 +63,9 @@ internal static class FenceCommands
                         json.WriteNumber("took_ms", response.TookMs);
                         json.WriteString("silent", response.Silent.Length > 0 ? response.Silent : null);
                     },
-                    $"{machine.Name} is {powerState} according to its fence devices (took {DurationAndSizeText.FormatAge(response.TookMs)}): {response.Reason.TrimEnd('.')}{(response.Silent.Length > 0 ? $". But {response.Silent.TrimEnd('.')}" : "")}");
+                    $"{machine.Name} is {powerState} according to its fence devices (took "
+                    + $"{DurationAndSizeText.FormatAge(response.TookMs)}): "
+                    + $"{response.Reason.TrimEnd('.')}{(response.Silent.Length > 0 ? $". But {response.Silent.TrimEnd('.')}" : "")}");
                 return ExitCode.Ok;
             });
     }
@@ -79,7 +81,8 @@ internal static class FenceCommands
         };
         return new Command(
             "off",
-            "Power a node off through its fence devices and wait until it is off. Resources that can run elsewhere are moved first. The node stays off until it is powered on again. You must confirm by typing its name.") { name, yes, wait }
+            "Power a node off through its fence devices and wait until it is off. Resources that can run elsewhere are moved first. "
+            + "The node stays off until it is powered on again. You must confirm by typing its name.") { name, yes, wait }
             .WithDaemon(host, async (context, parse, cancellationToken) =>
             {
                 var timeout = OptionValues.ParseDuration(parse, wait, TimeSpan.Zero, WaitMax);
@@ -167,14 +170,16 @@ internal static class FenceCommands
         List<string> consequences =
         [
             resourcesOnNode.Count > 0
-                ? $"{string.Join(", ", resourcesOnNode)} will be moved off {machine.Name} first. Any resource that no other node can run stops when the node powers off"
+                ? $"{string.Join(", ", resourcesOnNode)} will be moved off {machine.Name} first. "
+                  + $"Any resource that no other node can run stops when the node powers off"
                 : $"No resources are running on {machine.Name}",
         ];
         if (quorum.Quorate && votes > 0 && quorum.Votes - votes < quorum.VotesNeeded)
             consequences.Add(
                 string.Create(
                     CultureInfo.InvariantCulture,
-                    $"Without {machine.Name}, this partition has {quorum.Votes - votes} of the {quorum.VotesNeeded} votes it needs. It will lose quorum and all resources will stop"));
+                    $"Without {machine.Name}, this partition has {quorum.Votes - votes} of the {quorum.VotesNeeded} votes it needs. "
+                    + $"It will lose quorum and all resources will stop"));
         return consequences;
     }
 

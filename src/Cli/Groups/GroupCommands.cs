@@ -90,7 +90,8 @@ internal static class GroupCommands
         };
         var boot = new Option<string>("--boot")
         {
-            Description = "The daemon incarnation that the position belongs to (the \"boot\" value from an earlier run). The command fails if the daemon has restarted since then.",
+            Description = "The daemon incarnation that the position belongs to (the \"boot\" value from an earlier run). "
+                + "The command fails if the daemon has restarted since then.",
             HelpName = "BOOT",
         };
         var payload = RingCommands.CreatePayloadOption();
@@ -127,7 +128,8 @@ internal static class GroupCommands
         var group = CreateNameArgument();
         var command = new Command(
             "send",
-            "Join a group, send messages to it and wait for a delivery receipt for each. The payload is read from standard input or generated.") { group };
+            "Join a group, send messages to it and wait for a delivery receipt for each. "
+            + "The payload is read from standard input or generated.") { group };
         var options = SendOptions.AddTo(command);
         return command.WithDaemon(host, async (context, parse, cancellationToken) =>
         {

@@ -23,7 +23,8 @@ internal sealed class GroupEventWriter(OutputLineBuffer lines, bool json, string
             var joined = membership.Joined.Count > 0 ? $", joined {FormatMembers(membership.Joined)}" : "";
             var left = membership.Left.Count > 0 ? $", left {FormatMembers(membership.Left)}" : "";
             Lines.AddTextLine(
-                $"-- {membership.View?.Number} {EnumNames.Format(membership.Reason)}: members {FormatMembers(membership.Members)}{joined}{left}");
+                $"-- {membership.View?.Number} {EnumNames.Format(membership.Reason)}: "
+                + $"members {FormatMembers(membership.Members)}{joined}{left}");
             return;
         }
         var line = Lines.BeginJsonEvent("membership");
@@ -49,7 +50,8 @@ internal sealed class GroupEventWriter(OutputLineBuffer lines, bool json, string
         if (!IsJson)
         {
             Lines.AddTextLine(
-                $"{message.Seq}.{message.Index}  {FormatMember(sender, names)} #{message.Counter}  {EnumNames.Format(message.Level)}  {size} B  sha256 {Convert.ToHexStringLower(sha)}{FormatPayload(message.Payload)}");
+                $"{message.Seq}.{message.Index}  {FormatMember(sender, names)} #{message.Counter}  {EnumNames.Format(message.Level)}  "
+                + $"{size} B  sha256 {Convert.ToHexStringLower(sha)}{FormatPayload(message.Payload)}");
             return;
         }
         var line = Lines.BeginJsonEvent("message");

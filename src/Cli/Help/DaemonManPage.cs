@@ -13,10 +13,12 @@ internal static class DaemonManPage
         ("--node", "NAME", "The name of this node in the configuration (default: matched by host name, then by address)."),
         ("--state-dir", "DIR", "The directory for state that persists across restarts (default /var/lib/membership)."),
         ("--keeper-dir", "DIR",
-            "The runtime directory of this node's keeper, the privileged resource executor (default /run/membership-keeper under a service manager, otherwise keeper/ in the state directory)."),
+            "The runtime directory of this node's keeper, the privileged resource executor (default /run/membership-keeper under a service "
+            + "manager, otherwise keeper/ in the state directory)."),
         ("--socket", "PATH", "The Unix socket for clients (default: api.socket in the configuration, otherwise /run/membership/api.sock)."),
         ("--page", "HOST:PORT",
-            "The HTTP listen address for /metrics, /livez, /readyz and /healthz (default: api.page in the configuration, otherwise disabled)."),
+            "The HTTP listen address for /metrics, /livez, /readyz and /healthz (default: api.page in the configuration, "
+            + "otherwise disabled)."),
         ("--log-format", "FORMAT", "text, json or systemd (default: systemd under a service manager, otherwise text)."),
         ("--log-level", "LEVEL", "error, warning, information, debug or trace (default information)."),
         ("--accept-new-identity", "", "Start as a new node if both copies of a state file are unreadable."),
@@ -40,7 +42,9 @@ internal static class DaemonManPage
         page.AddSection("DESCRIPTION")
             .AddText(
                 "One membershipd runs on every node of a cluster. The daemons agree on membership, quorum and a total order of messages. " +
-                    "Clients and mbr(1) connect through its Unix socket. On SIGTERM or SIGINT the daemon leaves the cluster cleanly. After SIGINT, or when systemd stops the unit without restarting it, other nodes take over its resources. Otherwise the resources keep running until the next daemon adopts them. SIGHUP reloads the key file.")
+                    "Clients and mbr(1) connect through its Unix socket. On SIGTERM or SIGINT the daemon leaves the cluster cleanly. "
+                    + "After SIGINT, or when systemd stops the unit without restarting it, other nodes take over its resources. "
+                    + "Otherwise the resources keep running until the next daemon adopts them. SIGHUP reloads the key file.")
             .AddParagraph("The daemon reports readiness to the service manager (sd_notify) and in its log.");
         page.AddSection("OPTIONS");
         foreach (var (name, value, description) in Options)

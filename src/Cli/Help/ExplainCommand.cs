@@ -49,7 +49,8 @@ internal static class ExplainCommand
             host.Out.WriteLine(
                 isJson
                     ? JsonText.FormatObject(json => WriteError(json, error))
-                    : $"{error.Code} {error.Message}\n  exit code: {error.ExitCode} ({ExitCode.Describe(error.ExitCode)})\n  cause: {error.Cause}\n  fix: {error.Fix}");
+                    : $"{error.Code} {error.Message}\n  exit code: {error.ExitCode} ({ExitCode.Describe(error.ExitCode)})\n"
+                      + $"  cause: {error.Cause}\n  fix: {error.Fix}");
         else
             throw new CliException(ErrorCatalogue.UnknownErrorCode, ("code", query));
 

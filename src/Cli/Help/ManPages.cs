@@ -58,7 +58,8 @@ internal static class ManPages
             AddOption(page, option);
         AddExitCodes(page);
         page.AddSection("ERRORS").AddText(
-            "Errors are printed to standard error as a code and a message, followed by the cause and the fix. Run mbr explain CODE for details. " +
+            "Errors are printed to standard error as a code and a message, followed by the cause and the fix. "
+            + "Run mbr explain CODE for details. " +
                 "With --json, an error is one object with the same fields.");
         AddTerms(page, "ENVIRONMENT", Environment);
         AddTerms(page, "FILES", Files);

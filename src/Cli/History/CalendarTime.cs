@@ -77,7 +77,8 @@ internal sealed partial record CalendarTime(IReadOnlyList<string> Date, TimeSpan
             [] => throw new FormatException("this zone abbreviation does not apply on that date; write an offset such as +01:00"),
             [var only] => only,
             _ => throw new FormatException(string.Create(CultureInfo.InvariantCulture,
-                $"this time occurs twice because of daylight saving time; add {instants[0]:zzz} for the first or {instants[1]:zzz} for the second")),
+                $"this time occurs twice because of daylight saving time; add {instants[0]:zzz} for the first or {instants[1]:zzz} for "
+                + $"the second")),
         };
     }
 

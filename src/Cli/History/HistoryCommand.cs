@@ -10,7 +10,8 @@ internal static class HistoryCommand
     public static Option<string[]> CreateExtraDaemonsOption() =>
         new("--also")
         {
-            Description = "Also include the history of this daemon (Unix socket or https://HOST:PORT). Can be repeated. An event seen by several nodes is shown once.",
+            Description = "Also include the history of this daemon (Unix socket or https://HOST:PORT). Can be repeated. "
+                + "An event seen by several nodes is shown once.",
             HelpName = "ADDRESS",
             DefaultValueFactory = static _ => [],
         };
@@ -34,7 +35,8 @@ internal static class HistoryCommand
         var also = CreateExtraDaemonsOption();
         return new Command(
             "history",
-            "Show the node's event history with times and reasons: membership, quorum, links, resources and their downtime, locks of lost nodes, configuration changes and operator commands.") { since, until, about, last, also }
+            "Show the node's event history with times and reasons: membership, quorum, links, resources and their downtime, "
+            + "locks of lost nodes, configuration changes and operator commands.") { since, until, about, last, also }
             .WithDaemon(host, async (context, parse, cancellationToken) =>
             {
                 var limit = OptionValues.RequireInRange(parse, last, 1, 10_000);

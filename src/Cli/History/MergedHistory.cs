@@ -45,7 +45,9 @@ internal sealed class MergedHistory
             var clockOffsetMs = response == responses[0] ? 0 : EstimateClockOffsetMs(responses[0], response);
             if (clockOffsetMs != 0)
                 clockWarnings.Add(
-                    $"the clock of {response.Node} is {DurationAndSizeText.FormatDuration(TimeSpan.FromMilliseconds(Math.Abs(clockOffsetMs)))} {(clockOffsetMs > 0 ? "ahead of" : "behind")} that of {responses[0].Node}; its timestamps were adjusted");
+                    $"the clock of {response.Node} is "
+                    + $"{DurationAndSizeText.FormatDuration(TimeSpan.FromMilliseconds(Math.Abs(clockOffsetMs)))} "
+                    + $"{(clockOffsetMs > 0 ? "ahead of" : "behind")} that of {responses[0].Node}; its timestamps were adjusted");
             all.AddRange(response.Events.Select(entry => (entry.UnixMs - clockOffsetMs, response.Node, entry)));
         }
 

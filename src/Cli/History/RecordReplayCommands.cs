@@ -18,7 +18,8 @@ internal static class RecordReplayCommands
         };
         return new Command(
             "record",
-            "Save the node's recent quorum and resource decisions, with their inputs, to a file for mbr replay. Attach the file when you report a wrong decision.") { file, withoutText }
+            "Save the node's recent quorum and resource decisions, with their inputs, to a file for mbr replay. "
+            + "Attach the file when you report a wrong decision.") { file, withoutText }
             .WithDaemon(host, async (context, parse, cancellationToken) =>
             {
                 await using var daemon = await context.ConnectAsync(cancellationToken);
@@ -32,7 +33,9 @@ internal static class RecordReplayCommands
                         json.WriteString("file", name);
                         json.WriteNumber("bytes", decisions.Length);
                     },
-                    $"Wrote {decisions.Length} bytes to {name}{(parse.GetValue(withoutText) ? "" : ", including the commands of your resources")}. To replay it, run: mbr replay {name}");
+                    $"Wrote {decisions.Length} bytes to "
+                    + $"{name}{(parse.GetValue(withoutText) ? "" : ", including the commands of your resources")}. "
+                    + $"To replay it, run: mbr replay {name}");
                 return ExitCode.Ok;
             });
     }
@@ -43,7 +46,8 @@ internal static class RecordReplayCommands
         var file = new Argument<string>("FILE") { Description = "A file written by mbr record." };
         var command = new Command(
             "replay",
-            "Replay recorded decisions with this version, without a cluster. Exits 0 if all decisions match. Otherwise prints the first difference and exits 1.") { file };
+            "Replay recorded decisions with this version, without a cluster. Exits 0 if all decisions match. "
+            + "Otherwise prints the first difference and exits 1.") { file };
         command.SetAction(
             (parse, cancellationToken) => DaemonExecutable.RunAsync(host, [$"--replay={parse.GetRequiredValue(file)}"], cancellationToken));
         return command;

@@ -86,7 +86,8 @@ internal sealed class ResourceHistoryQuery(CommandContext context, HistoryReader
             screen.AddLine(
                 3,
                 new StyledSpan(
-                    $" {symbols.Bar} {(unknown.Length > 0 ? "Last known state: " : "")}{HistoryFormatter.FormatEvent(current)}, since {text.FormatTime(current.At)}{(current.Event.Reason.Length > 0 ? $": {current.Event.Reason.TrimEnd('.')}" : "")}."));
+                    $" {symbols.Bar} {(unknown.Length > 0 ? "Last known state: " : "")}{HistoryFormatter.FormatEvent(current)}, "
+                    + $"since {text.FormatTime(current.At)}{(current.Event.Reason.Length > 0 ? $": {current.Event.Reason.TrimEnd('.')}" : "")}."));
             screen.AddLine(
                 3,
                 new StyledSpan(

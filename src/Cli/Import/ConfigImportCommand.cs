@@ -21,7 +21,9 @@ internal static class ConfigImportCommand
     {
         var sources = new Argument<string[]>("SOURCE")
         {
-            Description = "A heartbeat directory (/etc/ha.d), a keepalived.conf, a corosync.conf, or a ucarp file or command line. If the nodes have different files, give one source per node. To import fence devices, add Pacemaker's cib.xml after the corosync.conf.",
+            Description = "A heartbeat directory (/etc/ha.d), a keepalived.conf, a corosync.conf, or a ucarp file or command line. "
+                + "If the nodes have different files, give one source per node. "
+                + "To import fence devices, add Pacemaker's cib.xml after the corosync.conf.",
             Arity = ArgumentArity.ZeroOrMore,
             DefaultValueFactory = static _ => ["/etc/corosync/corosync.conf"],
         };
@@ -48,7 +50,8 @@ internal static class ConfigImportCommand
         var json = new Option<bool>("--json") { Description = "Write JSON instead of text." };
         var command = new Command(
             "import",
-            "Convert a heartbeat, keepalived, ucarp or corosync configuration to membership.yaml. Prints the result, or with --out writes it to a directory together with a new key. Reports lines that have no equivalent.")
+            "Convert a heartbeat, keepalived, ucarp or corosync configuration to membership.yaml. Prints the result, "
+            + "or with --out writes it to a directory together with a new key. Reports lines that have no equivalent.")
         {
             sources, output, cluster, nodes, addresses, json,
         };
@@ -78,7 +81,10 @@ internal static class ConfigImportCommand
             if (configuration is { Secrets: { Count: > 0 } secrets } && parse.GetValue(output) is null)
                 notes.Add(new ImportNote(
                     0, ImportNoteSeverity.Decision,
-                    $"fence device passwords are not printed. Import with --out to have them written, or write each to its own file ({string.Join(", ", secrets.Select(static secret => secret.File))}) next to the new configuration, with mode 0600"));
+                    $"fence device passwords are not printed. "
+                    + $"Import with --out to have them written, "
+                    + $"or write each to its own file ({string.Join(", ", secrets.Select(static secret => secret.File))}) next to the new "
+                    + $"configuration, with mode 0600"));
             notes = ImportNote.Sort(notes);
             await WriteNotesAsync(host, imported.Name, notes);
             if (configuration is null || notes.Exists(static note => note.IsError))
@@ -105,7 +111,8 @@ internal static class ConfigImportCommand
         else
             await host.Out.WriteLineAsync(
                 Escape.ForTerminal(
-                    $"wrote {string.Join(" and ", files)} ({(files.Length > 2 ? "key and passwords" : "key")} with mode 0600) for {Plural.Format(configuration.Nodes.Count, "node")}.") +
+                    $"wrote {string.Join(" and ", files)} ({(files.Length > 2 ? "key and passwords" : "key")} with mode 0600) for "
+                    + $"{Plural.Format(configuration.Nodes.Count, "node")}.") +
                     Escape.ForTerminal($" next: mbr config check {files[0]}"));
         return ExitCode.Ok;
     }

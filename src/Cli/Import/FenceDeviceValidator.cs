@@ -37,7 +37,8 @@ internal static class FenceDeviceValidator
             else if (node.FencingLevels.Count > ConfigurationLimits.FenceDevicesMax
                 || node.FencingLevels.Any(static level => level.Count > ConfigurationLimits.FenceDevicesMax))
                 notes.Add(ImportNote.At(at, ImportNoteSeverity.Mistake,
-                    $"node {node.Name}: has more than {ConfigurationLimits.FenceDevicesMax} fencing levels, or more than {ConfigurationLimits.FenceDevicesMax} devices in one level; "
+                    $"node {node.Name}: has more than {ConfigurationLimits.FenceDevicesMax} fencing levels, "
+                    + $"or more than {ConfigurationLimits.FenceDevicesMax} devices in one level; "
                     + "restrict each device to the nodes that it can fence"));
             else if (node.FencingLevels.SelectMany(static level => level.Select(static device => device.Agent).Distinct())
                 .CountBy(static agent => agent)

@@ -42,12 +42,14 @@ internal static partial class FenceTimeouts
         if (needed <= ConfigurationLimits.PowerOffTimeoutDefault.TotalSeconds)
         {
             report(ImportNoteSeverity.Difference,
-                "off_within keeps its default of 10s, which must cover the power-off and the status check; raise it if mbr fence test NODE is slow");
+                "off_within keeps its default of 10s, which must cover the power-off and the status check; "
+                + "raise it if mbr fence test NODE is slow");
             return null;
         }
         if (needed > ConfigurationLimits.PowerOffTimeoutMax.TotalSeconds)
             report(ImportNoteSeverity.Decision,
-                $"the device's timeouts add up to {needed}s, but off_within is limited to {Format(ConfigurationLimits.PowerOffTimeoutMax)}; check that this is enough");
+                $"the device's timeouts add up to {needed}s, "
+                + $"but off_within is limited to {Format(ConfigurationLimits.PowerOffTimeoutMax)}; check that this is enough");
         var offWithin = TimeSpan.FromSeconds(Math.Min(needed, ConfigurationLimits.PowerOffTimeoutMax.TotalSeconds));
         report(ImportNoteSeverity.Difference,
             $"the device's timeouts become off_within: {Format(offWithin)}. In a two-node cluster, a failover can take twice that long "

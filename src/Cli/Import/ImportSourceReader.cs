@@ -112,7 +112,8 @@ internal static class ImportSourceReader
             ?? throw new CliException(
                 ErrorCatalogue.CannotReadFile, ("file", source),
                 ("detail",
-                    $"the directory contains none of {HeartbeatNodeFiles.MainFile}, {KeepalivedFileName}, {CorosyncFileName} and vip-001.conf"));
+                    $"the directory contains none of {HeartbeatNodeFiles.MainFile}, {KeepalivedFileName}, "
+                    + $"{CorosyncFileName} and vip-001.conf"));
     }
 
     // Settings shared by all virtual IPs of a node are in vip-common.conf. They apply unless the vip-*.conf file overrides them.

@@ -106,7 +106,8 @@ internal sealed record ImportedConfiguration
             AppendSourceLines(text, "  ", node.SourceLines);
             text.Append(
                 CultureInfo.InvariantCulture,
-                $"  - {{ name: \"{node.Name}\", id: {node.Id}, links: [{string.Join(", ", node.Links.Select(static link => $"\"{link}\""))}]{FormatVotes(node)}{FormatFence(node)} }}\n");
+                $"  - {{ name: \"{node.Name}\", id: {node.Id}, links: "
+                + $"[{string.Join(", ", node.Links.Select(static link => $"\"{link}\""))}]{FormatVotes(node)}{FormatFence(node)} }}\n");
         }
         AppendResources(text);
         foreach (var group in ImportNote.Sort(notes).GroupBy(static note => note.Kind))

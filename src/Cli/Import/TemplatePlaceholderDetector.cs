@@ -16,7 +16,8 @@ internal static partial class TemplatePlaceholderDetector
             .Select(static each =>
                 ImportNote.At(
                     each.Line, ImportNoteSeverity.Mistake,
-                    $"{each.Gap.Value} is a template placeholder; import the file deployed on the node, or replace the placeholder with its value")),
+                    $"{each.Gap.Value} is a template placeholder; import the file deployed on the node, "
+                    + $"or replace the placeholder with its value")),
     ];
 
     /// <summary>Returns whether a value is masked or a placeholder rather than the real value that the device expects.</summary>

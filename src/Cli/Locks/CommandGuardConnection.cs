@@ -68,7 +68,8 @@ internal sealed unsafe class CommandGuardConnection : IDisposable
         {
             // Null only with UseShellExecute.
             using var process = Process.Start(new ProcessStartInfo(
-                program, [LockedCommandGuard.CommandName, ends[1].ToString(CultureInfo.InvariantCulture)]) { UseShellExecute = false })!;
+                program, [LockedCommandGuard.CommandName, ends[1].ToString(CultureInfo.InvariantCulture)])
+            { UseShellExecute = false })!;
             return new CommandGuardConnection(ends[0]) { GuardProcessId = process.Id, GuardPidfd = ProcessCalls.OpenPidfd(process.Id) };
         }
         catch

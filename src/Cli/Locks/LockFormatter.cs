@@ -27,7 +27,8 @@ internal static class LockFormatter
     public static string DescribeWhyBlocked(ListLocksResponse list, Dictionary<uint, string> names) =>
         list.Behind ? "it has just joined and is still receiving the lock table"
         : list.Awaits.Count == 0 ? "its partition has no quorum"
-        : $"it is waiting for the lock state of {string.Join(", ", list.Awaits.Select(node => GetNodeName(node, names)))}; a version without lock support never sends it";
+        : $"it is waiting for the lock state of {string.Join(", ", list.Awaits.Select(node => GetNodeName(node, names)))}; "
+          + $"a version without lock support never sends it";
 
     public static string FormatNode(LockPlace entry, Dictionary<uint, string> names) =>
         $"{GetNodeName(entry.Node, names)}{(entry.Lost ? " (lost)" : "")}";
@@ -39,7 +40,8 @@ internal static class LockFormatter
     /// <summary>Describes a deadlock: a cycle of clients that wait for each other.</summary>
     public static string DescribeDeadlock(IReadOnlyList<Client.WaitForEdge> cycle, Dictionary<uint, string> names) =>
         $"possible deadlock: {string.Join(", ", cycle.Select(wait => $"{GetNodeName(wait.Waiter.Node, names)}/{wait.Waiter.Session} waits for {wait.Name} held by {GetNodeName(wait.Holder.Node, names)}/{wait.Holder.Session}"))}. "
-        + "If each client holds and waits within the same task, this will not resolve by itself. Use mbr lock release to revoke one of the locks.";
+        + "If each client holds and waits within the same task, this will not resolve by itself. "
+        + "Use mbr lock release to revoke one of the locks.";
 
     public static string FormatMode(LockPlace entry) => entry.Slots > 1 ? $"one of {entry.Slots}" : GetModeName(entry.Mode);
 

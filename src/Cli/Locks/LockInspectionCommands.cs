@@ -137,7 +137,8 @@ internal static class LockInspectionCommands
         var bar = TerminalSymbols.ForTerminal(terminal).Bar;
         if (!list.Quorate)
             screen.AddLine(new StyledSpan(
-                $" {bar} this node cannot grant locks: {LockFormatter.DescribeWhyBlocked(list, names)}. The table shows the last known state.",
+                $" {bar} this node cannot grant locks: {LockFormatter.DescribeWhyBlocked(list, names)}. "
+                + $"The table shows the last known state.",
                 TextStyle.Warning));
         foreach (var cycle in Client.WaitForGraph.FindCycles(list.Locks))
             screen.AddLine(new StyledSpan($" {bar} {LockFormatter.DescribeDeadlock(cycle, names)}", TextStyle.Warning));

@@ -15,7 +15,8 @@ internal static class LockReleaseCommand
         var name = LockFormatter.CreateNameArgument("The name of the lock.");
         return new Command(
             "release",
-            "Revoke a lock from the clients that hold it. These clients lose all their locks, as if their node had been partitioned, and are notified before the locks are granted to others. Waits until the lock is released.") { name }
+            "Revoke a lock from the clients that hold it. These clients lose all their locks, as if their node had been partitioned, "
+            + "and are notified before the locks are granted to others. Waits until the lock is released.") { name }
             .WithDaemon(host, async (context, parse, cancellationToken) =>
             {
                 var lockName = parse.GetRequiredValue(name);
@@ -52,7 +53,8 @@ internal static class LockReleaseCommand
                         json.WriteString("node", names.GetValueOrDefault(holder.Node, $"#{holder.Node}"));
                         json.WriteNumber("session", holder.Session);
                     }),
-                    $"revoked {lockName} and all other locks held by {string.Join(", ", holders.Select(holder => LockFormatter.FormatClient(holder, names)).Distinct())}");
+                    $"revoked {lockName} and all other locks held by "
+                    + $"{string.Join(", ", holders.Select(holder => LockFormatter.FormatClient(holder, names)).Distinct())}");
                 return ExitCode.Ok;
             });
     }

@@ -33,7 +33,8 @@ internal static class LockRunCommand
         };
         return new Command(
             "run",
-            "Run a command while holding a cluster-wide lock. Exits with the command's exit code, or with 75 if the lock was not acquired, or was lost and the command was killed.") { name, command, wait, shared }
+            "Run a command while holding a cluster-wide lock. Exits with the command's exit code, or with 75 if the lock was not acquired, "
+            + "or was lost and the command was killed.") { name, command, wait, shared }
             .WithDaemon(host, async (context, parse, cancellationToken) =>
             {
                 TimeSpan? timeout = parse.GetValue(wait) is null
@@ -92,7 +93,8 @@ internal static class LockRunCommand
         var names = await GroupCommands.ReadNodeNamesAsync(context, daemon, cancellationToken);
         if (!list.Quorate) return $"this node cannot grant locks: {LockFormatter.DescribeWhyBlocked(list, names)}";
         if (list.Locks is [{ Holders: [_, ..] holders }])
-            return $"lock {name} is held on {string.Join(", ", holders.Select(holder => LockFormatter.FormatNode(holder, names)).Distinct())}";
+            return $"lock {name} is held on "
+                + $"{string.Join(", ", holders.Select(holder => LockFormatter.FormatNode(holder, names)).Distinct())}";
         return list.Clear ? $"other clients are waiting for lock {name}" : $"a lost node may still hold lock {name}";
     }
 }

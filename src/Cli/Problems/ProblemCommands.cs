@@ -38,7 +38,8 @@ internal static class ProblemCommands
         };
         return new Command(
             "hide",
-            "Hide a known problem temporarily on all nodes, so that status and checks report only new ones. It remains visible as one dimmed line.") { id, duration }
+            "Hide a known problem temporarily on all nodes, so that status and checks report only new ones. "
+            + "It remains visible as one dimmed line.") { id, duration }
             .WithDaemon(host, (context, parse, cancellationToken) =>
                 SetHiddenAsync(
                     context, parse.GetRequiredValue(id), OptionValues.ParseDuration(parse, duration, TimeSpan.Zero, HideDurationMax),

@@ -24,7 +24,9 @@ internal static class NodeResourceCommands
     /// <summary>Builds <c>node confirm-down</c>.</summary>
     public static Command CreateConfirmDownCommand(CliHost host) => CreateChangeCommand(
         host, "confirm-down",
-        "Confirm that a missing node is down, so that its exclusive resources can start elsewhere. Use this only if the host has been powered off or rebooted since the time that `mbr why` shows for the resource. A stopped daemon or a paused host is not enough. Any resource still running there will run twice (split brain).",
+        "Confirm that a missing node is down, so that its exclusive resources can start elsewhere. "
+        + "Use this only if the host has been powered off or rebooted since the time that `mbr why` shows for the resource. "
+        + "A stopped daemon or a paused host is not enough. Any resource still running there will run twice (split brain).",
         static (resources, node, token) => resources.ConfirmDownAsync(node, token), "is confirmed down");
 
     private static Command CreateChangeCommand(
@@ -72,5 +74,6 @@ internal static class NodeResourceCommands
         ? ""
         : string.Create(
             CultureInfo.InvariantCulture,
-            $": you confirm that its host has been powered off or rebooted since {DateTimeOffset.FromUnixTimeMilliseconds(node.MissingSinceUnixMs):yyyy-MM-dd HH:mm:ss} UTC");
+            $": you confirm that its host has been powered off or rebooted since "
+            + $"{DateTimeOffset.FromUnixTimeMilliseconds(node.MissingSinceUnixMs):yyyy-MM-dd HH:mm:ss} UTC");
 }

@@ -53,7 +53,8 @@ internal static class ResourceCommands
     {
         var node = new Argument<string?>("NODE")
         {
-            Description = "Name or ID of the resource's new preferred node (default: discard earlier moves and use the best node according to the configuration).",
+            Description = "Name or ID of the resource's new preferred node (default: "
+                + "discard earlier moves and use the best node according to the configuration).",
             Arity = ArgumentArity.ZeroOrOne,
         };
         return CreateChangeCommand(
@@ -126,7 +127,8 @@ internal static class ResourceCommands
     // Builds a command that changes one resource and waits for the result. The callback returns the daemon's response and the target state.
     private static Command CreateChangeCommand(
         CliHost host, string commandName, string description, IReadOnlyList<Symbol> extraSymbols,
-        Func<ResourceClient, ResourceTable, string, ParseResult, CancellationToken, Task<(ActOnResourceResponse Change, ResourceWaitCondition Goal)>> change)
+        Func<ResourceClient, ResourceTable, string, ParseResult, CancellationToken,
+            Task<(ActOnResourceResponse Change, ResourceWaitCondition Goal)>> change)
     {
         var name = CreateNameArgument();
         var wait = ResourceWaiter.CreateWaitOption();

@@ -41,7 +41,8 @@ internal static class RingCommands
     {
         var command = new Command(
             "send",
-            "Send messages on the raw ring and wait for a delivery receipt for each. The payload is read from standard input or generated.");
+            "Send messages on the raw ring and wait for a delivery receipt for each. "
+            + "The payload is read from standard input or generated.");
         var options = SendOptions.AddTo(command);
         return command.WithDaemon(host, async (context, parse, cancellationToken) =>
         {

@@ -53,7 +53,8 @@ internal sealed class RingEventWriter(OutputLineBuffer lines, bool json) : Event
         if (!IsJson)
         {
             Lines.AddTextLine(
-                $"{message.Seq}.{message.Index}  {NodeName(message.Sender, _names)} #{message.Counter}  {EnumNames.Format(message.Level)}  {size} B  " +
+                $"{message.Seq}.{message.Index}  {NodeName(message.Sender, _names)} #{message.Counter}  {EnumNames.Format(message.Level)}  "
+                + $"{size} B  " +
                     $"sha256 {Convert.ToHexStringLower(sha)}{FormatPayload(message.Payload)}");
             return;
         }
@@ -80,7 +81,8 @@ internal sealed class RingEventWriter(OutputLineBuffer lines, bool json) : Event
         {
             Lines.AddTextLine(receipt.Failure is { } reason
                 ? $"failed: {reason}"
-                : $"delivered as {receipt.RingId} {receipt.Seq}.{receipt.Index}  #{receipt.Counter}  {size} B  sha256 {Convert.ToHexStringLower(sha)}");
+                : $"delivered as {receipt.RingId} {receipt.Seq}.{receipt.Index}  #{receipt.Counter}  {size} B  sha256 "
+                  + $"{Convert.ToHexStringLower(sha)}");
             return;
         }
         var line = Lines.BeginJsonEvent(receipt.Failure is null ? "sent" : "failed");

@@ -63,7 +63,8 @@ internal static partial class ErrorCatalogue
 
     public static readonly ErrorEntry UnknownErrorCode = new("MB1011", ExitCode.NotFound,
         "unknown error code, log event or problem: {code}",
-        "this version of mbr does not know it; error codes are MB plus four digits, log events are four digits, and problem ids are shown by mbr problem list",
+        "this version of mbr does not know it; error codes are MB plus four digits, log events are four digits, "
+        + "and problem ids are shown by mbr problem list",
         "list all errors with mbr explain; log events are listed in docs/operating/logs.md");
 
     public static readonly ErrorEntry NoSuchManPage = new("MB1012", ExitCode.NotFound,
@@ -103,8 +104,10 @@ internal static partial class ErrorCatalogue
 
     public static readonly ErrorEntry SocketMissing = new("MB1201", ExitCode.Unreachable,
         "cannot reach the daemon: there is no socket at {socket}",
-        "the daemon is not running on this host or listens on another socket; a witness host has no such socket (systemctl status membership-witness)",
-        "start the daemon (systemctl start membershipd; if that fails, run mbr doctor), or specify its socket with --socket PATH or MBR_SOCKET");
+        "the daemon is not running on this host or listens on another socket; "
+        + "a witness host has no such socket (systemctl status membership-witness)",
+        "start the daemon (systemctl start membershipd; if that fails, run mbr doctor), or specify its socket with --socket PATH or "
+        + "MBR_SOCKET");
 
     public static readonly ErrorEntry ConnectionRefused = new("MB1202", ExitCode.Unreachable,
         "cannot reach the daemon at {socket}: connection refused",
@@ -114,7 +117,8 @@ internal static partial class ErrorCatalogue
     public static readonly ErrorEntry SocketPermissionDenied = new("MB1203", ExitCode.Denied,
         "cannot reach the daemon at {socket}: permission denied",
         "you are {user}; only users with a role can open the socket, and by default only root and the daemon's own user have one",
-        "run the command as root, or ask for a role in api.roles of the configuration, which also grants access to the socket (docs/operating/security.md)");
+        "run the command as root, or ask for a role in api.roles of the configuration, which also grants access to the socket "
+        + "(docs/operating/security.md)");
 
     public static readonly ErrorEntry NotASocket = new("MB1204", ExitCode.Unreachable,
         "cannot reach the daemon: {socket} is {kind}, not a socket",
@@ -149,7 +153,8 @@ internal static partial class ErrorCatalogue
     public static readonly ErrorEntry TlsFilesMissing = new("MB1210", ExitCode.Usage,
         "connecting to a remote daemon requires three TLS files; missing: {missing}",
         "mutual TLS needs a CA certificate, your client certificate and its private key",
-        $"pass {TlsOptions.CaOptionName}, {TlsOptions.CertificateOptionName} and {TlsOptions.KeyOptionName}, or set {TlsFiles.AuthoritiesVariable}, {TlsFiles.CertificateVariable} and {TlsFiles.KeyVariable}");
+        $"pass {TlsOptions.CaOptionName}, {TlsOptions.CertificateOptionName} and {TlsOptions.KeyOptionName}, "
+        + $"or set {TlsFiles.AuthoritiesVariable}, {TlsFiles.CertificateVariable} and {TlsFiles.KeyVariable}");
 
     public static readonly ErrorEntry TlsFileUnusable = new("MB1211", ExitCode.InputOutput,
         "cannot use a certificate or key: {detail}",
@@ -208,7 +213,8 @@ internal static partial class ErrorCatalogue
 
     public static readonly ErrorEntry ResourceWaitTimedOut = new("MB1309", ExitCode.TimedOut,
         "{resource} has not reached its target state after {limit}: {detail}",
-        "the change was committed and continues in the background; a stop takes at most the resource's stop_timeout, and a start waits for the condition above",
+        "the change was committed and continues in the background; a stop takes at most the resource's stop_timeout, "
+        + "and a start waits for the condition above",
         "see mbr why {resource}, or wait longer with --wait");
 
     public static readonly ErrorEntry ResourceTargetNotReached = new("MB1310", ExitCode.Failed,
@@ -239,7 +245,8 @@ internal static partial class ErrorCatalogue
     public static readonly ErrorEntry ReloadRefused = new("MB1315", ExitCode.Failed,
         "nothing was applied: key_file has changed in the configuration",
         "a daemon reloads its keys only from the key file that it was started with",
-        "restore key_file and run mbr config reload again, or do a rolling restart of membershipd on all nodes before making other changes");
+        "restore key_file and run mbr config reload again, or do a rolling restart of membershipd on all nodes before making "
+        + "other changes");
 
     public static readonly ErrorEntry ResourceGroupsNotMoved = new("MB1316", ExitCode.Failed,
         "could not move: {detail}",

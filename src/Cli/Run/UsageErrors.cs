@@ -19,7 +19,8 @@ internal static class UsageErrors
             return $"{path} has no command {name}. {Suggest(name, commands)}";
         if (commands.Count > 0 && command.Action is null) return $"{path} requires a subcommand: {string.Join(", ", commands)}";
         if (unmatched.FirstOrDefault(static word => word.StartsWith('-')) is { } option)
-            return $"{path} has no option {option}. {Suggest(option, [.. command.Options.Where(static each => !each.Hidden).Select(static each => each.Name)])}";
+            return $"{path} has no option {option}. "
+                + $"{Suggest(option, [.. command.Options.Where(static each => !each.Hidden).Select(static each => each.Name)])}";
         return unmatched.Count > 0
             ? $"{path} does not accept the argument {unmatched[0]}"
             : string.Join("; ", parse.Errors.Select(FormatParseError));

@@ -11,7 +11,8 @@ internal static class LinkMatrixCommand
     public static Command Create(CliHost host) =>
         new Command(
             "matrix",
-            "Show the connectivity matrix: whether each node (row) receives packets from each other node (column), with round-trip times in ms.")
+            "Show the connectivity matrix: whether each node (row) receives packets from each other node (column), "
+            + "with round-trip times in ms.")
             .WithDaemon(host, async (context, _, cancellationToken) =>
             {
                 await using var daemon = await context.ConnectAsync(cancellationToken);
@@ -90,7 +91,8 @@ internal static class LinkMatrixCommand
     private static string DescribeOneWayPair(OneWayConnectivity oneWay)
     {
         var links = oneWay.Links.Count > 0 ? $" (link {string.Join(", ", oneWay.Links)})" : "";
-        return $"{oneWay.Receiver.Name} receives nothing from {oneWay.Sender.Name}, but {oneWay.Sender.Name} receives packets from {oneWay.Receiver.Name}{links}";
+        return $"{oneWay.Receiver.Name} receives nothing from {oneWay.Sender.Name}, but {oneWay.Sender.Name} receives packets from "
+            + $"{oneWay.Receiver.Name}{links}";
     }
 
     private static string FormatReception(PacketReceptionState reception) => reception switch

@@ -52,7 +52,8 @@ internal static class QuorumCommands
             new Argument<ulong>("VOTES") { Description = "The new total of expected votes. Must be at least the number of votes present." };
         var command = new Command(
             "set-expected",
-            "Change the cluster's expected votes, for example after removing nodes permanently. Rejected if a quorate cluster would lose quorum.") { votes };
+            "Change the cluster's expected votes, for example after removing nodes permanently. "
+            + "Rejected if a quorate cluster would lose quorum.") { votes };
         return command.WithDaemon(host, async (context, parse, cancellationToken) =>
         {
             var expected = OptionValues.RequireInRange(votes.Name, parse.GetValue(votes), 1UL, ExpectedVotesMax);
@@ -109,7 +110,8 @@ internal static class QuorumCommands
     {
         var command = new Command(
             "cancel-wait-for-all",
-            "Stop waiting for nodes that have not been seen since startup. Use this only if they are certainly down; if they are running, it can cause a split brain.");
+            "Stop waiting for nodes that have not been seen since startup. Use this only if they are certainly down; if they are running, "
+            + "it can cause a split brain.");
         return command.WithDaemon(host, async (context, _, cancellationToken) =>
         {
             await using var daemon = await context.ConnectAsync(cancellationToken);

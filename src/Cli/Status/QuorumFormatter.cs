@@ -10,7 +10,8 @@ internal static class QuorumFormatter
 {
     /// <summary>Formats a quorum state as one line, such as <c>QUORATE 3/3 votes (need 2): reason</c>.</summary>
     public static string FormatLine(Quorum quorum) =>
-        $"{(quorum.Quorate ? "QUORATE" : "NOT QUORATE")} {quorum.Votes}/{quorum.VotesExpected} votes (need {quorum.VotesNeeded}): {quorum.Reason}";
+        $"{(quorum.Quorate ? "QUORATE" : "NOT QUORATE")} {quorum.Votes}/{quorum.VotesExpected} votes (need {quorum.VotesNeeded}): "
+        + $"{quorum.Reason}";
 
     /// <summary>
     /// Describes the exclusive period, in which this partition has quorum and no node outside it can act (invariant I31).
@@ -21,7 +22,8 @@ internal static class QuorumFormatter
     public static string DescribeExclusivity(Quorum quorum, TimeSpan remaining, TimeSpan beginsIn) =>
         !quorum.Quorate ? "not exclusive: there is no quorum"
         : quorum.QuorateUntilNs == 0
-            ? "never exclusive: another partition may also be quorate (a single node in two-node mode), or this daemon does not report lease times"
+            ? "never exclusive: another partition may also be quorate (a single node in two-node mode), "
+              + "or this daemon does not report lease times"
         : remaining == TimeSpan.Zero ? "not exclusive: this daemon's lease has expired, so the other nodes may have continued without it"
         : beginsIn > TimeSpan.Zero
             ? $"not exclusive for another {FormatDuration(beginsIn)}: members of an earlier view may still hold a lease"
@@ -124,7 +126,8 @@ internal static class QuorumFormatter
             : witness.Granted ? $"granted for {DurationAndSizeText.FormatAge(witness.LeaseMs)}"
             : "not granted";
         var reason = witness.Reason.Length > 0 ? $": {witness.Reason}" : "";
-        return $"witness {witness.Address} ({witness.Algorithm}, {witness.Votes} {(witness.Votes == 1 ? "vote" : "votes")}) {state}{reason}";
+        return $"witness {witness.Address} ({witness.Algorithm}, {witness.Votes} {(witness.Votes == 1 ? "vote" : "votes")}) "
+            + $"{state}{reason}";
     }
 
     private static string SuggestFix(Quorum quorum) => quorum.Flags.Any(static flag => flag is "waiting-for-all" or "no-record")

@@ -18,7 +18,8 @@ internal static class WatchCommand
         var count = new Option<long>("--count") { Description = "Stop after this many views (0: never).", HelpName = "N" };
         return new Command(
             "watch",
-            "Show the current view, then each new view and each new or resolved problem, until interrupted. With --json, only views are shown; use mbr status --watch --json to include problems.") { count }
+            "Show the current view, then each new view and each new or resolved problem, until interrupted. "
+            + "With --json, only views are shown; use mbr status --watch --json to include problems.") { count }
             .WithDaemon(host, async (context, parse, cancellationToken) =>
             {
                 var limit = OptionValues.RequireInRange(parse, count, 0, long.MaxValue);

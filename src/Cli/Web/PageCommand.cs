@@ -15,7 +15,8 @@ internal static class PageCommand
             new Option<int>("--port") { Description = "Port to listen on at 127.0.0.1 (default: any free port).", HelpName = "PORT" };
         return new Command(
             "page",
-            "Serve the cluster web page on this host with your permissions. Each button runs the command shown next to it. Press Ctrl-C to stop.") { port }
+            "Serve the cluster web page on this host with your permissions. Each button runs the command shown next to it. "
+            + "Press Ctrl-C to stop.") { port }
             .WithDaemon(host, async (context, parse, cancellationToken) =>
             {
                 await using var daemon = await context.ConnectAsync(cancellationToken);

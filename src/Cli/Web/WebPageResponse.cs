@@ -33,7 +33,8 @@ internal sealed class WebPageResponse(Stream stream)
     {
         HasStarted = true;
         return WriteAsync(
-            $"HTTP/1.1 {(int)status} {status}\r\nContent-Type: {type}\r\nContent-Security-Policy: {WebPageFiles.ContentSecurityPolicy}\r\n{headers}" +
+            $"HTTP/1.1 {(int)status} {status}\r\nContent-Type: {type}\r\nContent-Security-Policy: {WebPageFiles.ContentSecurityPolicy}\r\n"
+            + $"{headers}" +
             "X-Content-Type-Options: nosniff\r\nReferrer-Policy: no-referrer\r\nCache-Control: no-store\r\nConnection: close\r\n\r\n",
             cancellationToken);
     }

@@ -23,7 +23,8 @@ internal static class WhatIfCommand
             new Option<string?>("--svg") { Description = "Also write a before-and-after diagram to this SVG file.", HelpName = "FILE" };
         return new Command(
             "whatif",
-            "Simulate a failure or change with the cluster's own logic, without changing anything. Exits 0 if service continues, 1 if a service would stay down, 2 if this partition would lose quorum.") { words, svg }
+            "Simulate a failure or change with the cluster's own logic, without changing anything. "
+            + "Exits 0 if service continues, 1 if a service would stay down, 2 if this partition would lose quorum.") { words, svg }
             .WithDaemon(host, async (context, parse, cancellationToken) =>
             {
                 await using var daemon = await context.ConnectAsync(cancellationToken);

@@ -14,7 +14,8 @@ namespace Membership.Cli.WhatIf;
 internal sealed record WhatIfEvent(Supposition Request, string Title, string? Command = null, string? UndoCommand = null)
 {
     /// <summary>The accepted event syntax, as shown in help and error messages.</summary>
-    public const string Syntax = "power NODE, cable NODE/LINK, back NODE, witness, standby NODE, online NODE, move RESOURCE [NODE], stop RESOURCE, start RESOURCE or file NEW.yaml";
+    public const string Syntax = "power NODE, cable NODE/LINK, back NODE, witness, standby NODE, online NODE, move RESOURCE [NODE], "
+        + "stop RESOURCE, start RESOURCE or file NEW.yaml";
 
     /// <summary>Parses the comma-separated events of a command line.</summary>
     public static IReadOnlyList<WhatIfEvent> ParseAll(IReadOnlyList<string> words, ResourceTable table) =>

@@ -15,7 +15,7 @@ namespace Membership.Client;
 /// <code>
 /// foreach (var machine in (await client.Fencing.ListAsync(cancellationToken)).Machines)
 /// {
-///     Console.WriteLine($"{machine.Name}: {machine.State}, {machine.Reach.Count(static reach => reach.Answers)} nodes can reach its fence devices");
+///     Console.WriteLine($"{machine.Name}: {machine.State}, {machine.Reach.Count(reach => reach.Answers)} nodes can fence it");
 /// }
 /// </code>
 /// </example>

@@ -104,7 +104,8 @@ internal sealed class GroupResponseDispatcher(GroupStream session, Outbox outbox
             case GroupEvent.EventOneofCase.Cut:
                 string reason = Cut.Parser.ParseFrom(sessionEvent.Body).Reason;
                 return new MembershipException(
-                    MembershipReason.CutOff, $"Groups: the daemon disconnected this client: {reason}") { Detail = reason };
+                    MembershipReason.CutOff, $"Groups: the daemon disconnected this client: {reason}")
+                { Detail = reason };
             default:
                 return null;   // An unknown event type from a newer daemon.
         }

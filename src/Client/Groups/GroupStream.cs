@@ -78,7 +78,8 @@ internal sealed class GroupStream(CallInvoker calls, FastPathAddress? fastPath, 
         {
             throw new GroupSendException(
                 MembershipReason.LimitReached, false,
-                $"Sending to {group.Name}: the message has {send.PayloadBytes} bytes, but the daemon accepts at most {max}. It was not sent.");
+                $"Sending to {group.Name}: the message has {send.PayloadBytes} bytes, but the daemon accepts at most {max}. "
+                + $"It was not sent.");
         }
         _outbox.Add(send);
         // If the group ended concurrently, it may have failed its pending messages before this one was added.

@@ -80,7 +80,8 @@ internal sealed class GroupWatchCursor(string group, GroupWatchOptions options)
         if (isFirst && _hasReceivedResponse && Position == 0)
             throw new SubscriptionCutException(
                 0, 0,
-                $"The connection was lost before the daemon had assigned a position to resume from. The watch of group {group} missed the events since then.");
+                $"The connection was lost before the daemon had assigned a position to resume from. "
+                + $"The watch of group {group} missed the events since then.");
         if (response.Boot.Length == 0) return;
         if (IncarnationId.Length > 0 && IncarnationId != response.Boot)
             throw new SubscriptionCutException(

@@ -54,7 +54,8 @@ public readonly ref struct MessageInPlace
     public GroupUpdate.Message ToMessage() =>
         new(
             Sender, PayloadBuffers.Copy(Payload), Position, Level, Counter, ViewNumber,
-            DeliveredAtNs) { StreamPosition = StreamPosition, Size = (uint)Payload.Length };
+            DeliveredAtNs)
+        { StreamPosition = StreamPosition, Size = (uint)Payload.Length };
 }
 
 /// <summary>A message's metadata: everything except its payload.</summary>

@@ -52,7 +52,8 @@ internal sealed class Outbox(MembershipClientOptions options)
             if (isFull)
                 throw new GroupSendException(
                     MembershipReason.LimitReached, false,
-                    $"Sending: {_waitingForCapacity.Count} messages ({_waitingBytes} bytes) are already queued. Await earlier sends before sending more.");
+                    $"Sending: {_waitingForCapacity.Count} messages ({_waitingBytes} bytes) are already queued. "
+                    + $"Await earlier sends before sending more.");
             send.MarkWaiting();
             send.WaitingListNode = _waitingForCapacity.AddLast(send);
             _waitingBytes += send.PayloadBytes;
@@ -108,7 +109,8 @@ internal sealed class Outbox(MembershipClientOptions options)
         if (_confirmed is not [var send]) return false;
         send.Fail(new GroupSendException(
             MembershipReason.NotPossibleNow, receipt.InDoubt,
-            $"Sending: the message was not delivered on this node: {receipt.Failure}") { Receipt = receipt });
+            $"Sending: the message was not delivered on this node: {receipt.Failure}")
+        { Receipt = receipt });
         return true;
     }
 

@@ -268,9 +268,9 @@ public sealed class LockClient : IAsyncDisposable
         new(
             refused.Reason == LockRefusal.Limit ? MembershipReason.LimitReached : MembershipReason.NotPossibleNow,
             $"Acquiring {names}: {refused.Message}.")
-            {
-                ErrorCode = refused.Reason == LockRefusal.Deadlock ? DaemonErrorCodes.LockDeadlock : null,
-            };
+        {
+            ErrorCode = refused.Reason == LockRefusal.Deadlock ? DaemonErrorCodes.LockDeadlock : null,
+        };
 
     private static LockRequestSpec CreateSlotSpec(string name, int slots)
     {
@@ -344,7 +344,8 @@ public sealed class LockClient : IAsyncDisposable
         {
             throw new MembershipException(
                 MembershipReason.TimedOut,
-                $"Acquiring {FormatNames(specs)}: no response within {_options.CallTimeout.TotalMilliseconds} ms. Call ListAsync to see what is blocking the locks.",
+                $"Acquiring {FormatNames(specs)}: no response within {_options.CallTimeout.TotalMilliseconds} ms. "
+                + $"Call ListAsync to see what is blocking the locks.",
                 slow);
         }
     }

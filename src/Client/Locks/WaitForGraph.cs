@@ -36,8 +36,10 @@ internal static class WaitForGraph
         if (cycle is null)
             return $"{name}: held by client {holder.Session} on node {holder.Node}, which is not waiting for any lock of this client.";
         var path = cycle.Skip(1).Select(wait =>
-            $"which waits for {wait.Name}, held by {(wait.Holder == self ? "this client" : $"client {wait.Holder.Session} on node {wait.Holder.Node}")}");
-        return $"{name}: held by client {holder.Session} on node {holder.Node}, {string.Join(", ", path)}. The clients wait for each other (deadlock). Acquire all locks in one call, or acquire additional locks with AcquireAlsoAsync, which detects deadlocks.";
+            $"which waits for {wait.Name}, "
+            + $"held by {(wait.Holder == self ? "this client" : $"client {wait.Holder.Session} on node {wait.Holder.Node}")}");
+        return $"{name}: held by client {holder.Session} on node {holder.Node}, {string.Join(", ", path)}. The clients wait for each other "
+            + $"(deadlock). Acquire all locks in one call, or acquire additional locks with AcquireAlsoAsync, which detects deadlocks.";
     }
 
     /// <summary>Finds the cycles in the wait-for graph. Each is returned once, starting at its lowest client.</summary>

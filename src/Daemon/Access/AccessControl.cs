@@ -68,7 +68,8 @@ internal sealed class AccessControl
         var response = new WhoAmIResponse { Identity = caller.Identity, Role = role, Because = because };
         if (method.Length == 0) return response;
         var queriedMethod = _methods.Find(method) ?? throw RichError.Of(StatusCode.NotFound, "UNKNOWN_METHOD",
-            $"method {Printable.Quote(method)} not found. Use a name such as membership.v1.AdminService/SetVotes; the methods are defined in proto/membership/v1.",
+            $"method {Printable.Quote(method)} not found. Use a name such as membership.v1.AdminService/SetVotes; "
+            + $"the methods are defined in proto/membership/v1.",
             ("method", Printable.Escape(method))).ToException();
         response.Needed = queriedMethod.RequiredRole;
         response.Allowed = role >= queriedMethod.RequiredRole;
@@ -126,7 +127,8 @@ internal sealed class AccessControl
         var needed = method is null ? "none" : RoleText.Format(method.RequiredRole);
         var message = method is null
             ? $"{methodName} declares no role in its proto file, so all calls to it are denied. This is a bug; please report it."
-            : $"{methodName} requires the role {needed}; you are {caller.Identity} with the role {RoleText.Format(role)} ({because}). {DescribeRemedy(caller, method.RequiredRole)}";
+            : $"{methodName} requires the role {needed}; you are {caller.Identity} with the role {RoleText.Format(role)} ({because}). "
+              + $"{DescribeRemedy(caller, method.RequiredRole)}";
         return RichError.Of(StatusCode.PermissionDenied, DeniedReason, message,
             ("method", methodName), ("role_needed", needed), ("role", RoleText.Format(role)), ("identity", caller.Identity),
             ("because", because));
@@ -141,7 +143,8 @@ internal sealed class AccessControl
             ApiCaller.Certificate => "a certificate that has a name",
             _ => "an identifiable caller (one that uses the Unix socket or a certificate)",
         };
-        return $"To allow the call, add {entry} to api.roles.{RoleText.Format(needed)} in {_configurationFile} on this node and send SIGHUP to the daemon. The root user needs no entry.";
+        return $"To allow the call, add {entry} to api.roles.{RoleText.Format(needed)} in {_configurationFile} on this node and send "
+            + $"SIGHUP to the daemon. The root user needs no entry.";
     }
 
     private sealed record RunningCall(ApiCaller Caller, Role Role, MethodAccess Method)

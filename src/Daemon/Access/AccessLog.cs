@@ -11,18 +11,21 @@ internal static partial class AccessLog
     public static partial void StateChangingCall(ILogger logger, string who, string role, string method, string arguments, string outcome);
 
     [LoggerMessage(EventId = 6031, Level = LogLevel.Warning, Message =
-        "audit: {Who} ({Role}) was denied {Method}, which requires the role {Needed}. To allow the call, add the caller to api.roles.{Needed} and send SIGHUP; otherwise investigate the caller")]
+        "audit: {Who} ({Role}) was denied {Method}, which requires the role {Needed}. "
+        + "To allow the call, add the caller to api.roles.{Needed} and send SIGHUP; otherwise investigate the caller")]
     public static partial void CallDenied(ILogger logger, string who, string role, string method, string needed);
 
     [LoggerMessage(EventId = 6032, Level = LogLevel.Warning, Message = "audit: repeated denial: {What} (x {Count} in {Seconds} s)")]
     public static partial void DenialRepeated(ILogger logger, string what, long count, int seconds);
 
     [LoggerMessage(EventId = 6033, Level = LogLevel.Warning, Message =
-        "audit: {Lost} denials were not logged because there were more than {Max} in one second. All of these attempts were rejected; investigate their source")]
+        "audit: {Lost} denials were not logged because there were more than {Max} in one second. All of these attempts were rejected; "
+        + "investigate their source")]
     public static partial void DenialsDropped(ILogger logger, long lost, int max);
 
     [LoggerMessage(EventId = 6034, Level = LogLevel.Warning, Message =
-        "{Path} lists {Grantee}, but this host has no such account, so the entry has no effect here. Create the account and send SIGHUP, or use its numeric id")]
+        "{Path} lists {Grantee}, but this host has no such account, so the entry has no effect here. "
+        + "Create the account and send SIGHUP, or use its numeric id")]
     public static partial void UnknownGrantee(ILogger logger, string path, string grantee);
 
     [LoggerMessage(EventId = 6035, Level = LogLevel.Information, Message =
@@ -34,7 +37,8 @@ internal static partial class AccessLog
     public static partial void RolesNotReloaded(ILogger logger, string mistake);
 
     [LoggerMessage(EventId = 6037, Level = LogLevel.Warning, Message =
-        "api.roles grants roles to local users, but only the owner and group can access the socket directory {Directory}. Run: chmod o+x {Directory}")]
+        "api.roles grants roles to local users, but only the owner and group can access the socket directory {Directory}. "
+        + "Run: chmod o+x {Directory}")]
     public static partial void SocketDirectoryInaccessible(ILogger logger, string directory);
 
     [LoggerMessage(EventId = 6050, Level = LogLevel.Information, Message =
@@ -50,17 +54,20 @@ internal static partial class AccessLog
     public static partial void CertificateNotReloaded(ILogger logger, string mistake);
 
     [LoggerMessage(EventId = 6053, Level = LogLevel.Warning, Message =
-        "the certificate {File} or one of its CA certificates expires in {Days} days, on {Until}; remote clients will then be rejected. Issue a new certificate (mbr ca issue) and install it; no restart is needed")]
+        "the certificate {File} or one of its CA certificates expires in {Days} days, on {Until}; remote clients will then be rejected. "
+        + "Issue a new certificate (mbr ca issue) and install it; no restart is needed")]
     public static partial void CertificateExpiring(ILogger logger, string file, int days, string until);
 
     [LoggerMessage(EventId = 6054, Level = LogLevel.Error, Message =
-        "the certificate {File} or one of its CA certificates expired on {Until}; remote clients are rejected. Issue a new certificate (mbr ca issue) and install it; no restart is needed")]
+        "the certificate {File} or one of its CA certificates expired on {Until}; remote clients are rejected. "
+        + "Issue a new certificate (mbr ca issue) and install it; no restart is needed")]
     public static partial void CertificateExpired(ILogger logger, string file, string until);
 
     [LoggerMessage(EventId = 6055, Level = LogLevel.Warning, Message = "rejected a connection from {Remote}: {Why}")]
     public static partial void ConnectionRefused(ILogger logger, string remote, string why);
 
     [LoggerMessage(EventId = 6057, Level = LogLevel.Warning, Message =
-        "api.tcp specifies the network {Network}, but this host has no address in it yet; remote clients can connect once it has one. Assign an address, or correct api.tcp")]
+        "api.tcp specifies the network {Network}, but this host has no address in it yet; remote clients can connect once it has one. "
+        + "Assign an address, or correct api.tcp")]
     public static partial void ListenAddressNotAssigned(ILogger logger, string network);
 }

@@ -34,7 +34,8 @@ internal static class ApiSocket
         if (System.Text.Encoding.UTF8.GetByteCount(path) > ConfigurationReader.SocketPathBytesMax)
             throw new DaemonStartException(
                 ExitCode.Usage,
-                $"{path}: the path is longer than {ConfigurationReader.SocketPathBytesMax} bytes, the system limit for a Unix socket. Choose a shorter path with --socket.");
+                $"{path}: the path is longer than {ConfigurationReader.SocketPathBytesMax} bytes, the system limit for a Unix socket. "
+                + $"Choose a shorter path with --socket.");
         try
         {
             var directory = Path.GetDirectoryName(path)!;   // the path is absolute
@@ -47,7 +48,8 @@ internal static class ApiSocket
         {
             throw new DaemonStartException(
                 ExitCode.InputOutput,
-                $"{path}: cannot use the socket directory: {failed.Message} Choose another path with --socket PATH, or create the directory for user {UnixPeer.OwnUserId}.");
+                $"{path}: cannot use the socket directory: {failed.Message} Choose another path with --socket PATH, "
+                + $"or create the directory for user {UnixPeer.OwnUserId}.");
         }
     }
 
@@ -82,7 +84,8 @@ internal static class ApiSocket
         {
             throw new DaemonStartException(
                 ExitCode.InputOutput,
-                $"{path}: cannot check whether another daemon is listening on this socket: {failed.Message} Choose another path with --socket PATH.");
+                $"{path}: cannot check whether another daemon is listening on this socket: "
+                + $"{failed.Message} Choose another path with --socket PATH.");
         }
         throw new DaemonStartException(
             ExitCode.InputOutput,

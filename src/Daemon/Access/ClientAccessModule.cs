@@ -125,7 +125,8 @@ internal sealed class ClientAccessModule : IDaemonModule
         {
             throw new DaemonStartException(
                 ExitCode.InputOutput,
-                $"{_fastPathSocketPath}: cannot listen on the fast-path socket for local sessions: {error.Message} Choose another socket with --socket PATH.");
+                $"{_fastPathSocketPath}: cannot listen on the fast-path socket for local sessions: "
+                + $"{error.Message} Choose another socket with --socket PATH.");
         }
     }
 

@@ -51,7 +51,8 @@ internal static class CanonicalConfigurationParser
         if (own == text) return configuration;
         // A line is missing, out of order or formatted differently, so the digests would differ.
         var (written, expected) = text.Split('\n').Zip(own.Split('\n')).FirstOrDefault(static pair => pair.First != pair.Second);
-        error = $"{ErrorSubject} contains the line {Printable.Quote(written ?? "")}, which this version writes as {Printable.Quote(expected ?? "")}";
+        error = $"{ErrorSubject} contains the line {Printable.Quote(written ?? "")}, "
+            + $"which this version writes as {Printable.Quote(expected ?? "")}";
         return null;
     }
 
@@ -100,7 +101,8 @@ internal static class CanonicalConfigurationParser
                         ToYamlEntry("window", ToSizeScalar(window)), ToYamlEntry("visit", ToSizeScalar(visit)),
                         ToYamlEntry("post_token", ToSizeScalar(postToken)), ToYamlEntry("window_frames", ToStringScalar(frames)))));
                     break;
-                case ["quorum", var mode, var waitForAll, var window, var tieBreaker, var preferred, var downscale, var expected, var tracks]:
+                case ["quorum", var mode, var waitForAll, var window, var tieBreaker, var preferred, var downscale,
+                    var expected, var tracks]:
                     quorum.AddRange([
                         ToYamlEntry("mode", ToKeywordScalar(mode)), ToYamlEntry("wait_for_all", ToKeywordScalar(waitForAll)),
                         ToYamlEntry("last_man_standing_window", ToDurationScalar(window)),

@@ -26,7 +26,8 @@ internal static class ConfigurationCheck
                 output.Write(EffectiveConfiguration.Format(configuration));
             else if (result.Configuration is { } valid)
                 output.WriteLine(
-                    $"{line.ConfigFile}: valid: cluster {valid.ClusterName}, {Plural.Format(valid.Nodes.Count, "node")}, timing {valid.Timing.Profile}");
+                    $"{line.ConfigFile}: valid: cluster {valid.ClusterName}, {Plural.Format(valid.Nodes.Count, "node")}, "
+                    + $"timing {valid.Timing.Profile}");
         }
         return result.Errors.Count == 0 ? ExitCode.Ok : ExitCode.Configuration;
     }
@@ -130,7 +131,8 @@ internal static class ConfigurationCheck
             {
                 warnings.Add(new ConfigurationError(
                     file, 0, 0, "",
-                    $"the fence device's secret file does not exist on this host, so this node cannot use the device. Copy the file from another node, or create it: (umask 077; cat > {file})"));
+                    $"the fence device's secret file does not exist on this host, so this node cannot use the device. "
+                    + $"Copy the file from another node, or create it: (umask 077; cat > {file})"));
             }
             catch (Exception failed) when (failed is IOException or UnauthorizedAccessException)
             {
@@ -160,7 +162,8 @@ internal static class ConfigurationCheck
                 missing.Select(file =>
                     new ConfigurationError(
                         file, 0, 0, "",
-                        $"the file does not exist on this host. The daemon will not start without it, because {reason}. Create it with mbr ca issue.")));
+                        $"the file does not exist on this host. The daemon will not start without it, because {reason}. "
+                        + $"Create it with mbr ca issue.")));
             if (missing.Length > 0) return;
             try
             {
@@ -168,7 +171,8 @@ internal static class ConfigurationCheck
                 if (until <= DateTime.UtcNow)
                     warnings.Add(new ConfigurationError(
                         files.Certificate, 0, 0, "",
-                        $"the certificate or one of its CA certificates expired on {until:yyyy-MM-dd}, so {consequence}. Issue a new certificate with mbr ca issue."));
+                        $"the certificate or one of its CA certificates expired on {until:yyyy-MM-dd}, so {consequence}. "
+                        + $"Issue a new certificate with mbr ca issue."));
             }
             catch (TlsFileException error)
             {

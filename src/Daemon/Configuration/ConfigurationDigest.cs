@@ -41,17 +41,20 @@ internal static class ConfigurationDigest
         text.Append(CultureInfo.InvariantCulture, $"links {c.LinkPolicy} {string.Join(',', c.LinkPriorities)} {c.DatagramBytesMax}\n");
         text.Append(
             CultureInfo.InvariantCulture,
-            $"ring {c.Ring.MessageBytesMax} {c.Ring.QueueBytesMax} {c.Ring.WindowBytes} {c.Ring.VisitBytes} {c.Ring.PostTokenBytes} {c.Ring.WindowFrames}\n");
+            $"ring {c.Ring.MessageBytesMax} {c.Ring.QueueBytesMax} {c.Ring.WindowBytes} {c.Ring.VisitBytes} {c.Ring.PostTokenBytes} "
+            + $"{c.Ring.WindowFrames}\n");
         var q = c.Quorum;
         text.Append(
             CultureInfo.InvariantCulture,
-            $"quorum {q.Mode} {q.WaitForAll} {q.LastManStandingWindow.Ticks} {q.TieBreaker} {string.Join(',', q.TieBreakerNodes)} {q.AllowDownscale} {q.ExpectedVotes?.ToString(CultureInfo.InvariantCulture) ?? "sum"} {q.TrackExpectedVotes}\n");
+            $"quorum {q.Mode} {q.WaitForAll} {q.LastManStandingWindow.Ticks} {q.TieBreaker} {string.Join(',', q.TieBreakerNodes)} "
+            + $"{q.AllowDownscale} {q.ExpectedVotes?.ToString(CultureInfo.InvariantCulture) ?? "sum"} {q.TrackExpectedVotes}\n");
         // Written only if set, because older versions cannot parse this line.
         if (q.StartWait > TimeSpan.Zero) text.Append(CultureInfo.InvariantCulture, $"start_wait {q.StartWait.Ticks}\n");
         if (q.Witness is { } w)
             text.Append(
                 CultureInfo.InvariantCulture,
-                $"witness {w.Host} {w.Port} {w.Algorithm} {w.Votes} {w.Timeout.Ticks} {w.TieBreaker} {string.Join(',', w.TieBreakerNodes)}\n");
+                $"witness {w.Host} {w.Port} {w.Algorithm} {w.Votes} {w.Timeout.Ticks} {w.TieBreaker} "
+                + $"{string.Join(',', w.TieBreakerNodes)}\n");
         foreach (var node in c.Nodes.Where(static node => !node.IsNonVotingMember))
             text.Append(CultureInfo.InvariantCulture, $"node {node.Id} {node.Name} {node.Votes} {string.Join(' ', node.Links)}\n");
         return text.ToString();

@@ -45,7 +45,8 @@ internal sealed class ConfigurationErrorList(string file)
             if (_unlistedErrorCount > 0)
                 sorted.Add(new ConfigurationError(
                     File, 0, 0, "",
-                    $"{(_unlistedErrorCount == 1 ? "1 more error is" : $"{_unlistedErrorCount} more errors are")} not listed. Correct the errors above first."));
+                    $"{(_unlistedErrorCount == 1 ? "1 more error is" : $"{_unlistedErrorCount} more errors are")} not listed. "
+                    + $"Correct the errors above first."));
             return sorted;
         }
     }

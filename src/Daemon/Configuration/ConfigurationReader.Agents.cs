@@ -27,8 +27,10 @@ internal sealed partial class ConfigurationReader
             // This is only a warning. The same file is checked on many hosts, and a missing agent on one of them does not make the file
             // invalid.
             map.AddWarning("agent", !queryResult.IsInstalled
-                ? $"is {shown}, which is not installed on this host. {(agent[0] == '/' ? "Copy it to each node." : $"On each node, run: apt install {FenceAgents.GetPackageName(agent)}")}"
-                : $"is {shown}, whose parameters could not be checked because it {queryResult.Problem}. Test it with: {Printable.Escape(agent)} -o metadata");
+                ? $"is {shown}, which is not installed on this host. "
+                  + $"{(agent[0] == '/' ? "Copy it to each node." : $"On each node, run: apt install {FenceAgents.GetPackageName(agent)}")}"
+                : $"is {shown}, whose parameters could not be checked because it {queryResult.Problem}. "
+                  + $"Test it with: {Printable.Escape(agent)} -o metadata");
             return;
         }
 

@@ -25,7 +25,8 @@ internal sealed partial class ConfigurationReader
         else if (socket is not null && Encoding.UTF8.GetByteCount(socket) > SocketPathBytesMax)
             map.AddError(
                 "socket",
-                $"is {Encoding.UTF8.GetByteCount(socket)} bytes long, above the system limit of {SocketPathBytesMax}. Choose a shorter path.");
+                $"is {Encoding.UTF8.GetByteCount(socket)} bytes long, above the system limit of {SocketPathBytesMax}. "
+                + $"Choose a shorter path.");
         return socket;
     }
 
@@ -86,7 +87,8 @@ internal sealed partial class ConfigurationReader
         if (!hasTcp && grants.Find(grant => grant.Kind == GranteeKind.Certificate) is { } unusedGrant)
             map.AddWarning(
                 RoleText.Format(unusedGrant.Role),
-                $"lists {Printable.Escape(unusedGrant.Text)}, which has no effect without api.tcp, because the Unix socket does not use certificates.");
+                $"lists {Printable.Escape(unusedGrant.Text)}, which has no effect without api.tcp, because the Unix socket does not use "
+                + $"certificates.");
         return grants;
     }
 
@@ -97,7 +99,8 @@ internal sealed partial class ConfigurationReader
         else if (grants.Find(each => each.Text == grant.Text) is { } before)
             _errors.Add(
                 at, path,
-                $"is {Printable.Quote(text)}, which {before.Path} already lists. Each role includes the lower roles, so keep only the highest.");
+                $"is {Printable.Quote(text)}, which {before.Path} already lists. "
+                + $"Each role includes the lower roles, so keep only the highest.");
         else grants.Add(grant);
     }
 }

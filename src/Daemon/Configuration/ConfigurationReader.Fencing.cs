@@ -32,8 +32,10 @@ internal sealed partial class ConfigurationReader
         ["version"] = "is not allowed: the agent would print its version instead of a result. Delete it.",
         ["delay"] = "is not allowed: it would delay every call to the agent. Delete it, and use fencing.delay to prevent a fence race.",
         ["missing_as_off"] = "is not allowed: the agent would report a mistyped plug as a node that is off. Delete it.",
-        ["password"] = "is not allowed, because other users may be able to read this file. Put the password in its own file with mode 0600 and set secret_file: NAME.",
-        ["passwd"] = "is not allowed, because other users may be able to read this file. Put the password in its own file with mode 0600 and set secret_file: NAME.",
+        ["password"] = "is not allowed, because other users may be able to read this file. "
+            + "Put the password in its own file with mode 0600 and set secret_file: NAME.",
+        ["passwd"] = "is not allowed, because other users may be able to read this file. "
+            + "Put the password in its own file with mode 0600 and set secret_file: NAME.",
     };
 
     private List<IReadOnlyList<FenceDevice>> ReadFencingLevels(YamlMapBinder node)
@@ -77,7 +79,9 @@ internal sealed partial class ConfigurationReader
             .FirstOrDefault(static same => same.Count() > 1) is { } repeatedAgent)
             node.AddWarning(
                 "fence",
-                $"uses {Printable.Escape(repeatedAgent.Key)} in {repeatedAgent.Count()} levels, and the node counts as fenced when any one level succeeds. If these devices feed redundant power supplies, put them in one level: fence: [[{{ ... }}, {{ ... }}]].");
+                $"uses {Printable.Escape(repeatedAgent.Key)} in {repeatedAgent.Count()} levels, and the node counts as fenced when any one "
+                + $"level succeeds. If these devices feed redundant power supplies, put them in one level: fence: [[{{ ... "
+                + $"}}, {{ ... }}]].");
     }
 
     private FenceDevice? ReadFenceDevice(YamlMapBinder node, YamlNode item, string path)
@@ -141,11 +145,13 @@ internal sealed partial class ConfigurationReader
         if (FenceAgents.DescribeLimitation(agent) is { } limitation)
             map.AddError(
                 "agent",
-                $"is {shown}, which cannot guarantee that a node is powered off: {limitation}. Use a power fencing agent such as fence_ipmilan or fence_apc.");
+                $"is {shown}, which cannot guarantee that a node is powered off: {limitation}. "
+                + $"Use a power fencing agent such as fence_ipmilan or fence_apc.");
         else if (!declaresPowerCut && !FenceAgents.CutsPower(agent))
             map.AddError(
                 "agent",
-                $"is {shown}, an unknown fence agent. {(SpellingSuggester.FindClosest(agent, FenceAgents.PowerAgentNames) is { } nearest ? $"Did you mean {nearest}? " : "")}If this agent really powers the node off, add cuts: power to the device.");
+                $"is {shown}, an unknown fence agent. "
+                + $"{(SpellingSuggester.FindClosest(agent, FenceAgents.PowerAgentNames) is { } nearest ? $"Did you mean {nearest}? " : "")}If this agent really powers the node off, add cuts: power to the device.");
         return agent;
     }
 
@@ -194,7 +200,10 @@ internal sealed partial class ConfigurationReader
         if (delay < minimumDelay)
             map.AddError(
                 "delay",
-                $"is {Units.Format(delay)}, below the minimum of {Units.Format(minimumDelay)}, so both nodes could fence each other. One node may detect a partition {Units.Format(detectionSkew)} later than the other, and fencing may take {Units.Format(maxFencingTime)} (off_within). Raise the value, or delete the line (default {Units.Format(fallback)}).");
+                $"is {Units.Format(delay)}, below the minimum of {Units.Format(minimumDelay)}, so both nodes could fence each other. "
+                + $"One node may detect a partition {Units.Format(detectionSkew)} later than the other, "
+                + $"and fencing may take {Units.Format(maxFencingTime)} (off_within). "
+                + $"Raise the value, or delete the line (default {Units.Format(fallback)}).");
         return new FencingConfiguration(delay, map.ReadBool("for_locks", false));
     }
 
@@ -206,12 +215,14 @@ internal sealed partial class ConfigurationReader
             var (with, without) = one.FencingLevels.Count > 0 ? (one.Name, other.Name) : (other.Name, one.Name);
             file.AddWarning(
                 "nodes",
-                $"has a fence device for {Printable.Escape(with)} but none for {Printable.Escape(without)}. Only {Printable.Escape(with)} can be fenced, even when it is the healthy node. Configure fence: for both nodes.");
+                $"has a fence device for {Printable.Escape(with)} but none for {Printable.Escape(without)}. "
+                + $"Only {Printable.Escape(with)} can be fenced, even when it is the healthy node. Configure fence: for both nodes.");
         }
         if (!IsSelfFencingEffective(nodes, quorum) && nodes.Exists(static node => node.Watchdog is not null))
             file.AddWarning(
                 "nodes",
-                "has a watchdog, but self-fencing does not work in quorum.mode two-node without a witness: an isolated node stays quorate and keeps feeding its watchdog. Add a witness, or configure fence: for both nodes.");
+                "has a watchdog, but self-fencing does not work in quorum.mode two-node without a witness: "
+                + "an isolated node stays quorate and keeps feeding its watchdog. Add a witness, or configure fence: for both nodes.");
     }
 
     /// <summary>
@@ -241,6 +252,8 @@ internal sealed partial class ConfigurationReader
         var names = Printable.Escape(FormatNodeNames(unfenced, nodes), 200);
         map.AddWarning(
             "exclusive",
-            $"is true, but {names} {(unfenced.Length == 1 ? "has" : "have")} no fence device and no effective watchdog. If such a node fails, {resource.Name} stays blocked until you run mbr node confirm-down. Configure fence: or watchdog: for {(unfenced.Length == 1 ? "that node" : "those nodes")}.");
+            $"is true, but {names} {(unfenced.Length == 1 ? "has" : "have")} no fence device and no effective watchdog. "
+            + $"If such a node fails, {resource.Name} stays blocked until you run mbr node confirm-down. Configure fence: or watchdog: "
+            + $"for {(unfenced.Length == 1 ? "that node" : "those nodes")}.");
     }
 }

@@ -49,7 +49,8 @@ internal sealed partial class ConfigurationReader
             map.AddError("id", $"is {id}, which the node on line {_seenNodeIds[id]} already uses. Give each node a unique id.");
         return new NodeConfiguration(
             name, new NodeId(id), ReadLinks(map),
-            (ulong)map.ReadNumber("votes", 0, (long)VotesMax, 1)) { FencingLevels = ReadFencingLevels(map), Watchdog = ReadWatchdog(map) };
+            (ulong)map.ReadNumber("votes", 0, (long)VotesMax, 1))
+        { FencingLevels = ReadFencingLevels(map), Watchdog = ReadWatchdog(map) };
     }
 
     private List<IPEndPoint> ReadLinks(YamlMapBinder map)
@@ -68,7 +69,8 @@ internal sealed partial class ConfigurationReader
             if (address is not null && !_seenLinkAddresses.TryAdd(address, items[i].Line))
                 _errors.Add(
                     items[i], $"{map.PathOf("links")}[{i}]",
-                    $"is {address}, which is already used on line {_seenLinkAddresses[address]}. Each link of each node needs a unique address and port.");
+                    $"is {address}, which is already used on line {_seenLinkAddresses[address]}. "
+                    + $"Each link of each node needs a unique address and port.");
             links.Add(address ?? new IPEndPoint(IPAddress.None, 0));
         }
         return links;
@@ -103,14 +105,16 @@ internal sealed partial class ConfigurationReader
         if (nodes.All(n => n.Votes == 0))
             file.AddError(
                 "nodes",
-                "has no votes in total, so the cluster can never have quorum. Give at least one node votes: 1, or delete the votes lines (default 1).");
+                "has no votes in total, so the cluster can never have quorum. Give at least one node votes: "
+                + "1, or delete the votes lines (default 1).");
         if (self is not null && nodes.All(n => n.Name != self))
         {
             var names = nodes.Select(n => n.Name).ToList();
             var nearest = SpellingSuggester.FindClosest(self, names);
             file.AddError(
                 "nodes",
-                $"does not include this node, {Printable.Quote(self)}; it lists only {string.Join(", ", names)}. Add the node, or start with --node {nearest ?? names[0]}.");
+                $"does not include this node, {Printable.Quote(self)}; it lists only {string.Join(", ", names)}. "
+                + $"Add the node, or start with --node {nearest ?? names[0]}.");
         }
     }
 
@@ -121,7 +125,8 @@ internal sealed partial class ConfigurationReader
         {
             _errors.Add(
                 location, $"nodes[{index}].links",
-                $"has a link count of {node.Links.Count}, but {Printable.Quote(first.Name)} has {first.Links.Count}. Give every node the same number of links.");
+                $"has a link count of {node.Links.Count}, but {Printable.Quote(first.Name)} has {first.Links.Count}. "
+                + $"Give every node the same number of links.");
             return;
         }
         for (var link = 0; link < node.Links.Count; link++)
@@ -132,11 +137,13 @@ internal sealed partial class ConfigurationReader
             if (IPAddress.IsLoopback(address.Address) != IPAddress.IsLoopback(firstNodeAddress.Address))
                 _errors.AddWarning(
                     at, $"nodes[{index}].links[{link}]",
-                    $"is {address}, but {Printable.Quote(first.Name)} uses {firstNodeAddress} on this link, and only one of them is a loopback address. On separate hosts, these nodes cannot reach each other.");
+                    $"is {address}, but {Printable.Quote(first.Name)} uses {firstNodeAddress} on this link, "
+                    + $"and only one of them is a loopback address. On separate hosts, these nodes cannot reach each other.");
             if (address.AddressFamily == firstNodeAddress.AddressFamily) continue;
             _errors.Add(
                 at, $"nodes[{index}].links[{link}]",
-                $"is {address}, but {Printable.Quote(first.Name)} uses {GetAddressFamilyName(firstNodeAddress)} on this link. Use the same IP version for all addresses of a link.");
+                $"is {address}, but {Printable.Quote(first.Name)} uses {GetAddressFamilyName(firstNodeAddress)} on this link. "
+                + $"Use the same IP version for all addresses of a link.");
         }
     }
 

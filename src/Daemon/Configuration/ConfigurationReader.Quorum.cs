@@ -97,7 +97,8 @@ internal sealed partial class ConfigurationReader
 
     private WitnessConfiguration? ReadWitness(YamlMapBinder quorum, List<NodeConfiguration> nodes)
     {
-        const string Remedy = "Example: witness: { address: \"witness.example:5403\", algorithm: ffsplit, ca_file: ca.pem, certificate_file: node.pem, key_file: node.key }.";
+        const string Remedy = "Example: witness: { address: \"witness.example:5403\", algorithm: ffsplit, ca_file: "
+            + "ca.pem, certificate_file: node.pem, key_file: node.key }.";
         var map = quorum.ReadMap(
             "witness", Remedy, "address", "algorithm", "votes", "ca_file", "certificate_file", "key_file", "timeout", "heuristics",
             "heuristics_timeout", "tie_breaker");
@@ -173,7 +174,8 @@ internal sealed partial class ConfigurationReader
         if (map.Find(key) is YamlList { Items.Count: > ConfigurationLimits.HealthCommandsMax and var count })
             map.AddError(
                 key,
-                $"has {count} commands, above the maximum of {ConfigurationLimits.HealthCommandsMax}. Combine several checks into one script.");
+                $"has {count} commands, above the maximum of {ConfigurationLimits.HealthCommandsMax}. "
+                + $"Combine several checks into one script.");
         return commands;
     }
 }

@@ -46,7 +46,8 @@ internal sealed partial class ConfigurationReader
     {
         map.Require(
             "type",
-            "Set type to systemd (a unit), script (an init script), process (a program), ip (a virtual IP), hook (commands run on start and stop) or consumer (an application connected to the daemon).");
+            "Set type to systemd (a unit), script (an init script), process (a program), ip (a virtual IP), "
+            + "hook (commands run on start and stop) or consumer (an application connected to the daemon).");
         var type = map.ReadChoice("type", "", [.. KeysByResourceType.Select(each => (each.Type, each.Type))]);
         if (type.Length == 0) return ("", "{}");
         var typeKeys = KeysByResourceType.First(each => each.Type == type).Words;
@@ -152,7 +153,8 @@ internal sealed partial class ConfigurationReader
         if (map.Find("started") is null && map.Find("stopped") is null)
             map.Require(
                 "started",
-                "Set the command to run when the resource starts, such as started: [/usr/local/bin/notify, master], or set stopped: for when it stops.");
+                "Set the command to run when the resource starts, such as started: [/usr/local/bin/notify, master], or set stopped: "
+                + "for when it stops.");
         if (ReadCommand(map, "started", "[/usr/local/bin/notify, master]") is { } started) settings["started"] = started;
         if (ReadCommand(map, "stopped", "[/usr/local/bin/notify, backup]") is { } stopped) settings["stopped"] = stopped;
         if (ReadEnvironment(map) is { Count: > 0 } environment) settings["environment"] = environment;
@@ -178,7 +180,8 @@ internal sealed partial class ConfigurationReader
         else if (map.Find("start_timeout") is not null && map.Find("check_command") is null)
             map.AddError(
                 "start_timeout",
-                "requires check_command; without one, a process counts as started as soon as it runs. Add check_command, or delete this line.");
+                "requires check_command; without one, a process counts as started as soon as it runs. "
+                + "Add check_command, or delete this line.");
         return settings;
     }
 

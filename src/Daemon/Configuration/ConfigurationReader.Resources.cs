@@ -34,7 +34,8 @@ internal sealed partial class ConfigurationReader
         if (items.Count > ConfigurationLimits.ResourcesMax)
             file.AddError(
                 "resources",
-                $"has {items.Count} entries, above the maximum of {ConfigurationLimits.ResourcesMax}. Combine related services into one resource.");
+                $"has {items.Count} entries, above the maximum of {ConfigurationLimits.ResourcesMax}. "
+                + $"Combine related services into one resource.");
 
         List<(string Name, YamlMapBinder Map)> named = [];   // read all names first, because a resource may refer to a later one
         for (var i = 0; i < Math.Min(items.Count, ConfigurationLimits.ResourcesMax); i++)
@@ -105,7 +106,9 @@ internal sealed partial class ConfigurationReader
             && map.Find("exclusive") is null or YamlScalar { Text: "false" })
             _errors.Add(
                 map.LocationOf("exclusive"), map.Path,
-                "is not exclusive, so in quorum.mode two-node both nodes would run it during a network partition (split brain). Set mode: majority and add either a witness with algorithm ffsplit or a third node, or accept the risk with split: serve-both.");
+                "is not exclusive, so in quorum.mode two-node both nodes would run it during a network partition (split brain). "
+                + "Set mode: majority and add either a witness with algorithm ffsplit or a third node, or accept the risk with split: "
+                + "serve-both.");
     }
 
     private static (Failback When, TimeSpan After) ReadFailback(YamlMapBinder map)
@@ -151,7 +154,8 @@ internal sealed partial class ConfigurationReader
             if (FindNode(nodes, text) is not { } node)
                 _errors.Add(
                     at, path,
-                    () => $"is {Printable.Quote(text)}, which is not a configured node. {SuggestNearest(text, nodes.Select(each => each.Name), "Use a name from the nodes section.")}");
+                    () => $"is {Printable.Quote(text)}, which is not a configured node. "
+                        + $"{SuggestNearest(text, nodes.Select(each => each.Name), "Use a name from the nodes section.")}");
             else if (chosen.Contains(node.Id))
                 _errors.Add(at, path, () => $"is {text}, which is already in the list. Delete the duplicate.");
             else chosen.Add(node.Id);
@@ -187,7 +191,8 @@ internal sealed partial class ConfigurationReader
             if (!_seenResourceNames.ContainsKey(name))
                 _errors.Add(
                     at, path,
-                    () => $"is {Printable.Quote(name)}, which is not a configured resource. {SuggestNearest(name, _seenResourceNames.Keys.Where(each => each != self), Remedy)}");
+                    () => $"is {Printable.Quote(name)}, which is not a configured resource. "
+                        + $"{SuggestNearest(name, _seenResourceNames.Keys.Where(each => each != self), Remedy)}");
             else if (name == self)
                 _errors.Add(at, path, () => $"is {name}, which is this resource itself. Refer to another resource, or delete the entry.");
             else if (!others.Add(name)) _errors.Add(at, path, () => $"is {name}, which is already in the list. Delete the duplicate.");

@@ -40,7 +40,8 @@ internal sealed partial class ConfigurationReader
         else if (uri.UserInfo.Length > 0)
             map.AddError(
                 "otlp",
-                "contains a user name or password, which must not be stored in this file. Use a local collector that adds the credentials.");
+                "contains a user name or password, which must not be stored in this file. "
+                + "Use a local collector that adds the credentials.");
         else return uri;
         return null;
     }

@@ -154,11 +154,13 @@ internal sealed partial class ConfigurationReader
         if (consensus < token * 1.2)
             map.AddError(
                 "consensus",
-                $"is {Units.Format(consensus)}, below 1.2 x token ({Units.Format(token * 1.2)}). Raise it, or delete the line (default 1.2 x token).");
+                $"is {Units.Format(consensus)}, below 1.2 x token ({Units.Format(token * 1.2)}). "
+                + $"Raise it, or delete the line (default 1.2 x token).");
         if (linkDown > token * 0.75)
             map.AddError(
                 "link_down",
-                $"is {Units.Format(linkDown)}, above 0.75 x token ({Units.Format(token * 0.75)}). Lower it, or delete the line (default 0.6 x token).");
+                $"is {Units.Format(linkDown)}, above 0.75 x token ({Units.Format(token * 0.75)}). "
+                + $"Lower it, or delete the line (default 0.6 x token).");
         return new TimingConfiguration(TimingConfiguration.CustomProfileName, token, consensus, linkDown);
     }
 
@@ -203,13 +205,16 @@ internal sealed partial class ConfigurationReader
         if (ring.QueueBytesMax < ring.MessageBytesMax)
             map.AddError(
                 "queue",
-                $"is {Units.Format(ring.QueueBytesMax)}, below message_max ({Units.Format(ring.MessageBytesMax)}). Raise it, or lower message_max.");
+                $"is {Units.Format(ring.QueueBytesMax)}, below message_max ({Units.Format(ring.MessageBytesMax)}). "
+                + $"Raise it, or lower message_max.");
         if ((ring.WindowFrames & (ring.WindowFrames - 1)) != 0)
             map.AddError("window_frames", $"is {ring.WindowFrames}, but must be a power of two. Example: 16384.");
         else if (ring.VisitBytes / FrameBytesMin > ring.WindowFrames / 2)
             map.AddError(
                 "window_frames",
-                $"is {ring.WindowFrames}, which is too small: one token visit of {Units.Format(ring.VisitBytes)} could fill more than half of the window. Use at least {BitOperations.RoundUpToPowerOf2((uint)(ring.VisitBytes / FrameBytesMin * 2))}, or lower visit.");
+                $"is {ring.WindowFrames}, which is too small: one token visit of {Units.Format(ring.VisitBytes)} could fill more than half "
+                + $"of the window. Use at least {BitOperations.RoundUpToPowerOf2((uint)(ring.VisitBytes / FrameBytesMin * 2))}, "
+                + $"or lower visit.");
         return ring;
     }
 
@@ -226,7 +231,8 @@ internal sealed partial class ConfigurationReader
         else if (at is not null && !IPAddress.IsLoopback(at.Address))
             map.AddWarning(
                 "page",
-                $"is {at}, which is not a loopback address: anyone who can reach it can read metrics and health. Use 127.0.0.1:{at.Port}, or restrict access to a management network.");
+                $"is {at}, which is not a loopback address: anyone who can reach it can read metrics and health. "
+                + $"Use 127.0.0.1:{at.Port}, or restrict access to a management network.");
         var shows = map.ReadChoice(
             "page_shows", PageDetailLevel.Nothing, ("nothing", PageDetailLevel.Nothing), ("names", PageDetailLevel.Names),
             ("reasons", PageDetailLevel.Reasons));

@@ -74,8 +74,10 @@ internal static class FenceConfigurationReview
 
     /// <summary>Returns the remedy text that recommends a value for <c>off_within</c>.</summary>
     public static string FormatTimeoutRemedy(PowerOffTime time) => time.MinimumOffTimeout > ConfigurationLimits.PowerOffTimeoutMax
-        ? $"Set off_within: {FormatSeconds(ConfigurationLimits.PowerOffTimeoutMax)}, the maximum, and lower power_timeout to what the device really needs."
-        : $"Set off_within: {FormatSeconds(new[] { time.RecommendedOffTimeout, ConfigurationLimits.PowerOffTimeoutMax }.Min())} for this device.";
+        ? $"Set off_within: {FormatSeconds(ConfigurationLimits.PowerOffTimeoutMax)}, the maximum, and lower power_timeout to what the "
+          + $"device really needs."
+        : $"Set off_within: {FormatSeconds(new[] { time.RecommendedOffTimeout, ConfigurationLimits.PowerOffTimeoutMax }.Min())} for "
+          + $"this device.";
 
     private static FenceFinding? CheckTimeout(
         NodeConfiguration node,
@@ -91,7 +93,8 @@ internal static class FenceConfigurationReview
             : "successful fencing could be recorded as failed";
         if (PowerOffTime.Estimate(device, metadata)?.ForOutlets(outlets) is { } time)
         {
-            var text = $"may take {FormatSeconds(time.SwitchDuration)} to cut the power, according to power_timeout and power_wait of {agent}. "
+            var text = $"may take {FormatSeconds(time.SwitchDuration)} to cut the power, according to power_timeout and power_wait of "
+                + $"{agent}. "
                 + $"Its limit of {Units.Format(device.OffWithin)} is too short for that and the status queries: {consequence}";
             return device.OffWithin < time.MinimumOffTimeout
                 ? new FenceFinding(FenceRisk.Timeout, node, device, text, FormatTimeoutRemedy(time))
@@ -105,7 +108,8 @@ internal static class FenceConfigurationReview
             FenceRisk.Timeout, node, device,
             $"has no known power-off time, because no power_timeout of {agent} was found. "
             + $"If it needs longer than the default limit of {Units.Format(device.OffWithin)}, {consequence}",
-            $"{FormatTimeoutRemedy(PowerOffTime.Typical.ForOutlets(outlets))} That allows {FormatSeconds(PowerOffTime.Typical.SwitchDuration)} to cut the power; "
+            $"{FormatTimeoutRemedy(PowerOffTime.Typical.ForOutlets(outlets))} That allows "
+            + $"{FormatSeconds(PowerOffTime.Typical.SwitchDuration)} to cut the power; "
             + "if you have measured the device, set twice its time instead.");
     }
 
@@ -139,7 +143,8 @@ internal static class FenceConfigurationReview
     private static FenceFinding CreateSharedDeviceFinding(
         NodeConfiguration node, FenceDevice device, IReadOnlyList<NodeConfiguration> others) => new(
         FenceRisk.Shared, node, device,
-        $"is also configured for {NameListFormatter.Join([.. others.Select(static other => other.Name)])}, so fencing one node could power off another"
+        $"is also configured for {NameListFormatter.Join([.. others.Select(static other => other.Name)])}, "
+        + $"so fencing one node could power off another"
         + (device.HasAmbiguousTarget ? ". The device is not used until this is corrected" : ""),
         "Check the address and the plug: each node needs its own.");
 

@@ -47,7 +47,8 @@ internal static class FenceSettingsFormatter
         var secret = device.SecretFile is { } file ? $" secret_file {Printable.Quote(file)}" : "";
         secret += string.Concat(
             device.SecretFiles.Select(static each => $" secret_files.{Printable.Escape(each.Key)} {Printable.Quote(each.Value)}"));
-        return $"{Printable.Escape(device.Agent)}{parameters}{secret} off_within {Units.Format(device.OffWithin)} after {(device.StaysOff ? "off" : "on")}";
+        return $"{Printable.Escape(device.Agent)}{parameters}{secret} off_within {Units.Format(device.OffWithin)} after "
+            + $"{(device.StaysOff ? "off" : "on")}";
     }
 
     private static string HideIfSecret(string name, string value) => FenceAgents.IsSecretParameter(name) ? HiddenSecretText : value;

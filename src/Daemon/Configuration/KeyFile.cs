@@ -55,7 +55,8 @@ internal static class KeyFile
         {
             errors.Add(new ConfigurationError(
                 path, 0, 0, "",
-                $"the key file cannot be read: {failed.Message} Access to it is restricted on purpose; run the command as root or as the daemon's user."));
+                $"the key file cannot be read: {failed.Message} Access to it is restricted on purpose; "
+                + $"run the command as root or as the daemon's user."));
             return [];
         }
         var keys = Parse(path, bytes, errors);
@@ -89,7 +90,8 @@ internal static class KeyFile
         if (keys.Count > ClusterKey.KeysMax)
             errors.Add(new ConfigurationError(
                 path, 0, 0, "",
-                $"the key file has {keys.Count} keys, above the maximum of {ClusterKey.KeysMax}. Delete the oldest keys that are marked accepted."));
+                $"the key file has {keys.Count} keys, above the maximum of {ClusterKey.KeysMax}. "
+                + $"Delete the oldest keys that are marked accepted."));
         var active = keys.Count(k => k.Active);
         if (active != 1)
             errors.Add(new ConfigurationError(
@@ -140,7 +142,8 @@ internal static class KeyFile
         LineError.FieldCount => $"the line has {Plural.Format(number, "field")}, {LineSyntaxText}. Use exactly three fields.",
         LineError.Id => $"the first field is not a key id from 1 to {KeyIdMax}. Start the line with the key id.",
         LineError.State => $"the second field of key {number} is invalid. Use active or accepted.",
-        LineError.Secret => $"the secret of key {number} is not {SecretBytes} bytes in base64 (44 characters). Generate a secret with: head -c {SecretBytes} /dev/urandom | base64",
+        LineError.Secret => $"the secret of key {number} is not {SecretBytes} bytes in base64 (44 characters). Generate a secret with: "
+            + $"head -c {SecretBytes} /dev/urandom | base64",
         LineError.Weak => $"the secret of key {number} is not random. Generate a secret with: head -c {SecretBytes} /dev/urandom | base64",
         LineError.DuplicateId => $"key id {number} is used twice. Give each key a unique id.",
         LineError.DuplicateSecret =>

@@ -66,7 +66,8 @@ internal sealed class ResourceConstraintValidator
         _errors.Add(at, path, () =>
         {
             var cycle = string.Join(" -> ", stack.Skip(start).Append(next).Select(i => _resources[i].Spec.Name));
-            return $"is {name}, which creates a dependency cycle: {Printable.Escape(cycle, 200)}. None of these resources could ever start. Delete one of the references.";
+            return $"is {name}, which creates a dependency cycle: {Printable.Escape(cycle, 200)}. "
+                + $"None of these resources could ever start. Delete one of the references.";
         });
     }
 
@@ -98,7 +99,9 @@ internal sealed class ResourceConstraintValidator
             else
                 map.AddError(
                     "only",
-                    $"lists {ConfigurationReader.FormatNodeNames(spec.Only, _nodes)}, but the colocated resources ({ListRestrictingResources(groups, i)}) may run only on {ConfigurationReader.FormatNodeNames(before, _nodes)}. Add a common node, or delete the with constraint.");
+                    $"lists {ConfigurationReader.FormatNodeNames(spec.Only, _nodes)}, "
+                    + $"but the colocated resources ({ListRestrictingResources(groups, i)}) may run only on "
+                    + $"{ConfigurationReader.FormatNodeNames(before, _nodes)}. Add a common node, or delete the with constraint.");
         }
         return common;
     }
@@ -127,7 +130,8 @@ internal sealed class ResourceConstraintValidator
                     && node == other)
                     Add(
                         map, name,
-                        $"but their only constraints restrict both resources to {ConfigurationReader.FormatNodeNames([node], _nodes)}. Allow one of them to run on another node.");
+                        $"but their only constraints restrict both resources to {ConfigurationReader.FormatNodeNames([node], _nodes)}. "
+                        + $"Allow one of them to run on another node.");
             }
         }
 

@@ -27,9 +27,11 @@ internal static class SecretFilePermissions
         if (owner != 0 && owner != UnixPeer.OwnUserId)
             return string.Create(
                 CultureInfo.InvariantCulture,
-                $"{description} is owned by user {owner}, but must be owned by root or by the daemon's user {UnixPeer.OwnUserId}. Run: chown {UnixPeer.OwnUserId} {path}");
+                $"{description} is owned by user {owner}, but must be owned by root or by the daemon's user {UnixPeer.OwnUserId}. "
+                + $"Run: chown {UnixPeer.OwnUserId} {path}");
         if ((mode & GroupAndOtherAccess) != 0)
-            return $"{description} has mode {Convert.ToString((int)mode, 8).PadLeft(4, '0')}, which gives other users access to it. Run: chmod 0600 {path}";
+            return $"{description} has mode {Convert.ToString((int)mode, 8).PadLeft(4, '0')}, which gives other users access to it. "
+                + $"Run: chmod 0600 {path}";
         return null;
     }
 

@@ -105,7 +105,8 @@ internal sealed class YamlMapBinder
         var nearest = SpellingSuggester.FindClosest(text, choices.Select(c => c.Word));
         AddError(
             key,
-            $"is {Printable.Quote(text)}, but must be {all}. {(nearest is null ? "Use one of these values." : $"Did you mean {nearest}?")}");
+            $"is {Printable.Quote(text)}, but must be {all}. "
+            + $"{(nearest is null ? "Use one of these values." : $"Did you mean {nearest}?")}");
         return fallback;
     }
 

@@ -49,7 +49,8 @@ internal sealed partial class YamlReader
         {
             errors.Add(new ConfigurationError(
                 errors.File, 0, 0, "",
-                $"the file has {bytes.Length} bytes, above the limit of {FileBytesMax}. Check that the path points to a configuration file."));
+                $"the file has {bytes.Length} bytes, above the limit of {FileBytesMax}. "
+                + $"Check that the path points to a configuration file."));
             return null;
         }
         if (!TryDecode(bytes, errors, out var text)) return null;
@@ -68,7 +69,8 @@ internal sealed partial class YamlReader
         {
             var cause = syntaxError.InnerException is YamlException inner ? inner : syntaxError;
             errors.Add(new ConfigurationError(errors.File, (int)cause.Start.Line, (int)cause.Start.Column, "",
-                $"invalid YAML: {Printable.Escape(LocationPrefixPattern().Replace(cause.Message, ""), 200)}. Check quotes, brackets and indentation here and on the line above."));
+                $"invalid YAML: {Printable.Escape(LocationPrefixPattern().Replace(cause.Message, ""), 200)}. "
+                + $"Check quotes, brackets and indentation here and on the line above."));
             return null;
         }
         // YamlDotNet throws these for some unclosed brackets and tags.

@@ -84,13 +84,15 @@ internal sealed class FencingApi(
             throw RichError
                 .Of(
                     StatusCode.FailedPrecondition, "OWN_MACHINE",
-                    $"this daemon cannot fence its own node {machine.Name}, because it could not report the result. Send the request to another node.")
+                    $"this daemon cannot fence its own node {machine.Name}, because it could not report the result. "
+                    + $"Send the request to another node.")
                 .ToException();
         if (quorumStates.Current?.State is { IsQuorate: true, ProtocolVersion: < ProtocolFeatures.Fencing })
             throw RichError
                 .Of(
                     StatusCode.FailedPrecondition, "OLDER_RULES",
-                    "the cluster still uses a protocol version that does not support fencing. Run `mbr status` to see which nodes to upgrade.")
+                    "the cluster still uses a protocol version that does not support fencing. "
+                    + "Run `mbr status` to see which nodes to upgrade.")
                 .ToException();
         if (operations.Current.State is { IsPrimary: true } state
             && !state.Machines.Any(known => known.Node == machine.Id && known.Means.Count > 0))

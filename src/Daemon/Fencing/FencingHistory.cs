@@ -99,7 +99,7 @@ internal sealed class FencingHistory(
 
         return time.GetUtcNow() - pending.At < ReplicatedStateRetention
             ? "cancelled: the node rejoined first, or fencing was no longer required"
-            : "this node did not receive the result"; 
+            : "this node did not receive the result";
     }
 
     /// <summary>Describes why a node had to be fenced, based on the state at the time of the decision.</summary>

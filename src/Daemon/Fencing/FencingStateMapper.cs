@@ -108,7 +108,8 @@ internal sealed class FencingStateMapper(
                 ? $"stays off until you power it on: mbr fence on {name}"
                 : "an operator confirmed that it is down",
         Proto.MachineState.Missing when machine.NeedsOperator =>
-            $"recovery is blocked until this node is confirmed down. Check the host, and only if it is powered off run: mbr node confirm-down {name}",
+            $"recovery is blocked until this node is confirmed down. Check the host, and only if it is powered off run: "
+            + $"mbr node confirm-down {name}",
         Proto.MachineState.Missing when machine.IsAwaited => "recovery is waiting for the cluster to fence this node",
         Proto.MachineState.Missing => "power state unknown; nothing is waiting for this node to be fenced",
         _ => "",

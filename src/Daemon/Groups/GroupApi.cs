@@ -98,7 +98,8 @@ internal sealed class GroupApi(GroupClientDependencies services, CancellationTok
         var disconnectReason = session.DisconnectReason;   // A later disconnect is irrelevant: the session has left its groups.
         if (disconnectReason is not null)
         {
-            var nextStep = $"The client must open a new session and rejoin. For {RetainedGroups.RetentionPeriod.TotalSeconds} s it can read the missed events by watching its groups from the resume position that it was sent";
+            var nextStep = $"The client must open a new session and rejoin. For {RetainedGroups.RetentionPeriod.TotalSeconds} s it can "
+                + $"read the missed events by watching its groups from the resume position that it was sent";
             services.SlowClients.RecordDisconnect(
                 open, ApiCaller.From(context).Identity,
                 $"its session {Printable.Quote(session.ClientName)} ({SlowClientLog.FormatGroupList(groups)})", disconnectReason, nextStep);
@@ -175,7 +176,8 @@ internal sealed class GroupApi(GroupClientDependencies services, CancellationTok
         }
         services.SlowClients.RecordDisconnect(
             open, ApiCaller.From(context).Identity, $"its watch of group {Printable.Escape(request.Group)}", disconnectReason,
-            $"For {RetainedGroups.RetentionPeriod.TotalSeconds} s the client can restart the watch from the resume position that it was sent");
+            $"For {RetainedGroups.RetentionPeriod.TotalSeconds} s the client can restart the watch from the resume position that it "
+            + $"was sent");
         await Task.WhenAny(writing, Task.Delay(DisconnectGracePeriod, services.Time, callCancellation.Token));
         var isWriteAborted = !writing.IsCompleted;
         await callCancellation.CancelAsync();

@@ -12,11 +12,13 @@ internal static class GroupResumeMessages
 {
     /// <summary>Instructions for a disconnected session's client on how to recover the events that it missed.</summary>
     public const string SessionRecoveryText =
-        "Open a new session and rejoin. To read a group's missed events, call WatchGroup with payloads after that position, and read up to the position of your new join.";
+        "Open a new session and rejoin. To read a group's missed events, call WatchGroup with payloads after that position, "
+        + "and read up to the position of your new join.";
 
     /// <summary>Recovery instructions for a client that did not receive the Cut event and therefore has no resume position.</summary>
     public const string SessionRecoveryTextWithoutPosition =
-        "Open a new session and rejoin. To read a group's missed events, call WatchGroup with payloads after the position of the last event received, and read up to the position of your new join.";
+        "Open a new session and rejoin. To read a group's missed events, call WatchGroup with payloads after the position of the last "
+        + "event received, and read up to the position of your new join.";
 
     /// <summary>
     /// Returns the position at which a disconnected client can resume, and a sentence that describes which events it missed.
@@ -52,11 +54,14 @@ internal static class GroupResumeMessages
         var nextStep = oldest > 0
             ? string.Create(
                 CultureInfo.InvariantCulture,
-                $"The oldest resumable position is {oldest}. Restart the watch with after_position {oldest}, or with 0 for new events only.")
+                $"The oldest resumable position is {oldest}. Restart the watch with after_position {oldest}, "
+                + $"or with 0 for new events only.")
             : "No earlier position can be resumed. Restart the watch with after_position 0 for new events only.";
         if (!isSameIncarnation)
             return PositionGoneError(
-                $"position {after} of group {group} belongs to daemon incarnation {Printable.Quote(request.Boot)}, but the current incarnation is {incarnationId}. Positions reset when the daemon restarts, and the events in between are unknown. {nextStep}");
+                $"position {after} of group {group} belongs to daemon incarnation {Printable.Quote(request.Boot)}, "
+                + $"but the current incarnation is {incarnationId}. Positions reset when the daemon restarts, "
+                + $"and the events in between are unknown. {nextStep}");
         if (after > (ulong)lastPosition)
         {
             return ApiErrors.OutOfRange(
@@ -68,7 +73,8 @@ internal static class GroupResumeMessages
         return recordedAfter is { } from && after >= (ulong)from
             ? PositionGoneError($"events of group {group} after position {after} are no longer available. {nextStep}")
             : PositionGoneError(
-                $"group {group} was not recorded continuously since position {after}, because for some time no client of this daemon was a member or watching it. {nextStep}");
+                $"group {group} was not recorded continuously since position {after}, because for some time no client of this daemon was a "
+                + $"member or watching it. {nextStep}");
 
         RpcException PositionGoneError(string message) =>
             ApiErrors.OutOfRange("POSITION_GONE", message, ("oldest_position", Format(oldest)));

@@ -86,7 +86,8 @@ internal sealed partial class GroupSession
         if (first.Message is not { RequestCase: Proto.GroupRequest.RequestOneofCase.Open } request)
             throw ApiErrors.InvalidArgument(
                 "NOT_OPENED",
-                $"the first request of a session must be OpenSession, but it was {first.Message?.RequestCase ?? Proto.GroupRequest.RequestOneofCase.Send}. Send OpenSession first.");
+                $"the first request of a session must be OpenSession, "
+                + $"but it was {first.Message?.RequestCase ?? Proto.GroupRequest.RequestOneofCase.Send}. Send OpenSession first.");
         if (Encoding.UTF8.GetByteCount(request.Open.Name) > ClientNameBytesMax)
             throw ApiErrors.InvalidArgument(
                 "PROGRAM_NAME", $"the client name is longer than {ClientNameBytesMax} bytes. Use a shorter name.");

@@ -27,14 +27,17 @@ internal static class DecisionReplayProgram
         if (difference is null)
         {
             output.WriteLine(
-                $"Replayed {Plural.Format(decisionCount, "decision")} of node {file.Header.Node} (version {file.Header.Version}) from {FormatTime(file.Steps[0].At)} to {FormatTime(file.Steps[^1].At)}. This version ({DaemonVersion.Text}) makes the same decisions.");
+                $"Replayed {Plural.Format(decisionCount, "decision")} of node {file.Header.Node} (version {file.Header.Version}) from "
+                + $"{FormatTime(file.Steps[0].At)} to {FormatTime(file.Steps[^1].At)}. "
+                + $"This version ({DaemonVersion.Text}) makes the same decisions.");
             return ExitCode.Ok;
         }
 
         output.WriteLine($"{FormatTime(difference.At)}, line {difference.Step + 2}, after {difference.After}:");
         output.WriteLine($"  recorded decision for {difference.Name}: {difference.Was}");
         output.WriteLine(
-            $"  this version ({DaemonVersion.Text}) decides: {difference.Is}{(difference.Reason.Length > 0 ? $": {difference.Reason}" : "")}");
+            $"  this version ({DaemonVersion.Text}) decides: "
+            + $"{difference.Is}{(difference.Reason.Length > 0 ? $": {difference.Reason}" : "")}");
         return ExitCode.ReplayMismatch;
     }
 

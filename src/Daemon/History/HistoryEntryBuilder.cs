@@ -117,12 +117,13 @@ internal sealed class HistoryEntryBuilder
                 operation => _recordedFencingOperations.Add((machine.Node, operation.Era, operation.Step)) && _hasFencingBaseline))
                 yield return new HistoryEntry(
                     at, "machine",
-                    $"{NameOf(machine.Node)} was fenced{(state.ConfirmedDown.Contains(machine.Node) ? "" : ", but the power-off is not confirmed")}",
+                    $"{NameOf(machine.Node)} was "
+                    + $"fenced{(state.ConfirmedDown.Contains(machine.Node) ? "" : ", but the power-off is not confirmed")}",
                     [NameOf(machine.Node)])
-                    {
-                        Reason = WithNames(machine.Outcome),
-                        Id = string.Create(CultureInfo.InvariantCulture, $"{operation.Era}.{operation.Step} off"),
-                    };
+                {
+                    Reason = WithNames(machine.Outcome),
+                    Id = string.Create(CultureInfo.InvariantCulture, $"{operation.Era}.{operation.Step} off"),
+                };
         }
 
         _hasFencingBaseline = true;
@@ -152,7 +153,8 @@ internal sealed class HistoryEntryBuilder
         var lockNames = others == 0 ? names : freed.Names.Count == 0 ? $"{others} locks" : $"{names} and {others} more";
         return new HistoryEntry(
             at, "lock", $"locks held by clients on {node} were released: {lockNames}",
-            [node, .. freed.Names]) { Reason = $"{node} is lost, and its clients no longer use these locks", Id = id };
+            [node, .. freed.Names])
+        { Reason = $"{node} is lost, and its clients no longer use these locks", Id = id };
     }
 
     private IEnumerable<HistoryEntry> CreateEntries(View view, DateTimeOffset at)
@@ -166,15 +168,18 @@ internal sealed class HistoryEntryBuilder
         foreach (var left in lost.GroupBy(_nodesThatLeftCleanly.Contains))
             yield return new HistoryEntry(
                 at, "view",
-                $"{NameListFormatter.Join([.. left.Select(NameOf)])} {(left.Key ? "left the cluster" : left.Count() == 1 ? "is lost" : "are lost")}",
-                [.. left.Select(NameOf)]) { Id = $"{id} {(left.Key ? "left" : "lost")}", Members = names };
+                $"{NameListFormatter.Join([.. left.Select(NameOf)])} "
+                + $"{(left.Key ? "left the cluster" : left.Count() == 1 ? "is lost" : "are lost")}",
+                [.. left.Select(NameOf)])
+            { Id = $"{id} {(left.Key ? "left" : "lost")}", Members = names };
         if (joined.Count > 0)
             yield return new HistoryEntry(
                 at, "view",
                 isFirst
                     ? $"{NameOf(_self)} joined the cluster with {NameListFormatter.Join([.. joined.Select(NameOf)])}"
                     : $"{NameListFormatter.Join([.. joined.Select(NameOf)])} {(joined.Count == 1 ? "has" : "have")} joined the cluster",
-                [.. joined.Select(NameOf)]) { Id = $"{id} come", Members = names };
+                [.. joined.Select(NameOf)])
+            { Id = $"{id} come", Members = names };
         _nodesThatLeftCleanly.ExceptWith(joined);
     }
 

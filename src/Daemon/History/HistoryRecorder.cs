@@ -106,7 +106,8 @@ internal sealed class HistoryRecorder(NodeId self, CurrentConfiguration current,
     {
         var gap = last is null
             ? ""
-            : $"this node has recorded no events since {last.At:yyyy-MM-dd HH:mm:ss} UTC{(last.Kind == DaemonStopEventKind ? "" : "; the previous daemon did not shut down cleanly")}";
+            : $"this node has recorded no events since {last.At:yyyy-MM-dd HH:mm:ss} "
+              + $"UTC{(last.Kind == DaemonStopEventKind ? "" : "; the previous daemon did not shut down cleanly")}";
         return new HistoryEntry(_startedAt, "start", $"the daemon on {LocalNodeName} started", [LocalNodeName]) { Reason = gap };
     }
 }

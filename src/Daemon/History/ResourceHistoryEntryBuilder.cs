@@ -53,7 +53,8 @@ internal sealed class ResourceHistoryEntryBuilder(
             _recordedResources.Remove(removedName);
             yield return new HistoryEntry(
                 at, "resource", $"{removedName} was stopped and removed: it is no longer in the configuration",
-                [removedName]) { Id = string.Create(CultureInfo.InvariantCulture, $"{removedName} removed {state.Section:x16}") };
+                [removedName])
+            { Id = string.Create(CultureInfo.InvariantCulture, $"{removedName} removed {state.Section:x16}") };
         }
     }
 

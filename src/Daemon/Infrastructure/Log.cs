@@ -18,23 +18,28 @@ internal static partial class Log
     public static partial void FormingNewRing(ILogger logger, string self, string what);
 
     [LoggerMessage(EventId = 1003, Level = LogLevel.Warning, Message =
-        "node {Self}: {What}; forming a new ring. If this repeats, check the links (mbr link list) and the load on the nodes, then raise timing.token")]
+        "node {Self}: {What}; forming a new ring. If this repeats, check the links (mbr link list) and the load on the nodes, "
+        + "then raise timing.token")]
     public static partial void TokenLost(ILogger logger, string self, string what);
 
     [LoggerMessage(EventId = 1004, Level = LogLevel.Warning, Message =
-        "node {Self}: {What}; the packet was dropped. If this repeats, compare the versions of both daemons (mbr node list) and report a bug")]
+        "node {Self}: {What}; the packet was dropped. "
+        + "If this repeats, compare the versions of both daemons (mbr node list) and report a bug")]
     public static partial void MalformedPacketDropped(ILogger logger, string self, string what);
 
     [LoggerMessage(EventId = 1005, Level = LogLevel.Warning, Message =
-        "node {Self}: {What}; that node is flapping (it repeatedly dropped out within seconds of joining). Check its links, its load and its log")]
+        "node {Self}: {What}; that node is flapping (it repeatedly dropped out within seconds of joining). "
+        + "Check its links, its load and its log")]
     public static partial void FlappingNodeExcluded(ILogger logger, string self, string what);
 
     [LoggerMessage(EventId = 1006, Level = LogLevel.Warning, Message =
-        "node {Self}: {What}. Find out what stalled the process (high load, swapping, a paused virtual machine), then raise timing.token above the longest stall")]
+        "node {Self}: {What}. Find out what stalled the process (high load, swapping, a paused virtual machine), "
+        + "then raise timing.token above the longest stall")]
     public static partial void ProcessStalled(ILogger logger, string self, string what);
 
     [LoggerMessage(EventId = 1007, Level = LogLevel.Warning, Message =
-        "node {Self}: {What}; the other nodes continue without it. Check that large UDP packets reach it (mbr link list shows the path MTU)")]
+        "node {Self}: {What}; the other nodes continue without it. "
+        + "Check that large UDP packets reach it (mbr link list shows the path MTU)")]
     public static partial void FailedToReceive(ILogger logger, string self, string what);
 
     [LoggerMessage(EventId = 1010, Level = LogLevel.Information, Message = "node {Self}: {What}")]
@@ -51,30 +56,36 @@ internal static partial class Log
     public static partial void LinkDown(ILogger logger, string self, string what);
 
     [LoggerMessage(EventId = 1014, Level = LogLevel.Error, Message =
-        "node {Self}: {What}; that node cannot join. Use identical configuration files (mbr config show --effective prints the digest) and compatible versions, then restart the node that you corrected")]
+        "node {Self}: {What}; that node cannot join. Use identical configuration files (mbr config show --effective prints the digest) and "
+        + "compatible versions, then restart the node that you corrected")]
     public static partial void IncompatiblePeer(ILogger logger, string self, string what);
 
     [LoggerMessage(EventId = 1015, Level = LogLevel.Error, Message =
-        "node {Self}: {What}, although another incarnation had replaced it: two hosts are alternately acting as the same node. Stop one of them; a cloned host needs its own node name, id and addresses")]
+        "node {Self}: {What}, although another incarnation had replaced it: two hosts are alternately acting as the same node. "
+        + "Stop one of them; a cloned host needs its own node name, id and addresses")]
     public static partial void DuplicateNode(ILogger logger, string self, string what);
 
     [LoggerMessage(EventId = 1020, Level = LogLevel.Error, Message =
-        "node {Self}: link {Link} cannot bind to {Address}: {Why} (errno {Errno}); retrying every second, other links are not affected. Assign that address to this host, or correct nodes in the configuration")]
+        "node {Self}: link {Link} cannot bind to {Address}: {Why} (errno {Errno}); retrying every second, other links are not affected. "
+        + "Assign that address to this host, or correct nodes in the configuration")]
     public static partial void LinkNotBound(ILogger logger, string self, string link, string address, string why, int errno);
 
     [LoggerMessage(EventId = 1021, Level = LogLevel.Information, Message = "node {Self}: link {Link} is now bound to {Address}")]
     public static partial void LinkBound(ILogger logger, string self, string link, string address);
 
     [LoggerMessage(EventId = 1022, Level = LogLevel.Warning, Message =
-        "node {Self}: link {Link} got a socket buffer of {GotBytes} bytes instead of {AskedBytes}; bursts may be dropped and retransmitted. Raise the limit: sysctl -w net.core.rmem_max={AskedBytes} net.core.wmem_max={AskedBytes}")]
+        "node {Self}: link {Link} got a socket buffer of {GotBytes} bytes instead of {AskedBytes}; bursts may be dropped and "
+        + "retransmitted. Raise the limit: sysctl -w net.core.rmem_max={AskedBytes} net.core.wmem_max={AskedBytes}")]
     public static partial void SmallSocketBuffer(ILogger logger, string self, string link, int gotBytes, int askedBytes);
 
     [LoggerMessage(EventId = 1023, Level = LogLevel.Information, Message =
-        "node {Self}: UDP segmentation offload is not available on link {Link} (errno {Errno}); the link works, but needs more system calls")]
+        "node {Self}: UDP segmentation offload is not available on link {Link} (errno {Errno}); "
+        + "the link works, but needs more system calls")]
     public static partial void UdpSegmentationUnavailable(ILogger logger, string self, string link, int errno);
 
     [LoggerMessage(EventId = 1024, Level = LogLevel.Warning, Message =
-        "node {Self}: fast crash detection (tripwires) is off on link {Link}: cannot listen on {Address} (errno {Errno}), so crashes are detected only by timeout. Find the process that uses the TCP port: ss -ltnp")]
+        "node {Self}: fast crash detection (tripwires) is off on link {Link}: cannot listen on {Address} (errno {Errno}), "
+        + "so crashes are detected only by timeout. Find the process that uses the TCP port: ss -ltnp")]
     public static partial void TripwiresUnavailable(ILogger logger, string self, string link, string address, int errno);
 
     [LoggerMessage(EventId = 1025, Level = LogLevel.Warning, Message = "node {Self}: faults injected at a client's request: {Faults}")]
@@ -88,11 +99,13 @@ internal static partial class Log
     public static partial void RingThreadPrioritySet(ILogger logger, string self, int nice);
 
     [LoggerMessage(EventId = 1028, Level = LogLevel.Warning, Message =
-        "node {Self}: the ring thread runs with nice value {Nice} because its priority cannot be raised (errno {Errno}); under high load this node may be declared failed. Give the daemon CAP_SYS_NICE or LimitNICE=-15")]
+        "node {Self}: the ring thread runs with nice value {Nice} because its priority cannot be raised (errno {Errno}); "
+        + "under high load this node may be declared failed. Give the daemon CAP_SYS_NICE or LimitNICE=-15")]
     public static partial void RingThreadPriorityNotSet(ILogger logger, string self, int nice, int errno);
 
     [LoggerMessage(EventId = 1029, Level = LogLevel.Warning, Message =
-        "node {Self}: {Input} kept the ring thread busy for {ProcessorMs} ms. This delays the token for all nodes, and after {LinkDownMs} ms they declare this node failed. Send smaller requests, or raise timing.link_down")]
+        "node {Self}: {Input} kept the ring thread busy for {ProcessorMs} ms. This delays the token for all nodes, "
+        + "and after {LinkDownMs} ms they declare this node failed. Send smaller requests, or raise timing.link_down")]
     public static partial void RingThreadBusyTooLong(ILogger logger, string self, string input, long processorMs, long linkDownMs);
 
     [LoggerMessage(EventId = 1098, Level = LogLevel.Warning, Message =
@@ -103,7 +116,8 @@ internal static partial class Log
     public static partial void LineRepeated(ILogger logger, string self, string what, long count, int seconds);
 
     [LoggerMessage(EventId = 6000, Level = LogLevel.Information, Message =
-        "membershipd {Version} of cluster {Cluster} starting as node {Node} ({NodeId}), incarnation {Boot}, timing {Profile}, seed {Seed}, configuration {Config} (digest {Digest})")]
+        "membershipd {Version} of cluster {Cluster} starting as node {Node} ({NodeId}), incarnation {Boot}, timing {Profile}, seed {Seed}, "
+        + "configuration {Config} (digest {Digest})")]
     public static partial void Starting(
         ILogger logger,
         string version,
@@ -127,18 +141,21 @@ internal static partial class Log
     public static partial void LeftCluster(ILogger logger, string node, long elapsedMs);
 
     [LoggerMessage(EventId = 6056, Level = LogLevel.Warning, Message =
-        "node {Node} is leaving although its resources did not stop in time; its keeper will kill them when the lease expires, and other nodes will then start them")]
+        "node {Node} is leaving although its resources did not stop in time; its keeper will kill them when the lease expires, "
+        + "and other nodes will then start them")]
     public static partial void ResourcesNotReleased(ILogger logger, string node);
 
     [LoggerMessage(EventId = 6004, Level = LogLevel.Warning, Message =
-        "node {Node} could not leave the cluster within {LimitMs} ms and is stopping anyway; the other nodes will detect this within the failure detection time of their timing profile")]
+        "node {Node} could not leave the cluster within {LimitMs} ms and is stopping anyway; "
+        + "the other nodes will detect this within the failure detection time of their timing profile")]
     public static partial void LeaveTimedOut(ILogger logger, string node, long limitMs);
 
     [LoggerMessage(EventId = 6005, Level = LogLevel.Critical, Message = "node {Node} is stopping with exit code {Code}: {Why}")]
     public static partial void RingThreadEnded(ILogger logger, string node, int code, string why);
 
     [LoggerMessage(EventId = 6006, Level = LogLevel.Warning, Message =
-        "node {Node}: aborting {Count} Multicast calls whose clients did not read their receipts within {LimitMs} ms; to learn whether a message without a receipt was delivered, check the deliveries on another member")]
+        "node {Node}: aborting {Count} Multicast calls whose clients did not read their receipts within {LimitMs} ms; "
+        + "to learn whether a message without a receipt was delivered, check the deliveries on another member")]
     public static partial void ReceiptsNotRead(ILogger logger, string node, int count, long limitMs);
 
     [LoggerMessage(EventId = 6010, Level = LogLevel.Warning, Message = "{Warning}")]
@@ -152,7 +169,8 @@ internal static partial class Log
     public static partial void Quorate(ILogger logger, string self, string reason);
 
     [LoggerMessage(EventId = 2001, Level = LogLevel.Warning, Message =
-        "node {Self}: not quorate: {Reason}; operations that need quorum are blocked on this node. Bring the missing nodes back (mbr quorum status lists them)")]
+        "node {Self}: not quorate: {Reason}; operations that need quorum are blocked on this node. "
+        + "Bring the missing nodes back (mbr quorum status lists them)")]
     public static partial void NotQuorate(ILogger logger, string self, string reason);
 
     [LoggerMessage(EventId = 6012, Level = LogLevel.Error, Message =
@@ -197,7 +215,8 @@ internal static partial class Log
     public static partial void ClientDisconnectedAgain(ILogger logger, string what, long count, int seconds);
 
     [LoggerMessage(EventId = 6020, Level = LogLevel.Warning, Message =
-        "{Lost} client disconnections were not logged because there were more than {Max} in one second; membership_client_disconnects_total counts them")]
+        "{Lost} client disconnections were not logged because there were more than {Max} in one second; "
+        + "membership_client_disconnects_total counts them")]
     public static partial void ClientDisconnectsSuppressed(ILogger logger, long lost, int max);
 
     [LoggerMessage(EventId = 6040, Level = LogLevel.Information, Message =
@@ -205,7 +224,8 @@ internal static partial class Log
     public static partial void HttpListening(ILogger logger, Uri page);
 
     [LoggerMessage(EventId = 6041, Level = LogLevel.Warning, Message =
-        "cannot export telemetry to the collector {Collector} over {Protocol}; data is lost until the export works again. Check that the collector is running and that telemetry.protocol matches its port")]
+        "cannot export telemetry to the collector {Collector} over {Protocol}; data is lost until the export works again. "
+        + "Check that the collector is running and that telemetry.protocol matches its port")]
     public static partial void CollectorUnreachable(ILogger logger, Uri collector, string protocol);
 
     [LoggerMessage(EventId = 6042, Level = LogLevel.Information, Message = "telemetry export to the collector {Collector} works again")]
@@ -216,6 +236,7 @@ internal static partial class Log
     public static partial void SystemdNotifyFailed(ILogger logger, string state, string why, string socket);
 
     [LoggerMessage(EventId = 6017, Level = LogLevel.Error, Message =
-        "the ring thread has not responded for {AgeMs} ms, so no keep-alive is sent to the systemd watchdog. Check for high load, swapping or an attached debugger")]
+        "the ring thread has not responded for {AgeMs} ms, so no keep-alive is sent to the systemd watchdog. "
+        + "Check for high load, swapping or an attached debugger")]
     public static partial void RingThreadUnresponsive(ILogger logger, long ageMs);
 }

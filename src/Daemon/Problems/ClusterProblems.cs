@@ -41,7 +41,8 @@ internal static class ClusterProblems
             if ((ahead - median).Duration() > ClockSkewMax)
                 yield return CreateClockProblem(
                     name,
-                    $"The clock of {name} is {FormatDuration((ahead - median).Duration())} {(ahead > median ? "ahead of" : "behind")} the other nodes' clocks.",
+                    $"The clock of {name} is {FormatDuration((ahead - median).Duration())} {(ahead > median ? "ahead of" : "behind")} the "
+                    + $"other nodes' clocks.",
                     name);
         }
     }
@@ -49,7 +50,8 @@ internal static class ClusterProblems
     private static Problem CreateClockProblem(string subject, string text, string nodesToCheck) =>
         new(
             ProblemKind.ClockSkew, subject, text,
-            $"Check time synchronization (NTP) on {nodesToCheck}: timedatectl. Clock skew affects certificates and logs, but not leases or elections.");
+            $"Check time synchronization (NTP) on {nodesToCheck}: timedatectl. Clock skew affects certificates and logs, "
+            + $"but not leases or elections.");
 
     private static string FormatDuration(TimeSpan time) =>
         time.TotalHours >= 2 ? FormatWholeUnits(time.TotalHours, "hours")
@@ -69,7 +71,8 @@ internal static class ClusterProblems
             yield return new Problem(
                 ProblemKind.ConfigurationNotApplied, facts.Configuration.ClusterName,
                 $"Configuration: {facts.Formatter.Format(ring.PendingConfigurationReason)}.",
-                "Compare the nodes' configuration files.") { SuggestedCommand = "mbr config diff" };
+                "Compare the nodes' configuration files.")
+            { SuggestedCommand = "mbr config diff" };
     }
 
     private static IEnumerable<Problem> DetectMixedVersions(ProblemFacts facts)
@@ -84,7 +87,8 @@ internal static class ClusterProblems
         if (nodesByVersion.Count > 1)
             yield return new Problem(
                 ProblemKind.MixedVersions, facts.Configuration.ClusterName,
-                $"The nodes run different versions: {string.Join("; ", nodesByVersion.Select(static each => $"{NameListFormatter.Join([.. each.Order(StringComparer.Ordinal)])} {each.Key}"))}.",
+                $"The nodes run different versions: "
+                + $"{string.Join("; ", nodesByVersion.Select(static each => $"{NameListFormatter.Join([.. each.Order(StringComparer.Ordinal)])} {each.Key}"))}.",
                 "Finish the rolling upgrade.");
     }
 }

@@ -31,7 +31,8 @@ internal static class ConnectivityProblems
         var node = ring.Configuration.Nodes[position].Name;
         return new Problem(
             ProblemKind.NodeReceivesNothing, node,
-            $"{node} receives no packets from the other nodes, although they receive its packets. The likely cause is its own cable, switch or firewall.",
+            $"{node} receives no packets from the other nodes, although they receive its packets. "
+            + $"The likely cause is its own cable, switch or firewall.",
             $"Check the network and the firewall of {node}: nft list ruleset.");
     }
 
@@ -49,7 +50,9 @@ internal static class ConnectivityProblems
                 first.Id == facts.Self.Id ? second.Id : first.Id, commonPeerClause);
         return new Problem(
             ProblemKind.NodePairDisconnected, NameListFormatter.FormatUnorderedPair(first.Name, second.Name), text,
-            $"Check the firewalls of {first.Name} and {second.Name} and the network between them. Until this is fixed, only one of them can be a member.") { IsObservedLocally = involvesLocalNode };
+            $"Check the firewalls of {first.Name} and {second.Name} and the network between them. "
+            + $"Until this is fixed, only one of them can be a member.")
+        { IsObservedLocally = involvesLocalNode };
     }
 
     private static string DescribeLocalPair(RingSnapshot ring, string self, string peer, NodeId node, string commonPeerClause) =>

@@ -22,11 +22,12 @@ internal static class FenceProblems
             if (machine.Shots.Count >= MachineState.ShotsMax && !machine.IsWantedOff)
                 yield return new Problem(
                     ProblemKind.FencingLimitReached, name,
-                    $"The cluster has fenced {name}, or tried to, {machine.Shots.Count} times within an hour. Automatic fencing of this node is suspended.",
+                    $"The cluster has fenced {name}, or tried to, {machine.Shots.Count} times within an hour. "
+                    + $"Automatic fencing of this node is suspended.",
                     "Find out why the node fails each time it comes back, before you let it rejoin.")
-                    {
-                        SuggestedCommand = "mbr fence history",
-                    };
+                {
+                    SuggestedCommand = "mbr fence history",
+                };
             if (DescribeFencingInProgress(facts, state, machine, name) is { } inProgress) yield return inProgress;
         }
     }
@@ -44,8 +45,10 @@ internal static class FenceProblems
         var others = NameListFormatter.Join([.. unresponsive.Select(means => facts.NameOf(means.Key))]);
         return new Problem(
             ProblemKind.FenceDeviceFaulty, name,
-            $"The fence devices of {name} do not respond to {others}: {facts.Formatter.ReplaceNodeIdsWithNames(unresponsive[0].Value.Reason).TrimEnd('.')}.",
-            $"Fix the fence device, then test it again. If {name} fails now, its exclusive resources stay blocked until an operator confirms that it is down.")
+            $"The fence devices of {name} do not respond to {others}: "
+            + $"{facts.Formatter.ReplaceNodeIdsWithNames(unresponsive[0].Value.Reason).TrimEnd('.')}.",
+            $"Fix the fence device, then test it again. If {name} fails now, its exclusive resources stay blocked until an operator "
+            + $"confirms that it is down.")
         { SuggestedCommand = $"mbr fence test {name}", NodeToRunCommandOn = first };
     }
 
@@ -81,7 +84,8 @@ internal static class FenceProblems
                 ? new Problem(
                     ProblemKind.FencingInProgress, name,
                     $"An operator requested fencing of {name}. It will be powered off once its movable resources have moved away.",
-                    "Wait, or cancel the request.") { SuggestedCommand = $"mbr fence on {name}" }
+                    "Wait, or cancel the request.")
+                { SuggestedCommand = $"mbr fence on {name}" }
                 : null;
         }
 
@@ -91,7 +95,8 @@ internal static class FenceProblems
             ? null
             : new Problem(
                 ProblemKind.NodeFencedAndOff, name, $"{name} was fenced by {initiator} and stays powered off.",
-                "Power it on again once it is repaired.") { SuggestedCommand = $"mbr fence on {name}" };
+                "Power it on again once it is repaired.")
+            { SuggestedCommand = $"mbr fence on {name}" };
     }
 
     /// <summary>
@@ -117,7 +122,9 @@ internal static class FenceProblems
         var (have, one) = unprotectedNodes.Count == 1 ? ("has", "it") : ("have", "one of them");
         return new Problem(
             ProblemKind.FencingNotConfigured, facts.Configuration.ClusterName,
-            $"{NameListFormatter.Join(unprotectedNodes)} {have} no fence device and no usable watchdog. If {one} is lost, {NameListFormatter.Join([.. exclusive.Select(static spec => spec.Name)], "or")} stays blocked until an operator confirms that the node is down.",
+            $"{NameListFormatter.Join(unprotectedNodes)} {have} no fence device and no usable watchdog. "
+            + $"If {one} is lost, {NameListFormatter.Join([.. exclusive.Select(static spec => spec.Name)], "or")} stays blocked until an "
+            + $"operator confirms that the node is down.",
             "Configure `fence` or `watchdog` for each of these nodes.");
     }
 
@@ -140,6 +147,7 @@ internal static class FenceProblems
             : new Problem(
                 ProblemKind.WatchdogUnusable, self,
                 $"The watchdog of {self} cannot be used for self-fencing: {watchdogStatus.Reason.TrimEnd('.')}.",
-                "Fix the watchdog, or configure a fence device under `fence`.") { IsObservedLocally = true };
+                "Fix the watchdog, or configure a fence device under `fence`.")
+            { IsObservedLocally = true };
     }
 }

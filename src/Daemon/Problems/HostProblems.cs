@@ -40,7 +40,8 @@ internal static class HostProblems
                     ProblemKind.DiskLow, self,
                     string.Create(
                         CultureInfo.InvariantCulture,
-                        $"The disk of {self} is almost full: {free / 1024 / 1024} MiB are free in the state directory. {self} will stop if it cannot write there."),
+                        $"The disk of {self} is almost full: {free / 1024 / 1024} MiB are free in the state directory. "
+                        + $"{self} will stop if it cannot write there."),
                     $"{freeSpaceAdvice}.");
         }
 
@@ -94,18 +95,20 @@ internal static class HostProblems
     private static Problem CreateRestartNeededProblem(string self, IReadOnlyList<string> pendingSettings)
     {
         var clusterWideSettings = pendingSettings.Where(RestartScope.RequiresFullClusterRestart).ToList();
-        var summary = $"{NameListFormatter.Join(pendingSettings)} in the configuration file of {self} {(pendingSettings.Count == 1 ? "takes" : "take")} effect only after a daemon restart";
+        var summary = $"{NameListFormatter.Join(pendingSettings)} in the configuration file of {self} "
+            + $"{(pendingSettings.Count == 1 ? "takes" : "take")} effect only after a daemon restart";
         return clusterWideSettings.Count > 0
             ? new Problem(
                 ProblemKind.RestartNeeded, self, $"{summary}.",
-                $"To apply {NameListFormatter.Join(clusterWideSettings)}, stop membershipd on all nodes, then start it on all nodes. Nodes with different values cannot communicate.")
+                $"To apply {NameListFormatter.Join(clusterWideSettings)}, stop membershipd on all nodes, then start it on all nodes. "
+                + $"Nodes with different values cannot communicate.")
             : new Problem(
                 ProblemKind.RestartNeeded, self, $"{summary}. Until then the daemon keeps its current settings.",
                 $"Restart membershipd on {self}. Restart only one node at a time.")
-                {
-                    SuggestedCommand = "systemctl restart membershipd",
-                    NodeToRunCommandOn = self,
-                };
+            {
+                SuggestedCommand = "systemctl restart membershipd",
+                NodeToRunCommandOn = self,
+            };
     }
 
     private static IEnumerable<Problem> DetectConfigurationProblems(ProblemFacts facts)
@@ -118,7 +121,8 @@ internal static class HostProblems
             yield return new Problem(
                 ProblemKind.ConfigurationFileError, self,
                 $"The configuration file of {self} has an error{location}, so its daemon would fail to restart: {text.TrimEnd('.')}.",
-                $"Fix {error.File} on {self}.") { SuggestedCommand = $"mbr config check {error.File}", NodeToRunCommandOn = self };
+                $"Fix {error.File} on {self}.")
+            { SuggestedCommand = $"mbr config check {error.File}", NodeToRunCommandOn = self };
         }
         else if (facts.Resources?.State is { IsPrimary: true, Section: not 0 and var section }
             && facts.Host.ResourcesDigest is { } fileDigest && fileDigest != section)
@@ -127,7 +131,8 @@ internal static class HostProblems
             yield return new Problem(
                 ProblemKind.ConfigurationNotApplied, self,
                 $"The configuration file of {self} has changed, but its daemon has not reloaded it.",
-                "Make the file identical on all nodes, then reload the configuration.") { SuggestedCommand = "mbr config reload" };
+                "Make the file identical on all nodes, then reload the configuration.")
+            { SuggestedCommand = "mbr config reload" };
         if (facts.SettingsAwaitingRestart.Count > 0 && facts.Ring is { PendingConfigurationReason.IsEmpty: true })
             yield return CreateRestartNeededProblem(self, facts.SettingsAwaitingRestart);
     }

@@ -24,11 +24,13 @@ internal static class KeeperProblems
                 yield return new Problem(
                     ProblemKind.KeeperMissing, node,
                     $"The keeper on {node} is not responding. No service can start on or move to that node.",
-                    $"Start membership-keeper on {node}.") { SuggestedCommand = RestartCommand, NodeToRunCommandOn = node };
+                    $"Start membership-keeper on {node}.")
+                { SuggestedCommand = RestartCommand, NodeToRunCommandOn = node };
             foreach (var node in state.Standby.Where(node => facts.Configuration.Find(node) is not null).Select(facts.NameOf))
                 yield return new Problem(
                     ProblemKind.Standby, node, $"{node} was put in standby by an operator and runs no services.",
-                    "Bring the node online to let it run services again.") { SuggestedCommand = $"mbr node online {node}" };
+                    "Bring the node online to let it run services again.")
+                { SuggestedCommand = $"mbr node online {node}" };
         }
 
         foreach (var problem in DetectResourcesSectionMismatch(facts)) yield return problem;
@@ -38,21 +40,21 @@ internal static class KeeperProblems
                 ProblemKind.KeeperVersion, self,
                 $"The keeper on {self} runs version {Printable.Quote(version ?? "before 0.1")}, but the daemon runs {DaemonVersion.Text}.",
                 $"Restart membership-keeper on {self}. Its services keep running.")
-                {
-                    SuggestedCommand = RestartCommand,
-                    NodeToRunCommandOn = self,
-                    IsObservedLocally = true,
-                };
+            {
+                SuggestedCommand = RestartCommand,
+                NodeToRunCommandOn = self,
+                IsObservedLocally = true,
+            };
         if (facts.Keeper is { Version: not null, TimeSinceLastMessage: { } silence } && silence > FrozenAfter)
             yield return new Problem(
                 ProblemKind.KeeperMissing, self, ProblemLevel.Critical,
                 $"The keeper on {self} is frozen: it is connected but not responding, and its virtual IPs are unreachable.",
                 $"Restart membership-keeper on {self}.")
-                {
-                    SuggestedCommand = RestartCommand,
-                    NodeToRunCommandOn = self,
-                    IsObservedLocally = true,
-                };
+            {
+                SuggestedCommand = RestartCommand,
+                NodeToRunCommandOn = self,
+                IsObservedLocally = true,
+            };
         foreach (var finding in facts.Keeper?.ScanWarnings ?? []) yield return CreateScanWarningProblem(finding, self);
     }
 
@@ -69,7 +71,8 @@ internal static class KeeperProblems
                 CreateSectionMismatchProblem(facts.Configuration.ClusterName) with
                 {
                     Level = ProblemLevel.Critical,
-                    Text = $"No services are running, because the resources sections in the configuration files of {NameListFormatter.Join([.. differing.Select(facts.NameOf)])} differ."
+                    Text = $"No services are running, because the resources sections in the configuration files of "
+                        + $"{NameListFormatter.Join([.. differing.Select(facts.NameOf)])} differ."
                 },
             ];
     }

@@ -29,7 +29,8 @@ internal static class LinkProblems
         ProblemKind.LinkDown, $"{link.Link}:{NameListFormatter.FormatUnorderedPair(self, peer)}",
         $"Link {link.Link} between {self} and {peer} is {DescribeLinkState(self, peer, link)}.",
         link.State == LinkState.Down
-            ? "Check the cable, the switch and the network interface. Redundancy is reduced: another link failure can partition these nodes."
+            ? "Check the cable, the switch and the network interface. Redundancy is reduced: "
+              + "another link failure can partition these nodes."
             : "Check for a firewall rule or a wrong port. Redundancy is reduced: another link failure can partition these nodes.")
     { IsObservedLocally = true };
 

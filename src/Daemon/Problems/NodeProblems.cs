@@ -66,7 +66,8 @@ internal static class NodeProblems
 
     private static Problem CreateIsolatedProblem(string self, IReadOnlyList<string> others) => new(
         ProblemKind.NodeReceivesNothing, self,
-        $"{self} cannot reach any other node ({NameListFormatter.Join(others)}). Either its own cable, switch or firewall is at fault, or those nodes are down.",
+        $"{self} cannot reach any other node ({NameListFormatter.Join(others)}). Either its own cable, switch or firewall is at fault, "
+        + $"or those nodes are down.",
         $"Check the network of {self} first.");
 
     private static Problem CreateDuplicateNodeProblem(string node) => new(
@@ -97,24 +98,25 @@ internal static class NodeProblems
             case "left":
                 return new Problem(
                     ProblemKind.NodeLost, node, $"{node} was stopped and left the cluster.",
-                    $"Start membershipd on {node}.") { SuggestedCommand = "systemctl start membershipd", NodeToRunCommandOn = node };
+                    $"Start membershipd on {node}.")
+                { SuggestedCommand = "systemctl start membershipd", NodeToRunCommandOn = node };
             case "ended":
                 return new Problem(
                     ProblemKind.NodeLost, node, $"The daemon on {node} is not running: it was killed or has crashed.",
                     $"Read the daemon's log on {node}, then start it.")
-                    {
-                        SuggestedCommand = "systemctl start membershipd",
-                        NodeToRunCommandOn = node,
-                    };
+                {
+                    SuggestedCommand = "systemctl start membershipd",
+                    NodeToRunCommandOn = node,
+                };
             case "configuration":
                 return new Problem(
                     ProblemKind.NodeLost, node,
                     $"{node} is running but cannot join: its configuration differs in settings that must match on all nodes.",
                     $"Copy the configuration file from another node to {node}, then restart its daemon.")
-                    {
-                        SuggestedCommand = "mbr doctor",
-                        NodeToRunCommandOn = node,
-                    };
+                {
+                    SuggestedCommand = "mbr doctor",
+                    NodeToRunCommandOn = node,
+                };
             default:
                 if (ring.ConnectedTripwires.Contains(position) && ring.Now - ring.NodeStates[position].Since > FrozenAfter)
                     return CreateFrozenProblem(node);

@@ -26,11 +26,13 @@ internal static class ResourceProblems
         if (resource.IsHandsOff)
             yield return new Problem(
                 ProblemKind.ResourceOnHold, name, $"{name} was put on hold by an operator. The cluster neither moves nor restarts it.",
-                "Release the hold to let the cluster manage it again.") { SuggestedCommand = $"mbr resource release {name}" };
+                "Release the hold to let the cluster manage it again.")
+            { SuggestedCommand = $"mbr resource release {name}" };
         if (resource is { IsStopped: true, State: not (ResourceState.Stopping or ResourceState.Unknown) })
             yield return new Problem(
                 ProblemKind.ResourceStopped, name, $"{name} was stopped by an operator.",
-                "Start it again when it is needed.") { SuggestedCommand = $"mbr resource start {name}" };
+                "Start it again when it is needed.")
+            { SuggestedCommand = $"mbr resource start {name}" };
         else if (DetectStateProblem(facts, resource) is { } down)
             yield return down;
         if (resource.Failures.Count > 0 && resource.State != ResourceState.Failed) yield return CreatePastFailuresProblem(facts, resource);
@@ -51,7 +53,8 @@ internal static class ResourceProblems
                 var step = resource.State == ResourceState.Starting ? "started" : "stopped";
                 return new Problem(
                     ProblemKind.ResourceMoving, name, ProblemLevel.Warning, $"{name} is being {step} on {owner}: {reason}.",
-                    "Wait. If this persists, read the keeper's log on that node.") { CriticalAfter = TransitionCriticalAfter };
+                    "Wait. If this persists, read the keeper's log on that node.")
+                { CriticalAfter = TransitionCriticalAfter };
             case ResourceState.Failed: return CreateFailedProblem(facts, resource);
             case ResourceState.Blocked: return CreateBlockedProblem(facts, resource, reason);
             default:
@@ -131,7 +134,8 @@ internal static class ResourceProblems
         var others = facts.Configuration.Nodes.Select(static node => node.Name).Where(node => node != owner).ToList();
         return new Problem(
             ProblemKind.PossibleSplitBrain, name,
-            $"Possible split brain: {name} may be running on both {owner} and {NameListFormatter.Join(others, "or")}. They cannot reach each other, and split: serve-both allows both to run it.",
+            $"Possible split brain: {name} may be running on both {owner} and {NameListFormatter.Join(others, "or")}. "
+            + $"They cannot reach each other, and split: serve-both allows both to run it.",
             "Repair the network between them. When they reconnect, only one keeps the service.");
     }
 

@@ -57,8 +57,10 @@ internal sealed class ConfigurationProtoMapper(CurrentConfiguration current, Vie
         {
             var names = string.Join(", ", resources.Differing.Select(node => current.NameOf(node) ?? $"node {node}"));
             return resources.Section == 0
-                ? $"no resources are active, because the resources sections of {names} differ; copy the correct file to each node, then run once: mbr config reload"
-                : $"the resources section of {names} differs from the active one; copy the correct file to each node, then run once: mbr config reload";
+                ? $"no resources are active, because the resources sections of {names} differ; copy the correct file to each node, "
+                  + $"then run once: mbr config reload"
+                : $"the resources section of {names} differs from the active one; copy the correct file to each node, then run once: "
+                  + $"mbr config reload";
         }
 
         return old.Length == 1

@@ -141,7 +141,11 @@ internal sealed class ConfigurationReloader(
         var lost = used.Where(each => Keys.FirstOrDefault(key => key.Id == each.Key) is { } known && !next.Any(key => IsSame(key, known)))
             .ToList();
         return lost.Count == 0 ? null : new ConfigurationError(file, 0, 0, "",
-            $"does not contain key {lost[0].Key}, which is still in use by {string.Join(", ", lost.Where(each => each.Key == lost[0].Key).Select(each => current.NameOf(each.Node)))}. This node would drop those packets, so the keys were not changed. Keep the old key as accepted until all nodes have loaded the new key and use it.");
+            $"does not contain key {lost[0].Key}, "
+            + $"which is still in use by "
+            + $"{string.Join(", ", lost.Where(each => each.Key == lost[0].Key).Select(each => current.NameOf(each.Node)))}. "
+            + $"This node would drop those packets, so the keys were not changed. "
+            + $"Keep the old key as accepted until all nodes have loaded the new key and use it.");
     }
 
     private static bool IsSame(ClusterKey one, ClusterKey other) =>
@@ -191,7 +195,8 @@ internal sealed class ConfigurationReloader(
             && members.Contains(before.Id));
         return changed is null ? null : new ConfigurationError(file.FilePath, 0, 0, $"nodes.{changed.Name}.id",
             // The search above found this node.
-            $"is {changed.Id}, but {changed.Name} is running with id {current.Value.FindNode(changed.Name)!.Id}. Nothing was changed. Restore the old id. To change a node's id, first remove the node from the file, reload, and stop it.");
+            $"is {changed.Id}, but {changed.Name} is running with id {current.Value.FindNode(changed.Name)!.Id}. Nothing was changed. "
+            + $"Restore the old id. To change a node's id, first remove the node from the file, reload, and stop it.");
     }
 
     private ConfigurationError? CheckWitnessChange(ClusterConfiguration file, List<NodeId> members) =>

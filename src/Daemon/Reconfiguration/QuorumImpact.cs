@@ -30,7 +30,9 @@ internal static class QuorumImpact
             : votes == full.Needed ? "one more node failure would lose quorum"
             : string.Create(CultureInfo.InvariantCulture, $"the cluster can lose {votes - full.Needed} more of them");
         return string.Create(CultureInfo.InvariantCulture,
-            $"{names} {(absent.Count == 1 ? "is" : "are")} not running yet but will have votes. Quorum will need {full.Needed} of {full.Expected} votes; {votes} are present, so {consequence}. It is safer to start membershipd on {names} first, with the new file. It then waits outside the cluster until you reload.");
+            $"{names} {(absent.Count == 1 ? "is" : "are")} not running yet but will have votes. "
+            + $"Quorum will need {full.Needed} of {full.Expected} votes; {votes} are present, so {consequence}. "
+            + $"It is safer to start membershipd on {names} first, with the new file. It then waits outside the cluster until you reload.");
     }
 
     /// <summary>
@@ -47,7 +49,9 @@ internal static class QuorumImpact
         var full = QuorumRule.DecideWithAllPresent(file.CreateQuorumOptions(file.Nodes[0].Id));
         var votes = file.Nodes.Where(node => running.Contains(node.Id)).Aggregate(0UL, static (sum, node) => sum + node.Votes);
         return votes >= full.Needed ? null : string.Create(CultureInfo.InvariantCulture,
-            $"is {DescribeWitness(next)}, but the running nodes currently depend on the votes of {DescribeWitness(now)}. They have {votes} of the {full.Needed} votes needed, and would lose quorum until the new witness accepts them. Nothing was changed. Bring the missing nodes back first.");
+            $"is {DescribeWitness(next)}, but the running nodes currently depend on the votes of {DescribeWitness(now)}. "
+            + $"They have {votes} of the {full.Needed} votes needed, and would lose quorum until the new witness accepts them. "
+            + $"Nothing was changed. Bring the missing nodes back first.");
     }
 
     // The algorithm is part of the name, because a witness grants votes only under the algorithm in its own configuration.

@@ -64,7 +64,8 @@ internal sealed class FenceTaskQueue
         var report = current.Value.Find(order.Node) is { } machine
             ? await fencingClient.ExecuteAsync(
                 KeeperFencingClient.CreateCommand(
-                    machine, ToKeeperAction(order.Deed), deadline, leaseLapseCount) with { Hurries = order.IsUrgent }, cancellationToken)
+                    machine, ToKeeperAction(order.Deed), deadline, leaseLapseCount) with
+                { Hurries = order.IsUrgent }, cancellationToken)
             : new FenceDeviceResult(PowerState.Unknown, "the target node is no longer in this node's configuration", null);
         await host.InvokeAsync(loop => loop.Node.OnPower(loop.Now, order.Number, report.Answer, report.Reason, loop), cancellationToken);
     }

@@ -37,7 +37,8 @@ internal sealed class KeeperDirectoryLock : IDisposable
                 Path.Combine(directory, LockSubdirectoryName), "new", "Choose another directory with --keeper-dir DIR.", out var owner)
                 ?? throw new DaemonStartException(
                     ExitCode.BadStateDirectory,
-                    $"{directory}: this keeper is already used by another membershipd (process {owner}). A keeper can serve only one daemon, so this daemon will not start. "
+                    $"{directory}: this keeper is already used by another membershipd (process {owner}). "
+                    + $"A keeper can serve only one daemon, so this daemon will not start. "
                         + "Fix: start a separate keeper with membership-keeper --dir DIR, and start this daemon with --keeper-dir DIR.");
             var lease = LeasePage.Create(KeeperDirectory.GetLeasePath(directory));
             return new KeeperDirectoryLock(

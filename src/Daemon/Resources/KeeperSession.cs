@@ -284,7 +284,8 @@ internal sealed class KeeperSession(
         var held = holding.Resources.Where(IsActive)
             .Select(resource =>
                 new Failover.HeldResource(
-                    self, resource.Name, resource.Hold, resource.State == HeldState.Running) { IsExclusive = resource.Exclusive });
+                    self, resource.Name, resource.Hold, resource.State == HeldState.Running)
+                { IsExclusive = resource.Exclusive });
         loop.Node.OnKeeper(loop.Now, [.. held, .. feed.Consumers?.HeldResources ?? []], loop);
         foreach (var confirmation in feed.TakeRecoveredConfirmations())
             loop.Node.Operate(loop.Now, new Operation.ConfirmAbsence(confirmation.Node, confirmation.Since, false), loop);

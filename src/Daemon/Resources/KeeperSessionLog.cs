@@ -10,11 +10,13 @@ internal static partial class KeeperSessionLog
     public static partial void Connected(ILogger logger, string node, string directory, int count);
 
     [LoggerMessage(EventId = 5002, Level = LogLevel.Warning, Message =
-        "Node {Node}: lost the connection to the keeper in {Directory}. Its resources keep running while this node's lease is valid. Reconnecting.")]
+        "Node {Node}: lost the connection to the keeper in {Directory}. Its resources keep running while this node's lease is valid. "
+        + "Reconnecting.")]
     public static partial void ConnectionLost(ILogger logger, string node, string directory);
 
     [LoggerMessage(EventId = 5003, Level = LogLevel.Error, Message =
-        "Node {Node}: no keeper is responding in {Directory}. No resource can start on this node, and its resources cannot move until the keeper confirms that they have stopped. Start membership-keeper or read its log.")]
+        "Node {Node}: no keeper is responding in {Directory}. No resource can start on this node, and its resources cannot move until the "
+        + "keeper confirms that they have stopped. Start membership-keeper or read its log.")]
     public static partial void Unresponsive(ILogger logger, string node, string directory);
 
     [LoggerMessage(EventId = 5004, Level = LogLevel.Warning, Message = "Node {Node}: resource {Resource} failed on this node: {Reason}")]
@@ -24,15 +26,18 @@ internal static partial class KeeperSessionLog
     public static partial void ResourceUnhealthy(ILogger logger, string node, string resource, string reason);
 
     [LoggerMessage(EventId = 5005, Level = LogLevel.Error, Message =
-        "Node {Node}: the keeper rejected a command that it did not understand: {Reason}. Run the same version of membershipd and membership-keeper.")]
+        "Node {Node}: the keeper rejected a command that it did not understand: {Reason}. "
+        + "Run the same version of membershipd and membership-keeper.")]
     public static partial void CommandRejected(ILogger logger, string node, string reason);
 
     [LoggerMessage(EventId = 5009, Level = LogLevel.Information, Message =
-        "Node {Node}: the keeper is shutting down and will not restart. Its resources are being stopped and will start on other nodes. Run `systemctl start membership-keeper` to let this node run resources again.")]
+        "Node {Node}: the keeper is shutting down and will not restart. Its resources are being stopped and will start on other nodes. "
+        + "Run `systemctl start membership-keeper` to let this node run resources again.")]
     public static partial void ShuttingDown(ILogger logger, string node);
 
     [LoggerMessage(EventId = 5007, Level = LogLevel.Information, Message =
-        "Node {Node}: resources keep running without a daemon for up to {Seconds} s, so that the restarted daemon can adopt them. After that, other nodes start the non-exclusive resources.")]
+        "Node {Node}: resources keep running without a daemon for up to {Seconds} s, so that the restarted daemon can adopt them. "
+        + "After that, other nodes start the non-exclusive resources.")]
     public static partial void ResourcesKeptRunning(ILogger logger, string node, int seconds);
 
     [LoggerMessage(EventId = 5008, Level = LogLevel.Information, Message =
@@ -40,7 +45,8 @@ internal static partial class KeeperSessionLog
     public static partial void HeldResourcesKeptRunning(ILogger logger, string node);
 
     [LoggerMessage(EventId = 5011, Level = LogLevel.Information, Message =
-        "Node {Node}: watchdog self-fencing is active, so other nodes can take over its exclusive resources without an operator if it is isolated: {Reason}.")]
+        "Node {Node}: watchdog self-fencing is active, so other nodes can take over its exclusive resources without an operator if it is "
+        + "isolated: {Reason}.")]
     public static partial void WatchdogArmed(ILogger logger, string node, string reason);
 
     [LoggerMessage(EventId = 5012, Level = LogLevel.Warning, Message =

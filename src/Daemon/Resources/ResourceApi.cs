@@ -91,7 +91,8 @@ internal sealed class ResourceApi(
             throw RichError
                 .Of(
                     StatusCode.FailedPrecondition, "NODE_PRESENT",
-                    $"node {NameOf(node)} cannot be confirmed down: it is a cluster member, or was one a moment ago. Use `mbr node standby {NameOf(node)}` to keep resources off it.")
+                    $"node {NameOf(node)} cannot be confirmed down: it is a cluster member, or was one a moment ago. "
+                    + $"Use `mbr node standby {NameOf(node)}` to keep resources off it.")
                 .ToException();
         return new Proto.ConfirmNodeDownResponse { Table = mapper.ToProto(known) };
     }
@@ -172,7 +173,8 @@ internal sealed class ResourceApi(
         if (type != ResourceTypeNames.Consumer)
             throw ApiErrors.InvalidArgument(
                 "NO_CONSUMER",
-                $"resource {name} is of type {type}, which the cluster starts itself. Clients can serve only resources of type {ResourceTypeNames.Consumer}.");
+                $"resource {name} is of type {type}, which the cluster starts itself. "
+                + $"Clients can serve only resources of type {ResourceTypeNames.Consumer}.");
         return feed.Consumers
             ?? throw RichError
                 .Of(

@@ -34,7 +34,8 @@ internal sealed class ResourceOperationSubmitter(RingHost host, ResourceOutputRo
         {
             throw RichError.Of(
                 StatusCode.FailedPrecondition, "NOT_QUORATE",
-                "this node cannot change resources now: it has no quorum, or the members are still synchronizing their state. Run `mbr status` to see which.").ToException();
+                "this node cannot change resources now: it has no quorum, or the members are still synchronizing their state. "
+                + "Run `mbr status` to see which.").ToException();
         }
 
         var (number, done) = await host.InvokeAsync(loop => Submit(loop, operation), cancellationToken).WithStoppedAsRpcError();
@@ -49,14 +50,16 @@ internal sealed class ResourceOperationSubmitter(RingHost host, ResourceOutputRo
             throw RichError
                 .Of(
                     StatusCode.DeadlineExceeded, "OPERATION_UNKNOWN",
-                    $"the operation timed out after {OperationTimeout.TotalSeconds} s and was withdrawn, because {withdrawReason}. Retry when the cluster has quorum.")
+                    $"the operation timed out after {OperationTimeout.TotalSeconds} s and was withdrawn, because {withdrawReason}. "
+                    + $"Retry when the cluster has quorum.")
                 .ToException();
         }
         catch (TimeoutException)
         {
             throw RichError.Of(
                 StatusCode.DeadlineExceeded, "OPERATION_UNKNOWN",
-                $"the operation timed out after {OperationTimeout.TotalSeconds} s, but stays queued and may take effect when the cluster regains quorum. Check the result with `mbr resource list`.").ToException();
+                $"the operation timed out after {OperationTimeout.TotalSeconds} s, but stays queued and may take effect when the cluster "
+                + $"regains quorum. Check the result with `mbr resource list`.").ToException();
         }
         finally
         {

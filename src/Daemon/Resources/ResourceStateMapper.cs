@@ -61,7 +61,8 @@ internal sealed class ResourceStateMapper(CurrentConfiguration configuration, Qu
             {
                 State = ResourceState.Unknown,
                 Wanted = null,
-                Reason = $"state unknown because this partition has no quorum{(resource.Owner is { } last ? $"; last known on node {last}" : "")}"
+                Reason = $"state unknown because this partition has no "
+                    + $"quorum{(resource.Owner is { } last ? $"; last known on node {last}" : "")}"
             };
     }
 
@@ -203,7 +204,8 @@ internal sealed class ResourceStateMapper(CurrentConfiguration configuration, Qu
             var since = GetMissingSince(known, lost) is { } time
                 ? string.Create(CultureInfo.InvariantCulture, $" since {time:yyyy-MM-dd HH:mm:ss} UTC")
                 : "";
-            yield return $"if the host of node {lost} has been powered off or rebooted{since}, `mbr node confirm-down` for that node lets {name} start elsewhere";
+            yield return $"if the host of node {lost} has been powered off or rebooted{since}, `mbr node confirm-down` for that node lets "
+                + $"{name} start elsewhere";
         }
 
         foreach (var node in state.Standby.Where(node => configuration.Value.Find(node) is not null))

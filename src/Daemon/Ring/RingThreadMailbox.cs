@@ -28,7 +28,8 @@ internal abstract class RingCommand
 /// </remarks>
 [SuppressMessage(
     "Design", "CA1001",
-    Justification = "The eventfd must stay open while any thread can still write to it, because its number could be reused. It closes with the last reference.")]
+    Justification = "The eventfd must stay open while any thread can still write to it, because its number could be reused. "
+        + "It closes with the last reference.")]
 internal sealed unsafe class RingThreadMailbox
 {
     /// <summary>The maximum number of commands (such as queries and fault injection) queued for the ring thread.</summary>

@@ -20,8 +20,10 @@ internal sealed class StateDirectory : INodeStateStore, IDisposable
     /// <summary>The number of ring sequence numbers to skip when one reservation file is lost: two reservation blocks.</summary>
     public const ulong SequencesSkippedOnLostCopy = 2 * TotemNode.RingSequenceBlockSize;
 
-    private const string FailureConsequenceText = "The node cannot continue, because ring sequence numbers must be saved before they are used. "
-        + "Fix: free disk space or repair the file system (df, dmesg), and check that the daemon's user owns the directory. Then restart the daemon.";
+    private const string FailureConsequenceText = "The node cannot continue, because ring sequence numbers must be saved before they "
+        + "are used. "
+        + "Fix: free disk space or repair the file system (df, dmesg), and check that the daemon's user owns the directory. "
+        + "Then restart the daemon.";
 
     /// <summary>The format of the reservation file. Its content is the sequence number, 64-bit little-endian.</summary>
     public static readonly StateFileFormat<RingSequenceReservation> ReservationFileFormat = new(
@@ -149,11 +151,13 @@ internal sealed class StateDirectory : INodeStateStore, IDisposable
     {
         var newest = Load(
             _reservations, acceptNewIdentity, "the ring sequence numbers that this node has used are unknown", "it could reuse one",
-            "both reservation files were unreadable; starting as a new node as requested (--accept-new-identity). The old files are kept as *.unreadable.");
+            "both reservation files were unreadable; starting as a new node as requested (--accept-new-identity). "
+            + "The old files are kept as *.unreadable.");
         if (newest is null) return ComputeInitialRingSequence(time);
         if (_reservations.LostCopyName is { } lost)
         {
-            AddWarning($"{_directory.Path}/{lost} was missing or unreadable. The other copy is used, and {SequencesSkippedOnLostCopy} ring sequence numbers are "
+            AddWarning($"{_directory.Path}/{lost} was missing or unreadable. "
+                + $"The other copy is used, and {SequencesSkippedOnLostCopy} ring sequence numbers are "
                 + "skipped for safety. Both files have been rewritten. If this happens again, check the disk.");
         }
 
@@ -165,13 +169,15 @@ internal sealed class StateDirectory : INodeStateStore, IDisposable
         var newest = Load(
             _quorumRecordFiles, acceptNewIdentity, "the voting configuration that this node agreed to is unknown",
             "it could help form a second quorate partition (split brain)",
-            "both quorum files were unreadable; starting without them as requested (--accept-new-identity). They are kept as *.unreadable.");
+            "both quorum files were unreadable; starting without them as requested (--accept-new-identity). "
+            + "They are kept as *.unreadable.");
         WarnIfCopyLost(_quorumRecordFiles);
         if (newest?.Voting.ProtocolVersion > ProtocolVersions.Newest)
         {
             throw new StateDirectoryException(
                 ExitCode.BadStateDirectory,
-                $"{_directory.Path}: the cluster uses protocol version {newest.Voting.ProtocolVersion}, but this release supports only versions up to {ProtocolVersions.Newest}. "
+                $"{_directory.Path}: the cluster uses protocol version {newest.Voting.ProtocolVersion}, "
+                + $"but this release supports only versions up to {ProtocolVersions.Newest}. "
                     + "The daemon does not start, because it could not take part in the cluster. Fix: reinstall the newer release.");
         }
 
@@ -183,7 +189,8 @@ internal sealed class StateDirectory : INodeStateStore, IDisposable
         var newest = Load(
             _tables, acceptNewIdentity, "earlier operator commands for resources are unknown",
             "it could start a resource that an operator stopped",
-            "both resource state files were unreadable; starting without them as requested (--accept-new-identity). They are kept as *.unreadable.");
+            "both resource state files were unreadable; starting without them as requested (--accept-new-identity). "
+            + "They are kept as *.unreadable.");
         WarnIfCopyLost(_tables);
         return newest;
     }
@@ -192,7 +199,8 @@ internal sealed class StateDirectory : INodeStateStore, IDisposable
         where T : class
     {
         if (files.LostCopyName is null) return;
-        AddWarning($"{_directory.Path}: one of {files.Name}.0 and {files.Name}.1 was missing or unreadable. The other copy is used. If this happens again, check the disk.");
+        AddWarning($"{_directory.Path}: one of {files.Name}.0 and {files.Name}.1 was missing or unreadable. The other copy is used. "
+            + $"If this happens again, check the disk.");
     }
 
     /// <summary>
@@ -208,7 +216,8 @@ internal sealed class StateDirectory : INodeStateStore, IDisposable
         {
             throw new StateDirectoryException(
                 ExitCode.BadStateDirectory, $"{_directory.Path}: neither {files.Name}.0 nor {files.Name}.1 is readable, so {unknown}. "
-                    + $"The daemon does not start, because {danger}. Fix: make the files readable again. If their content is lost, start once with "
+                    + $"The daemon does not start, because {danger}. Fix: make the files readable again. "
+                    + $"If their content is lost, start once with "
                     + "--accept-new-identity (the files are then kept as *.unreadable).");
         }
 

@@ -18,11 +18,13 @@ internal sealed class ReceiptTable
     /// The failure text for a message that had a sequence number but was not delivered locally before its node left the cluster.
     /// </summary>
     public const string OrderedButUndeliveredText =
-        "outcome unknown: the message was ordered, but the daemon left the cluster before delivering it locally; other members may have delivered it";
+        "outcome unknown: the message was ordered, but the daemon left the cluster before delivering it locally; "
+        + "other members may have delivered it";
 
     /// <summary>The failure text for accepted messages when the ring thread stops without a graceful leave.</summary>
     public const string OutcomeUnknownText =
-        "outcome unknown: the daemon stopped before delivering the message locally; other members may have received it. Check whether another member delivered it before you resend it";
+        "outcome unknown: the daemon stopped before delivering the message locally; other members may have received it. "
+        + "Check whether another member delivered it before you resend it";
 
     /// <summary>The failure text for a message that did not reach the ring thread because the node is leaving the cluster.</summary>
     public const string NotSentText = "not sent: this node is leaving the cluster";

@@ -65,7 +65,8 @@ internal sealed class DaemonTelemetry : IDaemonModule, IAsyncDisposable
         {
             throw new DaemonStartException(
                 ExitCode.InputOutput,
-                $"{page}: cannot listen on this address for the web page and metrics: {error.Message} Choose another address with --page HOST:PORT.");
+                $"{page}: cannot listen on this address for the web page and metrics: "
+                + $"{error.Message} Choose another address with --page HOST:PORT.");
         }
     }
 

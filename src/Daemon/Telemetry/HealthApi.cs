@@ -31,7 +31,8 @@ internal sealed class HealthApi(TelemetrySource source, TimeProvider time) : Hea
             ? throw RichError
                 .Of(
                     StatusCode.NotFound, "UNKNOWN_CHECK",
-                    $"health check {Text.Printable.Quote(request.Service)} not found. The available checks are {string.Join(", ", HealthChecks.Names)}.")
+                    $"health check {Text.Printable.Quote(request.Service)} not found. "
+                    + $"The available checks are {string.Join(", ", HealthChecks.Names)}.")
                 .ToException()
             : new HealthCheckResponse { Status = status };
     }

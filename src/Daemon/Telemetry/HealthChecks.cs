@@ -24,7 +24,8 @@ internal static class HealthChecks
     public static HealthCheckOutcome CheckLiveness(TelemetrySnapshot? snapshot) => snapshot is { IsFresh: true }
         ? new HealthCheckOutcome(HealthNames.Live, true, "the process and its ring thread are responding")
         : new HealthCheckOutcome(HealthNames.Live, false, string.Create(CultureInfo.InvariantCulture,
-            $"the ring thread did not respond within {RingSnapshotSource<RingTelemetrySnapshot>.QueryTimeout.TotalSeconds} s: check for high load, swapping or an attached debugger"));
+            $"the ring thread did not respond within {RingSnapshotSource<RingTelemetrySnapshot>.QueryTimeout.TotalSeconds} s: "
+            + $"check for high load, swapping or an attached debugger"));
 
     /// <summary>Checks readiness, which requires that the ring thread responds and a membership view is installed.</summary>
     /// <param name="snapshot">The telemetry snapshot, or null if the ring thread has never responded.</param>

@@ -165,7 +165,8 @@ internal sealed class MembershipApi(
     private static Proto.Cut CreateRestartDisconnectEvent() =>
         new()
         {
-            Reason = "the daemon was restarted, so its positions were reset and the events in between are unknown. Start again from the current view."
+            Reason = "the daemon was restarted, so its positions were reset and the events in between are unknown. "
+                + "Start again from the current view."
         };
 
     private static Proto.Cut CreateOverrunDisconnectEvent(long resume) =>
@@ -250,12 +251,14 @@ internal sealed class MembershipApi(
         {
             throw ApiErrors.OutOfRange(
                 "POSITION_AHEAD",
-                $"position {after} is ahead of the last position, {log.LastPosition}. Positions reset when the daemon restarts. Subscribe again with after_position 0.",
+                $"position {after} is ahead of the last position, {log.LastPosition}. Positions reset when the daemon restarts. "
+                + $"Subscribe again with after_position 0.",
                 ("last_position", log.LastPosition.ToString(CultureInfo.InvariantCulture)));
         }
         return log.TryCreateReaderAfter((long)after, out var oldest) ?? throw ApiErrors.OutOfRange(
             "POSITION_GONE",
-            $"events after position {after} are no longer available. The oldest resumable position is {oldest}. Subscribe again with after_position {oldest}, or with 0 to start from the current view.",
+            $"events after position {after} are no longer available. The oldest resumable position is {oldest}. "
+            + $"Subscribe again with after_position {oldest}, or with 0 to start from the current view.",
             ("oldest_position", oldest.ToString(CultureInfo.InvariantCulture)));
     }
 

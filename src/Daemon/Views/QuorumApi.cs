@@ -47,7 +47,8 @@ internal sealed class QuorumApi(RingHost host, QuorumHistory quorumHistory, Quor
         if (quorumHistory.Current is { } current) return current;
         var state = await host.QueryAsync(ring => ring.Node.Quorum, cancellationToken).WithStoppedAsRpcError();
         return new QuorumHistoryEntry(
-            state, null, 0, host.Clock.ToMonotonicNanoseconds(host.Clock.Now)) { ClockOrigin = host.Clock.ToMonotonicNanoseconds(default) };
+            state, null, 0, host.Clock.ToMonotonicNanoseconds(host.Clock.Now))
+        { ClockOrigin = host.Clock.ToMonotonicNanoseconds(default) };
     }
 }
 
@@ -74,7 +75,8 @@ internal static class RevisionWatch
         {
             throw ApiErrors.OutOfRange(
                 "REVISION_AHEAD",
-                $"revision {after} is ahead of the last revision, {history.LastRevision}. Revisions reset when the daemon restarts. Restart the watch with after_revision 0.",
+                $"revision {after} is ahead of the last revision, {history.LastRevision}. Revisions reset when the daemon restarts. "
+                + $"Restart the watch with after_revision 0.",
                 ("last_revision", Format(history.LastRevision)));
         }
         return after + 1 < history.OldestRevision ? throw RevisionGoneError(after, history, entriesName) : after;
@@ -100,7 +102,8 @@ internal static class RevisionWatch
     private static RpcException RevisionGoneError<T>(ulong after, RevisionHistory<T> history, string entriesName)
         where T : class, IRevisioned => ApiErrors.OutOfRange(
             "REVISION_GONE",
-            $"{entriesName} after revision {after} are no longer available. The oldest available revision is {history.OldestRevision}. Restart the watch with after_revision {history.OldestRevision - 1}, or with 0 to start from the current one.",
+            $"{entriesName} after revision {after} are no longer available. The oldest available revision is {history.OldestRevision}. "
+            + $"Restart the watch with after_revision {history.OldestRevision - 1}, or with 0 to start from the current one.",
             ("oldest_revision", Format(history.OldestRevision)));
 
     private static string Format(ulong value) => value.ToString(CultureInfo.InvariantCulture);

@@ -30,6 +30,7 @@ internal sealed class QuorumHistory(ViewHistory views) : RevisionHistory<QuorumH
     {
         var view = views.LastRegularView;
         Append(new QuorumHistoryEntry(
-            state, view is not null && view.View.Id == state.View?.Id ? view : null, NextRevision, time) { ClockOrigin = clockOrigin });
+            state, view is not null && view.View.Id == state.View?.Id ? view : null, NextRevision, time)
+        { ClockOrigin = clockOrigin });
     }
 }

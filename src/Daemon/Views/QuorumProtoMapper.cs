@@ -97,7 +97,8 @@ internal sealed class QuorumProtoMapper(
             return "";
         var problem = witnessState.Connected ? "grants no votes to this partition" : $"does not respond to {localNode}";
         var detail = witnessState.Reason.Length > 0 ? $" ({witnessState.Reason.TrimEnd('.')})" : "";
-        return $"the witness {witnessState.Address} {problem}{detail}{(state.IsQuorate ? "; the next failure may cost this partition its quorum" : "")}";
+        return $"the witness {witnessState.Address} "
+            + $"{problem}{detail}{(state.IsQuorate ? "; the next failure may cost this partition its quorum" : "")}";
     }
 
     /// <summary>
@@ -110,7 +111,8 @@ internal sealed class QuorumProtoMapper(
         {
             var (run, be, them) = state.OutdatedMembers.Count == 1 ? ("runs", "is", "it") : ("run", "are", "them");
             return Format(
-                $"{NodeText.FromNodeList([.. state.OutdatedMembers])} {run} an older version than the other nodes and {be} excluded from the cluster's decisions: upgrade {them}");
+                $"{NodeText.FromNodeList([.. state.OutdatedMembers])} {run} an older version than the other nodes and {be} excluded from "
+                + $"the cluster's decisions: upgrade {them}");
         }
 
         if (state.NodesBlockingUpgrade.Count == 0) return DescribeOutdatedWitness(state);
@@ -119,7 +121,8 @@ internal sealed class QuorumProtoMapper(
         var absent = state.NodesBlockingUpgrade.Except(older).ToList();
         List<NodeText> parts = [];
         if (older.Count > 0)
-            parts.Add($"{NodeText.FromNodeList(older)} {(older.Count == 1 ? "runs" : "run")} an older version: upgrade {(older.Count == 1 ? "it" : "them")}");
+            parts.Add($"{NodeText.FromNodeList(older)} {(older.Count == 1 ? "runs" : "run")} an older version: "
+                + $"upgrade {(older.Count == 1 ? "it" : "them")}");
         if (absent.Count > 0) parts.Add($"{NodeText.FromNodeList(absent)} {(absent.Count == 1 ? "has" : "have")} to join the cluster once");
         return Format(
             $"the cluster uses an older protocol version until every node supports the newer one; {NodeText.Join(", and ", parts)}");
@@ -127,7 +130,8 @@ internal sealed class QuorumProtoMapper(
 
     private string DescribeOutdatedWitness(QuorumState state) =>
         configuration.Value.Quorum.Witness is { } settings && GetWitnessState(settings, state) is { Outdated: true } witnessState
-            ? $"the witness {witnessState.Address} runs an older version: upgrade it; until then, whenever quorum depends on its votes, exclusive resources wait for every missing node"
+            ? $"the witness {witnessState.Address} runs an older version: upgrade it; until then, whenever quorum depends on its votes, "
+              + $"exclusive resources wait for every missing node"
             : "";
 
     private static string FormatMode(QuorumMode mode) => mode switch

@@ -172,5 +172,6 @@ internal sealed class RingEventLogger(ILogger logger, string self, CurrentConfig
     }
 
     private static string FormatRule(FaultRule rule) =>
-        $"{rule.Direction.ToString().ToLowerInvariant()} peer {rule.Peer?.ToString() ?? "all"} link {rule.Link?.ToString() ?? "all"} loss {rule.Loss.ToString(System.Globalization.CultureInfo.InvariantCulture)}";
+        $"{rule.Direction.ToString().ToLowerInvariant()} peer {rule.Peer?.ToString() ?? "all"} link {rule.Link?.ToString() ?? "all"} loss "
+        + $"{rule.Loss.ToString(System.Globalization.CultureInfo.InvariantCulture)}";
 }

@@ -52,10 +52,10 @@ internal sealed record RingSnapshot(
         [.. configuration.Nodes.Select(node => metrics.CountGroupsOnNode(node.Id))],
         CollectCounters(ring),
         EnumNames.DropReasons.ToDictionary(r => r.Name, r => ring.Node.Links.GetDropCount(r.Reason)))
-    {
-        ConnectedTripwires = ring.Tripwires & configuration.NodeTable.All,
-        TimeSinceLastStall = metrics.GetTimeSinceLastStall(ring.Now),
-    };
+        {
+            ConnectedTripwires = ring.Tripwires & configuration.NodeTable.All,
+            TimeSinceLastStall = metrics.GetTimeSinceLastStall(ring.Now),
+        };
 
     // These counter names are documented in docs/operating/status.md and must not change.
     private static Dictionary<string, long> CollectCounters(RingQueryContext ring)

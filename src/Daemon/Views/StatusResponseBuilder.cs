@@ -94,19 +94,19 @@ internal sealed class StatusResponseBuilder(DaemonIdentity identity, ViewProtoMa
 
     private Proto.NodeStatus BuildNodeStatus(
         NodeConfiguration node, (NodeMembershipState Standing, Instant Since) state, QuorumState? quorum, Instant now) => new()
-    {
-        Node = node.Id.Value,
-        Name = node.Name,
-        State = state.Standing switch
         {
-            NodeMembershipState.Member => Proto.NodeState.Member,
-            NodeMembershipState.HeldOut => Proto.NodeState.HeldOut,
-            _ => Proto.NodeState.Unreachable,
-        },
-        Votes = quorum?.Members.Where(m => m.Node == node.Id).Select(m => (ulong?)m.Votes).FirstOrDefault() ?? node.Votes,
-        Version = node.Id == identity.Self.Id ? DaemonVersion.Text : "",
-        SinceMs = Math.Max(0, (now - state.Since).Ticks / TimeSpan.TicksPerMillisecond),
-    };
+            Node = node.Id.Value,
+            Name = node.Name,
+            State = state.Standing switch
+            {
+                NodeMembershipState.Member => Proto.NodeState.Member,
+                NodeMembershipState.HeldOut => Proto.NodeState.HeldOut,
+                _ => Proto.NodeState.Unreachable,
+            },
+            Votes = quorum?.Members.Where(m => m.Node == node.Id).Select(m => (ulong?)m.Votes).FirstOrDefault() ?? node.Votes,
+            Version = node.Id == identity.Self.Id ? DaemonVersion.Text : "",
+            SinceMs = Math.Max(0, (now - state.Since).Ticks / TimeSpan.TicksPerMillisecond),
+        };
 
     private void AddObservedState(Proto.NodeStatus status, RingSnapshot snapshot, int position)
     {

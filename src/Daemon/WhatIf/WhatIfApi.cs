@@ -157,7 +157,8 @@ internal sealed class WhatIfApi(DaemonContext node, ResourceOutputRouter feed) :
         var next = quorumInput.WithVoterSet(file.Configuration.VoterSet);
         var decided = QuorumRule.Decide(next);
         if (!decided.IsQuorate)
-            return $"The new configuration would not become active: the current members would have no quorum under it ({node.QuorumFormatter.Format(decided.Explanation)}).";
+            return $"The new configuration would not become active: "
+                + $"the current members would have no quorum under it ({node.QuorumFormatter.Format(decided.Explanation)}).";
         (quorumInput, decision) = (next, decided);
         return null;
     }

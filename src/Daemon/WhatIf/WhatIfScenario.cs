@@ -72,7 +72,8 @@ internal sealed record WhatIfScenario(
             if (remainingLinks.Count == 0) lost.Add(node);
             notes.Add(remainingLinks.Count == 0
                 ? $"{nameOf(node)} has no link left and is isolated."
-                : $"{nameOf(node)} stays in the cluster: it is still reachable on link {string.Join(" and ", remainingLinks)}{(remainingLinks.Count == 1 ? ", with no redundancy left" : "")}.");
+                : $"{nameOf(node)} stays in the cluster: it is still reachable on link "
+                  + $"{string.Join(" and ", remainingLinks)}{(remainingLinks.Count == 1 ? ", with no redundancy left" : "")}.");
         }
 
         return new WhatIfScenario(lost, rejoining, losesWitness, operations, notes)

@@ -20,6 +20,7 @@ internal static class NodeCertificate
         var names = CertificateNames.Of(certificate);
         if (names.Contains(required, StringComparer.Ordinal)) return null;
         var actual = names.Count == 0 ? "contains no names" : $"is for {Text.Printable.Escape(string.Join(", ", names), 200)}";
-        return $"the certificate {actual}; node {node} of cluster {cluster} needs a certificate with the subject alternative name URI:{required}";
+        return $"the certificate {actual}; node {node} of cluster {cluster} needs a certificate with the subject alternative name "
+            + $"URI:{required}";
     }
 }

@@ -61,7 +61,8 @@ internal static partial class WitnessLog
     public static partial void ResponseReceived(ILogger logger, string address, string ring, string verdict, string reason);
 
     [LoggerMessage(EventId = 2123, Level = LogLevel.Warning, Message =
-        "witness {Address}: the grant for ring {Ring} expired without renewal, so the witness's votes no longer count. Check that the witness is running and reachable")]
+        "witness {Address}: the grant for ring {Ring} expired without renewal, so the witness's votes no longer count. "
+        + "Check that the witness is running and reachable")]
     public static partial void LeaseExpired(ILogger logger, string address, string ring);
 
     [LoggerMessage(EventId = 2124, Level = LogLevel.Warning, Message =

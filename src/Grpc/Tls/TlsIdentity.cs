@@ -43,7 +43,8 @@ public sealed class TlsIdentity
         if (!authorities.Any(static each => each.SubjectName.RawData.AsSpan().SequenceEqual(each.IssuerName.RawData)))
             throw new TlsFileException(
                 files.Authorities,
-                $"{files.Authorities}: contains only intermediate CA certificates, so no certificate can be verified. Add the self-signed root CA certificate.");
+                $"{files.Authorities}: contains only intermediate CA certificates, so no certificate can be verified. "
+                + $"Add the self-signed root CA certificate.");
         var chain = ReadCertificates(files.Certificate);
         CheckKeyFileMode(files.Key);
         var key = ReadPemFile(files.Key);
@@ -57,7 +58,8 @@ public sealed class TlsIdentity
         {
             throw new TlsFileException(
                 files.Key,
-                $"{files.Key}: is not the PEM private key for the certificate in {files.Certificate}: {error.Message} Use a matching certificate and key.",
+                $"{files.Key}: is not the PEM private key for the certificate in {files.Certificate}: "
+                + $"{error.Message} Use a matching certificate and key.",
                 error);
         }
     }
@@ -176,6 +178,7 @@ public sealed class TlsIdentity
         if ((mode & Others) != 0)
             throw new TlsFileException(
                 key,
-                $"{key}: the private key has mode {Convert.ToString((int)mode, 8).PadLeft(4, '0')}, which gives other users access to it. Run: chmod 0600 {key}");
+                $"{key}: the private key has mode {Convert.ToString((int)mode, 8).PadLeft(4, '0')}, which gives other users access to it. "
+                + $"Run: chmod 0600 {key}");
     }
 }

@@ -59,7 +59,8 @@ internal sealed class AddressGuard(string name, LeasePage lease, long leaseExpir
     /// <summary>The guarded addresses as a short list for log messages.</summary>
     public string AddressSummary =>
         _referenceCounts.Count > AddressesInSummaryMax
-            ? $"{string.Join(", ", _referenceCounts.Keys.Take(AddressesInSummaryMax))} and {_referenceCounts.Count - AddressesInSummaryMax} more"
+            ? $"{string.Join(", ", _referenceCounts.Keys.Take(AddressesInSummaryMax))} and "
+              + $"{_referenceCounts.Count - AddressesInSummaryMax} more"
             : string.Join(", ", _referenceCounts.Keys);
 
     /// <summary>Whether the kernel currently passes traffic for the addresses, as far as this process knows.</summary>

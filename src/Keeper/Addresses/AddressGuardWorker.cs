@@ -150,7 +150,8 @@ internal sealed class AddressGuardWorker(string keeperId, LeasePage lease, Actio
             log($"restored the nftables guard for {guard.AddressSummary}, which had been removed (for example by nft flush ruleset)");
         // The kernel rounds timeouts, so a guard may close slightly before the lease expires. That case is not logged.
         else if (guard.RemainingLeaseMs > TransactionDelayMax.TotalMilliseconds)
-            log($"traffic for {guard.AddressSummary} was blocked briefly: the keeper was starved of CPU or restarted, and did not renew the nftables guard in time");
+            log($"traffic for {guard.AddressSummary} was blocked briefly: the keeper was starved of CPU or restarted, "
+                + $"and did not renew the nftables guard in time");
         return 0;
     }
 

@@ -64,5 +64,6 @@ internal sealed class GuardRenewer(AddressGuard guard, Action<string> log) : IDi
     }
 
     private void LogFallback(string reason) =>
-        log($"the lease guard for {guard.AddressSummary} now uses nftables transactions for renewal, which can stall nft on a large rule set: {reason}");
+        log($"the lease guard for {guard.AddressSummary} now uses nftables transactions for renewal, which can stall nft on a large rule "
+            + $"set: {reason}");
 }

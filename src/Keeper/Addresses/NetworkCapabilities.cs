@@ -20,6 +20,7 @@ internal static class NetworkCapabilities
             .ToList();
         if (missing.Count > 0)
             throw new ResourceException(
-                $"permission denied: membership-keeper cannot configure the network without {string.Join(" and ", missing)}; run it as root");
+                $"permission denied: membership-keeper cannot configure the network without {string.Join(" and ", missing)}; "
+                + $"run it as root");
     }
 }

@@ -64,7 +64,8 @@ internal sealed unsafe class SupervisedLockCommand : IDisposable
     private void Kill(KeeperLog log, TimeSpan remaining)
     {
         log.WriteLine(
-            $"killing an mbr lock run command because {(remaining > TimeSpan.Zero ? "its mbr process has exited" : "its deadline has passed")}: {_cgroup.Path}");
+            $"killing an mbr lock run command because "
+            + $"{(remaining > TimeSpan.Zero ? "its mbr process has exited" : "its deadline has passed")}: {_cgroup.Path}");
         while (HasProcesses() && TryKillCgroup()) Thread.Sleep(KillRetryInterval);
     }
 

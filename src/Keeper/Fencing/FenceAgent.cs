@@ -117,7 +117,8 @@ internal sealed class FenceAgent(FenceDeviceSpec device, long deadline, FenceAge
         PowerState.On when output.ReportsPowerOff =>
             $"reports power on (exit code 0) but printed \"Status: OFF\": power off must be reported with exit code {OffExitCode}",
         PowerState.On =>
-            $"reports power on but did not print \"Status: ON\": fencing will fail unless it prints \"Status: OFF\" with exit code {OffExitCode}",
+            $"reports power on but did not print \"Status: ON\": fencing will fail unless it prints \"Status: "
+            + $"OFF\" with exit code {OffExitCode}",
         _ when exitStatus?.ExitCode == OffExitCode =>
             $"did not print the required line \"Status: OFF\": the status query {DescribeOutcome(exitStatus, output)}",
         _ => $"did not report the power state: the status query {DescribeOutcome(exitStatus, output)}",
@@ -175,7 +176,8 @@ internal sealed class FenceAgent(FenceDeviceSpec device, long deadline, FenceAge
                 || name.Any(static character => !char.IsAsciiLetterOrDigit(character) && character is not ('_' or '-' or '.'))
                 || value.Any(char.IsControl))
                 throw new ResourceException(
-                    $"invalid fence agent parameter {SingleLineText.Sanitize(name)}: a name may contain only letters, digits, '_', '-' and '.', and a value must be a single line");
+                    $"invalid fence agent parameter {SingleLineText.Sanitize(name)}: a name may contain only letters, digits, '_', "
+                    + $"'-' and '.', and a value must be a single line");
             lines.Append(name).Append('=').Append(QuoteIfNeeded(value)).Append('\n');
         }
 

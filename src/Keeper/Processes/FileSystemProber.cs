@@ -35,7 +35,8 @@ internal sealed class FileSystemProber
             if (!_probes.TryGetValue((directory, program), out probe))
             {
                 probe = new Thread(
-                    () => Probe(directory, program), maxStackSize: 256 * 1024) { IsBackground = true, Name = $"probe {program}" };
+                    () => Probe(directory, program), maxStackSize: 256 * 1024)
+                { IsBackground = true, Name = $"probe {program}" };
                 probe.Start();   // Start first, because it may throw. The thread needs this lock to remove its entry.
                 _probes.Add((directory, program), probe);
             }

@@ -78,7 +78,8 @@ internal sealed class RotatingResourceLog(string path, TimeProvider time) : IDis
         {
             if (_lineLength > 0) AppendLines("\n"u8);
             AppendLines(Encoding.ASCII.GetBytes(
-                $"membership-keeper: {suppressed} bytes of output were suppressed because the resource printed more than {RateLimitBytes} bytes within {RateLimitWindow.TotalSeconds} s\n"));
+                $"membership-keeper: {suppressed} bytes of output were suppressed because the resource printed more than {RateLimitBytes} "
+                + $"bytes within {RateLimitWindow.TotalSeconds} s\n"));
         }
 
         AppendLines(end[first..]);

@@ -226,14 +226,16 @@ internal sealed class IpResource : IResource
         {
             if (TimeProvider.System.GetElapsedTime(startedAt) > waitMax) throw AddressInUseError(nic, claimant);
             if (isFirst)
-                _log($"{_address} is still in use by {claimant} on {nic.Name}; waiting up to {waitMax.TotalSeconds:0.#} s for that host to release it");
+                _log($"{_address} is still in use by {claimant} on {nic.Name}; waiting up to {waitMax.TotalSeconds:0.#} s for that host to "
+                    + $"release it");
             SendOrLogFailure(each => each.SendProbe());
             await Task.Delay(ProbeRetryInterval, cancellationToken);
         }
     }
 
     private ResourceException AddressInUseError(HostInterface nic, string claimant) =>
-        new($"address conflict: {_address} is already in use on the network of {nic.Name} by host {claimant}. Remove it from that host, or choose another address");
+        new($"address conflict: {_address} is already in use on the network of {nic.Name} by host {claimant}. "
+            + $"Remove it from that host, or choose another address");
 
     /// <param name="takenAt">The timestamp at which the address was added, or null if a previous keeper added it.</param>
     private void StartMonitoring(HostInterface nic, long? takenAt) => _monitoringTask = Task.WhenAll(
@@ -347,7 +349,8 @@ internal sealed class IpResource : IResource
         var isNew = AddressConflict is null;
         _latestConflictClaim = new ConflictClaim(claimant, TimeProvider.System.GetTimestamp());
         if (!isNew) return;
-        _log($"address conflict: {_address} is active on this node, but {claimant} also claims it; announcing it repeatedly until that host stops");
+        _log($"address conflict: {_address} is active on this node, but {claimant} also claims it; "
+            + $"announcing it repeatedly until that host stops");
         _onConflict();
     }
 

@@ -118,7 +118,8 @@ internal sealed class ProcessResource : IResource
     /// </summary>
     private string DescribeExit(ExitStatus exitStatus) =>
         exitStatus.IsSuccess && _family.ListRunning().Count > 0
-            ? $"{exitStatus} and left background processes, which are stopped too; the program must stay in the foreground (most have an option for that)"
+            ? $"{exitStatus} and left background processes, which are stopped too; "
+              + $"the program must stay in the foreground (most have an option for that)"
             : exitStatus.ToString();
 
     /// <summary>Makes a process the resource's main process, and starts a thread that reads its output until it exits.</summary>
@@ -127,7 +128,8 @@ internal sealed class ProcessResource : IResource
         _family = new ProcessFamily(_marker, process, _cgroup);
         new Thread(
             () => WatchMainProcess(process, describeExit),
-            maxStackSize: 256 * 1024) { IsBackground = true, Name = $"output of {process.Id}" }.Start();
+            maxStackSize: 256 * 1024)
+        { IsBackground = true, Name = $"output of {process.Id}" }.Start();
     }
 
     private void WatchMainProcess(ProcessKey process, Func<Task<string>> describeExit)

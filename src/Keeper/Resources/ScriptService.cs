@@ -147,7 +147,8 @@ internal sealed partial class ScriptService(ScriptSettings settings, SystemdServ
         ? settings.Script
         : SearchPaths.Select(directory => Path.Combine(directory, settings.Script)).FirstOrDefault(IsExecutable)
             ?? throw new ResourceException(
-                $"script {settings.Script} not found in {string.Join(", ", SearchPaths)}{(SearchPaths.Select(directory => Path.Combine(directory, settings.Script)).FirstOrDefault(File.Exists) is { } text ? $" as an executable file; run chmod +x {text}" : "")}");
+                $"script {settings.Script} not found in "
+                + $"{string.Join(", ", SearchPaths)}{(SearchPaths.Select(directory => Path.Combine(directory, settings.Script)).FirstOrDefault(File.Exists) is { } text ? $" as an executable file; run chmod +x {text}" : "")}");
 
     /// <summary>
     /// Returns whether the file exists and is executable. Like heartbeat, the search skips a copy that was disabled with chmod.

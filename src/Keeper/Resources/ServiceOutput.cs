@@ -15,7 +15,8 @@ internal sealed unsafe class ServiceOutput : IDisposable
     {
         (LogPipe, QueryPipe) = (log, new CommandOutputPipe($"{log.Path}.answer"));
         _reader = new Thread(
-            () => LogPipe.ReadUntilSignalled(_stopEvent), maxStackSize: 256 * 1024) { IsBackground = true, Name = "output of a service" };
+            () => LogPipe.ReadUntilSignalled(_stopEvent), maxStackSize: 256 * 1024)
+        { IsBackground = true, Name = "output of a service" };
         _reader.Start();
     }
 

@@ -113,7 +113,8 @@ internal sealed class ServiceResource : IResource
         {
             KillProcessGroup(process);
             throw new ResourceException(
-                $"{_service.Name} failed to start: the start command timed out after {StartTimeout.TotalSeconds} s{Output.LogPipe.LastOutputSuffix}");
+                $"{_service.Name} failed to start: the start command timed out after {StartTimeout.TotalSeconds} "
+                + $"s{Output.LogPipe.LastOutputSuffix}");
         }
     }
 

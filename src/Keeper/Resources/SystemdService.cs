@@ -72,7 +72,8 @@ internal sealed class SystemdService(SystemdSettings settings) : IServiceCommand
         if (!exitStatus.IsSuccess)
             return new ServiceStatus(
                 ServiceState.Unknown,
-                $"cannot be queried: systemctl {exitStatus}; last output: {text.Split('\n', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries).LastOrDefault()}");
+                $"cannot be queried: systemctl {exitStatus}; last output: "
+                + $"{text.Split('\n', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries).LastOrDefault()}");
         var statuses = UnitProperties.Parse(text, 1 + PartOfUnits.Count).Select(ParseUnit).ToList();
         var (own, hasQueuedJob) = (statuses[0], statuses.Exists(static status => status.HasQueuedJob));
         var other = statuses.FindIndex(status => status.State != own.State);

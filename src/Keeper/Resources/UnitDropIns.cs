@@ -66,7 +66,8 @@ internal sealed class UnitDropIns(string directory, ChildProcesses children, Kee
         {
             if (_isFirstUpdate)
                 log.WriteLine(
-                    $"cannot write systemd drop-ins for the cluster's units, so systemd still restarts them according to their unit files: {e.Message}");
+                    $"cannot write systemd drop-ins for the cluster's units, so systemd still restarts them according to their unit files: "
+                    + $"{e.Message}");
             (_isFirstUpdate, _appliedUnits, _orderCheckedAt) = (false, wanted, TimeProvider.System.GetTimestamp());
         }
     }
@@ -148,8 +149,10 @@ internal sealed class UnitDropIns(string directory, ChildProcesses children, Kee
         HashSet<string> warnings =
         [
             .. units.Select(order.FindAfterChainToTarget).OfType<IReadOnlyList<string>>().Select(static path =>
-                $"unit {path[0]} cannot be ordered before {DaemonUnitName}, because it is configured to start after it ({string.Join(" after ", path)}). "
-                + "At shutdown, systemd will stop it before the cluster does, ignoring the cluster's stop order. Remove that After= dependency from the unit"),
+                $"unit {path[0]} cannot be ordered before {DaemonUnitName}, because it is configured to start after it "
+                + $"({string.Join(" after ", path)}). "
+                + "At shutdown, systemd will stop it before the cluster does, ignoring the cluster's stop order. "
+                + "Remove that After= dependency from the unit"),
         ];
         foreach (var warning in warnings.Except(_loggedWarnings)) log.WriteLine(warning);
         _loggedWarnings = warnings;
@@ -161,7 +164,8 @@ internal sealed class UnitDropIns(string directory, ChildProcesses children, Kee
     /// </param>
     private static string BuildDropIn(string unit, bool hasOrder)
     {
-        return $"# Written by membership-keeper: the cluster starts and stops this unit. Gone when it does not any more, and with the next boot.\n"
+        return $"# Written by membership-keeper: the cluster starts and stops this unit. "
+            + $"Gone when it does not any more, and with the next boot.\n"
             + "[Unit]\nCollectMode=inactive\n"   // Keeps systemd from discarding the record of a failed stop.
             + (hasOrder ? $"Before={DaemonUnitName}\n" : "")
             + (unit.EndsWith(".service", StringComparison.Ordinal) ? "[Service]\nRestart=no\n" : "");
@@ -170,7 +174,8 @@ internal sealed class UnitDropIns(string directory, ChildProcesses children, Kee
     private async Task<bool> ReloadSystemdAsync(CommandOutputPipe outputPipe)
     {
         log.WriteLine(
-            $"reloading systemd to apply drop-ins for the cluster's units: {(_appliedUnits.Count == 0 ? "none" : string.Join(", ", _appliedUnits))}");
+            $"reloading systemd to apply drop-ins for the cluster's units: "
+            + $"{(_appliedUnits.Count == 0 ? "none" : string.Join(", ", _appliedUnits))}");
         return await RunSystemctlAsync(outputPipe, "daemon-reload") is not null;
     }
 

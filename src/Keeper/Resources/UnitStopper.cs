@@ -125,7 +125,8 @@ internal sealed class UnitStopper(Func<IReadOnlyList<string>, CancellationToken,
             if (!report.IsInactiveOrFailed) return $"unit {unit} is still {report.ActiveState}";
             if (report.GetUnconfirmedStopReason(_startedAt, _interrupted.Contains(unit)) is { } reason)
             {
-                return $"the workload of unit {unit} may still be running: {reason}. Stop it manually, then run: systemctl reset-failed {unit}";
+                return $"the workload of unit {unit} may still be running: {reason}. Stop it manually, then run: "
+                    + $"systemctl reset-failed {unit}";
             }
         }
 

@@ -25,7 +25,8 @@ internal sealed class KernelWatchdogProvider : IWatchdogProvider
 
     private static string DescribeOpenError(int errno) => errno switch
     {
-        Libc.Ebusy => "the device is in use by another program, such as systemd (RuntimeWatchdogSec= in /etc/systemd/system.conf) or the watchdog package. Disable it there, or configure another device",
+        Libc.Ebusy => "the device is in use by another program, such as systemd (RuntimeWatchdogSec= in /etc/systemd/system.conf) or the "
+            + "watchdog package. Disable it there, or configure another device",
         Libc.Enoent or Libc.Enodev or Libc.Enxio => "device not found. Load this host's watchdog driver at boot (/etc/modules-load.d)",
         _ => Libc.Describe(errno),
     };

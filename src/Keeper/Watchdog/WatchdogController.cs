@@ -84,7 +84,8 @@ internal sealed class WatchdogController(
         }
         else if (isPermanent)
             log.WriteLine(
-                $"{_device} stays armed because an exclusive resource may still be running: this host will be reset in {armed.Timeout?.TotalSeconds} s");
+                $"{_device} stays armed because an exclusive resource may still be running: "
+                + $"this host will be reset in {armed.Timeout?.TotalSeconds} s");
     }
 
     private void Adopt(int descriptor)
@@ -116,7 +117,8 @@ internal sealed class WatchdogController(
                 log.WriteLine(
                     isFed
                         ? "the watchdog is being fed again"
-                        : $"the watchdog is no longer fed: an exclusive resource is still running after the lease expired, or the driver failed. This host will be reset in {_armedWatchdog?.Timeout?.TotalSeconds} s");
+                        : $"the watchdog is no longer fed: an exclusive resource is still running after the lease expired, "
+                          + $"or the driver failed. This host will be reset in {_armedWatchdog?.Timeout?.TotalSeconds} s");
             _armedSignal.Wait(FeedIntervalMs);
         }
     }
@@ -164,7 +166,8 @@ internal sealed class WatchdogController(
                 Disarm();   // With such a short timeout, the host would be reset during a keeper restart.
                 return (new KeeperEvent.WatchdogStatus(
                     0,
-                    $"{device} ({armed.Traits.Identity}) is not used: it does not support a timeout of {WatchdogEligibility.TimeoutMin.TotalSeconds} s, which a keeper restart may need"),
+                    $"{device} ({armed.Traits.Identity}) is not used: it does not support a timeout of "
+                    + $"{WatchdogEligibility.TimeoutMin.TotalSeconds} s, which a keeper restart may need"),
                     true);
             }
 

@@ -23,13 +23,16 @@ internal static class WatchdogEligibility
         if (timeout is not { } known || known < TimeoutMin) return $"its timeout is below {TimeoutMin.TotalSeconds} s or unknown";
         if (!traits.OutlivesClose) return "its driver stops it when the keeper dies";
         if (!isStored)
-            return "nothing keeps the device open during a keeper restart. That requires systemd, with FileDescriptorStoreMax= set in membership-keeper.service";
+            return "nothing keeps the device open during a keeper restart. "
+                + "That requires systemd, with FileDescriptorStoreMax= set in membership-keeper.service";
         if (isTrusted) return null;
         if (traits.IsSoftdog)
-            return "it is a software timer (softdog), which cannot reset the host if the kernel hangs. To accept that risk, set trusted: true next to the watchdog's device";
+            return "it is a software timer (softdog), which cannot reset the host if the kernel hangs. To accept that risk, set trusted: "
+                + "true next to the watchdog's device";
         return hypervisor is null
             ? null
-            : $"this host can be paused together with its watchdog ({hypervisor}). If it is never paused, set trusted: true next to the watchdog's device";
+            : $"this host can be paused together with its watchdog ({hypervisor}). If it is never paused, set trusted: "
+              + $"true next to the watchdog's device";
     }
 
     /// <summary>

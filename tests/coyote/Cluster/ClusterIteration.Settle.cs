@@ -46,7 +46,8 @@ internal sealed partial class ClusterIteration
             {
                 _exploration.Assert(
                     false,
-                    $"I14: the cluster has not converged {ConvergenceTimeout / 1_000_000_000} s of virtual time after the faults ended: {DescribeNodeStates()}");
+                    $"I14: the cluster has not converged {ConvergenceTimeout / 1_000_000_000} s of virtual time after the faults ended: "
+                    + $"{DescribeNodeStates()}");
                 return;
             }
             RunNextEvent();
@@ -172,8 +173,10 @@ internal sealed partial class ClusterIteration
         && !node.Quorum.IsSynchronizing && node.Quorum.IsQuorate;
 
     private string DescribeNodeStates() => string.Join("; ", Hosts.Select(host => host.Node is not { } node ? $"{host.Id} is down"
-        : $"{host.Id} is {Node.NodeEventFormatter.FormatEnumName(node.RingState)} in {(host.LastRegularView is { } view ? $"({string.Join(',', view.Members.Select(member => member.Node))})" : "no view")}, " +
-          $"{node.QueuedMessages} messages queued, groups {(node.Groups.IsExchangingJoinLists ? "synchronizing" : "synchronized")}, quorum {(node.Quorum.IsSynchronizing ? "synchronizing" : node.Quorum.IsQuorate ? "yes" : "MISSING")}"));
+        : $"{host.Id} is {Node.NodeEventFormatter.FormatEnumName(node.RingState)} in "
+          + $"{(host.LastRegularView is { } view ? $"({string.Join(',', view.Members.Select(member => member.Node))})" : "no view")}, " +
+          $"{node.QueuedMessages} messages queued, groups {(node.Groups.IsExchangingJoinLists ? "synchronizing" : "synchronized")}, "
+          + $"quorum {(node.Quorum.IsSynchronizing ? "synchronizing" : node.Quorum.IsQuorate ? "yes" : "MISSING")}"));
 
     /// <summary>
     /// Hashes the observable cluster state: protocol phases, views, quorum states, queue lengths and pending events. The hash measures

@@ -24,11 +24,13 @@ internal sealed class FencingTokenStore
         if (holdsLock && !isAccepted)
             throw new InvariantViolationException(
                 "I45",
-                $"a client on node {writer.Host.Id} holds {name}, but its fencing token {token:x} was rejected because the store has seen {highest:x}");
+                $"a client on node {writer.Host.Id} holds {name}, but its fencing token {token:x} was rejected because the store has seen "
+                + $"{highest:x}");
         if (!holdsLock && isAccepted && last is not null && last != writer)
             throw new InvariantViolationException(
                 "I45",
-                $"a client on node {writer.Host.Id} no longer holds {name}, but its fencing token {token:x} was accepted although a client on node {last.Host.Id} has held the lock since");
+                $"a client on node {writer.Host.Id} no longer holds {name}, but its fencing token {token:x} was accepted although a client "
+                + $"on node {last.Host.Id} has held the lock since");
         if (isAccepted) _lastWrites[name] = (token, writer);
         else RejectedWriteCount++;
     }

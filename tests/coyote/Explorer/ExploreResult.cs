@@ -92,7 +92,8 @@ public sealed record ExploreResult
         var atLeast = IsLowerBound ? "at least " : "";
         text.Append(
             CultureInfo.InvariantCulture,
-            $"{Iterations} iterations, {Steps} steps, {atLeast}{DistinctSchedules} schedules, {atLeast}{DistinctStates} states, {CutOff} cut off, ");
+            $"{Iterations} iterations, {Steps} steps, {atLeast}{DistinctSchedules} schedules, {atLeast}{DistinctStates} states, "
+            + $"{CutOff} cut off, ");
         text.Append(
             CultureInfo.InvariantCulture,
             $"{Elapsed.TotalSeconds:F2} s, {IterationsPerSecond:F0} iterations/s, base seed {Seed}, explorer {Explorer}");
@@ -101,7 +102,8 @@ public sealed record ExploreResult
         {
             text.Append(
                 CultureInfo.InvariantCulture,
-                $"\n  {share.Strategy,-10} {share.Iterations,9} iterations {share.Steps,11} steps {share.NewSchedules,9} new schedules {share.NewStates,9} new states");
+                $"\n  {share.Strategy,-10} {share.Iterations,9} iterations {share.Steps,11} steps {share.NewSchedules,9} new schedules "
+                + $"{share.NewStates,9} new states");
             if (share.Found.Count > 0) text.Append(CultureInfo.InvariantCulture, $"  found {string.Join("; ", share.Found)}");
         }
         foreach (var failure in Failures) text.Append("\n  FAILED ").Append(failure);
@@ -122,7 +124,8 @@ public sealed record ExploreResult
         };
         return string.Create(
             CultureInfo.InvariantCulture,
-            $"  {coverage}; {search.Pruned} iterations pruned at explored states, {search.CutOff} cut off at the step bound, {search.LeftOut} alternatives beyond the delay bound");
+            $"  {coverage}; {search.Pruned} iterations pruned at explored states, {search.CutOff} cut off at the step bound, "
+            + $"{search.LeftOut} alternatives beyond the delay bound");
     }
 
     private sealed class TraceJsonConverter : JsonConverter<ScheduleTrace>

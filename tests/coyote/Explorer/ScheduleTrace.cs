@@ -56,7 +56,8 @@ public sealed class ScheduleTrace
             else if (element[0] == 'f' && at == 0 && TryParseNumber(element.AsSpan(1), out var from)) fairFrom = from;
             else if (!TryParseDecision(element, decisions))
             {
-                error = $"element {at + 1}: \"{element}\" is invalid. Expected sN, bN or iN with an optional *COUNT, a leading fN, or a trailing r";
+                error = $"element {at + 1}: \"{element}\" is invalid. Expected sN, bN or iN with an optional *COUNT, a leading fN, "
+                    + $"or a trailing r";
                 return false;
             }
         }

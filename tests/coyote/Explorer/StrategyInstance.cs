@@ -29,16 +29,16 @@ internal sealed class StrategyInstance(StrategySpecification choice, Exploration
     public static StrategyInstance Create(
         StrategySpecification choice, int expectedChoices, TracePrefixCorpus corpus, bool allowsDepthFirstSearch) =>
         new(choice, choice.Kind switch
-    {
-        StrategyKind.Random => new RandomWalk(),
-        StrategyKind.Pct => new PctStrategy(choice.Depth, expectedChoices),
-        StrategyKind.Pos => new PartialOrderSampling(),
-        StrategyKind.Delay => new DelayStrategy(choice.Depth, expectedChoices),
-        StrategyKind.Coverage => new CoverageGuidedStrategy(corpus),
-        StrategyKind.Dfs when allowsDepthFirstSearch => new DepthFirstSearch(choice.Depth),
-        StrategyKind.Dfs => new PartialOrderSampling(),     // a second depth-first search would only repeat the first
-        _ => throw new UnreachableException($"unknown strategy {choice}"),
-    });
+        {
+            StrategyKind.Random => new RandomWalk(),
+            StrategyKind.Pct => new PctStrategy(choice.Depth, expectedChoices),
+            StrategyKind.Pos => new PartialOrderSampling(),
+            StrategyKind.Delay => new DelayStrategy(choice.Depth, expectedChoices),
+            StrategyKind.Coverage => new CoverageGuidedStrategy(corpus),
+            StrategyKind.Dfs when allowsDepthFirstSearch => new DepthFirstSearch(choice.Depth),
+            StrategyKind.Dfs => new PartialOrderSampling(),     // a second depth-first search would only repeat the first
+            _ => throw new UnreachableException($"unknown strategy {choice}"),
+        });
 
     public static StrategyStatistics SumStatistics(IGrouping<StrategySpecification, StrategyInstance> slots) => new(
         slots.Key.ToString(), slots.Sum(slot => slot.IterationCount), slots.Sum(slot => slot.StepCount),

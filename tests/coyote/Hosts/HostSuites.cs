@@ -35,7 +35,8 @@ public sealed class HostSuites : ISuiteProvider
             "when a receipt window ends, every message has had exactly one receipt, in send order", 300_000),
         CreateSessionSuite(
             "sessions-subscribe", nameof(Suites.GroupSessionSuites.Subscribe),
-            "a client that joins while the other node leaves or crashes becomes a member, gets its receipts, and sees the same messages as the other members"),
+            "a client that joins while the other node leaves or crashes becomes a member, gets its receipts, "
+            + "and sees the same messages as the other members"),
         CreateSessionSuite(
             "sessions-threads", nameof(Suites.GroupSessionSuites.Threads),
             "sessions miss no event and never hang when they are preempted at accesses to state shared with the ring thread"),

@@ -67,7 +67,8 @@ internal sealed class ExploreSuitesCommand(RunnerArguments arguments)
         foreach (var failure in result.Failures)
         {
             PrintUnlessJson(
-                $"       replay: --suite {suite.Name} --replay \"{failure.Shrunk ?? failure.Trace}\"{(arguments.GetText("steps") is { } steps ? $" --steps {steps}" : "")}");
+                $"       replay: --suite {suite.Name} --replay "
+                + $"\"{failure.Shrunk ?? failure.Trace}\"{(arguments.GetText("steps") is { } steps ? $" --steps {steps}" : "")}");
             if (failure.Shrunk is not null)
                 PrintUnlessJson($"       original trace ({failure.Trace.Decisions.Count} choices): \"{failure.Trace}\"");
             PrintUnlessJson(Indent(failure.Details));
@@ -110,7 +111,8 @@ internal sealed class ExploreSuitesCommand(RunnerArguments arguments)
             {
                 _failedCount++;
                 ReportRegressionFailure(
-                    $"FAILED regression of {name}: the trace no longer matches the suite ({divergence}), so it checks nothing. Record a new trace or delete the line. \"{trace}\"");
+                    $"FAILED regression of {name}: the trace no longer matches the suite ({divergence}), so it checks nothing. "
+                    + $"Record a new trace or delete the line. \"{trace}\"");
             }
             else
             {

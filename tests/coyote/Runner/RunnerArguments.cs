@@ -98,7 +98,8 @@ internal sealed class RunnerArguments
         var name = GetText("explorer") ?? Explorers.All[0].Name;
         return Explorers.All.FirstOrDefault(explorer => explorer.Name == name)
             ?? throw new UsageException(
-                $"--explorer {name}: unknown explorer. Valid explorers: {string.Join(", ", Explorers.All.Select(explorer => explorer.Name))}");
+                $"--explorer {name}: unknown explorer. "
+                + $"Valid explorers: {string.Join(", ", Explorers.All.Select(explorer => explorer.Name))}");
     }
 
     private IReadOnlyList<StrategySpecification> SelectStrategies(IReadOnlyList<StrategySpecification> defaultValue)
@@ -106,6 +107,7 @@ internal sealed class RunnerArguments
         if (GetText("strategy") is not { } names) return defaultValue;
         return StrategySpecification.Parse(names)
             ?? throw new UsageException(
-                $"--strategy {names}: unknown strategy. Valid strategies: random, pctD, pos, delayD, dfs, dfsD, coverage, portfolio, where D is a positive integer");
+                $"--strategy {names}: unknown strategy. Valid strategies: random, pctD, pos, delayD, dfs, dfsD, coverage, portfolio, "
+                + $"where D is a positive integer");
     }
 }

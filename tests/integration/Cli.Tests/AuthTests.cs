@@ -91,7 +91,8 @@ public sealed class AuthTests : IDisposable
         var json = (await Run("ca", "list", "--dir", folder, "--json")).Json.GetProperty("certificates");
 
         Assert.Equal(["bob client 9", "membership authority 3649", "n1 node 364"], json.EnumerateArray().Select(each =>
-            $"{each.GetProperty("names")[0].GetString()} {each.GetProperty("use").GetString()} {each.GetProperty("days_left").GetInt32()}"));
+            $"{each.GetProperty("names")[0].GetString()} {each.GetProperty("use").GetString()} "
+            + $"{each.GetProperty("days_left").GetInt32()}"));
         Assert.Contains("bob.pem", text.Output, StringComparison.Ordinal);
     }
 

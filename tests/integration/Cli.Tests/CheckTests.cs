@@ -58,11 +58,13 @@ public sealed class CheckTests : IDisposable
     [InlineData(2000, 0, true, 0, "EXCLUSIVE OK - exclusive: no node outside this view can act for another ")]
     [InlineData(
         2000, 300, true, 2,
-        "EXCLUSIVE CRITICAL - not exclusive for another 0.3s: members of an earlier view may still hold a lease: 2 of 3 votes, need 2; node n2 is missing | exclusive=0 quorate=1 for_ms=")]
+        "EXCLUSIVE CRITICAL - not exclusive for another 0.3s: members of an earlier view may still hold a lease: 2 of 3 votes, need 2; "
+        + "node n2 is missing | exclusive=0 quorate=1 for_ms=")]
     [InlineData(0, 0, true, 2, "EXCLUSIVE CRITICAL - not exclusive: this daemon's lease has expired")]
     [InlineData(
         0, 0, false, 2,
-        "EXCLUSIVE CRITICAL - not exclusive: there is no quorum: 2 of 3 votes, need 2; node n2 is missing | exclusive=0 quorate=0 for_ms=0 in_ms=0")]
+        "EXCLUSIVE CRITICAL - not exclusive: there is no quorum: 2 of 3 votes, need 2; "
+        + "node n2 is missing | exclusive=0 quorate=0 for_ms=0 in_ms=0")]
     public async Task Exclusive_check_is_ok_only_while_no_other_node_can_act_and_otherwise_critical(
         long forMs, long inMs, bool quorate, int exitCode, string expected)
     {
@@ -116,7 +118,8 @@ public sealed class CheckTests : IDisposable
         Assert.Equal("LINKS OK - 8 of 8 links up | up=8 down=0 peers_without_link=0 loss_max=0\n", healthy.Output);
         Assert.Equal("LINKS WARNING - 7 of 8 links up; not up: n1/B | up=7 down=1 peers_without_link=0 loss_max=0\n", warning.Output);
         Assert.Equal(
-            "LINKS CRITICAL - 5 of 8 links up; not up: n3/A n3/B n4/B; no working link to: n3 | up=5 down=3 peers_without_link=1 loss_max=1\n",
+            "LINKS CRITICAL - 5 of 8 links up; not up: n3/A n3/B n4/B; no working link to: "
+            + "n3 | up=5 down=3 peers_without_link=1 loss_max=1\n",
             lost.Output);
     }
 
@@ -477,7 +480,8 @@ public sealed class CheckTests : IDisposable
         });
 
         Assert.Equal(
-            "to apply nodes.n3.links, nodes.n4.links, restart membershipd on n3, then on n4: until then the other nodes reach each at its old address",
+            "to apply nodes.n3.links, nodes.n4.links, restart membershipd on n3, then on n4: "
+            + "until then the other nodes reach each at its old address",
             drift.Fix);
     }
 

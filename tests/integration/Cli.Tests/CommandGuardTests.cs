@@ -96,7 +96,8 @@ public sealed class CommandGuardTests : IDisposable
     private async Task<ProcessKey> RunAsync(string script, string before = "")
     {
         var file = Path.Combine(_folder, "left");
-        var startOrphan = $"setsid -f sh -c 'echo $$ > {file}.new; mv {file}.new {file}; exec sleep 300'; while [ ! -e {file}.known ]; do sleep 0.01; done";
+        var startOrphan = $"setsid -f sh -c 'echo $$ > {file}.new; mv {file}.new {file}; exec sleep 300'; while [ ! -e {file}.known ]; "
+            + $"do sleep 0.01; done";
         _deadline.Write(CommandDeadline.TimestampAfter(WaitTimeout));
         _guard.SendRequest(new GuardedCommandRequest("orders", 7, null, ["/bin/sh", "-c", $"{before}{startOrphan}; {script}"]), _deadline);
         for (var until = CommandDeadline.TimestampAfter(WaitTimeout); !File.Exists(file); await Task.Delay(5))

@@ -198,7 +198,8 @@ public sealed class CorosyncImportTests : IDisposable
     [InlineData("}\nquorum {\n  expected_votes_tracking: 1", "mode: majority, expected_votes_tracking: true")]
     [InlineData(
         "}\nquorum {\ndevice {\nmodel: net\nnet {\nhost: q.example\nalgorithm: lms\ntie_breaker: 2\n}\n}",
-        "witness: { address: \"q.example:5403\", algorithm: lms, ca_file: \"ca.pem\", certificate_file: \"node.pem\", key_file: \"node.key\", tie_breaker: [\"b\"] }")]
+        "witness: { address: \"q.example:5403\", algorithm: lms, ca_file: \"ca.pem\", certificate_file: \"node.pem\", key_file: "
+        + "\"node.key\", tie_breaker: [\"b\"] }")]
     [InlineData("}\nquorum {\ndevice {\nmodel: net\nnet {\nhost: q.example\n}\n}", "algorithm: ffsplit")]
     [InlineData("interface {\n linknumber: 0\n knet_link_priority: 0\n }\n", "link_priorities: [1]")]
     [InlineData("}\nquorum {\n  auto_tie_breaker: 1", "tie_breaker: lowest")]
@@ -374,7 +375,8 @@ public sealed class CorosyncImportTests : IDisposable
     [Fact]
     public async Task File_without_a_nodelist_requires_the_nodes_option()
     {
-        const string MulticastConfig = "quorum {\n expected_votes: 5\n}\ntotem {\n token: 1000\n interface {\n ringnumber: 0\n bindnetaddr: 10.0.0.0\n mcastaddr: 226.94.1.1\n }\n}\n";
+        const string MulticastConfig = "quorum {\n expected_votes: 5\n}\ntotem {\n token: 1000\n interface {\n ringnumber: 0\n"
+            + " bindnetaddr: 10.0.0.0\n mcastaddr: 226.94.1.1\n }\n}\n";
 
         var refused = await Import(MulticastConfig);
         var named = await Import(MulticastConfig, "--nodes", "n1=10.0.0.1,n2=10.0.0.2,n3=10.0.0.3", "--cluster", "old");

@@ -156,7 +156,8 @@ public sealed class FenceTests
         var run = await MbrRun.RunWithSetupAsync(setup with { TerminalInput = "n2\n" }, "fence", "off", "n2");
 
         Assert.Equal(
-            "db will be moved off n2 first. Any resource that no other node can run stops when the node powers off.\nType n2 to power it off: ",
+            "db will be moved off n2 first. Any resource that no other node can run stops when the node powers off.\n"
+            + "Type n2 to power it off: ",
             run.Error);
         Assert.Equal("n2: what runs there moves away first\nn2 is switching off\nn2 is off\n", run.Output);
         Assert.Equal((0, new SwitchMachineRequest { Node = 2 }), (run.ExitCode, Assert.Single(daemon.RecordedRequests)));

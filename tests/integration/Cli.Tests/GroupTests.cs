@@ -27,18 +27,18 @@ public sealed class GroupTests
 
     private static GroupEvent CreateMembershipEvent(
         GroupReason reason, GroupMember[] members, GroupMember[]? joined = null, GroupMember[]? left = null) => new()
-    {
-        TNs = 1,
-        Membership = new GroupMembership
         {
-            Group = "chat",
-            View = SampleClusterStatuses.CreateView(1, [1, 2]),
-            Reason = reason,
-            Members = { members },
-            Joined = { joined ?? [] },
-            Left = { left ?? [] },
-        },
-    };
+            TNs = 1,
+            Membership = new GroupMembership
+            {
+                Group = "chat",
+                View = SampleClusterStatuses.CreateView(1, [1, 2]),
+                Reason = reason,
+                Members = { members },
+                Joined = { joined ?? [] },
+                Left = { left ?? [] },
+            },
+        };
 
     private static GroupEvent CreateMessageEvent(ulong seq, GroupMember sender, string payload = "", string ringId = "") => new()
     {

@@ -142,7 +142,8 @@ public sealed class HeartbeatCommandTests
 
         Assert.Equal((1, ""), (run.ExitCode, run.Output));
         Assert.StartsWith(
-            "MB1316 could not move: web-ip (n2 is in standby); mail (an operator put it on hold; undo that with mbr resource release mail); batch (n2 is in standby)\n",
+            "MB1316 could not move: web-ip (n2 is in standby); mail (an operator put it on hold; "
+            + "undo that with mbr resource release mail); batch (n2 is in standby)\n",
             run.Error, StringComparison.Ordinal);
         Assert.Empty(daemon.RecordedRequests);
     }
@@ -207,7 +208,8 @@ public sealed class HeartbeatCommandTests
     [InlineData("hbparameter -mphbversion", 0, "Heartbeat parameter hbversion's value: 0.1.0\n")]
     [InlineData(
         "hbstatus -v", 0,
-        "version:\t0.1.0\nmanaged by:\tmembership\n\nn1\tactive\t(nodetype: normal)\n\tA\tdead\n\tB\tup\n\nn2\tactive\t(nodetype: normal)\n\tA\tdead\n\tB\tup\n")]
+        "version:\t0.1.0\nmanaged by:\tmembership\n\nn1\tactive\t(nodetype: normal)\n\tA\tdead\n\tB\tup\n\nn2\tactive\t(nodetype: normal)\n"
+        + "\tA\tdead\n\tB\tup\n")]
     public async Task Cl_status_output_matches_heartbeat(string subcommand, int exitCode, string expectedOutput) =>
         Assert.Equal(new MbrRun(exitCode, expectedOutput, ""), await Run(CreateDaemon(owner: 1), $"cl_status {subcommand}"));
 

@@ -115,7 +115,8 @@ public sealed class HeartbeatImportTests : IDisposable
     [InlineData("node1 IPv6addr::fd00::100/64/eth1 x", "name: \"fd00--100\", type: ip, address: \"fd00::100/64\", interface: \"eth1\"")]
     [InlineData(
         "NODE1 drbddisk::r0 \\\n  Filesystem::/dev/drbd0::/data::ext3 mysql",
-        "{ name: \"Filesystem\", type: script, script: \"Filesystem\", arguments: [\"/dev/drbd0\", \"/data\", \"ext3\"], status: text, with: \"drbddisk\"")]
+        "{ name: \"Filesystem\", type: script, script: \"Filesystem\", arguments: [\"/dev/drbd0\", \"/data\", \"ext3\"], status: "
+        + "text, with: \"drbddisk\"")]
     [InlineData(
         "node1 drbddisk::r0\nnode2 drbddisk::r1",
         "name: \"drbddisk-r1\", type: script, script: \"drbddisk\", arguments: [\"r1\"], status: text, prefer: \"node2\"")]
@@ -160,10 +161,12 @@ public sealed class HeartbeatImportTests : IDisposable
     [InlineData("stonith_host * meatware node1 node2", "exclusive: true }")]
     [InlineData(
         "stonith_host * external/ipmi node2 10.0.9.2 admin geheim lanplus",
-        "id: 2, links: [\"10.0.0.2:5405\"], fence: [{ agent: \"fence_ipmilan\", ip: \"10.0.9.2\", username: \"admin\", lanplus: \"1\", secret_file: \"fence-1.secret\" }] }")]
+        "id: 2, links: [\"10.0.0.2:5405\"], fence: [{ agent: \"fence_ipmilan\", ip: \"10.0.9.2\", username: \"admin\", lanplus: "
+        + "\"1\", secret_file: \"fence-1.secret\" }] }")]
     [InlineData(
         "stonith_host node1 apcmaster 10.0.9.1 apc geheim",
-        "id: 2, links: [\"10.0.0.2:5405\"], fence: [{ agent: \"fence_apc\", ip: \"10.0.9.1\", username: \"apc\", plug: \"node2\", secret_file: \"fence-1.secret\" }] }")]
+        "id: 2, links: [\"10.0.0.2:5405\"], fence: [{ agent: \"fence_apc\", ip: \"10.0.9.1\", username: \"apc\", plug: "
+        + "\"node2\", secret_file: \"fence-1.secret\" }] }")]
     [InlineData("stonith_host * apcmastersnmp 10.0.9.1 161 geheim",
         "plug: \"node2\", secret_files: { community: \"fence-1.secret\" } }] }")]
     [InlineData("stonith_host * external/rackpdu node1,node2 10.0.9.1 geheim", "ip: \"10.0.9.1\", plug: \"node2\", secret_files")]
@@ -183,7 +186,8 @@ public sealed class HeartbeatImportTests : IDisposable
     [Theory]
     [InlineData(
         "stonith_host * ssh node1 node2",
-        "changed: stonith ssh: it relies on the failed node to shut itself down, which cannot be verified; groups with disks are exclusive")]
+        "changed: stonith ssh: it relies on the failed node to shut itself down, which cannot be verified; "
+        + "groups with disks are exclusive")]
     [InlineData("stonith_host * baytech 10.0.9.1 a b", "action needed: stonith baytech: no fence agent is known for this plug-in")]
     [InlineData("stonith apcmaster /etc/ha.d/apc.cfg", "action needed: stonith: /etc/ha.d/apc.cfg is missing or empty")]
     [InlineData(
@@ -259,7 +263,8 @@ public sealed class HeartbeatImportTests : IDisposable
         "authkeys:2: error: the key number must be followed by the method crc, md5 or sha1, for example: 1 sha1 KEY")]
     [InlineData(
         "ha.cf", "bcast eth0\nnode node1 <=first",
-        ":2: error: <=first is not a valid node name (1 to 63 letters, digits, . _ -); use the node's uname -n output, and start comments with #")]
+        ":2: error: <=first is not a valid node name (1 to 63 letters, digits, . "
+        + "_ -); use the node's uname -n output, and start comments with #")]
     [InlineData(
         "haresources", "{{ name }} 10.0.0.100", ":1: error: {{ name }} is a template placeholder; import the file deployed on the node")]
     [InlineData("haresources", "node3 10.0.0.100", "node3 is not a node in ha.cf")]
@@ -364,7 +369,8 @@ public sealed class HeartbeatImportTests : IDisposable
         "node2 resolves to 10.0.0.2, which is not its address in the network of eth1; specify that address with --address node2=ADDRESS")]
     [InlineData(
         "bcast eth0\nbcast eth1",
-        "ha.cf:2: error: each network becomes a separate link, but some node addresses on eth1 are unknown; replace ADDRESS in this option and add it: --nodes node1=10.0.0.1+192.168.1.1,node2=10.0.0.2+ADDRESS")]
+        "ha.cf:2: error: each network becomes a separate link, but some node addresses on eth1 are unknown; "
+        + "replace ADDRESS in this option and add it: --nodes node1=10.0.0.1+192.168.1.1,node2=10.0.0.2+ADDRESS")]
     public async Task Unknown_peer_address_fails_the_import_and_shows_the_option_to_add(string media, string expectedError)
     {
         WriteHeartbeatFiles($"{media}\nnode node1 node2\n", "node1 10.0.0.100");

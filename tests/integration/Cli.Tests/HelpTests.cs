@@ -91,7 +91,8 @@ public sealed partial class HelpTests : IDisposable
     {
         var row = Assert.Single(
             DocumentationEntry.Parse(
-                "| kind | level | meaning | mend |\n|---|---|---|---|\n| <a id=\"node-lost\"></a>`node-lost` | warning | a \\| b | `mbr x` |\n| a | b | c |\n"),
+                "| kind | level | meaning | mend |\n|---|---|---|---|\n"
+                + "| <a id=\"node-lost\"></a>`node-lost` | warning | a \\| b | `mbr x` |\n| a | b | c |\n"),
             static row => row.Names[0] != "kind");
 
         Assert.Equal(("node-lost", "warning", "a | b", "mbr x"), (row.Names[0], row.Level, row.Meaning, row.Fix));

@@ -85,7 +85,8 @@ public sealed class NodeChangeTests : IDisposable
 
     [Theory]
     [InlineData("node add n1 10.0.0.3 fd00::4 --id 2",
-        "nodes[3].name is n1, which the node on line 4 already uses. Give each node a unique name. nodes[3].id is 2, which the node on line 5 already uses. Give each node a unique id. " +
+        "nodes[3].name is n1, which the node on line 4 already uses. Give each node a unique name. "
+        + "nodes[3].id is 2, which the node on line 5 already uses. Give each node a unique id. " +
         "nodes[3].links[0] is 10.0.0.3:5405, which is already used on line 6.")]
     [InlineData("node remove n3", "resources[0].only[0] is n3, which is not a configured node")]
     public async Task Invalid_change_is_rejected_with_the_daemon_error_and_nothing_is_written(string line, string message)
@@ -158,7 +159,8 @@ public sealed class NodeChangeTests : IDisposable
         var run = await RunWithDaemon(await WriteFakeDaemon(), "node remove n2 --dry-run", ConfigPath);
 
         Assert.Equal(
-            "   5 -   - { name: n2, id: 2, links: [\"10.0.0.2:5405\", \"[fd00::2]:5406\"] }\n   5 +   # id 2 was n2: do not reuse it for another node\n",
+            "   5 -   - { name: n2, id: 2, links: [\"10.0.0.2:5405\", \"[fd00::2]:5406\"] }\n   5 +   # id 2 was n2: "
+            + "do not reuse it for another node\n",
             run.Output);
         Assert.Equal(ThreeNodeConfig, await ReadConfigAsync());
     }
@@ -215,7 +217,8 @@ public sealed class NodeChangeTests : IDisposable
     {
         await WriteConfigAsync(
             ThreeNodeConfig
-            + "api: { tcp: \"10.0.0.0/24:7801\" }\nquorum: { witness: { address: \"w:5403\", algorithm: ffsplit, ca_file: w/ca.pem, certificate_file: w/node.pem, key_file: w/node.key } }\n");
+            + "api: { tcp: \"10.0.0.0/24:7801\" }\nquorum: { witness: { address: \"w:5403\", algorithm: ffsplit, ca_file: "
+            + "w/ca.pem, certificate_file: w/node.pem, key_file: w/node.key } }\n");
 
         var run = await RunWithDaemon(await WriteFakeDaemon(), "node add n4 10.0.0.4 fd00::4", ConfigPath);
 

@@ -25,13 +25,21 @@ public class NodeListEditorTests
     /// <summary>YAML layouts of a node list. The text between the two § marks is what adding a third node must insert.</summary>
     public static TheoryData<string> Layouts =>
     [
-        "nodes:\n  - { name: \"n1\", id: 1, links: [\"10.0.0.1:5405\"] }\n  - { name: \"n2\", id: 2, links: [\"10.0.0.2:5405\"] }\n§  - { name: \"n3\", id: 3, links: [\"10.0.0.3:5405\"] }\n§",
-        "nodes:\n- {id: 1, name: n1, links: ['10.0.0.1:5405']}\n- {id: 2, name: n2, links: ['10.0.0.2:5405']}   # rack 2\n§- {id: 3, name: n3, links: ['10.0.0.3:5405']}\n§# behind\ntiming: lan\n",
-        "nodes:\n  - name: n1\n    id: 1\n    links: [10.0.0.1:5405]\n\n  - name: n2   # the old one\n    # moved in May\n    id: 2\n    links: [10.0.0.2:5405]   # cable 7\n§\n  - name: n3\n    id: 3\n    links: [10.0.0.3:5405]\n§\n# behind\ntiming: lan\n",
-        "nodes:\n  -\n    name: n1\n    id: 1\n    links:\n      - \"10.0.0.1:5405\"\n  - # the second\n    name: n2\n    id: 2\n    links:\n      - \"10.0.0.2:5405\"\n§  -\n    name: n3\n    id: 3\n    links:\n      - \"10.0.0.3:5405\"\n§",
-        "timing: { token: 1s }\nnodes:\n  -   links:\n      - 10.0.0.1:5405\n      name:  n1\n      id:    1\n  -   links:\n      - 10.0.0.2:5405\n      name:  n2\n      id:    2\n§  -   links:\n      - 10.0.0.3:5405\n      name:  n3\n      id:    3\n§quorum: { mode: majority }\n",
-        "nodes: [ { name: n1, id: 1, links: ['10.0.0.1:5405'] }, { name: n2, id: 2, links: ['10.0.0.2:5405'] }§, { name: n3, id: 3, links: ['10.0.0.3:5405'] }§ ]   # all\n",
-        "nodes: [\n  { name: n1, id: 1, links: ['10.0.0.1:5405'] }, # rack 1\n  { name: n2, id: 2, links: ['10.0.0.2:5405'] }, # rack 2\n§  { name: n3, id: 3, links: ['10.0.0.3:5405'] },\n§]\n",
+        "nodes:\n  - { name: \"n1\", id: 1, links: [\"10.0.0.1:5405\"] }\n  - { name: \"n2\", id: 2, links: [\"10.0.0.2:5405\"] }\n"
+        + "§  - { name: \"n3\", id: 3, links: [\"10.0.0.3:5405\"] }\n§",
+        "nodes:\n- {id: 1, name: n1, links: ['10.0.0.1:5405']}\n- {id: 2, name: n2, links: ['10.0.0.2:5405']}   # rack 2\n"
+        + "§- {id: 3, name: n3, links: ['10.0.0.3:5405']}\n§# behind\ntiming: lan\n",
+        "nodes:\n  - name: n1\n    id: 1\n    links: [10.0.0.1:5405]\n\n  - name: n2   # the old one\n    # moved in May\n    id: 2\n"
+        + "    links: [10.0.0.2:5405]   # cable 7\n§\n  - name: n3\n    id: 3\n    links: [10.0.0.3:5405]\n§\n# behind\ntiming: lan\n",
+        "nodes:\n  -\n    name: n1\n    id: 1\n    links:\n      - \"10.0.0.1:5405\"\n  - # the second\n    name: n2\n    id: 2\n"
+        + "    links:\n      - \"10.0.0.2:5405\"\n§  -\n    name: n3\n    id: 3\n    links:\n      - \"10.0.0.3:5405\"\n§",
+        "timing: { token: 1s }\nnodes:\n  -   links:\n      - 10.0.0.1:5405\n      name:  n1\n      id:    1\n  -   links:\n"
+        + "      - 10.0.0.2:5405\n      name:  n2\n      id:    2\n§  -   links:\n      - 10.0.0.3:5405\n      name:  n3\n      id:    3\n"
+        + "§quorum: { mode: majority }\n",
+        "nodes: [ { name: n1, id: 1, links: ['10.0.0.1:5405'] }, { name: n2, id: 2, links: ['10.0.0.2:5405'] }§, { name: n3, id: 3, links: "
+        + "['10.0.0.3:5405'] }§ ]   # all\n",
+        "nodes: [\n  { name: n1, id: 1, links: ['10.0.0.1:5405'] }, # rack 1\n  { name: n2, id: 2, links: ['10.0.0.2:5405'] }, # rack 2\n"
+        + "§  { name: n3, id: 3, links: ['10.0.0.3:5405'] },\n§]\n",
     ];
 
     [Theory]
@@ -130,7 +138,8 @@ public class NodeListEditorTests
     [Fact]
     public void Id_of_a_removed_node_is_reused_only_for_the_same_node()
     {
-        const string ThreeNodes = "nodes:\n  - { name: n1, id: 1, links: [\"10.0.0.1:1\"] }\n  - { name: n2, id: 2, links: [\"10.0.0.2:1\"] }\n  - { name: n3, id: 7, links: [\"10.0.0.3:1\"] }\nx: 1\n";
+        const string ThreeNodes = "nodes:\n  - { name: n1, id: 1, links: [\"10.0.0.1:1\"] }\n  - { name: n2, id: 2, links: "
+            + "[\"10.0.0.2:1\"] }\n  - { name: n3, id: 7, links: [\"10.0.0.3:1\"] }\nx: 1\n";
 
         var two = Remove(ThreeNodes, "n3");
         var list = new NodeListEditor("", two);

@@ -80,9 +80,11 @@ public sealed class PacemakerImportTests : IDisposable
 
         Assert.True(run.ExitCode == 0, run.Error);
         var text = await File.ReadAllTextAsync(_scratch["membership.yaml"]);
-        const string RedundantPdus = "{ agent: \"fence_apc\", ipaddr: \"10.0.9.8\", plug: \"3\", secret_file: \"fence-1.secret\" }, { agent: \"fence_apc\", ipaddr: \"10.0.9.9\", plug: \"3\", secret_file: \"fence-1.secret\" }";
+        const string RedundantPdus = "{ agent: \"fence_apc\", ipaddr: \"10.0.9.8\", plug: \"3\", secret_file: \"fence-1.secret\" }, "
+            + "{ agent: \"fence_apc\", ipaddr: \"10.0.9.9\", plug: \"3\", secret_file: \"fence-1.secret\" }";
         Assert.Contains(
-            $"id: 1, links: [\"10.0.0.1:5405\"], fence: [{{ agent: \"fence_ipmilan\", ip: \"10.0.9.1\", secret_file: \"fence-1.secret\" }}, [{RedundantPdus}]] }}",
+            $"id: 1, links: [\"10.0.0.1:5405\"], fence: [{{ agent: \"fence_ipmilan\", ip: \"10.0.9.1\", secret_file: "
+            + $"\"fence-1.secret\" }}, [{RedundantPdus}]] }}",
             text, StringComparison.Ordinal);
         Assert.Contains(
             "id: 2, links: [\"10.0.0.2:5405\"], fence: [{ agent: \"fence_apc\", ipaddr: \"10.0.9.8\", plug: \"4\"", text,
@@ -91,7 +93,8 @@ public sealed class PacemakerImportTests : IDisposable
             ("geheim\n", NewFile.SecretMode),
             (await File.ReadAllTextAsync(_scratch["fence-1.secret"]), File.GetUnixFileMode(_scratch["fence-1.secret"])));
         Assert.Contains(
-            "stonith:fence_scsi disks: not imported, because it does not guarantee that the node is powered off: it only revokes disk access",
+            "stonith:fence_scsi disks: not imported, because it does not guarantee that the node is powered off: "
+            + "it only revokes disk access",
             run.Error, StringComparison.Ordinal);
         Assert.Contains("stonith:fence_ipmilan board: its delay is not imported", run.Error, StringComparison.Ordinal);
         Assert.DoesNotContain("geheim", run.Output + run.Error + text, StringComparison.Ordinal);
@@ -99,7 +102,8 @@ public sealed class PacemakerImportTests : IDisposable
 
     [Theory]
     [InlineData(
-        "primitive a stonith:external/ipmi params hostname=n2 ipaddr=10.0.9.2 userid=ha passwd=x interface=lanplus\nproperty o: stonith-enabled=false",
+        "primitive a stonith:external/ipmi params hostname=n2 ipaddr=10.0.9.2 userid=ha passwd=x interface=lanplus\n"
+        + "property o: stonith-enabled=false",
         "stonith-enabled is false: Pacemaker did not use its fence devices")]
     [InlineData("primitive a stonith:fence_ipmilan params ip=10.0.9.2", "has no pcmk_host_list to identify that host")]
     [InlineData("primitive a stonith:fence_ours params ip=10.0.9.2", "this fence agent is unknown and may not power off the node")]

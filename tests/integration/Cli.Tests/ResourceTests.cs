@@ -178,7 +178,8 @@ public sealed class ResourceTests
         // The cluster's first resources section is being rolled out.
         var first = await Run(new FakeDaemon { Status = daemon.Status, Resources = withoutResources }, "status");
 
-        const string SectionWarning = " │ n1 has a `resources:` section that differs from the active one. A section takes effect when all members have it. Copy the correct file to each node, then run once: mbr config reload\n";
+        const string SectionWarning = " │ n1 has a `resources:` section that differs from the active one. "
+            + "A section takes effect when all members have it. Copy the correct file to each node, then run once: mbr config reload\n";
         const string KeeperWarning =
             " │ n2 n3 have no responding keeper and cannot start resources. On those nodes: systemctl start membership-keeper\n";
         Assert.EndsWith(SectionWarning + KeeperWarning, list.Output, StringComparison.Ordinal);
@@ -292,7 +293,8 @@ public sealed class ResourceTests
 
         Assert.Equal((1, ""), (run.ExitCode, run.Output));
         Assert.StartsWith(
-            "MB1310 web-ip did not reach its target state: web-ip is running on n1: n1 is the first node it prefers; web-ip failed 4 times on n2 (no such device)\n",
+            "MB1310 web-ip did not reach its target state: web-ip is running on n1: n1 is the first node it prefers; "
+            + "web-ip failed 4 times on n2 (no such device)\n",
             run.Error, StringComparison.Ordinal);
     }
 

@@ -97,11 +97,13 @@ public sealed class RouterImportTests : IDisposable
     [Theory]
     [InlineData(
         "state MASTER", "state BACKUP", "interface: \"eth1\", probes",
-        "VI_1 (priority 150): no node is preferred, because the other node's priority is unknown. Specify the other node's file too, or add prefer: [\"lb1\"], failback: always")]
+        "VI_1 (priority 150): no node is preferred, because the other node's priority is unknown. "
+        + "Specify the other node's file too, or add prefer: [\"lb1\"], failback: always")]
     [InlineData("state MASTER", "state BACKUP\nnopreempt", "interface: \"eth1\", probes", "add prefer: [\"lb1\"], failback: never")]
     [InlineData(
         "state MASTER", "state MASTER\nnopreempt\npreempt_delay 300", "prefer: [\"lb1\"], failback: always",
-        "VI_1 (priority 150): lb1 is preferred, because its file makes it start as master. The higher priority normally wins, so specify the other node's file too")]
+        "VI_1 (priority 150): lb1 is preferred, because its file makes it start as master. "
+        + "The higher priority normally wins, so specify the other node's file too")]
     [InlineData("advert_int 1", "advert_int 0.1", "token: 341ms", "as before")]
     public async Task Import_of_a_single_file_reports_its_assumptions(string replaced, string replacement, string expected, string note)
     {
@@ -184,13 +186,15 @@ public sealed class RouterImportTests : IDisposable
     }
 
     private static string FormatVrrpInstance(string name, int routerId, string extraLines = "") =>
-        $"vrrp_instance {name} {{\ninterface eth0\nvirtual_router_id {routerId}\nvirtual_ipaddress {{ 10.0.0.{routerId} }}\n{extraLines}\n}}\n";
+        $"vrrp_instance {name} {{\ninterface eth0\nvirtual_router_id {routerId}\nvirtual_ipaddress {{ 10.0.0.{routerId} }}\n"
+        + $"{extraLines}\n}}\n";
 
     // One instance name is a prefix of another (V1, V10), and the file lists the instances in a different order than the group.
     [Fact]
     public async Task Sync_group_is_colocated_with_its_probes_and_hooks()
     {
-        const string Group = "vrrp_sync_group G {\n group {\n V10\n V1\n V3\n }\n notify_master \"/etc/all.sh up\"\n smtp_alert\n}\nvrrp_script chk { script /etc/chk.sh }\n";
+        const string Group = "vrrp_sync_group G {\n group {\n V10\n V1\n V3\n }\n notify_master \"/etc/all.sh up\"\n smtp_alert\n}\n"
+            + "vrrp_script chk { script /etc/chk.sh }\n";
 
         var text = await Import(
             await WriteFile(
@@ -247,10 +251,12 @@ public sealed class RouterImportTests : IDisposable
     [InlineData("notify_stop /etc/a.sh", "notify_stop /etc/a.sh: runs whenever the node releases the virtual IP, for any reason")]
     [InlineData(
         "notify_master /etc/ends.sh",
-        "/etc/ends.sh, line 3 (systemctl restart keepalived): keepalived will no longer be running, so this command has no effect or gives a wrong result. Remove it")]
+        "/etc/ends.sh, line 3 (systemctl restart keepalived): keepalived will no longer be running, so this command has no effect or gives "
+        + "a wrong result. Remove it")]
     [InlineData(
         "track_script { ends }",
-        "/etc/ends.sh, line 3 (systemctl restart keepalived): keepalived will no longer be running, so this command has no effect or gives a wrong result. Make the script exit with code 1")]
+        "/etc/ends.sh, line 3 (systemctl restart keepalived): keepalived will no longer be running, so this command has no effect or gives "
+        + "a wrong result. Make the script exit with code 1")]
     [InlineData("track_script { asks }", "pidof keepalived: keepalived will no longer be running")]
     [InlineData(
         "track_script { slow weight 5 reverse }",
@@ -299,7 +305,8 @@ public sealed class RouterImportTests : IDisposable
         Assert.Matches("other.conf 5: notify /etc/b.sh: ignored, because .*keepalived.conf takes precedence and does not contain it", text);
         Assert.Matches("other.conf 6: 10.0.0.111: ignored, because .*keepalived.conf takes precedence and does not contain it", text);
         Assert.Matches(
-            "other.conf 8: vrrp_instance V2: ignored, because .*keepalived.conf takes precedence and has no virtual router with that id and address",
+            "other.conf 8: vrrp_instance V2: ignored, because .*keepalived.conf takes precedence and has no virtual router with that id "
+            + "and address",
             text);
     }
 
@@ -328,15 +335,18 @@ public sealed class RouterImportTests : IDisposable
     [Theory]
     [InlineData("ucarp -i eth0 -s 10.0.0.1 -v 1 -p geheim -a 10.0.0.100 -u /etc/vip-up.sh -d /etc/vip-down.sh -zB -P &")]
     [InlineData("DIR=/opt\n/usr/sbin/ucarp --interface=eth0 --srcip=10.0.0.1 \\\n  --vhid=1 --pass 'geheim' --addr=10.0.0.100 --preempt\n")]
-    [InlineData("VIP_ADDRESS=\"10.0.0.100\"\nBIND_INTERFACE=\"eth0\"\nPASSWORD=geheim\nSOURCE_ADDRESS=10.0.0.1\nOPTIONS=\"--shutdown --preempt\"\n")]
-    [InlineData("iface eth0 inet static\n  address 10.0.0.1\n  netmask 255.255.255.0\n  ucarp-vid 1\n  ucarp-vip 10.0.0.100\n  ucarp-password geheim\n  ucarp-master yes\n")]
+    [InlineData("VIP_ADDRESS=\"10.0.0.100\"\nBIND_INTERFACE=\"eth0\"\nPASSWORD=geheim\nSOURCE_ADDRESS=10.0.0.1\n"
+        + "OPTIONS=\"--shutdown --preempt\"\n")]
+    [InlineData("iface eth0 inet static\n  address 10.0.0.1\n  netmask 255.255.255.0\n  ucarp-vid 1\n  ucarp-vip 10.0.0.100\n"
+        + "  ucarp-password geheim\n  ucarp-master yes\n")]
     public async Task Ucarp_is_imported_from_scripts_variable_files_and_interfaces_files(string text)
     {
         var configuration = await Import(await WriteFile("vip-001.conf", text));
 
         Assert.Contains("timing: { token: 3000ms }", configuration, StringComparison.Ordinal);
         Assert.Contains(
-            "- { name: \"10.0.0.100\", type: ip, address: \"10.0.0.100\", interface: \"eth0\", prefer: [\"lb1\"], failback: always, split: serve-both }",
+            "- { name: \"10.0.0.100\", type: ip, address: \"10.0.0.100\", interface: \"eth0\", prefer: [\"lb1\"], failback: always, split: "
+            + "serve-both }",
             configuration, StringComparison.Ordinal);
     }
 
@@ -379,7 +389,8 @@ public sealed class RouterImportTests : IDisposable
     [InlineData("virtual_server 10.0.0.100 80 {\n}", "some.conf: error: nothing to import, because no virtual IP was found")]
     [InlineData(
         "UCARP=/usr/sbin/ucarp\n$UCARP -i eth0 -a $VIP -v 1",
-        "some.conf: error: nothing to import, because no virtual IP was found (virtual_ipaddress in a vrrp_instance, or --addr for ucarp). If a script starts ucarp, pass the command line shown by ps -C ucarp")]
+        "some.conf: error: nothing to import, because no virtual IP was found (virtual_ipaddress in a vrrp_instance, or --addr for ucarp). "
+        + "If a script starts ucarp, pass the command line shown by ps -C ucarp")]
     [InlineData("ucarp -i eth0 -a $VIP -v 1", ":1: error: --addr is $VIP, which needs shell expansion")]
     [InlineData("ucarp -i eth0 -v 1", ":1: error: --addr is missing, which cannot be used as a virtual IP")]
     public async Task Invalid_router_configuration_exits_65_and_reports_the_error_location(string text, string problem)

@@ -168,7 +168,8 @@ internal sealed class InProcessDaemon : IAsyncDisposable
         daemon.Groups = new GroupApi(
             new GroupClientDependencies(
                 self.Id, incarnation.ShortId, daemon.Host, router, daemon._log, receipts, configuration.Ring.MessageBytesMax, time,
-                new SlowClientLog(daemon.Log, time)) { FastPath = daemon._fastPath },
+                new SlowClientLog(daemon.Log, time))
+            { FastPath = daemon._fastPath },
             daemon._leaving.Token);
         var current = new CurrentConfiguration(configuration);
         var protoQuorum = new QuorumProtoMapper(current, new ViewProtoMapper(current));

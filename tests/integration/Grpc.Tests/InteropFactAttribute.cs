@@ -42,7 +42,8 @@ internal static class InteropInterpreter
 
     public static string GetInstallHint(GrpcImplementation implementation) => implementation is GrpcImplementation.Grpcio
         ? "Python's grpcio is not installed (Debian: apt-get install python3-grpcio)."
-        : "grpc-js is not installed (test.sh installs it; alternatively run npm ci in a copy of tests/integration/Grpc.Tests/Interop, then set NODE_PATH to its node_modules).";
+        : "grpc-js is not installed (test.sh installs it; alternatively run npm ci in a copy of tests/integration/Grpc.Tests/Interop, "
+          + "then set NODE_PATH to its node_modules).";
 
     private static readonly System.Collections.Concurrent.ConcurrentDictionary<GrpcImplementation, string?> Cache = new();
 

@@ -89,7 +89,8 @@ public class DropInTests
         systemd.AddUnit("all.target", "[Unit]\n");
         systemd.AddUnit(
             "membershipd.service",
-            "[Unit]\nPartOf=all.target\n[Service]\nType=oneshot\nRemainAfterExit=yes\nExecStart=/bin/true\nExecStop=/bin/sh -c 'while test ! -e /run/done; do sleep 0.1; done'\n");
+            "[Unit]\nPartOf=all.target\n[Service]\nType=oneshot\nRemainAfterExit=yes\nExecStart=/bin/true\n"
+            + "ExecStop=/bin/sh -c 'while test ! -e /run/done; do sleep 0.1; done'\n");
         Assert.Equal(0, systemd.Systemctl("start", "all.target", "membershipd").Code);
         await using var keeper = await KeeperHarness.StartAsync(wrapperCommand: systemd.WrapperCommand);
         await using var daemon = await keeper.ConnectDaemonAsync();

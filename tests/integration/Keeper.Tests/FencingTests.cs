@@ -86,7 +86,8 @@ public class FencingTests
         Assert.Equal(PowerState.On, result.State);
         Assert.True(device.IsOn("1"));
         Assert.Equal(
-            "fence_standin (ip pdu, plug 2) did not report the power state: the status query exited with code 1 and printed: Connection timed out",
+            "fence_standin (ip pdu, plug 2) did not report the power state: the status query exited with code 1 and printed: "
+            + "Connection timed out",
             result.Silent);
     }
 
@@ -518,7 +519,8 @@ public class FencingTests
             "grep",
             [
                 "--recursive", "--devices=skip", "--files-with-matches", "--fixed-strings", text, keeper.Directory,
-            ]) { RedirectStandardOutput = true })!;
+            ])
+        { RedirectStandardOutput = true })!;
         return (await search.StandardOutput.ReadToEndAsync()).Split('\n', StringSplitOptions.RemoveEmptyEntries);
     }
 

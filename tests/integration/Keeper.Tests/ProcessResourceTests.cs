@@ -316,7 +316,8 @@ public class ProcessResourceTests
         // the C library.
         await daemon.StartShellProcessAsync(
             "web", 1,
-            "echo \"$COLOR in $(pwd) with $(ls /proc/$$/fd | tr '\\n' ' ')$(sed -n 's/SigIgn:.*\\(.......\\)$/ignores \\1/p' /proc/$$/status)\"; sleep 1000",
+            "echo \"$COLOR in $(pwd) with $(ls /proc/$$/fd | tr '\\n"
+            + "' ' ')$(sed -n 's/SigIgn:.*\\(.......\\)$/ignores \\1/p' /proc/$$/status)\"; sleep 1000",
             ""","directory":"/usr","environment":{"COLOR":"blue $HOME"}""");
 
         await WaitForOutputAsync(keeper, "web", "blue $HOME in /usr with 0 1 2 3 ignores 0000000");

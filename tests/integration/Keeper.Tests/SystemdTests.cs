@@ -82,7 +82,8 @@ public class SystemdTests
     {
         using var systemd = await PrivateSystemd.StartAsync(
             Unit,
-            "[Service]\nExecStart=/bin/sleep 1000\nExecStop=/usr/bin/tail --pid=$MAINPID --sleep-interval=0.1 -f /dev/null\nTimeoutStopSec=60\n");
+            "[Service]\nExecStart=/bin/sleep 1000\nExecStop=/usr/bin/tail --pid=$MAINPID --sleep-interval=0.1 -f /dev/null\n"
+            + "TimeoutStopSec=60\n");
         systemd.WriteInitScript("web", """
             #!/bin/sh
             case "$1" in

@@ -69,7 +69,8 @@ internal sealed partial class TwoHostNetwork : IDisposable
     {
         var bareAddress = address.Split('/')[0];
         ExternalCommand.Run("ip", "netns", "exec", _network.GetNamespaceName(2), "nft",
-            $"add table arp test; add chain arp test in {{ type filter hook input priority 0; }}; add rule arp test in arp saddr ip {bareAddress} arp daddr ip != {bareAddress} counter");
+            $"add table arp test; add chain arp test in {{ type filter hook input priority 0; }}; "
+            + $"add rule arp test in arp saddr ip {bareAddress} arp daddr ip != {bareAddress} counter");
         RunIpCommand(1, "neighbour", "flush", "all");
         return GetAnnouncementCount;
     }
@@ -108,8 +109,11 @@ internal sealed partial class TwoHostNetwork : IDisposable
         var bareAddress = address.Split('/')[0];
         ExternalCommand.Run("ip", "netns", "exec", _network.GetNamespaceName(2), "nft", address.Contains(':')
             // Filters by MAC address, because a sender also receives its own advertisements.
-            ? $"add table ip6 test; add chain ip6 test in {{ type filter hook prerouting priority -300; }}; add rule ip6 test in ip6 saddr {bareAddress} icmpv6 type nd-neighbor-advert @th,208,48 0x{GetMacAddress(1).Replace(":", "", StringComparison.Ordinal)} counter"
-            : $"add table arp test; add chain arp test in {{ type filter hook input priority 0; }}; add rule arp test in arp saddr ip {bareAddress} counter");
+            ? $"add table ip6 test; add chain ip6 test in {{ type filter hook prerouting priority -300; }}; "
+              + $"add rule ip6 test in ip6 saddr {bareAddress} icmpv6 type nd-neighbor-advert @th,208,48 "
+              + $"0x{GetMacAddress(1).Replace(":", "", StringComparison.Ordinal)} counter"
+            : $"add table arp test; add chain arp test in {{ type filter hook input priority 0; }}; "
+              + $"add rule arp test in arp saddr ip {bareAddress} counter");
     }
 
     /// <summary>Returns how many announcements of the address the neighbour has received from the keeper's host.</summary>

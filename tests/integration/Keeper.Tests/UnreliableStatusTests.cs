@@ -50,7 +50,8 @@ public class UnreliableStatusTests
         await using var daemon = await keeper.ConnectDaemonAsync(version: null);
         var script = await keeper.WriteExecutableAsync(
             "service",
-            "#!/bin/sh\n[ \"$1\" != status ] || [ ! -e \"$0.hangs\" ] || sleep 1000\n[ \"$1\" != stop ] || touch \"$0.gone\"\n[ \"$1\" != status ] || [ ! -e \"$0.gone\" ]\n");
+            "#!/bin/sh\n[ \"$1\" != status ] || [ ! -e \"$0.hangs\" ] || sleep 1000\n[ \"$1\" != stop ] || touch \"$0.gone\"\n"
+            + "[ \"$1\" != status ] || [ ! -e \"$0.gone\" ]\n");
         await daemon.StartResourceAsync(
             "web", 1, $$"""{"script":"{{script}}","check_interval_ms":20,"check_timeout_ms":1000}""", type: "script");
         await daemon.WaitForRunningAsync(1);

@@ -75,7 +75,8 @@ public class WatchdogDescriptorStoreTests
         await keeper.TerminateKeeperAsync();
         systemd.AddUnit(
             Unit,
-            $"[Service]\nType=exec\nExecStart={keeper.CommandLine}\nKillMode=process\nRestart=always\nRestartSec=100ms\nNotifyAccess=main\nFileDescriptorStoreMax=1\n");
+            $"[Service]\nType=exec\nExecStart={keeper.CommandLine}\nKillMode=process\nRestart=always\nRestartSec=100ms\nNotifyAccess=main\n"
+            + $"FileDescriptorStoreMax=1\n");
         Assert.Equal(0, systemd.Systemctl("start", Unit).Code);
         return keeper;
     }

@@ -23,7 +23,8 @@ public class WatchdogTests
 
         Assert.Equal(0, status.WatchdogMs);
         Assert.StartsWith(
-            $"{watchdog.Path} (timer) resets this host {seconds} s after it was last fed; other nodes cannot rely on it for self-fencing: nothing keeps the device open",
+            $"{watchdog.Path} (timer) resets this host {seconds} s after it was last fed; other nodes cannot rely on it for self-fencing: "
+            + $"nothing keeps the device open",
             status.Reason, StringComparison.Ordinal);
         await watchdog.WaitUntilFedAsync();
     }

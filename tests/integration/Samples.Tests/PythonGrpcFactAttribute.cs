@@ -16,6 +16,7 @@ public sealed class PythonGrpcFactAttribute : FactAttribute
             && File.Exists("/usr/include/google/protobuf/descriptor.proto")
             && ExternalCommand.Execute(SampleProcess.Python, TimeSpan.FromSeconds(20), "-c", "import grpc").Code == 0;
         if (!isInstalled)
-            Skip = "grpcio or the protobuf compiler is not installed (Debian: apt-get install python3-grpcio protobuf-compiler libprotobuf-dev).";
+            Skip = "grpcio or the protobuf compiler is not installed (Debian: "
+                + "apt-get install python3-grpcio protobuf-compiler libprotobuf-dev).";
     }
 }

@@ -65,7 +65,8 @@ public sealed partial class HistoryChecker
             {
                 ReportViolation(
                     "I12",
-                    $"{second} installed {_graph[highestView]} before {_graph[historyEvent.Subject]}, but {first} installed them in the opposite order");
+                    $"{second} installed {_graph[highestView]} before {_graph[historyEvent.Subject]}, "
+                    + $"but {first} installed them in the opposite order");
                 return;
             }
             (highest, highestView) = (position, historyEvent.Subject);
@@ -183,7 +184,8 @@ public sealed partial class HistoryChecker
             if (epoch.TransitionalView?.MemberSet.Contains(message.Sender.Index) != true) continue;
             ReportViolation(
                 "I21",
-                $"{epoch.Owner} delivered a message that {seen.Owner} sent after {message}, but not {message} itself, although its sender is in the transitional view",
+                $"{epoch.Owner} delivered a message that {seen.Owner} sent after {message}, but not {message} itself, "
+                + $"although its sender is in the transitional view",
                 DescribeDeliveries(message));
             return;
         }
@@ -216,7 +218,8 @@ public sealed partial class HistoryChecker
         {
             ReportViolation(
                 "I25",
-                $"{owner} did not deliver safe {message}, although it was a member of {epoch.Ring.RegularView}, in which the message was delivered",
+                $"{owner} did not deliver safe {message}, although it was a member of {epoch.Ring.RegularView}, "
+                + $"in which the message was delivered",
                 DescribeDeliveries(message));
             return true;
         }
@@ -226,7 +229,8 @@ public sealed partial class HistoryChecker
         var invariant = message.Level == DeliveryLevel.Safe ? "I25" : "I28";
         ReportViolation(
             invariant,
-            $"{owner} is a member of {elsewhere}, in which {message} was delivered, but did not deliver it in {epoch.TransitionalView?.ToString() ?? "its ring"}",
+            $"{owner} is a member of {elsewhere}, in which {message} was delivered, "
+            + $"but did not deliver it in {epoch.TransitionalView?.ToString() ?? "its ring"}",
             DescribeDeliveries(message));
         return true;
     }
@@ -240,7 +244,8 @@ public sealed partial class HistoryChecker
                 if (historyEvent.Kind != HistoryEventKind.View || historyEvent.At <= since) continue;
                 ReportViolation(
                     "I15",
-                    $"{node} installed {_graph[historyEvent.Subject]} {(historyEvent.At - since) / 1e6:F0} ms after the last event that could justify a view change");
+                    $"{node} installed {_graph[historyEvent.Subject]} {(historyEvent.At - since) / 1e6:F0} ms after the last event that "
+                    + $"could justify a view change");
                 return;
             }
         }
@@ -296,7 +301,8 @@ public sealed partial class HistoryChecker
                 if (fits && node.View == members[0].View) continue;
                 ReportViolation(
                     "I14",
-                    $"{node} ended in {node.View?.ToString() ?? "no view"}; expected one common view with members ({string.Join(' ', members)})");
+                    $"{node} ended in {node.View?.ToString() ?? "no view"}; "
+                    + $"expected one common view with members ({string.Join(' ', members)})");
                 return;
             }
         }

@@ -59,8 +59,10 @@ public sealed partial class HistoryChecker
             {
                 ReportViolation(
                     "I33",
-                    $"{other.Owner} and {epoch.Owner} both installed {transitional} but observed {theirs.Count} and {mine.Count} group events in ring " +
-                        $"{epoch.Ring.Id}, of which the first {mine.Zip(theirs).TakeWhile(pair => pair.First == pair.Second).Count()} match");
+                    $"{other.Owner} and {epoch.Owner} both installed {transitional} but observed {theirs.Count} and {mine.Count} group "
+                    + $"events in ring " +
+                        $"{epoch.Ring.Id}, of which the first "
+                        + $"{mine.Zip(theirs).TakeWhile(pair => pair.First == pair.Second).Count()} match");
             }
             else if (epoch.MembersHash != other.MembersHash)
             {
@@ -118,7 +120,8 @@ public sealed partial class HistoryChecker
             if (sent.Outcome is not null) continue;
             ReportViolation(
                 "I39",
-                $"{node} was never notified of the outcome of its message {counter} to group {node.Groups.JoinRequestsBySlot[sent.Slot].Group}");
+                $"{node} was never notified of the outcome of its message {counter} to group "
+                + $"{node.Groups.JoinRequestsBySlot[sent.Slot].Group}");
             return;
         }
     }

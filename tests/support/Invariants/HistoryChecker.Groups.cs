@@ -135,7 +135,8 @@ public sealed partial class HistoryChecker
         {
             ReportViolation(
                 "I36",
-                $"{node} delivered {description}, but the sender is not among the group's members ({FormatGroupMembers(group?.Members ?? [])})");
+                $"{node} delivered {description}, but the sender is not among the group's members "
+                + $"({FormatGroupMembers(group?.Members ?? [])})");
             return;
         }
 
@@ -176,7 +177,8 @@ public sealed partial class HistoryChecker
         {
             ReportViolation(
                 "I35",
-                $"{node} changed group {change.Group} from ({FormatGroupMembers(group.Members)}) to ({FormatGroupMembers(change.Members)}) with an inconsistent {change.Reason} event: joined ({FormatGroupMembers(change.Joined)}) " +
+                $"{node} changed group {change.Group} from ({FormatGroupMembers(group.Members)}) to ({FormatGroupMembers(change.Members)}) "
+                + $"with an inconsistent {change.Reason} event: joined ({FormatGroupMembers(change.Joined)}) " +
                     $"left ({FormatGroupMembers(change.Left)})");
         }
 
@@ -195,7 +197,8 @@ public sealed partial class HistoryChecker
         if (!lost.SequenceEqual(change.Left))
             ReportViolation(
                 "I37",
-                $"{node} lost members ({FormatGroupMembers(lost)}) of group {change.Group} but reported ({FormatGroupMembers(change.Left)})");
+                $"{node} lost members ({FormatGroupMembers(lost)}) of group {change.Group} but reported "
+                + $"({FormatGroupMembers(change.Left)})");
     }
 
     private void CheckDepartedMembersRemoved(IncarnationRecord node, GroupViewPeriod epoch, string description)
@@ -203,7 +206,8 @@ public sealed partial class HistoryChecker
         if (epoch.GroupsAwaitingNodeDown.Count == 0) return;
         ReportViolation(
             "I37",
-            $"{node} reported {description} before removing the members on departed nodes from group {epoch.GroupsAwaitingNodeDown.Order(StringComparer.Ordinal).First()}");
+            $"{node} reported {description} before removing the members on departed nodes from group "
+            + $"{epoch.GroupsAwaitingNodeDown.Order(StringComparer.Ordinal).First()}");
         epoch.GroupsAwaitingNodeDown.Clear();
     }
 
@@ -219,7 +223,8 @@ public sealed partial class HistoryChecker
             if (epoch.IsKnown(member.Node))
                 ReportViolation(
                     "I37",
-                    $"{node} reported NodeUp for {FormatGroupMembers([member])} in group {change.Group}, although it already knew that member's node");
+                    $"{node} reported NodeUp for {FormatGroupMembers([member])} in group {change.Group}, "
+                    + $"although it already knew that member's node");
         }
     }
 
@@ -231,7 +236,8 @@ public sealed partial class HistoryChecker
         {
             ReportViolation(
                 "I36",
-                $"{node} reported {change.Reason} of {FormatGroupMembers([member])} in group {change.Group}, but that member's node is not in the view");
+                $"{node} reported {change.Reason} of {FormatGroupMembers([member])} in group {change.Group}, "
+                + $"but that member's node is not in the view");
             return;
         }
 
@@ -241,7 +247,8 @@ public sealed partial class HistoryChecker
         {
             ReportViolation(
                 "I36",
-                $"{node} reported {change.Reason} of {FormatGroupMembers([member])} in group {change.Group}, but that member never requested to join");
+                $"{node} reported {change.Reason} of {FormatGroupMembers([member])} in group {change.Group}, "
+                + $"but that member never requested to join");
             return;
         }
 
@@ -253,7 +260,8 @@ public sealed partial class HistoryChecker
         if (change.Reason == GroupChangeReason.ProcessDown && !requests[^1].IsSessionEnded)
             ReportViolation(
                 "I35",
-                $"{node} reported ProcessDown for {FormatGroupMembers([member])} in group {change.Group}, but that member's session has not ended");
+                $"{node} reported ProcessDown for {FormatGroupMembers([member])} in group {change.Group}, "
+                + $"but that member's session has not ended");
     }
 
     private void CheckMatchesSentMessage(IncarnationRecord node, in GroupDelivery message, ulong hash, int size, string description)
@@ -273,11 +281,13 @@ public sealed partial class HistoryChecker
         if (sent.Slot != message.Slot || request.Group != message.Group || request.Member != message.Sender)
             ReportViolation(
                 "I36",
-                $"{node} delivered {description} with slot {message.Slot}, but it was sent with slot {sent.Slot} by {FormatGroupMembers([request.Member])} to group {request.Group}");
+                $"{node} delivered {description} with slot {message.Slot}, but it was sent with slot {sent.Slot} by "
+                + $"{FormatGroupMembers([request.Member])} to group {request.Group}");
         if (sent.Hash != hash || sent.Size != size || sent.Level != message.Order.Level)
             ReportViolation(
                 "I40",
-                $"{node} delivered {description} with {size} bytes and hash {hash:x16}, but it was sent with {sent.Size} bytes and hash {sent.Hash:x16}");
+                $"{node} delivered {description} with {size} bytes and hash {hash:x16}, but it was sent with {sent.Size} bytes and hash "
+                + $"{sent.Hash:x16}");
         if (sender == node) RecordOutcome(node, message.Order.Counter, "delivered");
     }
 

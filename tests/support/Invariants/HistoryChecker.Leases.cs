@@ -79,7 +79,8 @@ public sealed partial class HistoryChecker
             return;
         ReportViolation(
             "I31",
-            $"{later.Node} may act exclusively in {FormatViewMembers(later.View)} from {later.From / 1e6:F3} ms, but the lease of {earlier.Node} in {FormatViewMembers(earlier.View)} lasts until {earlier.Until / 1e6:F3} ms");
+            $"{later.Node} may act exclusively in {FormatViewMembers(later.View)} from {later.From / 1e6:F3} ms, "
+            + $"but the lease of {earlier.Node} in {FormatViewMembers(earlier.View)} lasts until {earlier.Until / 1e6:F3} ms");
     }
 
     private static bool ContainsNode(View view, IncarnationRecord node)

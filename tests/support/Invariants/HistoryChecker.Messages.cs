@@ -34,7 +34,8 @@ public sealed partial class HistoryChecker
         {
             return ReportDeliveryViolation(
                 "I5",
-                $"{node} delivered {message} with {size} bytes, hash {hash:x16}, level {delivery.Level}, but it was sent with {message.Size} bytes, hash " +
+                $"{node} delivered {message} with {size} bytes, hash {hash:x16}, level {delivery.Level}, "
+                + $"but it was sent with {message.Size} bytes, hash " +
                     $"{message.Hash:x16}, level {message.Level}", message);
         }
         if (message.IsSent) return true;
@@ -54,7 +55,8 @@ public sealed partial class HistoryChecker
         if (message.Ring is { } ring && ring != epoch.Ring)
             return ReportDeliveryViolation(
                 "I4",
-                $"{node} delivered {message} as ordered by ring {delivery.Ring}, but another node delivered it as ordered by ring {ring.Id}",
+                $"{node} delivered {message} as ordered by ring {delivery.Ring}, but another node delivered it as ordered by ring "
+                + $"{ring.Id}",
                 message);
         if (!epoch.Ring.RegularView!.MemberSet.Contains(message.Sender.Index))
             return ReportDeliveryViolation(
@@ -91,7 +93,8 @@ public sealed partial class HistoryChecker
         if (position < ring.OrderedMessages.Count && ring.OrderedMessages[position].CompareOrder(delivery.Seq.Value, delivery.Index) == 0)
             return ReportDeliveryViolation(
                 "I17",
-                $"{node} delivered {message} at seq {delivery.Seq}.{delivery.Index}, which is the position of {ring.OrderedMessages[position]}",
+                $"{node} delivered {message} at seq {delivery.Seq}.{delivery.Index}, "
+                + $"which is the position of {ring.OrderedMessages[position]}",
                 message);
 
         (message.Ring, message.Seq, message.Index) = (ring, delivery.Seq.Value, delivery.Index);
@@ -101,7 +104,8 @@ public sealed partial class HistoryChecker
         {
             ReportViolation(
                 "I21",
-                $"{message} was sent after its sender had delivered seq {message.PredecessorSeq}.{message.PredecessorIndex}, but is ordered before that message",
+                $"{message} was sent after its sender had delivered seq {message.PredecessorSeq}.{message.PredecessorIndex}, "
+                + $"but is ordered before that message",
                 DescribeDeliveries(message));
         }
         if (message.Sender.EpochOf(ring) is { IsClosed: true, IsPartial: false } own && message.Sender != node)

@@ -49,7 +49,8 @@ public sealed partial class HistoryChecker
     private void CheckQuorumStateAgreement(IncarnationRecord node, View view, QuorumState state)
     {
         var ring = view.Id.Ring;
-        var reported = $"{(state.IsQuorate ? "quorate" : "not quorate")} {state.Votes}/{state.Needed}/{state.Expected} epoch {state.Epoch}: {state.Reason}";
+        var reported = $"{(state.IsQuorate ? "quorate" : "not quorate")} {state.Votes}/{state.Needed}/{state.Expected} epoch "
+            + $"{state.Epoch}: {state.Reason}";
         if (!_quorumStatesByRing.TryGetValue(ring, out var ringStates)) _quorumStatesByRing.Add(ring, ringStates = []);
         var position = _quorumReportCounts.GetValueOrDefault((node.Index, ring));
         _quorumReportCounts[(node.Index, ring)] = position + 1;
@@ -57,7 +58,8 @@ public sealed partial class HistoryChecker
         else if (ringStates[position] != reported)
             ReportViolation(
                 "I32",
-                $"quorum state {position + 1} of ring {ring} differs: {node} reported '{reported}', another member reported '{ringStates[position]}'");
+                $"quorum state {position + 1} of ring {ring} differs: {node} reported '{reported}', "
+                + $"another member reported '{ringStates[position]}'");
     }
 
     private void CheckSingleQuoratePartition(IncarnationRecord node, View view, long at)
@@ -68,7 +70,8 @@ public sealed partial class HistoryChecker
             if (!reported.IsQuorate || _incarnations[other].StopReason is not null || HaveCommonNode(reported.View, view)) continue;
             ReportViolation(
                 "I29",
-                $"split brain at {at / 1e6:F3} ms: {node} is quorate in {FormatViewMembers(view)} while {_incarnations[other]} is quorate in {FormatViewMembers(reported.View)}");
+                $"split brain at {at / 1e6:F3} ms: {node} is quorate in {FormatViewMembers(view)} while {_incarnations[other]} is quorate "
+                + $"in {FormatViewMembers(reported.View)}");
         }
 
         if (!_primaries.Add(view.Id.Ring)) return;

@@ -32,7 +32,8 @@ public sealed partial class HistoryChecker
             if (!members.SequenceEqual(known!.Members))
                 ReportViolation(
                     "I7",
-                    $"{node} installed {id} with members ({string.Join(',', members.Select(member => member.Node.Value))}), but other nodes installed {known}");
+                    $"{node} installed {id} with members ({string.Join(',', members.Select(member => member.Node.Value))}), "
+                    + $"but other nodes installed {known}");
             return known;
         }
         known = new ViewRecord(_graph.Count, id, [.. members]);
@@ -113,7 +114,8 @@ public sealed partial class HistoryChecker
             message => message.DeliveredBy.Contains(first.Owner.Index) != message.DeliveredBy.Contains(epoch.Owner.Index));
         ReportViolation(
             "I23",
-            $"{first.Owner} and {epoch.Owner} both installed {transitional} but delivered {first.Count} and {epoch.Count} messages of ring {epoch.Ring.Id}",
+            $"{first.Owner} and {epoch.Owner} both installed {transitional} but delivered {first.Count} and {epoch.Count} messages of ring "
+            + $"{epoch.Ring.Id}",
             difference is null ? "the same messages in a different order" : DescribeDeliveries(difference));
     }
 

@@ -110,7 +110,8 @@ public sealed class DaemonProcess : IDisposable
         catch (OperationCanceledException)
         {
             throw new TimeoutException(
-                $"daemon {ProcessId} is still running after {deadline.TotalSeconds} s; last log lines:\n{string.Join('\n', LogLines.TakeLast(10).Select(line => line.Text))}");
+                $"daemon {ProcessId} is still running after {deadline.TotalSeconds} s; last log lines:\n"
+                + $"{string.Join('\n', LogLines.TakeLast(10).Select(line => line.Text))}");
         }
 
         return _process.ExitCode;

@@ -20,7 +20,8 @@ public static class Eventually
         {
             if (Stopwatch.GetElapsedTime(started) > deadline)
                 throw new TimeoutException(
-                    $"timed out after {deadline.TotalSeconds:0.##} s waiting for: {description}{(describeState is null ? "" : $"; last observed: {describeState()}")}");
+                    $"timed out after {deadline.TotalSeconds:0.##} s waiting for: "
+                    + $"{description}{(describeState is null ? "" : $"; last observed: {describeState()}")}");
             await Task.Delay(PollInterval);
         }
 

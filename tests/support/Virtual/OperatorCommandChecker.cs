@@ -60,7 +60,8 @@ internal sealed class OperatorCommandChecker(SimulatedCluster world)
                 continue;
             throw new InvariantViolationException(
                 "I43",
-                $"node {host.Id} has {resource.Spec.Name} {(resource.IsStopped ? "stopped" : "enabled")} in era {state.Place.Era:x}, but node {last.Host.Id} acknowledged the opposite command in era {last.Era:x}");
+                $"node {host.Id} has {resource.Spec.Name} {(resource.IsStopped ? "stopped" : "enabled")} in era {state.Place.Era:x}, "
+                + $"but node {last.Host.Id} acknowledged the opposite command in era {last.Era:x}");
         }
     }
 }

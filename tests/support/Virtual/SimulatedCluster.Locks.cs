@@ -89,7 +89,8 @@ public sealed partial class SimulatedCluster
             if (token < last.Token || (token == last.Token && last.Program != client))
                 throw new InvariantViolationException(
                     "I45",
-                    $"a client on node {host.Id} holds {name} ({mode}) with token {token:x}, but an earlier holder ({earlier}) had token {last.Token:x}");
+                    $"a client on node {host.Id} holds {name} ({mode}) with token {token:x}, but an earlier holder ({earlier}) had token "
+                    + $"{last.Token:x}");
         }
 
         if (_lastFencingTokens.GetValueOrDefault((name, mode)).Token <= token) _lastFencingTokens[(name, mode)] = (token, client);

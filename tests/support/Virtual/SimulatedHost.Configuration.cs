@@ -59,7 +59,8 @@ public sealed partial class SimulatedHost
         if (_world.TraceSink is not null)
             _world.Trace(
                 this,
-                $"configuration: {string.Join(' ', state.Active.Options.Voters)}, nodes {string.Join(',', state.RequiredNodes)} {state.WaitReason}");
+                $"configuration: {string.Join(' ', state.Active.Options.Voters)}, nodes {string.Join(',', state.RequiredNodes)} "
+                + $"{state.WaitReason}");
         ScheduleReconfigure();
     }
 
@@ -97,7 +98,8 @@ public sealed partial class SimulatedHost
             (_world.CreateLinkOptions(Id, table, options.LinkDownTimeout, Keys), _world.CreateTotemOptions(Id, table, options));
         _world.Trace(
             this,
-            $"reconfigures the ring with nodes {string.Join(',', requiredNodes)}, link_down {options.LinkDownTimeout.TotalMilliseconds} ms");
+            $"reconfigures the ring with nodes {string.Join(',', requiredNodes)}, "
+            + $"link_down {options.LinkDownTimeout.TotalMilliseconds} ms");
         KnownNodes = table;
         _linkDownTimeout = options.LinkDownTimeout;
         Node.Reconfigure(LocalTime, links, totem, this);

@@ -20,6 +20,7 @@ public sealed partial class SimulatedHost
         if ((DecisionReplay.Run(Id, steps) ?? DecisionReplay.Run(Id, DecisionNames.Hide(steps))) is { } difference)
             throw new InvariantViolationException(
                 "I59",
-                $"node {Id} decided for {difference.Name}: {difference.Was}; a replay with the same code and inputs decides: {difference.Is} ({difference.Reason}), in step {difference.Step} after {difference.After}");
+                $"node {Id} decided for {difference.Name}: {difference.Was}; a replay with the same code and inputs decides: "
+                + $"{difference.Is} ({difference.Reason}), in step {difference.Step} after {difference.After}");
     }
 }

@@ -57,7 +57,8 @@ public sealed partial class SimulatedHost
             is { } waiting)
             throw new InvariantViolationException(
                 "I48",
-                $"at rest, {waiting} has no response or could not release: {waiting.RemainingLocksText}; the lock table of node {Id} contains {string.Join("; ", node.Locks.Entries)}");
+                $"at rest, {waiting} has no response or could not release: {waiting.RemainingLocksText}; "
+                + $"the lock table of node {Id} contains {string.Join("; ", node.Locks.Entries)}");
         // No node has activated the lock service.
         var isUnused = _world.Hosts.All(static host => host.Node?.Locks is not { HasCurrentTableInPrimaryView: true });
         if (!node.Locks.EarlierLeasesExpired && !isUnused)

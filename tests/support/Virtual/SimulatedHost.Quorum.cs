@@ -93,12 +93,14 @@ public sealed partial class SimulatedHost
         if (state.IsSynchronizing || state.View?.Id != LastRegularView?.Id || !state.IsQuorate)
             throw new InvariantViolationException(
                 "I32",
-                $"at rest, node {Id} is {(state.IsSynchronizing ? "still synchronizing" : "not quorate")} in view {state.View?.Id} of {LastRegularView?.Id}: {state.Reason}");
+                $"at rest, node {Id} is {(state.IsSynchronizing ? "still synchronizing" : "not quorate")} in view {state.View?.Id} of "
+                + $"{LastRegularView?.Id}: {state.Reason}");
         if (ConfigurationFile is { TrackExpectedVotes: true }
             && state.Expected > QuorumRule.DecideWithAllPresent(ConfigurationFile).Expected
             && node.Configuration.WaitReason.Contains("would not have quorum", StringComparison.Ordinal))
             throw new OutsideGuaranteesException(
-                "operators left expected votes higher than the configuration file provides, and expected votes are tracked: the node waits for an operator to lower them");
+                "operators left expected votes higher than the configuration file provides, and expected votes are tracked: "
+                + "the node waits for an operator to lower them");
         if (node.Configuration is not { WaitReason: "", Upcoming.Count: 0 } configuration
             || configuration.Active != new VoterSet(ConfigurationFile, ""))
             throw new InvariantViolationException(

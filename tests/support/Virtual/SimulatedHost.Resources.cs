@@ -173,7 +173,8 @@ public sealed partial class SimulatedHost
             if (resource.Owner != owner || (resource.State != ResourceState.Running))
                 throw new InvariantViolationException(
                     "I42",
-                    $"at rest, node {Id} reports {resource.Spec.Name} as {resource.State} on {resource.Owner} ({resource.Reason}), but the actual owner is {owner}");
+                    $"at rest, node {Id} reports {resource.Spec.Name} as {resource.State} on {resource.Owner} ({resource.Reason}), "
+                    + $"but the actual owner is {owner}");
         }
     }
 
@@ -283,6 +284,7 @@ public sealed partial class SimulatedHost
         var resources = state.Resources.Select(resource => $"{resource.Spec.Name}={resource.State}@{resource.Owner}");
         _world.Trace(
             this,
-            $"resources {(state.IsPrimary ? state.IsClear ? "earlier leases expired" : "awaiting lease expiry" : "unknown")} {state.Place.Era}.{state.Place.Step}: {string.Join(' ', resources)}");
+            $"resources {(state.IsPrimary ? state.IsClear ? "earlier leases expired" : "awaiting lease expiry" : "unknown")} "
+            + $"{state.Place.Era}.{state.Place.Step}: {string.Join(' ', resources)}");
     }
 }

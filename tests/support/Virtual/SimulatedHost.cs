@@ -351,7 +351,8 @@ public sealed partial class SimulatedHost : INodeEffects, INodeObserver
         {
             throw new InvariantViolationException(
                 "D15",
-                $"node {Id} was paused longer than link_down in view {_oversleptView.Id} but continued to deliver in that view, {(_world.Now - _deliveredAfterSleep) / 1e6:F3} ms before it left the view");
+                $"node {Id} was paused longer than link_down in view {_oversleptView.Id} but continued to deliver in that view, "
+                + $"{(_world.Now - _deliveredAfterSleep) / 1e6:F3} ms before it left the view");
         }
         if (isRegularView) _oversleptView = null;
         else _deliveredAfterSleep = _world.Now;

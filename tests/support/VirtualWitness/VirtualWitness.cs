@@ -227,7 +227,8 @@ public sealed class VirtualWitness
             Generation = generation;
             Hello = new WitnessSessionHello(
                 Host.Id, Host.IncarnationId.ShortId, "same", algorithm, votes, WitnessTieBreaker.Lowest, VirtualWitness.LeaseDuration,
-                SettleTime) { ReportsVotingNumber = true };
+                SettleTime)
+            { ReportsVotingNumber = true };
             Lease = new WitnessLease(Hello, voters);
             (Session, WasQuorate, HasNotified, NotifiedResponse, NotifiedVotingNumber) = (null, false, false, default, default);
         }

@@ -223,7 +223,8 @@ internal sealed partial class DocumentationTestHosts : IDisposable
         File.AppendAllText(Path.Combine(_rootDirectory, machine, "etc/group"), "haclient:x:797:\n");
         var (code, _, error) = Execute(
             machine,
-            "mkdir -p /run/lock /run/resource-agents /run/heartbeat/ccm /run/heartbeat/crm /run/heartbeat/dopd; chown -R hacluster:haclient /run/heartbeat /var/lib/heartbeat");
+            "mkdir -p /run/lock /run/resource-agents /run/heartbeat/ccm /run/heartbeat/crm /run/heartbeat/dopd; "
+            + "chown -R hacluster:haclient /run/heartbeat /var/lib/heartbeat");
         Assert.True(code == 0, error);
     }
 

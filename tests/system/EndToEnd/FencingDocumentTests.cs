@@ -40,7 +40,8 @@ public sealed partial class FencingDocumentTests(ITestOutputHelper output)
         foreach (var name in kind.HostNames)
             machines.RunOrFail(
                 name,
-                $"sed -i '/^nodes:/,$d' {ConfigurationPath}; cat >>{ConfigurationPath} <<'END'\n{MapToTestNetwork(YamlBlock().Match(document).Groups["text"].Value)}END");
+                $"sed -i '/^nodes:/,$d' {ConfigurationPath}; cat >>{ConfigurationPath} <<'END'\n"
+                + $"{MapToTestNetwork(YamlBlock().Match(document).Groups["text"].Value)}END");
         var blocks = DocumentationTestHosts.ReadCodeBlocks("fencing.md");
         Assert.Equal(3, blocks.Count);
         foreach (var block in blocks)

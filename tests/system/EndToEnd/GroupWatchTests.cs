@@ -78,7 +78,8 @@ public class GroupWatchTests(ITestOutputHelper output) : ClusterTest(output)
         public MbrProcess(ClusterNode node, params string[] arguments)
         {
             var start = new ProcessStartInfo(
-                ExecutablesUnderTest.CliPath, [.. arguments, "--socket", node.SocketPath]) { RedirectStandardOutput = true };
+                ExecutablesUnderTest.CliPath, [.. arguments, "--socket", node.SocketPath])
+            { RedirectStandardOutput = true };
             _process = Process.Start(start) ?? throw new InvalidOperationException("cannot start mbr");
             _process.OutputDataReceived += (_, line) =>
             {

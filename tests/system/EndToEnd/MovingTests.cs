@@ -41,7 +41,8 @@ public sealed partial class MovingTests(ITestOutputHelper output)
         """;
 
     private const string WitnessQuorumConfiguration =
-        "quorum: { mode: majority, witness: { address: \"10.0.0.3:5403\", algorithm: ffsplit, ca_file: ca.pem, certificate_file: node.pem, key_file: node.key, timeout: 1s } }";
+        "quorum: { mode: majority, witness: { address: \"10.0.0.3:5403\", algorithm: ffsplit, ca_file: ca.pem, certificate_file: "
+        + "node.pem, key_file: node.key, timeout: 1s } }";
 
     [RootFact]
     public async Task Classic_heartbeat_pair_migrates_as_documented_and_survives_host_and_link_failures()
@@ -115,14 +116,16 @@ public sealed partial class MovingTests(ITestOutputHelper output)
 
         await pair.RunAsync(
             "node1",
-            $"mkdir -p /etc/membership; mbr config import /etc/ha.d --out /etc/membership; sed -i 's|^quorum:.*|{WitnessQuorumConfiguration}|; s/, split: serve-both//' /etc/membership/membership.yaml");
+            $"mkdir -p /etc/membership; mbr config import /etc/ha.d --out /etc/membership; "
+            + $"sed -i 's|^quorum:.*|{WitnessQuorumConfiguration}|; s/, split: serve-both//' /etc/membership/membership.yaml");
         await pair.RunAsync("node2", "mkdir -p /etc/membership");
         await pair.RunAsync("node1", "scp -p /etc/membership/membership.yaml /etc/membership/linux-ha.key node2:/etc/membership/");
         await pair.RunAsync("witness", WitnessSetupScript);
         foreach (var machine in (string[])["node1", "node2"])
             await pair.RunAsync(
                 machine,
-                "systemctl enable --now membershipd; ln -s $(command -v mbr) /usr/local/sbin/hb_standby; ln -s $(command -v mbr) /usr/local/sbin/hb_takeover");
+                "systemctl enable --now membershipd; ln -s $(command -v mbr) /usr/local/sbin/hb_standby; "
+                + "ln -s $(command -v mbr) /usr/local/sbin/hb_takeover");
         bool IsAt(ResourceGroup group, string owner) =>
             group.Services.All(service => RunsOnlyOn(pair, service, owner, Other(owner))) && pair.HasAddress(owner, group.Address)
             && !pair.HasAddress(Other(owner), group.Address);

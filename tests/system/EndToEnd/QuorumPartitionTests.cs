@@ -121,7 +121,8 @@ public class QuorumPartitionTests(ITestOutputHelper output) : QuorumTest(output)
         var failure = await Assert.ThrowsAsync<Xunit.Sdk.XunitException>(AssertNoSplitBrainAsync);
 
         Assert.Matches(
-            "^two partitions were quorate for [0-9.]+ ms: node (?<one>[12]) in \\S+ of \\k<one>/\\S+ \\(.+\\) from [0-9]+ and node (?!\\k<one>)(?<other>[12]) in \\S+ of \\k<other>/\\S+ \\(.+\\) from [0-9]+$",
+            "^two partitions were quorate for [0-9.]+ ms: node (?<one>[12]) in \\S+ of \\k<one>/\\S+ \\(.+\\) from [0-9]+ and node "
+            + "(?!\\k<one>)(?<other>[12]) in \\S+ of \\k<other>/\\S+ \\(.+\\) from [0-9]+$",
             failure.Message);
     }
 
@@ -155,7 +156,8 @@ public class QuorumPartitionTests(ITestOutputHelper output) : QuorumTest(output)
             if (rest > TimeSpan.Zero) await Task.Delay(rest);
             Cluster.Network.Partition([1, 2, 3], [4, 5]);
             Output.WriteLine(
-                $"the partition scheduled for {step * 100} ms after the start took effect after at most {Stopwatch.GetElapsedTime(started).TotalMilliseconds:0} ms");
+                $"the partition scheduled for {step * 100} ms after the start took effect after at most "
+                + $"{Stopwatch.GetElapsedTime(started).TotalMilliseconds:0} ms");
             await WaitForQuorumAsync(quorate: [1, 2, 3], inquorate: [4, 5], StartTimeout);
 
             await KillAllAsync();

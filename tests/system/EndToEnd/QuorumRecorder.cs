@@ -101,7 +101,8 @@ internal static class QuorumAssert
             {
                 if (intervals[i].Members.Overlaps(intervals[j].Members)) continue;
                 throw new Xunit.Sdk.XunitException(
-                    $"two partitions were quorate for {(Math.Min(intervals[i].To, intervals[j].To) - intervals[j].From) / 1e6:0.0} ms: {intervals[i]} and {intervals[j]}");
+                    $"two partitions were quorate for {(Math.Min(intervals[i].To, intervals[j].To) - intervals[j].From) / 1e6:0.0} ms: "
+                    + $"{intervals[i]} and {intervals[j]}");
             }
         }
     }

@@ -30,7 +30,8 @@ public abstract class QuorumTest(ITestOutputHelper output) : ClusterTest(output)
     {
         foreach (var recorder in Recorders) await recorder.DisposeAsync();
         Output.WriteLine(
-            $"longest time for which a partition that had not yet detected the split reported quorum alongside another: {QuorumAssert.LongestOverlapMs(Recorders):0.0} ms");
+            $"longest time for which a partition that had not yet detected the split reported quorum alongside another: "
+            + $"{QuorumAssert.LongestOverlapMs(Recorders):0.0} ms");
         QuorumAssert.NoSplitBrain(Recorders);
     }
 

@@ -157,9 +157,11 @@ public partial class RemoteAccessTests(ITestOutputHelper output) : ClusterTest(o
             6, Regex.Count(stdout, "^cert:alice has the role read: api.roles.read\\[0\\] lists cert:alice$", RegexOptions.Multiline));
         Assert.Contains("yes: membership.v1.QuorumService/GetQuorum requires the role read", stdout, StringComparison.Ordinal);
         await Eventually.HoldsAsync("alice has lost her role", WaitTimeout, () =>
-            Execute("mbr auth whoami --socket https://10.98.0.1:7801 --tls-ca pki2/ca.pem --tls-cert pki2/alice.pem --tls-key pki2/alice.key").Code == PermissionDeniedExitCode);
+            Execute("mbr auth whoami --socket https://10.98.0.1:7801 --tls-ca pki2/ca.pem --tls-cert pki2/alice.pem --tls-key "
+                + "pki2/alice.key").Code == PermissionDeniedExitCode);
         await Eventually.HoldsAsync("the certificate from the old CA is rejected", WaitTimeout, () =>
-            Execute("mbr auth whoami --socket https://10.98.0.1:7801 --tls-ca pki2/ca.pem --tls-cert pki/alice.pem --tls-key pki/alice.key").Error
+            Execute("mbr auth whoami --socket https://10.98.0.1:7801 --tls-ca pki2/ca.pem --tls-cert pki/alice.pem --tls-key "
+                + "pki/alice.key").Error
                 .StartsWith("MB1213", StringComparison.Ordinal));
         Assert.Contains("systemctl reload membershipd", all.ToString(), StringComparison.Ordinal);
     }
@@ -307,7 +309,8 @@ public partial class RemoteAccessTests(ITestOutputHelper output) : ClusterTest(o
 
     // Builds an "mbr node stop" command to run on node 1. It observes the result through the local daemon, also over mutual TLS.
     private static string BuildStopCommand(string name, int at, string who) =>
-        $"mbr node stop {name} --json --at https://10.98.0.{at}:7801 --socket https://10.98.0.1:7801 --tls-ca tls/ca.pem --tls-cert tls/{who}.pem --tls-key tls/{who}.key";
+        $"mbr node stop {name} --json --at https://10.98.0.{at}:7801 --socket https://10.98.0.1:7801 --tls-ca tls/ca.pem --tls-cert "
+        + $"tls/{who}.pem --tls-key tls/{who}.key";
 
     private string Run(string script)
     {
@@ -334,7 +337,8 @@ public partial class RemoteAccessTests(ITestOutputHelper output) : ClusterTest(o
         select line;
 
     private void IssueCertificates(params string[] clients) => Run(
-        $"mbr ca init --dir tls; mbr ca issue node --node --san {string.Join(' ', Cluster.Nodes.Select(node => VirtualNetwork.Address(node.Id)))} --dir tls\n"
+        $"mbr ca init --dir tls; mbr ca issue node --node --san "
+        + $"{string.Join(' ', Cluster.Nodes.Select(node => VirtualNetwork.Address(node.Id)))} --dir tls\n"
         + string.Join('\n', clients.Select(client => $"mbr ca issue {client} --dir tls")));
 
     private int CountEstablishedConnections() =>

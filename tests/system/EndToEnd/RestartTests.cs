@@ -16,7 +16,8 @@ public sealed class RestartTests(ITestOutputHelper output) : ClusterTest(output)
     {
         await StartAsync(new NamespaceClusterOptions
         {
-            ExtraConfiguration = $"resources:\n  - {{ name: db, type: process, command: [/bin/sh, -c, \"echo $$ >>{_startLogPath}; exec sleep 1000\"], prefer: n1 }}\n"
+            ExtraConfiguration = $"resources:\n  - {{ name: db, type: process, command: [/bin/sh, -c, \"echo $$ >>{_startLogPath}; "
+                + $"exec sleep 1000\"], prefer: n1 }}\n"
         });
         await Eventually.HoldsAsync(
             "db is running on n1", WaitTimeout, () => ExplainDb(2).Contains("running on n1", StringComparison.Ordinal), () => ExplainDb(2));

@@ -32,7 +32,8 @@ internal sealed class WitnessFixture : IDisposable
         authority.WriteServerCertificate(cluster.Folder, "witness", VirtualNetwork.Address(HostNumber));
         File.WriteAllText(
             ConfigurationPath,
-            $"listen: \"{VirtualNetwork.Address(HostNumber)}:{Port}\"\ntls: {{ ca: ca.pem, certificate: witness.pem, key: witness.key }}\nclusters: any\n");
+            $"listen: \"{VirtualNetwork.Address(HostNumber)}:{Port}\"\ntls: {{ ca: ca.pem, certificate: witness.pem, key: witness.key }}\n"
+            + $"clusters: any\n");
     }
 
     /// <summary>The time that a view needs to settle: the sum of the lan profile's token and consensus timeouts.</summary>
@@ -50,7 +51,8 @@ internal sealed class WitnessFixture : IDisposable
     /// <summary>Returns the <c>quorum</c> setting for a witness with the given algorithm.</summary>
     /// <param name="algorithm">ffsplit or lms.</param>
     public static string FormatQuorumYaml(string algorithm) =>
-        $"{{ mode: majority, witness: {{ address: \"{VirtualNetwork.Address(HostNumber)}:{Port}\", algorithm: {algorithm}, ca_file: ca.pem, certificate_file: node.pem, key_file: node.key, timeout: 2s }} }}";
+        $"{{ mode: majority, witness: {{ address: \"{VirtualNetwork.Address(HostNumber)}:{Port}\", algorithm: {algorithm}, ca_file: "
+        + $"ca.pem, certificate_file: node.pem, key_file: node.key, timeout: 2s }} }}";
 
     /// <summary>The running witness process, or the most recent one.</summary>
     public DaemonProcess Process => _processes[^1];

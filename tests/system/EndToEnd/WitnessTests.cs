@@ -218,7 +218,8 @@ public partial class WitnessTests(ITestOutputHelper output) : QuorumTest(output)
         // Not null, because of the filter above.
         var wait = TimeSpan.FromMicroseconds((alone.First(entry => entry.State!.Quorate).Time - alone[0].Time) / 1000.0);
         Output.WriteLine(
-            $"quorate {(alone.First(entry => entry.State!.Quorate).Time - from) / 1e6:0} ms after the power loss, {wait.TotalMilliseconds:0} ms after the view");
+            $"quorate {(alone.First(entry => entry.State!.Quorate).Time - from) / 1e6:0} ms after the power loss, "
+            + $"{wait.TotalMilliseconds:0} ms after the view");
         Assert.True(wait < WitnessFixture.SettleTime, $"the node waited {wait} for the witness");
         await Eventually.HoldsAsync(
             $"the address on node {survivor}", SettleTimeout, () => Cluster.Network.HasAddress(survivor, VirtualIp));

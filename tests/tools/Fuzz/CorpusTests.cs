@@ -47,7 +47,8 @@ public sealed class CorpusTests
 
         Assert.Empty(
             result.Failures.Select(failure =>
-                $"{failure.Kind}: {failure.Text}: {Convert.ToHexStringLower(failure.Input)}; replay: --target {name} --seed {seed} --block {failure.Block}"));
+                $"{failure.Kind}: {failure.Text}: {Convert.ToHexStringLower(failure.Input)}; replay: "
+                + $"--target {name} --seed {seed} --block {failure.Block}"));
     }
 
     [Fact]

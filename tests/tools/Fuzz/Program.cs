@@ -123,13 +123,15 @@ internal static class CommandLine
 
         Console.WriteLine(string.Create(
             CultureInfo.InvariantCulture,
-            $"{result.Name,-24} {result.ExecutionCount,10} executions {result.ExecutionsPerCpuSecond,9:F0}/s per core {result.PeakAllocatedBytes,8} B at most   {string.Join(", ", hits.Select(each => $"{each.reason} {each.hits}"))}"));
+            $"{result.Name,-24} {result.ExecutionCount,10} executions {result.ExecutionsPerCpuSecond,9:F0}/s per core "
+            + $"{result.PeakAllocatedBytes,8} B at most   {string.Join(", ", hits.Select(each => $"{each.reason} {each.hits}"))}"));
         foreach (var failure in result.Failures)
             Console.WriteLine(
                 $"  FAILED {failure.Kind}: {failure.Text}\n    input: {Convert.ToHexStringLower(failure.Input)} (block {failure.Block})");
         if (result.IsInconclusive)
             Console.WriteLine(
-                $"  VOID: outcomes reached fewer than {FuzzTargetResult.MinHitsPerOutcome} times: {string.Join(", ", result.RareOutcomes)}");
+                $"  VOID: outcomes reached fewer than {FuzzTargetResult.MinHitsPerOutcome} times: "
+                + $"{string.Join(", ", result.RareOutcomes)}");
     }
 
     private static void SaveFailingInputs(FuzzTargetResult result, string folder, ulong seed)
@@ -144,7 +146,8 @@ internal static class CommandLine
                 FuzzCorpus.ToHex(
                     failure.Input, $"{failure.Kind}: {failure.Text.ReplaceLineEndings(" ")}, seed {seed}, block {failure.Block}"));
             Console.WriteLine(
-                $"  saved: {file}; replay: --target {failure.Target} --replay {file} (stateful target: --target {failure.Target} --seed {seed} --block {failure.Block})");
+                $"  saved: {file}; replay: --target {failure.Target} --replay {file} (stateful target: "
+                + $"--target {failure.Target} --seed {seed} --block {failure.Block})");
         }
     }
 
@@ -162,7 +165,8 @@ internal static class CommandLine
             Console.WriteLine($"slower than expected (not a failure, because speed depends on the host): {string.Join(", ", slow)}");
         Console.WriteLine(string.Create(
             CultureInfo.InvariantCulture,
-            $"fuzzer: {executions} executions in {elapsed.TotalSeconds:F0} s ({rate:F0}/s per core), {results.Count(result => result.HasPassed)} targets well, {failed} failed, {voidCount} void"));
+            $"fuzzer: {executions} executions in {elapsed.TotalSeconds:F0} s ({rate:F0}/s per core), "
+            + $"{results.Count(result => result.HasPassed)} targets well, {failed} failed, {voidCount} void"));
         return results.TrueForAll(result => result.HasPassed) ? 0 : 1;
     }
 }

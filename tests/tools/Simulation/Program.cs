@@ -101,8 +101,10 @@ internal static class CommandLine
         foreach (var violation in result.Violations) Console.WriteLine(violation);
         Console.WriteLine(string.Create(
             CultureInfo.InvariantCulture,
-            $"seed {seed}: {result.Outcome}, trace {result.TraceHash:x16}, {result.Simulated.TotalSeconds:F1} s simulated in {result.ProcessingTime.TotalMilliseconds:F0} ms, " +
-            $"{result.Events} events, {result.Views} views, {result.Sends} messages, {result.Deliveries} deliveries, converged in {result.Convergence.TotalSeconds:F2} s"));
+            $"seed {seed}: {result.Outcome}, trace {result.TraceHash:x16}, {result.Simulated.TotalSeconds:F1} s simulated in "
+            + $"{result.ProcessingTime.TotalMilliseconds:F0} ms, " +
+            $"{result.Events} events, {result.Views} views, {result.Sends} messages, {result.Deliveries} deliveries, "
+            + $"converged in {result.Convergence.TotalSeconds:F2} s"));
         return result.Outcome == RunOutcome.Failed ? 1 : 0;
     }
 

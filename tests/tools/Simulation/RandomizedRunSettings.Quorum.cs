@@ -30,7 +30,7 @@ public sealed partial record RandomizedRunSettings
         || (ClusterOptions.KeeperTiming is not null && QuorumChangeInterval is null);
 
     /// <summary>
-    /// Whether clocks drift as much as leases tolerate (QuorumOptions.ClockMargin), which is far more than quartz clocks do.
+    /// Whether clocks drift as much as leases tolerate (QuorumOptions.ClockDrift), which is far more than quartz clocks do.
     /// </summary>
     public bool HasHeavyClockDrift { get; init; }
 

@@ -69,7 +69,8 @@ public sealed class SimulationCampaign(SimulationRunOptions options)
                 foreach (var (seed, since) in _startTimesOfRunningSeeds)
                 {
                     if (Stopwatch.GetElapsedTime(since) > LongRunThreshold && _reportedLongRuns.Add(seed))
-                        log($"seed {seed} has been running for {LongRunThreshold.TotalSeconds:F0} s\n    replay: {ReplayCommand(seed, options)}");
+                        log($"seed {seed} has been running for {LongRunThreshold.TotalSeconds:F0} s\n"
+                            + $"    replay: {ReplayCommand(seed, options)}");
                 }
             }
         }
@@ -121,7 +122,8 @@ public sealed class SimulationCampaign(SimulationRunOptions options)
             _failedRuns.Add(result);
             var first = result.Violations[0];
             var isNew = _failedRuns.TrueForAll(other => other == result || other.Violations[0].Id != first.Id);
-            log($"FAILED seed {result.Seed}: {(isNew ? first : $"{first.Id}: {first.Description}")}\n    replay: {ReplayCommand(result.Seed, options)}");
+            log($"FAILED seed {result.Seed}: {(isNew ? first : $"{first.Id}: {first.Description}")}\n"
+                + $"    replay: {ReplayCommand(result.Seed, options)}");
         }
         if (_runCount % 200 == 0)
             log(string.Create(

@@ -150,7 +150,8 @@ public readonly record struct PlanStep(long At, StepKind Kind, int A, int B, lon
 
     public override string ToString() => string.Create(
         CultureInfo.InvariantCulture,
-        $"{At / 1e6,10:F1} ms  {Kind} {TargetText} {(IsSessionAction ? $"session {B}, {Value}" : IsSubmit ? $"{Value} bytes x {B}" : $"value {Value} for {Duration / 1e6:F0} ms")}");
+        $"{At / 1e6,10:F1} ms  {Kind} {TargetText} "
+        + $"{(IsSessionAction ? $"session {B}, {Value}" : IsSubmit ? $"{Value} bytes x {B}" : $"value {Value} for {Duration / 1e6:F0} ms")}");
 
     private string TargetText => Kind switch
     {

@@ -269,7 +269,8 @@ public static class Simulator
 
         throw new InvariantViolationException(
             "D5",
-            $"a message from node {sender.Id} on an idle ring did not reach node {missing.Min(node => node.Value)} within {(limit - began) / 1e6:F0} ms, because the token was held");
+            $"a message from node {sender.Id} on an idle ring did not reach node {missing.Min(node => node.Value)} within "
+            + $"{(limit - began) / 1e6:F0} ms, because the token was held");
     }
 
     private static bool IsSettled(SimulatedCluster world)

@@ -28,7 +28,8 @@ internal static class SpeedBenchmark
         var elapsedSeconds = Stopwatch.GetElapsedTime(started).TotalSeconds;
         return string.Create(
             CultureInfo.InvariantCulture,
-            $"{NodeCount} nodes, 100 messages/s, hop 2 ms: {RunCount * SecondsPerRun} s simulated in {elapsedSeconds:F2} s on one core ({RunCount * SecondsPerRun / elapsedSeconds:F0} x real time), {delivered} deliveries");
+            $"{NodeCount} nodes, 100 messages/s, hop 2 ms: {RunCount * SecondsPerRun} s simulated in {elapsedSeconds:F2} s on one core "
+            + $"({RunCount * SecondsPerRun / elapsedSeconds:F0} x real time), {delivered} deliveries");
     }
 
     private static long Run(ICipherSuite ciphers)

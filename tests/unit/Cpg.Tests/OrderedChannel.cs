@@ -252,7 +252,8 @@ internal sealed class ChannelNode : ICpgEffects
     {
         _history.RecordGroupChange(Incarnation, 0, change);
         Changes.Add(change);
-        Log.Add($"{change.Group}: {change.Reason} +({FormatMembers(change.Joined)}) -({FormatMembers(change.Left)}) = ({FormatMembers(change.Members)})");
+        Log.Add($"{change.Group}: {change.Reason} +({FormatMembers(change.Joined)}) -({FormatMembers(change.Left)}) = "
+            + $"({FormatMembers(change.Members)})");
     }
 
     public void Message(in GroupDelivery message, ReadOnlySpan<byte> payload)

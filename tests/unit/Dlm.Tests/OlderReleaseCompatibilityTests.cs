@@ -27,7 +27,8 @@ public sealed class OlderReleaseCompatibilityTests
             deadlocks += current.Locks.PendingEvents.Count(static lockEvent => lockEvent.DeadlockDescription is not null);
             Assert.True(
                 ToComparable([.. earlier.Table.News.Select(WithCurrentWording)]).SequenceEqual(ToComparable(current.Locks.PendingEvents)),
-                $"after {count} events, {generator.LastOperation}: {string.Join("; ", current.Locks.PendingEvents)} instead of {string.Join("; ", earlier.Table.News)}");
+                $"after {count} events, {generator.LastOperation}: {string.Join("; ", current.Locks.PendingEvents)} instead of "
+                + $"{string.Join("; ", earlier.Table.News)}");
             current.Locks.PendingEvents.Clear();
             earlier.Table.News.Clear();
             if (count % 1000 > 0) continue;

@@ -35,7 +35,8 @@ public sealed class DaemonRestartTests
     [InlineData("", "db@1 running")]
     [InlineData(
         " exclusive",
-        "db blocked: it was on node 2, which is gone and must not run it at the same time; it starts when that node is back, or when an operator confirms that it is down")]
+        "db blocked: it was on node 2, which is gone and must not run it at the same time; it starts when that node is back, "
+        + "or when an operator confirms that it is down")]
     public void Cluster_waits_for_a_restarting_daemon_until_its_grace_period_ends(string options, string expected)
     {
         var cluster = CreateWithDbOnNode2(options);

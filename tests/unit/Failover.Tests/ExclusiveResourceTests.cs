@@ -6,7 +6,8 @@ namespace Membership.Failover.Tests;
 public sealed class ExclusiveResourceTests
 {
     private const string OwnerLostReason =
-        "it was on node 3, which is gone and must not run it at the same time; it starts when that node is back, or when an operator confirms that it is down";
+        "it was on node 3, which is gone and must not run it at the same time; it starts when that node is back, "
+        + "or when an operator confirms that it is down";
 
     [Fact]
     public void Non_exclusive_resource_fails_over_after_lease_expiry_while_an_exclusive_one_waits()

@@ -35,7 +35,8 @@ public sealed class ForecastTests
         }
     }
 
-    private const string Resources = "ip prefer=2,1 failback=always; web with=ip restarts=1; db prefer=3 exclusive; log after=db apart=ip; job only=1,4 failback=2s; mail";
+    private const string Resources = "ip prefer=2,1 failback=always; web with=ip restarts=1; db prefer=3 exclusive; log after=db apart=ip; "
+        + "job only=1,4 failback=2s; mail";
     private static readonly string[] Names = ["ip", "web", "db", "log", "job", "mail"];
 
     /// <summary>The configuration files that an operator may deploy to all nodes.</summary>
@@ -93,7 +94,10 @@ public sealed class ForecastTests
                 var actual = cluster[members[0]].Failover.State.Resources;
                 Assert.True(
                     predicted.Select(FormatStatus).SequenceEqual(actual.Select(FormatStatus)),
-                    $"seed {seed}, step {step}: {before}; then {string.Join(' ', members)}, {file} and {string.Join(' ', commands.AsEnumerable())}: predicted {string.Join("; ", predicted.Select(static each => $"{FormatStatus(each)} ({each.Reason})"))}, found {string.Join("; ", actual.Select(FormatStatus))}");
+                    $"seed {seed}, step {step}: {before}; then {string.Join(' ', members)}, "
+                    + $"{file} and {string.Join(' ', commands.AsEnumerable())}: "
+                    + $"predicted {string.Join("; ", predicted.Select(static each => $"{FormatStatus(each)} ({each.Reason})"))}, "
+                    + $"found {string.Join("; ", actual.Select(FormatStatus))}");
             }
         }
     }

@@ -89,7 +89,8 @@ public sealed class MutualExclusionTests
         cluster[2].TimeOutKeeper();
         cluster.RunForSeconds(5);
         Assert.Equal(
-            "db blocked: it was on node 2, whose keeper does not answer, so nobody knows whether it still runs there; it starts when that keeper answers, or when that machine is switched off and an operator confirms that it is down",
+            "db blocked: it was on node 2, whose keeper does not answer, so nobody knows whether it still runs there; "
+            + "it starts when that keeper answers, or when that machine is switched off and an operator confirms that it is down",
             cluster.ResourceStatesText);
 
         cluster.ConfirmDown(2);   // has no effect, because node 2 is a member
@@ -314,14 +315,16 @@ public sealed class MutualExclusionTests
         cluster[1].ResourcesThatIgnoreStop.Add("db");
         ReloadResources(cluster, "data prefer=2 exclusive; web", 1, 2, 3);
         Assert.Contains(
-            "data blocked: db, which the configuration does not have any more, may be the same under another name: it has not ended on node 1 yet",
+            "data blocked: db, which the configuration does not have any more, may be the same under another name: "
+            + "it has not ended on node 1 yet",
             cluster.ResourceStatesText, StringComparison.Ordinal);
 
         cluster[1].HasFrozenKeeper = true;
         cluster.FormViews([2, 3]);
         cluster.RunForSeconds(2);
         Assert.Contains(
-            "data blocked: db, which the configuration does not have any more, may be the same under another name: it was on node 1, which is gone",
+            "data blocked: db, which the configuration does not have any more, may be the same under another name: "
+            + "it was on node 1, which is gone",
             cluster.ResourceStatesText, StringComparison.Ordinal);
 
         cluster[1].Start();

@@ -132,7 +132,8 @@ public sealed class PlacementTests
         cluster.ActOnResource("web", ResourceAction.Start);
 
         Assert.Equal(
-            "ip@2 running; web failed: it runs with ip, and cannot run there: web failed 1 times on node 2 (exit status 1); it is tried again after pauses that grow up to a minute",
+            "ip@2 running; web failed: it runs with ip, and cannot run there: web failed 1 times on node 2 (exit status 1); "
+            + "it is tried again after pauses that grow up to a minute",
             cluster.ResourceStatesText);
     }
 
@@ -160,7 +161,8 @@ public sealed class PlacementTests
         cluster.SetStandby(2);
 
         Assert.Equal(
-            "a@1 running; b blocked: it can run nowhere: a is on node 1, and b has to be apart from it; node 2 is in standby; node 3 is not among those where b may run",
+            "a@1 running; b blocked: it can run nowhere: a is on node 1, and b has to be apart from it; node 2 is in standby; "
+            + "node 3 is not among those where b may run",
             cluster.ResourceStatesText);
     }
 
@@ -226,7 +228,8 @@ public sealed class PlacementTests
         cluster.FormViews([1, 2]);
         cluster.RunForSeconds(2);
         Assert.Equal(
-            "web failed: it can run nowhere: web failed 1 times on node 1 (exit status 1); web failed 1 times on node 2 (exit status 1); it is tried again after pauses that grow up to a minute",
+            "web failed: it can run nowhere: web failed 1 times on node 1 (exit status 1); web failed 1 times on node 2 (exit status 1); "
+            + "it is tried again after pauses that grow up to a minute",
             cluster.ResourceStatesText);
 
         cluster[2].FailingResources.Clear();

@@ -6,7 +6,8 @@ namespace Membership.Failover.Tests;
 /// </summary>
 public sealed class RandomEventOrderTests
 {
-    private const string Resources = "ip prefer=2,1 failback=always; web with=ip restarts=1; db prefer=3 exclusive; log after=db apart=ip; job only=1,4 failback=2s; mail";
+    private const string Resources = "ip prefer=2,1 failback=always; web with=ip restarts=1; db prefer=3 exclusive; log after=db apart=ip; "
+        + "job only=1,4 failback=2s; mail";
     private static readonly string[] Names = ["ip", "web", "db", "log", "job", "mail"];
 
     [Fact]

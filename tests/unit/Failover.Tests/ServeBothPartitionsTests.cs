@@ -60,7 +60,8 @@ public sealed class ServeBothPartitionsTests
 
         Assert.True(cluster[1].HoldsResource("db"));
         Assert.Equal(
-            "db blocked: node 1 can act alone and may have it; it starts when that node is back, or when an operator confirms that it is down",
+            "db blocked: node 1 can act alone and may have it; it starts when that node is back, "
+            + "or when an operator confirms that it is down",
             DescribeResources(cluster[2]));
     }
 

@@ -33,7 +33,8 @@ public sealed class UnmanagedResourceTests
         cluster.FormViews([1, 2, 3]);
         cluster.RunForSeconds(2);
         Assert.Equal(
-            "db blocked: it runs already on node 2 and node 3, where the cluster has not started it, and must not run twice; it starts when somebody stops it there",
+            "db blocked: it runs already on node 2 and node 3, where the cluster has not started it, and must not run twice; "
+            + "it starts when somebody stops it there",
             cluster.ResourceStatesText);
 
         cluster[2].ReportUnmanaged();

@@ -80,7 +80,8 @@ internal sealed class TestHost : IdealHost, INodeObserver
     {
         if (!IsRecording) return;
         GroupLog.Add(
-            $"{change.Group}: {change.Reason} +({FormatMembers(change.Joined)}) -({FormatMembers(change.Left)}) = ({FormatMembers(change.Members)})");
+            $"{change.Group}: {change.Reason} +({FormatMembers(change.Joined)}) -({FormatMembers(change.Left)}) = "
+            + $"({FormatMembers(change.Members)})");
     }
 
     void INodeObserver.GroupMessage(in GroupDelivery message, ReadOnlySpan<byte> payload)

@@ -89,7 +89,8 @@ public sealed class FileHistoryTests(ITestOutputHelper output)
         }
 
         output.WriteLine(
-            $"{name}, up to {lostAtOnce} state directories lost at once: {seeds} histories, {primaries} primary views, {changes} configuration changes");
+            $"{name}, up to {lostAtOnce} state directories lost at once: {seeds} histories, {primaries} primary views, "
+            + $"{changes} configuration changes");
         var enough = lostAtOnce == 0 ? seeds : seeds / 2;   // lost state directories leave the cluster less time for changes
         Assert.True(
             primaries > seeds && changes > enough,
@@ -151,7 +152,8 @@ public sealed class FileHistoryTests(ITestOutputHelper output)
                 && configuration.Active == new VoterSet(newest, ""))
                 continue;
             throw new GuaranteeViolatedException(
-                $"all nodes are in one view with the same file, but node {node.Id} reports: {state.IsQuorate} {state.Reason}; {configuration.WaitReason}\n{string.Join('\n', simulation.Trace.TakeLast(60))}");
+                $"all nodes are in one view with the same file, but node {node.Id} reports: {state.IsQuorate} {state.Reason}; "
+                + $"{configuration.WaitReason}\n{string.Join('\n', simulation.Trace.TakeLast(60))}");
         }
 
         return (simulation, seen.Count - 1);

@@ -192,16 +192,19 @@ public sealed class HistoryTests(ITestOutputHelper output)
                     $"node {node.Id} never finishes synchronizing\n{string.Join('\n', simulation.Trace.TakeLast(40))}");
             if (!setting.Overrides && !state.IsQuorate && !simulation.HasWitness)
                 throw new GuaranteeViolatedException(
-                    $"all nodes are in one view, but node {node.Id} has no quorum: {state.Reason}\n{string.Join('\n', simulation.Trace.TakeLast(60))}");
+                    $"all nodes are in one view, but node {node.Id} has no quorum: {state.Reason}\n"
+                    + $"{string.Join('\n', simulation.Trace.TakeLast(60))}");
             if (state.IsQuorate && node.PersistedRecord is not { Pending.Count: 0, Voting.Excluded.Count: 0 })
                 throw new GuaranteeViolatedException($"node {node.Id} has an unfinished voting change: {node.PersistedRecord}");
             if (state.IsQuorate
                 && state is not { ProtocolVersion: ProtocolVersions.Newest, OutdatedMembers.Count: 0, NodesBlockingUpgrade.Count: 0 })
                 throw new GuaranteeViolatedException(
-                    $"all nodes support the newest protocol version, but node {node.Id} uses version {state.ProtocolVersion}\n{string.Join('\n', simulation.Trace.TakeLast(60))}");
+                    $"all nodes support the newest protocol version, but node {node.Id} uses version {state.ProtocolVersion}\n"
+                    + $"{string.Join('\n', simulation.Trace.TakeLast(60))}");
             if (node.ChangeResults.Count != node.RequestedChangeCount)
                 throw new GuaranteeViolatedException(
-                    $"node {node.Id} requested {node.RequestedChangeCount} changes, but {node.ChangeResults.Count} completed\n{string.Join('\n', simulation.Trace.TakeLast(60))}");
+                    $"node {node.Id} requested {node.RequestedChangeCount} changes, but {node.ChangeResults.Count} completed\n"
+                    + $"{string.Join('\n', simulation.Trace.TakeLast(60))}");
         }
     }
 }

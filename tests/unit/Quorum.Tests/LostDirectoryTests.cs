@@ -108,7 +108,8 @@ public sealed class LostDirectoryTests
 
         Assert.Empty(QuorateNodes(simulation));
         Assert.Equal(
-            "no configuration is active yet, because this partition has never had quorum; the file of node 2 lists node 3, which is missing",
+            "no configuration is active yet, because this partition has never had quorum; the file of node 2 lists node 3, "
+            + "which is missing",
             simulation.Nodes[0].Core!.Configuration.WaitReason);
 
         files[2] = CreateOptions(1, 2);
@@ -121,7 +122,8 @@ public sealed class LostDirectoryTests
         simulation.FormViews([1, 2]);
         Assert.Empty(QuorateNodes(simulation));
         Assert.Equal(
-            "node 2 has no saved cluster state, so its votes count only when every node listed in any configuration file is present; the file of node 2 lists node 3, which is missing",
+            "node 2 has no saved cluster state, so its votes count only when every node listed in any configuration file is present; "
+            + "the file of node 2 lists node 3, which is missing",
             simulation.Nodes[0].Core!.Configuration.WaitReason);
     }
 

@@ -615,7 +615,8 @@ public sealed class QuorumNodeTests
         var configuration = simulation.Nodes[0].Core!.Configuration;
         Assert.Equal((1, 1), (configuration.Active.Options.Voters.Count, configuration.Upcoming.Count));
         Assert.Equal(
-            "all members have the same new configuration file, but they would not have quorum under it: 1 of 3 votes, need 2; nodes 2 and 3 are missing",
+            "all members have the same new configuration file, but they would not have quorum under it: 1 of 3 votes, need 2; "
+            + "nodes 2 and 3 are missing",
             configuration.WaitReason);
 
         FormViews(simulation, [1, 2, 3]);

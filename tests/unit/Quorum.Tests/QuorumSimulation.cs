@@ -75,7 +75,8 @@ internal sealed class QuorumSimulation
     public void Start(SimulatedQuorumNode node)
     {
         node.Start(_options(node.Id), ++_lastIncarnation);
-        AddTrace($"start {node.Id} record {(node.PersistedRecord is null ? "none" : $"epoch {node.PersistedRecord.Epoch} voting number {node.PersistedRecord.Voting.Number}")}, file {string.Join(' ', _options(node.Id).Voters)}");
+        AddTrace($"start {node.Id} record "
+            + $"{(node.PersistedRecord is null ? "none" : $"epoch {node.PersistedRecord.Epoch} voting number {node.PersistedRecord.Voting.Number}")}, file {string.Join(' ', _options(node.Id).Voters)}");
     }
 
     public void Stop(SimulatedQuorumNode node, bool losesDisk)
@@ -232,12 +233,15 @@ internal sealed class QuorumSimulation
     {
         var state = node.Core!.State;
         if (node.CurrentRing is not { } log || state.IsSynchronizing || node.IsInTransition || state.View?.Id.Ring != log.Id) return;
-        var description = $"{state.IsQuorate} {state.Votes}/{state.Needed}/{state.Expected} epoch {state.Epoch}: {state.Reason} [{string.Join(' ', state.Flags)}] {string.Join(',', state.Members)}, protocol version {state.ProtocolVersion} {state.IsProtocolUpgradePending} without {string.Join(',', state.OutdatedMembers)}";
+        var description = $"{state.IsQuorate} {state.Votes}/{state.Needed}/{state.Expected} epoch {state.Epoch}: "
+            + $"{state.Reason} [{string.Join(' ', state.Flags)}] {string.Join(',', state.Members)}, protocol version "
+            + $"{state.ProtocolVersion} {state.IsProtocolUpgradePending} without {string.Join(',', state.OutdatedMembers)}";
         if (_statesByPosition.TryAdd((log.Id, node.DeliveredMessageCount), description)) return;
         var other = _statesByPosition[(log.Id, node.DeliveredMessageCount)];
         if (other != description)
             ReportViolation(
-                $"I32: in ring {log.Id} at position {node.DeliveredMessageCount}, node {node.Id} reports '{description}' but another node reported '{other}'");
+                $"I32: in ring {log.Id} at position {node.DeliveredMessageCount}, node {node.Id} reports '{description}' but another node "
+                + $"reported '{other}'");
     }
 
     /// <summary>
@@ -246,7 +250,8 @@ internal sealed class QuorumSimulation
     /// </summary>
     public void OnChanged(SimulatedQuorumNode node, QuorumState state)
     {
-        AddTrace($"{node.Id}: {(state.IsQuorate ? "quorate" : "not quorate")} {(state.IsSynchronizing ? "(synchronizing) " : "")}view {state.View?.Id} epoch {state.Epoch} {state.Reason}");
+        AddTrace($"{node.Id}: {(state.IsQuorate ? "quorate" : "not quorate")} {(state.IsSynchronizing ? "(synchronizing) " : "")}view "
+            + $"{state.View?.Id} epoch {state.Epoch} {state.Reason}");
         if (state is { IsQuorate: true, IsSynchronizing: false, IsProtocolUpgradePending: false })
         {
             // All members started without saved state, so this is a new cluster.
@@ -254,7 +259,8 @@ internal sealed class QuorumSimulation
                 _activeProtocolVersion = Math.Min(_activeProtocolVersion, state.ProtocolVersion);
             if (ChecksForSplitBrain && state.ProtocolVersion < _activeProtocolVersion)
                 ReportViolation(
-                    $"node {node.Id} uses protocol version {state.ProtocolVersion} after a primary view used version {_activeProtocolVersion}");
+                    $"node {node.Id} uses protocol version {state.ProtocolVersion} after a primary view used version "
+                    + $"{_activeProtocolVersion}");
             if (state.OutdatedMembers.Contains(node.Id))
                 ReportViolation($"node {node.Id} decides quorum under a protocol version that it does not support");
             if (!_nodesByProtocolVersion.TryGetValue((state.View!.Id.Ring, state.ProtocolVersion), out var reportedNodes))
@@ -271,7 +277,8 @@ internal sealed class QuorumSimulation
         // With a witness, the two views may share only the witness.
         if (ChecksForSplitBrain && !HasWitness && _lastPrimaryNodes.Length > 0 && !members.Intersect(_lastPrimaryNodes).Any())
             ReportViolation(
-                $"I30: the primary view {string.Join(',', members)} shares no member with the previous one, {string.Join(',', _lastPrimaryNodes)}");
+                $"I30: the primary view {string.Join(',', members)} shares no member with the previous one, "
+                + $"{string.Join(',', _lastPrimaryNodes)}");
         _lastPrimaryNodes = members;
     }
 
@@ -284,7 +291,8 @@ internal sealed class QuorumSimulation
             if (!node.Core!.State.IsQuorate) continue;
             if (_lastPrimary.Length > 0 && !_lastPrimary.Intersect(node.CurrentRing!.Members).Any())
                 ReportViolation(
-                    $"I29: two disjoint partitions are quorate: {string.Join(',', _lastPrimary.Select(n => n.Id))} and {string.Join(',', node.CurrentRing!.Members.Select(n => n.Id))}");
+                    $"I29: two disjoint partitions are quorate: {string.Join(',', _lastPrimary.Select(n => n.Id))} and "
+                    + $"{string.Join(',', node.CurrentRing!.Members.Select(n => n.Id))}");
             _lastPrimary = node.CurrentRing!.Members;
         }
     }

@@ -165,7 +165,8 @@ public sealed class TruthTableTests(ITestOutputHelper output)
             }
 
             if (quorate > 1 && SplitBrainExemption(options) is null)
-                Assert.Fail($"{quorate} quorate partitions: {Describe(options)} partitions {string.Join(" | ", partitions.Select(partition => string.Join(',', partition)))} witness with {chosen}");
+                Assert.Fail($"{quorate} quorate partitions: {Describe(options)} partitions "
+                    + $"{string.Join(" | ", partitions.Select(partition => string.Join(',', partition)))} witness with {chosen}");
         }
 
         return partitions.Count;
@@ -199,7 +200,8 @@ public sealed class TruthTableTests(ITestOutputHelper output)
         options.Mode == QuorumMode.LastManStanding || options.AllowDownscale || options.TieBreaker != TieBreakerKind.None;
 
     private static string Describe(QuorumOptions o) =>
-        $"{o.Mode} votes {string.Join(',', o.Voters.Select(v => v.Votes))} wait {o.WaitForAll} tie {o.TieBreaker} downscale {o.AllowDownscale} expected {o.ExpectedVotes} witness {o.Witness} {o.WitnessVotes}";
+        $"{o.Mode} votes {string.Join(',', o.Voters.Select(v => v.Votes))} wait {o.WaitForAll} tie {o.TieBreaker} downscale "
+        + $"{o.AllowDownscale} expected {o.ExpectedVotes} witness {o.Witness} {o.WitnessVotes}";
 
     /// <summary>Enumerates every combination of quorum options that the validator accepts.</summary>
     internal static IEnumerable<QuorumOptions> Configurations(int nodesMax)

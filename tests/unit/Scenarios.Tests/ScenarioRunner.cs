@@ -151,7 +151,8 @@ public sealed partial class ScenarioRunner
         var isText = payload.Length <= 40 && payload.All(value => value is >= 32 and < 127);
         AddOutput("messages", host, string.Create(
             CultureInfo.InvariantCulture,
-            $"deliver {NodeEventFormatter.FormatEnumName(delivery.Level)} from={delivery.Sender} seq={delivery.Seq} {(isText ? $"\"{Encoding.ASCII.GetString(payload)}\"" : $"{payload.Length} bytes")}"));
+            $"deliver {NodeEventFormatter.FormatEnumName(delivery.Level)} from={delivery.Sender} seq={delivery.Seq} "
+            + $"{(isText ? $"\"{Encoding.ASCII.GetString(payload)}\"" : $"{payload.Length} bytes")}"));
     }
 
     private bool OnSent(SimulatedDatagram datagram, int to)
@@ -278,7 +279,8 @@ public sealed partial class ScenarioRunner
         foreach (var host in World.Hosts)
         {
             var text = host.Node is not { } node ? "is down"
-                : $"{NodeEventFormatter.FormatEnumName(node.RingState)} in {(host.LastRegularView is { } view ? $"({string.Join(',', view.Members.Select(member => member.Node))})" : "no view")}, delivered {_deliveredCountByNode.GetValueOrDefault(host.NodeIndex)}";
+                : $"{NodeEventFormatter.FormatEnumName(node.RingState)} in "
+                  + $"{(host.LastRegularView is { } view ? $"({string.Join(',', view.Members.Select(member => member.Node))})" : "no view")}, delivered {_deliveredCountByNode.GetValueOrDefault(host.NodeIndex)}";
             _outputLines.Add((host.NodeIndex, text));
         }
     }

@@ -118,7 +118,8 @@ public sealed class ReconfigureTests
                     number,
                     options => options.WithTimingProfile(
                         TimeSpan.FromMilliseconds(token), TimeSpan.FromMilliseconds(token * 1.2),
-                        TimeSpan.FromMilliseconds(linkDown)) with { Votes = [1, 2, 3] });
+                        TimeSpan.FromMilliseconds(linkDown)) with
+                    { Votes = [1, 2, 3] });
                 ring.RunFor(TimeSpan.FromMilliseconds(1));
             }
 

@@ -129,7 +129,8 @@ internal sealed class CibReader(PacemakerFile file, List<ImportNote> notes)
             else if (set.Descendants("rule").Any())
                 ReportError(
                     set,
-                    $"{GetAttribute(resource, "id")}: a rule makes its settings depend on the node or the time; keep the settings that apply "
+                    $"{GetAttribute(resource, "id")}: a rule makes its settings depend on the node or the time; "
+                    + $"keep the settings that apply "
                         + "and remove the rule");
             else
                 settings.AddRange(set.Descendants("nvpair").Select(pair => ReadSetting(pair, kind == "meta_attributes" ? "meta " : "")));

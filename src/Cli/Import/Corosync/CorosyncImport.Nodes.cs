@@ -77,7 +77,8 @@ internal sealed partial class CorosyncImport
         if (members.Find(link => link.Count != members[0].Count) is { } other)
             ReportError(
                 other[0].Line,
-                $"totem.interface.member: this link has {other.Count} addresses, but the first link has {members[0].Count}; specify the nodes with --nodes");
+                $"totem.interface.member: this link has {other.Count} addresses, but the first link has {members[0].Count}; "
+                + $"specify the nodes with --nodes");
         if (members.SelectMany(static link => link).GroupBy(static entry => entry.Value).FirstOrDefault(static same => same.Count() > 1)
             is { } duplicate)
             ReportError(duplicate.Last().Line, $"totem.interface.member.memberaddr: {duplicate.Key} is listed twice");
@@ -223,7 +224,8 @@ internal sealed partial class CorosyncImport
         {
             ReportError(
                 entry.Line,
-                $"{path} is {QuoteValue(entry)}, which is neither an IP address nor a host name that resolves on this host; specify it with --address NAME=ADDRESS");
+                $"{path} is {QuoteValue(entry)}, which is neither an IP address nor a host name that resolves on this host; "
+                + $"specify it with --address NAME=ADDRESS");
             return null;
         }
         var usable = found.Where(static each => !IPAddress.IsLoopback(each) && NodeAddress.CheckNodeAddress(each) is null)
@@ -234,7 +236,8 @@ internal sealed partial class CorosyncImport
         {
             ReportError(
                 entry.Line,
-                $"{path} is {entry.Value}, which resolves to the loopback address {address} on this host, so other nodes cannot use it; specify the address with --address {entry.Value}=ADDRESS");
+                $"{path} is {entry.Value}, which resolves to the loopback address {address} on this host, so other nodes cannot use it; "
+                + $"specify the address with --address {entry.Value}=ADDRESS");
             return null;
         }
         var others = usable.Count > 1
@@ -274,11 +277,13 @@ internal sealed partial class CorosyncImport
                 if (node.Links[link].AddressFamily != nodes[0].Links[link].AddressFamily)
                     ReportError(
                         line,
-                        $"nodelist.node: {node.Links[link].Address} and {nodes[0].Links[link].Address} are on the same link, but one is IPv4 and the other IPv6");
+                        $"nodelist.node: {node.Links[link].Address} and {nodes[0].Links[link].Address} are on the same link, "
+                        + $"but one is IPv4 and the other IPv6");
                 else if (IPAddress.IsLoopback(node.Links[link].Address) != IPAddress.IsLoopback(nodes[0].Links[link].Address))
                     ReportError(
                         line,
-                        $"nodelist.node: {node.Links[link].Address} and {nodes[0].Links[link].Address} are on the same link, but one is a loopback address, which other hosts cannot reach");
+                        $"nodelist.node: {node.Links[link].Address} and {nodes[0].Links[link].Address} are on the same link, "
+                        + $"but one is a loopback address, which other hosts cannot reach");
         }
         foreach (var (node, draft) in nodes.Zip(drafts))
             if (node.Links.Distinct().Count() != node.Links.Count)

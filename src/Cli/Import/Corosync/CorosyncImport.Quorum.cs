@@ -41,7 +41,8 @@ internal sealed partial class CorosyncImport
         if (downscale && ConsumeEntry("quorum", "expected_votes_tracking") is { } tracking)
             ReportInformation(
                 tracking.Line,
-                "quorum.expected_votes_tracking: implied by allow_downscale; removed nodes do not count until they rejoin a partition that has quorum");
+                "quorum.expected_votes_tracking: implied by allow_downscale; removed nodes do not count until they rejoin a partition that "
+                + "has quorum");
         else if (!downscale && ReadFlag("expected_votes_tracking", hasWitness ? null : conflictingFeature))
             quorum.Add(("expected_votes_tracking", "true"));
         if (witness is not null)
@@ -76,7 +77,8 @@ internal sealed partial class CorosyncImport
             // isOn implies that the entry exists.
             ReportInformation(
                 entry!.Line,
-                $"quorum.last_man_standing: ignored because {(hasWitness ? "the quorum device" : "two_node")} determines whether the last nodes keep quorum");
+                $"quorum.last_man_standing: ignored because {(hasWitness ? "the quorum device" : "two_node")} determines whether the last "
+                + $"nodes keep quorum");
             isOn = false;
         }
         if (length is null)
@@ -141,9 +143,11 @@ internal sealed partial class CorosyncImport
             return null; // The value equals the default.
         var why = conflictingFeature is not null ? $"ignored because the expected votes are derived from the nodes and {conflictingFeature}"
             : expected < totalVotes
-                ? $"{expected} is less than the nodes' {totalVotes} votes, so two partitions could both have quorum (split brain); the nodes' total is used instead"
+                ? $"{expected} is less than the nodes' {totalVotes} votes, so two partitions could both have quorum (split brain); "
+                  + $"the nodes' total is used instead"
             : expected >= totalVotes * 2
-                ? $"with {expected} expected votes, even the {totalVotes} votes of all nodes would not be a quorum; the nodes' total is used instead"
+                ? $"with {expected} expected votes, even the {totalVotes} votes of all nodes would not be a quorum; "
+                  + $"the nodes' total is used instead"
             : null;
         if (why is null)
             return expected;

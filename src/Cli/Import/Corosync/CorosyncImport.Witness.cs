@@ -26,7 +26,8 @@ internal sealed partial class CorosyncImport
         {
             ReportInformation(
                 model.Line,
-                $"quorum.device: not imported, because the nodes have {totalVotes} votes in total, so there is no tie for a witness to break");
+                $"quorum.device: not imported, because the nodes have {totalVotes} votes in total, "
+                + $"so there is no tie for a witness to break");
             return null;
         }
         var (host, port) = (ConsumeEntry("quorum.device.net", "host"), ConsumeEntry("quorum.device.net", "port"));
@@ -34,7 +35,8 @@ internal sealed partial class CorosyncImport
         {
             ReportError(
                 host?.Line ?? model.Line,
-                $"quorum.device.net.host is {(host is null ? "missing" : QuoteValue(host))}, but must be the host name or address of the witness");
+                $"quorum.device.net.host is {(host is null ? "missing" : QuoteValue(host))}, but must be the host name or address of "
+                + $"the witness");
             return null;
         }
         var number = ParseNumber(port, "quorum.device.net.port", 1, ushort.MaxValue, WitnessPort);
@@ -55,7 +57,8 @@ internal sealed partial class CorosyncImport
             items.Add($"tie_breaker: {TranslateTieBreaker(nodes, tieBreaker, "quorum.device.net.tie_breaker")}");
         ReportActionNeeded(
             host.Line,
-            "quorum.device.net.host: run the witness (membershipd --witness) on that host. It requires certificates: put ca.pem, node.pem and node.key next to the configuration file");
+            "quorum.device.net.host: run the witness (membershipd --witness) on that host. It requires certificates: "
+            + "put ca.pem, node.pem and node.key next to the configuration file");
         return $"{{ {string.Join(", ", items)} }}";
     }
 
@@ -111,18 +114,21 @@ internal sealed partial class CorosyncImport
                 || entry.Value.Contains('\\', StringComparison.Ordinal))
                 ReportActionNeeded(
                     entry.Line,
-                    $"{Section}.{entry.Key}: not imported, because an argument is empty or contains a space or a backslash. Put the command in a script");
+                    $"{Section}.{entry.Key}: not imported, because an argument is empty or contains a space or a backslash. "
+                    + $"Put the command in a script");
             else if (commands.Count == ConfigurationLimits.HealthCommandsMax)
                 ReportActionNeeded(
                     entry.Line,
-                    $"{Section}.{entry.Key}: not imported, because at most {ConfigurationLimits.HealthCommandsMax} heuristics are supported");
+                    $"{Section}.{entry.Key}: not imported, because at most {ConfigurationLimits.HealthCommandsMax} heuristics are "
+                    + $"supported");
             else
             {
                 commands.Add(ImportedConfiguration.Quote(string.Join(' ', words)));
                 if (words.Exists(static word => SandboxedDirectories.Any(folder => word.StartsWith(folder, StringComparison.Ordinal))))
                     ReportActionNeeded(
                         entry.Line,
-                        $"{Section}.{entry.Key}: membershipd cannot access home directories or other processes' files in /tmp (its unit sets ProtectHome= and PrivateTmp=)");
+                        $"{Section}.{entry.Key}: membershipd cannot access home directories or other processes' files in /tmp (its unit "
+                        + $"sets ProtectHome= and PrivateTmp=)");
             }
         }
         if (mode?.Value == "sync" && commands.Count > 0)

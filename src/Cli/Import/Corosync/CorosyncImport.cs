@@ -101,7 +101,10 @@ internal sealed partial class CorosyncImport
         var effective = Math.Clamp(
             configured + (beyondTwo * perNode), ConfigurationLimits.TokenTimeoutMinMs, ConfigurationLimits.TokenTimeoutMaxMs);
         ReportInformation((token ?? coefficient ?? consensus)!.Line, // At least one of the three entries exists.
-            $"totem.token: {effective}ms, derived from {configured}ms{(beyondTwo == 0 ? "" : $" plus {perNode}ms for each node beyond two")} (allowed range {ConfigurationLimits.TokenTimeoutMinMs}ms to {ConfigurationLimits.TokenTimeoutMaxMs}ms); timing: lan would detect failures sooner");
+            $"totem.token: {effective}ms, "
+            + $"derived from {configured}ms{(beyondTwo == 0 ? "" : $" plus {perNode}ms for each node beyond two")} (allowed range "
+            + $"{ConfigurationLimits.TokenTimeoutMinMs}ms to {ConfigurationLimits.TokenTimeoutMaxMs}ms); timing: "
+            + $"lan would detect failures sooner");
         if (consensus is null)
             return (effective, null);
         var requested = ParseNumber(consensus, "totem.consensus", 1, int.MaxValue, effective * 6 / 5);
@@ -110,7 +113,8 @@ internal sealed partial class CorosyncImport
         if (applied != requested)
             ReportDifference(
                 consensus.Line,
-                $"totem.consensus: {applied}ms instead of {requested}ms, because it must be at least 1.2 x token and at most {ConsensusMaxMs}ms");
+                $"totem.consensus: {applied}ms instead of {requested}ms, because it must be at least 1.2 x token and at most "
+                + $"{ConsensusMaxMs}ms");
         return (effective, applied);
     }
 

@@ -81,7 +81,8 @@ internal sealed class PacemakerFenceTargetResolver(
         {
             if (byLevels.Count == 0)
                 report(ImportNoteSeverity.Decision,
-                    $"the device has no pcmk_host_list and is used only for {only.Name}, the node named by its plug; check that this is correct");
+                    $"the device has no pcmk_host_list and is used only for {only.Name}, the node named by its plug; "
+                    + $"check that this is correct");
             return only;
         }
         var hint = banned is [var bannedNode]

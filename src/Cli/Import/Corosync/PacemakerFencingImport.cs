@@ -157,7 +157,8 @@ internal sealed class PacemakerFencingImport
             {
                 if (powerDevices.Count < level.Count)
                     Report(WholeFileOrigin, ImportNoteSeverity.Decision,
-                        $"{levelName}: only {string.Join(',', powerDevices)} is imported, and it runs without the checks made by the level's other devices");
+                        $"{levelName}: only {string.Join(',', powerDevices)} is imported, and it runs without the checks made by the "
+                        + $"level's other devices");
                 fence.Add(powerDevices.ConvertAll(
                     id => _deviceBuilder.Build(_usableDevices[id].Definition, _usableDevices[id].Plugs[node.Name])));
                 _usedDeviceNodePairs.UnionWith(powerDevices.Select(id => (id, node.Name)));

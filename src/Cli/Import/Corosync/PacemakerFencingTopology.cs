@@ -49,7 +49,8 @@ internal sealed class PacemakerFencingTopology
         foreach (var level in _levels.Where(level => !used.Contains(level)))
             if (level.FenceDevices.Count > 1 && level.FenceDevices.Any(usedWithoutTopology.Contains))
                 Report(level, ImportNoteSeverity.Mistake,
-                    $"{Unused}, so a node would count as fenced when only one of its devices is off; correct the level's target, or delete the level");
+                    $"{Unused}, so a node would count as fenced when only one of its devices is off; correct the level's target, "
+                    + $"or delete the level");
             else
                 Report(level, ImportNoteSeverity.Decision, $"not imported: {Unused}, or more specific levels replace it");
     }

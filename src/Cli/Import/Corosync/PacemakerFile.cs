@@ -86,7 +86,8 @@ internal sealed partial record PacemakerFile(string Name)
             new CibReader(parsed, notes).Read(text);
         else if (PcsOutputPattern().IsMatch(text))
             notes.Add(new ImportNote(
-                0, ImportNoteSeverity.Mistake, $"pcs commands and pcs output cannot be imported; {ExportHint}") { File = file });
+                0, ImportNoteSeverity.Mistake, $"pcs commands and pcs output cannot be imported; {ExportHint}")
+            { File = file });
         else
             new CrmShellReader(parsed, notes).Read(text);
         return parsed;

@@ -20,7 +20,8 @@ internal static class HeartbeatDirectives
         ("baud", "serial links are not supported"),
         ("hbaping", "Fibre Channel ping is not supported"),
         ("watchdog",
-            "a two-node cluster benefits from a watchdog only with a witness; once you have one, add watchdog: { device: /dev/watchdog } to both nodes"),
+            "a two-node cluster benefits from a watchdog only with a witness; once you have one, add watchdog: { device: "
+            + "/dev/watchdog } to both nodes"),
         ("failfast", "the host is no longer rebooted when this program exits; run the program under systemd"),
         ("apiauth", "access is controlled by api.roles"),
         ("logfile debugfile logfacility use_logd conn_logd_time debug log_badpack syslogmsgfmt",

@@ -18,7 +18,8 @@ internal sealed partial class HeartbeatImport
             else
                 ReportError(
                     line.Origin,
-                    $"{line.Keyword}: the plug-in or its parameters are missing; use for example: stonith_host * external/ipmi n2 10.0.9.2 admin PASSWORD lanplus");
+                    $"{line.Keyword}: the plug-in or its parameters are missing; use for example: "
+                    + $"stonith_host * external/ipmi n2 10.0.9.2 admin PASSWORD lanplus");
         if (lines.Count > 0 && !_notes.Exists(static note => note.IsError))
             FenceDeviceValidator.Validate(nodes, lines[^1].Origin, _notes);
         return nodes;
@@ -58,7 +59,8 @@ internal sealed partial class HeartbeatImport
             Report(ImportNoteSeverity.Difference, $"{instead}; {NoFencingWarning}");
         else if (!StonithPlugins.HasReplacement(type) || StonithPlugins.FindAgent(type) is not { } agent)
             Report(ImportNoteSeverity.Decision, "no fence agent is known for this plug-in; "
-                + $"find a suitable one in Debian's fence-agents package and add a fence: entry to each node. Without fencing, {NoFencingWarning}");
+                + $"find a suitable one in Debian's fence-agents package and add a fence: entry to each node. "
+                + $"Without fencing, {NoFencingWarning}");
         else if (executorNode != "*" && !nodes.Exists(node => IsSameHost(node.Name, executorNode)))
             Report(
                 ImportNoteSeverity.Decision,

@@ -19,7 +19,9 @@ internal sealed partial class HeartbeatImport
         if (_options.Nodes[0].Links.Count < media.Count)
             ReportActionNeeded(
                 media[^1].Origin,
-                $"--nodes has {Plural.Format(_options.Nodes[0].Links.Count, "address")} for each node, but heartbeat used {string.Join(" and ", media.Select(static medium => medium.Interface))}; if the remaining links fail, both nodes become active (split brain). Append additional links with +");
+                $"--nodes has {Plural.Format(_options.Nodes[0].Links.Count, "address")} for each node, "
+                + $"but heartbeat used {string.Join(" and ", media.Select(static medium => medium.Interface))}; "
+                + $"if the remaining links fail, both nodes become active (split brain). Append additional links with +");
         return _options.Nodes.ToDictionary(
             static node => node.Name, static node => node.Links.Select(IPEndPoint.Parse).ToList(), StringComparer.Ordinal);
     }
@@ -114,12 +116,16 @@ internal sealed partial class HeartbeatImport
                     $"{each.Name}={string.Join('+', found.Select(link => link.GetValueOrDefault(each.Name)?.ToString() ?? "ADDRESS"))}"));
             ReportError(
                 incompleteMedia[0].Origin,
-                $"each network becomes a separate link, but some node addresses on {string.Join(" and ", incompleteMedia.Select(static medium => medium.Interface))} are unknown; replace ADDRESS in this option and add it: --nodes {nodesOption}");
+                $"each network becomes a separate link, "
+                + $"but some node addresses on {string.Join(" and ", incompleteMedia.Select(static medium => medium.Interface))} are "
+                + $"unknown; replace ADDRESS in this option and add it: --nodes {nodesOption}");
             return;
         }
         foreach (var (name, origin) in names.Where(each => !found[0].ContainsKey(each.Name)))
             ReportError(origin, ResolvedAddresses(name).FirstOrDefault() is { } resolved && media is [var medium]
-                ? $"{name} resolves to {resolved}, which is not its address in the network of {medium.Interface}; specify that address with --address {name}=ADDRESS"
-                : $"the address of {name} is not in the imported files and its name does not resolve; specify it with --address {name}=ADDRESS");
+                ? $"{name} resolves to {resolved}, which is not its address in the network of {medium.Interface}; "
+                  + $"specify that address with --address {name}=ADDRESS"
+                : $"the address of {name} is not in the imported files and its name does not resolve; "
+                  + $"specify it with --address {name}=ADDRESS");
     }
 }

@@ -23,7 +23,8 @@ internal sealed partial class HeartbeatImport
                 if (!ConfigInitCommand.IsValidName(name))
                     ReportError(
                         line.Origin,
-                        $"{name} is not a valid node name (1 to 63 letters, digits, . _ -); use the node's uname -n output, and start comments with #");
+                        $"{name} is not a valid node name (1 to 63 letters, digits, . "
+                        + $"_ -); use the node's uname -n output, and start comments with #");
                 else if (names.Count <= NodesMax && !names.Exists(known => IsSameHost(known.Name, name)))
                     names.Add((IsSameHost(name, _options.Machine.HostName) ? _options.Machine.HostName : name, line.Origin));
         if (names.Count == 0)
@@ -36,7 +37,8 @@ internal sealed partial class HeartbeatImport
             && !names.Exists(each => IsSameHost(each.Name, _options.Machine.HostName)))
             ReportError(
                 names[0].Origin,
-                $"this host, {_options.Machine.HostName}, is not among the nodes; correct the name, or import a copy of the directory on another host");
+                $"this host, {_options.Machine.HostName}, is not among the nodes; "
+                + $"correct the name, or import a copy of the directory on another host");
 
         var media = ReadMedia(otherHosts);
         var links = _options.Nodes.Count > 0 ? LinksFromCommandLine(names, media) : DiscoverLinks(names, media);
@@ -81,7 +83,8 @@ internal sealed partial class HeartbeatImport
                 case "serial":
                     ReportActionNeeded(
                         line.Origin,
-                        $"{line.Origin.Text}: serial links are not supported, so a network failure makes both nodes active (split brain); for redundancy, add an address in a second network to each node's links");
+                        $"{line.Origin.Text}: serial links are not supported, so a network failure makes both nodes active (split brain); "
+                        + $"for redundancy, add an address in a second network to each node's links");
                     break;
             }
         foreach (var line in otherHosts.SelectMany(static host => host.Directives)

@@ -11,8 +11,10 @@ internal sealed partial class HeartbeatImport
 {
     private static readonly string[] TwoNodeRemarks =
     [
-        "Two nodes alone cannot distinguish a node failure from a network partition. split: serve-both keeps heartbeat's behavior: during a partition BOTH nodes",
-        "run these resources (split brain), and afterwards only the first node in prefer keeps them. A witness on a third host prevents this: docs/operating/two-node.md.",
+        "Two nodes alone cannot distinguish a node failure from a network partition. split: serve-both keeps heartbeat's behavior: "
+        + "during a partition BOTH nodes",
+        "run these resources (split brain), and afterwards only the first node in prefer keeps them. "
+        + "A witness on a third host prevents this: docs/operating/two-node.md.",
     ];
 
     /// <summary>The resource names in use, each with the last numeric suffix that was appended to make it unique.</summary>
@@ -30,7 +32,8 @@ internal sealed partial class HeartbeatImport
             // The condition above guarantees that one of the directives exists.
             ReportActionNeeded(
                 (FindLastDirective("crm") ?? FindLastDirective("pacemaker"))!.Origin,
-                "the resources are managed by Pacemaker (crm), not by haresources; add them manually under resources: (crm configure show lists them)");
+                "the resources are managed by Pacemaker (crm), not by haresources; add them manually under resources: "
+                + "(crm configure show lists them)");
             return [];
         }
         if (_host.Groups is not { } groups)
@@ -53,7 +56,8 @@ internal sealed partial class HeartbeatImport
             if (preferredNode is null)
                 ReportError(
                     group.Origin,
-                    $"{group.Keyword} is not a node in ha.cf; each line must begin with the group's preferred node{(nodes.Count > 0 ? $", {string.Join(" or ", nodes.Select(static node => node.Name))}" : "")}");
+                    $"{group.Keyword} is not a node in ha.cf; each line must begin with the group's preferred "
+                    + $"node{(nodes.Count > 0 ? $", {string.Join(" or ", nodes.Select(static node => node.Name))}" : "")}");
             else
                 AddResourceGroup(group, preferredNode, policy, isTwoNode, resources);
         }
@@ -67,7 +71,8 @@ internal sealed partial class HeartbeatImport
         if (isTwoNode && resources.Count > 0)
             ReportInformation(
                 resources[0].SourceLines[^1],
-                "during a network partition both nodes run the resources (split brain), as with heartbeat (split: serve-both); a witness prevents this: docs/operating/two-node.md");
+                "during a network partition both nodes run the resources (split brain), as with heartbeat (split: serve-both); "
+                + "a witness prevents this: docs/operating/two-node.md");
         return resources;
     }
 
@@ -88,7 +93,8 @@ internal sealed partial class HeartbeatImport
         else if (niceFailback is not null)
             ReportInformation(
                 niceFailback.Origin,
-                $"{niceFailback.Origin.Text}: failback: {(failsBack ? "always, which is how heartbeat 3 interprets this directive. To keep resources in place when a node recovers, use never" : "never")}");
+                $"{niceFailback.Origin.Text}: failback: "
+                + $"{(failsBack ? "always, which is how heartbeat 3 interprets this directive. To keep resources in place when a node recovers, use never" : "never")}");
         var policy = new List<(string Key, string Value)> { ("failback", failsBack ? "always" : "never") };
         if (ReadProbes(origins) is { Count: > 0 } probes)
             policy.Add(("probes", $"[{string.Join(", ", probes.Select(ImportedConfiguration.Quote))}]"));
@@ -120,7 +126,8 @@ internal sealed partial class HeartbeatImport
             else
                 ReportActionNeeded(
                     line.Origin,
-                    $"{line.Origin.Text}: a program that runs on every node belongs under the service manager; create a systemd unit for it with Restart=always");
+                    $"{line.Origin.Text}: a program that runs on every node belongs under the service manager; "
+                    + $"create a systemd unit for it with Restart=always");
         if (ipfailLines.Count > 0 && probes.Count == 0)
             ReportInformation(ipfailLines[0].Origin, $"{ipfailLines[0].Origin.Text}: had no effect without ping or ping_group");
         if (probes.Count > ConfigurationLimits.HealthCommandsMax)
@@ -142,7 +149,8 @@ internal sealed partial class HeartbeatImport
         if (disk is not null && !isExclusive && isTwoNode)
             ReportActionNeeded(
                 group.Origin,
-                $"{disk.Split("::")[0]}: during a network partition both nodes would write to their disks (split brain), as with heartbeat. Replace split: serve-both with exclusive: true, or add a witness");
+                $"{disk.Split("::")[0]}: during a network partition both nodes would write to their disks (split brain), "
+                + $"as with heartbeat. Replace split: serve-both with exclusive: true, or add a witness");
         if (group.Arguments.Any(static word => SplitResource(word)[0] == "IPaddr2")
             && group.Arguments.Any(static word => SplitResource(word)[0] is "ldirectord" or "LVSSyncDaemonSwap"))
             ReportActionNeeded(group.Origin, "IPaddr2: this script moved an address between lo and the interface, but type: ip does not. "
@@ -215,7 +223,8 @@ internal sealed partial class HeartbeatImport
         if (interfaceIndex >= 0 && rest[interfaceIndex].Contains(':', StringComparison.Ordinal))
             ReportDifference(
                 origin,
-                $"{parts[0]}: the label {rest[interfaceIndex]} is not imported, so the virtual IP appears in ip address but not in ifconfig {rest[interfaceIndex]}");
+                $"{parts[0]}: the label {rest[interfaceIndex]} is not imported, so the virtual IP appears in ip address but not in "
+                + $"ifconfig {rest[interfaceIndex]}");
         foreach (var other in rest.Where((_, index) => index != interfaceIndex))
             ReportDifference(origin, $"{parts[0]}: its broadcast address {other} is not imported; "
                 + "the highest address of the network is used instead");

@@ -30,7 +30,8 @@ internal sealed partial class HeartbeatImport
         if (deadtime > TimeSpan.FromSeconds(2))
             ReportInformation(
                 FindLastDirective("deadtime")?.Origin ?? new ImportSourceLine(_host.PathOf(HeartbeatNodeFiles.MainFile), 0, ""),
-                $"deadtime: failover starts {deadtime.TotalSeconds:0.###} s after a node fails, as before; with timing: lan it would start after 1.1 s");
+                $"deadtime: failover starts {deadtime.TotalSeconds:0.###} s after a node fails, as before; with timing: "
+                + $"lan it would start after 1.1 s");
         return (deadtime, FindLastDirective("deadtime") is { } written ? [written.Origin] : []);
     }
 
@@ -61,7 +62,8 @@ internal sealed partial class HeartbeatImport
             return TimeSpan.FromSeconds(value * factor);
         ReportError(
             line.Origin,
-            $"{directive} is {(text.Length == 0 ? "empty" : text)}; use seconds, as in {directive} 10, or milliseconds, as in {directive} 500ms");
+            $"{directive} is {(text.Length == 0 ? "empty" : text)}; use seconds, as in {directive} 10, or milliseconds, "
+            + $"as in {directive} 500ms");
         return fallback;
     }
 

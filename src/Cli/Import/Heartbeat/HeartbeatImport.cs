@@ -110,7 +110,8 @@ internal sealed partial class HeartbeatImport
             return name;
         ReportInformation(
             line.Origin,
-            $"{line.Origin.Text}: not a valid name (1 to 63 letters, digits, . _ -); the cluster is named {DefaultCluster} unless you specify --cluster");
+            $"{line.Origin.Text}: not a valid name (1 to 63 letters, digits, . "
+            + $"_ -); the cluster is named {DefaultCluster} unless you specify --cluster");
         return DefaultCluster;
     }
 

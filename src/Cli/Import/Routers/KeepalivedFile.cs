@@ -84,7 +84,8 @@ internal static partial class KeepalivedFile
             else if (line.Text.StartsWith('@'))
                 notes.Add(ImportNote.At(
                     line, ImportNoteSeverity.Mistake,
-                    $"{FormatRedacted([.. line.Text.Split([' ', '\t'], StringSplitOptions.RemoveEmptyEntries)])}: host-conditional lines are not supported; delete the lines meant for other hosts and remove the words that begin with @"));
+                    $"{FormatRedacted([.. line.Text.Split([' ', '\t'], StringSplitOptions.RemoveEmptyEntries)])}: host-conditional lines "
+                    + $"are not supported; delete the lines meant for other hosts and remove the words that begin with @"));
             else
                 ParseLine(line, ExpandParameters(line.Text), openSections, notes);
         }

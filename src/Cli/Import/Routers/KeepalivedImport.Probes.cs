@@ -17,7 +17,8 @@ internal sealed partial class KeepalivedImport
         if (unsupported.Count > 0)
             Report(
                 ImportNoteSeverity.Difference, section.Origin,
-                $"{section.Key} {section.Value}: {string.Join(", ", unsupported)}: all probes run as root every 2 s and have equal weight; resources move once a difference between nodes has lasted 5 s");
+                $"{section.Key} {section.Value}: {string.Join(", ", unsupported)}: all probes run as root every 2 s and have equal weight; "
+                + $"resources move once a difference between nodes has lasted 5 s");
     }
 
     // The virtual IP's own interface needs no probe, because the address fails over automatically when that interface loses carrier.
@@ -57,13 +58,16 @@ internal sealed partial class KeepalivedImport
         if (section.ConsumeLastChild("timeout") is { } limit && ReadNumber(limit, 0) > ProbeSecondsMax)
             Report(
                 ImportNoteSeverity.Difference, limit.Origin,
-                $"{tracked.Key}, {limit.Origin.Text}: a probe runs every 2 s and times out after {ProbeSecondsMax} s; if the check takes longer, have another program write its result to a file and let the probe check that file");
+                $"{tracked.Key}, {limit.Origin.Text}: a probe runs every 2 s and times out after {ProbeSecondsMax} s; "
+                + $"if the check takes longer, have another program write its result to a file and let the probe check that file");
         if (new[] { section.ConsumeLastChild("weight"), tracked }.FirstOrDefault(static line => line?.Words.Contains(Reverse) is true)
             is { } reversed)
         {
             Report(
                 ImportNoteSeverity.Decision, reversed.Origin,
-                $"{tracked.Key}, {reversed.Origin.Text}: not imported, because with reverse a successful check counts against a node, whereas a successful probe counts for it; write a script with the opposite exit status and add it to the resource's probes:");
+                $"{tracked.Key}, {reversed.Origin.Text}: not imported, because with reverse a successful check counts against a node, "
+                + $"whereas a successful probe counts for it; write a script with the opposite exit status and add it to the "
+                + $"resource's probes:");
             return null;
         }
         return ParseCommand(script, "the resource's probes:") is { } words ? string.Join(' ', words) : null;

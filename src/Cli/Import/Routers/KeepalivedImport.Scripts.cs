@@ -53,7 +53,9 @@ internal sealed partial class KeepalivedImport
         if (line.Key is "notify" or "notify_backup")
             Report(
                 ImportNoteSeverity.Decision, line.Origin,
-                $"{line.Origin.Text}: runs when a node releases the virtual IP, but no longer when a node starts as the standby; if the script demotes a database to a replica or stops a service, run it at boot too: docs/operating/from-keepalived.md, \"Notify scripts on the standby\"");
+                $"{line.Origin.Text}: runs when a node releases the virtual IP, but no longer when a node starts as the standby; "
+                + $"if the script demotes a database to a replica or stops a service, run it at boot too: "
+                + $"docs/operating/from-keepalived.md, \"Notify scripts on the standby\"");
         else
             Report(
                 ImportNoteSeverity.Difference, line.Origin,
@@ -68,7 +70,8 @@ internal sealed partial class KeepalivedImport
         {
             Report(
                 ImportNoteSeverity.Decision, line.Origin,
-                $"{line.Origin.Text}: not imported, because the command needs a shell; put it in a script file and add that to {destination}");
+                $"{line.Origin.Text}: not imported, because the command needs a shell; "
+                + $"put it in a script file and add that to {destination}");
             return null;
         }
         if (!words[0].StartsWith('/'))
@@ -83,11 +86,13 @@ internal sealed partial class KeepalivedImport
         if (line.Words.Count > 2)
             Report(
                 ImportNoteSeverity.Difference, line.Origin,
-                $"{line.Origin.Text}: {line.Words[2]} is outside the quotes, so keepalived treats it as a user name; the command now runs as root and without that word");
+                $"{line.Origin.Text}: {line.Words[2]} is outside the quotes, so keepalived treats it as a user name; "
+                + $"the command now runs as root and without that word");
         if (KeepalivedReferenceFinder.Find(line.Value, words[0], _machine) is { } keepalivedReference)
             Report(
                 ImportNoteSeverity.Decision, line.Origin,
-                $"{keepalivedReference}: keepalived will no longer be running, so this command has no effect or gives a wrong result. {(line.Key == "script" ? "Make the script exit with code 1 when the node should not hold the virtual IP" : "Remove it")}");
+                $"{keepalivedReference}: keepalived will no longer be running, so this command has no effect or gives a wrong result. "
+                + $"{(line.Key == "script" ? "Make the script exit with code 1 when the node should not hold the virtual IP" : "Remove it")}");
         return words;
     }
 

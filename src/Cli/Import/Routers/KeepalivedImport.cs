@@ -157,7 +157,8 @@ internal sealed partial class KeepalivedImport
                 lines.Remove(line);
                 Report(
                     ImportNoteSeverity.Decision, line.Origin,
-                    $"{line.Key}: link-local addresses do not fail over; clients that use this one as their gateway must switch to another virtual IP");
+                    $"{line.Key}: link-local addresses do not fail over; clients that use this one as their gateway must switch to another "
+                    + $"virtual IP");
             }
         var interfaceName = GetInterfaceName(instance);
         // An address may be listed again with a label.

@@ -9,7 +9,8 @@ internal static class KeepalivedKeywords
     {
         ["authentication"] = (ImportNoteSeverity.Information, "all cluster traffic is encrypted and authenticated with a new key"),
         ["virtual_server"] = (ImportNoteSeverity.Decision,
-            "load balancing is not supported; keep it in keepalived without the vrrp_instance sections, or run a load balancer such as haproxy as a resource"),
+            "load balancing is not supported; keep it in keepalived without the vrrp_instance sections, "
+            + "or run a load balancer such as haproxy as a resource"),
         ["virtual_server_group"] = (ImportNoteSeverity.Information, "belongs to virtual_server"),
         ["virtual_routes"] = (ImportNoteSeverity.Decision,
             "routes do not fail over; a hook can set them: { type: hook, started: [/usr/sbin/ip, route, add, ..] }"),

@@ -54,7 +54,8 @@ internal static partial class UcarpFile
         var options = new SortedDictionary<string, string>(StringComparer.Ordinal);
         var unrecognized = UcarpOptions.Read(words, options);
         return new UcarpSettings(
-            new ImportSourceLine(file, line, FormatRedacted(options)), options) { UnrecognizedArguments = unrecognized };
+            new ImportSourceLine(file, line, FormatRedacted(options)), options)
+        { UnrecognizedArguments = unrecognized };
     }
 
     private static string FormatRedacted(SortedDictionary<string, string> options) =>

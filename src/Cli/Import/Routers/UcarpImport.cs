@@ -64,7 +64,8 @@ internal static class UcarpImport
             if (option != "pass" && value.Contains('$', StringComparison.Ordinal))
                 Report(
                     ImportNoteSeverity.Mistake,
-                    $"--{option} is {value}, which needs shell expansion; pass the command line shown by ps -C ucarp -o args= after mbr config import --");
+                    $"--{option} is {value}, which needs shell expansion; pass the command line shown by ps -C ucarp -o args= after mbr "
+                    + $"config import --");
         foreach (var argument in settings.UnrecognizedArguments)
             Report(
                 argument.StartsWith('-') ? ImportNoteSeverity.Mistake : ImportNoteSeverity.Decision,
@@ -91,7 +92,9 @@ internal static class UcarpImport
         if (settings["shutdown"] is null)
             Report(
                 ImportNoteSeverity.Decision,
-                $"without --shutdown, ucarp leaves the virtual IP configured when it exits, so no other node can take it over; after you stop ucarp, run this on the node that held the address: {string.Join(" ", BuildDownCommand(settings, addresses[0]))}");
+                $"without --shutdown, ucarp leaves the virtual IP configured when it exits, so no other node can take it over; "
+                + $"after you stop ucarp, run this on the node that held the address: "
+                + $"{string.Join(" ", BuildDownCommand(settings, addresses[0]))}");
         foreach (var (options, kind, reason) in Untranslated)
             if (options.Split(' ').Where(option => settings[option] is not null).Select(static option => $"--{option}").ToList()
                 is { Count: > 0 } givenOptions)
@@ -124,7 +127,8 @@ internal static class UcarpImport
             if (path is not null)
                 report(
                     ImportNoteSeverity.Decision,
-                    $"{path}: the cluster configures the virtual IP itself. If the script does more than ip addr add, keep it as a resource: {FormatHookResource(settings, address)}");
+                    $"{path}: the cluster configures the virtual IP itself. If the script does more than ip addr add, "
+                    + $"keep it as a resource: {FormatHookResource(settings, address)}");
             return [fromOption];
         }
         IReadOnlyDictionary<string, string>? stanzas = settings.InterfaceAddresses.Count > 0 ? settings.InterfaceAddresses : null;
@@ -133,13 +137,16 @@ internal static class UcarpImport
         if (script.HasOtherCommands)
             report(
                 ImportNoteSeverity.Decision,
-                $"{path}: the script does more than configure addresses. Keep its other commands as a resource: {FormatHookResource(settings, address)}");
+                $"{path}: the script does more than configure addresses. Keep its other commands as a resource: "
+                + $"{FormatHookResource(settings, address)}");
         if (script.Addresses.Count == 0)
             return [fromOption];
         if (!script.Addresses.Any(each => each.WithoutPrefixLength == address))
             report(
                 ImportNoteSeverity.Decision,
-                $"--addr is {address}, but {path ?? InterfacesFile} sets {string.Join(" and ", script.Addresses.Select(static each => each.Text))}, which clients have been using; that is imported instead");
+                $"--addr is {address}, but {path ?? InterfacesFile} sets "
+                + $"{string.Join(" and ", script.Addresses.Select(static each => each.Text))}, which clients have been using; "
+                + $"that is imported instead");
         return
         [
             .. script.Addresses.OrderByDescending(each => each.WithoutPrefixLength == address)
@@ -181,7 +188,8 @@ internal static class UcarpImport
     {
         string FormatHookCommand(string option) =>
             settings[option] is { } script
-                ? $", {(option == "upscript" ? "started" : "stopped")}: [{string.Join(", ", new[] { script, settings["interface"] ?? "eth0", address, settings["xparam"] }.OfType<string>().Select(ImportedConfiguration.Quote))}]"
+                ? $", {(option == "upscript" ? "started" : "stopped")}: "
+                  + $"[{string.Join(", ", new[] { script, settings["interface"] ?? "eth0", address, settings["xparam"] }.OfType<string>().Select(ImportedConfiguration.Quote))}]"
                 : "";
         return $"- {{ name: notify, type: hook{FormatHookCommand("upscript")}{FormatHookCommand("downscript")}, with: {address} }}";
     }

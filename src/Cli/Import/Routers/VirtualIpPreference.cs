@@ -64,8 +64,11 @@ internal sealed class VirtualIpPreferenceResolver
         var preference = new VirtualIpPreference(router.StartsAsMaster is true ? [node] : [], FormatFailback(router));
         if (router.PriorityText is { } rank && router.ColocatedWith is null)
             notes.Add(ImportNote.At(router.Origin, ImportNoteSeverity.Decision, router.StartsAsMaster is true
-                ? $"{router.Name} ({rank}): {node} is preferred, because its file makes it start as master. The higher priority normally wins, so specify the other node's file too to have the priorities compared"
-                : $"{router.Name} ({rank}): no node is preferred, because the other node's priority is unknown. Specify the other node's file too, or add prefer: [{ImportedConfiguration.Quote(node)}], failback: {preference.Failback} if {node} has the higher priority"));
+                ? $"{router.Name} ({rank}): {node} is preferred, because its file makes it start as master. "
+                  + $"The higher priority normally wins, so specify the other node's file too to have the priorities compared"
+                : $"{router.Name} ({rank}): no node is preferred, because the other node's priority is unknown. "
+                  + $"Specify the other node's file too, or add prefer: [{ImportedConfiguration.Quote(node)}], failback: "
+                  + $"{preference.Failback} if {node} has the higher priority"));
         return preference;
     }
 

@@ -16,8 +16,10 @@ internal sealed record VirtualRouterConfiguration(string Name, string NewKeyReas
 {
     private static readonly string[] TwoNodeRemarks =
     [
-        "Two nodes alone cannot distinguish a node failure from a network partition. split: serve-both keeps the VRRP and CARP behavior: during a partition BOTH nodes",
-        "hold the virtual IPs (split brain), and afterwards only the first node in prefer keeps them. A witness on a third host prevents this: docs/operating/two-node.md.",
+        "Two nodes alone cannot distinguish a node failure from a network partition. split: serve-both keeps the VRRP and CARP behavior: "
+        + "during a partition BOTH nodes",
+        "hold the virtual IPs (split brain), and afterwards only the first node in prefer keeps them. "
+        + "A witness on a third host prevents this: docs/operating/two-node.md.",
     ];
 
     public IReadOnlyList<string> HostNames => [];
@@ -32,7 +34,8 @@ internal sealed record VirtualRouterConfiguration(string Name, string NewKeyReas
         if (routers.Count == 0 && !notes.Exists(static note => note.IsError))
             ReportError(
                 notes, new ImportSourceLine(Hosts[0].File, 0, ""),
-                "nothing to import, because no virtual IP was found (virtual_ipaddress in a vrrp_instance, or --addr for ucarp). If a script starts ucarp, pass the command line shown by ps -C ucarp -o args= after mbr config import --");
+                "nothing to import, because no virtual IP was found (virtual_ipaddress in a vrrp_instance, or --addr for ucarp). "
+                + "If a script starts ucarp, pass the command line shown by ps -C ucarp -o args= after mbr config import --");
         if (routers.Sum(static router => router.Addresses.Count + router.Hooks.Count) > ConfigurationLimits.ResourcesMax)
             ReportError(notes, routers[^1].Origin, $"there are more than {ConfigurationLimits.ResourcesMax} virtual IPs and hooks");
         if (notes.Exists(static note => note.IsError))
@@ -58,16 +61,19 @@ internal sealed record VirtualRouterConfiguration(string Name, string NewKeyReas
         ReportHostDifferences(notes);
         notes.Add(ImportNote.At(
             routers[0].Origin, ImportNoteSeverity.Decision,
-            $"the nodes now communicate over UDP and TCP port {nodes[0].Links[0].Port}; open this port if your firewall allows only VRRP or CARP"));
+            $"the nodes now communicate over UDP and TCP port {nodes[0].Links[0].Port}; "
+            + $"open this port if your firewall allows only VRRP or CARP"));
         if (isTwoNode)
             notes.Add(CreateInformationNote(
                 routers[0].Origin,
-                "during a network partition both nodes hold the virtual IPs (split brain), as before (split: serve-both); a witness prevents this: docs/operating/two-node.md"));
+                "during a network partition both nodes hold the virtual IPs (split brain), as before (split: serve-both); "
+                + "a witness prevents this: docs/operating/two-node.md"));
         notes.Add(CreateInformationNote(
             routers[0].Origin,
             string.Create(
                 CultureInfo.InvariantCulture,
-                $"failover starts {failoverTimeout.TotalSeconds:0.##} s after a node fails, as before; with timing: lan it would start after 1.1 s, with fast after 0.3 s")));
+                $"failover starts {failoverTimeout.TotalSeconds:0.##} s after a node fails, as before; with timing: "
+                + $"lan it would start after 1.1 s, with fast after 0.3 s")));
         return notes.Exists(static note => note.IsError) ? null : new ImportedConfiguration
         {
             ClusterName = options.Cluster ?? "cluster",
@@ -119,7 +125,8 @@ internal sealed record VirtualRouterConfiguration(string Name, string NewKeyReas
             return address;
         notes.Add(ImportNote.At(
             address.Origin, ImportNoteSeverity.Difference,
-            $"{address.WithoutPrefixLength}: the nodes use different interfaces ({string.Join(" and ", interfaceNames)}); each node will use the interface whose network contains the address"));
+            $"{address.WithoutPrefixLength}: the nodes use different interfaces ({string.Join(" and ", interfaceNames)}); "
+            + $"each node will use the interface whose network contains the address"));
         return address with { Interface = null };
     }
 
@@ -192,7 +199,8 @@ internal sealed record VirtualRouterConfiguration(string Name, string NewKeyReas
             else if (!seen.TryAdd(address.WithoutPrefixLength, address.Origin))
                 ReportError(
                     notes, address.Origin,
-                    $"{address.WithoutPrefixLength} is already used in line {seen[address.WithoutPrefixLength].Number}; delete one of them");
+                    $"{address.WithoutPrefixLength} is already used in line {seen[address.WithoutPrefixLength].Number}; "
+                    + $"delete one of them");
         }
     }
 
@@ -224,7 +232,8 @@ internal sealed record VirtualRouterConfiguration(string Name, string NewKeyReas
             else
                 notes.Add(ImportNote.At(
                     router.Origin, ImportNoteSeverity.Decision,
-                    $"{router.Origin.Text}: ignored, because {Hosts[0].File} takes precedence and has no virtual router with that id and address"));
+                    $"{router.Origin.Text}: ignored, because {Hosts[0].File} takes precedence and has no virtual router with that id "
+                    + $"and address"));
     }
 
     private static ImportNote CreateInformationNote(ImportSourceLine at, string text) =>

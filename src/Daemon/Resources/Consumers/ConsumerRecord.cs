@@ -27,7 +27,8 @@ internal sealed record ConsumerRecord(string Name, ulong Hold, long StopTimeoutM
         catch (JsonException unreadable)
         {
             throw new IOException(
-                $"{path} is corrupt or was not written by membershipd: {unreadable.Message} Stop the clients that serve resources of type consumer, then delete the file.",
+                $"{path} is corrupt or was not written by membershipd: {unreadable.Message} Stop the clients that serve resources of type "
+                + $"consumer, then delete the file.",
                 unreadable);
         }
     }

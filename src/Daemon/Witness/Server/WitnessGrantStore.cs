@@ -20,7 +20,8 @@ internal sealed class WitnessGrantStore : IDisposable
     private const long HoldMillisecondsMax = 24 * 3600 * 1000;
 
     private const string FailureConsequenceText = "The witness cannot continue, because a grant must be saved before it is sent. "
-        + "Fix: free disk space or repair the file system (df, dmesg), and check that the witness's user owns the directory. Then restart the witness.";
+        + "Fix: free disk space or repair the file system (df, dmesg), and check that the witness's user owns the directory. "
+        + "Then restart the witness.";
 
     /// <summary>
     /// The format of a grant file: epoch, ring, hold time (ms), members, era, highest configuration number, settling time (ms), and for
@@ -56,7 +57,8 @@ internal sealed class WitnessGrantStore : IDisposable
             ? new WitnessGrantStore(directory)
             : throw new StateDirectoryException(
                 ExitCode.BadStateDirectory,
-                $"{path}: the state directory is in use by another witness. This witness does not start. Fix: stop the other witness, or give each its own --state-dir.");
+                $"{path}: the state directory is in use by another witness. This witness does not start. "
+                + $"Fix: stop the other witness, or give each its own --state-dir.");
     }
 
     /// <summary>
@@ -70,8 +72,10 @@ internal sealed class WitnessGrantStore : IDisposable
         var newest = files.Read();
         warning = files.UnreadableFileNames.Count == 0 ? null
             : newest is null
-                ? $"{_directory.Path}: the last grant of cluster {cluster} is unreadable; no partition gets the witness's votes until one full lease has passed"
-            : $"{_directory.Path}/{files.UnreadableFileNames[0]} is unreadable; the other copy is used. If this happens again, check the disk";
+                ? $"{_directory.Path}: the last grant of cluster {cluster} is unreadable; "
+                  + $"no partition gets the witness's votes until one full lease has passed"
+            : $"{_directory.Path}/{files.UnreadableFileNames[0]} is unreadable; the other copy is used. "
+              + $"If this happens again, check the disk";
         return newest;
     }
 

@@ -28,7 +28,8 @@ internal static class WitnessProcess
         output.WriteLine($"{line.ConfigFile}: valid: witness at {configuration.Listen} for {DescribeClusters(configuration)}");
         if (until <= DateTime.UtcNow)
             output.WriteLine(
-                $"{configuration.Tls.Certificate}: this certificate or one of its CA certificates expired on {until:yyyy-MM-dd}, so nodes will reject this witness. Create a new one with mbr ca issue. (warning)");
+                $"{configuration.Tls.Certificate}: this certificate or one of its CA certificates expired on {until:yyyy-MM-dd}, "
+                + $"so nodes will reject this witness. Create a new one with mbr ca issue. (warning)");
         return ExitCode.Ok;
     }
 
@@ -99,7 +100,8 @@ internal static class WitnessProcess
         {
             throw new DaemonStartException(
                 ExitCode.InputOutput,
-                $"{configuration.Listen}: the witness cannot listen on this address: {unusable.Message} Correct the listen setting, or check what is using the port: ss -ltnp");
+                $"{configuration.Listen}: the witness cannot listen on this address: {unusable.Message} Correct the listen setting, "
+                + $"or check what is using the port: ss -ltnp");
         }
     }
 

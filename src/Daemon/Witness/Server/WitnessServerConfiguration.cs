@@ -32,7 +32,8 @@ internal sealed record WitnessServerConfiguration(IPEndPoint Listen, TlsFiles Tl
             return $"this witness does not serve cluster {cluster}; add it to clusters in the witness's configuration";
         return served.Algorithm is null || served.Algorithm == algorithm
             ? null
-            : $"this witness allows only {WitnessCodec.FormatAlgorithm(served.Algorithm.Value)} for cluster {cluster}, not {WitnessCodec.FormatAlgorithm(algorithm)}; change the algorithm in the cluster's or the witness's configuration";
+            : $"this witness allows only {WitnessCodec.FormatAlgorithm(served.Algorithm.Value)} for cluster {cluster}, "
+              + $"not {WitnessCodec.FormatAlgorithm(algorithm)}; change the algorithm in the cluster's or the witness's configuration";
     }
 
     /// <summary>Reads and validates a witness configuration file.</summary>

@@ -6,6 +6,7 @@ namespace Membership.Grpc.Server.Calls;
 internal static partial class ServerLog
 {
     [LoggerMessage(EventId = 6900, Level = LogLevel.Error, Message =
-        "The call {Method} from {Peer} failed with an unexpected exception; the client received {Status}. Please report this with the trace below.")]
+        "The call {Method} from {Peer} failed with an unexpected exception; the client received {Status}. "
+        + "Please report this with the trace below.")]
     public static partial void HandlerFailed(ILogger logger, Exception exception, string method, string peer, string status);
 }

@@ -131,7 +131,8 @@ public sealed class TlsListener(IPEndPoint address, TlsCredentials credentials)
 
         var why = certificate is null
             ? "it has no certificate"
-            : $"its certificate ({certificate.Subject}) is not valid: {string.Join("; ", chain?.ChainStatus.Select(status => status.StatusInformation.TrimEnd('.', ' ', '\n')) ?? [errors.ToString()])}";
+            : $"its certificate ({certificate.Subject}) is not valid: "
+              + $"{string.Join("; ", chain?.ChainStatus.Select(status => status.StatusInformation.TrimEnd('.', ' ', '\n')) ?? [errors.ToString()])}";
         Refused?.Invoke(FormatRemoteAddress(connection), why);
         return false;
     }

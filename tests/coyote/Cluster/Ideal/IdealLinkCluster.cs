@@ -32,7 +32,9 @@ internal sealed record FaultBudget
 
     /// <summary>The fault budget as text, for the suite's description.</summary>
     public string Description =>
-        $"{CrashCount} crashes, {PartitionCount} partitions, {(LostMessageCount == 0 ? "nothing" : $"{LostMessageCount} {NodeEventFormatter.FormatEnumName(LostMessageKind)} messages")} lost, {EarlyTimerCount} timers that fire early, {2 * MessagesPerSender} messages";
+        $"{CrashCount} crashes, {PartitionCount} partitions, "
+        + $"{(LostMessageCount == 0 ? "nothing" : $"{LostMessageCount} {NodeEventFormatter.FormatEnumName(LostMessageKind)} messages")} "
+        + $"lost, {EarlyTimerCount} timers that fire early, {2 * MessagesPerSender} messages";
 }
 
 /// <summary>
@@ -152,7 +154,8 @@ internal sealed class IdealLinkCluster
     public void Trace(IdealLinkNode node, object what)
     {
         if (_traceSink is not { } sink) return;
-        sink($"{Now.Nanoseconds / 1e6,10:F3} {Nodes[node.Position]} {(what is TotemLogEvent fact ? NodeEventFormatter.Format(fact, Nodes) : what is QuorumState state ? NodeEventFormatter.Format(state) : what)}");
+        sink($"{Now.Nanoseconds / 1e6,10:F3} {Nodes[node.Position]} "
+            + $"{(what is TotemLogEvent fact ? NodeEventFormatter.Format(fact, Nodes) : what is QuorumState state ? NodeEventFormatter.Format(state) : what)}");
     }
 
     private Action<string>? _traceSink;

@@ -9,7 +9,8 @@ namespace Membership.Exploration.Cluster.Suites;
 internal static class ClientSuites
 {
     private const string GroupSafety =
-        "I33 to I40: all group members see the same sequence of changes and messages, the reported reasons are correct, only clients that joined are members, and every sender learns the outcome of its messages";
+        "I33 to I40: all group members see the same sequence of changes and messages, the reported reasons are correct, "
+        + "only clients that joined are members, and every sender learns the outcome of its messages";
 
     public static IEnumerable<ClusterSuite> All =>
     [

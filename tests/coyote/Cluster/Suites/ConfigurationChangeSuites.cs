@@ -9,7 +9,8 @@ namespace Membership.Exploration.Cluster.Suites;
 internal static class ConfigurationChangeSuites
 {
     private const string NoSplitBrain =
-        "I29, I30, I32: two disjoint partitions are never both quorate, each primary view shares a member with the previous one, and all members of a view agree on quorum";
+        "I29, I30, I32: two disjoint partitions are never both quorate, each primary view shares a member with the previous one, "
+        + "and all members of a view agree on quorum";
     private const string Liveness = "all nodes are in one quorate view, and the configuration that all files agree on is active";
 
     public static IEnumerable<ClusterSuite> All =>

@@ -7,7 +7,8 @@ namespace Membership.Exploration.Cluster.Suites;
 internal static class CrashSuites
 {
     private const string VirtualSynchrony =
-        "I22, I23, I25, I28: nodes that move to the next view together have delivered the same messages, and a message delivered as safe on any node reaches all members";
+        "I22, I23, I25, I28: nodes that move to the next view together have delivered the same messages, "
+        + "and a message delivered as safe on any node reaches all members";
 
     /// <summary>
     /// The longest pause that the lan timing profile tolerates without a view change, in nanoseconds. See the documentation on timing.
@@ -53,7 +54,8 @@ internal static class CrashSuites
             }),
         new ClusterSuite(
             "join-and-die",
-            "I33, I34, I37: a node that joins and crashes during the state exchange is a member on all nodes or on none, and leaves no stale group member",
+            "I33, I34, I37: a node that joins and crashes during the state exchange is a member on all nodes or on none, "
+            + "and leaves no stale group member",
             "all four nodes are in one view and agree on the groups",
             new ClusterTemplate { Options = ClusterTemplate.CreateOptions(4), AbsentNodeCount = 1 },
             run =>
@@ -69,7 +71,8 @@ internal static class CrashSuites
             }),
         new ClusterSuite(
             "pause",
-            "D15, I15: a node that pauses for at most half of link_down stays in the view, and one that pauses for longer than link_down delivers nothing more from its old view",
+            "D15, I15: a node that pauses for at most half of link_down stays in the view, and one that pauses for longer than link_down "
+            + "delivers nothing more from its old view",
             "all three nodes are in one view", new ClusterTemplate { Options = ClusterTemplate.ThreeNodeOptions },
             run =>
             {

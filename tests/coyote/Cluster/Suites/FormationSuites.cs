@@ -16,7 +16,8 @@ internal static class FormationSuites
         CreateSuite(2), CreateSuite(3), CreateSuite(4),
         new ClusterSuite(
             "merge-2-2",
-            "I7, I10, I33, I37: two rings that discover each other merge despite a lost message, and each ring's group members are announced before their messages are delivered",
+            "I7, I10, I33, I37: two rings that discover each other merge despite a lost message, "
+            + "and each ring's group members are announced before their messages are delivered",
             "all four nodes are in one view",
             new ClusterTemplate { Options = ClusterTemplate.CreateOptions(4), ExtraSetup = world => BeginMerge(world, 2) },
             run =>
@@ -39,7 +40,8 @@ internal static class FormationSuites
 
     private static ClusterSuite CreateSuite(int nodes) => new(
         $"formation-{nodes}",
-        "I7 to I12, I29: nodes that start at any time and lose some of their first messages never install two views with the same id, and two disjoint views are never both quorate",
+        "I7 to I12, I29: nodes that start at any time and lose some of their first messages never install two views with the same id, "
+        + "and two disjoint views are never both quorate",
         "all nodes are in one quorate view",
         new ClusterTemplate { Options = ClusterTemplate.CreateOptions(nodes), IsRingFormed = false },
         run =>

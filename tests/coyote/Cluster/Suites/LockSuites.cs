@@ -12,7 +12,8 @@ namespace Membership.Exploration.Cluster.Suites;
 /// </remarks>
 internal static class LockSuites
 {
-    private const string Safety = "I44, I45: two clients never hold a lock at the same instant by their own clocks, and each holder's fencing token is greater than all earlier ones";
+    private const string Safety = "I44, I45: two clients never hold a lock at the same instant by their own clocks, "
+        + "and each holder's fencing token is greater than all earlier ones";
     private const string Liveness =
         "all nodes are in one view, a client that requests the lock gets it, and no unwanted lock is still held";
 
@@ -31,12 +32,14 @@ internal static class LockSuites
         CreateSuite(
             "lock-and-pause",
             Safety
-            + "; this also holds when the holder, its daemon or both freeze and then resume unaware, in which case the holder's late writes are rejected",
+            + "; this also holds when the holder, its daemon or both freeze and then resume unaware, "
+            + "in which case the holder's late writes are rejected",
             FreezeHolder),
         CreateSuite(
             "lock-and-view-change",
             Safety
-            + "; this also holds when the lock is released and granted during a view change, and the next view has received only some of those messages",
+            + "; this also holds when the lock is released and granted during a view change, and the next view has received only some of "
+            + "those messages",
             GrantDuringViewChange),
         CreateSuite(
             "lock-and-restart", Safety + "; this also holds when all daemons crash and restart, after which no earlier lock is held",
@@ -73,7 +76,8 @@ internal static class LockSuites
         run.AdvanceTime(GrantTimeout, () => last.GetHeldMode(LockName) is not null);
         run.Assert(
             last.GetHeldMode(LockName) is not null,
-            $"L1: a client on node {last.Host.Id} did not get {LockName}, although the cluster has converged and no other client wants it: {string.Join("; ", run.Hosts.Select(DescribeLockState))}");
+            $"L1: a client on node {last.Host.Id} did not get {LockName}, although the cluster has converged and no other client wants it: "
+            + $"{string.Join("; ", run.Hosts.Select(DescribeLockState))}");
         last.Stop();
     }
 

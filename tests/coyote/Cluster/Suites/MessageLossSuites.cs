@@ -72,7 +72,8 @@ internal static class MessageLossSuites
             if (host == leaver) continue;
             run.Assert(
                 host.LastRegularView is { } view && view.Members.All(member => member.Node != leaver.Id),
-                $"D16: node {leaver.Id} has left, but {RemovalTimeout / 1_000_000} ms later it is still a member of view {host.LastRegularView?.Id} on node {host.Id}");
+                $"D16: node {leaver.Id} has left, but {RemovalTimeout / 1_000_000} ms later it is still a member of view "
+                + $"{host.LastRegularView?.Id} on node {host.Id}");
         }
     }
 

@@ -5,7 +5,8 @@ namespace Membership.Exploration.Cluster.Suites;
 /// <summary>Suites in which the network partitions and heals at any step of the protocol.</summary>
 internal static class PartitionSuites
 {
-    private const string Safety = "I29, I30: two partitions are never both quorate, and each quorate view shares a member with the previous one; I19, I23, I25: the deliveries of the partitions are consistent with each other";
+    private const string Safety = "I29, I30: two partitions are never both quorate, and each quorate view shares a member with the "
+        + "previous one; I19, I23, I25: the deliveries of the partitions are consistent with each other";
     private const string Liveness = "all nodes are in one quorate view";
 
     public static IEnumerable<ClusterSuite> All =>
@@ -47,7 +48,8 @@ internal static class PartitionSuites
             }),
         new ClusterSuite(
             "large-messages",
-            "I5, I40: a message that spans several frames is delivered whole or not at all, and no later message of its sender overtakes it, even if the view changes between two frames",
+            "I5, I40: a message that spans several frames is delivered whole or not at all, and no later message of its sender overtakes "
+            + "it, even if the view changes between two frames",
             Liveness, new ClusterTemplate { Options = ClusterTemplate.ThreeNodeOptions },
             run =>
             {

@@ -17,7 +17,8 @@ namespace Membership.Exploration.Cluster.Suites;
 /// </remarks>
 internal static class ResourceOwnershipSuites
 {
-    private const string Safety = "I41: at most one node holds the resource at any instant, and another node starts it only after it was released or its lease has expired";
+    private const string Safety = "I41: at most one node holds the resource at any instant, and another node starts it only after it was "
+        + "released or its lease has expired";
     private const string Liveness = "all nodes are in one view, the resource runs on exactly one node, and all nodes agree which";
 
     /// <summary>The name of the resource that fails over.</summary>
@@ -173,7 +174,8 @@ internal static class ResourceOwnershipSuites
             var hasStayed = owner.HoldsResource(FailoverResource) && run.Hosts.Sum(host => host.ResourceStartCount) == starts;
             run.Assert(
                 hasStayed,
-                $"BREAK: {FailoverResource} was interrupted on node {owner.Id}, although the only event was a temporary outage of node {other.Id}");
+                $"BREAK: {FailoverResource} was interrupted on node {owner.Id}, although the only event was a temporary outage of node "
+                + $"{other.Id}");
             onConverged?.Invoke();
         };
         run.HealAndAwaitConvergence();
@@ -355,7 +357,8 @@ internal static class ResourceOwnershipSuites
             if (newest.IsStopped && !isStopped)
                 run.Assert(
                     false,
-                    $"OPERATOR: node {host.Id} has forgotten the command to stop {OperatorStoppedResource}, which a primary view had accepted");
+                    $"OPERATOR: node {host.Id} has forgotten the command to stop {OperatorStoppedResource}, "
+                    + $"which a primary view had accepted");
             newest = (state.Place, isStopped);
         }
     }

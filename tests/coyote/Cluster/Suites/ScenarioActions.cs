@@ -165,7 +165,8 @@ internal static class ScenarioActions
         foreach (var host in run.Hosts)
             run.Assert(
                 host.LastRegularView?.Id == view?.Id,
-                $"I15: node {host.Id} changed from view {view?.Id} to {host.LastRegularView?.Id}, although the only event was that {eventDescription}");
+                $"I15: node {host.Id} changed from view {view?.Id} to {host.LastRegularView?.Id}, "
+                + $"although the only event was that {eventDescription}");
     }
 
     /// <summary>Plans the loss of one or two datagrams of a kind, chosen from the next <paramref name="among"/> such datagrams.</summary>

@@ -11,7 +11,8 @@ namespace Membership.Exploration.Cluster.Suites;
 internal static class SplitBrainSuites
 {
     private const string NoSplitBrain =
-        "I29, I30, I32: two disjoint partitions are never both quorate, each primary view shares a member with the previous one, and all members of a view agree on quorum";
+        "I29, I30, I32: two disjoint partitions are never both quorate, each primary view shares a member with the previous one, "
+        + "and all members of a view agree on quorum";
     private const string Liveness = "all nodes are in one quorate view";
 
     /// <summary>
@@ -44,7 +45,8 @@ internal static class SplitBrainSuites
         CreateSuite("split-votes-changed", 3, quorum => quorum, OfferVoteChanges, 0, 0, 1),
         new ClusterSuite(
             "split-two-node",
-            "I32; two-node mode lets both partitions be quorate, as configured, but with wait-for-all a restarted node is not quorate until it has seen its peer",
+            "I32; two-node mode lets both partitions be quorate, as configured, but with wait-for-all a restarted node is not quorate "
+            + "until it has seen its peer",
             Liveness,
             new ClusterTemplate { Options = WithQuorum(2, quorum => quorum with { Mode = QuorumMode.TwoNode, WaitForAll = true }) },
             run =>

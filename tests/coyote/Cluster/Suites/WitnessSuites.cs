@@ -21,7 +21,8 @@ internal static class WitnessSuites
     private static ClusterSuite CreateSuite(string name, int nodes, WitnessAlgorithm algorithm, ulong votes, params int[] partitions) =>
         new(
             name,
-            "I29, I32: the witness's votes count in only one partition at a time: under any partition or crash, every node of the previous holder stops counting them before another partition gets them",
+            "I29, I32: the witness's votes count in only one partition at a time: under any partition or crash, "
+            + "every node of the previous holder stops counting them before another partition gets them",
             "all nodes are in one quorate view once they can reach each other and the witness",
             new ClusterTemplate
             {

@@ -144,7 +144,8 @@ internal sealed class DepthFirstSearch : ExplorationStrategy
         }
         else if (frame.OptionCount != optionCount || frame.IsSchedule != isSchedule)
         {
-            _nondeterminismEvidence ??= $"after the same {_depth - 1} choices, the test offered {frame.OptionCount} options in an earlier run and {optionCount} in this run";
+            _nondeterminismEvidence ??= $"after the same {_depth - 1} choices, the test offered {frame.OptionCount} options in an earlier "
+                + $"run and {optionCount} in this run";
             return 0;
         }
         return frame.Chosen;

@@ -74,7 +74,8 @@ internal sealed class InMemoryDaemon
             options, start, new Virtual.KeyedHashCipherSuite(), observer, new MemoryDisk(_world), Transport);
         Services = new GroupClientDependencies(
             self.Id, incarnationId.ShortId, Host, _eventRouter, _groupLog, _receipts, configuration.Ring.MessageBytesMax, _world.Time,
-            new SlowClientLog(Microsoft.Extensions.Logging.Abstractions.NullLogger.Instance, _world.Time)) { FastPath = FastPathProvider };
+            new SlowClientLog(Microsoft.Extensions.Logging.Abstractions.NullLogger.Instance, _world.Time))
+        { FastPath = FastPathProvider };
         GrpcGroupService = new GroupApi(Services, _leaving.Token);
         Transport.Thread = _thread = _world.StartThread($"ring of node {id}", Host.Run);
         _world.AddToStateHash(() =>

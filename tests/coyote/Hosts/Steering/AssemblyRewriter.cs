@@ -72,7 +72,8 @@ internal sealed class AssemblyRewriter
 
         if (rewriter._missingReplacements.Count > 0)
             throw new NotSupportedException(
-                $"{file} calls thread pool or clock methods that have no replacement. Add these to Seams: {string.Join("; ", rewriter._missingReplacements)}");
+                $"{file} calls thread pool or clock methods that have no replacement. "
+                + $"Add these to Seams: {string.Join("; ", rewriter._missingReplacements)}");
         var (code, symbols) = (new MemoryStream(), hasSymbols ? new MemoryStream() : null);
         var writing = new WriterParameters
         {

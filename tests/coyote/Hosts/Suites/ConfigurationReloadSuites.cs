@@ -90,7 +90,8 @@ internal static class ConfigurationReloadSuites
         var file = Path.Combine(folder, "m.yaml");
         File.WriteAllText(
             file,
-            $"cluster: web\nkey_file: {KeyFileName}\ntiming: lan\nnodes:\n  - {{ name: n1, id: 1, links: [\"127.0.0.1:5405\"] }}\n  - {{ name: n2, id: 2, links: [\"127.0.0.2:5405\"] }}\n");
+            $"cluster: web\nkey_file: {KeyFileName}\ntiming: lan\nnodes:\n  - {{ name: n1, id: 1, links: [\"127.0.0.1:5405\"] }}\n"
+            + $"  - {{ name: n2, id: 2, links: [\"127.0.0.2:5405\"] }}\n");
         WriteKeys(folder, keys);
         return ConfigurationReader.ReadFile(file, "n1").Configuration
             ?? throw new InvalidOperationException("the suite's own configuration file is invalid");

@@ -53,7 +53,8 @@ internal static class FastPathSessionSuites
         else if (clientCompletes)
             world.AssertOrFailIteration(
                 client.FinalStatus?.StatusCode is StatusCode.OK && client.Receipts.Count == client.SentCount,
-                $"a completed session must end with OK after {client.SentCount} receipts, but got {client.Receipts.Count} receipts and ended with {client.FinalStatus}");
+                $"a completed session must end with OK after {client.SentCount} receipts, but got {client.Receipts.Count} receipts and "
+                + $"ended with {client.FinalStatus}");
         if (daemonStops) return;
         await observer.CatchUpAsync();
         world.AssertOrFailIteration(node.GrpcGroupService.SessionCount == 1, "a session that has ended must no longer be counted");

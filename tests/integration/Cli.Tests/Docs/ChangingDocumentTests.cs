@@ -80,7 +80,8 @@ public sealed class ChangingDocumentTests
             await cluster.RunCommandAsync("witness", $"mbr ca issue {node} --san membership://web/node/{node} --dir /etc/membership");
             await cluster.RunCommandAsync(
                 "witness",
-                $"cd /etc/membership; for end in pem key; do scp -p {node}.$end {node}:/etc/membership/node.$end; done; scp ca.pem {node}:/etc/membership/");
+                $"cd /etc/membership; for end in pem key; do scp -p {node}.$end {node}:/etc/membership/node.$end; done; "
+                + $"scp ca.pem {node}:/etc/membership/");
             await cluster.RunCommandAsync(node, "systemctl enable --now membershipd");
         }
         await cluster.RunCommandAsync("n2", "mbr check quorum");

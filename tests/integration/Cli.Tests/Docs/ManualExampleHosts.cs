@@ -108,7 +108,8 @@ internal sealed partial class ManualExampleHosts : IDisposable
             }
             Assert.True(
                 MatchesManual(command, code, output),
-                $"line {command.Line} on {machine}: {command.Text}\nexited with code {code}\n{output}\n{command.ExpectedOutput}\n{ReadLogTails()}");
+                $"line {command.Line} on {machine}: {command.Text}\nexited with code {code}\n{output}\n{command.ExpectedOutput}\n"
+                + $"{ReadLogTails()}");
         }
     }
 

@@ -31,7 +31,8 @@ internal static class SplitBrainCheck
                 Assert.Fail($"the cluster did not settle on a single quorate partition within {SettleTimeout}:\n{FormatDiagnostics()}");
 
             string FormatDiagnostics() =>
-                $"{string.Join('\n', states.Select(static state => state is null ? "no response" : $"{state.View?.Id}: {state.Reason}"))}\n{machines.ReadLogTails()}";
+                $"{string.Join('\n', states.Select(static state => state is null ? "no response" : $"{state.View?.Id}: {state.Reason}"))}\n"
+                + $"{machines.ReadLogTails()}";
         }
     }
 

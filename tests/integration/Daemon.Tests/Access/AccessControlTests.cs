@@ -34,8 +34,10 @@ public sealed class AccessControlTests
 
         Assert.Equal(StatusCode.PermissionDenied, failure.StatusCode);
         Assert.Equal(
-            "membership.v1.AdminService/Leave requires the role operate; you are cert:reader with the role read (api.roles[0] lists cert:reader). " +
-            "To allow the call, add cert:reader to api.roles.operate in membership.yaml on this node and send SIGHUP to the daemon. The root user needs no entry.",
+            "membership.v1.AdminService/Leave requires the role operate; you are cert:reader with the role read (api.roles[0] lists "
+            + "cert:reader). " +
+            "To allow the call, add cert:reader to api.roles.operate in membership.yaml on this node and send SIGHUP to the daemon. "
+            + "The root user needs no entry.",
             failure.Status.Detail);
         var error = RichError.From(failure);
         Assert.NotNull(error);

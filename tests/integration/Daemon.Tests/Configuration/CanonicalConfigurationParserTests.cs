@@ -27,7 +27,8 @@ public sealed class CanonicalConfigurationParserTests
         { $"quorum: {{ witness: {{ algorithm: ffsplit, {Witness} }} }}\n", 4 },
         { $"quorum: {{ witness: {{ algorithm: ffsplit, tie_breaker: highest, {Witness} }} }}\n", 4 },
         {
-            $"quorum: {{ witness: {{ algorithm: lms, votes: 2, timeout: 1500ms, tie_breaker: [n2], {Witness.Replace("[2001:db8::7]", "witness.example", StringComparison.Ordinal)} }} }}\n",
+            $"quorum: {{ witness: {{ algorithm: lms, votes: 2, timeout: 1500ms, tie_breaker: "
+            + $"[n2], {Witness.Replace("[2001:db8::7]", "witness.example", StringComparison.Ordinal)} }} }}\n",
             4
         },
     };
@@ -98,7 +99,8 @@ public sealed class CanonicalConfigurationParserTests
     {
         var remote = ReadValid($"quorum: {{ witness: {{ algorithm: lms, {Witness} }} }}\n", 4);
         var local = ReadValid(
-            "quorum: { witness: { algorithm: ffsplit, address: \"old:1\", ca_file: /own.pem, certificate_file: n.pem, key_file: n.key, heuristics: [/bin/true] } }\n",
+            "quorum: { witness: { algorithm: ffsplit, address: \"old:1\", ca_file: /own.pem, certificate_file: n.pem, key_file: "
+            + "n.key, heuristics: [/bin/true] } }\n",
             2);
 
         var witness = ParseValid(local, ConfigurationDigest.ToCanonicalText(remote)).Quorum.Witness;

@@ -156,7 +156,8 @@ public sealed class FencingConfigurationTests
     {
         var list = string.Concat(
             nodes.Select(static (settings, i) =>
-                $"  - {{ name: n{i + 1}, id: {i + 1}, links: [\"10.0.0.{i + 1}:5405\"]{(settings.Length == 0 ? "" : $", {settings}")} }}\n"));
+                $"  - {{ name: n{i + 1}, id: {i + 1}, links: "
+                + $"[\"10.0.0.{i + 1}:5405\"]{(settings.Length == 0 ? "" : $", {settings}")} }}\n"));
         return ConfigurationReader.Read(
             "/etc/membership/m.yaml", Encoding.UTF8.GetBytes($"cluster: web\nkey_file: k\nnodes:\n{list}{extraYaml}"), null);
     }

@@ -125,7 +125,8 @@ public sealed class ResourceConfigurationTests
     [Fact]
     public void Node_reference_matches_a_name_before_an_id()
     {
-        const string NumericNames = "cluster: web\nkey_file: k\nnodes:\n  - { name: 2, id: 1, links: [\"10.0.0.1:5405\"] }\n  - { name: 1, id: 2, links: [\"10.0.0.2:5405\"] }\n  - { name: n3, id: 3, links: [\"10.0.0.3:5405\"] }\n";
+        const string NumericNames = "cluster: web\nkey_file: k\nnodes:\n  - { name: 2, id: 1, links: [\"10.0.0.1:5405\"] }\n"
+            + "  - { name: 1, id: 2, links: [\"10.0.0.2:5405\"] }\n  - { name: n3, id: 3, links: [\"10.0.0.3:5405\"] }\n";
         var result = ConfigurationReader.Read(
             "m.yaml",
             Encoding.UTF8.GetBytes(NumericNames + "resources: [{ name: db, type: process, command: [/usr/bin/db], prefer: [1, 3] }]\n"),
@@ -167,7 +168,8 @@ public sealed class ResourceConfigurationTests
     [InlineData("split: serve-both")]
     public void Two_node_mode_accepts_a_resource_that_is_exclusive_or_serve_both(string setting)
     {
-        const string TwoNode = "cluster: web\nkey_file: k\nquorum: { mode: two-node }\nnodes:\n  - { name: n1, id: 1, links: [\"10.0.0.1:5405\"] }\n  - { name: n2, id: 2, links: [\"10.0.0.2:5405\"] }\n";
+        const string TwoNode = "cluster: web\nkey_file: k\nquorum: { mode: two-node }\nnodes:\n  - { name: n1, id: 1, links: "
+            + "[\"10.0.0.1:5405\"] }\n  - { name: n2, id: 2, links: [\"10.0.0.2:5405\"] }\n";
         var result = ConfigurationReader.Read(
             "m.yaml",
             Encoding.UTF8.GetBytes(TwoNode + "resources: [{ name: db, type: process, command: [/usr/bin/db], " + setting + " }]\n"), null);
@@ -179,7 +181,8 @@ public sealed class ResourceConfigurationTests
     [Theory]
     [InlineData("", 1)]
     [InlineData(
-        "quorum: { witness: { address: \"w:5403\", algorithm: ffsplit, ca_file: ca.pem, certificate_file: node.pem, key_file: node.key } }\n",
+        "quorum: { witness: { address: \"w:5403\", algorithm: ffsplit, ca_file: ca.pem, certificate_file: node.pem, key_file: "
+        + "node.key } }\n",
         0)]
     public void Serve_both_in_majority_mode_causes_a_warning_only_without_a_witness(string quorum, int warnings)
     {
@@ -226,10 +229,12 @@ public sealed class ResourceConfigurationTests
 
         Assert.Contains("\nresources = 5\n", text, StringComparison.Ordinal);
         Assert.Contains(
-            "\nresource web-ip = ip prefer n1 failback always restarts 3 stop_timeout 60s exclusive false {\"address\":\"10.0.0.100/24\",\"interface\":\"eth0\"}\n",
+            "\nresource web-ip = ip prefer n1 failback always restarts 3 stop_timeout 60s exclusive false "
+            + "{\"address\":\"10.0.0.100/24\",\"interface\":\"eth0\"}\n",
             text, StringComparison.Ordinal);
         Assert.Contains(
-            "\nresource report = process with web-ip after db,log apart_from batch prefer n2,n1 only n1,n2 failback after 600s restarts 0 stop_timeout 5s exclusive true {\"command\":",
+            "\nresource report = process with web-ip after db,log apart_from batch prefer n2,n1 only n1,n2 failback after 600s restarts 0 "
+            + "stop_timeout 5s exclusive true {\"command\":",
             text, StringComparison.Ordinal);
         var report = json.GetProperty("resources")[0];
         Assert.Equal("/usr/bin/report", report.GetProperty("settings").GetProperty("command")[0].GetString());

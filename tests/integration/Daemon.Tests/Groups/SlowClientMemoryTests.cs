@@ -35,7 +35,8 @@ public sealed class SlowClientMemoryTests(ITestOutputHelper output)
 
         var growthBytes = GC.GetTotalMemory(forceFullCollection: true) - before;
         output.WriteLine(
-            $"Memory grew by {growthBytes / 1048576.0:F1} MiB with {StalledClients} clients, including the clients' own buffers in this process");
+            $"Memory grew by {growthBytes / 1048576.0:F1} MiB with {StalledClients} clients, including the clients' own buffers in "
+            + $"this process");
         Assert.InRange(growthBytes, long.MinValue, 64L * 1024 * 1024);
         foreach (var session in sessions) await session.DisposeAsync();
     }

@@ -37,7 +37,8 @@ public sealed class DecisionFileTests : IDisposable
     [InlineData("")]
     [InlineData("cluster: web\n")]
     [InlineData("{\"decisions\":2,\"node\":1,\"version\":\"9\",\"written\":\"2026-12-23T00:00:00Z\"}\n")]
-    [InlineData("{\"decisions\":1,\"node\":1,\"version\":\"1\",\"written\":\"2026-12-23T00:00:00Z\"}\n{\"at\":\"2026-12-23T00:00:00Z\",\"input\":\"View\",\"bytes\":\"AAAA\",\"decided\":[]}\n")]
+    [InlineData("{\"decisions\":1,\"node\":1,\"version\":\"1\",\"written\":\"2026-12-23T00:00:00Z\"}\n"
+        + "{\"at\":\"2026-12-23T00:00:00Z\",\"input\":\"View\",\"bytes\":\"AAAA\",\"decided\":[]}\n")]
     public void Replay_rejects_an_invalid_decision_file(string text)
     {
         File.WriteAllText(_file, text);

@@ -82,7 +82,8 @@ public sealed class CommandLineTests
         listener.Bind(new UnixDomainSocketEndPoint("\0" + name));
         var start = new ProcessStartInfo(
             Path.Combine(AppContext.BaseDirectory, "membershipd"),
-            ["--config", "/nonexistent/m.yaml"]) { RedirectStandardError = true, Environment = { ["NOTIFY_SOCKET"] = "@" + name } };
+            ["--config", "/nonexistent/m.yaml"])
+        { RedirectStandardError = true, Environment = { ["NOTIFY_SOCKET"] = "@" + name } };
 
         using var daemon = Process.Start(start)!;
         var standardError = await daemon.StandardError.ReadToEndAsync();

@@ -33,7 +33,8 @@ public sealed class LockFastPathTests
         else
             Assert.True(
                 Stopwatch.GetElapsedTime(requestedAt) > leaseDuration,
-                $"another client got the lock after {Stopwatch.GetElapsedTime(requestedAt)}, but the previous holder's lease was {leaseDuration}");
+                $"another client got the lock after {Stopwatch.GetElapsedTime(requestedAt)}, but the previous holder's lease was "
+                + $"{leaseDuration}");
     }
 
     /// <summary>

@@ -25,7 +25,8 @@ public sealed class FenceProblemsTests
 
         Assert.Equal(("fence-missing:lab", ProblemLevel.Note), (problem.Id, problem.Level));
         Assert.Equal(
-            "n1, n2 and n3 have no fence device and no usable watchdog. If one of them is lost, web stays blocked until an operator confirms that the node is down.",
+            "n1, n2 and n3 have no fence device and no usable watchdog. "
+            + "If one of them is lost, web stays blocked until an operator confirms that the node is down.",
             problem.Text);
     }
 
@@ -181,7 +182,8 @@ public sealed class FenceProblemsTests
     public void Unconfirmed_power_off_asks_the_operator_to_check_the_host()
     {
         var web = ProblemFactsBuilder.CreateResourceStatus(
-            ResourceState.Blocked, null, "its power devices do not answer") with { LostWith = Second, NeedsOperator = true };
+            ResourceState.Blocked, null, "its power devices do not answer") with
+        { LostWith = Second, NeedsOperator = true };
 
         var problem = Assert.Single(Detect(
             ProblemFactsBuilder.CreateFailoverState(web) with

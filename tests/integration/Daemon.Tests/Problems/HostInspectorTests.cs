@@ -41,7 +41,8 @@ public sealed class HostInspectorTests : IDisposable
             .IssueCertificate(next, CertificateUse.Client, "n1", [], TimeSpan.FromDays(200));
         var file = Write(
             "m.yaml",
-            $"{Text}  - {{ name: n2, id: 2, links: [\"127.0.0.2:5405\"] }}\nquorum: {{ witness: {{ address: \"127.0.0.1:5403\", algorithm: ffsplit, ca_file: ca.pem, certificate_file: node.pem, key_file: node.key }} }}\n");
+            $"{Text}  - {{ name: n2, id: 2, links: [\"127.0.0.2:5405\"] }}\nquorum: {{ witness: {{ address: \"127.0.0.1:5403\", algorithm: "
+            + $"ffsplit, ca_file: ca.pem, certificate_file: node.pem, key_file: node.key }} }}\n");
         Write("ca.pem", old.CertificatePem + next.CertificatePem);
         Write("node.pem", nodeCertificate.CertificatePem);
         Write("node.key", nodeCertificate.KeyPem);

@@ -31,7 +31,8 @@ public sealed class NextFailureForecasterTests
         };
         var input = new QuorumInput(
             options, QuorumRecord.Empty, [.. members.Select(static node => new PresentNode(node, false, true, false))],
-            witness != WitnessAlgorithm.None) { WitnessGrantHolders = grantHolders };
+            witness != WitnessAlgorithm.None)
+        { WitnessGrantHolders = grantHolders };
         var decision = QuorumRule.Decide(input);
         var quorum = new QuorumState(
             null, decision.IsQuorate, decision.Votes, decision.Needed, decision.Expected, decision.Reason, [], 1, false, false,

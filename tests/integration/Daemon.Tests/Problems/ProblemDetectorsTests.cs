@@ -38,7 +38,8 @@ public sealed class ProblemDetectorsTests
             new ProblemFactsBuilder(3)
             {
                 Resources = ProblemFactsBuilder.CreateFailoverState(
-                    ProblemFactsBuilder.CreateResourceStatus(ResourceState.Running)) with { Standby = [ProblemFactsBuilder.NodeIdAt(4)] },
+                    ProblemFactsBuilder.CreateResourceStatus(ResourceState.Running)) with
+                { Standby = [ProblemFactsBuilder.NodeIdAt(4)] },
             }.DetectProblems());
 
     [Fact]
@@ -233,7 +234,8 @@ public sealed class ProblemDetectorsTests
                 new ProblemFactsBuilder(3)
                 {
                     Resources = ProblemFactsBuilder.CreateFailoverState(
-                        ProblemFactsBuilder.CreateResourceStatus(ResourceState.Running)) with { IsPrimary = false },
+                        ProblemFactsBuilder.CreateResourceStatus(ResourceState.Running)) with
+                    { IsPrimary = false },
                 }.DetectProblems()).Id);
 
     [Fact]
@@ -268,7 +270,8 @@ public sealed class ProblemDetectorsTests
         Assert.Equal(
             [
                 "web is also running on n2, where the cluster did not start it.",
-                "Possible split brain: web may be running on both n1 and n2. They cannot reach each other, and split: serve-both allows both to run it."
+                "Possible split brain: web may be running on both n1 and n2. They cannot reach each other, and split: "
+                + "serve-both allows both to run it."
             ],
             problems.Select(static problem => problem.Text));
     }
@@ -279,7 +282,9 @@ public sealed class ProblemDetectorsTests
         var table = ProblemFactsBuilder.CreateFailoverState(
             ProblemFactsBuilder.CreateResourceStatus(
                 ResourceState.Stopped,
-                null) with { IsStopped = true, IsHandsOff = true }) with { Standby = [ProblemFactsBuilder.NodeIdAt(1)] };
+                null) with
+            { IsStopped = true, IsHandsOff = true }) with
+        { Standby = [ProblemFactsBuilder.NodeIdAt(1)] };
 
         var problems = new ProblemFactsBuilder(3) { Resources = table }.DetectProblems();
 
@@ -303,7 +308,8 @@ public sealed class ProblemDetectorsTests
     public void Missing_keeper_is_reported_before_a_failover_needs_it()
     {
         var table = ProblemFactsBuilder.CreateFailoverState(
-            ProblemFactsBuilder.CreateResourceStatus(ResourceState.Running)) with { WithoutKeeper = [ProblemFactsBuilder.NodeIdAt(1)] };
+            ProblemFactsBuilder.CreateResourceStatus(ResourceState.Running)) with
+        { WithoutKeeper = [ProblemFactsBuilder.NodeIdAt(1)] };
 
         var problems = new ProblemFactsBuilder(3) { Resources = table }.DetectProblems();
 

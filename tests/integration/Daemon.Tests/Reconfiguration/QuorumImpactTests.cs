@@ -11,13 +11,15 @@ public sealed class QuorumImpactTests
     [Theory]
     [InlineData(
         4, new[] { 1, 2, 3 },
-        "n4 is not running yet but will have votes. Quorum will need 3 of 4 votes; 3 are present, so one more node failure would lose quorum.")]
+        "n4 is not running yet but will have votes. Quorum will need 3 of 4 votes; "
+        + "3 are present, so one more node failure would lose quorum.")]
     [InlineData(
         5, new[] { 1, 2, 3, 4 },
         "n5 is not running yet but will have votes. Quorum will need 3 of 5 votes; 4 are present, so the cluster can lose 1 more of them.")]
     [InlineData(
         7, new[] { 1, 2, 3 },
-        "n4, n5, n6, n7 are not running yet but will have votes. Quorum will need 4 of 7 votes; 3 are present, so the change waits until enough nodes are running.")]
+        "n4, n5, n6, n7 are not running yet but will have votes. Quorum will need 4 of 7 votes; "
+        + "3 are present, so the change waits until enough nodes are running.")]
     [InlineData(4, new[] { 1, 2, 3, 4 }, "")]   // n4 is already running and waits to be added
     [InlineData(3, new[] { 1, 2 }, "")]   // n3 is down, but was already a voter
     public void Adding_a_voter_that_is_not_running_warns_about_the_reduced_quorum_margin(int nodes, int[] present, string expectedWarning)

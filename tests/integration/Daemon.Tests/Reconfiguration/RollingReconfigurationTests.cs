@@ -122,7 +122,8 @@ public sealed class RollingReconfigurationTests : IAsyncLifetime
     {
         var linksByNode = links.Split(' ');
         var nodes = Enumerable.Range(1, 3).Select(node => string.Create(CultureInfo.InvariantCulture,
-            $"  - {{ name: n{node}, id: {node}, links: [{string.Join(", ", linksByNode[linksByNode.Length == 1 ? 0 : node - 1].Select(network => $"\"127.0.{network - 'A'}.{node}:{_port}\""))}] }}"));
+            $"  - {{ name: n{node}, id: {node}, links: "
+            + $"[{string.Join(", ", linksByNode[linksByNode.Length == 1 ? 0 : node - 1].Select(network => $"\"127.0.{network - 'A'}.{node}:{_port}\""))}] }}"));
         foreach (var file in files)
             File.WriteAllText(GetFilePath(file), $"cluster: web\nkey_file: k\ntiming: fast\nnodes:\n{string.Join('\n', nodes)}\n");
     }
@@ -146,7 +147,8 @@ public sealed class RollingReconfigurationTests : IAsyncLifetime
             {
                 Assert.True(
                     TimeProvider.System.GetElapsedTime(start) < WaitTimeout,
-                    $"timed out after {WaitTimeout} waiting until {description}; {string.Join("; ", _nodes.Select(static each => $"[{string.Join(',', each?.ViewMemberIds ?? [])}]"))}");
+                    $"timed out after {WaitTimeout} waiting until {description}; "
+                    + $"{string.Join("; ", _nodes.Select(static each => $"[{string.Join(',', each?.ViewMemberIds ?? [])}]"))}");
                 await Task.Delay(TimeSpan.FromMilliseconds(5), TimeProvider.System);
             }
         }

@@ -38,7 +38,9 @@ public sealed class SlowClientLogTests
         Assert.Equal(1, daemons[0].Groups.ClientStats.DisconnectedAsSlow);
         Assert.Equal(
             [
-                "client unknown was disconnected from its watch of group g: the client read too slowly, and its unread events were overwritten. For 30 s the client can restart the watch from the resume position that it was sent. Find out why the client is not reading"
+                "client unknown was disconnected from its watch of group g: the client read too slowly, "
+                + "and its unread events were overwritten. For 30 s the client can restart the watch from the resume position that it was "
+                + "sent. Find out why the client is not reading"
             ],
             daemons[0].Log.GetLines(6018));
     }
@@ -61,8 +63,10 @@ public sealed class SlowClientLogTests
         Assert.Contains("granted no credit", cut.Cut.Reason, StringComparison.Ordinal);
         Assert.Equal(
             [
-                $"client uid:{UnixPeer.OwnUserId} pid:{Environment.ProcessId} was disconnected from its session test (another, g): the client granted no credit for its flow-control window of 16384 bytes for 4 s "
-                    + "while events were pending. The client must open a new session and rejoin. For 30 s it can read the missed events by watching its groups from the resume position that it was sent. Find out why the client is not reading"],
+                $"client uid:{UnixPeer.OwnUserId} pid:{Environment.ProcessId} was disconnected from its session test (another, g): "
+                + $"the client granted no credit for its flow-control window of 16384 bytes for 4 s "
+                    + "while events were pending. The client must open a new session and rejoin. For 30 s it can read the missed events by "
+                    + "watching its groups from the resume position that it was sent. Find out why the client is not reading"],
             daemons[0].Log.GetLines(6018));
     }
 

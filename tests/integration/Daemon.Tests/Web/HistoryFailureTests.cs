@@ -1,7 +1,6 @@
 using System.Text.Json;
 using Membership.V1;
 using Membership.Web;
-using Xunit;
 
 namespace Membership.Daemon.Tests.Web;
 

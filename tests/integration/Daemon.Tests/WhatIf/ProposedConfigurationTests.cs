@@ -45,5 +45,6 @@ public sealed class ProposedConfigurationTests
         new() { Name = "new.yaml", Yaml = Google.Protobuf.ByteString.CopyFromUtf8(text) };
 
     private static string BuildYaml(int nodes, string extraYaml = "timing: lan") =>
-        $"cluster: lab\nkey_file: k\n{extraYaml}\nnodes:\n{string.Concat(Enumerable.Range(1, nodes).Select(static id => $"  - {{ name: n{id}, id: {id}, links: [\"10.0.0.{id}:5405\"] }}\n"))}";
+        $"cluster: lab\nkey_file: k\n{extraYaml}\nnodes:\n"
+        + $"{string.Concat(Enumerable.Range(1, nodes).Select(static id => $"  - {{ name: n{id}, id: {id}, links: [\"10.0.0.{id}:5405\"] }}\n"))}";
 }

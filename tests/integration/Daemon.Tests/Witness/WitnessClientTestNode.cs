@@ -50,7 +50,8 @@ internal sealed class WitnessClientTestNode : IRingObserver, INodeStateStore, IA
     {
         var quorum = witness is null
             ? ""
-            : $"quorum: {{ witness: {{ address: \"127.0.0.1:{witness.Port}\", algorithm: ffsplit, ca_file: ca.pem, certificate_file: n1.pem, key_file: n1.key, timeout: {timeout}s }} }}\n";
+            : $"quorum: {{ witness: {{ address: \"127.0.0.1:{witness.Port}\", algorithm: ffsplit, ca_file: ca.pem, certificate_file: "
+              + $"n1.pem, key_file: n1.key, timeout: {timeout}s }} }}\n";
         var result = ConfigurationReader.Read(
             Path.Combine(_directory.FullName, "m.yaml"),
             Encoding.UTF8.GetBytes($"cluster: web\nkey_file: k\ntiming: fast\n{quorum}nodes:\n{_nodes}"), "n1");

@@ -47,7 +47,8 @@ public class WitnessConfigurationTests
     {
         var errors = new ConfigurationErrorList("witness.yaml");
         var configuration = Read(
-            "listen: somewhere\ntls: { ca: ca.pem, certificat: x.pem, key: \"\" }\nclusters:\n  - { name: \"a b\", algorithm: fsplit }\n  - { name: web }\n  - { name: web }\ncolour: red\n",
+            "listen: somewhere\ntls: { ca: ca.pem, certificat: x.pem, key: \"\" }\nclusters:\n  - { name: \"a b\", algorithm: fsplit }\n"
+            + "  - { name: web }\n  - { name: web }\ncolour: red\n",
             errors);
 
         Assert.Null(configuration);

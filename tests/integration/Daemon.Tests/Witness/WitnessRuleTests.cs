@@ -179,7 +179,8 @@ public class WitnessRuleTests
             [
                 .. CreateReportsForAllMembers(4, 8, [31, 41]), CreateReport(11, old, 4, 11, 21, 31, 41),
                 CreateReport(21, old, 4, 11, 21, 31, 41),
-            ]) with { LatestGrant = CreateGrant(old, 11, 21, 31, 41) };
+            ]) with
+        { LatestGrant = CreateGrant(old, 11, 21, 31, 41) };
 
         var early = WitnessVoteRule.Decide(snapshot, InstantAtSeconds(0.2));
         var late = WitnessVoteRule.Decide(snapshot, InstantAtSeconds(0.25));
@@ -239,7 +240,8 @@ public class WitnessRuleTests
             LastManStanding,
             [
                 CreateReport(21, CreateRingId(8, 21), 3, 21), CreateReport(31, old, 3, 21, 31),
-            ]) with { LatestGrant = CreateGrant(old, 21, 31) };
+            ]) with
+        { LatestGrant = CreateGrant(old, 21, 31) };
 
         Assert.True(WitnessVoteRule.Decide(snapshot, InstantAtSeconds(0)).IsAwaitingReports);
     }
@@ -286,7 +288,8 @@ public class WitnessRuleTests
     {
         var snapshot = CreateSnapshot(
             LastManStanding,
-            CreateReportsForAllMembers(5, 8, [11, 21], [32, 42, 52])) with { LatestGrant = CreateGrant(CreateRingId(8, 11, 21), 11, 21) };
+            CreateReportsForAllMembers(5, 8, [11, 21], [32, 42, 52])) with
+        { LatestGrant = CreateGrant(CreateRingId(8, 11, 21), 11, 21) };
 
         Assert.Equal(8UL, WitnessVoteRule.Decide(snapshot, InstantAtSeconds(10)).Ring?.Sequence);
     }

@@ -42,7 +42,8 @@ internal sealed partial class WitnessSimulation
             // A node that holds a grant has a ring.
             var known = _nodes.Where(other => node.Ring!.Members.Any(member => member.Node == other.Id)).Max(other => other.VotingNumber);
             if (known < _committedVotingNumber)
-                VotingViolation ??= $"at {_now:0.00}: node {node.Id} has the votes for {node.Ring!.Id}, which knows only voting configuration {known}; the committed one is {_committedVotingNumber}";
+                VotingViolation ??= $"at {_now:0.00}: node {node.Id} has the votes for {node.Ring!.Id}, "
+                    + $"which knows only voting configuration {known}; the committed one is {_committedVotingNumber}";
         }
     }
 

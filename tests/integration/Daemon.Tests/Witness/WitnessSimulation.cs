@@ -165,7 +165,8 @@ internal sealed partial class WitnessSimulation
         var lease = TimeSpan.FromSeconds(_random.Next(4) == 0 ? LongLeaseSeconds : LeaseSeconds);
         return new WitnessSessionHello(
             node.Id, node.Incarnation, $"{lease}", _algorithm, 1, WitnessTieBreaker.Lowest, lease,
-            TimeSpan.FromSeconds(SettleSeconds)) { ReportsVotingNumber = true };
+            TimeSpan.FromSeconds(SettleSeconds))
+        { ReportsVotingNumber = true };
     }
 
     /// <summary>Changes the lease setting of a running node. The node keeps its current grant and starts a new session.</summary>
@@ -409,6 +410,8 @@ internal sealed partial class WitnessSimulation
         public double? End { get; set; }
 
         public override string ToString() =>
-            $"node {Node.Id} holds a grant for {Ring.Id} of {string.Join(',', Ring.Members.Select(member => $"{member.Node}/{member.Incarnation}"))} since {Start:0.00}{(End is { } end ? $" (counted to {end:0.00})" : "")}";
+            $"node {Node.Id} holds a grant for {Ring.Id} of "
+            + $"{string.Join(',', Ring.Members.Select(member => $"{member.Node}/{member.Incarnation}"))} since "
+            + $"{Start:0.00}{(End is { } end ? $" (counted to {end:0.00})" : "")}";
     }
 }

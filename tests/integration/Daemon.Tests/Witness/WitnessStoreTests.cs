@@ -111,7 +111,8 @@ public sealed class WitnessStoreTests : IDisposable
     private static PersistedWitnessGrant CreateRecord(ulong epoch) =>
         new(
             epoch, CreateRingId(8, 11, 21), CreateViewMembers(11, 21),
-            TimeSpan.FromSeconds(8)) { Era = 9, VotingNumber = 7, SettleTime = TimeSpan.FromSeconds(2) };
+            TimeSpan.FromSeconds(8))
+        { Era = 9, VotingNumber = 7, SettleTime = TimeSpan.FromSeconds(2) };
 
     private void Corrupt(string name)
     {

@@ -56,5 +56,6 @@ internal sealed class ContendedLock(ContendingLockClient client, ulong request, 
         new(session, RequestId, Name, Mode, WaitsIfBusy, IsCacheable, Slots, FirstRequestOfJob);
 
     public override string ToString() =>
-        $"{Name} {Mode} (request {RequestId}){(HeldMode is { } held ? $", in use as {held}" : IsGranted ? ", granted" : ", waiting")}{(IsConverting ? ", converting" : "")}";
+        $"{Name} {Mode} (request "
+        + $"{RequestId}){(HeldMode is { } held ? $", in use as {held}" : IsGranted ? ", granted" : ", waiting")}{(IsConverting ? ", converting" : "")}";
 }

@@ -297,5 +297,6 @@ internal sealed partial class ContendingLockClient : ISimulatedLockClient
     }
 
     public override string ToString() =>
-        $"client {(_connection is { } connection ? $"{connection.Id.Node}.{connection.Id.Number}" : "without a session")} on host {Host.Id}";
+        $"client {(_connection is { } connection ? $"{connection.Id.Node}.{connection.Id.Number}" : "without a session")} on host "
+        + $"{Host.Id}";
 }

@@ -18,7 +18,8 @@ internal sealed class LockInvariantChecker(SimulatedCluster world)
 
     private readonly Dictionary<string, List<ContendedLock>> _holdersByLockName = [];
     private readonly Dictionary<string, byte[]?> _lastWrittenValues = [];
-    private readonly Dictionary<(RingId Ring, LogPosition Place), (ulong Table, SimulatedHost Host, List<string> Lines)> _tableDigestsByPosition = [];
+    private readonly Dictionary<(RingId Ring, LogPosition Place), (ulong Table, SimulatedHost Host, List<string> Lines)>
+        _tableDigestsByPosition = [];
 
     /// <summary>True once all faults have ended and all nodes are in one view. No client may lose a lock after that.</summary>
     public bool IsFaultFree { get; set; }
@@ -88,7 +89,8 @@ internal sealed class LockInvariantChecker(SimulatedCluster world)
         if (!clientLock.ReceivedValue.AsSpan().SequenceEqual(last))
             throw new InvariantViolationException(
                 "I50",
-                $"{clientLock.Client} was granted {clientLock} with the value {Convert.ToHexString(clientLock.ReceivedValue)}, not marked as in doubt, but the last value written was {Convert.ToHexString(last)}");
+                $"{clientLock.Client} was granted {clientLock} with the value {Convert.ToHexString(clientLock.ReceivedValue)}, "
+                + $"not marked as in doubt, but the last value written was {Convert.ToHexString(last)}");
     }
 
     /// <summary>
@@ -119,7 +121,8 @@ internal sealed class LockInvariantChecker(SimulatedCluster world)
         var (_, other, otherLines) = _tableDigestsByPosition[position];
         throw new InvariantViolationException(
             "I47",
-            $"at {position.LockTablePosition} nodes {other.Id} and {host.Id} have different lock tables{(lines.Count == 0 ? "" : $": {string.Join("; ", otherLines.Except(lines))}; and {string.Join("; ", lines.Except(otherLines))}")}");
+            $"at {position.LockTablePosition} nodes {other.Id} and {host.Id} have different lock "
+            + $"tables{(lines.Count == 0 ? "" : $": {string.Join("; ", otherLines.Except(lines))}; and {string.Join("; ", lines.Except(otherLines))}")}");
     }
 
     /// <summary>
@@ -141,6 +144,8 @@ internal sealed class LockInvariantChecker(SimulatedCluster world)
         [
             .. node.Locks.LocksAfter("").SelectMany(static name =>
                 name.Entries.Select(line =>
-                    $"{line.Name} [{Convert.ToHexString(name.Value)}{(name.IsInDoubt ? "?" : "")}] {line.Session.Node}.{line.Session.Number}#{line.Request} holds {line.Held} wants {line.Wanted} token {line.Token:x}"))
+                    $"{line.Name} [{Convert.ToHexString(name.Value)}{(name.IsInDoubt ? "?" : "")}] "
+                    + $"{line.Session.Node}.{line.Session.Number}#{line.Request} holds {line.Held} wants {line.Wanted} token "
+                    + $"{line.Token:x}"))
         ];
 }

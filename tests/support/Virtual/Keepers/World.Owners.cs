@@ -25,11 +25,13 @@ public sealed partial class SimulatedCluster
             if (other != host && !spec.ServesBothSides && other.Keeper.GetLeaseExpiry(spec.Name, minProtocolVersion) is { } until)
                 throw new InvariantViolationException(
                     "I41",
-                    $"node {host.Id} starts {spec.Name} ({startNumber:x}) while node {other.Id} holds it for another {(until - Now) / 1e6:F1} ms");
+                    $"node {host.Id} starts {spec.Name} ({startNumber:x}) while node {other.Id} holds it for another "
+                    + $"{(until - Now) / 1e6:F1} ms");
             if (spec.Exclusive && other.Keeper.Processes.Find(spec.Name) is { } process && process.ProtocolVersion >= minProtocolVersion)
                 throw new InvariantViolationException(
                     "I51",
-                    $"node {host.Id} starts the exclusive resource {spec.Name} ({startNumber:x}) while it runs on node {other.Id} ({process.StartNumber:x}){(other.Keeper.IsUnavailable ? ", whose keeper is frozen or dead" : "")}");
+                    $"node {host.Id} starts the exclusive resource {spec.Name} ({startNumber:x}) while it runs on node {other.Id} "
+                    + $"({process.StartNumber:x}){(other.Keeper.IsUnavailable ? ", whose keeper is frozen or dead" : "")}");
         }
     }
 }

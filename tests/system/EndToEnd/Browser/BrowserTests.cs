@@ -91,7 +91,8 @@ public sealed class BrowserTests
             [
                 Path.Combine(AppContext.BaseDirectory, "Browser", "page.cjs"), url,
                 Path.Combine(ExecutablesUnderTest.RepositoryRoot, folder, "page.png"),
-            ]) { RedirectStandardInput = true, RedirectStandardOutput = true };
+            ])
+        { RedirectStandardInput = true, RedirectStandardOutput = true };
         start.Environment["NODE_PATH"] = BrowserFactAttribute.Modules;
         return Process.Start(start)!;   // The result is null only with UseShellExecute.
     }

@@ -57,7 +57,8 @@ internal sealed record ClusterTopology(
     /// <summary>Two nodes and a witness on a third host.</summary>
     public static ClusterTopology PairWithWitness { get; } = new(
         ["n1", "n2", WitnessHostName], 1,
-        "{ mode: majority, witness: { address: \"10.98.0.3:5403\", algorithm: ffsplit, ca_file: ca.pem, certificate_file: node.pem, key_file: node.key } }");
+        "{ mode: majority, witness: { address: \"10.98.0.3:5403\", algorithm: ffsplit, ca_file: ca.pem, certificate_file: "
+        + "node.pem, key_file: node.key } }");
 
     /// <summary>
     /// Two nodes without a witness. During a partition, the web service runs on both nodes and the exclusive database on at most one.

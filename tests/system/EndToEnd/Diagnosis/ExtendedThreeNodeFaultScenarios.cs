@@ -55,7 +55,9 @@ internal static class ExtendedThreeNodeFaultScenarios
             "a clock is an hour ahead",
             RunOn(
                 "n3",
-                $"mkdir {SystemdDropInDirectory}; echo '{ClockSkewSource}' | gcc -shared -fPIC -o /usr/sbin/ahead.so -x c -; printf '[Service]\\nEnvironment=LD_PRELOAD=/usr/sbin/ahead.so\\n' >{SystemdDropInDirectory}/clock.conf; {RestartDaemonCommand}"),
+                $"mkdir {SystemdDropInDirectory}; echo '{ClockSkewSource}' | gcc -shared -fPIC -o /usr/sbin/ahead.so -x c -; "
+                + $"printf '[Service]\\nEnvironment=LD_PRELOAD=/usr/sbin/ahead.so\\n' >{SystemdDropInDirectory}/clock.conf; "
+                + $"{RestartDaemonCommand}"),
             "clock of n3", "ahead") { ManualRepair = RunOn("n3", $"rm -r {SystemdDropInDirectory}; {RestartDaemonCommand}") },
     ];
 
@@ -91,7 +93,8 @@ internal static class ExtendedThreeNodeFaultScenarios
             "a node has the wrong cluster key",
             RunOn(
                 "n3",
-                "mv /etc/membership/cluster.key /var/lib/; mbr key generate --out /etc/membership/cluster.key; systemctl restart membershipd"),
+                "mv /etc/membership/cluster.key /var/lib/; mbr key generate --out /etc/membership/cluster.key; "
+                + "systemctl restart membershipd"),
             "n3", "different cluster key")
             {
                 ManualRepair = RunOn("n3", "mv /var/lib/cluster.key /etc/membership/"),

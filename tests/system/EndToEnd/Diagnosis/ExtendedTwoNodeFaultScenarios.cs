@@ -6,7 +6,8 @@ namespace Membership.EndToEnd.Diagnosis;
 internal static class ExtendedTwoNodeFaultScenarios
 {
     private const string SwapCertificatesCommand =
-        "for end in pem key; do mv /etc/membership/node.$end /var/lib/other.$end; mv /var/lib/ending.$end /etc/membership/node.$end; mv /var/lib/other.$end /var/lib/ending.$end; done";
+        "for end in pem key; do mv /etc/membership/node.$end /var/lib/other.$end; mv /var/lib/ending.$end /etc/membership/node.$end; "
+        + "mv /var/lib/other.$end /var/lib/ending.$end; done";
 
     /// <summary>The scenarios for two nodes with a witness.</summary>
     public static IReadOnlyList<FaultScenario> WithWitness { get; } =

@@ -115,7 +115,11 @@ internal sealed class FaultScenarioRunner : IAsyncDisposable
         }
 
         await WaitUntilHealthyAsync(scenario.ObserverNodeName, scenario.ExpectedKeywords);
-        return $"reported after {timeToReport.TotalSeconds:0.0} s: \"{problem.Text}\", repaired by {(scenario.ManualRepair is null || scenario.NeedsSuggestedCommand ? $"`{problem.Command}`" : "hand")} after {Stopwatch.GetElapsedTime(started).TotalSeconds:0.0} s; longest downtime {_client.TakeLongestDowntime().TotalSeconds:0.0} s";
+        return $"reported after {timeToReport.TotalSeconds:0.0} s: "
+            + $"\"{problem.Text}\", repaired by "
+            + $"{(scenario.ManualRepair is null || scenario.NeedsSuggestedCommand ? $"`{problem.Command}`" : "hand")} after "
+            + $"{Stopwatch.GetElapsedTime(started).TotalSeconds:0.0} s; "
+            + $"longest downtime {_client.TakeLongestDowntime().TotalSeconds:0.0} s";
     }
 
     private async Task<(ReportedProblem Problem, StatusScreen Screen)> WaitForProblemAsync(FaultScenario scenario)

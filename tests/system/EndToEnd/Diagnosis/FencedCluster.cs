@@ -49,7 +49,8 @@ internal sealed class FencedCluster : IAsyncDisposable
     /// <summary>Two nodes without a witness.</summary>
     public static ClusterTopology TwoNodes { get; } = new(
         ["n1", "n2"], 1, "{ mode: two-node }", $"{ResourcesYaml}fencing: {{ delay: {FencingDelay.TotalSeconds}s }}\n",
-        ", split: serve-both") { ExtraNodeKeys = static name => FormatFenceSetting(name, ", off_within: 3s") };
+        ", split: serve-both")
+    { ExtraNodeKeys = static name => FormatFenceSetting(name, ", off_within: 3s") };
 
     /// <summary>The fencing delay of the two-node cluster: how long one node waits so that the other can fence first.</summary>
     public static TimeSpan FencingDelay => TimeSpan.FromSeconds(5);

@@ -185,7 +185,8 @@ internal sealed class SystemdHosts : IAsyncDisposable
     private static bool RemoveCgroups(string hostName) =>
         ExternalCommand.Execute(
             "unshare", "--mount", "sh", "-ec",
-            $"mount -t cgroup2 cgroup2 /sys/fs/cgroup; [ ! -e /sys/fs/cgroup/{hostName} ] || find /sys/fs/cgroup/{hostName} -depth -type d -exec rmdir {{}} +").Code == 0;
+            $"mount -t cgroup2 cgroup2 /sys/fs/cgroup; [ ! -e /sys/fs/cgroup/{hostName} ] || find /sys/fs/cgroup/{hostName} -depth -type d "
+            + $"-exec rmdir {{}} +").Code == 0;
 
     private string GetDiskDirectory(string hostName) => Path.Combine(_rootDirectory, hostName);
 

@@ -131,7 +131,8 @@ internal sealed class ConfigurationTarget : YamlTarget
             "power",
             Example.Replace(
                 "votes: 1",
-                "watchdog: { device: /dev/watchdog }, fence: [[{ agent: fence_apc, plug: 3 }, { agent: fence_apc, plug: 4 }], { agent: fence_ipmilan, ip: 10.0.9.1, secret_file: s, off_within: 5s, after: off }]",
+                "watchdog: { device: /dev/watchdog }, fence: [[{ agent: fence_apc, plug: 3 }, { agent: fence_apc, plug: 4 }], { agent: "
+                + "fence_ipmilan, ip: 10.0.9.1, secret_file: s, off_within: 5s, after: off }]",
                 StringComparison.Ordinal)
             + "fencing: { delay: 1m, for_locks: true }\n");
         yield return YamlFuzzing.TextSeed(
@@ -171,7 +172,8 @@ internal sealed class WitnessConfigurationTarget : YamlTarget
             "any", "listen: \"0.0.0.0:7802\"\ntls: { ca: ca.pem, certificate: witness.pem, key: witness.key }\nclusters: any\n");
         yield return YamlFuzzing.TextSeed(
             "list",
-            "listen: \"[::]:7802\"\ntls: { ca: ca.pem, certificate: witness.pem, key: witness.key }\nclusters: [{ name: web, algorithm: ffsplit }, { name: db }]\n");
+            "listen: \"[::]:7802\"\ntls: { ca: ca.pem, certificate: witness.pem, key: witness.key }\nclusters: [{ name: web, algorithm: "
+            + "ffsplit }, { name: db }]\n");
         yield return YamlFuzzing.TextSeed("anchor", "listen: &a \"0.0.0.0:7802\"\n");
         yield return YamlFuzzing.TextSeed(
             "two-documents", "listen: \"0.0.0.0:7802\"\ntls: { ca: a, certificate: b, key: c }\nclusters: any\n---\nmore: 1\n");
@@ -254,13 +256,15 @@ internal sealed class CorosyncImportTarget : FuzzTarget
             "device",
             Example.Replace(
                 "corosync_votequorum\n",
-                "corosync_votequorum\n    device {\n        model: net\n        net {\n            host: 10.0.0.9\n            algorithm: ffsplit\n        }\n    }\n",
+                "corosync_votequorum\n    device {\n        model: net\n        net {\n            host: 10.0.0.9\n            algorithm: "
+                + "ffsplit\n        }\n    }\n",
                 StringComparison.Ordinal));
         yield return YamlFuzzing.TextSeed(
             "interfaces",
             Example.Replace(
                 "    token: 3000\n",
-                "    interface {\n        linknumber: 0\n        knet_link_priority: 2\n        mcastport: 5500\n    }\n    link_mode: rr\n",
+                "    interface {\n        linknumber: 0\n        knet_link_priority: 2\n        mcastport: 5500\n    }\n"
+                + "    link_mode: rr\n",
                 StringComparison.Ordinal));
         yield return YamlFuzzing.TextSeed("unclosed", "totem {\n  version: 2\n");
         yield return YamlFuzzing.TextSeed("text", "this is no configuration\n");

@@ -71,7 +71,8 @@ internal sealed class HeartbeatImportTarget : ImportTarget
             "pair", $"node n1 n2\nbcast eth0\ndeadtime 10\ninitdead 60\nauto_failback off\n{FileSeparator}n1 10.0.0.100 httpd\n");
         yield return YamlFuzzing.TextSeed(
             "forms",
-            $"node n1,n2\nucast eth0 10.0.0.1\nping 10.0.0.9\nrespawn root /x/ipfail\n{FileSeparator}n1 drbddisk::r0 Filesystem::/dev/drbd0::/data 10.0.0.100/24/eth0\nn2 IPv6addr::fd00::1/64/eth0 x::a::b\n");
+            $"node n1,n2\nucast eth0 10.0.0.1\nping 10.0.0.9\nrespawn root /x/ipfail\n{FileSeparator}n1 drbddisk::r0 "
+            + $"Filesystem::/dev/drbd0::/data 10.0.0.100/24/eth0\nn2 IPv6addr::fd00::1/64/eth0 x::a::b\n");
         yield return YamlFuzzing.TextSeed("nobody", $"bcast eth0\n{FileSeparator}n1 x\n");
     }
 
@@ -104,7 +105,9 @@ internal sealed class KeepalivedUcarpTarget : ImportTarget
     {
         yield return YamlFuzzing.TextSeed(
             "keepalived",
-            "vrrp_script s {\nscript \"killall -0 x\"\n}\nvrrp_sync_group G {\ngroup { A B }\n}\nvrrp_instance A {\nvirtual_ipaddress { 10.0.0.100/24 dev eth1 }\ntrack_script { s }\nnotify_master \"/bin/x a\"\n}\nvrrp_instance B {\nvirtual_ipaddress {\n10.0.0.101\n}\n}\n");
+            "vrrp_script s {\nscript \"killall -0 x\"\n}\nvrrp_sync_group G {\ngroup { A B }\n}\nvrrp_instance A {\n"
+            + "virtual_ipaddress { 10.0.0.100/24 dev eth1 }\ntrack_script { s }\nnotify_master \"/bin/x a\"\n}\nvrrp_instance B {\n"
+            + "virtual_ipaddress {\n10.0.0.101\n}\n}\n");
         yield return YamlFuzzing.TextSeed("command", "ucarp -i eth0 -s 10.0.0.1 -v 1 -p x -a 10.0.0.100 -u /up -d /down -zB\n");
         yield return YamlFuzzing.TextSeed("stanza", "iface eth0 inet static\naddress 10.0.0.1\nucarp-vid 1\nucarp-vip 10.0.0.100\n");
         yield return YamlFuzzing.TextSeed("settings", "VIP_ADDRESS=\"10.0.0.100\"\nOPTIONS=\"-P -k 3\"\n");

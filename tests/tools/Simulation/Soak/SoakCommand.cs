@@ -41,7 +41,8 @@ internal static class SoakCommand
 
             Interlocked.Increment(ref failed);
             var replay =
-                $"dotnet run -c Release --project tests/tools/Simulation -- --soak {options.GetString("soak")} --seed {seed} --budget {millions}";
+                $"dotnet run -c Release --project tests/tools/Simulation -- --soak {options.GetString("soak")} --seed {seed} --budget "
+                + $"{millions}";
             Console.WriteLine($"FAILED seed {seed}: {first}\n    replay: {replay}");
         });
 

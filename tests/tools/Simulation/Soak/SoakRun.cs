@@ -216,6 +216,7 @@ internal sealed class SoakRun
         CultureInfo.InvariantCulture,
         $"{state} at {_world.Now / 3600e9:F2} h ({_world.Now / Second} s): " +
         $"{_world.EventsProcessed / 1e6:F1} M events, {_world.History.RegularViewCount} views, {ResourceRetryCount} retries, " +
-        $"{_world.FencingStatistics.FencedHostCount} fenced, {CheckedHistorySegmentCount} segments, history {_world.History.SegmentItemCount}, node {_leakDetector.LargestNodeItemCount} items; " +
+        $"{_world.FencingStatistics.FencedHostCount} fenced, {CheckedHistorySegmentCount} segments, "
+        + $"history {_world.History.SegmentItemCount}, node {_leakDetector.LargestNodeItemCount} items; " +
         $"process: {Environment.CpuUsage.TotalTime.TotalSeconds:F1} s of CPU time, heap {GC.GetTotalMemory(false) >> 20} MiB"));
 }

@@ -68,7 +68,8 @@ internal sealed record SoakSettings(
     public override string ToString() => string.Create(
         CultureInfo.InvariantCulture,
         $"{World.NodeCount} nodes, {World.LinkCount} links, token {World.TokenTimeout.TotalMilliseconds} ms, " +
-        $"consensus {World.ConsensusTimeout.TotalMilliseconds} ms, link_down {World.LinkDownTimeout.TotalMilliseconds} ms, {Quorum.Mode}, " +
+        $"consensus {World.ConsensusTimeout.TotalMilliseconds} ms, link_down {World.LinkDownTimeout.TotalMilliseconds} ms, "
+        + $"{Quorum.Mode}, " +
         $"witness {Quorum.Witness}, off_within {World.Fencing?.PowerOffTimeout.TotalSeconds ?? 0} s; {string.Join(", ", Faults)}");
 
     /// <summary>

@@ -101,7 +101,8 @@ internal sealed class PlacementRule(ResourceTable table)
         {
             if (node == target)
                 return new Placement(
-                    null, $"it runs with {with}, and cannot run there: {obstacle}", obstacles) { HasFailed = IsFailedOn(entry, node) };
+                    null, $"it runs with {with}, and cannot run there: {obstacle}", obstacles)
+                { HasFailed = IsFailedOn(entry, node) };
         }
 
         return new Placement(target, $"it runs with {with}", obstacles);

@@ -370,7 +370,8 @@ internal sealed class ResourceTable
     public string? Waits(ResourceEntry entry, NodeId target)
     {
         if (entry.LostWith is { } lost)
-            return $"it was on node {lost}, which is gone and must not run it at the same time; it starts when that node is back, or when an operator confirms that it is down";
+            return $"it was on node {lost}, which is gone and must not run it at the same time; it starts when that node is back, "
+                + $"or when an operator confirms that it is down";
         if (!IsClear && !entry.IsFree && !MayRunOutside(entry)) return "a node that is gone may still hold it for a moment";
         if (entry.Hold == 0
             && Members.FirstOrDefault(member => member.Value.Keeper == KeeperState.Starting) is { Value: not null } starting)
