@@ -19,7 +19,7 @@ public sealed record WitnessSessionHello(
     TimeSpan Settle)
 {
     /// <summary>
-    /// The typical time to detect a silent node. Older daemons do not send it; the default is its share of the settling time in every
+    /// The typical time to detect a silent node. Older daemons do not send it; the default is its share of the failure detection time in every
     /// timing profile.
     /// </summary>
     public TimeSpan LinkDownTimeout { get; init; } = Settle * 3 / 11;
@@ -69,7 +69,7 @@ public sealed record PersistedWitnessGrant(ulong Epoch, RingId Ring, IReadOnlyLi
     public ulong VotingNumber { get; init; }
 
     /// <summary>
-    /// The settling time, within which the members of a view detect a failed member; zero in records of an older witness.
+    /// The failure detection time, within which the members of a view detect a failed member; zero in records of an older witness.
     /// </summary>
     public TimeSpan SettleTime { get; init; }
 
@@ -116,7 +116,7 @@ public sealed class WitnessClusterState
     private ulong _votingNumber;   // the highest configuration number reported by a node
     private bool _isInQuietPeriod = true;
     private (TimeSpan Hold, TimeSpan Settle) _quietPeriod;
-    // The longest settling time of ended sessions, and how long it still applies.
+    // The longest failure detection time of ended sessions, and how long it still applies.
     private (TimeSpan Settle, Instant Until) _endedSessionsSettle;
     private Instant _recheckAt = Instant.Never;
 
@@ -252,10 +252,10 @@ public sealed class WitnessClusterState
             if (ring != _currentGrant?.Ring) GrantVotesTo(ring, reports.First(report => report.Ring == ring).Members);
         }
 
-        var settle = LongestSettleTime(now);
-        record = FindRecordToPersist(settle);
+        var detectionTime = LongestSettleTime(now);
+        record = FindRecordToPersist(detectionTime);
         _record = record ?? _record;
-        return BuildResponses(decision, settle);
+        return BuildResponses(decision, detectionTime);
     }
 
     /// <summary>
@@ -295,14 +295,14 @@ public sealed class WitnessClusterState
     }
 
     /// <summary>Returns the record to persist if the responses depend on state that is not yet on disk; otherwise null.</summary>
-    private PersistedWitnessGrant? FindRecordToPersist(TimeSpan settle)
+    private PersistedWitnessGrant? FindRecordToPersist(TimeSpan detectionTime)
     {
         if (_currentGrant is null && _votingNumber == 0) return null;
-        var hold = _sessions.Values.Max(session => GetVoteWithholdTime(session.Hello with { Settle = settle }));
+        var hold = _sessions.Values.Max(session => GetVoteWithholdTime(session.Hello with { Settle = detectionTime }));
         if (_record is { } known && known.Ring == (_currentGrant?.Ring ?? RingId.None))
         {
-            if (known.VotingNumber == _votingNumber && known.Hold >= hold && known.SettleTime >= settle) return null;
-            (hold, settle) = (Longer(known.Hold, hold), Longer(known.SettleTime, settle)); // nodes may still rely on earlier responses
+            if (known.VotingNumber == _votingNumber && known.Hold >= hold && known.SettleTime >= detectionTime) return null;
+            (hold, detectionTime) = (Longer(known.Hold, hold), Longer(known.SettleTime, detectionTime)); // nodes may still rely on earlier responses
         }
 
         return new PersistedWitnessGrant(
@@ -310,12 +310,12 @@ public sealed class WitnessClusterState
         {
             Era = _currentGrant?.Era ?? _era,
             VotingNumber = _votingNumber,
-            SettleTime = settle,
+            SettleTime = detectionTime,
             LastGrantWithoutNode = new SortedDictionary<NodeId, ulong>(_lastGrantWithoutNode),
         };
     }
 
-    private List<WitnessSessionResponse> BuildResponses(WitnessDecision decision, TimeSpan settle)
+    private List<WitnessSessionResponse> BuildResponses(WitnessDecision decision, TimeSpan detectionTime)
     {
         var responses = new List<WitnessSessionResponse>();
         foreach (var (node, session) in _sessions)
@@ -325,7 +325,7 @@ public sealed class WitnessClusterState
                 : decision.IsAwaitingReports || decision.WaitingRing == report.Ring ? VoteDecision.Wait
                 : VoteDecision.Refused;
             if (session.IsAnswered && session.Verdict == verdict) continue;
-            var hold = GetVoteWithholdTime(session.Hello with { Settle = settle });
+            var hold = GetVoteWithholdTime(session.Hello with { Settle = detectionTime });
             if (verdict is VoteDecision.Granted) RecordOutstandingGrant(node, report, session.LastReceivedAt + hold);
             session.Verdict = verdict;
             session.IsAnswered = true;
@@ -387,7 +387,7 @@ public sealed class WitnessClusterState
 
     /// <summary>
     /// Shortens a node's outstanding grants after it has moved to another ring or released them. The node itself has stopped relying on
-    /// them, and the other members stop within the settling time.
+    /// them, and the other members stop within the failure detection time.
     /// </summary>
     private void ShortenGrantsAfterLeave(Instant now, NodeId node, WitnessNodeReport? report)
     {
@@ -408,14 +408,14 @@ public sealed class WitnessClusterState
     private void EnforceQuietPeriod(WitnessSessionHello hello)
     {
         if (!_isInQuietPeriod) return;
-        var settle = Longer(_quietPeriod.Settle, hello.Settle);
+        var detectionTime = Longer(_quietPeriod.Settle, hello.Settle);
         // The settings may have changed, or an older witness recorded too small a margin.
-        _quietPeriod = (Longer(_quietPeriod.Hold, GetVoteWithholdTime(hello with { Settle = settle })), settle);
+        _quietPeriod = (Longer(_quietPeriod.Hold, GetVoteWithholdTime(hello with { Settle = detectionTime })), detectionTime);
         _outstandingGrants.RemoveAll(response => response.Node == default);
         if (_currentGrant is { } holder)
             _outstandingGrants.Add(new OutstandingGrant(default, holder.Ring, holder.Members, _startedAt + _quietPeriod.Hold));
         _outstandingGrants.Add(new OutstandingGrant(
-            default, RingId.None, [], _startedAt + (_currentGrant is null ? _quietPeriod.Hold : ClockDrift.AddMargin(settle))));
+            default, RingId.None, [], _startedAt + (_currentGrant is null ? _quietPeriod.Hold : ClockDrift.AddMargin(detectionTime))));
     }
 
     private void EndSilentSessions(Instant now)
@@ -425,7 +425,7 @@ public sealed class WitnessClusterState
     }
 
     /// <summary>
-    /// Removes a session but remembers its settling time. Its node and that node's ring may use that time for as long as they rely on its
+    /// Removes a session but remembers its failure detection time. Its node and that node's ring may use that time for as long as they rely on its
     /// grant.
     /// </summary>
     private void EndSession(Session session)
@@ -437,7 +437,7 @@ public sealed class WitnessClusterState
     }
 
     /// <summary>
-    /// Returns the longest settling time of any current or recently ended session. Within that time, the members of a view detect a failed
+    /// Returns the longest failure detection time of any current or recently ended session. Within that time, the members of a view detect a failed
     /// member.
     /// </summary>
     private TimeSpan LongestSettleTime(Instant now)

@@ -90,7 +90,7 @@ public sealed record WitnessDecisionInput
     /// <summary>The tie-breaker for partitions that are otherwise equal.</summary>
     public WitnessTieBreaker TieBreaker { get; init; } = WitnessTieBreaker.Lowest;
 
-    /// <summary>The settling time, within which the members of a view detect a failed member.</summary>
+    /// <summary>The failure detection time, within which the members of a view detect a failed member.</summary>
     public required TimeSpan SettleTime { get; init; }
 
     /// <summary>

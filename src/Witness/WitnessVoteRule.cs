@@ -185,7 +185,7 @@ public static class WitnessVoteRule
             (isSplit ? 0 : one.Members.Count.CompareTo(other.Members.Count), "it has more nodes"),
             (one.ConnectedNodeCount.CompareTo(other.ConnectedNodeCount), "more of its nodes can reach the witness"),
             (CompareByTieBreaker(snapshot.TieBreaker, one, other), $"the tie-breaker ({FormatTieBreaker(snapshot.TieBreaker)}) selects it"),
-            (other.Members[0].Node.CompareTo(one.Members[0].Node), "it has the lowest node id"),
+            (other.Members[0].Node.CompareTo(one.Members[0].Node), "it contains the lowest node id"),
             (one.Ring.Sequence.CompareTo(other.Ring.Sequence), "its view is newer"),
             (one.Ring.Incarnation.CompareTo(other.Ring.Incarnation), "its view has the higher incarnation"),
         ];

@@ -81,7 +81,7 @@ internal sealed partial class DatagramIo
     }
 
     /// <summary>
-    /// Sends to the targets that are reached through another link's socket, and returns the remaining targets. Handshakes are also sent to
+    /// Sends to peers that are reachable only through another link's socket, such as one with an older link configuration, and returns the remaining targets. Handshakes are also sent to
     /// a node's configured address, and a handshake reply goes back to the source of the request.
     /// </summary>
     private NodeSet SendViaOtherRoutes(LinkId link, PeerAddressBook book, NodeSet targets, ReadOnlySpan<byte> datagrams, int segmentBytes)

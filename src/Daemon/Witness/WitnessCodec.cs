@@ -18,9 +18,9 @@ internal static class WitnessCodec
     private const int DigestDigits = 16;
 
     /// <summary>
-    /// The maximum settling time (worst-case failure detection time), which corresponds to the slowest timing that a configuration allows.
+    /// The maximum failure detection time, which corresponds to the slowest timing that a configuration allows.
     /// </summary>
-    public static readonly TimeSpan SettlingTimeMax = TimeSpan.FromMinutes(3);
+    public static readonly TimeSpan DetectionTimeMax = TimeSpan.FromMinutes(3);
 
     /// <summary>The minimum lease. It must allow three renewals over a slow link.</summary>
     public static readonly TimeSpan LeaseDurationMin = TimeSpan.FromSeconds(1);
@@ -45,10 +45,10 @@ internal static class WitnessCodec
             error = "the tie-breaker's node list is too long or contains an invalid node id";
         else if (Milliseconds(hello.LeaseMs) < LeaseDurationMin || Milliseconds(hello.LeaseMs) > LeaseDurationMax)
             error = $"the lease of {hello.LeaseMs} ms is not between {Units.Format(LeaseDurationMin)} and {Units.Format(LeaseDurationMax)}";
-        else if (hello.SettleMs == 0 || Milliseconds(hello.SettleMs) > SettlingTimeMax)
-            error = $"the settling time of {hello.SettleMs} ms is not between 1ms and {Units.Format(SettlingTimeMax)}";
+        else if (hello.SettleMs == 0 || Milliseconds(hello.SettleMs) > DetectionTimeMax)
+            error = $"the failure detection time of {hello.SettleMs} ms is not between 1ms and {Units.Format(DetectionTimeMax)}";
         else if (hello.LinkDownMs > hello.SettleMs)
-            error = $"the settling time of {hello.SettleMs} ms is shorter than link_down ({hello.LinkDownMs} ms)";
+            error = $"the failure detection time of {hello.SettleMs} ms is shorter than link_down ({hello.LinkDownMs} ms)";
         if (error.Length > 0) return null;
         var tie = new WitnessTieBreaker(
             hello.Tie switch

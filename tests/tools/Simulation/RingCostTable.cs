@@ -11,7 +11,7 @@ internal static class RingCostTable
     private const long Second = 1_000_000_000;
     private static readonly byte[] Payload = new byte[64];
 
-    /// <summary>Returns a Markdown table with one row per ring size. Uses 0.1 ms per hop, no faults and the lan timing profile.</summary>
+    /// <summary>Measures token rotation, formation, crash recovery and traffic for each ring size, as a Markdown table. Uses 0.1 ms per hop, no faults and the lan timing profile.</summary>
     public static string Measure()
     {
         var table = new StringBuilder("""

@@ -20,7 +20,7 @@ internal sealed class WitnessLease(WitnessSessionHello hello, IReadOnlyDictionar
     private const int UnansweredReportsMax = 32;
 
     /// <summary>
-    /// An older witness does not report its hold time. It withholds the votes for the lease times this factor, plus the settling time.
+    /// An older witness does not report its hold time. It withholds the votes for the lease times this factor, plus the failure detection time.
     /// </summary>
     private const double LegacyWitnessHoldFactor = 1.01;
 
@@ -182,7 +182,7 @@ internal sealed class WitnessLease(WitnessSessionHello hello, IReadOnlyDictionar
 
     /// <summary>
     /// Returns the longest time for which the node may rely on a grant, at most the requested lease. The witness's hold time must cover
-    /// this time plus the settling time in which the other members learn of the expiry, allowing for clock drift.
+    /// this time plus the failure detection time in which the other members learn of the expiry, allowing for clock drift.
     /// </summary>
     private TimeSpan SafeLeaseDuration(V1.WitnessAnswer response)
     {

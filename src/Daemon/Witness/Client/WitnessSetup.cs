@@ -62,9 +62,9 @@ internal static class WitnessSetup
     /// Returns the witness lease: the configured timeout, but at least twice the quiet period of a restarted witness, which is the settling
     /// time plus the drift margin. The result is clamped to the protocol's limits.
     /// </summary>
-    public static TimeSpan ComputeLeaseDuration(TimeSpan timeout, TimeSpan settle)
+    public static TimeSpan ComputeLeaseDuration(TimeSpan timeout, TimeSpan detectionTime)
     {
-        var minimum = ClockDrift.AddMargin(settle) * 2;
+        var minimum = ClockDrift.AddMargin(detectionTime) * 2;
         var lease = timeout > minimum ? timeout : minimum;
         if (lease < WitnessCodec.LeaseDurationMin) return WitnessCodec.LeaseDurationMin;
         return lease > WitnessCodec.LeaseDurationMax ? WitnessCodec.LeaseDurationMax : lease;
@@ -73,13 +73,13 @@ internal static class WitnessSetup
     private static WitnessSessionHello CreateHello(
         ClusterConfiguration configuration, WitnessConfiguration witness, NodeConfiguration self, IncarnationId incarnation)
     {
-        var settle = configuration.Timing.MaxFailureDetectionTime;
+        var detectionTime = configuration.Timing.MaxFailureDetectionTime;
         var tie = witness.TieBreaker is TieBreakerKind.None
             ? WitnessTieBreaker.Lowest
             : new WitnessTieBreaker(witness.TieBreaker, witness.TieBreakerNodes);
         return new WitnessSessionHello(
             self.Id, incarnation.ShortId, configuration.Digest.ToString("x16", CultureInfo.InvariantCulture), witness.Algorithm,
-            witness.Votes, tie, ComputeLeaseDuration(witness.Timeout, settle), settle)
+            witness.Votes, tie, ComputeLeaseDuration(witness.Timeout, detectionTime), detectionTime)
         {
             LinkDownTimeout = configuration.Timing.LinkDownTimeout,
             ReportsVotingNumber = true,

@@ -24,7 +24,7 @@ internal sealed class WitnessGrantStore : IDisposable
         + "Then restart the witness.";
 
     /// <summary>
-    /// The format of a grant file: epoch, ring, hold time (ms), members, era, highest configuration number, settling time (ms), and for
+    /// The format of a grant file: epoch, ring, hold time (ms), members, era, highest configuration number, failure detection time (ms), and for
     /// each node the latest grant to a ring without it. Files from older witnesses end before the era, after the era, or before the
     /// per-node list.
     /// </summary>
@@ -137,8 +137,8 @@ internal sealed class WitnessGrantStore : IDisposable
         if (count > NodeTable.NodesMax || bytes.Length != HeaderBytes + (count * MemberBytes) + tail.Length
             || !(hasFullTail || tail.Length is 0 or EraBytes) || hold is < 0 or > HoldMillisecondsMax)
             return null;
-        var settle = hasFullTail ? BinaryPrimitives.ReadInt64LittleEndian(tail[(EraBytes + 8)..]) : 0;
-        if (settle is < 0 or > HoldMillisecondsMax) return null;
+        var detectionTime = hasFullTail ? BinaryPrimitives.ReadInt64LittleEndian(tail[(EraBytes + 8)..]) : 0;
+        if (detectionTime is < 0 or > HoldMillisecondsMax) return null;
         var members = new ViewMember[count];
         for (var i = 0; i < count; i++)
         {
@@ -154,7 +154,7 @@ internal sealed class WitnessGrantStore : IDisposable
         {
             Era = tail.IsEmpty ? 0 : BinaryPrimitives.ReadUInt64LittleEndian(tail),
             VotingNumber = hasFullTail ? BinaryPrimitives.ReadUInt64LittleEndian(tail[EraBytes..]) : 0,
-            SettleTime = TimeSpan.FromMilliseconds(settle),
+            SettleTime = TimeSpan.FromMilliseconds(detectionTime),
             LastGrantWithoutNode = hasFullTail ? DecodeLastGrants(tail[TailBytes..]) : new SortedDictionary<NodeId, ulong>(),
         };
     }

@@ -17,7 +17,7 @@ namespace Membership.Daemon.Tests.Witness;
 /// </summary>
 /// <remarks>
 /// An older daemon does not report its link_down and treats a grant as valid for the full lease. An older witness does not report its hold
-/// time (how long it reserves a grant), which is 1.01 x lease + settling time.
+/// time (how long it reserves a grant), which is 1.01 x lease + failure detection time.
 /// </remarks>
 public class WitnessMixedVersionTests
 {
@@ -79,7 +79,7 @@ public class WitnessMixedVersionTests
 
         cluster.Evaluate(InstantAtSeconds(5), out _);
 
-        Assert.Equal(InstantAtSeconds(14.64), cluster.NextDeadline); // lease plus settling time, plus 20 %
+        Assert.Equal(InstantAtSeconds(14.64), cluster.NextDeadline); // lease plus failure detection time, plus 20 %
     }
 
     /// <summary>

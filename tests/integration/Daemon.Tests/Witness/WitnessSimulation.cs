@@ -15,8 +15,8 @@ namespace Membership.Daemon.Tests.Witness;
 /// from a seed.
 /// </summary>
 /// <remarks>
-/// The ring is modelled only by its guarantees: view sequence numbers increase, and a member leaves a view at most one settling time after
-/// another member did. A member's grant counts for the rest of its view for one more settling time, because the others may rely on it until
+/// The ring is modelled only by its guarantees: view sequence numbers increase, and a member leaves a view at most one failure detection time after
+/// another member did. A member's grant counts for the rest of its view for one more failure detection time, because the others may rely on it until
 /// they notice the change. Rings that hold the votes agree on voting configurations as the quorum layer does; see
 /// WitnessSimulation.Voting.cs.
 /// </remarks>
@@ -184,7 +184,7 @@ internal sealed partial class WitnessSimulation
         node.Lease = null;
         if (node.Session is { } session) DropSession(node, session);
 
-        // The other members notice the crash within the settling time.
+        // The other members notice the crash within the failure detection time.
         if (node.Ring is { } ring)
         {
             SimulatedNode[] left = [.. _nodes.Where(other => other.IsUp && other.Ring == ring)];

@@ -30,7 +30,7 @@ internal sealed class WitnessHelloTarget : FuzzTarget
     private static readonly string[] ErrorFragments =
         [
             "the cluster name is", "the node name is", "is not between 1 and 65535", "the digest is", "unknown algorithm ",
-            "unknown tie-breaker ", "the tie-breaker's node list", "the lease of", "the settling time of",
+            "unknown tie-breaker ", "the tie-breaker's node list", "the lease of", "the failure detection time of",
         ];
 
     public override string Name => "witness/hello";
@@ -38,7 +38,7 @@ internal sealed class WitnessHelloTarget : FuzzTarget
     public override IReadOnlyList<string> ExpectedOutcomes { get; } =
         [
             "taken", "no message", "cluster", "node name", "node", "digest", "method", "tie-breaker", "tie-breaker's nodes", "lease",
-            "settling time",
+            "failure detection time",
         ];
 
     // Allows for Google.Protobuf's reader and for the error message.
