@@ -85,7 +85,7 @@ internal sealed class DaemonProcess
         var views = new ViewHistory();
         _records = new RingEventStores(
             new DeliveryLog(), views, new QuorumHistory(views), new PendingChanges(), new GroupEventRouter(self.Id, _groupLog),
-            new ReceiptTable(configuration.Ring.MessageBytesMax), new NodeStateTracker(self.Id));
+            new ReceiptTable(configuration.Ring.MessageBytesMax), new MembershipStatusTracker(self.Id));
         _problems = new ProblemRegistry(self.Id, TimeProvider.System);
         _ringLog = new RingEventLogger(_logger, self.Name, _currentConfiguration, TimeProvider.System);
         _historyFile = new HistoryFile(commandLine.StateDirectory, _counters.RecordDiskError);

@@ -22,7 +22,7 @@ internal sealed record RingEventStores(
     PendingChanges Changes,
     GroupEventRouter Groups,
     ReceiptTable Receipts,
-    NodeStateTracker States)
+    MembershipStatusTracker States)
 {
     /// <summary>The history of the cluster's committed configuration and of the configuration files that its members reported.</summary>
     public ConfigurationHistory Configurations { get; } = new();

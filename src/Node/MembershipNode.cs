@@ -115,7 +115,7 @@ public sealed partial class MembershipNode : IDisposable
     public QuorumState Quorum => _quorum.State;
 
     /// <summary>The inputs from which the current quorum state was computed.</summary>
-    public QuorumInput QuorumInput => _quorum.DecisionInput;
+    public QuorumInput LastQuorumDecisionInput => _quorum.DecisionInput;
 
     /// <summary>The active cluster configuration and the state of the members' configuration files.</summary>
     public ClusterConfigurationState Configuration => _quorum.Configuration;

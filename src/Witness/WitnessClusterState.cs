@@ -16,13 +16,13 @@ public sealed record WitnessSessionHello(
     ulong Votes,
     WitnessTieBreaker TieBreaker,
     TimeSpan Lease,
-    TimeSpan Settle)
+    TimeSpan FailureDetectionTime)
 {
     /// <summary>
-    /// The typical time to detect a silent node. Older daemons do not send it; the default is its share of the failure detection time in every
-    /// timing profile.
+    /// The typical time to detect a silent node. Older daemons do not send it; the default is its share of the failure detection time in
+    /// every timing profile.
     /// </summary>
-    public TimeSpan LinkDownTimeout { get; init; } = Settle * 3 / 11;
+    public TimeSpan LinkDownTimeout { get; init; } = FailureDetectionTime * 3 / 11;
 
     /// <summary>True if the node's reports include its voting configuration number. Those of older daemons do not.</summary>
     public bool ReportsVotingNumber { get; init; }
@@ -71,7 +71,7 @@ public sealed record PersistedWitnessGrant(ulong Epoch, RingId Ring, IReadOnlyLi
     /// <summary>
     /// The failure detection time, within which the members of a view detect a failed member; zero in records of an older witness.
     /// </summary>
-    public TimeSpan SettleTime { get; init; }
+    public TimeSpan FailureDetectionTime { get; init; }
 
     /// <summary>For each known node, the number of the latest grant to a ring without that node.</summary>
     public IReadOnlyDictionary<NodeId, ulong> LastGrantWithoutNode { get; init; } = new Dictionary<NodeId, ulong>();
@@ -115,9 +115,9 @@ public sealed class WitnessClusterState
     private ulong _era;   // the highest era reported by a node or issued with a grant
     private ulong _votingNumber;   // the highest configuration number reported by a node
     private bool _isInQuietPeriod = true;
-    private (TimeSpan Hold, TimeSpan Settle) _quietPeriod;
+    private (TimeSpan Hold, TimeSpan FailureDetectionTime) _quietPeriod;
     // The longest failure detection time of ended sessions, and how long it still applies.
-    private (TimeSpan Settle, Instant Until) _endedSessionsSettle;
+    private (TimeSpan FailureDetectionTime, Instant Until) _endedSessionsDetectionTime;
     private Instant _recheckAt = Instant.Never;
 
     /// <param name="started">The time at which this witness process started.</param>
@@ -128,7 +128,7 @@ public sealed class WitnessClusterState
         _record = record;
         if (record is null) return;
         (_highestGrantNumber, _era, _votingNumber, _quietPeriod) =
-            (record.Epoch, record.Era, record.VotingNumber, (record.Hold, record.SettleTime));
+            (record.Epoch, record.Era, record.VotingNumber, (record.Hold, record.FailureDetectionTime));
         foreach (var (node, grant) in record.LastGrantWithoutNode) _lastGrantWithoutNode.Add(node, grant);
         if (record.Members.Count == 0) return;
         _currentGrant = new WitnessVoteGrant(record.Ring, record.Members, record.Epoch, record.Era);
@@ -237,7 +237,7 @@ public sealed class WitnessClusterState
             {
                 Algorithm = newest.Algorithm,
                 TieBreaker = newest.TieBreaker,
-                SettleTime = newest.Settle,
+                FailureDetectionTime = newest.FailureDetectionTime,
                 ReportTimeout = newest.LinkDownTimeout / 2,
                 Reports = reports,
                 LatestGrant = _currentGrant,
@@ -252,7 +252,7 @@ public sealed class WitnessClusterState
             if (ring != _currentGrant?.Ring) GrantVotesTo(ring, reports.First(report => report.Ring == ring).Members);
         }
 
-        var detectionTime = LongestSettleTime(now);
+        var detectionTime = GetLongestDetectionTime(now);
         record = FindRecordToPersist(detectionTime);
         _record = record ?? _record;
         return BuildResponses(decision, detectionTime);
@@ -262,7 +262,7 @@ public sealed class WitnessClusterState
     /// Returns how long after receiving a report the witness must withhold its votes from other partitions. This is the lease plus the time
     /// for the other members to detect that the grant holder has failed, plus the drift margin.
     /// </summary>
-    public static TimeSpan GetVoteWithholdTime(WitnessSessionHello hello) => ClockDrift.AddMargin(hello.Lease + hello.Settle);
+    public static TimeSpan GetVoteWithholdTime(WitnessSessionHello hello) => ClockDrift.AddMargin(hello.Lease + hello.FailureDetectionTime);
 
     /// <summary>
     /// Grants the votes to a ring. With the first grant, the witness does not assure nodes that no earlier grant excluded them, because it
@@ -298,11 +298,12 @@ public sealed class WitnessClusterState
     private PersistedWitnessGrant? FindRecordToPersist(TimeSpan detectionTime)
     {
         if (_currentGrant is null && _votingNumber == 0) return null;
-        var hold = _sessions.Values.Max(session => GetVoteWithholdTime(session.Hello with { Settle = detectionTime }));
+        var hold = _sessions.Values.Max(session => GetVoteWithholdTime(session.Hello with { FailureDetectionTime = detectionTime }));
         if (_record is { } known && known.Ring == (_currentGrant?.Ring ?? RingId.None))
         {
-            if (known.VotingNumber == _votingNumber && known.Hold >= hold && known.SettleTime >= detectionTime) return null;
-            (hold, detectionTime) = (Longer(known.Hold, hold), Longer(known.SettleTime, detectionTime)); // nodes may still rely on earlier responses
+            if (known.VotingNumber == _votingNumber && known.Hold >= hold && known.FailureDetectionTime >= detectionTime) return null;
+            // Nodes may still rely on earlier responses.
+            (hold, detectionTime) = (Longer(known.Hold, hold), Longer(known.FailureDetectionTime, detectionTime));
         }
 
         return new PersistedWitnessGrant(
@@ -310,7 +311,7 @@ public sealed class WitnessClusterState
         {
             Era = _currentGrant?.Era ?? _era,
             VotingNumber = _votingNumber,
-            SettleTime = detectionTime,
+            FailureDetectionTime = detectionTime,
             LastGrantWithoutNode = new SortedDictionary<NodeId, ulong>(_lastGrantWithoutNode),
         };
     }
@@ -325,7 +326,7 @@ public sealed class WitnessClusterState
                 : decision.IsAwaitingReports || decision.WaitingRing == report.Ring ? VoteDecision.Wait
                 : VoteDecision.Refused;
             if (session.IsAnswered && session.Verdict == verdict) continue;
-            var hold = GetVoteWithholdTime(session.Hello with { Settle = detectionTime });
+            var hold = GetVoteWithholdTime(session.Hello with { FailureDetectionTime = detectionTime });
             if (verdict is VoteDecision.Granted) RecordOutstandingGrant(node, report, session.LastReceivedAt + hold);
             session.Verdict = verdict;
             session.IsAnswered = true;
@@ -396,7 +397,7 @@ public sealed class WitnessClusterState
         {
             var response = _outstandingGrants[i];
             if (response.Node != node || (report is not null && response.Ring == report.Ring)) continue;
-            var until = response.Members.Count == 1 ? now : now + ClockDrift.AddMargin(LongestSettleTime(now));
+            var until = response.Members.Count == 1 ? now : now + ClockDrift.AddMargin(GetLongestDetectionTime(now));
             if (until < response.Until) _outstandingGrants[i] = response with { Until = until };
         }
     }
@@ -408,9 +409,9 @@ public sealed class WitnessClusterState
     private void EnforceQuietPeriod(WitnessSessionHello hello)
     {
         if (!_isInQuietPeriod) return;
-        var detectionTime = Longer(_quietPeriod.Settle, hello.Settle);
+        var detectionTime = Longer(_quietPeriod.FailureDetectionTime, hello.FailureDetectionTime);
         // The settings may have changed, or an older witness recorded too small a margin.
-        _quietPeriod = (Longer(_quietPeriod.Hold, GetVoteWithholdTime(hello with { Settle = detectionTime })), detectionTime);
+        _quietPeriod = (Longer(_quietPeriod.Hold, GetVoteWithholdTime(hello with { FailureDetectionTime = detectionTime })), detectionTime);
         _outstandingGrants.RemoveAll(response => response.Node == default);
         if (_currentGrant is { } holder)
             _outstandingGrants.Add(new OutstandingGrant(default, holder.Ring, holder.Members, _startedAt + _quietPeriod.Hold));
@@ -425,25 +426,26 @@ public sealed class WitnessClusterState
     }
 
     /// <summary>
-    /// Removes a session but remembers its failure detection time. Its node and that node's ring may use that time for as long as they rely on its
-    /// grant.
+    /// Removes a session but remembers its failure detection time. Its node and that node's ring may use that time for as long as they rely
+    /// on its grant.
     /// </summary>
     private void EndSession(Session session)
     {
         _sessions.Remove(session.Hello.Node);
         var until = session.LastReceivedAt + GetVoteWithholdTime(session.Hello);
-        _endedSessionsSettle = (Longer(_endedSessionsSettle.Settle, session.Hello.Settle),
-            until > _endedSessionsSettle.Until ? until : _endedSessionsSettle.Until);
+        _endedSessionsDetectionTime = (Longer(_endedSessionsDetectionTime.FailureDetectionTime, session.Hello.FailureDetectionTime),
+            until > _endedSessionsDetectionTime.Until ? until : _endedSessionsDetectionTime.Until);
     }
 
     /// <summary>
-    /// Returns the longest failure detection time of any current or recently ended session. Within that time, the members of a view detect a failed
-    /// member.
+    /// Returns the longest failure detection time of any current or recently ended session. Within that time, the members of a view detect
+    /// a failed member.
     /// </summary>
-    private TimeSpan LongestSettleTime(Instant now)
+    private TimeSpan GetLongestDetectionTime(Instant now)
     {
-        if (_endedSessionsSettle.Until <= now) _endedSessionsSettle = default;
-        return _sessions.Values.Aggregate(_endedSessionsSettle.Settle, (longest, session) => Longer(longest, session.Hello.Settle));
+        if (_endedSessionsDetectionTime.Until <= now) _endedSessionsDetectionTime = default;
+        return _sessions.Values.Aggregate(
+            _endedSessionsDetectionTime.FailureDetectionTime, (longest, session) => Longer(longest, session.Hello.FailureDetectionTime));
     }
 
     private static TimeSpan Longer(TimeSpan one, TimeSpan other) => one > other ? one : other;

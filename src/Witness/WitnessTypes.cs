@@ -91,7 +91,7 @@ public sealed record WitnessDecisionInput
     public WitnessTieBreaker TieBreaker { get; init; } = WitnessTieBreaker.Lowest;
 
     /// <summary>The failure detection time, within which the members of a view detect a failed member.</summary>
-    public required TimeSpan SettleTime { get; init; }
+    public required TimeSpan FailureDetectionTime { get; init; }
 
     /// <summary>
     /// How long to wait for the remaining members of a dead ring to report. A live node reports within this time after the others. A host

@@ -74,7 +74,7 @@ public static class WitnessVoteRule
         var since = live.Max(partition => partition.FirstReportedAt);
         var current = snapshot.Reports.Where(report => IsInLiveRing(live, report)).ToArray();
         return Await(snapshot.Reports, report => !IsInLiveRing(live, report), since + snapshot.ReportTimeout)
-            ?? Await(current, report => report.Heuristics is HeuristicsResult.Running, since + snapshot.SettleTime);
+            ?? Await(current, report => report.Heuristics is HeuristicsResult.Running, since + snapshot.FailureDetectionTime);
 
         WitnessDecision? Await(IReadOnlyList<WitnessNodeReport> reports, Func<WitnessNodeReport, bool> isMissing, Instant deadline)
         {

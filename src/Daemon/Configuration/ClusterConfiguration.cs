@@ -79,7 +79,7 @@ internal sealed record ClusterConfiguration
     public NodeConfiguration? FindNode(string name) => Nodes.FirstOrDefault(n => n.Name == name);
 
     /// <summary>Finds a node by id. Returns null if there is none.</summary>
-    public NodeConfiguration? Find(NodeId id) => Nodes.FirstOrDefault(n => n.Id == id);
+    public NodeConfiguration? FindNode(NodeId id) => Nodes.FirstOrDefault(n => n.Id == id);
 
     /// <summary>Returns the configured name of a node, or <c>node-ID</c> for an unknown id.</summary>
     public string NameOf(NodeId node) => Nodes.FirstOrDefault(n => n.Id == node)?.Name ?? $"node-{node}";
@@ -162,7 +162,7 @@ internal sealed record ClusterConfiguration
         Nodes =
         [
             .. Nodes.Select(node =>
-                file.Find(node.Id) is { } same && same.Name == node.Name
+                file.FindNode(node.Id) is { } same && same.Name == node.Name
                     ? node with { FencingLevels = same.FencingLevels, Watchdog = same.Watchdog }
                     : node with { FencingLevels = [], Watchdog = null }),
         ],

@@ -114,7 +114,7 @@ internal sealed class FencingApi(
             new Proto.GetFencingHistoryResponse { Events = { history.Records.Reverse().Select(static record => record.ToProto()) } });
 
     // Not null: FindNode throws for an unknown node.
-    private NodeConfiguration FindNode(uint nodeId) => configuration.Value.Find(ApiErrors.FindNode(configuration.Value, nodeId))!;
+    private NodeConfiguration FindNode(uint nodeId) => configuration.Value.FindNode(ApiErrors.FindNode(configuration.Value, nodeId))!;
 
     private static RpcException CreateNoDeviceError(NodeConfiguration machine) =>
         RichError

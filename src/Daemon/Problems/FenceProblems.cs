@@ -141,7 +141,7 @@ internal static class FenceProblems
     private static Problem? DetectUnusableWatchdog(ProblemFacts facts)
     {
         var self = facts.Self.Name;
-        return facts.Configuration.Find(facts.Self.Id)?.Watchdog is null
+        return facts.Configuration.FindNode(facts.Self.Id)?.Watchdog is null
             || facts.Keeper is not { IsResponding: true, Watchdog: { WatchdogMs: 0 } watchdogStatus }
             ? null
             : new Problem(

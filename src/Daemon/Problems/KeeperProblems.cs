@@ -26,7 +26,7 @@ internal static class KeeperProblems
                     $"The keeper on {node} is not responding. No service can start on or move to that node.",
                     $"Start membership-keeper on {node}.")
                 { SuggestedCommand = RestartCommand, NodeToRunCommandOn = node };
-            foreach (var node in state.Standby.Where(node => facts.Configuration.Find(node) is not null).Select(facts.NameOf))
+            foreach (var node in state.Standby.Where(node => facts.Configuration.FindNode(node) is not null).Select(facts.NameOf))
                 yield return new Problem(
                     ProblemKind.Standby, node, $"{node} was put in standby by an operator and runs no services.",
                     "Bring the node online to let it run services again.")

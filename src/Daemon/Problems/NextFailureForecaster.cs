@@ -60,7 +60,7 @@ internal sealed class NextFailureForecaster(RingHost host, TimeProvider time)
                 && (!mayTakeLong || time.GetElapsedTime(_finishedAt) < _lastDuration * CooldownFactor);
             if (now == last || isCoolingDown) return fallback;
             var (quorumInput, forecast) = await host.QueryAsync(
-                static ring => (ring.Node.QuorumInput, ring.Node.FailoverForecast), cancellationToken);
+                static ring => (ring.Node.LastQuorumDecisionInput, ring.Node.FailoverForecast), cancellationToken);
             var startedAt = Stopwatch.GetTimestamp();
             var sentence = ComputeForecastText(
                 quorum, quorumInput, forecast, facts.NameOf, facts.Configuration.Quorum.Witness is not null, failingNodes);

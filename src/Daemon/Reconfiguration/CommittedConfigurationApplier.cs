@@ -123,7 +123,7 @@ internal sealed class CommittedConfigurationApplier(
                 {
                     Links = node.Id == self.Id
                         ? self.Links
-                        : ResizeLinks(node.Links, self.Links.Count, current.Value.Find(node.Id)?.Links ?? node.Links),
+                        : ResizeLinks(node.Links, self.Links.Count, current.Value.FindNode(node.Id)?.Links ?? node.Links),
                 }),
         ],
     };

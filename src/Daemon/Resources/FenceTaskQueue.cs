@@ -61,7 +61,7 @@ internal sealed class FenceTaskQueue
         CancellationToken cancellationToken)
     {
         var (order, deadline, leaseLapseCount) = fenceTask;
-        var report = current.Value.Find(order.Node) is { } machine
+        var report = current.Value.FindNode(order.Node) is { } machine
             ? await fencingClient.ExecuteAsync(
                 KeeperFencingClient.CreateCommand(
                     machine, ToKeeperAction(order.Deed), deadline, leaseLapseCount) with

@@ -208,7 +208,7 @@ internal sealed class ResourceStateMapper(CurrentConfiguration configuration, Qu
                 + $"{name} start elsewhere";
         }
 
-        foreach (var node in state.Standby.Where(node => configuration.Value.Find(node) is not null))
+        foreach (var node in state.Standby.Where(node => configuration.Value.FindNode(node) is not null))
             yield return $"`mbr node online` for node {node} lets resources run there again";
         foreach (var node in state.WithoutKeeper) yield return $"starting the keeper on node {node} would let resources run there";
     }

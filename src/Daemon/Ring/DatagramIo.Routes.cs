@@ -81,8 +81,9 @@ internal sealed partial class DatagramIo
     }
 
     /// <summary>
-    /// Sends to peers that are reachable only through another link's socket, such as one with an older link configuration, and returns the remaining targets. Handshakes are also sent to
-    /// a node's configured address, and a handshake reply goes back to the source of the request.
+    /// Sends to peers that are reachable only through another link's socket, such as one with an older link configuration, and returns the
+    /// remaining targets. Handshakes are also sent to a node's configured address, and a handshake reply goes back to the source of the
+    /// request.
     /// </summary>
     private NodeSet SendViaOtherRoutes(LinkId link, PeerAddressBook book, NodeSet targets, ReadOnlySpan<byte> datagrams, int segmentBytes)
     {

@@ -28,7 +28,7 @@ internal static class FencingSamples
 
     /// <summary>Returns the local watchdog timeout, if a watchdog is configured for this node.</summary>
     public static IEnumerable<Sample> WatchdogTimeout(TelemetrySnapshot s) =>
-        s.Configuration.Find(s.Identity.Self.Id)?.Watchdog is null || s.Ring.Resources.State is not { IsPrimary: true } state
+        s.Configuration.FindNode(s.Identity.Self.Id)?.Watchdog is null || s.Ring.Resources.State is not { IsPrimary: true } state
             ? []
             : [Sample.Create(state.Machines.FirstOrDefault(machine => machine.Node == s.Identity.Self.Id)?.Watchdog.TotalSeconds ?? 0)];
 

@@ -46,7 +46,7 @@ internal sealed record RingTelemetrySnapshot(
     /// <summary>Copies the current values. Call only on the ring thread.</summary>
     public static RingTelemetrySnapshot Capture(
         RingQueryContext ring,
-        NodeStateTracker states,
+        MembershipStatusTracker states,
         ClusterConfiguration configuration,
         RingMetrics metrics,
         IReadOnlyList<string> exportedGroups) => new(

@@ -38,7 +38,7 @@ internal sealed record RingSnapshot(
     /// <param name="metrics">Provides the number of groups in which each node has members.</param>
     /// <param name="configuration">The configuration that is active on the ring thread.</param>
     public static RingSnapshot Capture(
-        RingQueryContext ring, NodeStateTracker states, RingMetrics metrics, ClusterConfiguration configuration) => new(
+        RingQueryContext ring, MembershipStatusTracker states, RingMetrics metrics, ClusterConfiguration configuration) => new(
         configuration,
         ring.Now,
         ring.Node.RingState,

@@ -29,7 +29,7 @@ internal sealed record FencingWait(IReadOnlyList<string> Resources, TimeSpan Sho
             return new(fencing.Resources, wait, wait, $"The cluster first waits {FormatSeconds(wait)} for the watchdog to reset {name}.");
         }
 
-        var offWithin = configuration.Find(fencing.Node)?.MaxFencingTime ?? TimeSpan.Zero;
+        var offWithin = configuration.FindNode(fencing.Node)?.MaxFencingTime ?? TimeSpan.Zero;
         var fencingDelay = configuration.Fencing.Delay * fencing.Turn;
         var shortest = hasPower ? Max(expiry, fencingDelay) : expiry;
         var longest = Max(expiry + offWithin, fencingDelay) + offWithin;   // a status query, then the power-off

@@ -47,7 +47,8 @@ internal sealed class WhatIfApi(DaemonContext node, ResourceOutputRouter feed) :
         {
             var (quorumInput, forecast, peers) = await node.Host
                 .QueryAsync(
-                    static ring => (ring.Node.QuorumInput, ring.Node.FailoverForecast, ring.Node.Links.GetPeerStatuses(ring.Now)),
+                    static ring =>
+                        (ring.Node.LastQuorumDecisionInput, ring.Node.FailoverForecast, ring.Node.Links.GetPeerStatuses(ring.Now)),
                     cancellationToken)
                 .WithStoppedAsRpcError();
             var known = feed.StateHistory.Current ?? NoResources;
@@ -99,7 +100,7 @@ internal sealed class WhatIfApi(DaemonContext node, ResourceOutputRouter feed) :
             VotesNeeded = decision.Needed,
             VotesExpected = decision.Expected,
             QuorumReason = decision.Explanation.Format(
-                nodeId => file?.Configuration.Find(nodeId)?.Name ?? node.CurrentConfiguration.NameOf(nodeId)),
+                nodeId => file?.Configuration.FindNode(nodeId)?.Name ?? node.CurrentConfiguration.NameOf(nodeId)),
             Notes = { notes },
             Era = known.State.Place.Era,
             Place = known.State.Place.Step,
@@ -134,7 +135,7 @@ internal sealed class WhatIfApi(DaemonContext node, ResourceOutputRouter feed) :
 
         var prediction = forecast?.After(members, state, scenario.Operations, file?.Configuration.Resources);
         response.NextFailure = NextFailureForecaster.ComputeForecastText(
-            state, simulatedInput, prediction?.Next, nodeId => file?.Configuration.Find(nodeId)?.Name ?? NameOf(nodeId),
+            state, simulatedInput, prediction?.Next, nodeId => file?.Configuration.FindNode(nodeId)?.Name ?? NameOf(nodeId),
             simulatedInput.IsWitnessGranted, []);
         if (prediction?.State is not { } after) return response;
         response.Resources = _resources.ToProto(known with { State = after });
@@ -214,7 +215,7 @@ internal sealed class WhatIfApi(DaemonContext node, ResourceOutputRouter feed) :
     private List<string> GetRemainingLinks(
         IReadOnlyList<PeerStatus> peers, NodeId nodeId, IReadOnlyCollection<(NodeId Node, string Link)> failedLinks)
     {
-        var configured = node.CurrentConfiguration.Value.Find(nodeId)?.Links.Count ?? 0;
+        var configured = node.CurrentConfiguration.Value.FindNode(nodeId)?.Links.Count ?? 0;
         var names = Enumerable.Range(0, configured).Select(static index => $"{(char)('A' + index)}").ToList();
         if (failedLinks.FirstOrDefault(each => each.Node == nodeId && !names.Contains(each.Link)).Link is { } unknown)
             throw RichError

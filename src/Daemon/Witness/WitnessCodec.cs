@@ -83,7 +83,7 @@ internal static class WitnessCodec
         },
         TieNodes = { hello.TieBreaker.Nodes.Select(node => (uint)node.Value) },
         LeaseMs = (uint)hello.Lease.TotalMilliseconds,
-        SettleMs = (uint)hello.Settle.TotalMilliseconds,
+        SettleMs = (uint)hello.FailureDetectionTime.TotalMilliseconds,
         LinkDownMs = (uint)hello.LinkDownTimeout.TotalMilliseconds,
         SaysTerms = hello.ReportsVotingNumber,
     };

@@ -268,7 +268,7 @@ internal sealed class ModelLockClient : ISimulatedLockClient
         else _fromDaemon.Dequeue()();
     }
 
-    private void Trace(string text) => _world.Trace(Host, $"client of session {_session} {text}");
+    private void Trace(string text) => _world.WriteTraceLine(Host, $"client of session {_session} {text}");
 
     /// <summary>A lock that the client wants or holds.</summary>
     private sealed class WantedLock(string name)

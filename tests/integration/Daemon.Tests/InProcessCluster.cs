@@ -145,7 +145,7 @@ internal sealed class InProcessDaemon : IAsyncDisposable
         };
         daemon._state = StateDirectory.Open(Path.Combine(directory, "state"), acceptNewIdentity: false);
         var incarnation = new IncarnationId(self.Id.Value, (ulong)Random.Shared.NextInt64());
-        var states = new NodeStateTracker(self.Id);
+        var states = new MembershipStatusTracker(self.Id);
         var receipts = new ReceiptTable(configuration.Ring.MessageBytesMax);
         var router = new GroupEventRouter(self.Id, daemon._log);
         var records = new RingEventStores(new DeliveryLog(), daemon._views, daemon.QuorumStates, daemon.Changes, router, receipts, states);

@@ -33,7 +33,7 @@ public sealed partial class HistoryChecker
             if (!_rings.TryGetValue(view.Id.Ring, out var next)) continue;
             foreach (var node in view.Members.Select(GetOrAddIncarnation))
             {
-                if (node.JoinsLate || node.EpochOf(next) is not { } entered || view.InstalledBy.Contains(node.Index)) continue;
+                if (node.JoinsLate || node.EpochOf(next) is not { } entered || view.InstalledBy.Contains(node.IndexInFrame)) continue;
                 ReportViolation("I10", $"{view} includes {node}, which entered ring {entered.Ring.Id} without installing that view");
             }
         }
@@ -169,7 +169,7 @@ public sealed partial class HistoryChecker
             if (sender.Epochs.FindIndex(own => own.Ring == ring) <= first) continue;
             foreach (var message in ring.OrderedMessages)
             {
-                if (message.Sender == sender && message.DeliveredBy.Contains(receiver.Index)) return true;
+                if (message.Sender == sender && message.DeliveredBy.Contains(receiver.IndexInFrame)) return true;
             }
         }
         return false;
@@ -180,8 +180,8 @@ public sealed partial class HistoryChecker
         if (seen.Count == epoch.Count && seen.DeliveryHash == epoch.DeliveryHash) return;
         foreach (var message in seen.Ring.OrderedMessages)
         {
-            if (!message.DeliveredBy.Contains(seen.Owner.Index) || message.DeliveredBy.Contains(epoch.Owner.Index)) continue;
-            if (epoch.TransitionalView?.MemberSet.Contains(message.Sender.Index) != true) continue;
+            if (!message.DeliveredBy.Contains(seen.Owner.IndexInFrame) || message.DeliveredBy.Contains(epoch.Owner.IndexInFrame)) continue;
+            if (epoch.TransitionalView?.MemberSet.Contains(message.Sender.IndexInFrame) != true) continue;
             ReportViolation(
                 "I21",
                 $"{epoch.Owner} delivered a message that {seen.Owner} sent after {message}, but not {message} itself, "
@@ -205,7 +205,7 @@ public sealed partial class HistoryChecker
             for (var position = start; position < ring.OrderedMessages.Count; position++)
             {
                 var message = ring.OrderedMessages[position];
-                if (message.DeliveredBy.Contains(owner.Index) || !ReportIfDeliveryWasRequired(epoch, message)) continue;
+                if (message.DeliveredBy.Contains(owner.IndexInFrame) || !ReportIfDeliveryWasRequired(epoch, message)) continue;
                 break;
             }
         }
@@ -223,7 +223,7 @@ public sealed partial class HistoryChecker
                 DescribeDeliveries(message));
             return true;
         }
-        if (message.TransitionalDeliveryViews?.Find(view => view.MemberSet.Contains(owner.Index) && view != epoch.TransitionalView)
+        if (message.TransitionalDeliveryViews?.Find(view => view.MemberSet.Contains(owner.IndexInFrame) && view != epoch.TransitionalView)
             is not { } elsewhere)
             return false;
         var invariant = message.Level == DeliveryLevel.Safe ? "I25" : "I28";
@@ -259,7 +259,7 @@ public sealed partial class HistoryChecker
             if (node.Epoch is not { Ring.RegularView: { } view }) continue;
             foreach (var member in view.Members.Select(GetOrAddIncarnation))
             {
-                if (member.IsObserved && member.StopReason is null && !view.InstalledBy.Contains(member.Index))
+                if (member.IsObserved && member.StopReason is null && !view.InstalledBy.Contains(member.IndexInFrame))
                     ReportViolation("I13", $"{node} remains in {view}, which its healthy member {member} never installed");
             }
         }
@@ -273,13 +273,13 @@ public sealed partial class HistoryChecker
             foreach (var message in sender.SentMessages.Values)
             {
                 if (message is not { IsSent: true, IsFailed: false }) continue;
-                if (!message.DeliveredBy.Contains(sender.Index))
+                if (!message.DeliveredBy.Contains(sender.IndexInFrame))
                 {
                     ReportViolation("I24", $"{sender} accepted {message} but never delivered it", DescribeDeliveries(message));
                     return;
                 }
                 var absent = HealthyNodes.FirstOrDefault(node => node.Epoch?.Ring == message.Ring && node.View == sender.View &&
-                    !node.Epoch!.IsPartial && !message.DeliveredBy.Contains(node.Index));
+                    !node.Epoch!.IsPartial && !message.DeliveredBy.Contains(node.IndexInFrame));
                 if (absent is null || sender.Epoch?.Ring != message.Ring) continue;
                 ReportViolation(
                     "I24", $"{absent} remained in the same view as {sender} but never delivered {message}", DescribeDeliveries(message));
@@ -297,7 +297,7 @@ public sealed partial class HistoryChecker
             foreach (var node in members)
             {
                 var fits = node.View is { Id.IsTransitional: false } view && view.Members.Length == members.Count &&
-                    members.TrueForAll(member => view.MemberSet.Contains(member.Index));
+                    members.TrueForAll(member => view.MemberSet.Contains(member.IndexInFrame));
                 if (fits && node.View == members[0].View) continue;
                 ReportViolation(
                     "I14",

@@ -267,9 +267,9 @@ public sealed partial class HistoryChecker
     private void CheckMatchesSentMessage(IncarnationRecord node, in GroupDelivery message, ulong hash, int size, string description)
     {
         var sender = GetOrAddIncarnation(new ViewMember(message.Order.Sender, message.Order.SenderIncarnation));
-        if (node.Groups.LastCounterBySender.TryGetValue(sender.Index, out var last) && message.Order.Counter <= last)
+        if (node.Groups.LastCounterBySender.TryGetValue(sender.IndexInFrame, out var last) && message.Order.Counter <= last)
             ReportViolation("I40", $"{node} delivered {description} after message {last} from the same node");
-        node.Groups.LastCounterBySender[sender.Index] = message.Order.Counter;
+        node.Groups.LastCounterBySender[sender.IndexInFrame] = message.Order.Counter;
         if (!sender.IsObserved) return;
         if (!sender.Groups.SentMessages.TryGetValue(message.Order.Counter, out var sent))
         {

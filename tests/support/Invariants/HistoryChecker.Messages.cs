@@ -16,7 +16,7 @@ public sealed partial class HistoryChecker
 
         if (!CheckIntegrity(node, message, delivery, hash, size) || !CheckDeliveryView(node, message, delivery)) return;
         if (!CheckLogPosition(node, message, delivery)) return;
-        message.DeliveredBy.Add(node.Index);
+        message.DeliveredBy.Add(node.IndexInFrame);
         RecordDeliveryView(node, message);
         var before = _violations.Count;
         AdvancePosition(node, message);
@@ -28,7 +28,7 @@ public sealed partial class HistoryChecker
     {
         if (!message.IsSent && (message.Sender.RecordsSends || options.AllIncarnationsObserved))
             return ReportDeliveryViolation("I1", $"{node} delivered {message}, which was never sent", message);
-        if (message.DeliveredBy.Contains(node.Index))
+        if (message.DeliveredBy.Contains(node.IndexInFrame))
             return ReportDeliveryViolation("I2", $"{node} delivered {message} twice", message);
         if (message.IsSent && (message.Hash != hash || message.Size != size || message.Level != delivery.Level))
         {
@@ -58,7 +58,7 @@ public sealed partial class HistoryChecker
                 $"{node} delivered {message} as ordered by ring {delivery.Ring}, but another node delivered it as ordered by ring "
                 + $"{ring.Id}",
                 message);
-        if (!epoch.Ring.RegularView!.MemberSet.Contains(message.Sender.Index))
+        if (!epoch.Ring.RegularView!.MemberSet.Contains(message.Sender.IndexInFrame))
             return ReportDeliveryViolation(
                 "I6", $"{node} delivered {message} in {node.View}, but the sender is not a member of that ring", message);
         if (message.Ring is null && message.Sender.IsObserved && !WasSenderInRing(message, epoch.Ring))
@@ -97,7 +97,7 @@ public sealed partial class HistoryChecker
                 + $"which is the position of {ring.OrderedMessages[position]}",
                 message);
 
-        (message.Ring, message.Seq, message.Index) = (ring, delivery.Seq.Value, delivery.Index);
+        (message.Ring, message.Seq, message.IndexInFrame) = (ring, delivery.Seq.Value, delivery.Index);
         ring.OrderedMessages.Insert(position, message);
         if (position < ring.OrderedMessages.Count - 1) HandleLateInsertion(ring, message, position, node);
         if (message.PredecessorRing == ring && message.CompareOrder(message.PredecessorSeq, message.PredecessorIndex) <= 0)
@@ -132,7 +132,7 @@ public sealed partial class HistoryChecker
             if (passedInRegular) continue;
             for (var later = position + 1; later < epoch.Position; later++)
             {
-                if (ring.OrderedMessages[later].DeliveredBy.Contains(epoch.Owner.Index))
+                if (ring.OrderedMessages[later].DeliveredBy.Contains(epoch.Owner.IndexInFrame))
                     CheckDeliveryAfterGap(epoch, ring.OrderedMessages[later], later);
             }
         }
@@ -151,7 +151,7 @@ public sealed partial class HistoryChecker
         var order = epoch.Ring.OrderedMessages;
         var position = epoch.Position >= 0 && epoch.Position < order.Count && ReferenceEquals(order[epoch.Position], message)
             ? epoch.Position
-            : epoch.Ring.FindPositionAtOrAfter(message.Seq, message.Index);
+            : epoch.Ring.FindPositionAtOrAfter(message.Seq, message.IndexInFrame);
         var inRegular = !node.View!.Id.IsTransitional;
         if (epoch.Position > position)
         {
@@ -179,7 +179,7 @@ public sealed partial class HistoryChecker
             return;
         }
         if (epoch.FirstSkippedPosition < 0 || position < epoch.FirstSkippedPosition) epoch.FirstSkippedPosition = position;
-        if (epoch.TransitionalView is { } view && view.MemberSet.Contains(skipped.Sender.Index))
+        if (epoch.TransitionalView is { } view && view.MemberSet.Contains(skipped.Sender.IndexInFrame))
             ReportViolation(
                 "I19", $"{epoch.Owner} skipped {skipped} in {view}, although the sender is a member of that view",
                 DescribeDeliveries(skipped));
@@ -192,10 +192,10 @@ public sealed partial class HistoryChecker
     private void CheckDeliveryAfterGap(RingMembershipPeriod epoch, MessageRecord message, int position)
     {
         if (epoch.FirstSkippedPosition < 0 || position < epoch.FirstSkippedPosition || epoch.TransitionalView is not { } view) return;
-        if (!options.RecoveriesRecorded || view.MemberSet.Contains(message.Sender.Index)) return;
+        if (!options.RecoveriesRecorded || view.MemberSet.Contains(message.Sender.IndexInFrame)) return;
         // Members of one transitional view deliver the same messages (I23).
         if (epoch.Ring.Epochs.Exists(
-            other => view.MemberSet.Contains(other.Owner.Index) && other.RecoveryPeers.Contains(message.Sender.Name.Node)))
+            other => view.MemberSet.Contains(other.Owner.IndexInFrame) && other.RecoveryPeers.Contains(message.Sender.Name.Node)))
             return;
         ReportViolation(
             "I19", $"{epoch.Owner} delivered {message} in {view} after a gap, although the sender is not a member of that view",
@@ -209,15 +209,15 @@ public sealed partial class HistoryChecker
     private void CheckFifo(IncarnationRecord node, MessageRecord message)
     {
         var sender = message.Sender;
-        while (node.FifoStateBySender.Count <= sender.Index) node.FifoStateBySender.Add(default);
-        var (last, together) = node.FifoStateBySender[sender.Index];
-        node.FifoStateBySender[sender.Index] = (message.Counter, node.View!.MemberSet.Contains(sender.Index));
+        while (node.FifoStateBySender.Count <= sender.IndexInFrame) node.FifoStateBySender.Add(default);
+        var (last, together) = node.FifoStateBySender[sender.IndexInFrame];
+        node.FifoStateBySender[sender.IndexInFrame] = (message.Counter, node.View!.MemberSet.Contains(sender.IndexInFrame));
         if (message.Counter < last)
         {
             ReportViolation("I20", $"{node} delivered {message} after message {last} from the same sender", DescribeDeliveries(message));
             return;
         }
-        if (!together || last == 0 || !node.View!.MemberSet.Contains(sender.Index)) return;
+        if (!together || last == 0 || !node.View!.MemberSet.Contains(sender.IndexInFrame)) return;
         for (var missing = last + 1; missing < message.Counter; missing++)
         {
             if (sender.SentMessages.GetValueOrDefault(missing) is { IsSent: true, IsFailed: false } hole)

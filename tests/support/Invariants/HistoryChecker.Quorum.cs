@@ -52,8 +52,8 @@ public sealed partial class HistoryChecker
         var reported = $"{(state.IsQuorate ? "quorate" : "not quorate")} {state.Votes}/{state.Needed}/{state.Expected} epoch "
             + $"{state.Epoch}: {state.Reason}";
         if (!_quorumStatesByRing.TryGetValue(ring, out var ringStates)) _quorumStatesByRing.Add(ring, ringStates = []);
-        var position = _quorumReportCounts.GetValueOrDefault((node.Index, ring));
-        _quorumReportCounts[(node.Index, ring)] = position + 1;
+        var position = _quorumReportCounts.GetValueOrDefault((node.IndexInFrame, ring));
+        _quorumReportCounts[(node.IndexInFrame, ring)] = position + 1;
         if (position == ringStates.Count) ringStates.Add(reported);
         else if (ringStates[position] != reported)
             ReportViolation(

@@ -61,10 +61,10 @@ public sealed partial class HistoryChecker
         (node.Identity, node.StopReason) = (old.Identity, old.StopReason);
         if (old.View is not { } view || old.Epoch is not { Ring.RegularView: { } regular } epoch) return;
         var ring = GetOrAddRing(epoch.Ring.Id);
-        GetOrAddView(node, regular.Id, regular.Members).InstalledBy.Add(node.Index);
+        GetOrAddView(node, regular.Id, regular.Members).InstalledBy.Add(node.IndexInFrame);
         ring.IsInstalledByAll |= epoch.Ring.IsInstalledByAll;
         node.View = GetOrAddView(node, view.Id, view.Members);
-        node.View.InstalledBy.Add(node.Index);
+        node.View.InstalledBy.Add(node.IndexInFrame);
         var next = new RingMembershipPeriod(node, ring, isPartial: false);
         next.RecoveryPeers.AddRange(epoch.RecoveryPeers);
         ring.Epochs.Add(next);
@@ -94,9 +94,10 @@ public sealed partial class HistoryChecker
 
         foreach (var sender in _incarnations)
         {
-            var index = before._byName[sender.Name].Index;
+            var index = before._byName[sender.Name].IndexInFrame;
             node.FifoStateBySender.Add(old.FifoStateBySender.ElementAtOrDefault(index));
-            if (old.Groups.LastCounterBySender.TryGetValue(index, out var last)) node.Groups.LastCounterBySender[sender.Index] = last;
+            if (old.Groups.LastCounterBySender.TryGetValue(index, out var last))
+                node.Groups.LastCounterBySender[sender.IndexInFrame] = last;
         }
 
         var (from, to) = (old.Groups, node.Groups);
@@ -111,11 +112,11 @@ public sealed partial class HistoryChecker
     private void CarryOverQuorum(IncarnationRecord old, HistoryChecker before)
     {
         var index = IndexOf(old.Name);
-        if (before._quorumStates.TryGetValue(old.Index, out var quorumState)) _quorumStates[index] = quorumState;
+        if (before._quorumStates.TryGetValue(old.IndexInFrame, out var quorumState)) _quorumStates[index] = quorumState;
         foreach (var ring in new[] { quorumState.View?.Id.Ring, old.Epoch?.Ring.Id }.OfType<RingId>())
         {
             if (before._quorumStatesByRing.TryGetValue(ring, out var ringStates)) _quorumStatesByRing[ring] = ringStates;
-            if (before._quorumReportCounts.TryGetValue((old.Index, ring), out var reportCount))
+            if (before._quorumReportCounts.TryGetValue((old.IndexInFrame, ring), out var reportCount))
                 _quorumReportCounts[(index, ring)] = reportCount;
             if (before._primaries.Contains(ring)) _primaries.Add(ring);
         }

@@ -12,8 +12,8 @@ public sealed partial class HistoryChecker
         var node = _incarnations[incarnation];
         var view = GetOrAddView(node, id, members);
         node.Events.Add(new HistoryEvent(HistoryEventKind.View, at, view.GraphIndex));
-        view.InstalledBy.Add(node.Index);
-        if (!view.MemberSet.Contains(node.Index)) ReportViolation("I8", $"{node} installed {view} without being a member of it");
+        view.InstalledBy.Add(node.IndexInFrame);
+        if (!view.MemberSet.Contains(node.IndexInFrame)) ReportViolation("I8", $"{node} installed {view} without being a member of it");
 
         var before = node.View;
         node.View = view;
@@ -44,7 +44,7 @@ public sealed partial class HistoryChecker
             GetOrAddRing(id.Ring).RegularView = known;
         }
         var view = known;
-        foreach (var member in members) view.MemberSet.Add(GetOrAddIncarnation(member).Index);
+        foreach (var member in members) view.MemberSet.Add(GetOrAddIncarnation(member).IndexInFrame);
         return view;
     }
 
@@ -91,7 +91,7 @@ public sealed partial class HistoryChecker
     {
         foreach (var member in transitional.Members)
         {
-            if (!regular.MemberSet.Contains(GetOrAddIncarnation(member).Index))
+            if (!regular.MemberSet.Contains(GetOrAddIncarnation(member).IndexInFrame))
                 ReportViolation(
                     "I10",
                     $"{node} installed {transitional} with {member.Node}/{(ushort)member.Incarnation:x4}, which is not in {regular}");
@@ -111,7 +111,7 @@ public sealed partial class HistoryChecker
         }
         if (first.Count == epoch.Count && first.DeliveryHash == epoch.DeliveryHash) return;
         var difference = epoch.Ring.OrderedMessages.Find(
-            message => message.DeliveredBy.Contains(first.Owner.Index) != message.DeliveredBy.Contains(epoch.Owner.Index));
+            message => message.DeliveredBy.Contains(first.Owner.IndexInFrame) != message.DeliveredBy.Contains(epoch.Owner.IndexInFrame));
         ReportViolation(
             "I23",
             $"{first.Owner} and {epoch.Owner} both installed {transitional} but delivered {first.Count} and {epoch.Count} messages of ring "
@@ -125,7 +125,7 @@ public sealed partial class HistoryChecker
         for (var position = epoch.FirstSkippedPosition >= 0 ? epoch.FirstSkippedPosition : epoch.Position; position < order.Count;
             position++)
         {
-            if (order[position].Sender != epoch.Owner || order[position].DeliveredBy.Contains(epoch.Owner.Index)) continue;
+            if (order[position].Sender != epoch.Owner || order[position].DeliveredBy.Contains(epoch.Owner.IndexInFrame)) continue;
             ReportViolation(
                 "I22", $"{epoch.Owner} left ring {epoch.Ring.Id} without delivering its own {order[position]}",
                 DescribeDeliveries(order[position]));

@@ -95,13 +95,13 @@ public sealed partial class HistoryChecker(HistoryOptions options)
         {
             incarnation.Identity = earlier.Identity;
         }
-        return incarnation.Index;
+        return incarnation.IndexInFrame;
     }
 
     /// <summary>
     /// Returns the index of an incarnation that <see cref="AddIncarnation"/> registered or that another node's events mention.
     /// </summary>
-    public int IndexOf(ViewMember node) => GetOrAddIncarnation(node).Index;
+    public int IndexOf(ViewMember node) => GetOrAddIncarnation(node).IndexInFrame;
 
     /// <summary>Returns the events of one incarnation in the order in which they occurred.</summary>
     public IReadOnlyList<HistoryEvent> GetIncarnationEvents(int incarnation) => _incarnations[incarnation].Events;
@@ -125,7 +125,7 @@ public sealed partial class HistoryChecker(HistoryOptions options)
         if (sender.Epoch is { Position: > 0 } epoch)
         {
             var last = epoch.Ring.OrderedMessages[epoch.Position - 1];
-            (message.PredecessorRing, message.PredecessorSeq, message.PredecessorIndex) = (epoch.Ring, last.Seq, last.Index);
+            (message.PredecessorRing, message.PredecessorSeq, message.PredecessorIndex) = (epoch.Ring, last.Seq, last.IndexInFrame);
         }
         SendCount++;
         sender.Events.Add(new HistoryEvent(HistoryEventKind.Send, at, message.GraphIndex));
@@ -202,7 +202,7 @@ public sealed partial class HistoryChecker(HistoryOptions options)
 
     private string DescribeDeliveries(MessageRecord message)
     {
-        var nodes = _incarnations.Where(incarnation => message.DeliveredBy.Contains(incarnation.Index))
+        var nodes = _incarnations.Where(incarnation => message.DeliveredBy.Contains(incarnation.IndexInFrame))
             .Select(incarnation => incarnation.ToString());
         return $"{message}, delivered by {string.Join(' ', nodes)}";
     }

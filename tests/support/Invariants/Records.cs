@@ -83,7 +83,7 @@ internal sealed class MessageRecord(int graphIndex, IncarnationRecord sender, ul
 
     public ulong Seq { get; set; }
 
-    public int Index { get; set; }
+    public int IndexInFrame { get; set; }
 
     /// <summary>Whether any node delivered the message in the regular view.</summary>
     public bool DeliveredInRegularView { get; set; }
@@ -93,11 +93,11 @@ internal sealed class MessageRecord(int graphIndex, IncarnationRecord sender, ul
 
     public IncarnationSet DeliveredBy;
 
-    public int CompareOrder(ulong seq, int index) => Seq != seq ? Seq.CompareTo(seq) : Index.CompareTo(index);
+    public int CompareOrder(ulong seq, int index) => Seq != seq ? Seq.CompareTo(seq) : IndexInFrame.CompareTo(index);
 
     public override string ToString() =>
         $"message {Sender}#{Counter}"
-        + (Ring is null ? "" : $" ({Ring.Id} seq {Seq}.{Index}{(Level == DeliveryLevel.Safe ? " safe" : "")})");
+        + (Ring is null ? "" : $" ({Ring.Id} seq {Seq}.{IndexInFrame}{(Level == DeliveryLevel.Safe ? " safe" : "")})");
 }
 
 /// <summary>A view as reported by the first incarnation that installed it.</summary>
@@ -187,7 +187,7 @@ internal sealed class RingMembershipPeriod(IncarnationRecord owner, RingRecord r
 /// <summary>The recorded history of one incarnation, which is one run of a node's daemon.</summary>
 internal sealed class IncarnationRecord(int index, ViewMember name, PersistentNodeIdentity identity)
 {
-    public int Index { get; } = index;
+    public int IndexInFrame { get; } = index;
 
     public ViewMember Name { get; } = name;
 
@@ -219,7 +219,7 @@ internal sealed class IncarnationRecord(int index, ViewMember name, PersistentNo
     /// <summary>For each sender, the last delivered counter and whether the sender has remained in this node's view since then.</summary>
     public List<(ulong Counter, bool Together)> FifoStateBySender { get; } = [];
 
-    public bool HasInstalled(RingRecord ring) => ring.RegularView is { } view && view.InstalledBy.Contains(Index);
+    public bool HasInstalled(RingRecord ring) => ring.RegularView is { } view && view.InstalledBy.Contains(IndexInFrame);
 
     public RingMembershipPeriod? EpochOf(RingRecord ring)
     {

@@ -308,7 +308,7 @@ internal sealed class RandomLockClient(SimulatedCluster world, SimulatedHost hos
         (_remoteDaemon, _sessionId, _migrationDeadline) = (null, default, null);
     }
 
-    private void Trace(string text) => world.Trace(host, $"client of session {_sessionNumber} {text}");
+    private void Trace(string text) => world.WriteTraceLine(host, $"client of session {_sessionNumber} {text}");
 
     private void SendToDaemon(Action<MembershipNode, SimulatedHost> input) => SendToDaemon(_generation, input);
 

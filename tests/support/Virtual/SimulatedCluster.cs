@@ -404,23 +404,23 @@ public sealed partial class SimulatedCluster
         if (logEvent is NodeLogEvent.Ring { Event: TotemLogEvent.Committing committing } && committing.Members != committing.Proposal)
             throw new InvariantViolationException("D7", $"node {host.Id}: {NodeEventFormatter.Format(committing, host.KnownNodes)}");
         LogEventReported?.Invoke(host, logEvent);
-        if (TraceSink is not null) Trace(host, NodeEventFormatter.Format(logEvent, host.KnownNodes));
+        if (TraceSink is not null) WriteTraceLine(host, NodeEventFormatter.Format(logEvent, host.KnownNodes));
     }
 
     internal void OnDelivered(SimulatedHost host, in Delivery delivery, ReadOnlySpan<byte> payload)
     {
         DeliveryObserved?.Invoke(host, delivery);
         MessageDelivered?.Invoke(host, delivery, payload.ToArray());
-        if (TraceSink is not null) Trace(host, NodeEventFormatter.Format(delivery, payload.Length));
+        if (TraceSink is not null) WriteTraceLine(host, NodeEventFormatter.Format(delivery, payload.Length));
     }
 
     internal void OnViewInstalled(SimulatedHost host, View view)
     {
         ViewInstalled?.Invoke(host, view);
-        if (TraceSink is not null) Trace(host, NodeEventFormatter.Format(view));
+        if (TraceSink is not null) WriteTraceLine(host, NodeEventFormatter.Format(view));
     }
 
-    internal void Trace(SimulatedHost host, string text)
+    internal void WriteTraceLine(SimulatedHost host, string text)
     {
         if (TraceSink is { } sink) sink(string.Create(CultureInfo.InvariantCulture, $"{Now / 1e6,12:F3} {host.Id,2} {text}"));
     }

@@ -48,7 +48,7 @@ public sealed partial class SimulatedHost
     {
         ReplaceConfigurationFile(file);
         if (GetAwakeNode() is not { } node) return;
-        _world.Trace(
+        _world.WriteTraceLine(
             this, $"reloads a configuration with voters {string.Join(' ', file.Voters)}, lease {file.LeaseDuration.TotalMilliseconds} ms");
         node.OnFileRead(LocalTime, new VoterSet(file, ""), "", null, this);
         AfterInput();
@@ -57,7 +57,7 @@ public sealed partial class SimulatedHost
     void INodeObserver.ConfigurationChanged(ClusterConfigurationState state)
     {
         if (_world.TraceSink is not null)
-            _world.Trace(
+            _world.WriteTraceLine(
                 this,
                 $"configuration: {string.Join(' ', state.Active.Options.Voters)}, nodes {string.Join(',', state.RequiredNodes)} "
                 + $"{state.WaitReason}");
@@ -96,7 +96,7 @@ public sealed partial class SimulatedHost
         var table = new NodeTable(requiredNodes);
         var (links, totem) =
             (_world.CreateLinkOptions(Id, table, options.LinkDownTimeout, Keys), _world.CreateTotemOptions(Id, table, options));
-        _world.Trace(
+        _world.WriteTraceLine(
             this,
             $"reconfigures the ring with nodes {string.Join(',', requiredNodes)}, "
             + $"link_down {options.LinkDownTimeout.TotalMilliseconds} ms");

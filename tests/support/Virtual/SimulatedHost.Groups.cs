@@ -122,7 +122,7 @@ public sealed partial class SimulatedHost
         CheckDeliveryAfterOversleep(isRegularView: false);
         if (_world.HistoryDistortion?.RecordsGroupChange?.Invoke(this, change) != false)
             _world.History.RecordGroupChange(IncarnationIndex, _world.Now, change);
-        if (_world.TraceSink is not null) _world.Trace(this, NodeEventFormatter.Format(change));
+        if (_world.TraceSink is not null) _world.WriteTraceLine(this, NodeEventFormatter.Format(change));
     }
 
     void INodeObserver.GroupMessage(in GroupDelivery message, ReadOnlySpan<byte> payload)
@@ -130,12 +130,12 @@ public sealed partial class SimulatedHost
         CheckDeliveryAfterOversleep(isRegularView: false);
         _world.History.RecordGroupDelivery(
             IncarnationIndex, _world.Now, message, KeyedHashCipherSuite.ComputeHash(0, payload), payload.Length);
-        if (_world.TraceSink is not null) _world.Trace(this, NodeEventFormatter.Format(message, payload.Length));
+        if (_world.TraceSink is not null) _world.WriteTraceLine(this, NodeEventFormatter.Format(message, payload.Length));
     }
 
     void INodeObserver.GroupMessageDropped(ulong counter)
     {
         _world.History.RecordGroupMessageDropped(IncarnationIndex, counter);
-        _world.Trace(this, $"dropped own group message {counter}");
+        _world.WriteTraceLine(this, $"dropped own group message {counter}");
     }
 }

@@ -82,7 +82,7 @@ public sealed partial class SimulatedHost
     void INodeObserver.OnLockEvent(in LockEvent lockEvent)
     {
         var (number, eventCopy) = (lockEvent.Session.Number, lockEvent);
-        _world.Trace(
+        _world.WriteTraceLine(
             this, $"notifies session {number}: {lockEvent.Kind} {lockEvent.Mode} of {lockEvent.Request}, token {lockEvent.Token:x}");
         if (lockEvent.Kind == LockEventKind.Granted && Node is { } node && node.LockLeaseExpiresAt <= node.LastInput.At)
             throw new InvariantViolationException(

@@ -47,7 +47,7 @@ public sealed partial class SimulatedHost
     public void ChangeQuorum(QuorumChange change)
     {
         if (GetAwakeNode() is not { } node) return;
-        _world.Trace(this, $"receives request {change}");
+        _world.WriteTraceLine(this, $"receives request {change}");
         var tag = ++_lastQuorumChangeTag;
         _quorumChangeResults.Add(tag, "");
         node.ChangeQuorum(LocalTime, change, tag, this);
@@ -60,7 +60,7 @@ public sealed partial class SimulatedHost
     public void DeliverWitnessResponse(WitnessResponse? response)
     {
         if (GetAwakeNode() is not { } node) return;
-        _world.Trace(
+        _world.WriteTraceLine(
             this,
             response is null
                 ? "has no witness response"
@@ -180,7 +180,7 @@ public sealed partial class SimulatedHost
         else if (UsedVersion0Until == long.MaxValue) UsedVersion0Until = _world.Now;
         _world.History.RecordQuorumState(
             IncarnationIndex, _world.Now, _world.HistoryDistortion?.RecordedQuorumOverride?.Invoke(this, state) ?? state);
-        if (_world.TraceSink is not null) _world.Trace(this, NodeEventFormatter.Format(state));
+        if (_world.TraceSink is not null) _world.WriteTraceLine(this, NodeEventFormatter.Format(state));
     }
 
     void INodeEffects.PersistQuorum(QuorumRecord record)
@@ -214,7 +214,7 @@ public sealed partial class SimulatedHost
 
     void INodeObserver.QuorumChangeDone(ulong tag, NodeText? error)
     {
-        _world.Trace(this, $"quorum change {tag}: {error ?? "done"}");
+        _world.WriteTraceLine(this, $"quorum change {tag}: {error ?? "done"}");
         if (!_quorumChangeResults.TryGetValue(tag, out var known) || known is not { Length: 0 })
             throw new InvariantViolationException("I32", $"node {Id} responded twice to quorum change {tag}");
         _quorumChangeResults[tag] = error?.ToString();

@@ -47,7 +47,7 @@ public sealed partial class SimulatedHost
     public void SubmitOperatorCommand(Operation operation)
     {
         if (GetAwakeNode() is not { } node) return;
-        _world.Trace(this, $"receives command {operation}");
+        _world.WriteTraceLine(this, $"receives command {operation}");
         _world.CommandDurabilityChecker?.OnSubmitted(this, operation, node.Replication.NextOperationNumber);
         node.Operate(LocalTime, operation, this);
         AfterInput();
@@ -96,7 +96,7 @@ public sealed partial class SimulatedHost
         if (_restartGraceUntil == 0 || _isRestartGraceActive || !node.IsRestartAcknowledged) return;
         _isRestartGraceActive = true;
         Keeper.ExtendLeaseForRestart(_restartGraceUntil);
-        _world.Trace(this, "resources keep running without a daemon");
+        _world.WriteTraceLine(this, "resources keep running without a daemon");
         FinishLeaveForRestart(DaemonGeneration);
     }
 
@@ -213,7 +213,7 @@ public sealed partial class SimulatedHost
     private void OnKeeperTimeout(int generation, int session)
     {
         if (session != _keeperSession || _respondedKeeperSession == session) return;
-        _world.Trace(this, "timed out waiting for its keeper");
+        _world.WriteTraceLine(this, "timed out waiting for its keeper");
         DeliverToNode(generation, node =>
         {
             // A daemon that was frozen may have received the response first.
@@ -282,7 +282,7 @@ public sealed partial class SimulatedHost
         _world.ResourcesChanged?.Invoke(this, state);
         if (_world.TraceSink is null) return;
         var resources = state.Resources.Select(resource => $"{resource.Spec.Name}={resource.State}@{resource.Owner}");
-        _world.Trace(
+        _world.WriteTraceLine(
             this,
             $"resources {(state.IsPrimary ? state.IsClear ? "earlier leases expired" : "awaiting lease expiry" : "unknown")} "
             + $"{state.Place.Era}.{state.Place.Step}: {string.Join(' ', resources)}");

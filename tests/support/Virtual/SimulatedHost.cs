@@ -154,7 +154,7 @@ public sealed partial class SimulatedHost : INodeEffects, INodeObserver
         _recordedLease = null;
         var sequence = Disk.ReadHighestRingSequence();
         Node = _world.CreateNode(this, sequence);
-        _world.Trace(this, $"started incarnation {IncarnationId.ShortId:x16} after ring sequence {sequence:x}");
+        _world.WriteTraceLine(this, $"started incarnation {IncarnationId.ShortId:x16} after ring sequence {sequence:x}");
         Node.Start(LocalTime, this);
         DeliverFencingPlan(Node);
         ConnectKeeper();
@@ -177,7 +177,7 @@ public sealed partial class SimulatedHost : INodeEffects, INodeObserver
         Keeper.ClearStateAndProcesses();
         _isWithoutPower = true;
         foreach (var program in LockClients) program.LosePower();
-        _world.Trace(this, "lost power");
+        _world.WriteTraceLine(this, "lost power");
     }
 
     /// <summary>Returns true if the host was powered off at some time since the given instant.</summary>
@@ -187,7 +187,7 @@ public sealed partial class SimulatedHost : INodeEffects, INodeObserver
     {
         if (!IsRunning) return;
         _world.History.RecordCrash(IncarnationIndex, _world.Now);
-        _world.Trace(this, "crashed");
+        _world.WriteTraceLine(this, "crashed");
         Disk.Crash(_random.Chance(0.8));
         Stop();
         if (closesConnections) _world.CloseTripwires(this);
@@ -197,7 +197,7 @@ public sealed partial class SimulatedHost : INodeEffects, INodeObserver
     public void LeaveCluster()
     {
         if (Node is not { } node) return;
-        _world.Trace(this, "is asked to leave");
+        _world.WriteTraceLine(this, "is asked to leave");
         _isLeaving = true;
         node.Leave(LocalTime, this);
         AfterInput();
@@ -208,7 +208,7 @@ public sealed partial class SimulatedHost : INodeEffects, INodeObserver
     {
         Keys = keys;
         if (GetAwakeNode() is not { } node) return;
-        _world.Trace(this, $"reads keys ({string.Join(',', keys.Select(key => $"{key.Id}{(key.Active ? " active" : "")}"))})");
+        _world.WriteTraceLine(this, $"reads keys ({string.Join(',', keys.Select(key => $"{key.Id}{(key.Active ? " active" : "")}"))})");
         node.ReplaceKeys(LocalTime, keys, this);
         AfterInput();
     }
@@ -217,7 +217,7 @@ public sealed partial class SimulatedHost : INodeEffects, INodeObserver
     public void PauseDaemon(long nanoseconds)
     {
         if (!IsRunning) return;
-        _world.Trace(this, $"paused for {nanoseconds / 1_000_000} ms");
+        _world.WriteTraceLine(this, $"paused for {nanoseconds / 1_000_000} ms");
         _pausedSince ??= LocalTime;
         BusyUntil = Math.Max(BusyUntil, _world.Now + nanoseconds);
         ScheduleWake();
@@ -460,13 +460,13 @@ public sealed partial class SimulatedHost : INodeEffects, INodeObserver
     {
         _world.History.RecordSendFailure(IncarnationIndex, _world.Now, counter);
         _world.MessageFailed?.Invoke(this, counter);
-        _world.Trace(this, $"own message {counter} failed");
+        _world.WriteTraceLine(this, $"own message {counter} failed");
     }
 
     void INodeEffects.ReserveRingSequence(ulong upTo)
     {
         Disk.BeginWrite(upTo);
-        _world.Trace(this, $"reserves ring sequences up to {upTo:x}");
+        _world.WriteTraceLine(this, $"reserves ring sequences up to {upTo:x}");
         _world.Schedule(_world.Now + DiskLatency, ScheduledEventKind.DiskWrite, NodeIndex, DaemonGeneration, 0, null);
     }
 
@@ -474,7 +474,7 @@ public sealed partial class SimulatedHost : INodeEffects, INodeObserver
 
     void INodeEffects.DiscardReceivedDatagrams()
     {
-        _world.Trace(this, $"discards {_socketQueue.Count} datagrams");
+        _world.WriteTraceLine(this, $"discards {_socketQueue.Count} datagrams");
         ClearSocket();
     }
 
@@ -483,7 +483,7 @@ public sealed partial class SimulatedHost : INodeEffects, INodeObserver
     void INodeEffects.LeaveCompleted()
     {
         _world.History.RecordGracefulLeave(IncarnationIndex, _world.Now);
-        _world.Trace(this, "left the cluster");
+        _world.WriteTraceLine(this, "left the cluster");
         Stop();
         _world.CloseTripwires(this);
     }

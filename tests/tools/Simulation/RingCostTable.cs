@@ -11,7 +11,10 @@ internal static class RingCostTable
     private const long Second = 1_000_000_000;
     private static readonly byte[] Payload = new byte[64];
 
-    /// <summary>Measures token rotation, formation, crash recovery and traffic for each ring size, as a Markdown table. Uses 0.1 ms per hop, no faults and the lan timing profile.</summary>
+    /// <summary>
+    /// Measures token rotation, formation, crash recovery and traffic for each ring size, as a Markdown table. Uses 0.1 ms per hop, no
+    /// faults and the lan timing profile.
+    /// </summary>
     public static string Measure()
     {
         var table = new StringBuilder("""

@@ -20,7 +20,8 @@ internal sealed class WitnessLease(WitnessSessionHello hello, IReadOnlyDictionar
     private const int UnansweredReportsMax = 32;
 
     /// <summary>
-    /// An older witness does not report its hold time. It withholds the votes for the lease times this factor, plus the failure detection time.
+    /// An older witness does not report its hold time. It withholds the votes for the lease times this factor, plus the failure detection
+    /// time.
     /// </summary>
     private const double LegacyWitnessHoldFactor = 1.01;
 
@@ -188,8 +189,8 @@ internal sealed class WitnessLease(WitnessSessionHello hello, IReadOnlyDictionar
     {
         var hold = response.HoldMs > 0
             ? TimeSpan.FromMilliseconds((double)response.HoldMs)
-            : (_hello.Lease * LegacyWitnessHoldFactor) + _hello.Settle;
-        var safe = ClockDrift.RemoveMargin(hold) - _hello.Settle;
+            : (_hello.Lease * LegacyWitnessHoldFactor) + _hello.FailureDetectionTime;
+        var safe = ClockDrift.RemoveMargin(hold) - _hello.FailureDetectionTime;
         return safe < _hello.Lease ? safe : _hello.Lease;
     }
 

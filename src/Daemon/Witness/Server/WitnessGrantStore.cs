@@ -24,8 +24,8 @@ internal sealed class WitnessGrantStore : IDisposable
         + "Then restart the witness.";
 
     /// <summary>
-    /// The format of a grant file: epoch, ring, hold time (ms), members, era, highest configuration number, failure detection time (ms), and for
-    /// each node the latest grant to a ring without it. Files from older witnesses end before the era, after the era, or before the
+    /// The format of a grant file: epoch, ring, hold time (ms), members, era, highest configuration number, failure detection time (ms),
+    /// and for each node the latest grant to a ring without it. Files from older witnesses end before the era, after the era, or before the
     /// per-node list.
     /// </summary>
     public static readonly StateFileFormat<PersistedWitnessGrant> GrantFileFormat = new("MBRWITN1", Encode, Decode);
@@ -115,7 +115,7 @@ internal sealed class WitnessGrantStore : IDisposable
         var tail = bytes.AsSpan(tailOffset);
         BinaryPrimitives.WriteUInt64LittleEndian(tail, record.Era);
         BinaryPrimitives.WriteUInt64LittleEndian(tail[EraBytes..], record.VotingNumber);
-        BinaryPrimitives.WriteInt64LittleEndian(tail[(EraBytes + 8)..], (long)record.SettleTime.TotalMilliseconds);
+        BinaryPrimitives.WriteInt64LittleEndian(tail[(EraBytes + 8)..], (long)record.FailureDetectionTime.TotalMilliseconds);
         var lastGrants = tail[TailBytes..];
         foreach (var (node, grant) in record.LastGrantWithoutNode)
         {
@@ -154,7 +154,7 @@ internal sealed class WitnessGrantStore : IDisposable
         {
             Era = tail.IsEmpty ? 0 : BinaryPrimitives.ReadUInt64LittleEndian(tail),
             VotingNumber = hasFullTail ? BinaryPrimitives.ReadUInt64LittleEndian(tail[EraBytes..]) : 0,
-            SettleTime = TimeSpan.FromMilliseconds(detectionTime),
+            FailureDetectionTime = TimeSpan.FromMilliseconds(detectionTime),
             LastGrantWithoutNode = hasFullTail ? DecodeLastGrants(tail[TailBytes..]) : new SortedDictionary<NodeId, ulong>(),
         };
     }

@@ -54,7 +54,8 @@ internal sealed class InMemoryDaemon
         QuorumStates = new QuorumHistory(_views);
         var observer = new RingObserver(
             self.Id, incarnationId.ShortId,
-            new RingEventStores(_log, _views, QuorumStates, new PendingChanges(), _eventRouter, _receipts, new NodeStateTracker(self.Id)),
+            new RingEventStores(
+                _log, _views, QuorumStates, new PendingChanges(), _eventRouter, _receipts, new MembershipStatusTracker(self.Id)),
             static _ => { });
         keys ??= [new ClusterKey(1, true, new byte[32])];
         var reserved = incarnation * 4096;

@@ -49,7 +49,7 @@ public sealed class ChangedNodesTests
         var current = node.Identity.Configuration;
         var snapshot = await node.Host.QueryAsync(
             ring => RingSnapshot.Capture(
-                ring, new NodeStateTracker(new NodeId(1)), new Daemon.Metrics.RingMetrics(new NodeId(1)), current.Value),
+                ring, new MembershipStatusTracker(new NodeId(1)), new Daemon.Metrics.RingMetrics(new NodeId(1)), current.Value),
             CancellationToken.None);
         var views = new ViewProtoMapper(current);
 
@@ -85,7 +85,7 @@ public sealed class ChangedNodesTests
     [Fact]
     public void Node_membership_state_is_tracked_by_node_id()
     {
-        var states = new NodeStateTracker(new NodeId(2));
+        var states = new MembershipStatusTracker(new NodeId(2));
         states.OnPeerChanged(new NodeId(9), PeerState.Reachable, PeerChangeReason.Heard, new Instant(5));
         states.OnViewInstalled(
             new View(ViewId.Regular(new RingId(new NodeId(2), 1, 1)), [Member(2), Member(9)], null, [], []), new Instant(7));

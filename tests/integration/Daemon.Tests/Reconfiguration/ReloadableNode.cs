@@ -42,7 +42,7 @@ internal sealed class ReloadableNode : IAsyncDisposable
         var incarnation = new IncarnationId((ulong)Random.Shared.NextInt64(), (ulong)Random.Shared.NextInt64());
         _records = new RingEventStores(
             new DeliveryLog(), _views, new QuorumHistory(_views), new PendingChanges(), new GroupEventRouter(self.Id, new GroupEventLog()),
-            new ReceiptTable(configuration.Ring.MessageBytesMax), new NodeStateTracker(self.Id));
+            new ReceiptTable(configuration.Ring.MessageBytesMax), new MembershipStatusTracker(self.Id));
         var start = new NodeStartOptions(
             ActiveConfiguration.Value.CreateLinkOptions(self.Id, Keys), ActiveConfiguration.Value.CreateTotemOptions(self.Id),
             configuration.CreateQuorumOptions(self.Id), _state.QuorumRecord, ClusterConfiguration.CreateGroupOptions(self.Id), incarnation,

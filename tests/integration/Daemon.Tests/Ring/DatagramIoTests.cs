@@ -74,7 +74,7 @@ public sealed class DatagramIoTests(ITestOutputHelper output)
         void RoundTrip()
         {
             pair.First.Transmit(LinkA, pair.ToSecond, burst, SegmentBytes);
-            pair.CountAtSecond(Segments);
+            pair.DrainSecondSocket(Segments);
         }
     }
 
@@ -336,7 +336,7 @@ public sealed class DatagramIoTests(ITestOutputHelper output)
             return reader.Received;
         }
 
-        public void CountAtSecond(int count)
+        public void DrainSecondSocket(int count)
         {
             _counter.Count = 0;
             while (_counter.Count < count)

@@ -41,7 +41,7 @@ internal sealed class TelemetryTestNode : IAsyncDisposable
         _state = StateDirectory.Open(GetFilePath("state"), acceptNewIdentity: false);
         var incarnation = new IncarnationId(1, 0xabcdef);
         Resources = new ResourceOutputRouter(Configuration.Resources.Count == 0 ? null : LeasePage.Create(GetFilePath("lease")));
-        var states = new NodeStateTracker(self.Id);
+        var states = new MembershipStatusTracker(self.Id);
         var quorumHistory = new QuorumHistory(Views);
         var observer = new RingObserver(
             self.Id, incarnation.ShortId,

@@ -54,7 +54,7 @@ public sealed class MembershipServiceTests : IAsyncLifetime
         var self = configuration.Nodes[0];
         _state = StateDirectory.Open(Path.Combine(_directory.FullName, "state"), acceptNewIdentity: false);
         var incarnation = new IncarnationId(1, 0xabcdef);
-        var states = new NodeStateTracker(self.Id);
+        var states = new MembershipStatusTracker(self.Id);
         var observer = new RingObserver(
             self.Id, incarnation.ShortId,
             new RingEventStores(

@@ -30,7 +30,7 @@ public sealed class StatusResponseBuilderTests
             nodes: 2);
         var current = node.Identity.Configuration;
         var captured = await node.Host.QueryAsync(
-            ring => RingSnapshot.Capture(ring, new NodeStateTracker(new NodeId(1)), new RingMetrics(new NodeId(1)), current.Value),
+            ring => RingSnapshot.Capture(ring, new MembershipStatusTracker(new NodeId(1)), new RingMetrics(new NodeId(1)), current.Value),
             CancellationToken.None);
         var snapshot = captured with
         {

@@ -152,7 +152,7 @@ public class WitnessClusterTests
     {
         var cluster = new WitnessClusterState(InstantAtSeconds(0), null);
         WitnessSessionHello HelloWithTiming(int member) =>
-            Hello(member) with { Lease = TimeSpan.FromSeconds(lease), Settle = TimeSpan.FromSeconds(settle) };
+            Hello(member) with { Lease = TimeSpan.FromSeconds(lease), FailureDetectionTime = TimeSpan.FromSeconds(settle) };
         Assert.Null(cluster.OpenSession(InstantAtSeconds(100), 1, HelloWithTiming(11)));
         Assert.Equal(VoteDecision.Granted, RequestVotes(cluster, 100, 1, 1, 8, 11).Verdict);
         cluster.CloseSession(1);
@@ -326,7 +326,7 @@ public class WitnessClusterTests
     public void Witness_waits_for_the_longer_lease_and_settling_time_after_a_node_shortens_them()
     {
         var cluster = new WitnessClusterState(InstantAtSeconds(0), null);
-        var slow = HelloWithVotingNumber(11) with { Lease = TimeSpan.FromSeconds(60), Settle = TimeSpan.FromSeconds(10) };
+        var slow = HelloWithVotingNumber(11) with { Lease = TimeSpan.FromSeconds(60), FailureDetectionTime = TimeSpan.FromSeconds(10) };
         Assert.Null(cluster.OpenSession(InstantAtSeconds(100), 1, slow));
         Assert.Equal(TimeSpan.FromSeconds(60), RequestWithVotingNumber(cluster, 100, 1, 1, 8, votingNumber: 0, 11).Lease);
 

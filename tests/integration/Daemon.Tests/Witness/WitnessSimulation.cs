@@ -15,9 +15,9 @@ namespace Membership.Daemon.Tests.Witness;
 /// from a seed.
 /// </summary>
 /// <remarks>
-/// The ring is modelled only by its guarantees: view sequence numbers increase, and a member leaves a view at most one failure detection time after
-/// another member did. A member's grant counts for the rest of its view for one more failure detection time, because the others may rely on it until
-/// they notice the change. Rings that hold the votes agree on voting configurations as the quorum layer does; see
+/// The ring is modelled only by its guarantees: view sequence numbers increase, and a member leaves a view at most one failure detection
+/// time after another member did. A member's grant counts for the rest of its view for one more failure detection time, because the others
+/// may rely on it until they notice the change. Rings that hold the votes agree on voting configurations as the quorum layer does; see
 /// WitnessSimulation.Voting.cs.
 /// </remarks>
 internal sealed partial class WitnessSimulation

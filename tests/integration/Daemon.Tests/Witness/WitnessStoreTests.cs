@@ -80,7 +80,7 @@ public sealed class WitnessStoreTests : IDisposable
         Assert.True(WitnessGrantStore.GrantFileFormat.TryDecode([.. older, .. SHA256.HashData(older)], out _, out var read));
 
         Assert.Equal((4UL, era, 2), (read.Epoch, read.Era, read.Members.Count));
-        Assert.Equal(missing == 0 ? (7UL, TimeSpan.FromSeconds(2)) : (0UL, TimeSpan.Zero), (read.VotingNumber, read.SettleTime));
+        Assert.Equal(missing == 0 ? (7UL, TimeSpan.FromSeconds(2)) : (0UL, TimeSpan.Zero), (read.VotingNumber, read.FailureDetectionTime));
     }
 
     [Fact]
@@ -112,7 +112,7 @@ public sealed class WitnessStoreTests : IDisposable
         new(
             epoch, CreateRingId(8, 11, 21), CreateViewMembers(11, 21),
             TimeSpan.FromSeconds(8))
-        { Era = 9, VotingNumber = 7, SettleTime = TimeSpan.FromSeconds(2) };
+        { Era = 9, VotingNumber = 7, FailureDetectionTime = TimeSpan.FromSeconds(2) };
 
     private void Corrupt(string name)
     {

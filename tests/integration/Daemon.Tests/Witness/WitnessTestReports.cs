@@ -39,7 +39,7 @@ internal static class WitnessTestReports
     public static WitnessDecisionInput CreateSnapshot(WitnessAlgorithm algorithm, params IEnumerable<WitnessNodeReport> reports) => new()
     {
         Algorithm = algorithm,
-        SettleTime = SettleTime,
+        FailureDetectionTime = SettleTime,
         ReportTimeout = ReportTimeout,
         Reports = [.. reports.OrderBy(report => report.Node)],
     };

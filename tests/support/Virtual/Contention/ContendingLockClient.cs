@@ -293,7 +293,7 @@ internal sealed partial class ContendingLockClient : ISimulatedLockClient
 
     private void Trace(string text)
     {
-        if (_world.TraceSink is not null) _world.Trace(Host, $"{this} {text}");
+        if (_world.TraceSink is not null) _world.WriteTraceLine(Host, $"{this} {text}");
     }
 
     public override string ToString() =>

@@ -138,7 +138,7 @@ internal sealed partial class VirtualKeeper
     {
         start.IsStopHung = true;
         HungStopCount++;
-        world.Trace(host, $"cannot stop {start.Spec.Name} ({start.StartNumber:x})");
+        world.WriteTraceLine(host, $"cannot stop {start.Spec.Name} ({start.StartNumber:x})");
         // Not null: without configured delays, every stop completes immediately.
         RunWhenAwake(Delays!.MaxStopTime, () => ReportHungStops(start));
     }

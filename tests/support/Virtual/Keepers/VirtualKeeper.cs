@@ -181,7 +181,7 @@ internal sealed partial class VirtualKeeper(SimulatedCluster world, SimulatedHos
 
     private void MakeUnavailable(long duration, string how)
     {
-        world.Trace(host, $"its keeper {how} for {duration / 1_000_000} ms");
+        world.WriteTraceLine(host, $"its keeper {how} for {duration / 1_000_000} ms");
         _unavailableUntil = Math.Max(_unavailableUntil, world.Now + duration);
         var awake = _unavailableUntil;
         world.ScheduleAt(awake, () => { if (awake == _unavailableUntil) CatchUpOnMissedEvents(); });
@@ -273,7 +273,7 @@ internal sealed partial class VirtualKeeper(SimulatedCluster world, SimulatedHos
         next.IsWaitingForEarlierRun = false;
         Processes.Add(new ResourceProcesses.ResourceProcess(next.Spec, next.StartNumber, next.ProtocolVersion));
         ResourceStartCount++;
-        world.Trace(host, $"starts {next.Spec.Name} ({next.StartNumber:x})");
+        world.WriteTraceLine(host, $"starts {next.Spec.Name} ({next.StartNumber:x})");
         if (!FailsToStart(next)) ScheduleStartCompletion(next);
         ScheduleFailure(next);
     }
@@ -307,7 +307,7 @@ internal sealed partial class VirtualKeeper(SimulatedCluster world, SimulatedHos
         if (TryHangOnDefect(start) || TryHangAtRandom(start)) return;
         // Not null: without configured delays, every stop completes immediately.
         var duration = RandomDelay(StepDelay, Delays!.MaxStopTime);
-        world.Trace(host, $"stops {start.Spec.Name} ({start.StartNumber:x}), which takes {duration / 1_000_000} ms");
+        world.WriteTraceLine(host, $"stops {start.Spec.Name} ({start.StartNumber:x}), which takes {duration / 1_000_000} ms");
         world.ScheduleAt(world.Now + duration, () => Processes.Remove(start.StartNumber));
         RunWhenAwake(
             duration, () => { if (IsRunTracked(start)) FinishResourceRun(start, hasFailed: false, leaseEnded: false, "it was stopped"); });
@@ -316,14 +316,14 @@ internal sealed partial class VirtualKeeper(SimulatedCluster world, SimulatedHos
     private void StopImmediately(string name, ulong startNumber)
     {
         if (_resourceRuns.TryGetValue((name, startNumber), out var start)) RemoveRun(start);
-        world.Trace(host, $"stopped {name} ({startNumber:x})");
+        world.WriteTraceLine(host, $"stopped {name} ({startNumber:x})");
         ReportEnded(new Operation.Ended(name, startNumber, false, false, "it was stopped"));
     }
 
     private void FinishResourceRun(ResourceRun start, bool hasFailed, bool leaseEnded, string reason)
     {
         RemoveRun(start);
-        world.Trace(
+        world.WriteTraceLine(
             host,
             leaseEnded
                 ? $"stops {start.Spec.Name}: the lease expired"

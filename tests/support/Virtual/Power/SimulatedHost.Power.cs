@@ -58,7 +58,7 @@ public sealed partial class SimulatedHost
     /// <summary>Resets the host because its watchdog was not fed in time.</summary>
     internal void ResetByWatchdog()
     {
-        _world.Trace(this, "is reset by its watchdog");
+        _world.WriteTraceLine(this, "is reset by its watchdog");
         WatchdogResetCount++;
         PowerOff();
         ScheduleBoot();
@@ -96,13 +96,14 @@ public sealed partial class SimulatedHost
     {
         var target = _world.Hosts.First(host => host.Id == order.Node);
         if (_world.TraceSink is not null)
-            _world.Trace(this, $"asks its keeper to run {order.Deed} on node {order.Node} within {order.Within.TotalMilliseconds:F0} ms");
+            _world.WriteTraceLine(
+                this, $"asks its keeper to run {order.Deed} on node {order.Node} within {order.Within.TotalMilliseconds:F0} ms");
         if (order.Deed == PowerDeed.SwitchOff) _world.CheckFencingDecision(this, target);
         if (!IsKeeperConnected || target.Outlets is not { } outlets) return;   // the node continues when the action times out
         var generation = DaemonGeneration;
         Keeper.RunFencingAction(order, outlets, ToGlobalTime(LocalTime + order.Within), status =>
         {
-            if (_world.TraceSink is not null) _world.Trace(this, $"receives power status {status} for node {order.Node}");
+            if (_world.TraceSink is not null) _world.WriteTraceLine(this, $"receives power status {status} for node {order.Node}");
             DeliverToNode(generation, node => node.OnPower(LocalTime, order.Number, status, $"the fence devices report {status}", this));
         });
     }

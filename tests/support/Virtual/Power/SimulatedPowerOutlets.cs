@@ -68,7 +68,7 @@ internal sealed class SimulatedPowerOutlets(
     /// <summary>Powers the host on manually, as an operator on site would.</summary>
     public void PowerOnManually()
     {
-        world.Trace(host, "is powered on manually");
+        world.WriteTraceLine(host, "is powered on manually");
         for (var supply = 0; supply < supplies; supply++) SetOutlet(supply, isOn: true, host);
     }
 
@@ -77,7 +77,7 @@ internal sealed class SimulatedPowerOutlets(
         var wasOff = AreAllOff;
         _isOff[outlet] = !isOn;
         if (AreAllOff == wasOff) return;
-        world.Trace(sender, $"powered node {host.Id} {(isOn ? "on" : "off")}");
+        world.WriteTraceLine(sender, $"powered node {host.Id} {(isOn ? "on" : "off")}");
         if (isOn) host.ScheduleBoot();
         else host.OnFenced(sender);
     }

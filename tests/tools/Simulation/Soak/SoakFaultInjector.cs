@@ -40,7 +40,7 @@ internal sealed class SoakFaultInjector(SimulatedCluster world, SoakSettings set
 
     private void InjectFault(PersistentFault fault, SimulatedHost host)
     {
-        world.Trace(host, $"---- {fault}");
+        world.WriteTraceLine(host, $"---- {fault}");
         switch (fault.Kind)
         {
             case PersistentFaultKind.FailsEverywhere:

@@ -4,7 +4,7 @@ using Membership.Totem;
 namespace Membership.Daemon.Views;
 
 /// <summary>Tracks the state that the status output shows for each node, and when that state began. Use only on the ring thread.</summary>
-internal sealed class NodeStateTracker(NodeId self)
+internal sealed class MembershipStatusTracker(NodeId self)
 {
     /// <summary>
     /// How long a duplicate node id is reported after it was last detected. Two hosts with the same id are detected when they alternate.
