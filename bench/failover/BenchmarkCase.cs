@@ -60,8 +60,8 @@ internal sealed record BenchmarkCase(FailoverSystem System, FailoverSystem Confi
             {
                 var outcome = await Failure.RunAsync(round);
                 _roundResults.Add(outcome);
-                LogProgress($"{_roundResults.Count}/{options.Rounds}: {outcome.Time.TotalSeconds:0.000} s, "
-                    + $"split brain {outcome.SplitBrainTime.TotalSeconds:0.000} s, {outcome.LostPings} pings lost");
+                var (done, time, splitBrain) = (_roundResults.Count, outcome.Time.TotalSeconds, outcome.SplitBrainTime.TotalSeconds);
+                LogProgress($"{done}/{options.Rounds}: {time:0.000} s, split brain {splitBrain:0.000} s, {outcome.LostPings} pings lost");
             }
         }
         finally
