@@ -101,6 +101,7 @@ public static unsafe partial class Libc
     private const int SchedOther = 0;
     private const int SchedResetOnFork = 0x40000000;
 
+    /// <summary><c>struct iovec</c>: one buffer of a message.</summary>
     [StructLayout(LayoutKind.Sequential)]
     public struct IoVector
     {
@@ -108,6 +109,7 @@ public static unsafe partial class Libc
         public nuint Length;
     }
 
+    /// <summary><c>struct msghdr</c>: the address, buffers and ancillary data of a message.</summary>
     [StructLayout(LayoutKind.Sequential)]
     public struct MessageHeader
     {
@@ -120,6 +122,7 @@ public static unsafe partial class Libc
         public int Flags;
     }
 
+    /// <summary><c>struct mmsghdr</c>: one message of a batch, with its transferred length.</summary>
     [StructLayout(LayoutKind.Sequential)]
     public struct BatchHeader
     {
@@ -127,6 +130,7 @@ public static unsafe partial class Libc
         public uint Length;
     }
 
+    /// <summary><c>struct cmsghdr</c>: the header of one item of ancillary data.</summary>
     [StructLayout(LayoutKind.Sequential)]
     public struct ControlHeader
     {
@@ -135,6 +139,7 @@ public static unsafe partial class Libc
         public int Type;
     }
 
+    /// <summary><c>struct pollfd</c>: a descriptor and the events to wait for.</summary>
     [StructLayout(LayoutKind.Sequential)]
     public struct PollEntry
     {
@@ -143,6 +148,7 @@ public static unsafe partial class Libc
         public short ReturnedEvents;
     }
 
+    /// <summary><c>struct timespec</c>: a time or a duration.</summary>
     [StructLayout(LayoutKind.Sequential)]
     public struct TimeSpec
     {

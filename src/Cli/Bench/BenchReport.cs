@@ -70,7 +70,7 @@ internal sealed record BenchReport(BenchOptions Options, int DaemonCount, int Se
         json.WriteNumber("daemons", DaemonCount);
         json.WriteNumber("senders", SenderCount);
         json.WriteNumber("size", Options.Size);
-        json.WriteString("level", EnumNames.Format(Options.Level));
+        json.WriteString("level", KebabCaseEnumNames.Format(Options.Level));
         json.WriteNumber("outstanding", Options.Outstanding);
         json.WriteNumber("rate", Options.Rate);
         json.WriteNumber("seconds", Options.Duration.TotalSeconds);
@@ -92,7 +92,7 @@ internal sealed record BenchReport(BenchOptions Options, int DaemonCount, int Se
 
     /// <summary>Formats the results as a text summary.</summary>
     public string ToText() => string.Create(CultureInfo.InvariantCulture, $"""
-         {DaemonCount} daemon(s), {SenderCount} sender(s), {Options.Size} B {EnumNames.Format(Options.Level)}, {(Options.Rate > 0 ? $"{Options.Rate} msg/s each" : $"{Options.Outstanding} outstanding each")}, {Options.Duration.TotalSeconds} s
+         {DaemonCount} daemon(s), {SenderCount} sender(s), {Options.Size} B {KebabCaseEnumNames.Format(Options.Level)}, {(Options.Rate > 0 ? $"{Options.Rate} msg/s each" : $"{Options.Outstanding} outstanding each")}, {Options.Duration.TotalSeconds} s
          delivered        {DeliveredPerSecond:0} msg/s   {MegabytesPerSecond:0.00} MB/s
          latency self     {Format(SenderNodeLatency)}
          latency other    {Format(OtherNodesLatency)}

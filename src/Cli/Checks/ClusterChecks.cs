@@ -25,15 +25,7 @@ internal static class ClusterChecks
         var state = !quorum.Quorate || spareVotes < critical ? CheckState.Critical
             : spareVotes < warning || missing.Count + stopping.Count > 0 ? CheckState.Warning
             : CheckState.Ok;
-        // The daemon's reason gives the vote count and names the missing voters. A missing node without votes is added here.
-        var reason = quorum.Reason.Length > 0
-            ? quorum.Reason
-            : $"{quorum.Votes} of {quorum.VotesExpected} votes, need {quorum.VotesNeeded}";
-        var unnamed = quorum.Members.Where(member => !member.Present && (member.Votes == 0 || quorum.Reason.Length == 0))
-            .Select(static member => member.Name)
-            .ToList();
-        var message = $"{(quorum.Quorate ? "quorate" : "not quorate")}, {reason}"
-            + (unnamed.Count == 0 ? "" : $"; missing: {NameList.Format(unnamed)}")
+        var message = $"{(quorum.Quorate ? "quorate" : "not quorate")}, {DescribeVotes(quorum)}"
             + string.Concat(stopping.Select(static problem => $"; {problem.Text}"));
         return new CheckResult("quorum", state, message,
             [
@@ -123,4 +115,19 @@ internal static class ClusterChecks
     }
 
     private static CheckMetric CreateVotesMetric(string kind, ulong votes) => new("quorum_votes", "Votes by kind.", votes, ("kind", kind));
+
+    // Once a view is decided, the daemon's reason gives the vote count and names the missing voters. Before that it may give neither.
+    private static string DescribeVotes(Quorum quorum)
+    {
+        if (!quorum.Synchronizing && quorum.Reason.Length > 0)
+            return quorum.Reason + ListMissing("missing and without votes", static member => member.Votes == 0);
+        var votes = $"{quorum.Votes} of {quorum.VotesExpected} votes, need {quorum.VotesNeeded}";
+        return votes + (quorum.Reason.Length > 0 ? $": {quorum.Reason}" : "") + ListMissing("missing", static _ => true);
+
+        string ListMissing(string label, Func<QuorumMember, bool> isListed)
+        {
+            var names = quorum.Members.Where(member => !member.Present && isListed(member)).Select(static member => member.Name).ToList();
+            return names.Count == 0 ? "" : $"; {label}: {NameList.Format(names)}";
+        }
+    }
 }

@@ -35,7 +35,7 @@ internal static class ProblemChecks
                 .. problems.All.Select(static problem =>
                     new CheckMetric(
                         "problem", "1 for each current problem, 0 while it is hidden.", problem.HiddenMs > 0 ? 0 : 1, ("id", problem.Id),
-                        ("level", Run.EnumNames.Format(problem.Level)))),
+                        ("level", Run.KebabCaseEnumNames.Format(problem.Level)))),
             ]);
     }
 }

@@ -55,7 +55,7 @@ internal sealed class ConfigurationDiffFormatter(string socket)
         {
             json.WriteNumber("id", file.Node);
             json.WriteString("name", file.Name);
-            json.WriteString("state", EnumNames.Format(file.State, socket));
+            json.WriteString("state", KebabCaseEnumNames.Format(file.State, socket));
             json.WriteString("digest", file.Digest);
             WriteDifferences(json, file.Differences);
             json.WriteString("problem", file.Problem);
@@ -74,7 +74,7 @@ internal sealed class ConfigurationDiffFormatter(string socket)
 
     private void AddNodeFileBlock(Screen screen, string names, NodeFile file)
     {
-        var (description, tone) = EnumNames.Format(file.State, socket) switch
+        var (description, tone) = KebabCaseEnumNames.Format(file.State, socket) switch
         {
             "in-force" => ("matches the active configuration", TextStyle.Good),
             "differs" => ("differs from the active configuration (active -> file)", TextStyle.Warning),

@@ -51,7 +51,7 @@ internal abstract record DemoEvent
     public sealed record Note(string Text) : DemoEvent;
 
     /// <summary>A script step finished. Carries the request statistics for the step. <c>Failure</c> is null if the step passed.</summary>
-    public sealed record StepEnded(string Title, string? Failure, RequestStatistics Statistics) : DemoEvent;
+    public sealed record StepEnded(string Id, string Title, string? Failure, RequestStatistics Statistics) : DemoEvent;
 
     /// <summary>
     /// Registers a waiter for a condition. The event loop handles this event itself and does not apply it to the cluster state.

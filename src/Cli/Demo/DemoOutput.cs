@@ -55,7 +55,7 @@ internal sealed class JsonOutput(TextWriter writer) : IDemoOutput
         json.WriteNumber("at_ms", (long)at.TotalMilliseconds);
         json.WriteString("text", text);
         if (demoEvent is not DemoEvent.StepEnded step) return;
-        json.WriteString("step", step.Title);
+        json.WriteString("step", step.Id);
         json.WriteBoolean("passed", step.Failure is null);
         WriteRequestStatistics(json, step.Statistics);
     }));

@@ -160,11 +160,12 @@ internal sealed class DemoSession : IAsyncDisposable
     public ValueTask LogAsync(string text) => _events.Writer.WriteAsync(new DemoEvent.Note(text));
 
     /// <summary>Reports the result of a script step.</summary>
+    /// <param name="id">The id of the step in the JSON output.</param>
     /// <param name="title">The title of the step.</param>
     /// <param name="failure">The reason why the step failed, or null if it passed.</param>
     /// <param name="statistics">The statistics for requests to the demo service during the step.</param>
-    public ValueTask EndStepAsync(string title, string? failure, RequestStatistics statistics) =>
-        _events.Writer.WriteAsync(new DemoEvent.StepEnded(title, failure, statistics));
+    public ValueTask EndStepAsync(string id, string title, string? failure, RequestStatistics statistics) =>
+        _events.Writer.WriteAsync(new DemoEvent.StepEnded(id, title, failure, statistics));
 
     /// <summary>Waits until the cluster state satisfies a condition. Returns false on timeout.</summary>
     public async Task<bool> WaitForStateAsync(Func<DemoClusterState, bool> condition, TimeSpan timeout, CancellationToken cancellationToken)

@@ -25,27 +25,32 @@ internal sealed class FailoverDemoScript(DemoSession session, TimeProvider time)
     /// <summary>Runs all steps in order. Returns false at the first step that fails.</summary>
     public async Task<bool> RunAsync(CancellationToken cancellationToken)
     {
-        (string Title, string Expectation, Func<CancellationToken, Task<string?>> Act)[] steps =
+        // The ids are the values of "step" in the JSON output. Scripts select on them, so they never change.
+        (string Id, string Title, string Expectation, Func<CancellationToken, Task<string?>> Act)[] steps =
         [
-            ("start the cluster", "Three daemons start. The service must respond from exactly one node, the active node.",
+            ("start", "start the cluster", "Three daemons start. The service must respond from exactly one node, the active node.",
                 RunStartupStepAsync),
-            ("kill the active node's daemon",
+            ("kill the owner's daemon", "kill the active node's daemon",
                 "After SIGKILL, the service must stop on that node automatically and fail over to another node.", RunKillStepAsync),
-            ("restart the killed daemon", "The node must rejoin. The service must stay where it is, with no failed requests.",
+            ("start it again", "restart the killed daemon",
+                "The node must rejoin. The service must stay where it is, with no failed requests.",
                 RunRestartStepAsync),
-            ("freeze the active node's daemon", "The service must fail over. When the frozen node resumes, it must not serve requests.",
+            ("freeze the owner's daemon", "freeze the active node's daemon",
+                "The service must fail over. When the frozen node resumes, it must not serve requests.",
                 RunFreezeStepAsync),
-            ("isolate the active node",
+            ("cut the owner off", "isolate the active node",
                 "A network partition hides the failover from this node. It must stop the service before another node starts it.",
                 RunIsolationStepAsync),
-            ("power off a passive node", "Clients of the service must not be affected: no request may fail.", RunPowerOffStepAsync),
-            ("move the service", "An operator moves the service to another node.", RunMoveStepAsync),
-            ("stop the active node's daemon", "A graceful shutdown, as with mbr node stop. The service must move before the node leaves.",
+            ("power off a machine that owns nothing", "power off a passive node",
+                "Clients of the service must not be affected: no request may fail.", RunPowerOffStepAsync),
+            ("move the service", "move the service", "An operator moves the service to another node.", RunMoveStepAsync),
+            ("stop the owner's daemon", "stop the active node's daemon",
+                "A graceful shutdown, as with mbr node stop. The service must move before the node leaves.",
                 RunShutdownStepAsync),
         ];
         for (var number = 1; number <= steps.Length; number++)
         {
-            var (title, expectation, act) = steps[number - 1];
+            var (id, title, expectation, act) = steps[number - 1];
             await session.LogAsync($"== {number}/{steps.Length} {title}: {expectation}");
             await session.ResetStatisticsAsync();
             var failure = await act(cancellationToken);
@@ -53,7 +58,7 @@ internal sealed class FailoverDemoScript(DemoSession session, TimeProvider time)
             var count = await session.ReadStateAsync(state => state.Availability.Statistics, cancellationToken);
             if (count.SplitBrainResponses > 0)
                 failure = $"split brain: two nodes served requests at the same time{(failure is null ? "" : $", and {failure}")}";
-            await session.EndStepAsync(title, failure, count);
+            await session.EndStepAsync(id, title, failure, count);
             if (failure is null) continue;
             await LogNodeStatesAsync(cancellationToken);
             return false;

@@ -14,7 +14,7 @@ internal sealed class FencingFormatter(MachineTable table)
         var list = new Table("NODE", "STATE", "ANSWERS", "WATCHDOG", "DEVICE");
         foreach (var machine in table.Machines)
             list.AddRow(
-                new StyledSpan(machine.Name), new StyledSpan(EnumNames.Format(machine.State), GetTextStyle(machine)),
+                new StyledSpan(machine.Name), new StyledSpan(KebabCaseEnumNames.Format(machine.State), GetTextStyle(machine)),
                 FormatReachability(machine),
                 new StyledSpan(
                     machine.WatchdogMs > 0 ? DurationAndSizeText.FormatDuration(TimeSpan.FromMilliseconds(machine.WatchdogMs)) : "-"),
@@ -42,7 +42,7 @@ internal sealed class FencingFormatter(MachineTable table)
     /// </summary>
     public static string DescribePowerState(Machine machine)
     {
-        var (phrase, text) = ($"{machine.Name} is {EnumNames.Format(machine.State).Replace('-', ' ')}", machine.Text.TrimEnd('.'));
+        var (phrase, text) = ($"{machine.Name} is {KebabCaseEnumNames.Format(machine.State).Replace('-', ' ')}", machine.Text.TrimEnd('.'));
         return text.Length == 0 ? phrase
             : machine.State is MachineState.GoingOff or MachineState.SwitchingOff ? $"{machine.Name}: {text}"
             : $"{phrase}: {text}";
@@ -53,7 +53,7 @@ internal sealed class FencingFormatter(MachineTable table)
     {
         json.WriteNumber("id", machine.Node);
         json.WriteString("name", machine.Name);
-        json.WriteString("state", EnumNames.Format(machine.State));
+        json.WriteString("state", KebabCaseEnumNames.Format(machine.State));
         json.WriteString("text", machine.Text);
         json.WriteObjects("devices", machine.Devices, device =>
         {

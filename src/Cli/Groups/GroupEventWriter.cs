@@ -23,7 +23,7 @@ internal sealed class GroupEventWriter(OutputLineBuffer lines, bool json, string
             var joined = membership.Joined.Count > 0 ? $", joined {FormatMembers(membership.Joined)}" : "";
             var left = membership.Left.Count > 0 ? $", left {FormatMembers(membership.Left)}" : "";
             Lines.AddTextLine(
-                $"-- {membership.View?.Number} {EnumNames.Format(membership.Reason)}: "
+                $"-- {membership.View?.Number} {KebabCaseEnumNames.Format(membership.Reason)}: "
                 + $"members {FormatMembers(membership.Members)}{joined}{left}");
             return;
         }
@@ -33,7 +33,7 @@ internal sealed class GroupEventWriter(OutputLineBuffer lines, bool json, string
         line.WriteObjects("members", membership.Members, member => WriteMemberProperties(line, member));
         line.WriteObjects("joined", membership.Joined, member => WriteMemberProperties(line, member));
         line.WriteObjects("left", membership.Left, member => WriteMemberProperties(line, member));
-        line.WriteString("reason", EnumNames.Format(membership.Reason));
+        line.WriteString("reason", KebabCaseEnumNames.Format(membership.Reason));
         line.WriteNumber("t_ns", tNs);
         Lines.EndJsonEvent();
     }
@@ -50,7 +50,8 @@ internal sealed class GroupEventWriter(OutputLineBuffer lines, bool json, string
         if (!IsJson)
         {
             Lines.AddTextLine(
-                $"{message.Seq}.{message.Index}  {FormatMember(sender, names)} #{message.Counter}  {EnumNames.Format(message.Level)}  "
+                $"{message.Seq}.{message.Index}  {FormatMember(sender, names)} #{message.Counter}  "
+                + $"{KebabCaseEnumNames.Format(message.Level)}  "
                 + $"{size} B  sha256 {Convert.ToHexStringLower(sha)}{FormatPayload(message.Payload)}");
             return;
         }
@@ -62,7 +63,7 @@ internal sealed class GroupEventWriter(OutputLineBuffer lines, bool json, string
         WriteMemberProperties(line, sender);
         line.WriteEndObject();
         line.WriteNumber("counter", message.Counter);
-        line.WriteString("level", EnumNames.Format(message.Level));
+        line.WriteString("level", KebabCaseEnumNames.Format(message.Level));
         line.WriteNumber("size", size);
         WriteDigest(line, sha);
         line.WriteNumber("t_ns", tNs);

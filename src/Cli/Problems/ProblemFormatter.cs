@@ -46,7 +46,7 @@ internal sealed class ProblemFormatter(DateTimeOffset now)
     {
         json.WriteString("id", problem.Id);
         json.WriteNumber("since_ms", problem.SinceMs);
-        json.WriteString("level", EnumNames.Format(problem.Level));
+        json.WriteString("level", KebabCaseEnumNames.Format(problem.Level));
         json.WriteString("about", problem.About);
         json.WriteString("text", problem.Text);
         json.WriteString("next", problem.Next);

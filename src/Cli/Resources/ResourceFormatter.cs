@@ -18,7 +18,9 @@ internal sealed class ResourceFormatter(ResourceTable table)
 
     /// <summary>Formats a resource's state and owner, such as <c>running on n1</c> or <c>stopped</c>.</summary>
     public string FormatState(ResourceStatus resource) =>
-        GetNodeName(resource.Owner) is { } owner ? $"{EnumNames.Format(resource.State)} on {owner}" : EnumNames.Format(resource.State);
+        GetNodeName(resource.Owner) is { } owner
+            ? $"{KebabCaseEnumNames.Format(resource.State)} on {owner}"
+            : KebabCaseEnumNames.Format(resource.State);
 
     /// <summary>Describes a resource's state and its reason, such as <c>web is blocked: n3 is lost and may still run it</c>.</summary>
     public string Describe(ResourceStatus resource) =>
@@ -118,7 +120,7 @@ internal sealed class ResourceFormatter(ResourceTable table)
     {
         json.WriteString("name", resource.Name);
         json.WriteString("type", resource.Type);
-        json.WriteString("state", EnumNames.Format(resource.State));
+        json.WriteString("state", KebabCaseEnumNames.Format(resource.State));
         json.WriteString("owner", GetNodeName(resource.Owner)); // Null if the resource has no owner.
         json.WriteString("reason", resource.Reason);
     }
@@ -197,7 +199,7 @@ internal sealed class ResourceFormatter(ResourceTable table)
 
     private StyledSpan[] CreateSummaryRow(ResourceStatus resource) =>
         [
-            new(resource.Name), new(resource.Type), new(EnumNames.Format(resource.State), GetTextStyle(resource)),
+            new(resource.Name), new(resource.Type), new(KebabCaseEnumNames.Format(resource.State), GetTextStyle(resource)),
             new(GetNodeName(resource.Owner) ?? "-"),
         ];
 

@@ -53,7 +53,8 @@ internal sealed class RingEventWriter(OutputLineBuffer lines, bool json) : Event
         if (!IsJson)
         {
             Lines.AddTextLine(
-                $"{message.Seq}.{message.Index}  {NodeName(message.Sender, _names)} #{message.Counter}  {EnumNames.Format(message.Level)}  "
+                $"{message.Seq}.{message.Index}  {NodeName(message.Sender, _names)} #{message.Counter}  "
+                + $"{KebabCaseEnumNames.Format(message.Level)}  "
                 + $"{size} B  " +
                     $"sha256 {Convert.ToHexStringLower(sha)}{FormatPayload(message.Payload)}");
             return;
@@ -66,7 +67,7 @@ internal sealed class RingEventWriter(OutputLineBuffer lines, bool json) : Event
         line.WriteNumber("sender", message.Sender);
         line.WriteString("boot", _incarnations.GetValueOrDefault(message.Sender, ""));
         line.WriteNumber("counter", message.Counter);
-        line.WriteString("level", EnumNames.Format(message.Level));
+        line.WriteString("level", KebabCaseEnumNames.Format(message.Level));
         line.WriteNumber("size", size);
         WriteDigest(line, sha);
         line.WriteNumber("t_ns", tNs);

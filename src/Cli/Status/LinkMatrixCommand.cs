@@ -17,12 +17,12 @@ internal static class LinkMatrixCommand
             {
                 await using var daemon = await context.ConnectAsync(cancellationToken);
                 var status = await context.ReadStatusAsync(daemon, cancellationToken);
-                var matrix = new ConnectivityMatrix(status);
+                var matrix = new LinkStateMatrix(status);
                 context.WriteResult(json => WriteJson(json, status, matrix), () => Draw(status, matrix, host.Terminal));
                 return ExitCode.Ok;
             });
 
-    private static void WriteJson(Utf8JsonWriter json, GetStatusResponse status, ConnectivityMatrix matrix)
+    private static void WriteJson(Utf8JsonWriter json, GetStatusResponse status, LinkStateMatrix matrix)
     {
         json.WriteNumber("seen_from", status.Node);
         json.WriteObjects("rows", matrix.Nodes, receiver =>
@@ -47,7 +47,7 @@ internal static class LinkMatrixCommand
         });
     }
 
-    private static Screen Draw(GetStatusResponse status, ConnectivityMatrix matrix, Terminal terminal)
+    private static Screen Draw(GetStatusResponse status, LinkStateMatrix matrix, Terminal terminal)
     {
         var symbols = TerminalSymbols.ForTerminal(terminal);
         var table = new Table(["hears", .. matrix.Nodes.Select(static node => node.Name)]);
@@ -64,7 +64,7 @@ internal static class LinkMatrixCommand
     }
 
     private static StyledSpan CreateCell(
-        GetStatusResponse status, ConnectivityMatrix matrix, NodeStatus receiver, NodeStatus sender, TerminalSymbols symbols)
+        GetStatusResponse status, LinkStateMatrix matrix, NodeStatus receiver, NodeStatus sender, TerminalSymbols symbols)
     {
         if (receiver.Node == sender.Node)
             return new StyledSpan("-");
@@ -81,7 +81,7 @@ internal static class LinkMatrixCommand
 
     private static string FormatSilenceDuration(NodeStatus peer)
     {
-        var lastReceivedMs = ConnectivityMatrix.GetSilentLinks(peer)
+        var lastReceivedMs = LinkStateMatrix.GetSilentLinks(peer)
             .Where(static link => link.LastHeardMs >= 0)
             .Select(static link => link.LastHeardMs)
             .ToList();

@@ -14,7 +14,7 @@ internal sealed class StatusJsonWriter(string socket)
     {
         json.WriteNumber("id", node.Node);
         json.WriteString("name", node.Name);
-        json.WriteString("state", EnumNames.Format(node.State, socket));
+        json.WriteString("state", KebabCaseEnumNames.Format(node.State, socket));
         json.WriteString("absence", node.Absence);
         json.WriteNumber("votes", node.Votes);
         json.WriteString("version", node.Version);
@@ -28,7 +28,7 @@ internal sealed class StatusJsonWriter(string socket)
     public void WriteLinkFields(Utf8JsonWriter json, LinkStatus link)
     {
         json.WriteString("name", link.Name);
-        json.WriteString("state", EnumNames.Format(link.State, socket));
+        json.WriteString("state", KebabCaseEnumNames.Format(link.State, socket));
         json.WriteNumber("rtt_us", link.RttUs);
         json.WriteNumber("loss", link.Loss);
         json.WriteBoolean("hears", link.Hears);
@@ -44,7 +44,7 @@ internal sealed class StatusJsonWriter(string socket)
     public void Write(Utf8JsonWriter json, GetStatusResponse status, ResourceTable resources)
     {
         json.WriteString("cluster", status.Cluster);
-        json.WriteString("state", EnumNames.Format(status.State, socket));
+        json.WriteString("state", KebabCaseEnumNames.Format(status.State, socket));
         json.WriteStartObject("node");
         json.WriteNumber("id", status.Node);
         json.WriteString("name", status.NodeName);

@@ -44,7 +44,7 @@ internal sealed class StatusScreen(string socket, Terminal terminal)
     }
 
     /// <summary>Formats a link's state as a table cell, such as <c>up 0.2ms</c>, <c>down 14s</c> or <c>one-way</c>.</summary>
-    public StyledSpan CreateLinkCell(LinkStatus link) => EnumNames.Format(link.State, socket) switch
+    public StyledSpan CreateLinkCell(LinkStatus link) => KebabCaseEnumNames.Format(link.State, socket) switch
     {
         "up" => new StyledSpan(link.RttUs > 0 ? $"up {FormatMilliseconds(link.RttUs)}ms" : "up", TextStyle.Good),
         "down" => new StyledSpan(link.LastHeardMs < 0 ? "down" : $"down {DurationAndSizeText.FormatAge(link.LastHeardMs)}", TextStyle.Bad),
@@ -56,7 +56,7 @@ internal sealed class StatusScreen(string socket, Terminal terminal)
         (microseconds / 1000.0).ToString(microseconds < 100 ? "0.00" : "0.0", CultureInfo.InvariantCulture);
 
     /// <summary>Formats a node's state as a table cell.</summary>
-    public StyledSpan CreateStateCell(NodeState state) => new(EnumNames.Format(state, socket), state switch
+    public StyledSpan CreateStateCell(NodeState state) => new(KebabCaseEnumNames.Format(state, socket), state switch
     {
         NodeState.Member => TextStyle.Good,
         NodeState.HeldOut => TextStyle.Warning,
@@ -67,7 +67,7 @@ internal sealed class StatusScreen(string socket, Terminal terminal)
 
     private void AddHeadline(Screen screen, GetStatusResponse status, TimeSpan age)
     {
-        var (symbol, label, tone) = EnumNames.Format(status.State, socket) switch
+        var (symbol, label, tone) = KebabCaseEnumNames.Format(status.State, socket) switch
         {
             "healthy" => (_symbols.Dot, "HEALTHY", TextStyle.Good),
             "degraded" => (_symbols.Triangle, "DEGRADED",

@@ -93,11 +93,12 @@ internal static class KeyFile
                 $"the key file has {keys.Count} keys, above the maximum of {ClusterKey.KeysMax}. "
                 + $"Delete the oldest keys that are marked accepted."));
         var active = keys.Count(k => k.Active);
+        var ids = active == 0 ? "" : $" ({string.Join(", ", keys.Where(k => k.Active).Select(k => k.Id))})";
         if (active != 1)
             errors.Add(new ConfigurationError(
                 path, 0, 0, "",
-                $"the key file has {active} active keys, but must have exactly one: {string.Join(", ", keys.Where(k => k.Active).Select(k => k.Id))}. Mark one key as active and the others as accepted."
-                    .Replace(": .", ".", StringComparison.Ordinal)));
+                $"the key file has {active} active keys{ids}, but must have exactly one. "
+                + "Mark one key as active and the others as accepted."));
         return errors.HasNoErrors ? keys : [];
     }
 

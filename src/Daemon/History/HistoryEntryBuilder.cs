@@ -117,8 +117,9 @@ internal sealed class HistoryEntryBuilder
                 operation => _recordedFencingOperations.Add((machine.Node, operation.Era, operation.Step)) && _hasFencingBaseline))
                 yield return new HistoryEntry(
                     at, "machine",
-                    $"{NameOf(machine.Node)} was "
-                    + $"fenced{(state.ConfirmedDown.Contains(machine.Node) ? "" : ", but the power-off is not confirmed")}",
+                    state.ConfirmedDown.Contains(machine.Node)
+                        ? $"{NameOf(machine.Node)} was fenced"
+                        : $"fencing of {NameOf(machine.Node)} was attempted, but the power-off is not confirmed",
                     [NameOf(machine.Node)])
                 {
                     Reason = WithNames(machine.Outcome),

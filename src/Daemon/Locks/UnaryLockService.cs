@@ -189,7 +189,7 @@ internal sealed class UnaryLockService(
 
     private static string DescribeLockUnavailable(UnaryLockClient client, uint waitMs) =>
         client.HoldsAnyLock
-            ? "the lock was not free, and the session did not renew its other locks while waiting (call ExtendLocks)"
+            ? "the lock was not free, and the wait ended because the session's other locks were not renewed (call ExtendLocks)"
             : $"the lock was not free within {waitMs} ms";
 
     /// <summary>

@@ -37,7 +37,7 @@ internal static class ConnectivityProblems
     }
 
     private static Problem CreateDisconnectedPairProblem(
-        ProblemFacts facts, RingSnapshot ring, ConnectivityMatrix connectivity, int left, int right)
+        ProblemFacts facts, RingSnapshot ring, ReportedConnectivity connectivity, int left, int right)
     {
         var (first, second) = (ring.Configuration.Nodes[left], ring.Configuration.Nodes[right]);
         var involvesLocalNode = first.Id == facts.Self.Id || second.Id == facts.Self.Id;

@@ -10,7 +10,7 @@ internal static class KeeperProblems
 
     /// <summary>
     /// The silence after which a keeper counts as frozen. By then it has missed three responses to the periodic scan (see
-    /// <see cref="Resources.UnmanagedResourceScanner"/>).
+    /// <see cref="Resources.UnmanagedResourceScanScheduler"/>).
     /// </summary>
     public static readonly TimeSpan FrozenAfter = TimeSpan.FromSeconds(32);
 

@@ -52,7 +52,7 @@ internal static class NodeProblems
 
     /// <summary>Returns true if neither this node nor its peers can reach a node, and the cause is unknown.</summary>
     private static bool IsUnreachableWithoutCause(
-        RingSnapshot ring, ConnectivityMatrix connectivity, HashSet<NodeId> wrongKeyNodes, int position) =>
+        RingSnapshot ring, ReportedConnectivity connectivity, HashSet<NodeId> wrongKeyNodes, int position) =>
         ring.NodeStates[position].NodeStates == NodeMembershipState.Unreachable && ring.AbsenceReasons[position].Length == 0
         && !wrongKeyNodes.Contains(ring.Configuration.Nodes[position].Id) && !connectivity.RunningNodes.Contains(position);
 

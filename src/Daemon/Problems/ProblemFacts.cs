@@ -54,7 +54,7 @@ internal sealed record ProblemFacts(
     public bool AllowsFaultInjection { get; init; }
 
     /// <summary>The connectivity between nodes, or null if the ring thread has never responded.</summary>
-    public ConnectivityMatrix? Connectivity { get; } = Ring is null ? null : new ConnectivityMatrix(Ring, Self.Id);
+    public ReportedConnectivity? Connectivity { get; } = Ring is null ? null : new ReportedConnectivity(Ring, Self.Id);
 
     /// <summary>Returns the name of a node, or its id if it is no longer in the configuration.</summary>
     public string NameOf(NodeId node) => Configuration.Nodes.FirstOrDefault(each => each.Id == node)?.Name ?? $"node {node}";

@@ -106,7 +106,7 @@ internal sealed class KeeperSession(
             if (!await link.SendAsync(new KeeperCommand.Hello(node, incarnationId, DaemonVersion.Text), cancellationToken)) return false;
             using var ended = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
             var sending = ForwardCommandsAsync(link, commands, ended.Token);
-            var scanner = new UnmanagedResourceScanner(node, link, host, feed, time);
+            var scanner = new UnmanagedResourceScanScheduler(node, link, host, feed, time);
             var watchdogController = new KeeperWatchdogClient(node, link, host, feed, watchdog, logger, time);
             var handshakeCompleted = false;
             List<Task> work = [StopDaemonOnFailure(sending)];

@@ -28,7 +28,7 @@ internal sealed class ResourceModule(
         keeper?.RunAsync(cancellationToken) ?? Task.CompletedTask,
         feed.Consumers?.RunAsync(node.Host, cancellationToken) ?? Task.CompletedTask,
         feed.FenceTasks.RunAsync(node.Host, feed.FencingClient, node.CurrentConfiguration, node.LocalNodeId, cancellationToken),
-        new ProbeRunner(node.Host, feed.StateHistory, feed.ProbeClient, TimeProvider.System).RunAsync(cancellationToken),
+        new ProbeScheduler(node.Host, feed.StateHistory, feed.ProbeClient, TimeProvider.System).RunAsync(cancellationToken),
     ];
 
     public Task HandOverAsync(bool isSigTerm) => startupConfiguration.Resources.Count == 0

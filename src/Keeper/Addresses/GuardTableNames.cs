@@ -34,7 +34,8 @@ internal sealed class GuardTableNames(string keeperId)
             yield return GuardTable.BuildTransaction(
                 stale.Select(GuardTable.FromListed).OfType<GuardTable>().SelectMany(static table => table.BuildDelete()));
 
-        // These tables belong to another running keeper or to one whose directory is gone. Remove only our addresses, which it cannot hold.
+        // These nftables tables belong to another running keeper, or to one whose directory is gone. Remove only our own addresses from
+        // them, which that keeper cannot be using.
         foreach (var table in others.Except(stale)
             .Where(static found => found.Name.StartsWith(Prefix, StringComparison.Ordinal))
             .Select(GuardTable.FromListed)

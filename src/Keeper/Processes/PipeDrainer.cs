@@ -4,7 +4,7 @@ namespace Membership.Keeper.Processes;
 internal static class PipeDrainer
 {
     /// <summary>If one read returns at least this many bytes, the pipe was full or soon will be, so it is polled faster.</summary>
-    private const int BusyThresholdBytes = 32 * 1024;
+    private const int FastPollThresholdBytes = 32 * 1024;
 
     private static readonly TimeSpan IdleInterval = TimeSpan.FromMilliseconds(50);
     private static readonly TimeSpan BusyInterval = TimeSpan.FromMilliseconds(1);
@@ -18,7 +18,7 @@ internal static class PipeDrainer
     {
         var waiting = exited.WaitAsync(timeout, cancellationToken);
         for (var interval = IdleInterval; await Task.WhenAny(waiting, Task.Delay(interval, CancellationToken.None)) != waiting;)
-            interval = drain() >= BusyThresholdBytes ? BusyInterval : IdleInterval;
+            interval = drain() >= FastPollThresholdBytes ? BusyInterval : IdleInterval;
         return await waiting;
     }
 }

@@ -15,7 +15,9 @@ public class SuiteTests
     private const int IterationsToDetect = 40;
     private const int IterationsToRunAllActions = 400;
 
-    /// <summary>The number of iterations after which a suite has offered each of its actions, whatever the random choices were.</summary>
+    /// <summary>
+    /// The number of iterations after which each action of a suite has been available to choose, though it may not have run yet.
+    /// </summary>
     private const int IterationsToOffer = 40;
 
     public static TheoryData<string> SuiteNames => [.. ClusterSuites.Suites.Select(suite => suite.Name)];

@@ -372,11 +372,15 @@ public sealed class CheckTests : IDisposable
         Assert.Equal(
             "quorate, 2 of 3 votes, need 2; missing: n3",
             ClusterChecks.CheckQuorum(new Quorum(quorumState) { Reason = "" }, NoProblems, 1, 0).Message);
+        var starting = new Quorum(quorumState) { Synchronizing = true, Reason = "this node has not formed a view yet" };
+        Assert.Equal(
+            "quorate, 2 of 3 votes, need 2: this node has not formed a view yet; missing: n3",
+            ClusterChecks.CheckQuorum(starting, NoProblems, 1, 0).Message);
 
         // The daemon's reason does not name a missing node that has no votes.
         quorumState.Members.Add(new QuorumMember { Name = "n4" });
         Assert.Equal(
-            "quorate, 2 of 3 votes, need 2; node n3 is missing; missing: n4",
+            "quorate, 2 of 3 votes, need 2; node n3 is missing; missing and without votes: n4",
             ClusterChecks.CheckQuorum(quorumState, NoProblems, 1, 0).Message);
     }
 

@@ -29,7 +29,7 @@ public class ResourceOutputTests
         Assert.False((await daemon.WaitForStoppedAsync(1)).Failed);
 
         process.Refresh();
-        // Even in the worst case of one character per line.
+        // The keeper uses little CPU time even in the worst case of one character per line.
         Assert.InRange(process.TotalProcessorTime - before, TimeSpan.Zero, TimeSpan.FromSeconds(1));
     }
 

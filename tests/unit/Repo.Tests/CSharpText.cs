@@ -49,6 +49,7 @@ internal static class CSharpText
         if (rest.StartsWith("\"\"\"")) return FindEndOfRawString(source, index);
         if (rest.StartsWith("@\"") || rest.StartsWith("$@\"") || rest.StartsWith("@$\""))
             return FindEndOfVerbatimString(source, source.IndexOf('"', index) + 1);
+        if (rest.StartsWith("$\"") && !rest.StartsWith("$\"\"\"")) return FindEndOfInterpolatedString(source, index + 2);
         if (rest[0] == '"') return FindEndOfQuotedLiteral(source, index + 1, '"');
         if (rest[0] == '\'') return FindEndOfQuotedLiteral(source, index + 1, '\'');
         return index;
@@ -78,6 +79,28 @@ internal static class CSharpText
         }
 
         return index;
+    }
+
+    // An interpolation hole may contain further literals, whose quotes do not end the string.
+    private static int FindEndOfInterpolatedString(string source, int index)
+    {
+        var depth = 0;
+        while (index < source.Length)
+        {
+            var rest = source.AsSpan(index);
+            if (depth == 0 && rest[0] == '"') return index + 1;
+            if (rest[0] == '\\' || (depth == 0 && rest.StartsWith("{{"))) index += 2;
+            else if (depth > 0 && rest[0] is '"' or '$' or '\'' && FindEndOfCommentOrLiteral(source, index) is var end && end > index)
+                index = end;
+            else
+            {
+                if (rest[0] == '{') depth++;
+                else if (rest[0] == '}' && depth > 0) depth--;
+                index++;
+            }
+        }
+
+        return source.Length;
     }
 
     private static int FindEndOfQuotedLiteral(string source, int index, char quote)

@@ -126,11 +126,19 @@ public partial class DocumentationTests
         Assert.Empty(missing);
     }
 
-    private static IEnumerable<string> ReadAnchors(string page) =>
-        from line in CodeBlock().Replace(Repository.Read(page), "").Split('\n')
-        where line.StartsWith('#')
-        let heading = line.TrimStart('#', ' ').ToLowerInvariant()
-        select string.Concat(heading.Where(static letter => char.IsLetterOrDigit(letter) || letter is ' ' or '-' or '_')).Replace(' ', '-');
+    private static IEnumerable<string> ReadAnchors(string page)
+    {
+        var text = CodeBlock().Replace(Repository.Read(page), "");
+        var headings =
+            from line in text.Split('\n')
+            where line.StartsWith('#')
+            let heading = line.TrimStart('#', ' ').ToLowerInvariant().Replace(' ', '-')
+            select string.Concat(heading.Where(static letter => char.IsLetterOrDigit(letter) || letter is '-' or '_'));
+        return headings.Concat(ExplicitAnchor().Matches(text).Select(static found => found.Groups[1].Value));
+    }
+
+    [GeneratedRegex("<a id=\"([^\"]+)\">")]
+    private static partial Regex ExplicitAnchor();
 
     private static string WithoutCode(string markdown) => InlineCode().Replace(CodeBlock().Replace(markdown, ""), "");
 

@@ -33,6 +33,8 @@ public partial class FormatTests
     [InlineData("Run(\"short\", @);", true)]
     [InlineData("Run(\"@\");", false)]
     [InlineData("Run($\"{x} @\");", false)]
+    [InlineData("Run($\"{(x ? \"@\" : \"\")}\");", false)]
+    [InlineData("Run($\"{(x ? \"a\" : \"b\")}\", @);", true)]
     public void Width_check_counts_code_and_comments_but_not_string_literals(string line, bool isTooWide) =>
         Assert.Equal(isTooWide, FindWideLines(line.Replace("@", new string('x', ColumnsMax), StringComparison.Ordinal)).Any());
 

@@ -39,7 +39,7 @@ internal sealed class CrmShellReader(PacemakerFile file, List<ImportNote> notes)
     {
         switch (words)
         {
-            case [var kind, .. var rest] when GetQuotableNames(kind, rest).Any(IsSetting):
+            case [var kind, .. var rest] when GetNamesSafeToPrint(kind, rest).Any(IsSetting):
                 ReportError(at(""), $"{kind}: found a setting where a name is expected; correct the line");
                 break;
             case [] or ["commit"]:
@@ -81,7 +81,7 @@ internal sealed class CrmShellReader(PacemakerFile file, List<ImportNote> notes)
     }
 
     // Returns the words of a statement that may be quoted in notes. A misplaced setting among them could expose a password.
-    private static IEnumerable<string> GetQuotableNames(string kind, List<string> words) => kind switch
+    private static IEnumerable<string> GetNamesSafeToPrint(string kind, List<string> words) => kind switch
     {
         "primitive" or "rsc_template" => words.Take(2),
         "group" or "clone" or "ms" or "master" => words.Take(1),

@@ -44,7 +44,7 @@ internal sealed class WitnessClientSupervisor(
             Votes = witness.Votes,
             Reason = desired.HasCertificates
                 ? "no session yet"
-                : "the configuration file of this node has no witness certificates, so this node does not connect; "
+                : "the node's configuration file has no witness certificates, so it does not connect; "
                   + "set ca_file, certificate_file and key_file under quorum.witness",
         };
     }

@@ -10,15 +10,16 @@ public class JsonOutputTests
     public void Script_step_has_numeric_statistics_in_addition_to_its_text()
     {
         var step = new DemoEvent.StepEnded(
-            "kill the active node's daemon", null, new RequestStatistics(98, 3, 1, TimeSpan.FromMilliseconds(412.6)));
+            "kill the owner's daemon", "kill the active node's daemon", null,
+            new RequestStatistics(98, 3, 1, TimeSpan.FromMilliseconds(412.6)));
 
         var json = SerializeEvent(step);
 
         Assert.Equal(
-            "PASS kill the active node's daemon (longest downtime 413 ms, 98 requests served, 3 failed, 1 split-brain responses)",
+            "PASS kill the owner's daemon (longest downtime 413 ms, 98 requests served, 3 failed, 1 split-brain responses)",
             json.GetProperty("text").GetString());
         Assert.Equal(
-            ("kill the active node's daemon", true), (json.GetProperty("step").GetString(), json.GetProperty("passed").GetBoolean()));
+            ("kill the owner's daemon", true), (json.GetProperty("step").GetString(), json.GetProperty("passed").GetBoolean()));
         Assert.Equal(
             (98, 3, 1, 413),
             (GetNumber(json, "answers"), GetNumber(json, "lost"), GetNumber(json, "second_owner"), GetNumber(json, "silence_ms")));

@@ -26,7 +26,7 @@ public sealed class KeyFileTests
     [Theory]
     [InlineData("", "0 active keys, but must have exactly one")]
     [InlineData("1 accepted @1", "0 active keys, but must have exactly one")]
-    [InlineData("1 active @1\n2 active @2", "2 active keys, but must have exactly one: 1, 2.")]
+    [InlineData("1 active @1\n2 active @2", "2 active keys (1, 2), but must have exactly one.")]
     [InlineData("0 active @1", "not a key id from 1 to 255")]
     [InlineData("256 active @1", "not a key id from 1 to 255")]
     [InlineData("1 activ @1", "is invalid. Use active or accepted")]

@@ -12,7 +12,7 @@ namespace Membership.Daemon.Resources;
 /// <param name="host">Runs work on the ring thread, which provides the resources to scan for.</param>
 /// <param name="feed">Signals new views.</param>
 /// <param name="time">The clock that schedules the scans.</param>
-internal sealed class UnmanagedResourceScanner(
+internal sealed class UnmanagedResourceScanScheduler(
     string node, KeeperConnection link, RingHost host, ResourceOutputRouter feed, TimeProvider time)
 {
     private static readonly TimeSpan ScanInterval = TimeSpan.FromSeconds(10);

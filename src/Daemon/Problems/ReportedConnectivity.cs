@@ -7,11 +7,11 @@ namespace Membership.Daemon.Problems;
 /// The two-way connectivity between nodes, based on this node's own links and on the reports of the peers that it receives from. Nodes are
 /// identified by their position in the configuration.
 /// </summary>
-internal sealed class ConnectivityMatrix
+internal sealed class ReportedConnectivity
 {
     private readonly Dictionary<int, NodeSet> _rows = [];
 
-    public ConnectivityMatrix(RingSnapshot ring, NodeId self)
+    public ReportedConnectivity(RingSnapshot ring, NodeId self)
     {
         var table = ring.Configuration.NodeTable;
         // This node was removed from the configuration, so it has no peers.

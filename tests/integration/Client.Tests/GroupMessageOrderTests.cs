@@ -8,7 +8,7 @@ namespace Membership.Client.Tests;
 /// Tests that all members of every group see the same order while many clients join and leave at three real daemons, and that the order
 /// checker detects violations.
 /// </summary>
-public sealed class GroupOrderTests
+public sealed class GroupMessageOrderTests
 {
     private static readonly Member FirstMember = new(1, 10, 1), SecondMember = new(2, 20, 1);
 

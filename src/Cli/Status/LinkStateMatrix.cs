@@ -28,12 +28,12 @@ internal sealed record OneWayConnectivity(NodeStatus Receiver, NodeStatus Sender
 /// <remarks>
 /// Each node reports the peers it has two-way contact with. If only one node of a pair reports contact, the pair is treated as one-way.
 /// </remarks>
-internal sealed class ConnectivityMatrix
+internal sealed class LinkStateMatrix
 {
     private readonly GetStatusResponse _status;
 
     /// <summary>Builds the matrix from a status response.</summary>
-    public ConnectivityMatrix(GetStatusResponse status)
+    public LinkStateMatrix(GetStatusResponse status)
     {
         _status = status;
         Nodes = status.Nodes;

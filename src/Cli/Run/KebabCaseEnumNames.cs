@@ -6,7 +6,7 @@ namespace Membership.Cli.Run;
 /// <summary>
 /// Formats API enum values as kebab-case names, such as <c>held-out</c> for <see cref="NodeState.HeldOut"/>. Scripts depend on these names.
 /// </summary>
-internal static class EnumNames
+internal static class KebabCaseEnumNames
 {
     /// <summary>Formats a state whose possible values are fixed by the API contract.</summary>
     /// <exception cref="CliException">The value is unspecified or unknown.</exception>

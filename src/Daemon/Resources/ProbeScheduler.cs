@@ -12,7 +12,7 @@ namespace Membership.Daemon.Resources;
 /// <param name="states">Provides the active resource definitions.</param>
 /// <param name="keeper">Runs the probes outside the daemon's sandbox.</param>
 /// <param name="time">The clock that schedules the probe rounds.</param>
-internal sealed class ProbeRunner(RingHost host, ResourceHistory states, KeeperProbeClient keeper, TimeProvider time)
+internal sealed class ProbeScheduler(RingHost host, ResourceHistory states, KeeperProbeClient keeper, TimeProvider time)
 {
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(5);
