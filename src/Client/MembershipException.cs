@@ -101,7 +101,8 @@ public class MembershipException : Exception
         var errorInfo = RichError.From(failure);
         string detail = failure.Status.Detail.Length > 0 ? failure.Status.Detail : failure.StatusCode.ToString();
         return new MembershipException(
-            DaemonErrorCodes.ToReason(errorInfo?.Reason) ?? MapStatusCode(failure.StatusCode), $"{operation}: {detail}", failure)
+            DaemonErrorCodes.ToReason(errorInfo?.Reason) ?? MapStatusCode(failure.StatusCode),
+            $"{OperationNames.Describe(operation)}: {detail}", failure)
         {
             Detail = detail,
             ErrorCode = errorInfo?.Reason,
@@ -111,7 +112,9 @@ public class MembershipException : Exception
 
     /// <summary>Wraps an unexpected exception from a background loop, to report it to the callers that depend on the loop.</summary>
     internal static MembershipException Unexpected(Exception exception, string operation) =>
-        new(MembershipReason.Internal, $"{operation}: the SDK failed with {exception.GetType().Name}: {exception.Message}", exception);
+        new(
+            MembershipReason.Internal,
+            $"{OperationNames.Describe(operation)}: the SDK failed with {exception.GetType().Name}: {exception.Message}", exception);
 
     private static MembershipReason MapStatusCode(StatusCode code) => code switch
     {

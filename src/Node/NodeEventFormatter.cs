@@ -78,11 +78,12 @@ public static class NodeEventFormatter
     {
         NodeLogEvent.Ring ring => Format(ring.Event, nodes),
         NodeLogEvent.Peer peer =>
-            $"node {peer.Node} (boot {peer.Incarnation.ShortId:x16}) is {FormatEnumName(peer.State)} ({FormatEnumName(peer.Reason)})",
+            $"node {peer.Node} (incarnation {peer.Incarnation.ShortId:x16}) is {FormatEnumName(peer.State)} ({FormatEnumName(peer.Reason)})",
         NodeLogEvent.Link link => $"link {link.LinkId} to node {link.Node} is {FormatEnumName(link.State)}",
-        NodeLogEvent.Incompatible other => $"node {other.Node} is incompatible: here {other.Local}, there {other.Remote}",
-        NodeLogEvent.TablesDiverged other => $"tables of node {other.Node} differed at {other.Position.Era}.{other.Position.Step}",
-        NodeLogEvent.LocksFreed freed => $"{freed.Locks.Count} locks that programs of node {freed.Locks.Node} had are free",
+        NodeLogEvent.Incompatible other => $"node {other.Node} is incompatible: this node has {other.Local}, and it has {other.Remote}",
+        NodeLogEvent.TablesDiverged other =>
+            $"the replicated state of node {other.Node} had diverged at log position {other.Position.Era}.{other.Position.Step}",
+        NodeLogEvent.LocksFreed freed => $"released {freed.Locks.Count} locks of clients on node {freed.Locks.Node}",
         _ => fact.ToString(),
     };
 
@@ -102,11 +103,11 @@ public static class NodeEventFormatter
             string.Create(
                 CultureInfo.InvariantCulture,
                 $"recovering {recovering.Frames} frames of ring={recovering.OldRing} on ring={recovering.Ring}"),
-        TotemLogEvent.FlappingNodeExcluded held => $"node {held.Peer} is held out for {FormatMilliseconds(held.Duration)}",
+        TotemLogEvent.FlappingNodeExcluded held => $"node {held.Peer} is not admitted for {FormatMilliseconds(held.Duration)}",
         TotemLogEvent.LocalNodeStalled stalled =>
-            $"this node was not scheduled for {FormatMilliseconds(stalled.Duration)}{(stalled.Rejoins ? " and rejoins" : "")}",
-        TotemLogEvent.MalformedPacketDropped malformed => $"malformed packet of node {malformed.Peer} dropped: {malformed.Description}",
-        TotemLogEvent.FailedToReceive failed => $"node {failed.Peer} does not receive beyond seq={failed.Aru}",
+            $"this node was not scheduled for {FormatMilliseconds(stalled.Duration)}{(stalled.Rejoins ? " and is rejoining" : "")}",
+        TotemLogEvent.MalformedPacketDropped malformed => $"malformed packet from node {malformed.Peer}: {malformed.Description}",
+        TotemLogEvent.FailedToReceive failed => $"node {failed.Peer} fails to receive messages after seq={failed.Aru}",
         _ => fact.ToString(),
     };
 
