@@ -16,7 +16,7 @@ public class JsonOutputTests
         var json = SerializeEvent(step);
 
         Assert.Equal(
-            "PASS kill the owner's daemon (longest downtime 413 ms, 98 requests served, 3 failed, 1 split-brain responses)",
+            "PASS kill the active node's daemon (longest downtime 413 ms, 98 requests served, 3 failed, 1 split-brain responses)",
             json.GetProperty("text").GetString());
         Assert.Equal(
             ("kill the owner's daemon", true), (json.GetProperty("step").GetString(), json.GetProperty("passed").GetBoolean()));

@@ -28,7 +28,7 @@ public sealed class FencingHistoryTests : IDisposable
         Assert.Equal(
             ("n2", "n1", "the node was missing, and db could not start elsewhere until it was fenced", "", 4UL, 17UL),
             (started.Machine, started.By, started.Why, started.Outcome, started.Era, started.Place));
-        Assert.Equal(started with { Outcome = "n1 says that it is off" }, Assert.Single(history.Records));
+        Assert.Equal(started with { Outcome = "node n1 says that it is off" }, Assert.Single(history.Records));
     }
 
     [Fact]

@@ -323,7 +323,7 @@ public class WitnessClusterTests
     }
 
     [Fact]
-    public void Witness_waits_for_the_longer_lease_and_settling_time_after_a_node_shortens_them()
+    public void Witness_waits_for_the_longer_lease_and_detection_time_after_a_node_shortens_them()
     {
         var cluster = new WitnessClusterState(InstantAtSeconds(0), null);
         var slow = HelloWithVotingNumber(11) with { Lease = TimeSpan.FromSeconds(60), FailureDetectionTime = TimeSpan.FromSeconds(10) };

@@ -187,7 +187,7 @@ public class WitnessLeaseTests
     [InlineData(1, 2.2, 5.28)]
     [InlineData(0.5, 0.1, 1)]
     [InlineData(300, 180, 360)]
-    public void Lease_equals_the_timeout_but_covers_at_least_two_settling_times(double timeout, double settle, double lease) =>
+    public void Lease_equals_the_timeout_but_covers_at_least_two_detection_times(double timeout, double settle, double lease) =>
         Assert.Equal(
             TimeSpan.FromSeconds(lease), WitnessSetup.ComputeLeaseDuration(TimeSpan.FromSeconds(timeout), TimeSpan.FromSeconds(settle)));
 

@@ -119,7 +119,7 @@ public sealed class WitnessServerTests
         { "algorithm", hello => hello.Method = (WitnessMethod)9 },
         { "lease", hello => hello.LeaseMs = 0 },
         { "lease", hello => hello.LeaseMs = uint.MaxValue },
-        { "settling", hello => hello.SettleMs = 0 },
+        { "failure detection time", hello => hello.SettleMs = 0 },
         { "tie-breaker", hello => hello.Tie = (WitnessTie)9 },
         { "tie-breaker", hello => hello.TieNodes.Add(0) },
     };
