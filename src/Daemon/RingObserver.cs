@@ -128,7 +128,7 @@ internal sealed class RingObserver(
 
     public void StopResource(string name, ulong hold, TimeSpan? within) => resources?.EnqueueResourceStop(name, hold, within);
 
-    public void RunFencingAction(PowerOrder order) => resources?.EnqueueFenceTask(order);
+    public void RunFencingAction(FenceOrder order) => resources?.EnqueueFenceTask(order);
 
     public void KeeperKnown() => resources?.StartExtendingLease();
 

@@ -24,6 +24,6 @@ public sealed partial class FailoverNode
     {
         if (!_owesBeside || !_isLive || _table.Rules == 0 || _own.Count == 0) return;
         _owesBeside = false;
-        Say(new Operation.Seen(_beside), effects);
+        Say(new Operation.UnmanagedFound(_beside), effects);
     }
 }

@@ -3,5 +3,5 @@ namespace Membership.Failover;
 /// <content>What users see of the table.</content>
 public sealed partial class FailoverNode
 {
-    private FailoverState Describe() => _table.Describe(_isLive, _place) with { Self = _self, Here = [.. _held.Keys] };
+    private FailoverState Describe() => _table.Describe(_isLive, _place) with { Self = _self, LocalResources = [.. _held.Keys] };
 }

@@ -21,8 +21,8 @@ public sealed partial class FailoverNode
             if (_troubles.Remove(resource.Name) && resource.Runs) Say(new Operation.Runs(resource.Name, resource.StartNumber), effects);   // what is still wrong it says next
         }
 
-        if (_keeper != KeeperState.There || _isKeeperLeaving) Say(_table.Rules > 0 ? new Operation.KeeperAnswers(Held) : new Operation.KeeperChanged(true), effects);
-        (_keeper, _isKeeperAway, _isKeeperLeaving, _hasChanged) = (KeeperState.There, false, false, true);
+        if (_keeper != KeeperState.Answering || _isKeeperLeaving) Say(_table.Rules > 0 ? new Operation.KeeperAnswers(Held) : new Operation.KeeperChanged(true), effects);
+        (_keeper, _isKeeperAway, _isKeeperLeaving, _hasChanged) = (KeeperState.Answering, false, false, true);
     }
 
     /// <summary>The connection to the keeper is over. It gets no order before it has said what it has: else one that comes to it after that word would seem to be lost, and be carried out.</summary>
@@ -68,17 +68,17 @@ public sealed partial class FailoverNode
     }
 
     /// <summary>Starts what this node was given and its keeper does not know. What was taken back before it could start is stopped all the same: the others wait for the word that nothing is left.</summary>
-    private void Order(ResourceEntry entry, IFailoverEffects effects)
+    private void Order(LegacyResourceEntry entry, IFailoverEffects effects)
     {
         var name = entry.Spec.Name;
-        if (entry.Owner != _self || (entry.Phase == Phase.Starting && MustWait(entry))) return;
+        if (entry.Owner != _self || (entry.LegacyPhase == LegacyPhase.Starting && MustWait(entry))) return;
         var last = _lastStarts.GetValueOrDefault(name);
         if (entry.StartNumber < last) Refuse(entry, last, effects);
         if (entry.StartNumber == last) TellExclusive(entry, effects);
         if (entry.StartNumber <= last) return;
         NoteStart(name, entry.StartNumber);
-        _held[name] = new Local(entry.StartNumber, false, entry.Phase == Phase.Stopping, ResourceTable.IsOfKeeper(entry) ? entry.Spec.Exclusive : null);
-        if (entry.Phase == Phase.Stopping) effects.StopResource(name, entry.StartNumber, entry.Spec.StopTimeout);
+        _held[name] = new Local(entry.StartNumber, false, entry.LegacyPhase == LegacyPhase.Stopping, LegacyResourceTable.IsOfKeeper(entry) ? entry.Spec.Exclusive : null);
+        if (entry.LegacyPhase == LegacyPhase.Stopping) effects.StopResource(name, entry.StartNumber, entry.Spec.StopTimeout);
         else effects.StartResource(entry.Spec, entry.StartNumber);
     }
 
@@ -86,20 +86,20 @@ public sealed partial class FailoverNode
     /// The section in force says otherwise than the one by which it was started whether it must never run twice. The keeper has to know: it feeds the watchdog after the lease only where nothing of that kind is left.
     /// The same start once more changes nothing else there.
     /// </summary>
-    private void TellExclusive(ResourceEntry entry, IFailoverEffects effects)
+    private void TellExclusive(LegacyResourceEntry entry, IFailoverEffects effects)
     {
-        if (!_held.TryGetValue(entry.Spec.Name, out var local) || local.StartNumber != entry.StartNumber || local.IsExclusive is not { } known || known == entry.Spec.Exclusive || !ResourceTable.IsOfKeeper(entry)) return;
+        if (!_held.TryGetValue(entry.Spec.Name, out var local) || local.StartNumber != entry.StartNumber || local.IsExclusive is not { } known || known == entry.Spec.Exclusive || !LegacyResourceTable.IsOfKeeper(entry)) return;
         _held[entry.Spec.Name] = local with { IsExclusive = entry.Spec.Exclusive };
         effects.StartResource(entry.Spec, entry.StartNumber);
     }
 
     /// <summary>Disks do not have it yet; or the view breaks up, and what is given by its last words may be given elsewhere by others: the next view tells.</summary>
-    private bool MustWait(ResourceEntry entry) => (_isSuspended && _table.Rules > 0) || _table.AwaitedDisks(entry).Count > 0 || (entry.Spec.Exclusive && !IsWatchdogKnown);
+    private bool MustWait(LegacyResourceEntry entry) => (_isSuspended && _table.Rules > 0) || _table.AwaitedDisks(entry).Count > 0 || (entry.Spec.Exclusive && !IsWatchdogKnown);
 
     /// <summary>All state directories were lost and this keeper was not: the numbers of starts begin anew, and its own are higher.</summary>
-    private void Refuse(ResourceEntry entry, ulong last, IFailoverEffects effects)
+    private void Refuse(LegacyResourceEntry entry, ulong last, IFailoverEffects effects)
     {
-        if (_table.Rules == 0 || entry.Phase != Phase.Starting || _held.ContainsKey(entry.Spec.Name) || !_refused.Add(entry.StartNumber)) return;
+        if (_table.Rules == 0 || entry.LegacyPhase != LegacyPhase.Starting || _held.ContainsKey(entry.Spec.Name) || !_refused.Add(entry.StartNumber)) return;
         Say(new Operation.StartNumberUsed(entry.Spec.Name, entry.StartNumber, last), effects);
     }
 
@@ -107,7 +107,7 @@ public sealed partial class FailoverNode
 
     private void Stop(string name, in Local local, IFailoverEffects effects)
     {
-        if (IsGiven(name, local.StartNumber) && _table.Find(name) is { Phase: not Phase.Stopping }) return;
+        if (IsGiven(name, local.StartNumber) && _table.Find(name) is { LegacyPhase: not LegacyPhase.Stopping }) return;
         StopNow(name, local, effects);
     }
 

@@ -5,7 +5,7 @@ namespace Membership.Failover;
 
 /// <content>
 /// <para>What this node does so that a machine is certainly off. Its devices are asked first, by whoever can: "off" ends the waiting by itself. A machine that is on is switched off only for what must never run twice.</para>
-/// <para>Who was started behind a cut does not shoot: else each one that was shot would come back and shoot the healthy owner, in turn for ever. And of a pair in mode two-node each has turns of its own (<see cref="ShotTurn"/>).</para>
+/// <para>Who was started behind a cut does not shoot: else each one that was shot would come back and shoot the healthy owner, in turn for ever. And of a pair in mode two-node each has turns of its own (<see cref="FencingTurn"/>).</para>
 /// </content>
 public sealed partial class FailoverNode
 {
@@ -25,17 +25,17 @@ public sealed partial class FailoverNode
     private static readonly TimeSpan CheckAgainAfter = TimeSpan.FromMinutes(5);
     private static readonly TimeSpan ShotsCountFor = TimeSpan.FromHours(1);
 
-    private readonly SortedDictionary<NodeId, Errand> _errands = [];
+    private readonly SortedDictionary<NodeId, FenceTargetTracker> _errands = [];
     private readonly HashSet<NodeId> _met = [];   // in a view, by this run of the daemon
-    private readonly Cuts _cuts = new();
-    private PowerPlan _plan = PowerPlan.None;
-    private PowerMeans[] _means = [];
+    private readonly PartitionTimes _cuts = new();
+    private FencingPlan _plan = FencingPlan.None;
+    private FenceCapability[] _means = [];
     private Instant? _began;
     private Instant _nextErrand = Instant.Never;
     private LogPosition _ownShot;          // decided by this run of the daemon, and not ended yet
     private Instant? _ownShotUntil;  // null: it was not looked at yet
     private bool _hasBegunShot;      // its keeper has the order
-    private Operation.Shoot? _begunShot;   // the same; null: the tables have how it ended
+    private Operation.FenceDecided? _begunShot;   // the same; null: the tables have how it ended
     private bool _owesShot;          // this view does not know of it
     private ulong _lastOrder;
     private uint _watchdog;
@@ -45,12 +45,12 @@ public sealed partial class FailoverNode
     private bool _isWatchdogSaid;    // in this view
 
     /// <summary>This node's file says this of the power of machines.</summary>
-    public void OnPowerPlan(PowerPlan plan) => (_plan, _hasChanged) = (plan, true);
+    public void OnFencingPlan(FencingPlan plan) => (_plan, _hasChanged) = (plan, true);
 
     /// <summary>A watchdog resets this machine so long after its last feed; zero: none that counts. Said before the keeper gets anything, and before it is disarmed.</summary>
     public void OnWatchdog(TimeSpan time)
     {
-        var milliseconds = time < PowerOperations.WatchdogMax ? (uint)time.TotalMilliseconds : 0;   // a machine that resets later helps nobody
+        var milliseconds = time < FencingOperationCodec.WatchdogMax ? (uint)time.TotalMilliseconds : 0;   // a machine that resets later helps nobody
         if (milliseconds != _watchdog) (_watchdog, _owesPower, _hasChanged) = (milliseconds, true, true);
     }
 
@@ -64,13 +64,13 @@ public sealed partial class FailoverNode
     }
 
     /// <summary>The answer to an order: from the keeper, or for one that does not answer.</summary>
-    public void OnPower(Instant now, ulong number, PowerAnswer answer, string reason, IFailoverEffects effects)
+    public void OnFenceResult(Instant now, ulong number, PowerStatus answer, string reason, IFailoverEffects effects)
     {
         if (_errands.Values.FirstOrDefault(errand => errand.Order?.Number == number) is { } errand) Take(now, errand, answer, reason, effects);
     }
 
     /// <summary>An operator had the devices of a machine asked, and this is what they said.</summary>
-    public void OnPowerSaid(Instant now, NodeId node, PowerAnswer answer, string reason)
+    public void OnPowerStatusQueried(Instant now, NodeId node, PowerStatus answer, string reason)
     {
         if (_errands.TryGetValue(node, out var errand)) errand.Hear(answer, reason, now, LeavesWithin(node));
         _hasChanged = true;
@@ -84,7 +84,7 @@ public sealed partial class FailoverNode
         _nextErrand = Instant.Never;
         foreach (var errand in _errands.Values)
         {
-            if (errand.Order is not null && errand.Next <= now) Take(now, errand, PowerAnswer.Unknown, "the keeper did not answer in time", effects);
+            if (errand.Order is not null && errand.Next <= now) Take(now, errand, PowerStatus.Unknown, "the keeper did not answer in time", effects);
             if (errand.Order is null) GoOn(now, errand, effects);
             if (errand.Next < _nextErrand) _nextErrand = errand.Next;
         }
@@ -102,85 +102,85 @@ public sealed partial class FailoverNode
         var rank = 1 + _plan.Devices.Count(target => target.Node < _self);   // node ids may be as high as 65535
         foreach (var target in _plan.Devices)
         {
-            if (target.Node != _self) _errands.TryAdd(target.Node, new Errand(target, now + FirstCheckAfter + (MemberTime * rank)));
+            if (target.Node != _self) _errands.TryAdd(target.Node, new FenceTargetTracker(target, now + FirstCheckAfter + (MemberTime * rank)));
         }
     }
 
     /// <summary>Also of machines without devices: the file may get some behind the cut.</summary>
     private void NoteMissing(Instant now)
     {
-        if (!_isLive || _plan == PowerPlan.None) return;
+        if (!_isLive || _plan == FencingPlan.None) return;
         foreach (var node in _met.Union(_errands.Keys)) _cuts.Note(node, !_table.Members.ContainsKey(node), now, _plan);
         foreach (var errand in _errands.Values.Where(errand => !_table.Members.ContainsKey(errand.Target.Node))) errand.NoteMissing();
     }
 
     /// <summary>Nothing is under way about this machine: what is needed next.</summary>
-    private void GoOn(Instant now, Errand errand, IFailoverEffects effects)
+    private void GoOn(Instant now, FenceTargetTracker errand, IFailoverEffects effects)
     {
         var node = errand.Target.Node;
         var canDecide = _isLive && !_isSuspended;
-        if (canDecide && _table.Power.Shot is { HasFailed: false } shot && IsOwn(shot))
+        if (canDecide && _table.Power.FenceOperation is { HasFailed: false } shot && IsOwn(shot))
         {
             if (shot.Node == node && !_hasBegunShot) BeginShot(now, errand, shot, effects);
             errand.Rest(now);
             return;
         }
 
-        var need = canDecide ? _table.NeedOf(node) : PowerNeed.Nothing;
+        var need = canDecide ? _table.NeedOf(node) : FencingNeed.Nothing;
         var absence = AbsenceOf(node);
         if (need != errand.Need || absence != errand.Absence) Begin(now, errand, need, absence);   // while the last order was under way it may have come and gone again
-        else if (need == PowerNeed.Off && errand.Turn == ShotTurn.None) errand.Allow(TurnOf(now, errand));   // who has not met it may act later
+        else if (need == FencingNeed.Off && errand.Turn == FencingTurn.None) errand.Allow(TurnOf(now, errand));   // who has not met it may act later
         if (errand.IsOn && _table.CanBeShot(node) && DoOthersGoOnWithout(node) && errand.Turn.LeftAt(now) > TimeSpan.Zero)
         {
             errand.Decide(now);
-            Say(new Operation.Shoot(node, errand.Since, (uint)ShotTime(errand.Target).TotalMilliseconds, errand.Target.StaysOff), effects);
+            Say(new Operation.FenceDecided(node, errand.Since, (uint)ShotTime(errand.Target).TotalMilliseconds, errand.Target.StaysOff), effects);
         }
-        else if (errand.Next <= now && _keeper == KeeperState.There && !_isKeeperAway) Give(now, errand, errand.NextDeed, errand.Target.OffWithin, effects);
-        else if (errand.Next <= now) Hear(now, errand, PowerAnswer.Unknown, "the keeper does not answer");
+        else if (errand.Next <= now && _keeper == KeeperState.Answering && !_isKeeperAway) Give(now, errand, errand.NextDeed, errand.Target.OffWithin, effects);
+        else if (errand.Next <= now) Hear(now, errand, PowerStatus.Unknown, "the keeper does not answer");
     }
 
-    private void Begin(Instant now, Errand errand, PowerNeed need, ulong absence)
+    private void Begin(Instant now, FenceTargetTracker errand, FencingNeed need, ulong absence)
     {
         var node = errand.Target.Node;
         var others = _table.MeansFor(node).TakeWhile(means => means.Member != _self).Count();
-        var isUrgent = need != PowerNeed.Off || _table.Members.ContainsKey(node) || _table.Power.Find(node) is { IsWantedOff: true } || _table.IsAwaited(node);
-        errand.Begin(need, absence, need == PowerNeed.Nothing ? now + (errand.Answers ? CheckEvery : FirstCheckAfter) : now + (MemberTime * others) + (isUrgent ? TimeSpan.Zero : RestartTime), need == PowerNeed.Off ? TurnOf(now, errand) : ShotTurn.None);
+        var isUrgent = need != FencingNeed.Off || _table.Members.ContainsKey(node) || _table.Power.Find(node) is { IsWantedOff: true } || _table.IsAwaited(node);
+        errand.Begin(need, absence, need == FencingNeed.Nothing ? now + (errand.Answers ? CheckEvery : FirstCheckAfter) : now + (MemberTime * others) + (isUrgent ? TimeSpan.Zero : RestartTime), need == FencingNeed.Off ? TurnOf(now, errand) : FencingTurn.None);
     }
 
-    private void Give(Instant now, Errand errand, PowerDeed deed, TimeSpan within, IFailoverEffects effects)
+    private void Give(Instant now, FenceTargetTracker errand, FenceAction deed, TimeSpan within, IFailoverEffects effects)
     {
         var node = errand.Target.Node;
-        var isUrgent = errand.Need is PowerNeed.Off or PowerNeed.Knowledge && !_table.Members.ContainsKey(node);
-        var order = new PowerOrder(++_lastOrder, node, deed, within) { IsUrgent = isUrgent };
+        var isUrgent = errand.Need is FencingNeed.Off or FencingNeed.Status && !_table.Members.ContainsKey(node);
+        var order = new FenceOrder(++_lastOrder, node, deed, within) { IsUrgent = isUrgent };
         errand.Give(order, AbsenceOf(node), now);
-        effects.Power(order);
+        effects.RunFenceOrder(order);
     }
 
     /// <summary>Names the absence that an answer is about; 0: it is here.</summary>
     private ulong AbsenceOf(NodeId node) => _table.Members.ContainsKey(node) ? 0 : _table.MissingSince(node);
 
-    private void Take(Instant now, Errand errand, PowerAnswer answer, string reason, IFailoverEffects effects)
+    private void Take(Instant now, FenceTargetTracker errand, PowerStatus answer, string reason, IFailoverEffects effects)
     {
-        var (target, deed) = (errand.Target, errand.Order!.Deed);   // not null: this is its answer
+        var (target, deed) = (errand.Target, errand.Order!.Action);   // not null: this is its answer
         Hear(now, errand, answer, reason);
         _hasChanged = true;
         switch (deed, answer)
         {
-            case (PowerDeed.SwitchOff, _):
-                Say(new Operation.ShotDone(_ownShot, true, answer, IsForGood(target.Node), errand.Said), effects);
+            case (FenceAction.PowerOff, _):
+                Say(new Operation.FenceFinished(_ownShot, true, answer, IsForGood(target.Node), errand.Said), effects);
                 break;
-            case (PowerDeed.Ask or PowerDeed.SwitchOn, PowerAnswer.On) when errand.Need == PowerNeed.On: Say(new Operation.SwitchedOn(target.Node), effects); break;
-            case (PowerDeed.Ask, PowerAnswer.Off) when errand.Need == PowerNeed.On: Give(now, errand, PowerDeed.SwitchOn, target.OffWithin, effects); break;
-            case (PowerDeed.Ask, _) when errand.AreWrong: break;
-            case (PowerDeed.Ask, PowerAnswer.Off) when IsForGood(target.Node): errand.HoldOff(); break;
-            case (PowerDeed.Ask, PowerAnswer.Off) when errand.Need != PowerNeed.Nothing && errand.Since != 0:
-                Say(new Operation.CertainlyOff(target.Node, errand.Since, PowerProof.Devices, false), effects);
+            case (FenceAction.QueryStatus or FenceAction.PowerOn, PowerStatus.On) when errand.Need == FencingNeed.On: Say(new Operation.PoweredOn(target.Node), effects); break;
+            case (FenceAction.QueryStatus, PowerStatus.Off) when errand.Need == FencingNeed.On: Give(now, errand, FenceAction.PowerOn, target.OffWithin, effects); break;
+            case (FenceAction.QueryStatus, _) when errand.AreWrong: break;
+            case (FenceAction.QueryStatus, PowerStatus.Off) when IsForGood(target.Node): errand.HoldOff(); break;
+            case (FenceAction.QueryStatus, PowerStatus.Off) when errand.Need != FencingNeed.Nothing && errand.Since != 0:
+                Say(new Operation.NodeProvedDown(target.Node, errand.Since, DownProof.Devices, false), effects);
                 break;
             default: break;
         }
     }
 
-    private void Hear(Instant now, Errand errand, PowerAnswer answer, string reason)
+    private void Hear(Instant now, FenceTargetTracker errand, PowerStatus answer, string reason)
     {
         errand.Hear(answer, reason, now, LeavesWithin(errand.Target.Node));
         errand.Take(answer, now, errand.Answers ? CheckEvery : CheckAgainAfter);
@@ -191,45 +191,45 @@ public sealed partial class FailoverNode
         _isLive && !_isSuspended && _table.Members.ContainsKey(node) && _table.Verdict is { } verdict ? verdict.LongestLeases.Lease + MemberTime : null;
 
     /// <summary>From the decision on: as long again as the devices may take, for the disks that have to know of it.</summary>
-    private static TimeSpan ShotTime(PowerTarget target) => target.OffWithin * 2;
+    private static TimeSpan ShotTime(FenceTarget target) => target.OffWithin * 2;
 
     /// <summary>The keeper begins when nobody who could act next is without the word, and only where it can end in time. A machine that has come back by then, or that nobody needs off any more, is left alone.</summary>
-    private void BeginShot(Instant now, Errand errand, Shot shot, IFailoverEffects effects)
+    private void BeginShot(Instant now, FenceTargetTracker errand, FenceOperation shot, IFailoverEffects effects)
     {
         _ownShotUntil ??= now + ShotTime(errand.Target);
         var within = errand.Turn.LeftAt(now);
-        if ((shot.Since != 0 && _table.Members.ContainsKey(shot.Node)) || !_table.IsNeeded(shot) || !DoOthersGoOnWithout(shot.Node) || within == TimeSpan.Zero || now + within > _ownShotUntil)
+        if ((shot.AbsenceId != 0 && _table.Members.ContainsKey(shot.Node)) || !_table.IsNeeded(shot) || !DoOthersGoOnWithout(shot.Node) || within == TimeSpan.Zero || now + within > _ownShotUntil)
         {
-            Say(new Operation.ShotDone(shot.At, false, PowerAnswer.Unknown, false, ""), effects);
+            Say(new Operation.FenceFinished(shot.DecidedAt, false, PowerStatus.Unknown, false, ""), effects);
             _ownShot = default;
         }
-        else if (_keeper == KeeperState.There && !_isKeeperAway && _table.IsKept(_self, shot.At))
+        else if (_keeper == KeeperState.Answering && !_isKeeperAway && _table.IsKept(_self, shot.DecidedAt))
         {
             _hasBegunShot = true;
-            _begunShot = new Operation.Shoot(shot.Node, shot.Since, shot.Milliseconds, shot.StaysOff) { HasBegun = true };
-            Give(now, errand, PowerDeed.SwitchOff, within, effects);
+            _begunShot = new Operation.FenceDecided(shot.Node, shot.AbsenceId, shot.Milliseconds, shot.StaysOff) { HasBegun = true };
+            Give(now, errand, FenceAction.PowerOff, within, effects);
         }
     }
 
     /// <summary>An own word took its place in the order.</summary>
     private void NoteShot(Operation own)
     {
-        if (own is Operation.Shoot shoot && _table.Power.Shot is { } shot && shot.At == _place) (_ownShot, _ownShotUntil, _hasBegunShot) = (shot.At, null, shoot.HasBegun);
+        if (own is Operation.FenceDecided shoot && _table.Power.FenceOperation is { } shot && shot.DecidedAt == _place) (_ownShot, _ownShotUntil, _hasBegunShot) = (shot.DecidedAt, null, shoot.HasBegun);
     }
 
     /// <summary>Two sides may have decided something at the same place, each in an order of its own.</summary>
-    private bool IsOwn(Shot? shot) => shot is not null && shot.Shooter == _self && shot.At == _ownShot;
+    private bool IsOwn(FenceOperation? shot) => shot is not null && shot.Executor == _self && shot.DecidedAt == _ownShot;
 
     /// <summary>Of two sides that meet one table goes on, and that may be the one that knows nothing of what this node's keeper has begun: nobody would switch that machine on again.</summary>
     private void NoteShotOfView()
     {
-        if (_begunShot is { } begun && _table.Power.Find(begun.Node)?.Shots.Contains(_ownShot) == true) _begunShot = null;   // others know how it ended
-        _owesShot = _begunShot is not null && !IsOwn(_table.Power.Shot);
+        if (_begunShot is { } begun && _table.Power.Find(begun.Node)?.RecentAttempts.Contains(_ownShot) == true) _begunShot = null;   // others know how it ended
+        _owesShot = _begunShot is not null && !IsOwn(_table.Power.FenceOperation);
     }
 
     private void SayShotAgain(IFailoverEffects effects)
     {
-        if (!_owesShot || _table.Power.Shot is not null) return;
+        if (!_owesShot || _table.Power.FenceOperation is not null) return;
         _owesShot = false;
         Say(_begunShot!, effects);   // not null: it is owed
     }
@@ -257,33 +257,33 @@ public sealed partial class FailoverNode
         }
     }
 
-    private ShotTurn TurnOf(Instant now, Errand errand)
+    private FencingTurn TurnOf(Instant now, FenceTargetTracker errand)
     {
-        var (node, whole) = (errand.Target.Node, new ShotTurn(now, errand.Target.OffWithin, TimeSpan.Zero));
+        var (node, whole) = (errand.Target.Node, new FencingTurn(now, errand.Target.OffWithin, TimeSpan.Zero));
         if (_table.Members.ContainsKey(node) || _table.Power.Find(node) is { IsWantedOff: true }) return whole;
-        if (!MayShoot(now, node) || _table.Verdict is not { } verdict) return ShotTurn.None;
+        if (!MayShoot(now, node) || _table.Verdict is not { } verdict) return FencingTurn.None;
         if (!verdict.NodesQuorateAlone.Contains(node)) return verdict.PossiblyActiveAbsentNodes.Contains(node) ? whole with { From = now + _plan.Delay } : whole;   // it may have decided the same about this machine, in a view of its own
         return _cuts.TurnOfPair(node, _table.TurnOfPair(_self, node), errand.Target.OffWithin);
     }
 
     /// <summary>Whether a member may be switched off depends on the votes of this view, so that who reported it has to say it again.</summary>
-    private static PowerMeans[] JudgedAnew(IEnumerable<PowerMeans> reported, IReadOnlyList<ReplicaMember> members) =>
-        [.. reported.Select(means => means with { MayShoot = means.MayShoot && members.All(member => member.Node != means.Node) })];
+    private static FenceCapability[] JudgedAnew(IEnumerable<FenceCapability> reported, IReadOnlyList<ReplicaMember> members) =>
+        [.. reported.Select(means => means with { MayFence = means.MayFence && members.All(member => member.Node != means.Node) })];
 
     private void OwePower() => (_owesMeans, _owesPower) = (_means.Length > 0, _watchdog > 0 || _locksWait);
 
     /// <summary>What the others have to know. In a new view the reports say it.</summary>
     private void SayPower(Instant now, IFailoverEffects effects)
     {
-        PowerMeans[] means = [.. _errands.Values.Select(errand => new PowerMeans(errand.Target.Node, MayShoot(now, errand.Target.Node) && DoOthersGoOnWithout(errand.Target.Node), errand.Answers, errand.Said))];
+        FenceCapability[] means = [.. _errands.Values.Select(errand => new FenceCapability(errand.Target.Node, MayShoot(now, errand.Target.Node) && DoOthersGoOnWithout(errand.Target.Node), errand.Answers, errand.Said))];
         _owesMeans |= !means.SequenceEqual(_means);
         _means = means;
-        if (!_isLive || _table.Rules < ResourceTable.PowerRules) return;
+        if (!_isLive || _table.Rules < LegacyResourceTable.PowerRules) return;
         SayShotAgain(effects);
-        if (_keeper == KeeperState.There && !_isWatchdogSaid && !IsWatchdogKnown) _owesPower = true;   // an earlier daemon of this machine had said otherwise
-        if (_owesMeans) Say(new Operation.Means(means), effects);
-        if (_owesPower) Say(new Operation.Guarded(_watchdog), effects);
-        if (_owesPower) Say(new Operation.LocksWait(_locksWait), effects);
+        if (_keeper == KeeperState.Answering && !_isWatchdogSaid && !IsWatchdogKnown) _owesPower = true;   // an earlier daemon of this machine had said otherwise
+        if (_owesMeans) Say(new Operation.FenceCapabilities(means), effects);
+        if (_owesPower) Say(new Operation.WatchdogChanged(_watchdog), effects);
+        if (_owesPower) Say(new Operation.LocksWaiting(_locksWait), effects);
         _isWatchdogSaid |= _owesPower;
         _owesMeans = _owesPower = false;
     }
@@ -291,12 +291,12 @@ public sealed partial class FailoverNode
     /// <summary>What a member says on behalf of all when its time has come.</summary>
     private IEnumerable<(Operation Word, TimeSpan After)> PowerReminders(bool isFirst)
     {
-        if (_table.Power.Shot is { } shot) yield return (new Operation.ShotOver(shot.At), ReplicationOptions.GetLeaseExpiryWait(TimeSpan.FromMilliseconds(shot.Milliseconds)));
+        if (_table.Power.FenceOperation is { } shot) yield return (new Operation.FenceExpired(shot.DecidedAt), ReplicationOptions.GetLeaseExpiryWait(TimeSpan.FromMilliseconds(shot.Milliseconds)));
         if (!isFirst) yield break;
-        foreach (var (node, machine) in _table.Power.Machines)
+        foreach (var (node, machine) in _table.Power.Nodes)
         {
-            foreach (var place in machine.Shots) yield return (new Operation.ShotForgotten(node, place), ShotsCountFor);
-            if (_table.ResetAfter(node) is { } reset) yield return (new Operation.CertainlyOff(node, _table.MissingSince(node), PowerProof.Watchdog, false), reset);
+            foreach (var place in machine.RecentAttempts) yield return (new Operation.FenceForgotten(node, place), ShotsCountFor);
+            if (_table.ResetAfter(node) is { } reset) yield return (new Operation.NodeProvedDown(node, _table.MissingSince(node), DownProof.Watchdog, false), reset);
         }
     }
 }

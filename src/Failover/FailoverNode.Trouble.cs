@@ -20,7 +20,7 @@ public sealed partial class FailoverNode
     }
 
     /// <summary>What a resource lacked on this machine, a cable or a disk, is there again. Where it has failed everywhere it is tried here at once.</summary>
-    public void OnPossible(string name) => _hasChanged = _possible.Add(name) || _hasChanged;
+    public void OnPrerequisitesRestored(string name) => _hasChanged = _possible.Add(name) || _hasChanged;
 
     private void OweTroubles() => _owedTroubles.UnionWith(_troubles.Keys);
 
@@ -32,7 +32,7 @@ public sealed partial class FailoverNode
         {
             if (!_troubles.TryGetValue(name, out var troubled)) continue;
             Say(troubled, effects);
-            if (troubled.Trouble == Trouble.Stuck && _table.Rules >= ResourceTable.PowerRules && _own.Any(spec => spec.Name == name && spec.FencesOnStopFailure)) Say(new Operation.CannotEnd(name, troubled.StartNumber), effects);
+            if (troubled.Trouble == Trouble.Stuck && _table.Rules >= LegacyResourceTable.PowerRules && _own.Any(spec => spec.Name == name && spec.FencesOnStopFailure)) Say(new Operation.StopFailed(name, troubled.StartNumber), effects);
         }
 
         _owedTroubles.Clear();
@@ -45,7 +45,7 @@ public sealed partial class FailoverNode
         {
             if (_table.Find(name) is not { } entry || !entry.IsFailedOn(_self) || !_table.Placements[name].HasFailed) continue;   // it runs elsewhere, and may need this node later
             _possible.Remove(name);
-            Say(new Operation.Act(name, ResourceAction.Clear, _self), effects);
+            Say(new Operation.ResourceCommand(name, ResourceAction.Clear, _self), effects);
         }
     }
 

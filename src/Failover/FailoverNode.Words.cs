@@ -12,13 +12,13 @@ public sealed partial class FailoverNode
     private readonly Queue<(ulong Number, LogPosition Place)> _done = new();   // of these, what this node's disk has
 
     /// <summary>An operator waits for the operation of this number.</summary>
-    public void OnWord(ulong number) => _words.Add(number);
+    public void OnCommandSubmitted(ulong number) => _words.Add(number);
 
     /// <summary>Nobody waits for it any more.</summary>
-    public void OnWithdrawn(ulong number) => _words.Remove(number);
+    public void OnCommandWithdrawn(ulong number) => _words.Remove(number);
 
     /// <summary>An operation of this node is in the table up to a place, and on this node's disk.</summary>
-    public void OnDone(ulong number, LogPosition place, IFailoverEffects effects)
+    public void OnCommandStored(ulong number, LogPosition place, IFailoverEffects effects)
     {
         if (!_words.Contains(number)) return;
         _done.Enqueue((number, place));

@@ -24,8 +24,8 @@ public interface IFailoverEffects
     /// <summary>Order this for the table of resources.</summary>
     void SubmitOperation(ReadOnlySpan<byte> operation);
 
-    /// <summary>Have the keeper do this about the power of another machine. The answer goes to <see cref="FailoverNode.OnPower"/>.</summary>
-    void Power(PowerOrder order)
+    /// <summary>Have the keeper do this about the power of another machine. The answer goes to <see cref="FailoverNode.OnFenceResult"/>.</summary>
+    void RunFenceOrder(FenceOrder order)
     {
     }
 
@@ -43,7 +43,7 @@ public sealed partial class FailoverNode : IInlineReplicatedTable
     private readonly NodeId _self;
     private IReadOnlyList<ResourceSpec> _own;
     private ulong _digest;
-    private readonly ResourceTable _table = new();
+    private readonly LegacyResourceTable _table = new();
     private readonly SortedDictionary<string, Local> _held = new(StringComparer.Ordinal);
     private readonly Dictionary<string, ulong> _lastStarts = new(StringComparer.Ordinal);   // what was started once never starts again: it may have been let go
     private readonly HashSet<ulong> _refused = [];   // numbers of starts, so that each is refused once
@@ -72,19 +72,19 @@ public sealed partial class FailoverNode : IInlineReplicatedTable
     /// <param name="resources">Of this node's file.</param>
     public FailoverNode(NodeId self, IReadOnlyList<ResourceSpec> resources)
     {
-        (_self, _own, _digest) = (self, resources, SpecText.Digest(resources));
+        (_self, _own, _digest) = (self, resources, ResourceSpecCodec.Digest(resources));
         _table.Know(_digest, _own);
         _keeper = resources.Count > 0 ? KeeperState.Starting : KeeperState.None;
     }
 
     /// <summary>This node's file was read again, and has this section.</summary>
-    public void OnFileRead(IReadOnlyList<ResourceSpec> resources, IFailoverEffects effects)
+    public void OnConfigurationRead(IReadOnlyList<ResourceSpec> resources, IFailoverEffects effects)
     {
-        var digest = SpecText.Digest(resources);
+        var digest = ResourceSpecCodec.Digest(resources);
         if (digest == _digest) return;
         (_own, _digest) = (resources, digest);
         _table.Know(digest, resources);
-        Say(new Operation.SectionRead(digest), effects);
+        Say(new Operation.ConfigurationRead(digest), effects);
     }
 
     /// <summary>A section that this node's file had, by the digest that all members know it by.</summary>
@@ -101,13 +101,13 @@ public sealed partial class FailoverNode : IInlineReplicatedTable
     IReadOnlyCollection<NodeId> IReplicatedTable.ConfirmedDown => _table.ConfirmedDown;
 
     /// <summary>Absent nodes that run nothing, and stay off until they can reach the others.</summary>
-    public IReadOnlyCollection<NodeId> GoneForGood => _table.GoneForGood;
+    public IReadOnlyCollection<NodeId> PermanentlyDown => _table.GoneForGood;
 
     /// <summary>When <see cref="OnTick"/> is next due.</summary>
     public Instant NextDeadline => new(Math.Min(_reminders.Next.Nanoseconds, Math.Min(_nextErrand.Nanoseconds, _nextRetry.Nanoseconds)));
 
     /// <summary>These probes fail on this machine now, and no others.</summary>
-    public void OnProbes(IReadOnlyList<string> failed, IFailoverEffects effects)
+    public void OnConnectivityProbes(IReadOnlyList<string> failed, IFailoverEffects effects)
     {
         if (failed.SequenceEqual(_failedProbes)) return;
         _failedProbes = failed;
@@ -120,7 +120,7 @@ public sealed partial class FailoverNode : IInlineReplicatedTable
     {
         if (!_owesProbes || !_isLive) return;
         _owesProbes = false;
-        Say(new Operation.Probed(_failedProbes), effects);
+        Say(new Operation.ConnectivityReport(_failedProbes), effects);
     }
 
     /// <summary>A deadline came.</summary>
@@ -138,8 +138,8 @@ public sealed partial class FailoverNode : IInlineReplicatedTable
         if (!_hasChanged) return;
         _hasChanged = false;
         _isKeeperKnown |= _isKnownWhenEmpty && _held.All(held => IsGiven(held.Key, held.Value.StartNumber));
-        if (_isLive && _keeper == KeeperState.There && _isKeeperKnown) TakeOver(effects);
-        if (_isLive && _keeper == KeeperState.There && _isKeeperKnown && !_isKeeperAway)
+        if (_isLive && _keeper == KeeperState.Answering && _isKeeperKnown) TakeOver(effects);
+        if (_isLive && _keeper == KeeperState.Answering && _isKeeperKnown && !_isKeeperAway)
         {
             foreach (var entry in _table.Entries) Order(entry, effects);
             foreach (var (name, local) in _held.ToArray()) Stop(name, local, effects);
@@ -170,7 +170,7 @@ public sealed partial class FailoverNode : IInlineReplicatedTable
     }
 
     /// <summary>An operator's word as it is ordered: one about a machine names the absence that it is about.</summary>
-    public Operation Named(Operation operation) => _table.Rules > 0 && operation is Operation.ConfirmDown down
+    public Operation BindToAbsence(Operation operation) => _table.Rules > 0 && operation is Operation.ConfirmDown down
         ? new Operation.ConfirmAbsence(down.Node, _table.MissingSince(down.Node), _table.Verdict is { } verdict && verdict.NodesQuorateAlone.Contains(down.Node) && !verdict.Flags.Contains("two-node"))
         : operation;
 
@@ -196,9 +196,9 @@ public sealed partial class FailoverNode : IInlineReplicatedTable
         if (Operation.Read(operation) is { } understood)
         {
             _retries.Apply(understood, _table);
-            var isOwnShot = IsOwn(_table.Power.Shot);
+            var isOwnShot = IsOwn(_table.Power.FenceOperation);
             _table.Apply(sender, understood);
-            if (isOwnShot && _table.Power.Shot is null) _begunShot = null;
+            if (isOwnShot && _table.Power.FenceOperation is null) _begunShot = null;
             if (sender == _self) NoteShot(understood);
             if (sender == _self && !_isSuspended) NoteKnown(understood);
         }
@@ -216,7 +216,7 @@ public sealed partial class FailoverNode : IInlineReplicatedTable
             var reader = new StateReader(member.Local.Span) { ProtocolVersion = member.ProtocolVersion };
             var report = MemberReport.Read(member.Node, ref reader);
             Invariant.Holds(reader.IsComplete, "FAILOVER-2", $"{member.Local.Length} bytes of node {member.Node}, rules {member.ProtocolVersion}");   // it was written by a member that runs the same table
-            facts[member.Node] = report.Facts(member.Incarnation) with { Means = JudgedAnew(report.Means, members) };
+            facts[member.Node] = report.Facts(member.Incarnation) with { Capabilities = JudgedAnew(report.Capabilities, members) };
             held.AddRange(report.Held);
             isAwaited |= report.IsAwaited;
         }
@@ -225,10 +225,10 @@ public sealed partial class FailoverNode : IInlineReplicatedTable
         if (isAwaited) _table.AwaitDisks();
         OweTroubles();
         (_place, _isLive, _hasChanged, _isSuspended, _storedSaid, _returnSaid) = (position, true, true, false, default, 0);
-        _isKeeperKnown |= facts[_self].Keeper == KeeperState.There;
+        _isKeeperKnown |= facts[_self].Keeper == KeeperState.Answering;
         _met.UnionWith(_table.Members.Keys);
         _isWatchdogSaid = false;
-        _means = [.. facts[_self].Means];
+        _means = [.. facts[_self].Capabilities];
         NoteShotOfView();
     }
 
@@ -265,12 +265,12 @@ public sealed partial class FailoverNode : IInlineReplicatedTable
     void IReplicatedTable.WriteLocal(StateWriter writer) => new MemberReport(_isKeeperLeaving ? KeeperState.None : _keeper, _isLeaving, _digest, Held)
     {
         FailedProbes = _failedProbes,
-        Beside = _beside,
+        Unmanaged = _beside,
         IsAwaited = _words.Count > 0,
-        Means = _means,
+        Capabilities = _means,
         Watchdog = _watchdog,
         LocksWait = _locksWait,
-        MayHave = _keeper == KeeperState.There ? [] : _table.MayHave(_self),
+        MayHave = _keeper == KeeperState.Answering ? [] : _table.MayHave(_self),
     }.Write(writer);
 
     private HeldResource[] Held => [.. _held.Select(held => new HeldResource(_self, held.Key, held.Value.StartNumber, held.Value.Runs))];
@@ -285,17 +285,17 @@ public sealed partial class FailoverNode : IInlineReplicatedTable
         foreach (var word in Returns()) yield return word;
         var isFirst = _table.Members.Keys.First() == _self;
         foreach (var word in PowerReminders(isFirst)) yield return word;
-        if (isFirst && _table.HasProbeNews) yield return (new Operation.WeighProbes(_table.ProbeNews), ResourceSpec.ProbesStandAfter);
+        if (isFirst && _table.HasProbeNews) yield return (new Operation.ApplyConnectivity(_table.ProbeNews), ResourceSpec.ConnectivitySettleTime);
         foreach (var entry in _table.Entries)
         {
             var (name, spec) = (entry.Spec.Name, entry.Spec);
-            var runsHere = entry.Phase == Phase.Running && entry.Owner == _self;
+            var runsHere = entry.LegacyPhase == LegacyPhase.Running && entry.Owner == _self;
 
             // The owner measures how long a dearer node has been there.
             if (runsHere && _table.MayGoBack(entry)) yield return (new Operation.FailbackDue(name, entry.StartNumber), spec.FailbackAfter);
 
             // Failures that have nothing to do with each other must not add up over months.
-            if (runsHere && entry.Failures.Count > 0) yield return (new Operation.Forgive(name, entry.StartNumber), ResourceSpec.SteadyAfter);
+            if (runsHere && entry.Failures.Count > 0) yield return (new Operation.ResetFailures(name, entry.StartNumber), ResourceSpec.SteadyAfter);
         }
     }
 }

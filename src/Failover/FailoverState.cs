@@ -30,7 +30,7 @@ public enum ResourceState
 /// <param name="Reason">Why, in one sentence.</param>
 /// <param name="StartNumber">Number of its last start.</param>
 /// <param name="IsStopped">By an operator.</param>
-/// <param name="IsHandsOff">By an operator: nothing is done to it.</param>
+/// <param name="IsHeld">By an operator: nothing is done to it.</param>
 /// <param name="MovedTo">By an operator.</param>
 /// <param name="Failures">By node.</param>
 /// <param name="Obstacles">Of each member where it cannot be: why not.</param>
@@ -44,7 +44,7 @@ public sealed record ResourceStatus(
     string Reason,
     ulong StartNumber,
     bool IsStopped,
-    bool IsHandsOff,
+    bool IsHeld,
     NodeId? MovedTo,
     IReadOnlyList<KeyValuePair<NodeId, ResourceFailure>> Failures,
     IReadOnlyList<Obstacle> Obstacles,
@@ -52,7 +52,7 @@ public sealed record ResourceStatus(
     bool NeedsOperator)
 {
     /// <summary>Members on whose machines it runs though the cluster has not started it there.</summary>
-    public IReadOnlyList<NodeId> Beside { get; init; } = [];
+    public IReadOnlyList<NodeId> UnmanagedOn { get; init; } = [];
 
     /// <summary>The section in force does not have it any more.</summary>
     public bool IsRemoved { get; init; }
@@ -63,26 +63,26 @@ public sealed record ResourceStatus(
 
 /// <summary>A node is missing.</summary>
 /// <param name="Node">Which.</param>
-/// <param name="Since">Names this absence among all of that node: the era of the first primary view without it.</param>
-public readonly record struct Absence(NodeId Node, ulong Since);
+/// <param name="Id">Names this absence among all of that node: the era of the first primary view without it.</param>
+public readonly record struct Absence(NodeId Node, ulong Id);
 
 /// <summary>All resources at one place of the order.</summary>
 /// <param name="IsPrimary">This node's view decides; else what follows is what it knew last.</param>
 /// <param name="IsClear">Nobody outside the view holds anything.</param>
-/// <param name="Place">Where in the history this is.</param>
+/// <param name="Position">Where in the history this is.</param>
 /// <param name="Resources">In the order of the configuration.</param>
 /// <param name="Standby">Nodes that an operator keeps free.</param>
 /// <param name="ConfirmedDown">Absent nodes of which an operator vouches that they run nothing.</param>
-/// <param name="Differing">Members whose file describes other resources than the section in force.</param>
+/// <param name="NodesWithOtherConfiguration">Members whose file describes other resources than the section in force.</param>
 /// <param name="WithoutKeeper">Members on which nothing can be started, because no keeper answers there.</param>
 public sealed record FailoverState(
     bool IsPrimary,
     bool IsClear,
-    LogPosition Place,
+    LogPosition Position,
     IReadOnlyList<ResourceStatus> Resources,
     IReadOnlyList<NodeId> Standby,
     IReadOnlyList<NodeId> ConfirmedDown,
-    IReadOnlyList<NodeId> Differing,
+    IReadOnlyList<NodeId> NodesWithOtherConfiguration,
     IReadOnlyList<NodeId> WithoutKeeper)
 {
     /// <summary>Absent nodes that something waits for, ascending: an operator can vouch that one is down.</summary>
@@ -92,19 +92,19 @@ public sealed record FailoverState(
     public IReadOnlyList<Absence> Confirmed { get; init; } = [];
 
     /// <summary>Of <see cref="ConfirmedDown"/>, who can act alone by earlier terms only, and is not waited for any more: it has to stay off until it can reach the others.</summary>
-    public IReadOnlyList<NodeId> GoneForGood { get; init; } = [];
+    public IReadOnlyList<NodeId> PermanentlyDown { get; init; } = [];
 
     /// <summary>Machines of whose power something is known, or that can be switched off; ascending.</summary>
-    public IReadOnlyList<MachineState> Machines { get; init; } = [];
+    public IReadOnlyList<NodeFencingState> Fencing { get; init; } = [];
 
     /// <summary>Whose knowledge this is.</summary>
     public NodeId Self { get; init; }
 
     /// <summary>What the keeper of this machine has now, whether or not this node's view decides.</summary>
-    public IReadOnlyList<string> Here { get; init; } = [];
+    public IReadOnlyList<string> LocalResources { get; init; } = [];
 
     /// <summary>Digest of the section in force; 0: there is none yet.</summary>
-    public ulong Section { get; init; }
+    public ulong ConfigurationDigest { get; init; }
 
     /// <summary>Of a node that has not been in a primary view yet.</summary>
     public static FailoverState Unknown { get; } = new(false, false, default, [], [], [], [], []);

@@ -22,7 +22,7 @@ public sealed class Forecast
     private readonly KeyValuePair<NodeId, MemberFacts>[] _members;
     private readonly Dictionary<ulong, IReadOnlyList<ResourceSpec>> _sections;
 
-    internal Forecast(ResourceTable table, IReadOnlyList<FencingForecast>? fenced = null)
+    internal Forecast(LegacyResourceTable table, IReadOnlyList<FencingForecast>? fenced = null)
     {
         Fenced = fenced ?? [];
         var writer = new StateWriter { ProtocolVersion = table.Rules };
@@ -71,7 +71,7 @@ public sealed class Forecast
         return (table.Describe(isLive: true, _now), new Forecast(table, fenced));
     }
 
-    private ResourceTable Copy(QuorumState verdict) => ResourceTable.Copy(_table, _rules, _now, verdict, _members, _sections);
+    private LegacyResourceTable Copy(QuorumState verdict) => LegacyResourceTable.Copy(_table, _rules, _now, verdict, _members, _sections);
 
-    private static bool IsServed(ResourceEntry entry) => entry is { Phase: Phase.Starting or Phase.Running, IsStopped: false, IsRemoved: false };
+    private static bool IsServed(LegacyResourceEntry entry) => entry is { LegacyPhase: LegacyPhase.Starting or LegacyPhase.Running, IsStopped: false, IsRemoved: false };
 }

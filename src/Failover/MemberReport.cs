@@ -14,13 +14,13 @@ internal sealed record MemberReport(KeeperState Keeper, bool IsLeaving, ulong Di
     public IReadOnlyList<string> FailedProbes { get; init; } = [];
 
     /// <summary>Resources that run there though the cluster has not started them there; null: it does not say.</summary>
-    public IReadOnlyList<string>? Beside { get; init; }
+    public IReadOnlyList<string>? Unmanaged { get; init; }
 
     /// <summary>Somebody there waits until the disks have what he said.</summary>
     public bool IsAwaited { get; init; }
 
     /// <summary>What it can do about the power of other machines.</summary>
-    public IReadOnlyList<PowerMeans> Means { get; init; } = [];
+    public IReadOnlyList<FenceCapability> Capabilities { get; init; } = [];
 
     /// <summary>See <see cref="MemberFacts.Watchdog"/>.</summary>
     public uint Watchdog { get; init; }
@@ -32,7 +32,7 @@ internal sealed record MemberReport(KeeperState Keeper, bool IsLeaving, ulong Di
     public IReadOnlyList<string> MayHave { get; init; } = [];
 
     /// <summary>What a table keeps of it.</summary>
-    public MemberFacts Facts(ulong boot) => new(boot, Keeper, IsLeaving, Digest) { FailedProbes = FailedProbes, Beside = Beside, Means = Means, Watchdog = Watchdog, LocksWait = LocksWait, MayHave = MayHave };
+    public MemberFacts Facts(ulong boot) => new(boot, Keeper, IsLeaving, Digest) { FailedProbes = FailedProbes, Unmanaged = Unmanaged, Capabilities = Capabilities, Watchdog = Watchdog, LocksWait = LocksWait, MayHave = MayHave };
 
     /// <summary>Writes it for the rules that the writer names.</summary>
     public void Write(StateWriter writer)
@@ -50,10 +50,10 @@ internal sealed record MemberReport(KeeperState Keeper, bool IsLeaving, ulong Di
 
         if (FailedProbes.Count > 0 || writer.ProtocolVersion > 0) writer.WriteStrings(FailedProbes);
         if (writer.ProtocolVersion == 0) return;
-        writer.WriteStrings(Beside ?? []);
+        writer.WriteStrings(Unmanaged ?? []);
         writer.WriteBoolean(IsAwaited);
-        if (writer.ProtocolVersion < ResourceTable.PowerRules) return;
-        PowerOperations.WriteMeans(writer, Means);
+        if (writer.ProtocolVersion < LegacyResourceTable.PowerRules) return;
+        FencingOperationCodec.WriteCapabilities(writer, Capabilities);
         writer.WriteUInt32(Watchdog);
         writer.WriteBoolean(LocksWait);
         writer.WriteStrings(MayHave);
@@ -67,7 +67,7 @@ internal sealed record MemberReport(KeeperState Keeper, bool IsLeaving, ulong Di
         for (var left = reader.ReadCount(sizeof(uint) + sizeof(ulong) + 1); left > 0; left--) held.Add(new HeldResource(node, reader.ReadString(), reader.ReadUInt64(), reader.ReadBoolean()));
         var report = new MemberReport(keeper, isLeaving, digest, held);
         if (!reader.IsComplete) report = report with { FailedProbes = reader.ReadStrings() };
-        if (reader.ProtocolVersion > 0) report = report with { Beside = reader.ReadStrings(), IsAwaited = reader.ReadBoolean() };
-        return reader.ProtocolVersion < ResourceTable.PowerRules ? report : report with { Means = PowerOperations.ReadMeans(ref reader), Watchdog = reader.ReadUInt32(), LocksWait = reader.ReadBoolean(), MayHave = reader.ReadStrings() };
+        if (reader.ProtocolVersion > 0) report = report with { Unmanaged = reader.ReadStrings(), IsAwaited = reader.ReadBoolean() };
+        return reader.ProtocolVersion < LegacyResourceTable.PowerRules ? report : report with { Capabilities = FencingOperationCodec.ReadCapabilities(ref reader), Watchdog = reader.ReadUInt32(), LocksWait = reader.ReadBoolean(), MayHave = reader.ReadStrings() };
     }
 }

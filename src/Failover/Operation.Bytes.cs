@@ -11,7 +11,7 @@ public abstract partial record Operation
     public byte[] ToBytes(Func<string, string>? textAs = null)
     {
         var writer = new StateWriter { MapText = textAs };
-        if (!TryWriteOfResource(writer) && !TryWriteOfMember(writer)) PowerOperations.Write(writer, this);
+        if (!TryWriteOfResource(writer) && !TryWriteOfMember(writer)) FencingOperationCodec.Write(writer, this);
         return writer.ToArray();
     }
 
@@ -35,12 +35,12 @@ public abstract partial record Operation
                 Begin(writer, 4, due.Name);
                 writer.WriteUInt64(due.StartNumber);
                 break;
-            case Act act:
+            case ResourceCommand act:
                 Begin(writer, 5, act.Name);
                 writer.WriteByte((byte)act.Action);
                 writer.WriteNodeId(act.Node);
                 break;
-            case Forgive forgive:
+            case ResetFailures forgive:
                 Begin(writer, 9, forgive.Name);
                 writer.WriteUInt64(forgive.StartNumber);
                 break;
@@ -80,14 +80,14 @@ public abstract partial record Operation
                 writer.WriteNodeId(down.Node);
                 break;
             case Leaving: writer.WriteByte(8); break;
-            case SectionRead section:
+            case ConfigurationRead section:
                 writer.WriteByte(10);
                 writer.WriteUInt64(section.Digest);
                 break;
-            case Probed probed: Begin(writer, 11, probed.Failed); break;
-            case WeighProbes weigh:
+            case ConnectivityReport probed: Begin(writer, 11, probed.Failed); break;
+            case ApplyConnectivity weigh:
                 writer.WriteByte(12);
-                writer.WriteUInt32(weigh.News);
+                writer.WriteUInt32(weigh.ReportCount);
                 break;
             case KeeperAnswers answers:
                 writer.WriteByte(13);
@@ -97,25 +97,25 @@ public abstract partial record Operation
             case ConfirmAbsence absence:
                 writer.WriteByte(14);
                 writer.WriteNodeId(absence.Node);
-                writer.WriteUInt64(absence.Since);
-                writer.WriteBoolean(absence.IsForGood);
+                writer.WriteUInt64(absence.AbsenceId);
+                writer.WriteBoolean(absence.IsPermanent);
                 break;
             case Stored stored:
                 writer.WriteByte(15);
-                writer.WriteUInt64(stored.Place.Era);
-                writer.WriteUInt64(stored.Place.Step);
+                writer.WriteUInt64(stored.Position.Era);
+                writer.WriteUInt64(stored.Position.Step);
                 break;
-            case Away away:
+            case RestartAnnounced away:
                 writer.WriteByte(40);
                 writer.WriteUInt32(away.Milliseconds);
                 break;
-            case AwayOver over:
+            case RestartLeaseEnded over:
                 writer.WriteByte(41);
                 writer.WriteNodeId(over.Node);
-                writer.WriteUInt64(over.Boot);
+                writer.WriteUInt64(over.Incarnation);
                 break;
-            case Seen seen: Begin(writer, 42, seen.Names); break;
-            case KeeperLeaves: writer.WriteByte(44); break;
+            case UnmanagedFound seen: Begin(writer, 42, seen.Names); break;
+            case KeeperLeaving: writer.WriteByte(44); break;
             default: return false;
         }
 
@@ -132,24 +132,24 @@ public abstract partial record Operation
             2 => new Ended(reader.ReadString(), reader.ReadUInt64(), reader.ReadBoolean(), reader.ReadBoolean(), reader.ReadString()),
             3 => new KeeperChanged(reader.ReadBoolean()),
             4 => new FailbackDue(reader.ReadString(), reader.ReadUInt64()),
-            5 => new Act(reader.ReadString(), (ResourceAction)reader.ReadByte(), reader.ReadNodeId()),
+            5 => new ResourceCommand(reader.ReadString(), (ResourceAction)reader.ReadByte(), reader.ReadNodeId()),
             6 => new Standby(reader.ReadNodeId(), reader.ReadBoolean()),
             7 => new ConfirmDown(reader.ReadNodeId()),
             8 => new Leaving(),
-            9 => new Forgive(reader.ReadString(), reader.ReadUInt64()),
-            10 => new SectionRead(reader.ReadUInt64()),
-            11 => new Probed(reader.ReadStrings()),
-            12 => new WeighProbes(reader.ReadUInt32()),
+            9 => new ResetFailures(reader.ReadString(), reader.ReadUInt64()),
+            10 => new ConfigurationRead(reader.ReadUInt64()),
+            11 => new ConnectivityReport(reader.ReadStrings()),
+            12 => new ApplyConnectivity(reader.ReadUInt32()),
             13 => new KeeperAnswers(HeldResource.ReadAll(ref reader)),
             14 => new ConfirmAbsence(reader.ReadNodeId(), reader.ReadUInt64(), reader.ReadBoolean()),
             15 => new Stored(new LogPosition(reader.ReadUInt64(), reader.ReadUInt64())),
             16 => new StartNumberUsed(reader.ReadString(), reader.ReadUInt64(), reader.ReadUInt64()),
-            40 => new Away(reader.ReadUInt32()),
-            41 => new AwayOver(reader.ReadNodeId(), reader.ReadUInt64()),
-            42 => new Seen(reader.ReadStrings()),
+            40 => new RestartAnnounced(reader.ReadUInt32()),
+            41 => new RestartLeaseEnded(reader.ReadNodeId(), reader.ReadUInt64()),
+            42 => new UnmanagedFound(reader.ReadStrings()),
             43 => new Troubled(reader.ReadString(), reader.ReadUInt64(), (Trouble)reader.ReadByte(), reader.ReadString()),
-            44 => new KeeperLeaves(),
-            var kind => PowerOperations.Read(kind, ref reader),
+            44 => new KeeperLeaving(),
+            var kind => FencingOperationCodec.Read(kind, ref reader),
         };
         return reader.IsComplete ? operation : null;
     }

@@ -31,10 +31,10 @@ public abstract partial record Operation
     public sealed record FailbackDue(string Name, ulong StartNumber) : Operation;
 
     /// <summary>It has run for so long, or has been nowhere for so long, that its failures are forgotten.</summary>
-    public sealed record Forgive(string Name, ulong StartNumber) : Operation;
+    public sealed record ResetFailures(string Name, ulong StartNumber) : Operation;
 
     /// <summary>An operator's word about one resource.</summary>
-    public sealed record Act(string Name, ResourceAction Action, NodeId Node) : Operation;
+    public sealed record ResourceCommand(string Name, ResourceAction Action, NodeId Node) : Operation;
 
     /// <summary>An operator keeps a node free of resources, or no longer.</summary>
     public sealed record Standby(NodeId Node, bool IsOn) : Operation;
@@ -44,19 +44,19 @@ public abstract partial record Operation
 
     /// <summary>The sender's file has this section now.</summary>
     /// <param name="Digest">Of its resources.</param>
-    public sealed record SectionRead(ulong Digest) : Operation;
+    public sealed record ConfigurationRead(ulong Digest) : Operation;
 
     /// <summary>These probes fail on the sender's machine, and no others.</summary>
-    public sealed record Probed(IReadOnlyList<string> Failed) : Operation
+    public sealed record ConnectivityReport(IReadOnlyList<string> Failed) : Operation
     {
-        public bool Equals(Probed? other) => other is not null && Failed.SequenceEqual(other.Failed);
+        public bool Equals(ConnectivityReport? other) => other is not null && Failed.SequenceEqual(other.Failed);
 
         public override int GetHashCode() => Failed.Count;
     }
 
     /// <summary>What nodes said of their probes has stood long enough to count.</summary>
-    /// <param name="News">How often they had said something in this view.</param>
-    public sealed record WeighProbes(uint News) : Operation;
+    /// <param name="ReportCount">How often they had said something in this view.</param>
+    public sealed record ApplyConnectivity(uint ReportCount) : Operation;
 
     /// <summary>A keeper answers on the sender's machine, and has this. It counts as what a member reports when a view begins. From rules 1 on.</summary>
     public sealed record KeeperAnswers(IReadOnlyList<HeldResource> Held) : Operation
@@ -68,29 +68,29 @@ public abstract partial record Operation
 
     /// <summary>An operator vouches that a node is down, for as long as it has been missing now. From rules 1 on.</summary>
     /// <param name="Node">Who is missing.</param>
-    /// <param name="Since">Era of the first primary view without it: of any other absence the word says nothing.</param>
-    /// <param name="IsForGood">Only earlier terms let it be quorate alone: it is not waited for any more, also after a stop of all nodes.</param>
-    public sealed record ConfirmAbsence(NodeId Node, ulong Since, bool IsForGood) : Operation;
+    /// <param name="AbsenceId">Era of the first primary view without it: of any other absence the word says nothing.</param>
+    /// <param name="IsPermanent">Only earlier terms let it be quorate alone: it is not waited for any more, also after a stop of all nodes.</param>
+    public sealed record ConfirmAbsence(NodeId Node, ulong AbsenceId, bool IsPermanent) : Operation;
 
     /// <summary>The sender's disk has the table as it was here, or later. From rules 1 on.</summary>
-    public sealed record Stored(LogPosition Place) : Operation;
+    public sealed record Stored(LogPosition Position) : Operation;
 
     /// <summary>The sender was given a resource by a number that its keeper has seen exceeded: another history of this cluster has used it. From rules 1 on.</summary>
     public sealed record StartNumberUsed(string Name, ulong StartNumber, ulong Highest) : Operation;
 
     /// <summary>The sender's daemon ends, and what its keeper has goes on for the next one. From rules 1 on.</summary>
     /// <param name="Milliseconds">So long; 0: until there is one again.</param>
-    public sealed record Away(uint Milliseconds) : Operation;
+    public sealed record RestartAnnounced(uint Milliseconds) : Operation;
 
     /// <summary>That time is over, and a margin for clocks; or the next daemon of that node has taken over. From rules 1 on.</summary>
     /// <param name="Node">Whose daemon was away.</param>
-    /// <param name="Boot">Of the one that had said so.</param>
-    public sealed record AwayOver(NodeId Node, ulong Boot) : Operation;
+    /// <param name="Incarnation">Of the one that had said so.</param>
+    public sealed record RestartLeaseEnded(NodeId Node, ulong Incarnation) : Operation;
 
     /// <summary>These resources run on the sender's machine, and no others, though the cluster has not started them there. From rules 1 on.</summary>
-    public sealed record Seen(IReadOnlyList<string> Names) : Operation
+    public sealed record UnmanagedFound(IReadOnlyList<string> Names) : Operation
     {
-        public bool Equals(Seen? other) => other is not null && Names.SequenceEqual(other.Names);
+        public bool Equals(UnmanagedFound? other) => other is not null && Names.SequenceEqual(other.Names);
 
         public override int GetHashCode() => Names.Count;
     }
@@ -99,63 +99,63 @@ public abstract partial record Operation
     public sealed record Troubled(string Name, ulong StartNumber, Trouble Trouble, string Reason) : Operation;
 
     /// <summary>The sender's keeper takes no start any more, and still stops what it has. From rules 1 on.</summary>
-    public sealed record KeeperLeaves : Operation;
+    public sealed record KeeperLeaving : Operation;
 
     /// <summary>What the sender can do about the power of other machines. From rules 2 on, like all that follow.</summary>
-    public sealed record Means(IReadOnlyList<PowerMeans> Of) : Operation
+    public sealed record FenceCapabilities(IReadOnlyList<FenceCapability> Capabilities) : Operation
     {
-        public bool Equals(Means? other) => other is not null && Of.SequenceEqual(other.Of);
+        public bool Equals(FenceCapabilities? other) => other is not null && Capabilities.SequenceEqual(other.Capabilities);
 
-        public override int GetHashCode() => Of.Count;
+        public override int GetHashCode() => Capabilities.Count;
     }
 
     /// <summary>The sender is about to switch a machine off, and begins when enough disks have this.</summary>
     /// <param name="Node">Which.</param>
-    /// <param name="Since">Names its absence; 0: it is a member that cannot end what must never run twice, or that an operator wants off.</param>
+    /// <param name="AbsenceId">Names its absence; 0: it is a member that cannot end what must never run twice, or that an operator wants off.</param>
     /// <param name="Milliseconds">After so long nothing of it is under way any more.</param>
     /// <param name="StaysOff">It is not switched on again by itself.</param>
-    public sealed record Shoot(NodeId Node, ulong Since, uint Milliseconds, bool StaysOff) : Operation
+    public sealed record FenceDecided(NodeId Node, ulong AbsenceId, uint Milliseconds, bool StaysOff) : Operation
     {
         /// <summary>The keeper is at it already, and a view has begun that does not know.</summary>
         public bool HasBegun { get; init; }
     }
 
     /// <summary>How that ended.</summary>
-    /// <param name="Shot">Where it was decided.</param>
+    /// <param name="DecidedAt">Where it was decided.</param>
     /// <param name="HasBegun">False: the keeper was told nothing, because the machine came back first.</param>
     /// <param name="Answer">Of the devices, after it.</param>
-    /// <param name="IsForGood">As in <see cref="ConfirmAbsence"/>.</param>
+    /// <param name="IsPermanent">As in <see cref="ConfirmAbsence"/>.</param>
     /// <param name="Reason">A sentence.</param>
-    public sealed record ShotDone(LogPosition Shot, bool HasBegun, PowerAnswer Answer, bool IsForGood, string Reason) : Operation;
+    public sealed record FenceFinished(LogPosition DecidedAt, bool HasBegun, PowerStatus Answer, bool IsPermanent, string Reason) : Operation;
 
     /// <summary>The time of a shot is over by the sender's clock, and a margin; whoever decided it has not said how it ended.</summary>
-    public sealed record ShotOver(LogPosition Shot) : Operation;
+    public sealed record FenceExpired(LogPosition DecidedAt) : Operation;
 
     /// <summary>An hour has passed since a machine was switched off.</summary>
-    public sealed record ShotForgotten(NodeId Node, LogPosition Shot) : Operation;
+    public sealed record FenceForgotten(NodeId Node, LogPosition DecidedAt) : Operation;
 
     /// <summary>A missing machine is certainly off, or was reset: it runs nothing that it had.</summary>
     /// <param name="Node">Which.</param>
-    /// <param name="Since">Names its absence.</param>
+    /// <param name="AbsenceId">Names its absence.</param>
     /// <param name="Proof">Who says so.</param>
-    /// <param name="IsForGood">As in <see cref="ConfirmAbsence"/>.</param>
-    public sealed record CertainlyOff(NodeId Node, ulong Since, PowerProof Proof, bool IsForGood) : Operation;
+    /// <param name="IsPermanent">As in <see cref="ConfirmAbsence"/>.</param>
+    public sealed record NodeProvedDown(NodeId Node, ulong AbsenceId, DownProof Proof, bool IsPermanent) : Operation;
 
     /// <summary>A machine that was switched off by the cluster has power again.</summary>
-    public sealed record SwitchedOn(NodeId Node) : Operation;
+    public sealed record PoweredOn(NodeId Node) : Operation;
 
     /// <summary>An operator wants a machine off, or on again.</summary>
-    public sealed record SwitchPower(NodeId Node, bool IsOn) : Operation;
+    public sealed record PowerCommand(NodeId Node, bool IsOn) : Operation;
 
     /// <summary>The sender's machine is reset so long after the last feed of its watchdog.</summary>
     /// <param name="Milliseconds">0: by none that counts.</param>
-    public sealed record Guarded(uint Milliseconds) : Operation;
+    public sealed record WatchdogChanged(uint Milliseconds) : Operation;
 
     /// <summary>The sender cannot end this, and its file wants the machine to be switched off for it.</summary>
-    public sealed record CannotEnd(string Name, ulong StartNumber) : Operation;
+    public sealed record StopFailed(string Name, ulong StartNumber) : Operation;
 
     /// <summary>Somebody at the sender has waited for long for a lock that a missing machine may have, or no longer.</summary>
-    public sealed record LocksWait(bool AreWaiting) : Operation;
+    public sealed record LocksWaiting(bool AreWaiting) : Operation;
 }
 
 /// <summary>What an operator can say about a resource.</summary>

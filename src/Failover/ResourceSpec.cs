@@ -54,7 +54,7 @@ public sealed record ResourceSpec(string Name, string Type, string Settings)
     public bool FencesOnStopFailure { get; init; }
 
     /// <summary>Of two nodes that do not see each other both may run it; when they meet again one goes on.</summary>
-    public bool ServesBothSides { get; init; }
+    public bool ServesBothPartitions { get; init; }
 
     /// <summary>Commands that each node runs all the time: it runs where most of them succeed.</summary>
     public IReadOnlyList<string> Probes { get; init; } = [];
@@ -62,7 +62,7 @@ public sealed record ResourceSpec(string Name, string Type, string Settings)
     public const int RestartsDefault = 3;
 
     /// <summary>What probes say counts when it has stood for so long: nodes notice the same failure at different times.</summary>
-    public static readonly TimeSpan ProbesStandAfter = TimeSpan.FromSeconds(5);
+    public static readonly TimeSpan ConnectivitySettleTime = TimeSpan.FromSeconds(5);
 
     /// <summary>Whoever has run for so long has recovered: its failures are forgotten.</summary>
     public static readonly TimeSpan SteadyAfter = TimeSpan.FromMinutes(10);

@@ -109,7 +109,7 @@ public interface INodeObserver
     /// Asks the local keeper to perform a fencing action on another node. The host passes the result to
     /// <see cref="MembershipNode.OnPower"/>.
     /// </summary>
-    void RunFencingAction(PowerOrder order)
+    void RunFencingAction(FenceOrder order)
     {
     }
 

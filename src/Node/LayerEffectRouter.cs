@@ -323,7 +323,7 @@ internal sealed class LayerEffectRouter(
 
     void IQuorumEffects.Changed(QuorumState state)
     {
-        decisions?.Count(quorum.DecisionInput, state);
+        decisions?.RecordQuorumDecision(quorum.DecisionInput, state);
         _host.Observer.QuorumChanged(state);
         NotifyReplicas(state);
     }

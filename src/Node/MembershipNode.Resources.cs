@@ -68,7 +68,7 @@ public sealed partial class MembershipNode
     public void OnProbes(Instant now, IReadOnlyList<string> failed, INodeEffects effects)
     {
         BeginInput(now, effects);
-        _resources.Failover.OnProbes(failed, _resources);
+        _resources.Failover.OnConnectivityProbes(failed, _resources);
         EndInput();
     }
 
@@ -79,12 +79,12 @@ public sealed partial class MembershipNode
     public void ReleaseResources(Instant now, INodeEffects effects)
     {
         BeginInput(now, effects);
-        _resources.Failover.BeginToLeave(_resources);
+        _resources.Failover.BeginLeaving(_resources);
         EndInput();
     }
 
     /// <summary>True if the only resources left on this node are those that an operator has put on hold.</summary>
-    public bool HasReleasedResources => _resources.Failover.HasGivenBack;
+    public bool HasReleasedResources => _resources.Failover.HasReleasedResources;
 
     /// <summary>True if this node runs an exclusive resource, which would stay blocked if the daemon did not return.</summary>
     public bool HoldsExclusiveResource => _resources.Failover.HoldsExclusive;
@@ -98,13 +98,13 @@ public sealed partial class MembershipNode
     public bool KeepResources(Instant now, TimeSpan? time, INodeEffects effects)
     {
         BeginInput(now, effects);
-        var isAnnounced = _resources.Failover.GoAway(time, _resources);
+        var isAnnounced = _resources.Failover.AnnounceRestart(time, _resources);
         EndInput();
         return isAnnounced;
     }
 
     /// <summary>True once the other nodes know of the restart and will not start this node's resources.</summary>
-    public bool IsRestartAcknowledged => _resources.Failover.IsAwayKnown;
+    public bool IsRestartAcknowledged => _resources.Failover.IsRestartAcknowledged;
 
     /// <summary>
     /// Reports that the keeper is shutting down permanently. It still stops its resources, which then move to other nodes.
@@ -112,7 +112,7 @@ public sealed partial class MembershipNode
     public void OnKeeperLeaves(Instant now, INodeEffects effects)
     {
         BeginInput(now, effects);
-        _resources.Failover.OnKeeperLeaves(_resources);
+        _resources.Failover.OnKeeperLeaving(_resources);
         EndInput();
     }
 
@@ -141,7 +141,7 @@ public sealed partial class MembershipNode
     public void OnResourcePossible(Instant now, string name, INodeEffects effects)
     {
         BeginInput(now, effects);
-        _resources.Failover.OnPossible(name);
+        _resources.Failover.OnPrerequisitesRestored(name);
         EndInput();
     }
 
@@ -154,10 +154,10 @@ public sealed partial class MembershipNode
     }
 
     /// <summary>Supplies the fencing configuration from this node's configuration file.</summary>
-    public void OnPowerPlan(Instant now, PowerPlan plan, INodeEffects effects)
+    public void OnPowerPlan(Instant now, FencingPlan plan, INodeEffects effects)
     {
         BeginInput(now, effects);
-        _resources.Failover.OnPowerPlan(plan);
+        _resources.Failover.OnFencingPlan(plan);
         EndInput();
     }
 
@@ -165,18 +165,18 @@ public sealed partial class MembershipNode
     /// Reports the result of <see cref="INodeObserver.RunFencingAction"/>. It comes from the keeper, or from the host if the keeper does
     /// not respond.
     /// </summary>
-    public void OnPower(Instant now, ulong number, PowerAnswer answer, string reason, INodeEffects effects)
+    public void OnPower(Instant now, ulong number, PowerStatus answer, string reason, INodeEffects effects)
     {
         BeginInput(now, effects);
-        _resources.Failover.OnPower(now, number, answer, reason, _resources);
+        _resources.Failover.OnFenceResult(now, number, answer, reason, _resources);
         EndInput();
     }
 
     /// <summary>Reports the response of a node's fence devices to a request that an operator made.</summary>
-    public void OnPowerSaid(Instant now, NodeId node, PowerAnswer answer, string reason, INodeEffects effects)
+    public void OnPowerSaid(Instant now, NodeId node, PowerStatus answer, string reason, INodeEffects effects)
     {
         BeginInput(now, effects);
-        _resources.Failover.OnPowerSaid(now, node, answer, reason);
+        _resources.Failover.OnPowerStatusQueried(now, node, answer, reason);
         EndInput();
     }
 

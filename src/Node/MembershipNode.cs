@@ -438,7 +438,7 @@ public sealed partial class MembershipNode : IDisposable
     {
         _wiring.DrainPeerUpdates();
         foreach (var replica in _replicas) replica.EndInput(_lastInputAt);
-        _quorum.OnConfirmedDown(((IReplicatedTable)_resources.Failover).ConfirmedDown, _resources.Failover.GoneForGood, _wiring);
+        _quorum.OnConfirmedDown(((IReplicatedTable)_resources.Failover).ConfirmedDown, _resources.Failover.PermanentlyDown, _wiring);
         _wiring.DrainControlMessages();
         _links.Flush(_wiring);
         _expectedWakeup = NextDeadline;

@@ -18,7 +18,7 @@ internal sealed class ResourceReplica : TableReplica, IFailoverEffects
         ReplicationOptions options, ulong incarnation, IReadOnlyList<ResourceSpec> resources, PersistedTableState? record, DecisionLog? log)
     {
         (Failover, _decisionLog) = (new FailoverNode(options.Self, resources), log);
-        _decisionLog?.Read(resources);
+        _decisionLog?.RecordConfiguration(resources);
         Replication = new ReplicationNode(
             options with { FirstMessageKind = FirstMessageKind }, incarnation, [log is null ? Failover : new RecordedTable(Failover, log)],
             record);
@@ -43,8 +43,8 @@ internal sealed class ResourceReplica : TableReplica, IFailoverEffects
     /// <summary>Supplies the resources from this node's reloaded configuration file.</summary>
     public void OnConfigurationFileRead(IReadOnlyList<ResourceSpec> resources)
     {
-        _decisionLog?.Read(resources);
-        Failover.OnFileRead(resources, this);
+        _decisionLog?.RecordConfiguration(resources);
+        Failover.OnConfigurationRead(resources, this);
     }
 
     public override void OnTick(Instant now)
@@ -63,8 +63,8 @@ internal sealed class ResourceReplica : TableReplica, IFailoverEffects
     /// <summary>Submits an operator command and returns its operation number, or 0 if too many operations are in flight.</summary>
     public ulong SubmitOperatorCommand(Operation operation)
     {
-        var number = Replication.Submit(0, Failover.Named(operation).ToBytes(), this);
-        if (number > 0) Failover.OnWord(number);
+        var number = Replication.Submit(0, Failover.BindToAbsence(operation).ToBytes(), this);
+        if (number > 0) Failover.OnCommandSubmitted(number);
         return number;
     }
 
@@ -72,12 +72,12 @@ internal sealed class ResourceReplica : TableReplica, IFailoverEffects
     public void CancelOperation(ulong number)
     {
         Replication.CancelPendingOperation(number);
-        Failover.OnWithdrawn(number);
+        Failover.OnCommandWithdrawn(number);
     }
 
     public override void Persist(PersistedTableState record) => Router.PersistTables(record);
 
-    public override void OperationDone(ulong number, LogPosition position) => Failover.OnDone(number, position, this);
+    public override void OperationDone(ulong number, LogPosition position) => Failover.OnCommandStored(number, position, this);
 
     public override void LeaseRenewed(Instant until)
     {
@@ -90,7 +90,7 @@ internal sealed class ResourceReplica : TableReplica, IFailoverEffects
     void IFailoverEffects.StopResource(string name, ulong startNumber, TimeSpan? within) =>
         Router.Observer.StopResource(name, startNumber, within);
 
-    void IFailoverEffects.Power(PowerOrder order) => Router.Observer.RunFencingAction(order);
+    void IFailoverEffects.RunFenceOrder(FenceOrder order) => Router.Observer.RunFencingAction(order);
 
     void IFailoverEffects.KeeperKnown() => Router.Observer.KeeperKnown();
 
@@ -100,7 +100,7 @@ internal sealed class ResourceReplica : TableReplica, IFailoverEffects
 
     void IFailoverEffects.ResourcesChanged(FailoverState state)
     {
-        _decisionLog?.Settle(state);
+        _decisionLog?.RecordOutcome(state);
         Router.Observer.ResourcesChanged(state);
     }
 }

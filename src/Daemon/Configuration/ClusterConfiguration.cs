@@ -73,7 +73,7 @@ internal sealed record ClusterConfiguration
     /// The digest of <see cref="Resources"/>. It is separate because resources may change at run time, and a mismatch does not disconnect
     /// nodes.
     /// </summary>
-    public ulong ResourcesDigest => SpecText.Digest(Resources);
+    public ulong ResourcesDigest => ResourceSpecCodec.Digest(Resources);
 
     /// <summary>Finds a node by name. Returns null if there is none.</summary>
     public NodeConfiguration? FindNode(string name) => Nodes.FirstOrDefault(n => n.Name == name);
@@ -143,11 +143,11 @@ internal sealed record ClusterConfiguration
     public bool NeedsKeeper => Resources.Count > 0 || Nodes.Any(static node => node.FencingLevels.Count > 0);
 
     /// <summary>Creates the plan for fencing the other nodes from the fence devices in this file.</summary>
-    public PowerPlan CreateFencingPlan(NodeId self) => new(
+    public FencingPlan CreateFencingPlan(NodeId self) => new(
         [
             .. Nodes.Where(node => node.Id != self && node.FencingLevels.Count > 0)
                 .Select(static node =>
-                    new PowerTarget(
+                    new FenceTarget(
                         node.Id, node.MaxFencingTime, node.StaysOffAfterFencing) { Devices = FenceSettingsFormatter.Format(node) }),
         ],
         Fencing.Delay, Fencing.FencesForBlockedLocks);

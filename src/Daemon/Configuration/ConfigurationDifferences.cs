@@ -42,7 +42,7 @@ internal static class ConfigurationDifferences
     public static IEnumerable<Proto.ConfigurationDifference> Compare(
         ClusterConfiguration configuration, IReadOnlyList<ResourceSpec> before, IReadOnlyList<ResourceSpec> after)
     {
-        if (SpecText.Digest(before) == SpecText.Digest(after)) yield break;
+        if (ResourceSpecCodec.Digest(before) == ResourceSpecCodec.Digest(after)) yield break;
         var (oldValues, newValues) = (Values(before), Values(after));
         var onlyOrderDiffers = true;
         foreach (var key in oldValues.Keys.Union(newValues.Keys))

@@ -84,7 +84,7 @@ internal sealed partial class ConfigurationReader
                 "stop_timeout", TimeSpan.FromMilliseconds(100), TimeSpan.FromHours(1), ResourceSpec.StopTimeoutDefault),
             Probes = [.. ReadCommandLines(map, "probes").Select(static words => string.Join(' ', words)).Distinct()],
             Exclusive = isExclusive,
-            ServesBothSides = map.ReadChoice("split", false, ("serve-both", true)),
+            ServesBothPartitions = map.ReadChoice("split", false, ("serve-both", true)),
             FencesOnStopFailure = map.ReadChoice("on_stop_failure", isExclusive, ("fence", true), ("block", false)),
         };
         CheckSplitBrainPolicy(map, resource, quorum);
@@ -94,13 +94,13 @@ internal sealed partial class ConfigurationReader
 
     private void CheckSplitBrainPolicy(YamlMapBinder map, ResourceSpec resource, QuorumConfiguration quorum)
     {
-        if (resource is { ServesBothSides: true, Exclusive: true })
+        if (resource is { ServesBothPartitions: true, Exclusive: true })
             map.AddError(
                 "split",
                 "is serve-both, which conflicts with exclusive: an exclusive resource must never run on two nodes. Delete one of them.");
         // With a witness there is no warning: the key may remain from when the two-node cluster had no witness, and the witness now
         // decides.
-        else if (resource.ServesBothSides && quorum is { Mode: not QuorumMode.TwoNode, Witness: null })
+        else if (resource.ServesBothPartitions && quorum is { Mode: not QuorumMode.TwoNode, Witness: null })
             map.AddWarning("split", "has no effect: both partitions can have quorum only in quorum.mode two-node.");
         if (quorum.Mode == QuorumMode.TwoNode && !resource.Exclusive && map.Find("split") is null
             && map.Find("exclusive") is null or YamlScalar { Text: "false" })

@@ -29,7 +29,7 @@ internal static class ResourceSettingsFormatter
                 CultureInfo.InvariantCulture, $" probes [{string.Join("; ", resource.Probes.Select(probe => Printable.Escape(probe)))}]");
         text.Append(
             CultureInfo.InvariantCulture,
-            $" exclusive {(resource.Exclusive ? "true" : "false")}{(resource.ServesBothSides ? " split serve-both" : "")}");
+            $" exclusive {(resource.Exclusive ? "true" : "false")}{(resource.ServesBothPartitions ? " split serve-both" : "")}");
         if (resource.FencesOnStopFailure != resource.Exclusive)
             text.Append(CultureInfo.InvariantCulture, $" on_stop_failure {FormatStopFailurePolicy(resource)}");
         text.Append(CultureInfo.InvariantCulture, $" {resource.Settings}");
@@ -57,7 +57,7 @@ internal static class ResourceSettingsFormatter
         ["stop_timeout_ms"] = resource.StopTimeout.TotalMilliseconds,
         ["probes"] = ToJsonArray(resource.Probes),
         ["exclusive"] = resource.Exclusive,
-        ["split"] = resource.ServesBothSides ? "serve-both" : null,
+        ["split"] = resource.ServesBothPartitions ? "serve-both" : null,
         ["on_stop_failure"] = FormatStopFailurePolicy(resource),
     };
 

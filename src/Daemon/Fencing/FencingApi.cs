@@ -67,8 +67,8 @@ internal sealed class FencingApi(
         {
             Answer = report.Answer switch
             {
-                PowerAnswer.On => Proto.PowerAnswer.On,
-                PowerAnswer.Off => Proto.PowerAnswer.Off,
+                PowerStatus.On => Proto.PowerAnswer.On,
+                PowerStatus.Off => Proto.PowerAnswer.Off,
                 _ => Proto.PowerAnswer.Unknown,
             },
             Reason = report.Reason,
@@ -95,7 +95,7 @@ internal sealed class FencingApi(
                     + "Run `mbr status` to see which nodes to upgrade.")
                 .ToException();
         if (operations.Current.State is { IsPrimary: true } state
-            && !state.Machines.Any(known => known.Node == machine.Id && known.Means.Count > 0))
+            && !state.Fencing.Any(known => known.Node == machine.Id && known.Capabilities.Count > 0))
             throw machine.FencingLevels.Count == 0
                 ? CreateNoDeviceError(machine)
                 : RichError
@@ -104,7 +104,7 @@ internal sealed class FencingApi(
                         $"no member has a keeper that can operate the fence devices of {machine.Name}.")
                     .ToException();
         var after = await operations.SubmitAsync(
-            new Operation.SwitchPower(machine.Id, request.On), "the situation may change before quorum returns", context.CancellationToken);
+            new Operation.PowerCommand(machine.Id, request.On), "the situation may change before quorum returns", context.CancellationToken);
         return new Proto.SwitchMachineResponse { Table = machines.ToProto(after) };
     }
 

@@ -60,18 +60,18 @@ internal sealed class FencingHistory(
     {
         if (!state.IsPrimary) return;
         var events = Records.ToList();
-        foreach (var machine in state.Machines)
+        foreach (var machine in state.Fencing)
         {
-            foreach (var position in machine.Shots.Where(position => !events.Exists(record => record.IsAtLogPosition(position))))
+            foreach (var position in machine.RecentAttempts.Where(position => !events.Exists(record => record.IsAtLogPosition(position))))
                 events.Add(CreateRecord(machine, position, "", "", DescribeOutcome(machine, position)));
-            if (machine.Shooter is { } executor && !events.Exists(record => record.IsAtLogPosition(machine.ShotAt)))
-                events.Add(CreateRecord(machine, machine.ShotAt, nameOf(executor), withNames(DescribeReason(state, machine)), ""));
+            if (machine.Executor is { } executor && !events.Exists(record => record.IsAtLogPosition(machine.DecidedAt)))
+                events.Add(CreateRecord(machine, machine.DecidedAt, nameOf(executor), withNames(DescribeReason(state, machine)), ""));
         }
 
         for (var index = 0; index < events.Count; index++)
         {
             if (events[index] is { Outcome: "" } pending
-                && !state.Machines.Any(machine => machine.Shooter is not null && pending.IsAtLogPosition(machine.ShotAt)))
+                && !state.Fencing.Any(machine => machine.Executor is not null && pending.IsAtLogPosition(machine.DecidedAt)))
                 events[index] = pending with { Outcome = DescribeOutcome(state, pending) };
         }
 
@@ -80,20 +80,20 @@ internal sealed class FencingHistory(
         Save();
     }
 
-    private FencingRecord CreateRecord(MachineState machine, LogPosition position, string executorName, string reason, string outcome) =>
+    private FencingRecord CreateRecord(NodeFencingState machine, LogPosition position, string executorName, string reason, string outcome) =>
         new(time.GetUtcNow(), nameOf(machine.Node), executorName, reason, outcome, position.Era, position.Step);
 
     /// <summary>
     /// Returns the outcome of a fencing operation. The replicated state has an outcome only for each node's latest operation.
     /// </summary>
-    private string DescribeOutcome(MachineState machine, LogPosition position) =>
-        machine.Shots[^1] == position && machine.Outcome.Length > 0 ? withNames(machine.Outcome) : "this node did not receive the result";
+    private string DescribeOutcome(NodeFencingState machine, LogPosition position) =>
+        machine.RecentAttempts[^1] == position && machine.Outcome.Length > 0 ? withNames(machine.Outcome) : "this node did not receive the result";
 
     private string DescribeOutcome(FailoverState state, FencingRecord pending)
     {
-        foreach (var machine in state.Machines)
+        foreach (var machine in state.Fencing)
         {
-            if (machine.Shots.Where(pending.IsAtLogPosition).Cast<LogPosition?>().FirstOrDefault() is { } position)
+            if (machine.RecentAttempts.Where(pending.IsAtLogPosition).Cast<LogPosition?>().FirstOrDefault() is { } position)
                 return DescribeOutcome(machine, position);
         }
 
@@ -103,7 +103,7 @@ internal sealed class FencingHistory(
     }
 
     /// <summary>Describes why a node had to be fenced, based on the state at the time of the decision.</summary>
-    private static string DescribeReason(FailoverState state, MachineState machine)
+    private static string DescribeReason(FailoverState state, NodeFencingState machine)
     {
         if (machine.IsWantedOff) return "requested by an operator";
         var stuck = state.Resources.Where(resource => resource.Owner == machine.Node && resource.State == ResourceState.Stopping)

@@ -3,7 +3,7 @@ using Membership.Daemon.Configuration;
 using Membership.Daemon.Resources;
 using Membership.Daemon.Views;
 using Membership.Links;
-using MachineState = Membership.Failover.MachineState;
+using MachineState = Membership.Failover.NodeFencingState;
 using Proto = Membership.V1;
 
 namespace Membership.Daemon.Fencing;
@@ -29,13 +29,13 @@ internal sealed class FencingStateMapper(
     {
         Machines = { configuration.Value.Nodes.Where(static node => !node.IsNonVotingMember).Select(node => ToProto(known, node)) },
         Quorate = known.State.IsPrimary,
-        Era = known.State.Place.Era,
-        Place = known.State.Place.Step,
+        Era = known.State.Position.Era,
+        Place = known.State.Position.Step,
     };
 
     private Proto.Machine ToProto(ResourceSnapshot known, NodeConfiguration node)
     {
-        var machine = known.State.Machines.FirstOrDefault(machine => machine.Node == node.Id) ?? new MachineState(node.Id, []);
+        var machine = known.State.Fencing.FirstOrDefault(machine => machine.Node == node.Id) ?? new MachineState(node.Id, []);
         var state = GetState(known, machine);
         return new Proto.Machine
         {
@@ -46,19 +46,19 @@ internal sealed class FencingStateMapper(
             Devices = { node.FencingLevels.SelectMany(static (level, index) => level.Select(device => ToProto(device, index + 1))) },
             Reach =
             {
-                machine.Means.Select(means =>
+                machine.Capabilities.Select(means =>
                     new Proto.PowerReach
                     {
                         Node = means.Key.Value,
-                        MaySwitchOff = means.Value.MayShoot,
-                        Answers = means.Value.Answers,
-                        Asked = means.Value.WasAsked,
+                        MaySwitchOff = means.Value.MayFence,
+                        Answers = means.Value.DevicesRespond,
+                        Asked = means.Value.WasQueried,
                         Reason = names.ReplaceNodeIdsWithNames(means.Value.Reason),
                     }),
             },
             WatchdogMs = (uint)machine.Watchdog.TotalMilliseconds,
-            SwitchedOffBy = machine.Shooter?.Value ?? 0u,
-            TimesOff = (uint)machine.Shots.Count,
+            SwitchedOffBy = machine.Executor?.Value ?? 0u,
+            TimesOff = (uint)machine.RecentAttempts.Count,
             WantedOff = machine.IsWantedOff,
             NeedsOperator = machine.NeedsOperator,
             AnsweredMsAgo = timeSinceResponse(node.Name) is { } since ? (long)since.TotalMilliseconds : -1,
@@ -86,10 +86,10 @@ internal sealed class FencingStateMapper(
 
     private Proto.MachineState GetState(ResourceSnapshot known, MachineState machine)
     {
-        if (machine.Shooter is not null) return Proto.MachineState.SwitchingOff;
+        if (machine.Executor is not null) return Proto.MachineState.SwitchingOff;
         if (IsPresent(machine.Node)) return machine.IsWantedOff ? Proto.MachineState.GoingOff : Proto.MachineState.On;
-        if (machine.IsStarting) return Proto.MachineState.Starting;
-        if (machine is { IsToComeBack: true, IsWantedOff: false, IsAwaited: false }) return Proto.MachineState.ComingBack;
+        if (machine.IsBooting) return Proto.MachineState.Starting;
+        if (machine is { IsPowerOnPending: true, IsWantedOff: false, IsAwaited: false }) return Proto.MachineState.ComingBack;
         return known.State.ConfirmedDown.Contains(machine.Node) ? Proto.MachineState.Off : Proto.MachineState.Missing;
     }
 
@@ -99,12 +99,12 @@ internal sealed class FencingStateMapper(
     /// <summary>Describes the fencing state of a node for the operator. Returns an empty string if there is nothing to report.</summary>
     private static string Describe(Proto.MachineState state, MachineState machine, string name) => state switch
     {
-        Proto.MachineState.SwitchingOff => $"being fenced by node {machine.Shooter}",
+        Proto.MachineState.SwitchingOff => $"being fenced by node {machine.Executor}",
         Proto.MachineState.GoingOff => "an operator requested fencing; its resources are moving away first",
         Proto.MachineState.ComingBack => "fenced by the cluster, which will power it on again",
         Proto.MachineState.Starting => "powered on again; waiting for its daemon to join",
         Proto.MachineState.Off =>
-            machine.IsWantedOff || machine.Means.Count > 0
+            machine.IsWantedOff || machine.Capabilities.Count > 0
                 ? $"stays off until you power it on: mbr fence on {name}"
                 : "an operator confirmed that it is down",
         Proto.MachineState.Missing when machine.NeedsOperator =>

@@ -111,9 +111,9 @@ internal sealed class HistoryEntryBuilder
     {
         if (!state.IsPrimary) yield break;
         foreach (var entry in _resourceEntries.CreateEntries(state, at)) yield return entry;
-        foreach (var machine in state.Machines)
+        foreach (var machine in state.Fencing)
         {
-            foreach (var operation in machine.Shots.Where(
+            foreach (var operation in machine.RecentAttempts.Where(
                 operation => _recordedFencingOperations.Add((machine.Node, operation.Era, operation.Step)) && _hasFencingBaseline))
                 yield return new HistoryEntry(
                     at, "machine",
@@ -130,7 +130,7 @@ internal sealed class HistoryEntryBuilder
         _hasFencingBaseline = true;
         if (_recordedFencingOperations.Count < FencingOperationsMax) yield break;
         _recordedFencingOperations.IntersectWith(
-            state.Machines.SelectMany(static machine => machine.Shots.Select(operation => (machine.Node, operation.Era, operation.Step))));
+            state.Fencing.SelectMany(static machine => machine.RecentAttempts.Select(operation => (machine.Node, operation.Era, operation.Step))));
     }
 
     /// <summary>

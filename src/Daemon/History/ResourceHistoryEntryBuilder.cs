@@ -54,21 +54,21 @@ internal sealed class ResourceHistoryEntryBuilder(
             yield return new HistoryEntry(
                 at, "resource", $"{removedName} was stopped and removed: it is no longer in the configuration",
                 [removedName])
-            { Id = string.Create(CultureInfo.InvariantCulture, $"{removedName} removed {state.Section:x16}") };
+            { Id = string.Create(CultureInfo.InvariantCulture, $"{removedName} removed {state.ConfigurationDigest:x16}") };
         }
     }
 
     private HistoryEntry? CreateSectionChangeEntry(FailoverState state, DateTimeOffset at)
     {
-        if (state.Section == _sectionDigest) return null;
+        if (state.ConfigurationDigest == _sectionDigest) return null;
         var (isFirst, before) = (_sectionDigest == 0, _specs);
         (_sectionDigest, _specs) =
-            (state.Section, [.. state.Resources.Where(static resource => !resource.IsRemoved).Select(static resource => resource.Spec)]);
+            (state.ConfigurationDigest, [.. state.Resources.Where(static resource => !resource.IsRemoved).Select(static resource => resource.Spec)]);
         return isFirst
             ? null
             : ConfigurationChangeEntry.Create(
                 ConfigurationDifferences.Compare(current.Value, before, _specs), at,
-                string.Create(CultureInfo.InvariantCulture, $"section {state.Section:x16}"));
+                string.Create(CultureInfo.InvariantCulture, $"section {state.ConfigurationDigest:x16}"));
     }
 
     private HistoryEntry? CreateEntry(ResourceStatus resource, FailoverState state, DateTimeOffset at)

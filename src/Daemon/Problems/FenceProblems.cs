@@ -15,14 +15,14 @@ internal static class FenceProblems
         if (facts.Resources?.State is not { IsPrimary: true } state || facts.Quorum is not { ProtocolVersion: >= ProtocolFeatures.Fencing })
             yield break;
         if (DetectMissingFencing(facts, state) is { } missing) yield return missing;
-        foreach (var machine in state.Machines)
+        foreach (var machine in state.Fencing)
         {
             var name = facts.NameOf(machine.Node);
             if (DetectUnresponsiveDevices(facts, machine, name) is { } device) yield return device;
-            if (machine.Shots.Count >= MachineState.ShotsMax && !machine.IsWantedOff)
+            if (machine.RecentAttempts.Count >= NodeFencingState.AttemptsPerHourMax && !machine.IsWantedOff)
                 yield return new Problem(
                     ProblemKind.FencingLimitReached, name,
-                    $"The cluster has fenced {name}, or tried to, {machine.Shots.Count} times within an hour. "
+                    $"The cluster has fenced {name}, or tried to, {machine.RecentAttempts.Count} times within an hour. "
                     + $"Automatic fencing of this node is suspended.",
                     "Find out why the node fails each time it comes back, before you let it rejoin.")
                 {
@@ -36,10 +36,10 @@ internal static class FenceProblems
     /// <remarks>
     /// A missing node is skipped unless it is being powered on: its BMC is often down too, and the resources that wait for it report that.
     /// </remarks>
-    private static Problem? DetectUnresponsiveDevices(ProblemFacts facts, MachineState machine, string name)
+    private static Problem? DetectUnresponsiveDevices(ProblemFacts facts, NodeFencingState machine, string name)
     {
-        if (IsMissing(facts, machine.Node)) return machine.IsStarting ? DetectFaultyDevice(facts, machine, name) : null;
-        var unresponsive = machine.Means.Where(static means => !means.Value.Answers).ToList();
+        if (IsMissing(facts, machine.Node)) return machine.IsBooting ? DetectFaultyDevice(facts, machine, name) : null;
+        var unresponsive = machine.Capabilities.Where(static means => !means.Value.DevicesRespond).ToList();
         if (unresponsive.Count == 0) return DetectFaultyDevice(facts, machine, name);
         var first = facts.NameOf(unresponsive[0].Key);
         var others = NameListFormatter.Join([.. unresponsive.Select(means => facts.NameOf(means.Key))]);
@@ -56,12 +56,12 @@ internal static class FenceProblems
     /// Reports that one of a node's fence devices is faulty. Only the node that queried the devices knows this. A result from before a
     /// reload is ignored.
     /// </summary>
-    private static Problem? DetectFaultyDevice(ProblemFacts facts, MachineState machine, string name)
+    private static Problem? DetectFaultyDevice(ProblemFacts facts, NodeFencingState machine, string name)
     {
-        var isCurrent = machine.Means.Any(means => means.Key == facts.Self.Id && means.Value.WasAsked);
+        var isCurrent = machine.Capabilities.Any(means => means.Key == facts.Self.Id && means.Value.WasQueried);
         if (!isCurrent || !facts.UnresponsiveFenceDevices.TryGetValue(name, out var reason)) return null;
         var text = $"A fence device of {name} failed a check from {facts.Self.Name}: {reason.TrimEnd('.')}.";
-        var nextStep = machine.IsStarting
+        var nextStep = machine.IsBooting
             ? $"Power may not be restored to {name}. Fix the device or switch it on, then test it again."
             : "Fix the device or switch it on, then test it again.";
         return new(ProblemKind.FenceDeviceFaulty, name, text, nextStep)
@@ -72,9 +72,9 @@ internal static class FenceProblems
         };
     }
 
-    private static Problem? DescribeFencingInProgress(ProblemFacts facts, FailoverState state, MachineState machine, string name)
+    private static Problem? DescribeFencingInProgress(ProblemFacts facts, FailoverState state, NodeFencingState machine, string name)
     {
-        if (machine.Shooter is { } executor)
+        if (machine.Executor is { } executor)
             return new Problem(
                 ProblemKind.FencingInProgress, name, $"{facts.NameOf(executor)} is fencing {name}.",
                 "Wait. Blocked resources start on other nodes as soon as it is powered off.");
@@ -89,8 +89,8 @@ internal static class FenceProblems
                 : null;
         }
 
-        if (!state.ConfirmedDown.Contains(machine.Node) || state.GoneForGood.Contains(machine.Node) || machine.IsStarting) return null;
-        var initiator = machine.IsWantedOff ? "an operator" : machine is { Shots.Count: > 0, IsToComeBack: false } ? "the cluster" : null;
+        if (!state.ConfirmedDown.Contains(machine.Node) || state.PermanentlyDown.Contains(machine.Node) || machine.IsBooting) return null;
+        var initiator = machine.IsWantedOff ? "an operator" : machine is { RecentAttempts.Count: > 0, IsPowerOnPending: false } ? "the cluster" : null;
         return initiator is null
             ? null
             : new Problem(
@@ -115,7 +115,7 @@ internal static class FenceProblems
             .Where(node =>
                 exclusive.Exists(spec => MayRunOnNode(spec, node)) && !IsMissing(facts, node.Id) && !state.WithoutKeeper.Contains(node.Id))
             .Where(node =>
-                !state.Machines.Any(machine => machine.Node == node.Id && (machine.Means.Count > 0 || machine.Watchdog > TimeSpan.Zero)))
+                !state.Fencing.Any(machine => machine.Node == node.Id && (machine.Capabilities.Count > 0 || machine.Watchdog > TimeSpan.Zero)))
             .Where(node => node.FencingLevels.Count == 0 || !IsAlone(facts, node.Id))   // only other members report a node's devices
             .Select(static node => node.Name).ToList();
         if (unprotectedNodes.Count == 0) return null;

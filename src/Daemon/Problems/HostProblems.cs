@@ -124,7 +124,7 @@ internal static class HostProblems
                 $"Fix {error.File} on {self}.")
             { SuggestedCommand = $"mbr config check {error.File}", NodeToRunCommandOn = self };
         }
-        else if (facts.Resources?.State is { IsPrimary: true, Section: not 0 and var section }
+        else if (facts.Resources?.State is { IsPrimary: true, ConfigurationDigest: not 0 and var section }
             && facts.Host.ResourcesDigest is { } fileDigest && fileDigest != section)
             yield return KeeperProblems.CreateSectionMismatchProblem(self);
         else if (facts.IsReloadNeeded)

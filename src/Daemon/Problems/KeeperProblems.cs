@@ -64,8 +64,8 @@ internal static class KeeperProblems
     /// </summary>
     private static IEnumerable<Problem> DetectResourcesSectionMismatch(ProblemFacts facts)
     {
-        if (facts.Resources?.State is not { IsPrimary: true, Differing: { Count: > 0 } differing } state) return [];
-        return state.Section > 0 ? differing.Select(node => CreateSectionMismatchProblem(facts.NameOf(node)))
+        if (facts.Resources?.State is not { IsPrimary: true, NodesWithOtherConfiguration: { Count: > 0 } differing } state) return [];
+        return state.ConfigurationDigest > 0 ? differing.Select(node => CreateSectionMismatchProblem(facts.NameOf(node)))
             :
             [
                 CreateSectionMismatchProblem(facts.Configuration.ClusterName) with

@@ -23,7 +23,7 @@ internal static class ResourceProblems
     private static IEnumerable<Problem> DetectForResource(ProblemFacts facts, ResourceStatus resource)
     {
         var name = resource.Spec.Name;
-        if (resource.IsHandsOff)
+        if (resource.IsHeld)
             yield return new Problem(
                 ProblemKind.ResourceOnHold, name, $"{name} was put on hold by an operator. The cluster neither moves nor restarts it.",
                 "Release the hold to let the cluster manage it again.")
@@ -36,7 +36,7 @@ internal static class ResourceProblems
         else if (DetectStateProblem(facts, resource) is { } down)
             yield return down;
         if (resource.Failures.Count > 0 && resource.State != ResourceState.Failed) yield return CreatePastFailuresProblem(facts, resource);
-        if (resource.Beside is [var other, ..]) yield return CreateUnmanagedInstanceProblem(facts, resource, facts.NameOf(other));
+        if (resource.UnmanagedOn is [var other, ..]) yield return CreateUnmanagedInstanceProblem(facts, resource, facts.NameOf(other));
         if (resource is { MayRunOutside: true, Owner: { } owner }) yield return CreateSplitBrainProblem(facts, name, facts.NameOf(owner));
     }
 
@@ -85,8 +85,8 @@ internal static class ResourceProblems
         if (resource.LostWith is not { } lost || !resource.NeedsOperator) return problem;
         var node = facts.NameOf(lost);
         // Not null: the resource came from this state.
-        var canBeFenced = facts.Resources!.State.Machines
-            .Any(machine => machine.Node == lost && (machine.Means.Count > 0 || machine.Watchdog > TimeSpan.Zero));
+        var canBeFenced = facts.Resources!.State.Fencing
+            .Any(machine => machine.Node == lost && (machine.Capabilities.Count > 0 || machine.Watchdog > TimeSpan.Zero));
         return problem with
         {
             NextStep = canBeFenced

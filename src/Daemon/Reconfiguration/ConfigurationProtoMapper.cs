@@ -37,12 +37,12 @@ internal sealed class ConfigurationProtoMapper(CurrentConfiguration current, Vie
 
     private static Proto.NodeFile WithResources(Proto.NodeFile file, FailoverState resources)
     {
-        if (!resources.IsPrimary || !resources.Differing.Any(node => node.Value == file.Node)) return file;
+        if (!resources.IsPrimary || !resources.NodesWithOtherConfiguration.Any(node => node.Value == file.Node)) return file;
         if (file.State == Proto.NodeFileState.InForce) file.State = Proto.NodeFileState.Differs;
         file.Differences.Add(new Proto.ConfigurationDifference
         {
             What = "resources",
-            Running = resources.Section == 0 ? "none, because the files differ" : "the active section",
+            Running = resources.ConfigurationDigest == 0 ? "none, because the files differ" : "the active section",
             File = "a different section",
         });
         return file;
@@ -55,8 +55,8 @@ internal sealed class ConfigurationProtoMapper(CurrentConfiguration current, Vie
         string[] old = [.. response.Files.Where(static file => file.State == Proto.NodeFileState.Old).Select(static file => file.Name)];
         if (old.Length == 0)
         {
-            var names = string.Join(", ", resources.Differing.Select(node => current.NameOf(node) ?? $"node {node}"));
-            return resources.Section == 0
+            var names = string.Join(", ", resources.NodesWithOtherConfiguration.Select(node => current.NameOf(node) ?? $"node {node}"));
+            return resources.ConfigurationDigest == 0
                 ? $"no resources are active, because the resources sections of {names} differ; copy the correct file to each node, "
                   + $"then run once: mbr config reload"
                 : $"the resources section of {names} differs from the active one; copy the correct file to each node, then run once: "

@@ -229,8 +229,8 @@ internal sealed class ConfigurationReloader(
     /// </summary>
     private IEnumerable<Proto.ConfigurationDifference> ListDifferences(ClusterConfiguration file, FailoverState resources)
     {
-        if (resources.Section == file.ResourcesDigest) return [];
-        var isKnown = resources.IsPrimary || resources.Section != 0;
+        if (resources.ConfigurationDigest == file.ResourcesDigest) return [];
+        var isKnown = resources.IsPrimary || resources.ConfigurationDigest != 0;
         return ConfigurationDifferences
             .Compare(
                 file,

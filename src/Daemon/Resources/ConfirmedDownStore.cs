@@ -107,7 +107,7 @@ internal sealed class ConfirmedDownStore : IDisposable
         for (var i = 0; i < confirmations.Count; i++)
         {
             _page.Write(EntriesOffset + (i * EntryBytes), (ulong)confirmations[i].Node.Value);
-            _page.Write(EntriesOffset + (i * EntryBytes) + sizeof(ulong), confirmations[i].Since);
+            _page.Write(EntriesOffset + (i * EntryBytes) + sizeof(ulong), confirmations[i].Id);
         }
 
         Thread.MemoryBarrier();

@@ -23,7 +23,7 @@ internal sealed class FenceTaskQueue
     /// <param name="leaseLapseCount">
     /// The lapse count of the lease under which the task is issued, or null if the task needs no lease.
     /// </param>
-    public void Enqueue(PowerOrder order, long? leaseLapseCount) =>
+    public void Enqueue(FenceOrder order, long? leaseLapseCount) =>
         _queue.Writer.TryWrite(
             new FenceTask(order, LeasePage.MonotonicNowNs + (order.Within.Ticks * TimeSpan.NanosecondsPerTick), leaseLapseCount));
 
@@ -64,19 +64,19 @@ internal sealed class FenceTaskQueue
         var report = current.Value.FindNode(order.Node) is { } machine
             ? await fencingClient.ExecuteAsync(
                 KeeperFencingClient.CreateCommand(
-                    machine, ToKeeperAction(order.Deed), deadline, leaseLapseCount) with
+                    machine, ToKeeperAction(order.Action), deadline, leaseLapseCount) with
                 { Hurries = order.IsUrgent }, cancellationToken)
             : new FenceDeviceResult(PowerState.Unknown, "the target node is no longer in this node's configuration", null);
         await host.InvokeAsync(loop => loop.Node.OnPower(loop.Now, order.Number, report.Answer, report.Reason, loop), cancellationToken);
     }
 
-    private static PowerAction ToKeeperAction(PowerDeed action) => action switch
+    private static PowerAction ToKeeperAction(FenceAction action) => action switch
     {
-        PowerDeed.Ask => PowerAction.Status,
-        PowerDeed.SwitchOff => PowerAction.Off,
-        PowerDeed.SwitchOn => PowerAction.On,
+        FenceAction.QueryStatus => PowerAction.Status,
+        FenceAction.PowerOff => PowerAction.Off,
+        FenceAction.PowerOn => PowerAction.On,
         _ => throw new System.Diagnostics.UnreachableException($"unknown fence action: {action}"),
     };
 
-    private sealed record FenceTask(PowerOrder Order, long Deadline, long? LeaseLapseCount);
+    private sealed record FenceTask(FenceOrder Order, long Deadline, long? LeaseLapseCount);
 }

@@ -15,11 +15,11 @@ namespace Membership.Daemon.Resources;
 internal sealed record FenceDeviceResult(PowerState State, string Reason, string? UnresponsiveDevices)
 {
     /// <summary>The power state, converted to the type that the node's failover logic uses.</summary>
-    public PowerAnswer Answer => State switch
+    public PowerStatus Answer => State switch
     {
-        PowerState.On => PowerAnswer.On,
-        PowerState.Off => PowerAnswer.Off,
-        _ => PowerAnswer.Unknown,
+        PowerState.On => PowerStatus.On,
+        PowerState.Off => PowerStatus.Off,
+        _ => PowerStatus.Unknown,
     };
 }
 

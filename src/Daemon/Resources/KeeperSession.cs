@@ -288,7 +288,7 @@ internal sealed class KeeperSession(
                 { IsExclusive = resource.Exclusive });
         loop.Node.OnKeeper(loop.Now, [.. held, .. feed.Consumers?.HeldResources ?? []], loop);
         foreach (var confirmation in feed.TakeRecoveredConfirmations())
-            loop.Node.Operate(loop.Now, new Operation.ConfirmAbsence(confirmation.Node, confirmation.Since, false), loop);
+            loop.Node.Operate(loop.Now, new Operation.ConfirmAbsence(confirmation.Node, confirmation.Id, false), loop);
     }
 
     private static bool IsActive(HeldResourceStatus resource) =>

@@ -59,12 +59,12 @@ internal sealed class ResourceApi(
         };
         var node = request.Node == 0 ? default : FindNode(request.Node);
         FindResource(request.Name);
-        var known = await operations.SubmitAsync(new Operation.Act(request.Name, action, node), null, context.CancellationToken);
+        var known = await operations.SubmitAsync(new Operation.ResourceCommand(request.Name, action, node), null, context.CancellationToken);
         return new Proto.ActOnResourceResponse
         {
             Resource = mapper.ToProto(FindResource(request.Name)),
-            Era = known.State.Place.Era,
-            Place = known.State.Place.Step,
+            Era = known.State.Position.Era,
+            Place = known.State.Position.Step,
         };
     }
 

@@ -192,7 +192,7 @@ internal sealed class ResourceOutputRouter : IDisposable
     /// <summary>
     /// Queues a fencing task. A status query needs no lease, so even a node that may not fence can send one. Called on the ring thread.
     /// </summary>
-    public void EnqueueFenceTask(PowerOrder order) => FenceTasks.Enqueue(order, order.Deed == PowerDeed.Ask ? null : LeaseLapseCount);
+    public void EnqueueFenceTask(FenceOrder order) => FenceTasks.Enqueue(order, order.Action == FenceAction.QueryStatus ? null : LeaseLapseCount);
 
     /// <summary>
     /// Asks the keeper to announce this node's virtual IPs once in each new era. Called on the ring thread, after the commands that follow
@@ -204,8 +204,8 @@ internal sealed class ResourceOutputRouter : IDisposable
     /// </remarks>
     public void AnnounceAddressesIfNewEra(FailoverState state)
     {
-        if (_lease is null || !state.IsPrimary || state.Place.Era == _lastAnnouncedEra) return;
-        _lastAnnouncedEra = state.Place.Era;
+        if (_lease is null || !state.IsPrimary || state.Position.Era == _lastAnnouncedEra) return;
+        _lastAnnouncedEra = state.Position.Era;
         EnqueueCommand(new KeeperCommand.Announce());
     }
 

@@ -30,8 +30,8 @@ internal sealed class ResourceStateMapper(CurrentConfiguration configuration, Qu
             ClearForMs = known.EarlierLeasesExpiredSince == 0
                 ? 0
                 : (Stopwatch.GetTimestamp() - known.EarlierLeasesExpiredSince) / 1_000_000,
-            Era = state.Place.Era,
-            Place = state.Place.Step,
+            Era = state.Position.Era,
+            Place = state.Position.Step,
         };
     }
 
@@ -41,7 +41,7 @@ internal sealed class ResourceStateMapper(CurrentConfiguration configuration, Qu
     /// </summary>
     private ResourceStatus GetVisibleStatus(FailoverState state, ResourceStatus resource)
     {
-        if (state.IsPrimary || state.Here.Contains(resource.Spec.Name)) return resource;
+        if (state.IsPrimary || state.LocalResources.Contains(resource.Spec.Name)) return resource;
         if (IsQuorate)
             return resource with
             {
@@ -93,7 +93,7 @@ internal sealed class ResourceStateMapper(CurrentConfiguration configuration, Qu
         Hold = resource.StartNumber,
         Wanted = resource.Wanted?.Value ?? 0u,
         Stopped = resource.IsStopped,
-        Held = resource.IsHandsOff,
+        Held = resource.IsHeld,
         MovedTo = resource.MovedTo?.Value ?? 0u,
         Failures =
         {
@@ -135,9 +135,9 @@ internal sealed class ResourceStateMapper(CurrentConfiguration configuration, Qu
         Present = IsPresent(node),
         Standby = known.State.Standby.Contains(node),
         ConfirmedDown = known.State.ConfirmedDown.Contains(node),
-        SectionDiffers = known.State.Differing.Contains(node),
+        SectionDiffers = known.State.NodesWithOtherConfiguration.Contains(node),
         KeeperMissing = known.State.Resources.Count > 0 && known.State.WithoutKeeper.Contains(node),
-        StaysOff = known.State.GoneForGood.Contains(node),
+        StaysOff = known.State.PermanentlyDown.Contains(node),
         MissingSinceUnixMs = GetMissingSince(known, node)?.ToUnixTimeMilliseconds() ?? 0,
     };
 
@@ -194,7 +194,7 @@ internal sealed class ResourceStateMapper(CurrentConfiguration configuration, Qu
     {
         var (state, name) = (known.State, resource.Spec.Name);
         if (resource.IsStopped) yield return $"`mbr resource start {name}` starts it again";
-        if (resource.IsHandsOff) yield return $"`mbr resource release {name}` lets the cluster manage it again";
+        if (resource.IsHeld) yield return $"`mbr resource release {name}` lets the cluster manage it again";
         if (resource.MovedTo is { } moved)
             yield return $"the manual move to node {moved} is cancelled as soon as that node can no longer run it";
         if (resource.Failures.Any(failure => failure.Value.Count > resource.Spec.Restarts))

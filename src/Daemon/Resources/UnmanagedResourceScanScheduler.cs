@@ -37,7 +37,7 @@ internal sealed class UnmanagedResourceScanScheduler(
         {
             for (ulong number = 1; ; number++)
             {
-                var era = feed.StateHistory.Current?.State.Place.Era;
+                var era = feed.StateHistory.Current?.State.Position.Era;
                 foreach (var spec in await host.QueryAsync(static ring => ring.Node.ResourcesToScanFor, cancellationToken))
                 {
                     // The resource's script may read these environment variables.
@@ -62,7 +62,7 @@ internal sealed class UnmanagedResourceScanScheduler(
         using var interval = new CancellationTokenSource(ScanInterval, time);
         using var linked = CancellationTokenSource.CreateLinkedTokenSource(interval.Token, cancellationToken);
         for (var revision = feed.StateHistory.LastRevision;
-            !linked.IsCancellationRequested && feed.StateHistory.Current?.State.Place.Era == era; revision = feed.StateHistory.LastRevision)
+            !linked.IsCancellationRequested && feed.StateHistory.Current?.State.Position.Era == era; revision = feed.StateHistory.LastRevision)
             // Cancellation here normally means that the scan interval has elapsed.
             await feed.StateHistory.WaitForNewerRevisionAsync(revision, linked.Token)
                 .AsTask()

@@ -13,16 +13,16 @@ internal static class FencingSamples
     /// </summary>
     public static IEnumerable<Sample> DeviceReachability(TelemetrySnapshot s) =>
         from machine in GetMachinesIfPrimary(s)
-        from capability in machine.Means
+        from capability in machine.Capabilities
         where capability.Key == s.Identity.Self.Id && capability.Value.Reason.Length > 0
-        select Sample.Create(capability.Value.Answers ? 1 : 0, MachineLabel(s, machine));
+        select Sample.Create(capability.Value.DevicesRespond ? 1 : 0, MachineLabel(s, machine));
 
     /// <summary>Returns the number of times that each node was fenced.</summary>
     public static IEnumerable<Sample> FencingCounts(TelemetrySnapshot s) => s.Ring.Resources.State.IsPrimary
         ? s.Configuration.Nodes.Where(static node => !node.IsNonVotingMember)
             .Select(node =>
                 Sample.Create(
-                    GetMachinesIfPrimary(s).FirstOrDefault(machine => machine.Node == node.Id)?.Shots.Count ?? 0,
+                    GetMachinesIfPrimary(s).FirstOrDefault(machine => machine.Node == node.Id)?.RecentAttempts.Count ?? 0,
                     new Label("machine", node.Name)))
         : [];
 
@@ -30,10 +30,10 @@ internal static class FencingSamples
     public static IEnumerable<Sample> WatchdogTimeout(TelemetrySnapshot s) =>
         s.Configuration.FindNode(s.Identity.Self.Id)?.Watchdog is null || s.Ring.Resources.State is not { IsPrimary: true } state
             ? []
-            : [Sample.Create(state.Machines.FirstOrDefault(machine => machine.Node == s.Identity.Self.Id)?.Watchdog.TotalSeconds ?? 0)];
+            : [Sample.Create(state.Fencing.FirstOrDefault(machine => machine.Node == s.Identity.Self.Id)?.Watchdog.TotalSeconds ?? 0)];
 
-    private static IReadOnlyList<MachineState> GetMachinesIfPrimary(TelemetrySnapshot s) =>
-        s.Ring.Resources.State is { IsPrimary: true } state ? state.Machines : [];
+    private static IReadOnlyList<NodeFencingState> GetMachinesIfPrimary(TelemetrySnapshot s) =>
+        s.Ring.Resources.State is { IsPrimary: true } state ? state.Fencing : [];
 
-    private static Label MachineLabel(TelemetrySnapshot s, MachineState machine) => new("machine", s.Configuration.NameOf(machine.Node));
+    private static Label MachineLabel(TelemetrySnapshot s, NodeFencingState machine) => new("machine", s.Configuration.NameOf(machine.Node));
 }

@@ -55,7 +55,7 @@ internal sealed class WhatIfApi(DaemonContext node, ResourceOutputRouter feed) :
             var scenario = WhatIfScenario.Parse(
                 request.Suppositions, number => ApiErrors.FindNode(node.CurrentConfiguration.Value, number),
                 (nodeId, failedLinks) => GetRemainingLinks(peers, nodeId, failedLinks), NameOf);
-            foreach (var act in scenario.Operations.OfType<Operation.Act>()) EnsureResourceExists(known, act.Name);
+            foreach (var act in scenario.Operations.OfType<Operation.ResourceCommand>()) EnsureResourceExists(known, act.Name);
             return await Task.Run(() => RunSimulation(quorumInput, forecast, known, scenario), cancellationToken);
         }
         finally
@@ -102,8 +102,8 @@ internal sealed class WhatIfApi(DaemonContext node, ResourceOutputRouter feed) :
             QuorumReason = decision.Explanation.Format(
                 nodeId => file?.Configuration.FindNode(nodeId)?.Name ?? node.CurrentConfiguration.NameOf(nodeId)),
             Notes = { notes },
-            Era = known.State.Place.Era,
-            Place = known.State.Place.Step,
+            Era = known.State.Position.Era,
+            Place = known.State.Position.Step,
         };
         if (node.QuorumHistory.Current?.State is not { } now) return response;
         var state = file is null

@@ -54,7 +54,7 @@ internal sealed record WhatIfScenario(
                     operations.Add(new Operation.Standby(findNode(supposition.Standby.Node), supposition.Standby.Standby));
                     break;
                 case Proto.Supposition.WhatOneofCase.Act:
-                    operations.Add(new Operation.Act(
+                    operations.Add(new Operation.ResourceCommand(
                         supposition.Act.Name, (ResourceAction)supposition.Act.Action,
                         supposition.Act.Node == 0 ? default : findNode(supposition.Act.Node)));
                     break;

@@ -25,7 +25,7 @@ internal sealed class OperatorCommandChecker(SimulatedCluster world)
 
     public void OnSubmitted(SimulatedHost host, Operation operation, ulong number)
     {
-        if (operation is Operation.Act { Action: ResourceAction.Stop or ResourceAction.Start } act)
+        if (operation is Operation.ResourceCommand { Action: ResourceAction.Stop or ResourceAction.Start } act)
             _commands.Add(new Command(host, host.DaemonGeneration, number, act.Name, act.Action == ResourceAction.Stop, world.Now));
     }
 
@@ -52,7 +52,7 @@ internal sealed class OperatorCommandChecker(SimulatedCluster world)
         foreach (var resource in state.Resources)
         {
             var commands = _commands.Where(command => command.Resource == resource.Spec.Name).ToList();
-            if (commands.Where(command => command.Era > 0 && command.Era < state.Place.Era).MaxBy(command => command.SubmittedAt)
+            if (commands.Where(command => command.Era > 0 && command.Era < state.Position.Era).MaxBy(command => command.SubmittedAt)
                 is not { } last)
                 continue;
             if (resource.IsStopped == last.IsStopped
@@ -60,7 +60,7 @@ internal sealed class OperatorCommandChecker(SimulatedCluster world)
                 continue;
             throw new InvariantViolationException(
                 "I43",
-                $"node {host.Id} has {resource.Spec.Name} {(resource.IsStopped ? "stopped" : "enabled")} in era {state.Place.Era:x}, "
+                $"node {host.Id} has {resource.Spec.Name} {(resource.IsStopped ? "stopped" : "enabled")} in era {state.Position.Era:x}, "
                 + $"but node {last.Host.Id} acknowledged the opposite command in era {last.Era:x}");
         }
     }

@@ -17,7 +17,7 @@ public sealed partial class SimulatedHost
         if (Decisions is not { } log) return;
         Decisions = null;
         var steps = log.Steps;
-        if ((DecisionReplay.Run(Id, steps) ?? DecisionReplay.Run(Id, DecisionNames.Hide(steps))) is { } difference)
+        if ((DecisionReplay.Run(Id, steps) ?? DecisionReplay.Run(Id, DecisionLogAnonymizer.Anonymize(steps))) is { } difference)
             throw new InvariantViolationException(
                 "I59",
                 $"node {Id} decided for {difference.Name}: {difference.Was}; a replay with the same code and inputs decides: "

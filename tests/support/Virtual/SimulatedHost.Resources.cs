@@ -275,8 +275,8 @@ public sealed partial class SimulatedHost
 
     void INodeObserver.ResourcesChanged(FailoverState state)
     {
-        if (state.IsPrimary && state.Place.Era != _lastSeenEra) _world.CommandDurabilityChecker?.CheckCommandsAreDurable(this, state);
-        _lastSeenEra = state.Place.Era;
+        if (state.IsPrimary && state.Position.Era != _lastSeenEra) _world.CommandDurabilityChecker?.CheckCommandsAreDurable(this, state);
+        _lastSeenEra = state.Position.Era;
         TrackFencingNeed(state);
         TrackAwaitedNodes(state);
         _world.ResourcesChanged?.Invoke(this, state);
@@ -285,6 +285,6 @@ public sealed partial class SimulatedHost
         _world.WriteTraceLine(
             this,
             $"resources {(state.IsPrimary ? state.IsClear ? "earlier leases expired" : "awaiting lease expiry" : "unknown")} "
-            + $"{state.Place.Era}.{state.Place.Step}: {string.Join(' ', resources)}");
+            + $"{state.Position.Era}.{state.Position.Step}: {string.Join(' ', resources)}");
     }
 }

@@ -40,7 +40,7 @@ internal sealed class AvailabilityCheck(SimulatedCluster world, RandomizedRunSet
     /// Whether a node is about to be fenced. That node is assigned no resources until the fencing operation ends, whatever its outcome.
     /// </summary>
     private bool IsFencingInProgress =>
-        world.Hosts.Any(static host => host.Node is { } node && node.Resources.Machines.Any(static machine => machine.Shooter is not null));
+        world.Hosts.Any(static host => host.Node is { } node && node.Resources.Fencing.Any(static machine => machine.Executor is not null));
 
     /// <summary>An upper bound on the duration of a fencing operation, measured by any clock.</summary>
     private long MaxFencingDuration => (long)((swarm.ClusterOptions.Fencing?.PowerOffTimeout ?? TimeSpan.Zero) * 3).TotalNanoseconds;
@@ -61,7 +61,7 @@ internal sealed class AvailabilityCheck(SimulatedCluster world, RandomizedRunSet
         swarm.RevertOperatorCommands(world);
         // Clear failures: a resource that was killed four times on a node avoids that node for a while.
         foreach (var spec in swarm.ClusterOptions.Resources)
-            world.Hosts[0].SubmitOperatorCommand(new Operation.Act(spec.Name, ResourceAction.Clear, default));
+            world.Hosts[0].SubmitOperatorCommand(new Operation.ResourceCommand(spec.Name, ResourceAction.Clear, default));
         AwaitResourcesRunning(
             _keeperTiming.MaxResponseTime + LeaseExpiryDuration + WitnessGrantTime + (2 * ResourceMoveDuration) + ExtraTimeAllowance,
             "all nodes joined", static _ => true);
@@ -74,7 +74,7 @@ internal sealed class AvailabilityCheck(SimulatedCluster world, RandomizedRunSet
         if (survivor.Node is { Quorum.IsQuorate: true })
         {
             AwaitResourcesRunning(_keeperTiming.MaxResponseTime + ResourceMoveDuration, $"node {lost.Id} lost power", spec =>
-                !spec.Exclusive && (swarm.TwoNodeQuorum != TwoNodeQuorumKind.TwoNode || spec.ServesBothSides));
+                !spec.Exclusive && (swarm.TwoNodeQuorum != TwoNodeQuorumKind.TwoNode || spec.ServesBothPartitions));
             if (GetTimeUntilFenced(lost, survivor.Node) is { } time)
                 AwaitResourcesRunning(time + ResourceMoveDuration, $"node {lost.Id} was fenced", static _ => true);
             else if (_random.Chance(0.5))
@@ -101,8 +101,8 @@ internal sealed class AvailabilityCheck(SimulatedCluster world, RandomizedRunSet
     private long? GetTimeUntilFenced(SimulatedHost lost, MembershipNode survivor)
     {
         if (swarm.ClusterOptions.Fencing is not { } power || survivor.Quorum.ProtocolVersion < 2) return null;
-        var fencingAttempts = survivor.Resources.Machines.FirstOrDefault(machine => machine.Node == lost.Id)?.Shots.Count ?? 0;
-        if (lost.PowerStatus == PowerAnswer.Off || (lost.PowerStatus == PowerAnswer.On && fencingAttempts < MachineState.ShotsMax))
+        var fencingAttempts = survivor.Resources.Fencing.FirstOrDefault(machine => machine.Node == lost.Id)?.RecentAttempts.Count ?? 0;
+        if (lost.PowerStatus == PowerStatus.Off || (lost.PowerStatus == PowerStatus.On && fencingAttempts < NodeFencingState.AttemptsPerHourMax))
             return (world.Hosts.Count * 6 * Second)
                 + (long)((4 * power.PowerOffTimeout) + (3 * power.TwoNodeFencingDelay)).TotalNanoseconds;
         var mayActAlone = survivor.Quorum.NodesQuorateAlone.Contains(lost.Id)

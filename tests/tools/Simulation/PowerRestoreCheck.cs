@@ -39,7 +39,7 @@ internal sealed class PowerRestoreCheck(SimulatedCluster world)
             stableTime = actor is null || world.Hosts.Any(static host => host.IsPoweredOffByFencing) ? 0 : stableTime + Second;
             foreach (var host in world.Hosts.Where(static host => host.IsPoweredOffByFencing))
             {
-                if (timeWithoutActor >= ViewTimeout || actor?.Node is { } node && node.Resources.GoneForGood.Contains(host.Id))
+                if (timeWithoutActor >= ViewTimeout || actor?.Node is { } node && node.Resources.PermanentlyDown.Contains(host.Id))
                     host.PowerOnManually();
                 else if (timeWithActor >= PowerOnTimeout)
                     throw new InvariantViolationException(
@@ -54,7 +54,7 @@ internal sealed class PowerRestoreCheck(SimulatedCluster world)
     private void CancelPowerOffRequests(SimulatedHost actor)
     {
         foreach (var host in world.Hosts.Where(host => world.WasFencingRequested(host.Id)))
-            actor.SubmitOperatorCommand(new Operation.SwitchPower(host.Id, true));
+            actor.SubmitOperatorCommand(new Operation.PowerCommand(host.Id, true));
     }
 
     private static bool CanPowerOnHosts(SimulatedHost host) =>

@@ -38,7 +38,7 @@ public sealed partial record RandomizedRunSettings
                 {
                     PowerSupplyCounts =
                         [.. Enumerable.Range(0, nodes).Select(_ => random.Chance(haveDevices) ? random.Chance(0.7) ? 1 : 2 : 0)],
-                    StatusAfterPowerLoss = (PowerAnswer)random.Next(3),
+                    StatusAfterPowerLoss = (PowerStatus)random.Next(3),
                     PowerOffTimeout = offWithin,
                     TwoNodeFencingDelay = minimumDelay * (random.Chance(0.5) ? 1 : 1.3),
                     MaxSwitchTime = (long)(offWithin.TotalNanoseconds * random.NextLogUniform(0.1, 2)),
@@ -78,8 +78,8 @@ public sealed partial record RandomizedRunSettings
                 if (command == 2) world.RecordFencingRequest(node);
                 host.SubmitOperatorCommand(
                     command < 2
-                        ? new Operation.Act("database", ResourceAction.Move, node)
-                        : new Operation.SwitchPower(node, IsOn: command == 3));
+                        ? new Operation.ResourceCommand("database", ResourceAction.Move, node)
+                        : new Operation.PowerCommand(node, IsOn: command == 3));
             });
         }
     }

@@ -108,7 +108,7 @@ public sealed partial record RandomizedRunSettings
             },
             new("backup", "process", "{}") { Exclusive = true, With = "database" },
             new("job", "process", "{}") { Prefer = [PickNode()], ApartFrom = random.Chance(0.3) && nodes > 2 ? ["database"] : [] },
-            new("both", "ip", "{}") { ServesBothSides = true, Prefer = [PickNode()] },
+            new("both", "ip", "{}") { ServesBothPartitions = true, Prefer = [PickNode()] },
         ];
         return swarm with
         {

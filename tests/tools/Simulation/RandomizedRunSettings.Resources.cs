@@ -58,7 +58,7 @@ public sealed partial record RandomizedRunSettings
         if (OperatorCommandInterval is null) return;
         foreach (var host in world.Hosts) world.Hosts[0].SubmitOperatorCommand(new Operation.Standby(host.Id, false));
         foreach (var resource in ClusterOptions.Resources)
-            world.Hosts[0].SubmitOperatorCommand(new Operation.Act(resource.Name, ResourceAction.Start, default));
+            world.Hosts[0].SubmitOperatorCommand(new Operation.ResourceCommand(resource.Name, ResourceAction.Start, default));
     }
 
     private Operation GenerateOperation(SimulatedCluster world, SeededRandom random)
@@ -68,10 +68,10 @@ public sealed partial record RandomizedRunSettings
         return random.Next(5) switch
         {
             0 => new Operation.Standby(node, random.Chance(0.3)),
-            1 => new Operation.Act(name, ResourceAction.Stop, default),
-            2 => new Operation.Act(name, ResourceAction.Start, default),
-            3 => new Operation.Act(name, ResourceAction.Clear, default),
-            _ => new Operation.Act(name, ResourceAction.Move, node),
+            1 => new Operation.ResourceCommand(name, ResourceAction.Stop, default),
+            2 => new Operation.ResourceCommand(name, ResourceAction.Start, default),
+            3 => new Operation.ResourceCommand(name, ResourceAction.Clear, default),
+            _ => new Operation.ResourceCommand(name, ResourceAction.Move, node),
         };
     }
 }

@@ -29,7 +29,7 @@ public sealed class CostTests
     {
         var table = CreateRunningTable(ResourceCount, options);
 
-        Assert.True(CountSteps(table) <= ResourceTable.StepsMax, $"{shape}: {CountSteps(table)} steps");
+        Assert.True(CountSteps(table) <= LegacyResourceTable.StepsMax, $"{shape}: {CountSteps(table)} steps");
     }
 
     [Fact]
@@ -40,11 +40,11 @@ public sealed class CostTests
         {
             var table = CreateRunningTable(ResourceCount, i =>
                 i == 0 ? "" : $"{relation}={string.Join(',', Enumerable.Range(0, i).Select(static other => $"r{other}"))}");
-            Assert.InRange(CountSteps(table), 0, ResourceTable.StepsMax + (6 * names));
+            Assert.InRange(CountSteps(table), 0, LegacyResourceTable.StepsMax + (6 * names));
         }
     }
 
-    private static long CountSteps(ResourceTable table)
+    private static long CountSteps(LegacyResourceTable table)
     {
         var before = table.Steps;
         table.Apply(new NodeId(1), new Operation.Standby(new NodeId(99), true));
@@ -52,14 +52,14 @@ public sealed class CostTests
     }
 
     /// <summary>Creates a table in which every resource that can run is running.</summary>
-    private static ResourceTable CreateRunningTable(int count, Func<int, string> options)
+    private static LegacyResourceTable CreateRunningTable(int count, Func<int, string> options)
     {
         var specs = ResourceSpecParser.Parse(string.Join(';', Enumerable.Range(0, count).Select(i => $"r{i} {options(i)}".TrimEnd())));
         SortedDictionary<NodeId, MemberFacts> members = [];
         for (ushort id = 1; id <= MemberCount; id++)
-            members[new NodeId(id)] = new MemberFacts(id, KeeperState.There, false, SpecText.Digest(specs));
-        var table = new ResourceTable();
-        table.Know(SpecText.Digest(specs), specs);
+            members[new NodeId(id)] = new MemberFacts(id, KeeperState.Answering, false, ResourceSpecCodec.Digest(specs));
+        var table = new LegacyResourceTable();
+        table.Know(ResourceSpecCodec.Digest(specs), specs);
         table.BeginView(new LogPosition(1, 0), members, [], isClear: true);
         List<HeldResource> held = [.. specs.Select(static (spec, i) => new HeldResource(new NodeId(1), spec.Name, (ulong)i + 1, true))];
         table.BeginView(new LogPosition(2, 0), members, held, isClear: true);

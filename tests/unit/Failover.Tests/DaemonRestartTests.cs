@@ -105,7 +105,7 @@ public sealed class DaemonRestartTests
         var cluster = CreateWithDbOnNode2("");
         Assert.True(cluster[2].AnnounceRestart(GracePeriod));
         cluster.FormViews([1, 2]);
-        Assert.True(cluster[2].Failover.IsAwayKnown);
+        Assert.True(cluster[2].Failover.IsRestartAcknowledged);
         RestartNode2Daemon(cluster);
 
         cluster.RunForSeconds(8);
@@ -120,7 +120,7 @@ public sealed class DaemonRestartTests
         cluster.ActOnResource("db", ResourceAction.Hold);
         cluster[2].Leave();
         cluster.RunForSeconds(0.1);
-        Assert.True(cluster[2].Failover.HasGivenBack);
+        Assert.True(cluster[2].Failover.HasReleasedResources);
         Assert.True(cluster[2].AnnounceRestart(null));
         RestartNode2Daemon(cluster);
         cluster.RunForSeconds(100);

@@ -18,7 +18,7 @@ public sealed class DecisionLogTests : IFailoverEffects
         var resources = ResourceSpecParser.Parse("web; db prefer=1");
         _node = new FailoverNode(Self, resources);
         _table = new RecordedTable(_node, _log);
-        _log.Read(resources);
+        _log.RecordConfiguration(resources);
         BeginView();
     }
 
@@ -40,14 +40,14 @@ public sealed class DecisionLogTests : IFailoverEffects
 
         Assert.Equal((index, "db", "Running on node 2"), (difference!.Step, difference.Name, difference.Was));
         Assert.StartsWith("node 1 said Standby", difference.After, StringComparison.Ordinal);
-        Assert.Equal("r0001", DecisionReplay.Run(Self, DecisionNames.Hide(steps))?.Name);
+        Assert.Equal("r0001", DecisionReplay.Run(Self, DecisionLogAnonymizer.Anonymize(steps))?.Name);
     }
 
     [Fact]
     public void Anonymized_log_contains_no_resource_name()
     {
-        Apply(new Operation.Act("web", ResourceAction.Stop, default));
-        foreach (var step in DecisionNames.Hide(_log.Steps))
+        Apply(new Operation.ResourceCommand("web", ResourceAction.Stop, default));
+        foreach (var step in DecisionLogAnonymizer.Anonymize(_log.Steps))
         {
             Assert.DoesNotContain("web", System.Text.Encoding.Latin1.GetString(step.Bytes.Span), StringComparison.Ordinal);
             Assert.DoesNotContain(step.Decided, static decided => decided.Key == "web");
@@ -65,11 +65,11 @@ public sealed class DecisionLogTests : IFailoverEffects
 
         Assert.InRange(_log.Steps.Count, 1, 60_000);
         Assert.Equal(DecisionInput.View, _log.Steps[0].Input);
-        Assert.False(_log.IsCut);
+        Assert.False(_log.IsTruncated);
         for (var i = 0; i < 20_000; i++) Apply(new Operation.Standby(Self, i % 2 == 0));
-        Assert.True(_log.IsCut);
+        Assert.True(_log.IsTruncated);
         BeginView();
-        Assert.False(_log.IsCut);
+        Assert.False(_log.IsTruncated);
         Assert.Null(DecisionReplay.Run(Self, _log.Steps));
     }
 
@@ -93,7 +93,7 @@ public sealed class DecisionLogTests : IFailoverEffects
     private void Settle()
     {
         _node.Settle(default, this);
-        _log.Settle(_node.State);
+        _log.RecordOutcome(_node.State);
     }
 
     void IFailoverEffects.StartResource(ResourceSpec spec, ulong hold)

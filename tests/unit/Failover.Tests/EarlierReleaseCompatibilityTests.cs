@@ -21,12 +21,12 @@ public sealed class EarlierReleaseCompatibilityTests
         var random = new Random(seed);
         for (var history = 0; history < 60; history++)
         {
-            var (current, earlier) = (new ResourceTable(), new Earlier.ResourceTable());
+            var (current, earlier) = (new LegacyResourceTable(), new Earlier.ResourceTable());
             ResourceSpec[][] sections = [RandomResourcesSection(random), RandomResourcesSection(random)];
             foreach (var section in sections)
             {
-                current.Know(SpecText.Digest(section), section);
-                earlier.Know(SpecText.Digest(section), section);
+                current.Know(ResourceSpecCodec.Digest(section), section);
+                earlier.Know(ResourceSpecCodec.Digest(section), section);
             }
 
             BeginRandomView(random, sections, current, earlier, era: 1);
@@ -41,7 +41,7 @@ public sealed class EarlierReleaseCompatibilityTests
     }
 
     private static string ApplyRandomEvent(
-        Random random, ResourceSpec[][] sections, ResourceTable current, Earlier.ResourceTable earlier, uint step)
+        Random random, ResourceSpec[][] sections, LegacyResourceTable current, Earlier.ResourceTable earlier, uint step)
     {
         switch (random.Next(12))
         {
@@ -57,15 +57,15 @@ public sealed class EarlierReleaseCompatibilityTests
             default:
                 // Keepers usually complete their commands, because the interesting cases arise when many resources are running.
                 var pending = random.Next(3) > 0
-                    ? current.Entries.FirstOrDefault(static entry => entry.Phase is Phase.Starting or Phase.Stopping)
+                    ? current.Entries.FirstOrDefault(static entry => entry.LegacyPhase is LegacyPhase.Starting or LegacyPhase.Stopping)
                     : null;
                 var entry = pending
                     ?? (current.Entries.Count == 0
-                        ? new ResourceEntry(sections[0][0])
+                        ? new LegacyResourceEntry(sections[0][0])
                         : current.Entries[random.Next(current.Entries.Count)]);
                 var sender = (pending is not null || random.Next(4) > 0) && entry.Owner is { } owner ? owner : RandomNode(random);
                 Operation operation = pending is null ? RandomOperation(random, entry, sections, current.ProbeNews)
-                    : pending.Phase == Phase.Starting ? new Operation.Runs(pending.Spec.Name, pending.StartNumber)
+                    : pending.LegacyPhase == LegacyPhase.Starting ? new Operation.Runs(pending.Spec.Name, pending.StartNumber)
                     : new Operation.Ended(pending.Spec.Name, pending.StartNumber, false, false, "");
                 current.Apply(sender, operation);
                 earlier.Apply(sender, operation);
@@ -73,7 +73,7 @@ public sealed class EarlierReleaseCompatibilityTests
         }
     }
 
-    private static Operation RandomOperation(Random random, ResourceEntry entry, ResourceSpec[][] sections, uint probeReportCount)
+    private static Operation RandomOperation(Random random, LegacyResourceEntry entry, ResourceSpec[][] sections, uint probeReportCount)
     {
         var name = entry.Spec.Name;
         return random.Next(16) switch
@@ -81,26 +81,26 @@ public sealed class EarlierReleaseCompatibilityTests
             < 5 => new Operation.Runs(name, entry.StartNumber),
             < 8 => new Operation.Ended(name, entry.StartNumber, random.Next(2) == 0, random.Next(8) == 0, "broken"),
             8 => new Operation.KeeperChanged(random.Next(3) > 0),
-            9 => random.Next(4) == 0 ? new Operation.Leaving() : new Operation.Forgive(name, entry.StartNumber),
-            10 => new Operation.SectionRead(SpecText.Digest(sections[random.Next(2)])),
-            11 => new Operation.Probed([.. new[] { "a", "b" }.Where(_ => random.Next(2) == 0)]),
-            12 => new Operation.WeighProbes(probeReportCount),
+            9 => random.Next(4) == 0 ? new Operation.Leaving() : new Operation.ResetFailures(name, entry.StartNumber),
+            10 => new Operation.ConfigurationRead(ResourceSpecCodec.Digest(sections[random.Next(2)])),
+            11 => new Operation.ConnectivityReport([.. new[] { "a", "b" }.Where(_ => random.Next(2) == 0)]),
+            12 => new Operation.ApplyConnectivity(probeReportCount),
             13 => new Operation.Standby(RandomNode(random), random.Next(2) == 0),
             14 => random.Next(2) == 0 ? new Operation.ConfirmDown(RandomNode(random)) : new Operation.FailbackDue(name, entry.StartNumber),
-            _ => new Operation.Act(name, (ResourceAction)random.Next(8), random.Next(3) == 0 ? default : RandomNode(random)),
+            _ => new Operation.ResourceCommand(name, (ResourceAction)random.Next(8), random.Next(3) == 0 ? default : RandomNode(random)),
         };
     }
 
     private static string BeginRandomView(
-        Random random, ResourceSpec[][] sections, ResourceTable current, Earlier.ResourceTable earlier, uint era)
+        Random random, ResourceSpec[][] sections, LegacyResourceTable current, Earlier.ResourceTable earlier, uint era)
     {
         SortedDictionary<NodeId, MemberFacts> members = [];
-        var digest = SpecText.Digest(sections[random.Next(2)]);
+        var digest = ResourceSpecCodec.Digest(sections[random.Next(2)]);
         foreach (var id in Enumerable.Range(1, NodeCount).Where(id => id == 1 + (era % NodeCount) || random.Next(3) > 0))
         {
             var facts = new MemberFacts(
                 (ulong)random.Next(1, 3), (KeeperState)(random.Next(6) == 0 ? random.Next(3) : 2), random.Next(12) == 0,
-                random.Next(12) == 0 ? SpecText.Digest(sections[0]) : digest);
+                random.Next(12) == 0 ? ResourceSpecCodec.Digest(sections[0]) : digest);
             members[new NodeId((ushort)id)] = facts with { FailedProbes = random.Next(2) == 0 ? ["a"] : [] };
         }
 
@@ -150,7 +150,7 @@ public sealed class EarlierReleaseCompatibilityTests
                 Failback = (Failback)random.Next(3),
                 Restarts = random.Next(3),
                 Exclusive = random.Next(4) == 0,
-                ServesBothSides = random.Next(4) == 0,
+                ServesBothPartitions = random.Next(4) == 0,
                 Probes = random.Next(3) == 0 ? ["a", "b"] : [],
             };
         }
@@ -176,7 +176,7 @@ public sealed class EarlierReleaseCompatibilityTests
         return writer.ToArray();
     }
 
-    private static string FormatPlacement(KeyValuePair<string, Placement> placed) =>
+    private static string FormatPlacement(KeyValuePair<string, LegacyPlacement> placed) =>
         FormatPlacement(
             placed.Key, placed.Value.Target, placed.Value.Reason, placed.Value.HasFailed,
             placed.Value.Obstacles.Select(static obstacle => KeyValuePair.Create(obstacle.Node, obstacle.Reason)));

@@ -155,7 +155,7 @@ internal sealed class FailoverTestCluster
     public void ConfirmDown(int node) => SubmitOperatorCommand(new Operation.ConfirmDown(new NodeId((ushort)node)));
 
     public void ActOnResource(string name, ResourceAction action, int node = 0) =>
-        SubmitOperatorCommand(new Operation.Act(name, action, new NodeId((ushort)node)));
+        SubmitOperatorCommand(new Operation.ResourceCommand(name, action, new NodeId((ushort)node)));
 
     public void SetStandby(int node, bool isOn = true) => SubmitOperatorCommand(new Operation.Standby(new NodeId((ushort)node), isOn));
 

@@ -38,28 +38,28 @@ internal sealed class FakeFenceDevices(FailoverTestCluster cluster)
     public void Configure(double delay = 12, double offWithin = 10, bool staysOff = false)
     {
         foreach (var node in cluster.Nodes)
-            node.LoadFencingPlan(new PowerPlan(
+            node.LoadFencingPlan(new FencingPlan(
                 [
                     .. cluster.Nodes.Where(other => other != node)
-                        .Select(other => new PowerTarget(other.Id, TimeSpan.FromSeconds(offWithin), staysOff)),
+                        .Select(other => new FenceTarget(other.Id, TimeSpan.FromSeconds(offWithin), staysOff)),
                 ],
                 TimeSpan.FromSeconds(delay), false));
     }
 
-    public (PowerAnswer Respond, string Reason)? Respond(TestNode executor, PowerOrder order)
+    public (PowerStatus Respond, string Reason)? Respond(TestNode executor, FenceOrder order)
     {
         var target = order.Node.Value;
-        if (order.Deed == PowerDeed.Ask) StatusQueryCount++;
-        if (AlwaysTimesOut || (order.Deed != PowerDeed.Ask && UnresponsiveExecutors.Contains(executor.Id.Value))) return null;
-        if (NodesWithUnreachableDevices.Contains(target)) return (PowerAnswer.Unknown, "no route to it");
-        if (order.Deed != PowerDeed.Ask)
-            PowerCommands.Add($"{executor.Id} switches {target} {(order.Deed == PowerDeed.SwitchOff ? "off" : "on")}");
-        if (order.Deed == PowerDeed.SwitchOff && !NodesWithFalseSuccess.Contains(target) && PoweredOffNodes.Add(target))
+        if (order.Action == FenceAction.QueryStatus) StatusQueryCount++;
+        if (AlwaysTimesOut || (order.Action != FenceAction.QueryStatus && UnresponsiveExecutors.Contains(executor.Id.Value))) return null;
+        if (NodesWithUnreachableDevices.Contains(target)) return (PowerStatus.Unknown, "no route to it");
+        if (order.Action != FenceAction.QueryStatus)
+            PowerCommands.Add($"{executor.Id} switches {target} {(order.Action == FenceAction.PowerOff ? "off" : "on")}");
+        if (order.Action == FenceAction.PowerOff && !NodesWithFalseSuccess.Contains(target) && PoweredOffNodes.Add(target))
             cluster[target].PartitionMembers = [];
-        if (order.Deed == PowerDeed.SwitchOn && PoweredOffNodes.Remove(target)) cluster[target].Start();
-        if (order.Deed == PowerDeed.Ask && NodesWithEarlyOnReport.Contains(target)) return (PowerAnswer.On, "the second level is on");
-        if (order.Deed == PowerDeed.SwitchOn && NodesWithDeadFencingLevel.Contains(target))
-            return (PowerAnswer.Unknown, "the second level is dead");
-        return PoweredOffNodes.Contains(target) ? (PowerAnswer.Off, "it is off") : (PowerAnswer.On, "it is on");
+        if (order.Action == FenceAction.PowerOn && PoweredOffNodes.Remove(target)) cluster[target].Start();
+        if (order.Action == FenceAction.QueryStatus && NodesWithEarlyOnReport.Contains(target)) return (PowerStatus.On, "the second level is on");
+        if (order.Action == FenceAction.PowerOn && NodesWithDeadFencingLevel.Contains(target))
+            return (PowerStatus.Unknown, "the second level is dead");
+        return PoweredOffNodes.Contains(target) ? (PowerStatus.Off, "it is off") : (PowerStatus.On, "it is on");
     }
 }

@@ -25,8 +25,8 @@ public sealed class FencingForecastTests
 
         cluster.RunForSeconds(20);
 
-        var capabilities = cluster[2].Failover.State.Machines.Single(static machine => machine.Node == First).Means;
-        Assert.Equal([false, true], capabilities.Select(static member => member.Value.WasAsked).Order());
+        var capabilities = cluster[2].Failover.State.Fencing.Single(static machine => machine.Node == First).Capabilities;
+        Assert.Equal([false, true], capabilities.Select(static member => member.Value.WasQueried).Order());
         Assert.Equal([new LostService("db", NeedsOperator: true)], ServicesLostWithNode1(cluster));
     }
 

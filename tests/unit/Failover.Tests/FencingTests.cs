@@ -82,10 +82,10 @@ public sealed class FencingTests
     {
         var cluster = CreateWithFenceDevices(3, ExclusiveDb);
         cluster.FenceDevices.NodesWithFalseSuccess.Add(1);
-        cluster.SubmitOperatorCommand(new Operation.SwitchPower(new NodeId(1), false));
+        cluster.SubmitOperatorCommand(new Operation.PowerCommand(new NodeId(1), false));
         cluster.RunForSeconds(2);
         cluster.FenceDevices.NodesWithFalseSuccess.Remove(1);
-        cluster.SubmitOperatorCommand(new Operation.SwitchPower(new NodeId(1), false));
+        cluster.SubmitOperatorCommand(new Operation.PowerCommand(new NodeId(1), false));
         cluster.RunForSeconds(60);
 
         Assert.Equal(["2 switches 1 off", "2 switches 1 off"], cluster.FenceDevices.PowerCommands);
@@ -97,11 +97,11 @@ public sealed class FencingTests
     {
         var cluster = CreateWithFenceDevices(3, ExclusiveDb);
         cluster.FenceDevices.NodesWithFalseSuccess.Add(1);
-        cluster.SubmitOperatorCommand(new Operation.SwitchPower(new NodeId(1), false));
+        cluster.SubmitOperatorCommand(new Operation.PowerCommand(new NodeId(1), false));
         cluster.RunForSeconds(2);
         cluster.FenceDevices.NodesWithFalseSuccess.Remove(1);
         LosePower(cluster, 1);
-        cluster.SubmitOperatorCommand(new Operation.SwitchPower(new NodeId(1), true));
+        cluster.SubmitOperatorCommand(new Operation.PowerCommand(new NodeId(1), true));
         cluster.RunForSeconds(60);
 
         Assert.Equal(["2 switches 1 off", "2 switches 1 on"], cluster.FenceDevices.PowerCommands);
@@ -350,7 +350,7 @@ public sealed class FencingTests
         cluster.RunForSeconds(1);
         cluster.KeeperActionLog.Clear();
         cluster[1].Failover.OnWatchdog(TimeSpan.Zero);   // the other nodes do not know yet that the watchdog is disarmed
-        cluster[2].SubmitOperatorCommand(new Operation.Act("db", ResourceAction.Start, default));
+        cluster[2].SubmitOperatorCommand(new Operation.ResourceCommand("db", ResourceAction.Start, default));
         cluster[2].Step();
         Assert.Empty(cluster.KeeperActionLog);
 
@@ -362,7 +362,7 @@ public sealed class FencingTests
     public void Operator_can_fence_a_node_after_its_resources_have_moved_and_power_it_on_again()
     {
         var cluster = CreateWithFenceDevices(3, "web prefer=1");
-        cluster.SubmitOperatorCommand(new Operation.SwitchPower(new NodeId(1), false));
+        cluster.SubmitOperatorCommand(new Operation.PowerCommand(new NodeId(1), false));
         cluster.RunForSeconds(3);
         cluster.FormViews([2, 3]);
         cluster.RunForSeconds(3);
@@ -370,7 +370,7 @@ public sealed class FencingTests
         Assert.Equal(["2 switches 1 off"], cluster.FenceDevices.PowerCommands);
         Assert.Equal([1], cluster.FenceDevices.PoweredOffNodes);
 
-        cluster.SubmitOperatorCommand(new Operation.SwitchPower(new NodeId(1), true));
+        cluster.SubmitOperatorCommand(new Operation.PowerCommand(new NodeId(1), true));
         cluster.RunForSeconds(3);
         Assert.Empty(cluster.FenceDevices.PoweredOffNodes);
     }
@@ -380,11 +380,11 @@ public sealed class FencingTests
     {
         var cluster = CreateWithFenceDevices(3, "web prefer=1");
         foreach (var machine in cluster.Nodes) machine.HasHungDisk = true;
-        cluster.SubmitOperatorCommand(new Operation.SwitchPower(new NodeId(1), false));
+        cluster.SubmitOperatorCommand(new Operation.PowerCommand(new NodeId(1), false));
         cluster.RunForSeconds(1);
-        Assert.NotNull(cluster[2].Failover.State.Machines.Single(static machine => machine.Node.Value == 1).Shooter);
+        Assert.NotNull(cluster[2].Failover.State.Fencing.Single(static machine => machine.Node.Value == 1).Executor);
 
-        cluster.SubmitOperatorCommand(new Operation.SwitchPower(new NodeId(1), true));
+        cluster.SubmitOperatorCommand(new Operation.PowerCommand(new NodeId(1), true));
         cluster.RunForSeconds(30);
 
         Assert.Empty(cluster.FenceDevices.PowerCommands);
@@ -410,11 +410,11 @@ public sealed class FencingTests
     {
         var cluster = CreateWithFenceDevices(3, "web prefer=1");
         cluster.FenceDevices.NodesWithFalseSuccess.Add(1);
-        cluster.SubmitOperatorCommand(new Operation.SwitchPower(new NodeId(1), false));
+        cluster.SubmitOperatorCommand(new Operation.PowerCommand(new NodeId(1), false));
         cluster.RunForSeconds(60);
 
         Assert.Equal(["2 switches 1 off"], cluster.FenceDevices.PowerCommands);
-        var machine = cluster[2].Failover.State.Machines.Single(static machine => machine.Node.Value == 1);
+        var machine = cluster[2].Failover.State.Fencing.Single(static machine => machine.Node.Value == 1);
         Assert.Equal((false, "it is on"), (machine.IsWantedOff, machine.Outcome));
     }
 
@@ -446,7 +446,7 @@ public sealed class FencingTests
         cluster.RunForSeconds(3);
 
         Assert.Equal("db@1 running", cluster.ResourceStatesText);
-        Assert.Equal(TimeSpan.Zero, cluster[2].Failover.State.Machines.Single(static machine => machine.Node.Value == 1).Watchdog);
+        Assert.Equal(TimeSpan.Zero, cluster[2].Failover.State.Fencing.Single(static machine => machine.Node.Value == 1).Watchdog);
     }
 
     [Fact]

@@ -18,7 +18,7 @@ public sealed class FencingTurnTests
     [InlineData(10, 9.5, 0)]
     public void Fencing_attempt_starts_only_while_enough_of_the_turn_is_left(int length, double elapsed, int remaining)
     {
-        var turn = ShotTurn.OfPair(default, 0, TimeSpan.FromSeconds(length + 2), TimeSpan.FromSeconds(length));
+        var turn = FencingTurn.OfPair(default, 0, TimeSpan.FromSeconds(length + 2), TimeSpan.FromSeconds(length));
 
         Assert.Equal(TimeSpan.FromSeconds(remaining), turn.LeftAt(default(Instant) + TimeSpan.FromSeconds(elapsed)));
     }

@@ -68,7 +68,7 @@ public sealed class ForecastTests
                 {
                     0 => [],
                     1 => [new Operation.Standby(node, random.Next(2) == 0)],
-                    _ => [new Operation.Act(name, (ResourceAction)random.Next(1, 7), node)],
+                    _ => [new Operation.ResourceCommand(name, (ResourceAction)random.Next(1, 7), node)],
                 };
                 var file = random.Next(4) == 0 ? Files[random.Next(Files.Length)] : null;
                 // Not null: there are resources.

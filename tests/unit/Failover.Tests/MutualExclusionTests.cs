@@ -453,8 +453,8 @@ public sealed class MutualExclusionTests
         cluster.KeeperActionLog.Clear();
         foreach (var node in cluster.Nodes)
         {
-            node.SubmitOperatorCommand(new Operation.Act("db", ResourceAction.Move, node.Id));
-            node.SubmitOperatorCommand(new Operation.Act("db", ResourceAction.Start, default));
+            node.SubmitOperatorCommand(new Operation.ResourceCommand("db", ResourceAction.Move, node.Id));
+            node.SubmitOperatorCommand(new Operation.ResourceCommand("db", ResourceAction.Start, default));
         }
 
         cluster.InstallTransitionalViews([1], [2]);
@@ -522,7 +522,7 @@ public sealed class MutualExclusionTests
         cluster.FormViews([2]);
         cluster.RunForSeconds(2);
         Assert.False(cluster[2].Failover.State.IsClear);
-        cluster.SubmitOperatorCommand(new Operation.ConfirmAbsence(confirmation.Node, confirmation.Since, false));
+        cluster.SubmitOperatorCommand(new Operation.ConfirmAbsence(confirmation.Node, confirmation.Id, false));
         cluster.RunForSeconds(2);
         Assert.True(cluster[2].Failover.State.IsClear);
         Assert.Equal("db@2 running; web@2 running", cluster.ResourceStatesText);
@@ -530,7 +530,7 @@ public sealed class MutualExclusionTests
         cluster[1].Start();
         cluster.FormViews([1, 2]);
         cluster.FormViews([2]);
-        cluster.SubmitOperatorCommand(new Operation.ConfirmAbsence(confirmation.Node, confirmation.Since, false));
+        cluster.SubmitOperatorCommand(new Operation.ConfirmAbsence(confirmation.Node, confirmation.Id, false));
         cluster.RunForSeconds(2);
         Assert.False(cluster[2].Failover.State.IsClear);   // the old confirmation is stale, because node 1 rejoined meanwhile
     }

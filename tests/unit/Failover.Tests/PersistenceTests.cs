@@ -172,7 +172,7 @@ public sealed class PersistenceTests
     /// </summary>
     private static ulong SubmitStop(FailoverTestCluster cluster, bool inTransitionalView)
     {
-        var number = cluster[1].SubmitOperatorCommand(new Operation.Act("web", ResourceAction.Stop, default));
+        var number = cluster[1].SubmitOperatorCommand(new Operation.ResourceCommand("web", ResourceAction.Stop, default));
         if (inTransitionalView) cluster.InstallTransitionalViews([1, 2, 3]);
         cluster.Settle();
         if (inTransitionalView) cluster.InstallRegularViews();

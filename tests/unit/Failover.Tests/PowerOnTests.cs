@@ -28,6 +28,6 @@ public sealed class PowerOnTests
         cluster.RunForSeconds(300);
 
         Assert.Equal(5, cluster.FenceDevices.PowerCommands.Count(static order => order == "2 switches 1 on"));
-        Assert.True(cluster[2].Failover.State.Machines.Single(static machine => machine.Node == new NodeId(1)).IsStarting);
+        Assert.True(cluster[2].Failover.State.Fencing.Single(static machine => machine.Node == new NodeId(1)).IsBooting);
     }
 }

@@ -14,8 +14,8 @@ public sealed class PowerStatusTests
         var cluster = CreateWithFenceDevices(2, ExclusiveDb, quorateAloneCount: 2);
         cluster.FenceDevices.PoweredOffNodes.Add(1);   // misconfigured: the device controls a different host
         cluster.RunForSeconds(60);
-        var capability = cluster[2].Failover.State.Machines.Single(static machine => machine.Node.Value == 1).Means.Single().Value;
-        Assert.False(capability.Answers);
+        var capability = cluster[2].Failover.State.Fencing.Single(static machine => machine.Node.Value == 1).Capabilities.Single().Value;
+        Assert.False(capability.DevicesRespond);
         Assert.Contains("it is off, and that machine is here", capability.Reason, StringComparison.Ordinal);
 
         cluster.FormViews([1], [2]);
@@ -29,17 +29,17 @@ public sealed class PowerStatusTests
     {
         var cluster = CreateWithFenceDevices(2, ExclusiveDb, quorateAloneCount: 2);
         cluster.FenceDevices.PoweredOffNodes.Add(1);
-        cluster[2].ReportPowerStatus(1, PowerAnswer.Off);
+        cluster[2].ReportPowerStatus(1, PowerStatus.Off);
         cluster.RunForSeconds(17);
-        Assert.False(GetFenceCapability(cluster).Answers);
+        Assert.False(GetFenceCapability(cluster).DevicesRespond);
 
         cluster.FenceDevices.PoweredOffNodes.Clear();
-        cluster[2].ReportPowerStatus(1, PowerAnswer.On);
+        cluster[2].ReportPowerStatus(1, PowerStatus.On);
         cluster.RunForSeconds(1);
-        Assert.True(GetFenceCapability(cluster).Answers);
+        Assert.True(GetFenceCapability(cluster).DevicesRespond);
 
-        static PowerMeans GetFenceCapability(FailoverTestCluster cluster) =>
-            cluster[2].Failover.State.Machines.Single(static machine => machine.Node.Value == 1).Means.Single().Value;
+        static FenceCapability GetFenceCapability(FailoverTestCluster cluster) =>
+            cluster[2].Failover.State.Fencing.Single(static machine => machine.Node.Value == 1).Capabilities.Single().Value;
     }
 
     [Fact]
@@ -47,7 +47,7 @@ public sealed class PowerStatusTests
     {
         var cluster = CreateWithFenceDevices(3, ExclusiveDb);
         cluster.FenceDevices.PoweredOffNodes.Add(1);
-        cluster[2].ReportPowerStatus(1, PowerAnswer.Off);   // node 1 is still in the view
+        cluster[2].ReportPowerStatus(1, PowerStatus.Off);   // node 1 is still in the view
         cluster.RunForSeconds(2);
         cluster.FormViews([2, 3]);
         cluster.RunForSeconds(30);
@@ -64,7 +64,7 @@ public sealed class PowerStatusTests
         cluster.FormViews([1], [2]);
         cluster.RunForSeconds(24);
         cluster[1].LoadFencingPlan(
-            new PowerPlan([new PowerTarget(new NodeId(2), TimeSpan.FromSeconds(11), true)], TimeSpan.FromSeconds(30), false));
+            new FencingPlan([new FenceTarget(new NodeId(2), TimeSpan.FromSeconds(11), true)], TimeSpan.FromSeconds(30), false));
         cluster.FenceDevices.NodesWithUnreachableDevices.Clear();
         cluster.RunForSeconds(8);
         Assert.Empty(cluster.FenceDevices.PowerCommands);
@@ -80,8 +80,8 @@ public sealed class PowerStatusTests
         cluster.FormViews([2, 3]);
         cluster.RunForSeconds(2);
         Assert.Empty(cluster.FenceDevices.PoweredOffNodes);   // node 1 has been powered on again
-        cluster.SubmitOperatorCommand(new Operation.SwitchPower(new NodeId(1), false));
-        Assert.False(cluster[2].Failover.State.Machines.Single(static machine => machine.Node.Value == 1).IsStarting);
+        cluster.SubmitOperatorCommand(new Operation.PowerCommand(new NodeId(1), false));
+        Assert.False(cluster[2].Failover.State.Fencing.Single(static machine => machine.Node.Value == 1).IsBooting);
 
         cluster.RunForSeconds(60);
         Assert.Contains(1, cluster.FenceDevices.PoweredOffNodes);
@@ -96,10 +96,10 @@ public sealed class PowerStatusTests
         cluster.RunForSeconds(2);
         cluster.FormViews([2, 3]);
         cluster.RunForSeconds(2);
-        cluster.SubmitOperatorCommand(new Operation.SwitchPower(new NodeId(1), false));
+        cluster.SubmitOperatorCommand(new Operation.PowerCommand(new NodeId(1), false));
         cluster.RunForSeconds(60);
 
-        Assert.True(cluster[2].Failover.State.Machines.Single(static machine => machine.Node.Value == 1).IsStarting);
+        Assert.True(cluster[2].Failover.State.Fencing.Single(static machine => machine.Node.Value == 1).IsBooting);
         Assert.Empty(cluster.FenceDevices.PoweredOffNodes);
     }
 

@@ -33,7 +33,7 @@ internal static class ResourceSpecParser
             // The default for an exclusive resource in a configuration file.
             "exclusive" => spec with { Exclusive = true, FencesOnStopFailure = true },
             "fence" => spec with { FencesOnStopFailure = true },
-            "both" => spec with { ServesBothSides = true },
+            "both" => spec with { ServesBothPartitions = true },
             _ => throw new ArgumentException($"unknown resource option: {option}"),
         };
     }

@@ -124,12 +124,12 @@ public sealed class RetryTests
     [Fact]
     public void Delay_between_failed_fence_device_queries_stays_at_one_minute_for_a_year()
     {
-        var fenceTask = new Errand(new PowerTarget(new NodeId(2), TimeSpan.FromMinutes(10), StaysOff: false), default);
-        fenceTask.Begin(PowerNeed.Knowledge, absence: 1, default, ShotTurn.None);
+        var fenceTask = new FenceTargetTracker(new FenceTarget(new NodeId(2), TimeSpan.FromMinutes(10), StaysOff: false), default);
+        fenceTask.Begin(FencingNeed.Status, absence: 1, default, FencingTurn.None);
         var last = fenceTask.Next;
 
         for (var round = 0; round < 366 * 24 * 60; round++)
-            fenceTask.Take(PowerAnswer.Unknown, last = fenceTask.Next, TimeSpan.FromHours(1));
+            fenceTask.Take(PowerStatus.Unknown, last = fenceTask.Next, TimeSpan.FromHours(1));
 
         Assert.Equal(TimeSpan.FromMinutes(1), fenceTask.Next - last);
     }
@@ -157,11 +157,11 @@ public sealed class RetryTests
         ulong Starts() => cluster[1].Failover.State.Resources.Single(resource => resource.Spec.Name == name).StartNumber;
     }
 
-    private static ResourceTable CreateFailedTable()
+    private static LegacyResourceTable CreateFailedTable()
     {
-        var (table, node) = (new ResourceTable(), new NodeId(1));
+        var (table, node) = (new LegacyResourceTable(), new NodeId(1));
         table.Know(1, ResourceSpecParser.Parse("app restarts=0"));
-        table.BeginView(default, new() { [node] = new MemberFacts(1, KeeperState.There, false, 1) }, [], isClear: true);
+        table.BeginView(default, new() { [node] = new MemberFacts(1, KeeperState.Answering, false, 1) }, [], isClear: true);
         table.Apply(node, new Operation.Ended("app", table.Entries[0].StartNumber, true, false, "exit status 1"));
         return table;
     }

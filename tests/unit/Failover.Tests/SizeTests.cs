@@ -20,17 +20,17 @@ public sealed class SizeTests(ITestOutputHelper output)
         }));
         var specs = ResourceSpecParser.Parse(line);
         SortedDictionary<NodeId, MemberFacts> members = [];
-        for (ushort id = 1; id <= 16; id++) members[new NodeId(id)] = new MemberFacts(id, KeeperState.There, false, SpecText.Digest(specs));
+        for (ushort id = 1; id <= 16; id++) members[new NodeId(id)] = new MemberFacts(id, KeeperState.Answering, false, ResourceSpecCodec.Digest(specs));
 
-        var table = new ResourceTable();
-        table.Know(SpecText.Digest(specs), specs);
+        var table = new LegacyResourceTable();
+        table.Know(ResourceSpecCodec.Digest(specs), specs);
 
         var start = Stopwatch.GetTimestamp();
         table.BeginView(new LogPosition(1, 0), members, [], isClear: true);
         output.WriteLine($"view change: {Stopwatch.GetElapsedTime(start).TotalMilliseconds:F1} ms");
 
         Assert.All(table.Entries, entry => Assert.NotNull(table.Placements[entry.Spec.Name].Target));
-        Assert.All(table.Entries, entry => Assert.Equal(entry.Spec.With is null ? Phase.Starting : Phase.Idle, entry.Phase));
+        Assert.All(table.Entries, entry => Assert.Equal(entry.Spec.With is null ? LegacyPhase.Starting : LegacyPhase.Idle, entry.LegacyPhase));
         start = Stopwatch.GetTimestamp();
         table.Apply(new NodeId(1), new Operation.Standby(new NodeId(99), true));
         output.WriteLine($"one operation: {Stopwatch.GetElapsedTime(start).TotalMilliseconds:F1} ms");

@@ -97,10 +97,10 @@ internal sealed class TestNode : IReplicationEffects, IFailoverEffects
     public bool AnnounceRestart(TimeSpan? time)
     {
         var until = time is { } limit ? _cluster.Now + limit : Instant.Never;
-        if (!Failover.GoAway(time, this)) return false;
+        if (!Failover.AnnounceRestart(time, this)) return false;
         _cluster.Settle();
-        if (Failover.IsAwayKnown) (_keeperLeaseExpiry, _isRenewingLease) = (until, false);
-        return Failover.IsAwayKnown;
+        if (Failover.IsRestartAcknowledged) (_keeperLeaseExpiry, _isRenewingLease) = (until, false);
+        return Failover.IsRestartAcknowledged;
     }
 
     /// <summary>Makes the keeper report its resources to the daemon.</summary>
@@ -140,7 +140,7 @@ internal sealed class TestNode : IReplicationEffects, IFailoverEffects
     /// <summary>Reloads the configuration with a new resources section while the daemon runs.</summary>
     public void ReloadResources(string resources)
     {
-        Failover.OnFileRead(ResourceSpecParser.Parse(resources), this);
+        Failover.OnConfigurationRead(ResourceSpecParser.Parse(resources), this);
         Settle();
     }
 
@@ -154,7 +154,7 @@ internal sealed class TestNode : IReplicationEffects, IFailoverEffects
     /// <summary>Makes exactly the given probes fail on this node.</summary>
     public void FailProbes(params string[] failed)
     {
-        Failover.OnProbes(failed, this);
+        Failover.OnConnectivityProbes(failed, this);
         Settle();
     }
 
@@ -179,20 +179,20 @@ internal sealed class TestNode : IReplicationEffects, IFailoverEffects
     public void RepairResource(string name)
     {
         FailingResources.Remove(name);
-        Failover.OnPossible(name);
+        Failover.OnPrerequisitesRestored(name);
         Settle();
     }
 
     /// <summary>Announces that the keeper is shutting down permanently.</summary>
     public void StopKeeper()
     {
-        Failover.OnKeeperLeaves(this);
+        Failover.OnKeeperLeaving(this);
         Settle();
     }
 
     public void Leave()
     {
-        Failover.BeginToLeave(this);
+        Failover.BeginLeaving(this);
         Settle();
     }
 
@@ -262,7 +262,7 @@ internal sealed class TestNode : IReplicationEffects, IFailoverEffects
     public void OperationDone(ulong number, LogPosition position)
     {
         CompletedOperations.Add(number);
-        Failover.OnDone(number, position, this);
+        Failover.OnCommandStored(number, position, this);
     }
 
     public void OperationDone(ulong number) => AcknowledgedOperations.Add(number);
@@ -279,16 +279,16 @@ internal sealed class TestNode : IReplicationEffects, IFailoverEffects
         throw new InvalidOperationException($"the state of node {node} diverged at {position}");
 
     /// <summary>Loads a configuration with fence devices for the other nodes.</summary>
-    public void LoadFencingPlan(PowerPlan plan)
+    public void LoadFencingPlan(FencingPlan plan)
     {
-        Failover.OnPowerPlan(plan);
+        Failover.OnFencingPlan(plan);
         Settle();
     }
 
     /// <summary>Reports the result of a fence device status query that an operator ran on this node.</summary>
-    public void ReportPowerStatus(int node, PowerAnswer answer)
+    public void ReportPowerStatus(int node, PowerStatus answer)
     {
-        Failover.OnPowerSaid(_cluster.Now, new NodeId((ushort)node), answer, $"it says {answer}");
+        Failover.OnPowerStatusQueried(_cluster.Now, new NodeId((ushort)node), answer, $"it says {answer}");
         Settle();
     }
 
@@ -299,10 +299,10 @@ internal sealed class TestNode : IReplicationEffects, IFailoverEffects
         Settle();
     }
 
-    public void Power(PowerOrder order) => _keeperCommands.Enqueue(() =>
+    public void RunFenceOrder(FenceOrder order) => _keeperCommands.Enqueue(() =>
     {
         if (_cluster.FenceDevices.Respond(this, order) is not var (answer, reason)) return;
-        Failover.OnPower(_cluster.Now, order.Number, answer, reason, this);
+        Failover.OnFenceResult(_cluster.Now, order.Number, answer, reason, this);
         Settle();
     });
 
@@ -320,7 +320,7 @@ internal sealed class TestNode : IReplicationEffects, IFailoverEffects
             throw new InvalidOperationException(
                 $"node {Id} starts the exclusive resource {spec.Name} while node {owner.Id} still has a process of it");
         if (_cluster.Nodes.Find(other =>
-            other != this && other.HoldsResource(spec.Name) && (!spec.ServesBothSides || PartitionMembers.Contains(other))) is { } holder)
+            other != this && other.HoldsResource(spec.Name) && (!spec.ServesBothPartitions || PartitionMembers.Contains(other))) is { } holder)
             throw new InvalidOperationException($"node {Id} starts {spec.Name} while node {holder.Id} holds it");
         _heldResources[spec.Name] = (hold, false);
         if (FailingResources.Contains(spec.Name)) ReportEnded(spec.Name, hold, hasFailed: true, leaseEnded: false, "exit status 1");
@@ -341,8 +341,8 @@ internal sealed class TestNode : IReplicationEffects, IFailoverEffects
     /// <summary>Submits an operator command on this node and returns its operation number.</summary>
     public ulong SubmitOperatorCommand(Operation operation)
     {
-        var number = Replication.Submit(0, Failover.Named(operation).ToBytes(), this);
-        Failover.OnWord(number);
+        var number = Replication.Submit(0, Failover.BindToAbsence(operation).ToBytes(), this);
+        Failover.OnCommandSubmitted(number);
         return number;
     }
 

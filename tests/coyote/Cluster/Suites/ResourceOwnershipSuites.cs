@@ -101,7 +101,7 @@ internal static class ResourceOwnershipSuites
     private static void StopAllResources(SimulatedCluster world)
     {
         foreach (var name in new[] { FailoverResource, OperatorStoppedResource })
-            world.Hosts[0].SubmitOperatorCommand(new Operation.Act(name, ResourceAction.Stop, default));
+            world.Hosts[0].SubmitOperatorCommand(new Operation.ResourceCommand(name, ResourceAction.Stop, default));
         world.RunTo(world.Now + StopTime);
     }
 
@@ -113,7 +113,7 @@ internal static class ResourceOwnershipSuites
     {
         run.AfterEachStep = () => CheckSingleOwner(run);
         run.OnConverged =
-            () => run.Hosts[0].SubmitOperatorCommand(new Operation.Act(OperatorStoppedResource, ResourceAction.Start, default));
+            () => run.Hosts[0].SubmitOperatorCommand(new Operation.ResourceCommand(OperatorStoppedResource, ResourceAction.Start, default));
         var owner = run.ChooseHost();
         StartResourceOn(run, owner);
         return owner;
@@ -125,10 +125,10 @@ internal static class ResourceOwnershipSuites
     /// </summary>
     private static void StartResourceOn(ClusterIteration run, SimulatedHost owner)
     {
-        run.RunNow(() => owner.SubmitOperatorCommand(new Operation.Act(FailoverResource, ResourceAction.Move, owner.Id)));
-        run.RunNow(() => owner.SubmitOperatorCommand(new Operation.Act(FailoverResource, ResourceAction.Start, default)));
+        run.RunNow(() => owner.SubmitOperatorCommand(new Operation.ResourceCommand(FailoverResource, ResourceAction.Move, owner.Id)));
+        run.RunNow(() => owner.SubmitOperatorCommand(new Operation.ResourceCommand(FailoverResource, ResourceAction.Start, default)));
         run.AdvanceTime(StartTimeout, () => owner.HoldsResource(FailoverResource));
-        run.RunNow(() => owner.SubmitOperatorCommand(new Operation.Act(FailoverResource, ResourceAction.Move, default)));
+        run.RunNow(() => owner.SubmitOperatorCommand(new Operation.ResourceCommand(FailoverResource, ResourceAction.Move, default)));
     }
 
     private static void CheckSingleOwner(ClusterIteration run)
@@ -239,7 +239,7 @@ internal static class ResourceOwnershipSuites
         run.Explore(12);
         run.OfferAction(forgetful.NodeIndex, () => forgetful.Start(hasDisk: true), run.ExploredStepCount, () => !forgetful.IsRunning);
         run.OfferAction(
-            absent.NodeIndex, () => absent.SubmitOperatorCommand(new Operation.Act(FailoverResource, ResourceAction.Start, default)),
+            absent.NodeIndex, () => absent.SubmitOperatorCommand(new Operation.ResourceCommand(FailoverResource, ResourceAction.Start, default)),
             run.ExploredStepCount);
         run.Explore(20);
         run.AdvanceByChosenTime();
@@ -250,7 +250,7 @@ internal static class ResourceOwnershipSuites
     private static void StartAllResources(ClusterIteration run)
     {
         foreach (var name in new[] { FailoverResource, OperatorStoppedResource })
-            run.Hosts[0].SubmitOperatorCommand(new Operation.Act(name, ResourceAction.Start, default));
+            run.Hosts[0].SubmitOperatorCommand(new Operation.ResourceCommand(name, ResourceAction.Start, default));
     }
 
     /// <summary>
@@ -315,7 +315,7 @@ internal static class ResourceOwnershipSuites
     private static void StopResourceDuringPartitions(ClusterIteration run)
     {
         var owner = StartResourceOnChosenNode(run);
-        run.RunNow(() => owner.SubmitOperatorCommand(new Operation.Act(OperatorStoppedResource, ResourceAction.Start, default)));
+        run.RunNow(() => owner.SubmitOperatorCommand(new Operation.ResourceCommand(OperatorStoppedResource, ResourceAction.Start, default)));
         run.AdvanceTime(StartTimeout, () => run.Hosts.Any(host => host.HoldsResource(OperatorStoppedResource)));
         var newest = default((LogPosition, bool));
         run.AfterEachStep = () =>
@@ -331,13 +331,13 @@ internal static class ResourceOwnershipSuites
         var commandHost = run.ChooseHost();
         run.OfferAction(
             commandHost.NodeIndex,
-            () => commandHost.SubmitOperatorCommand(new Operation.Act(OperatorStoppedResource, ResourceAction.Stop, default)),
+            () => commandHost.SubmitOperatorCommand(new Operation.ResourceCommand(OperatorStoppedResource, ResourceAction.Stop, default)),
             run.ExploredStepCount);
         for (var remaining = 1 + run.Choose(2); remaining > 0; remaining--)
         {
             var (target, isolated) = (run.ChooseHost(), run.ChooseHost());
             run.OfferAction(
-                target.NodeIndex, () => target.SubmitOperatorCommand(new Operation.Act(FailoverResource, ResourceAction.Move, target.Id)),
+                target.NodeIndex, () => target.SubmitOperatorCommand(new Operation.ResourceCommand(FailoverResource, ResourceAction.Move, target.Id)),
                 run.ExploredStepCount);
             run.OfferAction(run.Hosts.Count, () => run.Isolate(isolated), run.ExploredStepCount);
             run.Explore(15);
@@ -352,14 +352,14 @@ internal static class ResourceOwnershipSuites
         foreach (var host in run.Hosts)
         {
             // A partitioned node keeps reporting its last known state.
-            if (host.Node is not { Resources: { IsPrimary: true } state } || !state.Place.IsAfter(newest.Place)) continue;
+            if (host.Node is not { Resources: { IsPrimary: true } state } || !state.Position.IsAfter(newest.Place)) continue;
             var isStopped = state.Resources.First(resource => resource.Spec.Name == OperatorStoppedResource).IsStopped;
             if (newest.IsStopped && !isStopped)
                 run.Assert(
                     false,
                     $"OPERATOR: node {host.Id} has forgotten the command to stop {OperatorStoppedResource}, "
                     + $"which a primary view had accepted");
-            newest = (state.Place, isStopped);
+            newest = (state.Position, isStopped);
         }
     }
 
@@ -378,7 +378,7 @@ internal static class ResourceOwnershipSuites
         };
         foreach (var host in run.Hosts)
             run.OfferAction(
-                host.NodeIndex, () => host.SubmitOperatorCommand(new Operation.Act(FailoverResource, ResourceAction.Move, host.Id)),
+                host.NodeIndex, () => host.SubmitOperatorCommand(new Operation.ResourceCommand(FailoverResource, ResourceAction.Move, host.Id)),
                 run.ExploredStepCount + run.Choose(10));
         var partitions = run.ShufflePartitions(0, 0, 1, 1);
         var lost = run.Choose(4);

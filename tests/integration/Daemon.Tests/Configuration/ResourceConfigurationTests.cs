@@ -175,7 +175,7 @@ public sealed class ResourceConfigurationTests
             Encoding.UTF8.GetBytes(TwoNode + "resources: [{ name: db, type: process, command: [/usr/bin/db], " + setting + " }]\n"), null);
 
         Assert.Empty(result.Errors);
-        Assert.Equal(setting.StartsWith("split", StringComparison.Ordinal), result.Configuration!.Resources[0].ServesBothSides);
+        Assert.Equal(setting.StartsWith("split", StringComparison.Ordinal), result.Configuration!.Resources[0].ServesBothPartitions);
     }
 
     [Theory]

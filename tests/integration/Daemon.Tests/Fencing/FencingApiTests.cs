@@ -19,8 +19,8 @@ public sealed class FencingApiTests
     private static readonly NodeId Other = new(2);
     private static readonly FenceDevice Bmc =
         new("fence_ipmilan", new Dictionary<string, string> { ["ip"] = "10.0.9.12" }, null, TimeSpan.FromSeconds(10), false);
-    private static readonly MachineState Reachable =
-        new(Other, [KeyValuePair.Create(new NodeId(1), new PowerMeans(Other, true, true, "it is on"))]);
+    private static readonly NodeFencingState Reachable =
+        new(Other, [KeyValuePair.Create(new NodeId(1), new FenceCapability(Other, true, true, "it is on"))]);
 
     [Theory]
     [InlineData(1, true, 2, true, "OWN_MACHINE")]
@@ -64,7 +64,7 @@ public sealed class FencingApiTests
         quorumStates.Add(new QuorumState(null, true, 2, 2, 2, "", [], 1, false, false, []) { ProtocolVersion = protocolVersion }, 0, 0);
         var feed = new ResourceOutputRouter(null);
         feed.StateHistory.Add(
-            FailoverState.Unknown with { IsPrimary = true, Place = new LogPosition(1, 1), Machines = isReachable ? [Reachable] : [] }, 0);
+            FailoverState.Unknown with { IsPrimary = true, Position = new LogPosition(1, 1), Fencing = isReachable ? [Reachable] : [] }, 0);
         return new FencingApi(
             first.Id, new ResourceOperationSubmitter(node.Host, feed, TimeProvider.System), current, feed.StateHistory, quorumStates,
             new FencingStateMapper(current, new QuorumProtoMapper(current, new ViewProtoMapper(current)), quorumStates, static _ => null),

@@ -21,9 +21,9 @@ public sealed class FencingHistoryTests : IDisposable
     {
         var history = CreateHistory();
 
-        history.Update(State(MissingNode() with { Shooter = new NodeId(1), ShotAt = SampleLogPosition }));
+        history.Update(State(MissingNode() with { Executor = new NodeId(1), DecidedAt = SampleLogPosition }));
         var started = Assert.Single(history.Records);
-        history.Update(State(MissingNode() with { Shots = [SampleLogPosition], Outcome = "node 1 says that it is off" }));
+        history.Update(State(MissingNode() with { RecentAttempts = [SampleLogPosition], Outcome = "node 1 says that it is off" }));
 
         Assert.Equal(
             ("n2", "n1", "the node was missing, and db could not start elsewhere until it was fenced", "", 4UL, 17UL),
@@ -36,7 +36,7 @@ public sealed class FencingHistoryTests : IDisposable
     {
         var history = CreateHistory();
 
-        history.Update(State(MissingNode() with { Shooter = new NodeId(1), ShotAt = SampleLogPosition }));
+        history.Update(State(MissingNode() with { Executor = new NodeId(1), DecidedAt = SampleLogPosition }));
         history.Update(State(MissingNode()));
 
         Assert.Equal("cancelled: the node rejoined first, or fencing was no longer required", Assert.Single(history.Records).Outcome);
@@ -47,7 +47,7 @@ public sealed class FencingHistoryTests : IDisposable
     {
         var history = CreateHistory();
 
-        history.Update(State(MissingNode() with { Shots = [SampleLogPosition], Outcome = "it is off" }));
+        history.Update(State(MissingNode() with { RecentAttempts = [SampleLogPosition], Outcome = "it is off" }));
 
         var recorded = Assert.Single(history.Records);
         Assert.Equal(("n2", "", "it is off"), (recorded.Machine, recorded.By, recorded.Outcome));
@@ -59,8 +59,8 @@ public sealed class FencingHistoryTests : IDisposable
         var history = CreateHistory();
         var stuck = Db with { State = ResourceState.Stopping, Owner = new NodeId(2), LostWith = null };
 
-        history.Update(State(MissingNode() with { Shooter = new NodeId(1), ShotAt = SampleLogPosition, IsWantedOff = true }));
-        history.Update(State(MissingNode() with { Shooter = new NodeId(1), ShotAt = new LogPosition(4, 18) }) with { Resources = [stuck] });
+        history.Update(State(MissingNode() with { Executor = new NodeId(1), DecidedAt = SampleLogPosition, IsWantedOff = true }));
+        history.Update(State(MissingNode() with { Executor = new NodeId(1), DecidedAt = new LogPosition(4, 18) }) with { Resources = [stuck] });
 
         Assert.Equal(
             ["requested by an operator", "db failed to stop on the node"], history.Records.Select(static operation => operation.Why));
@@ -69,12 +69,12 @@ public sealed class FencingHistoryTests : IDisposable
     [Fact]
     public void Fencing_history_survives_a_restart_in_an_owner_only_file()
     {
-        CreateHistory().Update(State(MissingNode() with { Shooter = new NodeId(1), ShotAt = SampleLogPosition }));
+        CreateHistory().Update(State(MissingNode() with { Executor = new NodeId(1), DecidedAt = SampleLogPosition }));
         var file = Path.Combine(_directory.FullName, FencingHistory.FileName);
 
         var next = CreateHistory();
         next.Load();
-        next.Update(State(MissingNode() with { Shots = [SampleLogPosition], Outcome = "it is off" }));
+        next.Update(State(MissingNode() with { RecentAttempts = [SampleLogPosition], Outcome = "it is off" }));
 
         Assert.Equal("it is off", Assert.Single(next.Records).Outcome);
         Assert.Equal(UnixFileMode.UserRead | UnixFileMode.UserWrite, File.GetUnixFileMode(file));
@@ -86,7 +86,7 @@ public sealed class FencingHistoryTests : IDisposable
     {
         var file = Path.Combine(_directory.FullName, FencingHistory.FileName);
         for (ulong step = 1; step <= FencingHistory.RecordsMax + 3; step++)
-            CreateHistory(load: true).Update(State(MissingNode() with { Shots = [new LogPosition(4, step)], Outcome = "it is off" }));
+            CreateHistory(load: true).Update(State(MissingNode() with { RecentAttempts = [new LogPosition(4, step)], Outcome = "it is off" }));
         File.AppendAllText(file, "{}\n{\"at\":\n\0\n");
 
         var history = CreateHistory(load: true);
@@ -102,7 +102,7 @@ public sealed class FencingHistoryTests : IDisposable
         Directory.CreateDirectory(Path.Combine(_directory.FullName, FencingHistory.FileName));
         var history = CreateHistory();
 
-        history.Update(State(MissingNode() with { Shots = [SampleLogPosition] }));
+        history.Update(State(MissingNode() with { RecentAttempts = [SampleLogPosition] }));
 
         Assert.Equal((1, 1), (history.Records.Count, _failureCount));
     }
@@ -111,10 +111,10 @@ public sealed class FencingHistoryTests : IDisposable
         new ResourceSpec("db", "systemd", "{}") { Exclusive = true }, ResourceState.Blocked, null, null, "", 1, false, false, null, [], [],
         new NodeId(2), true);
 
-    private static MachineState MissingNode() => new(new NodeId(2), []);
+    private static NodeFencingState MissingNode() => new(new NodeId(2), []);
 
-    private static FailoverState State(MachineState machine) =>
-        FailoverState.Unknown with { IsPrimary = true, Resources = [Db], Machines = [machine] };
+    private static FailoverState State(NodeFencingState machine) =>
+        FailoverState.Unknown with { IsPrimary = true, Resources = [Db], Fencing = [machine] };
 
     private FencingHistory CreateHistory(bool load = false)
     {

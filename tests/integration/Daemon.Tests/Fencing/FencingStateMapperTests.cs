@@ -21,7 +21,7 @@ public sealed class FencingStateMapperTests
     [Fact]
     public void Fence_device_is_shown_with_its_address_but_without_credentials()
     {
-        var machine = MapToProto(new MachineState(new NodeId(2), []));
+        var machine = MapToProto(new NodeFencingState(new NodeId(2), []));
 
         Assert.Equal(
             new Proto.PowerDevice { Level = 1, Agent = "fence_ipmilan", Address = "10.0.9.12 plug 3" }, Assert.Single(machine.Devices));
@@ -32,11 +32,11 @@ public sealed class FencingStateMapperTests
     [Fact]
     public void Device_reachability_is_listed_per_node_with_node_names_in_the_reason()
     {
-        var machine = MapToProto(new MachineState(
+        var machine = MapToProto(new NodeFencingState(
             new NodeId(2),
             [
-                KeyValuePair.Create(new NodeId(1), new PowerMeans(new NodeId(2), true, false, "node 1 has no route to it")),
-                KeyValuePair.Create(new NodeId(3), new PowerMeans(new NodeId(2), false, true, "")),
+                KeyValuePair.Create(new NodeId(1), new FenceCapability(new NodeId(2), true, false, "node 1 has no route to it")),
+                KeyValuePair.Create(new NodeId(3), new FenceCapability(new NodeId(2), false, true, "")),
             ]));
 
         Assert.Equal(
@@ -61,12 +61,12 @@ public sealed class FencingStateMapperTests
         bool isPresent, bool isWantedOff, bool isAwaited, bool isToComeBack, bool isConfirmed, bool hasPower, Proto.MachineState state)
     {
         var machine = MapToProto(
-            new MachineState(new NodeId(2), [])
+            new NodeFencingState(new NodeId(2), [])
             {
                 IsWantedOff = isWantedOff,
                 IsAwaited = isAwaited,
-                IsToComeBack = isToComeBack,
-                IsStarting = hasPower,
+                IsPowerOnPending = isToComeBack,
+                IsBooting = hasPower,
             },
             isPresent, isConfirmed);
 
@@ -76,14 +76,14 @@ public sealed class FencingStateMapperTests
     [Fact]
     public void Node_that_needs_manual_confirmation_shows_the_confirm_down_command()
     {
-        var machine = MapToProto(new MachineState(new NodeId(2), []) { IsAwaited = true, NeedsOperator = true }, isPresent: false);
+        var machine = MapToProto(new NodeFencingState(new NodeId(2), []) { IsAwaited = true, NeedsOperator = true }, isPresent: false);
 
         Assert.True(machine.NeedsOperator);
         Assert.EndsWith(
             "Check the host, and only if it is powered off run: mbr node confirm-down n2", machine.Text, StringComparison.Ordinal);
     }
 
-    private static Proto.Machine MapToProto(MachineState machine, bool isPresent = true, bool isConfirmed = false)
+    private static Proto.Machine MapToProto(NodeFencingState machine, bool isPresent = true, bool isConfirmed = false)
     {
         var nodes = string.Concat(
             Enumerable.Range(1, 3).Select(id => $"  - {{ name: n{id}, id: {id}, links: [\"127.0.0.{id}:5405\"] }}\n"));
@@ -101,8 +101,8 @@ public sealed class FencingStateMapperTests
         var state = FailoverState.Unknown with
         {
             IsPrimary = true,
-            Place = new LogPosition(1, 1),
-            Machines = [machine],
+            Position = new LogPosition(1, 1),
+            Fencing = [machine],
             ConfirmedDown = isConfirmed ? [machine.Node] : [],
         };
         return mapper.ToProto(new ResourceSnapshot(state, 1, 0)).Machines[machine.Node.Value - 1];

@@ -24,11 +24,11 @@ public sealed class DecisionFileTests : IDisposable
             },
             QuorumRecord.Empty, [new PresentNode(new NodeId(1), false, false, false), new PresentNode(new NodeId(2), false, false, false)],
             false);
-        log.Count(input, new QuorumState(null, true, 2, 2, 3, "", [], 1, false, false, []));
+        log.RecordQuorumDecision(input, new QuorumState(null, true, 2, 2, 3, "", [], 1, false, false, []));
         Write(log);
         Assert.Equal((0, "Replayed 1 decision of node 1"), Replay(29));
 
-        log.Count(input, new QuorumState(null, true, 1, 2, 3, "", [], 1, false, false, []));
+        log.RecordQuorumDecision(input, new QuorumState(null, true, 1, 2, 3, "", [], 1, false, false, []));
         Write(log);
         Assert.Equal((1, "2026-12-23 04:49:55.000 UTC, line 3, after votes were counted:"), Replay(62));
     }
@@ -48,7 +48,7 @@ public sealed class DecisionFileTests : IDisposable
     public void Dispose() => File.Delete(_file);
 
     private void Write(DecisionLog log) =>
-        File.WriteAllBytes(_file, DecisionLogFile.Create(new NodeId(1), log.Steps, log.IsCut, new Instant(10_000_000_000), Now).ToBytes());
+        File.WriteAllBytes(_file, DecisionLogFile.Create(new NodeId(1), log.Steps, log.IsTruncated, new Instant(10_000_000_000), Now).ToBytes());
 
     private (int Code, string Output) Replay(int prefixLength)
     {

@@ -177,9 +177,9 @@ public sealed class HistoryEntryBuilderTests
             FailoverState.Unknown with
             {
                 IsPrimary = true,
-                Place = new LogPosition(1, (ulong)(at * 1000)),
+                Position = new LogPosition(1, (ulong)(at * 1000)),
                 Resources = [resource],
-                Section = SpecText.Digest([resource.Spec]),
+                ConfigurationDigest = ResourceSpecCodec.Digest([resource.Spec]),
             },
             Start.AddSeconds(at)));
     }

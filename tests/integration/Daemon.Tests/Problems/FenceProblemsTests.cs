@@ -6,7 +6,7 @@ using Membership.KeeperContract;
 using Membership.Links;
 using Membership.Replication;
 using Membership.V1;
-using MachineState = Membership.Failover.MachineState;
+using MachineState = Membership.Failover.NodeFencingState;
 using Problem = Membership.Daemon.Problems.Problem;
 using QuorumMember = Membership.Quorum.QuorumMember;
 using ResourceState = Membership.Failover.ResourceState;
@@ -45,14 +45,14 @@ public sealed class FenceProblemsTests
     {
         var unresponsive = Machine(2, Capability(1, "no route to 10.0.9.12."), Capability(3, "no route to 10.0.9.12."));
 
-        var problem = Assert.Single(Detect(ProblemFactsBuilder.CreateFailoverState() with { Machines = [unresponsive] }));
+        var problem = Assert.Single(Detect(ProblemFactsBuilder.CreateFailoverState() with { Fencing = [unresponsive] }));
 
         Assert.Equal(
             ("fence-device:n2", ProblemLevel.Warning, "mbr fence test n2", "n1"),
             (problem.Id, problem.Level, problem.SuggestedCommand, problem.NodeToRunCommandOn));
         Assert.Equal("The fence devices of n2 do not respond to n1 and n3: no route to 10.0.9.12.", problem.Text);
         // A missing node's BMC may have lost power too.
-        Assert.Empty(Detect(ProblemFactsBuilder.CreateFailoverState() with { Machines = [unresponsive] }, isMissing: true));
+        Assert.Empty(Detect(ProblemFactsBuilder.CreateFailoverState() with { Fencing = [unresponsive] }, isMissing: true));
     }
 
     [Fact]
@@ -61,7 +61,7 @@ public sealed class FenceProblemsTests
         var problem = Assert.Single(
             new ProblemFactsBuilder(3)
             {
-                Resources = ProblemFactsBuilder.CreateFailoverState() with { Machines = [Machine(2, Capability(1))] },
+                Resources = ProblemFactsBuilder.CreateFailoverState() with { Fencing = [Machine(2, Capability(1))] },
             }
                 .DetectProblems(static facts => facts with
                 {
@@ -78,7 +78,7 @@ public sealed class FenceProblemsTests
     public void A_device_failure_from_before_a_reload_is_not_reported()
     {
         var notAsked = KeyValuePair.Create(
-            ProblemFactsBuilder.NodeIdAt(0), new PowerMeans(Second, MayShoot: true, Answers: true, Reason: ""));
+            ProblemFactsBuilder.NodeIdAt(0), new FenceCapability(Second, MayFence: true, DevicesRespond: true, Reason: ""));
 
         Assert.Empty(DetectWithFaultyDevice(Machine(2, notAsked), isMissing: false));
     }
@@ -86,7 +86,7 @@ public sealed class FenceProblemsTests
     [Fact]
     public void A_device_that_did_not_confirm_the_power_on_is_named_while_the_node_is_missing()
     {
-        var problem = Assert.Single(DetectWithFaultyDevice(Machine(2, Capability(1)) with { IsStarting = true }, isMissing: true));
+        var problem = Assert.Single(DetectWithFaultyDevice(Machine(2, Capability(1)) with { IsBooting = true }, isMissing: true));
 
         Assert.Equal("fence-device:n2", problem.Id);
         Assert.Contains("fence_apc", problem.Text, StringComparison.Ordinal);
@@ -117,7 +117,7 @@ public sealed class FenceProblemsTests
     public void Fencing_in_progress_is_reported_with_the_executing_node()
     {
         var problem = Assert.Single(Detect(
-            ProblemFactsBuilder.CreateFailoverState() with { Machines = [Machine(2, Capability(1)) with { Shooter = new NodeId(1) }] },
+            ProblemFactsBuilder.CreateFailoverState() with { Fencing = [Machine(2, Capability(1)) with { Executor = new NodeId(1) }] },
             isMissing: true));
 
         Assert.Equal(("fence-running:n2", "n1 is fencing n2."), (problem.Id, problem.Text));
@@ -128,27 +128,27 @@ public sealed class FenceProblemsTests
     [InlineData(false, "n2 was fenced by the cluster and stays powered off.")]
     public void Node_that_stays_powered_off_is_reported_with_the_power_on_command(bool byOperator, string text)
     {
-        var machine = Machine(2, Capability(1)) with { IsWantedOff = byOperator, Shots = [new LogPosition(1, 1)] };
-        var table = ProblemFactsBuilder.CreateFailoverState() with { Machines = [machine], ConfirmedDown = [Second] };
+        var machine = Machine(2, Capability(1)) with { IsWantedOff = byOperator, RecentAttempts = [new LogPosition(1, 1)] };
+        var table = ProblemFactsBuilder.CreateFailoverState() with { Fencing = [machine], ConfirmedDown = [Second] };
 
         var problem = Assert.Single(Detect(table, isMissing: true));
 
         Assert.Equal(
             ("machine-off:n2", ProblemLevel.Note, text, "mbr fence on n2"),
             (problem.Id, problem.Level, problem.Text, problem.SuggestedCommand));
-        Assert.Empty(Detect(table with { Machines = [machine with { IsStarting = true }] }, isMissing: true));   // the node is booting
+        Assert.Empty(Detect(table with { Fencing = [machine with { IsBooting = true }] }, isMissing: true));   // the node is booting
     }
 
     [Fact]
     public void Fencing_limit_is_reported_after_three_operations_within_an_hour()
     {
-        var machine = Machine(2, Capability(1)) with { Shots = [new LogPosition(1, 1), new LogPosition(1, 2), new LogPosition(1, 3)] };
+        var machine = Machine(2, Capability(1)) with { RecentAttempts = [new LogPosition(1, 1), new LogPosition(1, 2), new LogPosition(1, 3)] };
 
-        Assert.Equal("fence-limit:n2", Assert.Single(Detect(ProblemFactsBuilder.CreateFailoverState() with { Machines = [machine] })).Id);
+        Assert.Equal("fence-limit:n2", Assert.Single(Detect(ProblemFactsBuilder.CreateFailoverState() with { Fencing = [machine] })).Id);
         // The limit does not apply to fencing requested by an operator.
         Assert.Equal(
             "fence-running:n2",
-            Assert.Single(Detect(ProblemFactsBuilder.CreateFailoverState() with { Machines = [machine with { IsWantedOff = true }] })).Id);
+            Assert.Single(Detect(ProblemFactsBuilder.CreateFailoverState() with { Fencing = [machine with { IsWantedOff = true }] })).Id);
     }
 
     [Fact]
@@ -188,7 +188,7 @@ public sealed class FenceProblemsTests
         var problem = Assert.Single(Detect(
             ProblemFactsBuilder.CreateFailoverState(web) with
             {
-                Machines = [Machine(2, Capability(1)) with { IsAwaited = true, NeedsOperator = true }],
+                Fencing = [Machine(2, Capability(1)) with { IsAwaited = true, NeedsOperator = true }],
             }, isMissing: true));
 
         Assert.Equal("mbr node confirm-down n2", problem.SuggestedCommand);
@@ -196,7 +196,7 @@ public sealed class FenceProblemsTests
     }
 
     private static IReadOnlyList<Problem> DetectWithFaultyDevice(MachineState machine, bool isMissing) =>
-        new ProblemFactsBuilder(3) { Resources = ProblemFactsBuilder.CreateFailoverState() with { Machines = [machine] } }
+        new ProblemFactsBuilder(3) { Resources = ProblemFactsBuilder.CreateFailoverState() with { Fencing = [machine] } }
             .DetectProblems(facts => facts with
             {
                 // The scenario always has a quorum state.
@@ -204,17 +204,17 @@ public sealed class FenceProblemsTests
                 UnresponsiveFenceDevices = new Dictionary<string, string> { ["n2"] = "fence_apc says off" },
             });
 
-    private static MachineState Machine(int node, params KeyValuePair<NodeId, PowerMeans>[] capabilities) =>
+    private static MachineState Machine(int node, params KeyValuePair<NodeId, FenceCapability>[] capabilities) =>
         new(ProblemFactsBuilder.NodeIdAt(node - 1), capabilities);
 
-    private static KeyValuePair<NodeId, PowerMeans> Capability(int executor, string? failure = null) =>
+    private static KeyValuePair<NodeId, FenceCapability> Capability(int executor, string? failure = null) =>
         KeyValuePair.Create(
-            ProblemFactsBuilder.NodeIdAt(executor - 1), new PowerMeans(Second, true, failure is null, failure ?? "it is on"));
+            ProblemFactsBuilder.NodeIdAt(executor - 1), new FenceCapability(Second, true, failure is null, failure ?? "it is on"));
 
     private static FailoverState StateWithExclusiveResource(params MachineState[] machines)
     {
         var web = ProblemFactsBuilder.CreateResourceStatus(ResourceState.Running);
-        return ProblemFactsBuilder.CreateFailoverState(web with { Spec = web.Spec with { Exclusive = true } }) with { Machines = machines };
+        return ProblemFactsBuilder.CreateFailoverState(web with { Spec = web.Spec with { Exclusive = true } }) with { Fencing = machines };
     }
 
     private static IReadOnlyList<Problem> Detect(FailoverState state, bool isMissing = false, uint protocolVersion = 2) =>

@@ -220,7 +220,7 @@ public sealed class ProblemDetectorsTests
                 new ProblemFactsBuilder(3)
                 {
                     Resources =
-                        ProblemFactsBuilder.CreateFailoverState() with { Differing = [ProblemFactsBuilder.NodeIdAt(1)], Section = section },
+                        ProblemFactsBuilder.CreateFailoverState() with { NodesWithOtherConfiguration = [ProblemFactsBuilder.NodeIdAt(1)], ConfigurationDigest = section },
                 }.DetectProblems()).Level;
 
         Assert.Equal((ProblemLevel.Note, ProblemLevel.Critical), (Detect(7), Detect(0)));
@@ -261,7 +261,7 @@ public sealed class ProblemDetectorsTests
     {
         var web = ProblemFactsBuilder.CreateResourceStatus(ResourceState.Running) with
         {
-            Beside = [ProblemFactsBuilder.NodeIdAt(1)],
+            UnmanagedOn = [ProblemFactsBuilder.NodeIdAt(1)],
             MayRunOutside = true,
         };
 
@@ -283,7 +283,7 @@ public sealed class ProblemDetectorsTests
             ProblemFactsBuilder.CreateResourceStatus(
                 ResourceState.Stopped,
                 null) with
-            { IsStopped = true, IsHandsOff = true }) with
+            { IsStopped = true, IsHeld = true }) with
         { Standby = [ProblemFactsBuilder.NodeIdAt(1)] };
 
         var problems = new ProblemFactsBuilder(3) { Resources = table }.DetectProblems();

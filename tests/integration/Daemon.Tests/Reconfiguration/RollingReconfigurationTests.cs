@@ -72,7 +72,7 @@ public sealed class RollingReconfigurationTests : IAsyncLifetime
         for (var node = 1; node <= 3; node++) Start(node);
         await WaitForFullViewAsync();
         // Settled would not do: it is also true for a node that is alone.
-        await WaitOnAllNodesAsync(static async node => (await node.GetResourcesAsync()).Section != 0, "the resources section is active");
+        await WaitOnAllNodesAsync(static async node => (await node.GetResourcesAsync()).ConfigurationDigest != 0, "the resources section is active");
 
         WriteConfigurations("A", 2);
         AddResource("2", 2);

@@ -17,7 +17,7 @@ public sealed class ResourceFeedTests
             using var feed = new ResourceOutputRouter(LeasePage.Create(file));
             var commands = feed.ResetCommandQueue();
             FailoverState StateInEra(ulong era, bool isPrimary = true) =>
-                FailoverState.Unknown with { IsPrimary = isPrimary, Place = new LogPosition(era, 1) };
+                FailoverState.Unknown with { IsPrimary = isPrimary, Position = new LogPosition(era, 1) };
 
             foreach (var state in new[]
             {

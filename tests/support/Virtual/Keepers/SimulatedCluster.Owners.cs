@@ -22,7 +22,7 @@ public sealed partial class SimulatedCluster
         var minProtocolVersion = KeeperTiming is null ? 0u : 1;
         foreach (var other in Hosts)
         {
-            if (other != host && !spec.ServesBothSides && other.Keeper.GetLeaseExpiry(spec.Name, minProtocolVersion) is { } until)
+            if (other != host && !spec.ServesBothPartitions && other.Keeper.GetLeaseExpiry(spec.Name, minProtocolVersion) is { } until)
                 throw new InvariantViolationException(
                     "I41",
                     $"node {host.Id} starts {spec.Name} ({startNumber:x}) while node {other.Id} holds it for another "

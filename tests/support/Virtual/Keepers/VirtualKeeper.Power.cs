@@ -17,9 +17,9 @@ internal sealed partial class VirtualKeeper
     public int HungStopCount { get; private set; }
 
     /// <summary>A running fence agent that executes one fencing action.</summary>
-    private sealed class FenceAgentRun(PowerOrder order, long deadline)
+    private sealed class FenceAgentRun(FenceOrder order, long deadline)
     {
-        public PowerOrder Order => order;
+        public FenceOrder Order => order;
 
         /// <summary>The time at which the fence agent is killed, at the latest.</summary>
         public long Deadline { get; set; } = deadline;
@@ -30,19 +30,19 @@ internal sealed partial class VirtualKeeper
     /// <param name="outlets">The fence devices of the target host.</param>
     /// <param name="deadline">The deadline, after which the fence agent no longer runs.</param>
     /// <param name="onResult">Receives the final power status, unless this keeper has died by then.</param>
-    public void RunFencingAction(PowerOrder order, SimulatedPowerOutlets outlets, long deadline, Action<PowerAnswer> onResult)
+    public void RunFencingAction(FenceOrder order, SimulatedPowerOutlets outlets, long deadline, Action<PowerStatus> onResult)
     {
         var agent = new FenceAgentRun(order, deadline);
         _fenceAgents.Add(agent);
         RunWhenAwake(NextCommandDelay(), () =>
         {
-            var duration = order.Deed == PowerDeed.Ask || TimeSinceKilled(agent) >= 0
+            var duration = order.Action == FenceAction.QueryStatus || TimeSinceKilled(agent) >= 0
                 ? 0
-                : outlets.SwitchPower(order.Deed == PowerDeed.SwitchOn, host, () => TimeSinceKilled(agent));
+                : outlets.SwitchPower(order.Action == FenceAction.PowerOn, host, () => TimeSinceKilled(agent));
             var respondsAt = Math.Min(world.Now + duration + outlets.NextResponseDelay(), Math.Max(deadline, world.Now));
             RunWhenAwake(respondsAt - world.Now, () =>
             {
-                var status = TimeSinceKilled(agent) < 0 ? outlets.Status : PowerAnswer.Unknown;
+                var status = TimeSinceKilled(agent) < 0 ? outlets.Status : PowerStatus.Unknown;
                 _fenceAgents.Remove(agent);
                 onResult(status);
             });
@@ -54,7 +54,7 @@ internal sealed partial class VirtualKeeper
     {
         foreach (var agent in _fenceAgents)
         {
-            if (agent.Order.Node == other.Id && agent.Order.Deed == PowerDeed.SwitchOff && TimeSinceKilled(agent) < 0) return true;
+            if (agent.Order.Node == other.Id && agent.Order.Action == FenceAction.PowerOff && TimeSinceKilled(agent) < 0) return true;
         }
 
         return false;

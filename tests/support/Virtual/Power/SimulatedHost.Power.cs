@@ -35,7 +35,7 @@ public sealed partial class SimulatedHost
     public bool HasWatchdog => Watchdog is not null;
 
     /// <summary>The power status that this host's fence devices would currently report.</summary>
-    public PowerAnswer PowerStatus => Outlets?.Status ?? PowerAnswer.Unknown;
+    public PowerStatus PowerStatus => Outlets?.Status ?? PowerStatus.Unknown;
 
     /// <summary>Makes this host's fence devices unresponsive for the given time in nanoseconds.</summary>
     public void DisableFenceDevices(long duration) => Outlets?.MakeUnresponsive(duration);
@@ -77,8 +77,8 @@ public sealed partial class SimulatedHost
     {
         if (_world.FencingOptions is not { } power || SupportedProtocolVersion < FencingProtocolVersion) return;
         var targets = _world.Hosts.Where(host => host != this && host.Outlets is not null)
-            .Select(host => new PowerTarget(host.Id, power.PowerOffTimeout, StaysOff: false));
-        node.OnPowerPlan(LocalTime, new PowerPlan([.. targets], power.TwoNodeFencingDelay, ForLocks: false), this);
+            .Select(host => new FenceTarget(host.Id, power.PowerOffTimeout, StaysOff: false));
+        node.OnPowerPlan(LocalTime, new FencingPlan([.. targets], power.TwoNodeFencingDelay, ForLocks: false), this);
     }
 
     /// <summary>
@@ -92,13 +92,13 @@ public sealed partial class SimulatedHost
         node.OnWatchdog(LocalTime, Watchdog.Timeout, this);
     }
 
-    void INodeObserver.RunFencingAction(PowerOrder order)
+    void INodeObserver.RunFencingAction(FenceOrder order)
     {
         var target = _world.Hosts.First(host => host.Id == order.Node);
         if (_world.TraceSink is not null)
             _world.WriteTraceLine(
-                this, $"asks its keeper to run {order.Deed} on node {order.Node} within {order.Within.TotalMilliseconds:F0} ms");
-        if (order.Deed == PowerDeed.SwitchOff) _world.CheckFencingDecision(this, target);
+                this, $"asks its keeper to run {order.Action} on node {order.Node} within {order.Within.TotalMilliseconds:F0} ms");
+        if (order.Action == FenceAction.PowerOff) _world.CheckFencingDecision(this, target);
         if (!IsKeeperConnected || target.Outlets is not { } outlets) return;   // the node continues when the action times out
         var generation = DaemonGeneration;
         Keeper.RunFencingAction(order, outlets, ToGlobalTime(LocalTime + order.Within), status =>

@@ -24,14 +24,14 @@ internal sealed class SimulatedPowerOutlets(
     public bool AreAllOff => !_isOff.Contains(false);
 
     /// <summary>The power status that the devices report for the host.</summary>
-    public PowerAnswer Status =>
-        IsUnresponsive ? PowerAnswer.Unknown
-        : AreAllOff ? PowerAnswer.Off
-        : host.HasMainsPower ? PowerAnswer.On
+    public PowerStatus Status =>
+        IsUnresponsive ? PowerStatus.Unknown
+        : AreAllOff ? PowerStatus.Off
+        : host.HasMainsPower ? PowerStatus.On
         : options.StatusAfterPowerLoss;
 
     private bool IsUnresponsive =>
-        world.Now < _unresponsiveUntil || (!host.HasMainsPower && options.StatusAfterPowerLoss == PowerAnswer.Unknown);
+        world.Now < _unresponsiveUntil || (!host.HasMainsPower && options.StatusAfterPowerLoss == PowerStatus.Unknown);
 
     /// <summary>Makes the devices unresponsive for the given time in nanoseconds.</summary>
     public void MakeUnresponsive(long duration) => _unresponsiveUntil = Math.Max(_unresponsiveUntil, world.Now + duration);

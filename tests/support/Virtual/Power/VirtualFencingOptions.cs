@@ -9,7 +9,7 @@ public sealed record VirtualFencingOptions
     public required IReadOnlyList<int> PowerSupplyCounts { get; init; }
 
     /// <summary>The status that the devices report for a host that has lost mains power.</summary>
-    public required PowerAnswer StatusAfterPowerLoss { get; init; }
+    public required PowerStatus StatusAfterPowerLoss { get; init; }
 
     /// <summary>The timeout for powering a host off and verifying its status.</summary>
     public required TimeSpan PowerOffTimeout { get; init; }

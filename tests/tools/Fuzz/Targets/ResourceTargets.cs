@@ -25,27 +25,27 @@ internal sealed class ResourceTableHarness : IFailoverEffects
     public ResourceTableHarness(uint protocolVersion)
     {
         (_protocolVersion, Table) = (protocolVersion, new RecordedTable(_node, Log));
-        Log.Read(Resources);
+        Log.RecordConfiguration(Resources);
         Table.SetProtocolVersion(protocolVersion);
     }
 
     /// <summary>One resource operation of each kind, ordered so that most of them change the table.</summary>
     public static IReadOnlyList<Operation> Operations { get; } =
     [
-        new Operation.KeeperChanged(true), new Operation.KeeperAnswers([new HeldResource(Two, "ip", 1, true)]), new Operation.Seen([]),
-        new Operation.Runs("ip", 1), new Operation.Probed(["/bin/true"]), new Operation.WeighProbes(1), new Operation.FailbackDue("ip", 1),
+        new Operation.KeeperChanged(true), new Operation.KeeperAnswers([new HeldResource(Two, "ip", 1, true)]), new Operation.UnmanagedFound([]),
+        new Operation.Runs("ip", 1), new Operation.ConnectivityReport(["/bin/true"]), new Operation.ApplyConnectivity(1), new Operation.FailbackDue("ip", 1),
         new Operation.Troubled("ip", 1, default, "slow"), new Operation.Ended("ip", 1, true, false, "exit 1"),
-        new Operation.Forgive("ip", 2),
-        new Operation.Act("db", ResourceAction.Move, One), new Operation.Standby(Two, true), new Operation.ConfirmDown(Three),
-        new Operation.ConfirmAbsence(Three, 1, true), new Operation.SectionRead(7), new Operation.Stored(new LogPosition(1, 2)),
-        new Operation.StartNumberUsed("db", 1, 9), new Operation.Means([new PowerMeans(Three, true, true, "")]),
-        new Operation.Guarded(5000),
-        new Operation.SwitchPower(Three, false), new Operation.Shoot(Three, 1, 10_000, false) { HasBegun = true },
-        new Operation.ShotDone(new LogPosition(1, 21), true, PowerAnswer.Off, true, ""), new Operation.ShotOver(new LogPosition(1, 21)),
-        new Operation.ShotForgotten(Three, new LogPosition(1, 21)),
-        new Operation.CertainlyOff(Three, 1, Enum.GetValues<PowerProof>()[0], true),
-        new Operation.SwitchedOn(Three), new Operation.CannotEnd("db", 1), new Operation.LocksWait(true), new Operation.Away(1000),
-        new Operation.AwayOver(Two, 2), new Operation.KeeperLeaves(), new Operation.Leaving(),
+        new Operation.ResetFailures("ip", 2),
+        new Operation.ResourceCommand("db", ResourceAction.Move, One), new Operation.Standby(Two, true), new Operation.ConfirmDown(Three),
+        new Operation.ConfirmAbsence(Three, 1, true), new Operation.ConfigurationRead(7), new Operation.Stored(new LogPosition(1, 2)),
+        new Operation.StartNumberUsed("db", 1, 9), new Operation.FenceCapabilities([new FenceCapability(Three, true, true, "")]),
+        new Operation.WatchdogChanged(5000),
+        new Operation.PowerCommand(Three, false), new Operation.FenceDecided(Three, 1, 10_000, false) { HasBegun = true },
+        new Operation.FenceFinished(new LogPosition(1, 21), true, PowerStatus.Off, true, ""), new Operation.FenceExpired(new LogPosition(1, 21)),
+        new Operation.FenceForgotten(Three, new LogPosition(1, 21)),
+        new Operation.NodeProvedDown(Three, 1, Enum.GetValues<DownProof>()[0], true),
+        new Operation.PoweredOn(Three), new Operation.StopFailed("db", 1), new Operation.LocksWaiting(true), new Operation.RestartAnnounced(1000),
+        new Operation.RestartLeaseEnded(Two, 2), new Operation.KeeperLeaving(), new Operation.Leaving(),
     ];
 
     public DecisionLog Log { get; } = new();
@@ -66,7 +66,7 @@ internal sealed class ResourceTableHarness : IFailoverEffects
         var report = new StateWriter { ProtocolVersion = _protocolVersion };
         Table.WriteLocal(report);
         var local = report.ToArray();
-        local[0] = (byte)KeeperState.There;
+        local[0] = (byte)KeeperState.Answering;
         Table.OnQuorumState(new QuorumState(null, true, 2, 2, 3, "", [], 1, false, false, []));
         Table.BeginView(
             _position, [new ReplicaMember(One, 1, local, _protocolVersion), new ReplicaMember(Two, 2, local, _protocolVersion)],
@@ -104,7 +104,7 @@ internal sealed class ResourceTableHarness : IFailoverEffects
     private void Settle()
     {
         _node.Settle(new Instant((long)_position.Step * 1_000_000_000), this);
-        Log.Settle(_node.State);
+        Log.RecordOutcome(_node.State);
     }
 
     private byte[] Write(Action<StateWriter> write)
@@ -134,7 +134,7 @@ internal sealed class ResourceOperationTarget : TableOperationTarget
         foreach (var (sender, bytes) in operations)
         {
             // A node reports only the digest of a file that it has read itself.
-            if (sender.Value != 1 || Operation.Read(bytes) is not Operation.SectionRead) harness.Apply(sender, bytes);
+            if (sender.Value != 1 || Operation.Read(bytes) is not Operation.ConfigurationRead) harness.Apply(sender, bytes);
         }
 
         var copy = new ResourceTableHarness(protocolVersion);

@@ -53,7 +53,7 @@ internal sealed class RetryBackoffMonitor(SimulatedCluster world, SoakSettings s
             return;
         var wait = _retryStates[host.NodeIndex];
         if (wait.Generation != host.DaemonGeneration) (wait.Generation, wait.StartNumber) = (host.DaemonGeneration, 0);
-        if (wait.Era != state.Place.Era) (wait.Era, wait.HasViewChanged, wait.MinNextBackoff) = (state.Place.Era, true, 0);
+        if (wait.Era != state.Position.Era) (wait.Era, wait.HasViewChanged, wait.MinNextBackoff) = (state.Position.Era, true, 0);
         var failed = resource.State == ResourceState.Failed ? resource.StartNumber : 0;
         if (failed == wait.StartNumber) return;
         if (wait.StartNumber != 0) RecordRetry(host, wait);

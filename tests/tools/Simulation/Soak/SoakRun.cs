@@ -210,7 +210,7 @@ internal sealed class SoakRun
         host.LastRegularView?.Members.Count == _world.Hosts.Count
         && host.Node is { RingState: TotemState.Operational, QueuedBytes: 0, Resources.IsClear: true } node
         && node.Resources.Resources.All(static resource => resource.State == ResourceState.Running)
-        && node.Resources.Machines.All(static machine => machine.Shooter is null));
+        && node.Resources.Fencing.All(static machine => machine.Executor is null));
 
     private void ReportProgress(string state) => _progress(string.Create(
         CultureInfo.InvariantCulture,

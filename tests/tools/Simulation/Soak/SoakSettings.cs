@@ -176,7 +176,7 @@ internal sealed record SoakSettings(
         return new VirtualFencingOptions
         {
             PowerSupplyCounts = [.. Enumerable.Range(0, world.NodeCount).Select(_ => (int)random.Between(1, 2))],
-            StatusAfterPowerLoss = (PowerAnswer)random.Next(3),
+            StatusAfterPowerLoss = (PowerStatus)random.Next(3),
             PowerOffTimeout = offWithin,
             // At least the minimum.
             TwoNodeFencingDelay = (offWithin + world.TokenTimeout + world.ConsensusTimeout - world.LinkDownTimeout)
@@ -206,7 +206,7 @@ internal sealed record SoakSettings(
         ResourceSpec Spec(string name, string type, bool isExclusive = false) => new(name, type, "{}")
         {
             Exclusive = isExclusive,
-            ServesBothSides = servesBoth && !isExclusive,
+            ServesBothPartitions = servesBoth && !isExclusive,
             Prefer = [new NodeId((ushort)random.Between(1, world.NodeCount))],
             Failback = (Failback)random.Next(3),
             FailbackAfter = PickDuration(random, 1000, 86_400_000),

@@ -21,7 +21,7 @@ internal sealed class PlacementRule(ResourceTable table)
 {
     private readonly Dictionary<string, Placement> _placed = [];
     private readonly SortedDictionary<NodeId, int> _load = [];
-    private readonly bool _isAnyKeeperThere = table.Members.Values.Any(member => member.Keeper == KeeperState.There);
+    private readonly bool _isAnyKeeperThere = table.Members.Values.Any(member => member.Keeper == KeeperState.Answering);
 
     /// <summary>Returns the placement of each resource, keyed by resource name.</summary>
     public static IReadOnlyDictionary<string, Placement> Decide(ResourceTable table)

@@ -12,7 +12,7 @@ internal sealed class ResourceEntry(ResourceSpec spec)
     /// <summary>True if the active resources section no longer contains the resource, so that it is stopped and then dropped.</summary>
     public bool IsRemoved { get; set; }
 
-    public Phase Phase { get; private set; }
+    public LegacyPhase Phase { get; private set; }
 
     /// <summary>The node that holds the resource, or null while the resource is idle.</summary>
     public NodeId? Owner { get; private set; }
@@ -54,27 +54,27 @@ internal sealed class ResourceEntry(ResourceSpec spec)
 
     public void Start(NodeId owner, ulong hold, string why)
     {
-        (Phase, Owner, Hold, StartedAs, Why) = (Phase.Starting, owner, hold, StartText, why);
+        (Phase, Owner, Hold, StartedAs, Why) = (LegacyPhase.Starting, owner, hold, StartText, why);
         IsFree = IsFailbackDue = false;
     }
 
-    public void Runs() => Phase = Phase.Running;
+    public void Runs() => Phase = LegacyPhase.Running;
 
-    public void Stop() => Phase = Phase.Stopping;
+    public void Stop() => Phase = LegacyPhase.Stopping;
 
-    public void LetGo() => (Phase, Owner) = (Phase.Idle, null);
+    public void LetGo() => (Phase, Owner) = (LegacyPhase.Idle, null);
 
     /// <summary>Records that a member's keeper reports holding the resource.</summary>
     public void Found(NodeId owner, ulong hold, bool runs)
     {
         if (hold != Hold) (StartedAs, Why) = (StartText, $"it was on node {owner} when the view began");
         (Owner, Hold, LostWith) = (owner, hold, null);
-        if (Phase != Phase.Stopping) Phase = runs ? Phase.Running : Phase.Starting;
+        if (Phase != LegacyPhase.Stopping) Phase = runs ? LegacyPhase.Running : LegacyPhase.Starting;
     }
 
     public void Write(StateWriter writer)
     {
-        SpecText.Write(writer, Spec);
+        ResourceSpecCodec.Write(writer, Spec);
         writer.WriteBoolean(IsRemoved);
         writer.WriteByte((byte)Phase);
         writer.WriteNodeId(Owner ?? default);
@@ -90,7 +90,7 @@ internal sealed class ResourceEntry(ResourceSpec spec)
         foreach (var (node, failure) in Failures)
         {
             writer.WriteNodeId(node);
-            writer.WriteUInt64(failure.Boot);
+            writer.WriteUInt64(failure.Incarnation);
             writer.WriteUInt32((uint)failure.Count);
             writer.WriteString(failure.Reason);
         }
@@ -101,14 +101,14 @@ internal sealed class ResourceEntry(ResourceSpec spec)
     /// </summary>
     public void WriteDurable(StateWriter writer)
     {
-        SpecText.Write(writer, Spec);
+        ResourceSpecCodec.Write(writer, Spec);
         writer.WriteBoolean(IsStopped);
         writer.WriteBoolean(IsHeld);
         writer.WriteNodeId(MovedTo ?? default);
         writer.WriteNodeId((Spec.Exclusive ? Owner ?? LostWith : null) ?? default);
     }
 
-    public static ResourceEntry ReadDurable(ref StateReader reader) => new(SpecText.Read(ref reader))
+    public static ResourceEntry ReadDurable(ref StateReader reader) => new(ResourceSpecCodec.Read(ref reader))
     {
         IsStopped = reader.ReadBoolean(),
         IsHeld = reader.ReadBoolean(),
@@ -118,11 +118,11 @@ internal sealed class ResourceEntry(ResourceSpec spec)
 
     public static ResourceEntry Read(ref StateReader reader)
     {
-        var entry = new ResourceEntry(SpecText.Read(ref reader)) { IsRemoved = reader.ReadBoolean() };
+        var entry = new ResourceEntry(ResourceSpecCodec.Read(ref reader)) { IsRemoved = reader.ReadBoolean() };
         var phase = reader.ReadByte();
-        if (phase > (byte)Phase.Stopping) reader.MarkFailed();
+        if (phase > (byte)LegacyPhase.Stopping) reader.MarkFailed();
         (entry.Phase, entry.Owner, entry.Hold, entry.StartedAs, entry.Why) =
-            ((Phase)phase, NodeOrNull(ref reader), reader.ReadUInt64(), reader.ReadString(), reader.ReadString());
+            ((LegacyPhase)phase, NodeOrNull(ref reader), reader.ReadUInt64(), reader.ReadString(), reader.ReadString());
         entry.LostWith = NodeOrNull(ref reader);
         (entry.IsStopped, entry.IsHeld) = (reader.ReadBoolean(), reader.ReadBoolean());
         entry.MovedTo = NodeOrNull(ref reader);

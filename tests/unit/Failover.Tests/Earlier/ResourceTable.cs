@@ -47,7 +47,7 @@ internal sealed class ResourceTable
     private bool IsParted { get; set; }
 
     /// <summary>Returns true if another partition may be running the resource too.</summary>
-    public bool MayRunOutside(ResourceEntry entry) => entry.Spec.ServesBothSides && IsParted && !IsClear;
+    public bool MayRunOutside(ResourceEntry entry) => entry.Spec.ServesBothPartitions && IsParted && !IsClear;
 
     /// <summary>The digest of the active resources section, or 0 if there is none yet.</summary>
     public ulong Digest { get; private set; }
@@ -109,35 +109,35 @@ internal sealed class ResourceTable
         switch (operation)
         {
             case Operation.Runs runs
-                when Find(runs.Name) is { Phase: Phase.Starting } entry && entry.Owner == sender && entry.Hold == runs.StartNumber:
+                when Find(runs.Name) is { Phase: LegacyPhase.Starting } entry && entry.Owner == sender && entry.Hold == runs.StartNumber:
                 entry.Runs();
                 break;
             case Operation.Ended ended when Find(ended.Name) is { } entry && entry.Owner == sender && entry.Hold == ended.StartNumber:
                 End(sender, entry, ended);
                 break;
             case Operation.KeeperChanged keeper when Members.TryGetValue(sender, out var facts):
-                Members[sender] = facts with { Keeper = keeper.IsThere ? KeeperState.There : KeeperState.None };
+                Members[sender] = facts with { Keeper = keeper.IsThere ? KeeperState.Answering : KeeperState.None };
                 if (keeper.IsThere) RunsNothing(sender);
                 break;
             case Operation.Leaving when Members.TryGetValue(sender, out var facts):
                 Members[sender] = facts with { IsLeaving = true };
                 break;
-            case Operation.SectionRead section when Members.TryGetValue(sender, out var facts):
+            case Operation.ConfigurationRead section when Members.TryGetValue(sender, out var facts):
                 Members[sender] = facts with { Digest = section.Digest };
                 TakeSection();
                 break;
-            case Operation.Probed probed when Members.TryGetValue(sender, out var facts):
+            case Operation.ConnectivityReport probed when Members.TryGetValue(sender, out var facts):
                 Members[sender] = facts with { FailedProbes = probed.Failed };
                 (ProbeNews, HasProbeNews) = (ProbeNews + 1, true);
                 break;
-            case Operation.WeighProbes weigh when weigh.News == ProbeNews: WeighProbes(); break;
+            case Operation.ApplyConnectivity weigh when weigh.ReportCount == ProbeNews: WeighProbes(); break;
             case Operation.FailbackDue due when Find(due.Name) is { } entry && entry.Hold == due.StartNumber:
                 entry.IsFailbackDue = true;
                 break;
-            case Operation.Forgive forgive when Find(forgive.Name) is { } entry && entry.Hold == forgive.StartNumber:
+            case Operation.ResetFailures forgive when Find(forgive.Name) is { } entry && entry.Hold == forgive.StartNumber:
                 entry.Failures.Clear();
                 break;
-            case Operation.Act act when Find(act.Name) is { } entry: Act(entry, act); break;
+            case Operation.ResourceCommand act when Find(act.Name) is { } entry: Act(entry, act); break;
             case Operation.Standby standby when standby.IsOn: _standby.Add(standby.Node); break;
             case Operation.Standby standby: _standby.Remove(standby.Node); break;
             case Operation.ConfirmDown down when !Members.ContainsKey(down.Node):
@@ -236,7 +236,7 @@ internal sealed class ResourceTable
     /// <summary>
     /// Returns true if the node's keeper responds. Such a keeper has stopped every resource that its lease no longer covers.
     /// </summary>
-    private bool IsAnswering(NodeId node) => Members.TryGetValue(node, out var facts) && facts.Keeper == KeeperState.There;
+    private bool IsAnswering(NodeId node) => Members.TryGetValue(node, out var facts) && facts.Keeper == KeeperState.Answering;
 
     private void NoteApart()
     {
@@ -267,7 +267,7 @@ internal sealed class ResourceTable
         if (entry.MovedTo is { } moved && !Members.ContainsKey(moved)) entry.MovedTo = null;
         foreach (var (node, failure) in entry.Failures.ToArray())
         {
-            if (Members.TryGetValue(node, out var facts) && facts.Boot != failure.Boot) entry.Failures.Remove(node);
+            if (Members.TryGetValue(node, out var facts) && facts.Incarnation != failure.Incarnation) entry.Failures.Remove(node);
         }
 
         if (entry.Owner is { } owner && !Members.ContainsKey(owner))
@@ -288,7 +288,7 @@ internal sealed class ResourceTable
         // to report that.
         var last = here.Find(resource => resource.Node == entry.Owner && resource.StartNumber == entry.Hold)
             ?? here.MaxBy(resource => resource.StartNumber)!;
-        if (entry.Spec.ServesBothSides && Dearest(entry, held) is { } dearest)
+        if (entry.Spec.ServesBothPartitions && Dearest(entry, held) is { } dearest)
             last = here.Find(resource => resource.Node == dearest) ?? last;
         entry.Found(last.Node, last.StartNumber, last.Runs);
     }
@@ -314,10 +314,10 @@ internal sealed class ResourceTable
         entry.IsFree = !ended.LeaseEnded;
         if (!ended.HasFailed || ended.LeaseEnded || !Members.TryGetValue(sender, out var facts)) return;
         var count = entry.Failures.TryGetValue(sender, out var before) ? before.Count : 0;
-        entry.Failures[sender] = new ResourceFailure(facts.Boot, count + 1, ended.Reason);
+        entry.Failures[sender] = new ResourceFailure(facts.Incarnation, count + 1, ended.Reason);
     }
 
-    private static void Act(ResourceEntry entry, Operation.Act act)
+    private static void Act(ResourceEntry entry, Operation.ResourceCommand act)
     {
         switch (act.Action)
         {
@@ -341,13 +341,13 @@ internal sealed class ResourceTable
     /// </summary>
     private void Advance()
     {
-        if (_entries.RemoveAll(entry => entry is { IsRemoved: true, Phase: Phase.Idle }) > 0) NoteApart();
+        if (_entries.RemoveAll(entry => entry is { IsRemoved: true, Phase: LegacyPhase.Idle }) > 0) NoteApart();
         Placements = PlacementRule.Decide(this);
         foreach (var entry in _entries)
         {
             if (entry.IsHeld) continue;
-            if (entry.Phase is Phase.Starting or Phase.Running && MustStop(entry) && !HasFollowers(entry)) entry.Stop();
-            else if (entry.Phase is Phase.Idle && Placements[entry.Spec.Name].Target is { } target && Waits(entry, target) is null)
+            if (entry.Phase is LegacyPhase.Starting or LegacyPhase.Running && MustStop(entry) && !HasFollowers(entry)) entry.Stop();
+            else if (entry.Phase is LegacyPhase.Idle && Placements[entry.Spec.Name].Target is { } target && Waits(entry, target) is null)
                 entry.Start(target, _place.Era << 32 | ++_starts, Placements[entry.Spec.Name].Reason);
         }
     }
@@ -360,11 +360,11 @@ internal sealed class ResourceTable
         Placements[entry.Spec.Name].Target != entry.Owner
         || entry.StartedAs != entry.StartText
         || (entry.Spec.With is { } name && Find(name) is { } with && !with.IsHeld
-            && (with.Owner != entry.Owner || with.Phase == Phase.Stopping || MustStop(with)));
+            && (with.Owner != entry.Owner || with.Phase == LegacyPhase.Stopping || MustStop(with)));
 
     /// <summary>Returns true if a resource colocated with this one must stop first.</summary>
     private bool HasFollowers(ResourceEntry entry) =>
-        _entries.Exists(other => other.Spec.With == entry.Spec.Name && other.Phase != Phase.Idle && !other.IsHeld);
+        _entries.Exists(other => other.Spec.With == entry.Spec.Name && other.Phase != LegacyPhase.Idle && !other.IsHeld);
 
     /// <summary>Returns the reason why a resource cannot start on its target node yet, or null if it can start.</summary>
     public string? Waits(ResourceEntry entry, NodeId target)
@@ -376,9 +376,9 @@ internal sealed class ResourceTable
         if (entry.Hold == 0
             && Members.FirstOrDefault(member => member.Value.Keeper == KeeperState.Starting) is { Value: not null } starting)
             return $"the keeper of node {starting.Key} is starting: where it runs first is decided when all answer";
-        if (entry.Spec.With is { } name && Find(name) is { } with && (with.Phase != Phase.Running || with.Owner != target))
+        if (entry.Spec.With is { } name && Find(name) is { } with && (with.Phase != LegacyPhase.Running || with.Owner != target))
             return $"it starts after {name}, which does not run on node {target} yet";
-        if (entry.Spec.After.FirstOrDefault(other => Find(other) is { Phase: not Phase.Running }) is { } first)
+        if (entry.Spec.After.FirstOrDefault(other => Find(other) is { Phase: not LegacyPhase.Running }) is { } first)
             return $"it starts after {first}, which does not run yet";
         return ApartFrom(entry).FirstOrDefault(other => other.Owner == target) is { } apart
             ? $"it has to be apart from {apart.Spec.Name}, which has not left node {target} yet"

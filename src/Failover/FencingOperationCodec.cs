@@ -5,7 +5,7 @@ using Membership.Replication;
 namespace Membership.Failover;
 
 /// <summary>The bytes of what is said about power.</summary>
-internal static class PowerOperations
+internal static class FencingOperationCodec
 {
     /// <summary>No watchdog waits for longer.</summary>
     public static readonly TimeSpan WatchdogMax = TimeSpan.FromHours(1);
@@ -14,56 +14,56 @@ internal static class PowerOperations
     {
         switch (operation)
         {
-            case Operation.Means means:
+            case Operation.FenceCapabilities means:
                 writer.WriteByte(45);
-                WriteMeans(writer, means.Of);
+                WriteCapabilities(writer, means.Capabilities);
                 break;
-            case Operation.Shoot shoot:
+            case Operation.FenceDecided shoot:
                 writer.WriteByte(46);
                 writer.WriteNodeId(shoot.Node);
-                writer.WriteUInt64(shoot.Since);
+                writer.WriteUInt64(shoot.AbsenceId);
                 writer.WriteUInt32(shoot.Milliseconds);
                 writer.WriteBoolean(shoot.StaysOff);
                 writer.WriteBoolean(shoot.HasBegun);
                 break;
-            case Operation.ShotDone done:
-                Begin(writer, 47, done.Shot);
+            case Operation.FenceFinished done:
+                Begin(writer, 47, done.DecidedAt);
                 writer.WriteBoolean(done.HasBegun);
                 writer.WriteByte((byte)done.Answer);
-                writer.WriteBoolean(done.IsForGood);
+                writer.WriteBoolean(done.IsPermanent);
                 writer.WriteString(done.Reason);
                 break;
-            case Operation.ShotOver over: Begin(writer, 48, over.Shot); break;
-            case Operation.ShotForgotten forgotten:
-                Begin(writer, 49, forgotten.Shot);
+            case Operation.FenceExpired over: Begin(writer, 48, over.DecidedAt); break;
+            case Operation.FenceForgotten forgotten:
+                Begin(writer, 49, forgotten.DecidedAt);
                 writer.WriteNodeId(forgotten.Node);
                 break;
-            case Operation.CertainlyOff off:
+            case Operation.NodeProvedDown off:
                 writer.WriteByte(50);
                 writer.WriteNodeId(off.Node);
-                writer.WriteUInt64(off.Since);
+                writer.WriteUInt64(off.AbsenceId);
                 writer.WriteByte((byte)off.Proof);
-                writer.WriteBoolean(off.IsForGood);
+                writer.WriteBoolean(off.IsPermanent);
                 break;
-            case Operation.SwitchedOn on:
+            case Operation.PoweredOn on:
                 writer.WriteByte(51);
                 writer.WriteNodeId(on.Node);
                 break;
-            case Operation.SwitchPower power:
+            case Operation.PowerCommand power:
                 writer.WriteByte(52);
                 writer.WriteNodeId(power.Node);
                 writer.WriteBoolean(power.IsOn);
                 break;
-            case Operation.Guarded guarded:
+            case Operation.WatchdogChanged guarded:
                 writer.WriteByte(53);
                 writer.WriteUInt32(guarded.Milliseconds);
                 break;
-            case Operation.CannotEnd stuck:
+            case Operation.StopFailed stuck:
                 writer.WriteByte(54);
                 writer.WriteString(stuck.Name);
                 writer.WriteUInt64(stuck.StartNumber);
                 break;
-            case Operation.LocksWait locks:
+            case Operation.LocksWaiting locks:
                 writer.WriteByte(55);
                 writer.WriteBoolean(locks.AreWaiting);
                 break;
@@ -74,36 +74,36 @@ internal static class PowerOperations
     /// <summary>Null: there is no such kind.</summary>
     public static Operation? Read(byte kind, ref StateReader reader) => kind switch
     {
-        45 => new Operation.Means(ReadMeans(ref reader)),
-        46 => new Operation.Shoot(reader.ReadNodeId(), reader.ReadUInt64(), reader.ReadUInt32(), reader.ReadBoolean()) { HasBegun = reader.ReadBoolean() },
-        47 => new Operation.ShotDone(Place(ref reader), reader.ReadBoolean(), Answer(ref reader), reader.ReadBoolean(), reader.ReadString()),
-        48 => new Operation.ShotOver(Place(ref reader)),
-        49 => Place(ref reader) is var shot ? new Operation.ShotForgotten(reader.ReadNodeId(), shot) : null,
-        50 => new Operation.CertainlyOff(reader.ReadNodeId(), reader.ReadUInt64(), (PowerProof)reader.ReadByte(), reader.ReadBoolean()),
-        51 => new Operation.SwitchedOn(reader.ReadNodeId()),
-        52 => new Operation.SwitchPower(reader.ReadNodeId(), reader.ReadBoolean()),
-        53 => new Operation.Guarded(Time(ref reader)),
-        54 => new Operation.CannotEnd(reader.ReadString(), reader.ReadUInt64()),
-        55 => new Operation.LocksWait(reader.ReadBoolean()),
+        45 => new Operation.FenceCapabilities(ReadCapabilities(ref reader)),
+        46 => new Operation.FenceDecided(reader.ReadNodeId(), reader.ReadUInt64(), reader.ReadUInt32(), reader.ReadBoolean()) { HasBegun = reader.ReadBoolean() },
+        47 => new Operation.FenceFinished(Place(ref reader), reader.ReadBoolean(), Answer(ref reader), reader.ReadBoolean(), reader.ReadString()),
+        48 => new Operation.FenceExpired(Place(ref reader)),
+        49 => Place(ref reader) is var shot ? new Operation.FenceForgotten(reader.ReadNodeId(), shot) : null,
+        50 => new Operation.NodeProvedDown(reader.ReadNodeId(), reader.ReadUInt64(), (DownProof)reader.ReadByte(), reader.ReadBoolean()),
+        51 => new Operation.PoweredOn(reader.ReadNodeId()),
+        52 => new Operation.PowerCommand(reader.ReadNodeId(), reader.ReadBoolean()),
+        53 => new Operation.WatchdogChanged(Time(ref reader)),
+        54 => new Operation.StopFailed(reader.ReadString(), reader.ReadUInt64()),
+        55 => new Operation.LocksWaiting(reader.ReadBoolean()),
         _ => null,
     };
 
-    public static void WriteMeans(StateWriter writer, IReadOnlyList<PowerMeans> all)
+    public static void WriteCapabilities(StateWriter writer, IReadOnlyList<FenceCapability> all)
     {
         writer.WriteUInt16((ushort)all.Count);
         foreach (var means in all)
         {
             writer.WriteNodeId(means.Node);
-            writer.WriteBoolean(means.MayShoot);
-            writer.WriteBoolean(means.Answers);
+            writer.WriteBoolean(means.MayFence);
+            writer.WriteBoolean(means.DevicesRespond);
             writer.WriteString(means.Reason);
         }
     }
 
-    public static PowerMeans[] ReadMeans(ref StateReader reader)
+    public static FenceCapability[] ReadCapabilities(ref StateReader reader)
     {
-        var all = new PowerMeans[reader.ReadCount(sizeof(ushort) + 2 + sizeof(uint))];
-        for (var i = 0; i < all.Length; i++) all[i] = new PowerMeans(reader.ReadNodeId(), reader.ReadBoolean(), reader.ReadBoolean(), reader.ReadString());
+        var all = new FenceCapability[reader.ReadCount(sizeof(ushort) + 2 + sizeof(uint))];
+        for (var i = 0; i < all.Length; i++) all[i] = new FenceCapability(reader.ReadNodeId(), reader.ReadBoolean(), reader.ReadBoolean(), reader.ReadString());
         return all;
     }
 
@@ -123,10 +123,10 @@ internal static class PowerOperations
         return milliseconds;
     }
 
-    private static PowerAnswer Answer(ref StateReader reader)
+    private static PowerStatus Answer(ref StateReader reader)
     {
         var answer = reader.ReadByte();
-        if (answer > (byte)PowerAnswer.Off) reader.MarkFailed();
-        return (PowerAnswer)answer;
+        if (answer > (byte)PowerStatus.Off) reader.MarkFailed();
+        return (PowerStatus)answer;
     }
 }

@@ -3,12 +3,12 @@ using Membership.Links;
 namespace Membership.Failover;
 
 /// <content>What a resource waits for that could start, in a sentence for operators.</content>
-internal sealed partial class ResourceTable
+internal sealed partial class LegacyResourceTable
 {
     private const string ServedByPrograms = "consumer";   // the type of what users' own programs serve: its name says which work it is
 
     /// <summary>What a resource that could start on a node waits for; null: nothing.</summary>
-    public string? Waits(ResourceEntry entry, NodeId target)
+    public string? Waits(LegacyResourceEntry entry, NodeId target)
     {
         if (entry.LostWith.Count > 0) return WaitsForLost(entry, "it starts");
         if (Replaced(entry) is { } removed) return $"{removed.Spec.Name}, which the configuration does not have any more, may be the same under another name: {(removed.Owner is { } owner ? $"it has not ended on node {owner} yet" : WaitsForLost(removed, $"{entry.Spec.Name} starts"))}";
@@ -16,20 +16,20 @@ internal sealed partial class ResourceTable
         if (!IsClear && !entry.IsFree && !MayRunOutside(entry)) return WaitsForClear(entry);
         if (entry.StartNumber == 0 && Members.FirstOrDefault(member => member.Value.Keeper == KeeperState.Starting) is { Value: not null } starting)
             return $"the keeper of node {starting.Key} is starting: where it runs first is decided when all answer";
-        if (entry.Spec.With is { } name && Find(name) is { } with && (with.Phase != Phase.Running || with.Owner != target)) return $"it starts after {name}, which does not run on node {target} yet";
-        if (entry.Spec.After.FirstOrDefault(other => Find(other) is { Phase: not Phase.Running }) is { } first) return $"it starts after {first}, which does not run yet";
+        if (entry.Spec.With is { } name && Find(name) is { } with && (with.LegacyPhase != LegacyPhase.Running || with.Owner != target)) return $"it starts after {name}, which does not run on node {target} yet";
+        if (entry.Spec.After.FirstOrDefault(other => Find(other) is { LegacyPhase: not LegacyPhase.Running }) is { } first) return $"it starts after {first}, which does not run yet";
         return ApartFrom(entry).FirstOrDefault(other => other.Owner == target) is { } apart ? $"it has to be apart from {apart.Spec.Name}, which has not left node {target} yet" : null;
     }
 
     /// <summary>Absent nodes that can act all alone, and of which nobody has vouched that they are down: the view is not clear before they are back.</summary>
     public IEnumerable<NodeId> Unaccounted => !IsClear && Rules > 0 && Verdict is { } verdict ? verdict.NodesQuorateAlone.Where(node => !Members.ContainsKey(node) && !_confirmedDown.Contains(node)) : [];
 
-    private string WaitsForClear(ResourceEntry entry) => !entry.Spec.ServesBothSides && Unaccounted.ToList() is { Count: > 0 } alone
+    private string WaitsForClear(LegacyResourceEntry entry) => !entry.Spec.ServesBothPartitions && Unaccounted.ToList() is { Count: > 0 } alone
         ? $"node {string.Join(" and node ", alone)} can act alone and may have it; {WaysOut(alone[0], "it starts")}"
         : "a node that is gone may still hold it for a moment";
 
     /// <summary>Why something of an exclusive resource may be left on a node, and when a sentence comes true.</summary>
-    public string WaitsForLost(ResourceEntry entry, string then)
+    public string WaitsForLost(LegacyResourceEntry entry, string then)
     {
         var lost = entry.LostWith.Min;
         if (IsExpected(lost)) return $"it goes on on node {lost}, whose daemon is being started anew";
@@ -47,6 +47,6 @@ internal sealed partial class ResourceTable
     };
 
     /// <summary>What a new exclusive resource may be by another name, and has not ended; null: nothing.</summary>
-    private ResourceEntry? Replaced(ResourceEntry entry) =>
+    private LegacyResourceEntry? Replaced(LegacyResourceEntry entry) =>
         entry is { IsNew: true, Spec.Exclusive: true } && entry.Spec.Type != ServedByPrograms ? _entries.Find(other => other.IsRemoved && other.Spec.Type == entry.Spec.Type && (other.Owner is not null || other.LostWith.Count > 0)) : null;
 }

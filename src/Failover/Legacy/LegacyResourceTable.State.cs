@@ -4,7 +4,7 @@ using Membership.Quorum;
 namespace Membership.Failover;
 
 /// <content>The table as bytes: what members tell each other when a view begins, and what has to outlive a stop of all nodes.</content>
-internal sealed partial class ResourceTable
+internal sealed partial class LegacyResourceTable
 {
     public void Write(StateWriter writer)
     {
@@ -13,7 +13,7 @@ internal sealed partial class ResourceTable
     }
 
     /// <summary>Replaces all by what was written; keeps what it has where that makes no sense.</summary>
-    public void Read(ref StateReader reader) => Read(ref reader, ResourceEntry.Read);
+    public void Read(ref StateReader reader) => Read(ref reader, LegacyResourceEntry.Read);
 
     /// <summary>What operators said, the section in force, and where things were that must never run twice: all that has to outlive a stop of all nodes. What an operator vouched for does not: who starts asks anew.</summary>
     public void WriteDurable(StateWriter writer)
@@ -23,11 +23,11 @@ internal sealed partial class ResourceTable
     }
 
     /// <summary>As <see cref="Read(ref StateReader)"/>, of what was written by <see cref="WriteDurable"/>.</summary>
-    public void ReadDurable(ref StateReader reader) => Read(ref reader, ResourceEntry.ReadDurable);
+    public void ReadDurable(ref StateReader reader) => Read(ref reader, LegacyResourceEntry.ReadDurable);
 
-    private delegate ResourceEntry ReadEntry(ref StateReader reader);
+    private delegate LegacyResourceEntry ReadEntry(ref StateReader reader);
 
-    private void Write(StateWriter writer, List<ResourceEntry> entries, IReadOnlyCollection<NodeId> down, Action<ResourceEntry> write)
+    private void Write(StateWriter writer, List<LegacyResourceEntry> entries, IReadOnlyCollection<NodeId> down, Action<LegacyResourceEntry> write)
     {
         writer.WriteUInt64(Digest);
         writer.WriteNodeIds(_standby);
@@ -47,11 +47,11 @@ internal sealed partial class ResourceTable
     {
         var (digest, standby, confirmedDown) = (reader.ReadUInt64(), reader.ReadNodeIds(), reader.ReadNodeIds());
         var (goneForGood, away) = reader.ProtocolVersion > 0 ? (reader.ReadNodeIds(), ReadAway(ref reader)) : ([], []);
-        List<ResourceEntry> entries = [];
+        List<LegacyResourceEntry> entries = [];
         for (var left = reader.ReadCount(1); left > 0 && !reader.HasFailed; left--) entries.Add(read(ref reader));
         var absences = reader.ProtocolVersion > 0 ? Absences.Read(ref reader) : new Absences();
-        var power = reader.ProtocolVersion >= PowerRules ? PowerTable.Read(ref reader) : new PowerTable();
-        if (Relations.AreMalformed(entries.Select(static entry => entry.Spec))) reader.MarkFailed();
+        var power = reader.ProtocolVersion >= PowerRules ? FencingRecords.Read(ref reader) : new FencingRecords();
+        if (LegacyRelations.AreMalformed(entries.Select(static entry => entry.Spec))) reader.MarkFailed();
         if (reader.HasFailed) return;
         (_absences, Power) = (absences, power);
         Digest = digest;
@@ -65,6 +65,6 @@ internal sealed partial class ResourceTable
         foreach (var (node, each) in away) _away.Add(node, each);
         _entries.Clear();
         _entries.AddRange(entries);
-        _relations = new Relations(_entries);
+        _relations = new LegacyRelations(_entries);
     }
 }

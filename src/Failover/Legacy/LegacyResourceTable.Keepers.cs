@@ -4,19 +4,19 @@ using Membership.Quorum;
 namespace Membership.Failover;
 
 /// <content>Who has what, as the keepers say: in the reports at the beginning of a view, or later.</content>
-internal sealed partial class ResourceTable
+internal sealed partial class LegacyResourceTable
 {
     /// <summary>A keeper that answers has ended whatever a lease no longer covers.</summary>
-    private bool IsAnswering(NodeId node) => Members.TryGetValue(node, out var facts) && facts.Keeper == KeeperState.There;
+    private bool IsAnswering(NodeId node) => Members.TryGetValue(node, out var facts) && facts.Keeper == KeeperState.Answering;
 
     /// <summary>Brings one resource in line with who is here and with what the keepers have: what was let go once counts as not held.</summary>
-    private void Correct(ResourceEntry entry, ILookup<string, HeldResource> held)
+    private void Correct(LegacyResourceEntry entry, ILookup<string, HeldResource> held)
     {
         entry.IsFree = false;
         if (entry.MovedTo is { } moved && !Members.ContainsKey(moved) && !(Rules >= ProtocolVersions.V3 && IsExpected(moved))) entry.MovedTo = null;
         foreach (var (node, failure) in entry.Failures.ToArray())
         {
-            if (Members.TryGetValue(node, out var facts) && facts.Boot != failure.Boot) entry.Failures.Remove(node);
+            if (Members.TryGetValue(node, out var facts) && facts.Incarnation != failure.Incarnation) entry.Failures.Remove(node);
         }
 
         NoteWhoMayHave(entry);
@@ -29,7 +29,7 @@ internal sealed partial class ResourceTable
     }
 
     /// <summary>An exclusive resource waits for whoever had it, until a keeper says more: for an absent node, and for a member whose keeper does not answer. Also for who may have had it in a view that nobody here knows.</summary>
-    private void NoteWhoMayHave(ResourceEntry entry)
+    private void NoteWhoMayHave(LegacyResourceEntry entry)
     {
         if (IsWithAbsentDaemon(entry)) entry.LostWith.Add(entry.Holder!.Value);   // it has one, or would be with nobody
         if (!entry.Spec.Exclusive) return;
@@ -46,17 +46,17 @@ internal sealed partial class ResourceTable
     public string[] MayHave(NodeId node) => [.. _entries.Where(entry => entry.Spec.Exclusive && (entry.Holder == node || entry.LostWith.Contains(node))).Select(static entry => entry.Spec.Name)];
 
     /// <summary>Of two that say so the one with the later start has it; the other one's lease is over, and its keeper is about to say so.</summary>
-    private void Take(ResourceEntry entry, List<HeldResource> here, ILookup<string, HeldResource> held)
+    private void Take(LegacyResourceEntry entry, List<HeldResource> here, ILookup<string, HeldResource> held)
     {
         var last = here.Find(resource => resource.Node == entry.Owner && resource.StartNumber == entry.StartNumber) ?? here.MaxBy(resource => resource.StartNumber)!;
-        if (entry.Spec.ServesBothSides && Dearest(entry, held) is { } dearest) last = here.Find(resource => resource.Node == dearest) ?? last;
+        if (entry.Spec.ServesBothPartitions && Dearest(entry, held) is { } dearest) last = here.Find(resource => resource.Node == dearest) ?? last;
         entry.Found(last.Node, last.StartNumber, last.Runs);
     }
 
     /// <summary>A keeper answers while the view goes on: what it has counts as if it had been reported when that began. Whatever was started later wins over it.</summary>
     private void Answer(NodeId node, IReadOnlyList<HeldResource> held)
     {
-        Members[node] = Members[node] with { Keeper = KeeperState.There, IsKeeperLeaving = false };
+        Members[node] = Members[node] with { Keeper = KeeperState.Answering, IsKeeperLeaving = false };
         NoteBack(node);
         RunsNothing(node);
         foreach (var resource in held)
@@ -65,7 +65,7 @@ internal sealed partial class ResourceTable
         }
     }
 
-    private static void Hear(ResourceEntry entry, NodeId node, HeldResource resource)
+    private static void Hear(LegacyResourceEntry entry, NodeId node, HeldResource resource)
     {
         var other = entry.Owner == node ? null : entry.Owner;
         var isLast = entry.Owner == node || resource.StartNumber >= entry.StartNumber || (entry.Owner is null && entry.LostWith.Count == 0);
@@ -80,7 +80,7 @@ internal sealed partial class ResourceTable
     }
 
     /// <summary>A keeper remembers a higher number than this table gave: it belongs to another history of the cluster. The resource starts there by one that is higher still.</summary>
-    private static void StartAbove(ResourceEntry entry, ulong used)
+    private static void StartAbove(LegacyResourceEntry entry, ulong used)
     {
         entry.NoteStart(used);
         entry.LetGo();
@@ -88,7 +88,7 @@ internal sealed partial class ResourceTable
     }
 
     /// <summary>Who goes on where both sides of a cut served: the node that what it runs with prefers, else the one that had that first. The same for all that run together.</summary>
-    private NodeId? Dearest(ResourceEntry entry, ILookup<string, HeldResource> held)
+    private NodeId? Dearest(LegacyResourceEntry entry, ILookup<string, HeldResource> held)
     {
         var first = _relations.FirstOf(entry).Spec;
         return held[first.Name]

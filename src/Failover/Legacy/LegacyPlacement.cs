@@ -7,7 +7,7 @@ namespace Membership.Failover;
 /// <param name="Target">Null: nowhere.</param>
 /// <param name="Reason">One sentence.</param>
 /// <param name="Obstacles">Of each member where it cannot be: why not.</param>
-internal sealed record Placement(NodeId? Target, string Reason, IReadOnlyList<Obstacle> Obstacles)
+internal sealed record LegacyPlacement(NodeId? Target, string Reason, IReadOnlyList<Obstacle> Obstacles)
 {
     /// <summary>It would have a target if it had not failed there too often.</summary>
     public bool HasFailed { get; init; }
@@ -18,16 +18,16 @@ internal sealed record Placement(NodeId? Target, string Reason, IReadOnlyList<Ob
 /// Resources tied by <c>with</c> are placed as one: where one of them cannot run none does, unless there is no such node at all.
 /// Members run different versions during an upgrade and decide beside each other: every version has to give the same answers, to the letter of the reason.
 /// </remarks>
-internal sealed class PlacementRule(ResourceTable table)
+internal sealed class LegacyPlacementRule(LegacyResourceTable table)
 {
-    private readonly Dictionary<string, Placement> _placed = [];
+    private readonly Dictionary<string, LegacyPlacement> _placed = [];
     private readonly Dictionary<NodeId, int> _load = [];
-    private readonly bool _isAnyKeeperThere = table.Members.Values.Any(member => member.Keeper == KeeperState.There);
+    private readonly bool _isAnyKeeperThere = table.Members.Values.Any(member => member.Keeper == KeeperState.Answering);
 
     /// <summary>By name.</summary>
-    public static IReadOnlyDictionary<string, Placement> Decide(ResourceTable table)
+    public static IReadOnlyDictionary<string, LegacyPlacement> Decide(LegacyResourceTable table)
     {
-        var rule = new PlacementRule(table);
+        var rule = new LegacyPlacementRule(table);
         foreach (var node in table.Members.Keys) rule._load[node] = 0;
         foreach (var entry in table.Entries)
         {
@@ -37,9 +37,9 @@ internal sealed class PlacementRule(ResourceTable table)
         return rule._placed;
     }
 
-    private void PlaceGroup(ResourceEntry first)
+    private void PlaceGroup(LegacyResourceEntry first)
     {
-        List<ResourceEntry> group = [first];
+        List<LegacyResourceEntry> group = [first];
         for (var i = 0; i < group.Count; i++) group.AddRange(table.FollowersOf(group[i]));
         var wanted = group.Where(entry => !entry.IsStopped && !entry.IsRemoved).ToList();
         var placement = Place(first, wanted);
@@ -47,13 +47,13 @@ internal sealed class PlacementRule(ResourceTable table)
         foreach (var entry in group.Skip(1)) Note(entry, Follow(entry));
     }
 
-    private void Note(ResourceEntry entry, Placement placement)
+    private void Note(LegacyResourceEntry entry, LegacyPlacement placement)
     {
         _placed[entry.Spec.Name] = placement;
         if (placement.Target is { } target && _load.TryGetValue(target, out var load)) _load[target] = load + 1;
     }
 
-    private Placement Place(ResourceEntry first, List<ResourceEntry> group)
+    private LegacyPlacement Place(LegacyResourceEntry first, List<LegacyResourceEntry> group)
     {
         if (Unwanted(first) is { } unwanted) return unwanted;
         var (free, obstacles) = Look(group);
@@ -63,36 +63,36 @@ internal sealed class PlacementRule(ResourceTable table)
         if (free.Count > 0)
         {
             var (target, reason) = Choose(first, group, free);
-            return new Placement(target, reason, obstacles);
+            return new LegacyPlacement(target, reason, obstacles);
         }
 
         var why = obstacles.Count == 0 ? "no node is there" : string.Join("; ", obstacles.Select(static obstacle => obstacle.Reason));
-        return new Placement(null, $"it can run nowhere: {why}", obstacles) { HasFailed = obstacles.Exists(static obstacle => obstacle.IsFailure) };
+        return new LegacyPlacement(null, $"it can run nowhere: {why}", obstacles) { HasFailed = obstacles.Exists(static obstacle => obstacle.IsFailure) };
     }
 
-    private static Placement? Unwanted(ResourceEntry entry)
+    private static LegacyPlacement? Unwanted(LegacyResourceEntry entry)
     {
-        if (entry.IsRemoved) return new Placement(null, "the configuration does not have it any more", []);
-        if (entry.IsHandsOff) return new Placement(entry.Owner, "an operator holds it: nothing is done to it", []);
-        return entry.IsStopped ? new Placement(null, "an operator stopped it", []) : null;
+        if (entry.IsRemoved) return new LegacyPlacement(null, "the configuration does not have it any more", []);
+        if (entry.IsHandsOff) return new LegacyPlacement(entry.Owner, "an operator holds it: nothing is done to it", []);
+        return entry.IsStopped ? new LegacyPlacement(null, "an operator stopped it", []) : null;
     }
 
-    private Placement Follow(ResourceEntry entry)
+    private LegacyPlacement Follow(LegacyResourceEntry entry)
     {
         if (Unwanted(entry) is { } unwanted) return unwanted;
         var with = entry.Spec.With!;   // it was found by it
-        if (_placed[with].Target is not { } target) return new Placement(null, $"it runs with {with}, which runs nowhere", []);
+        if (_placed[with].Target is not { } target) return new LegacyPlacement(null, $"it runs with {with}, which runs nowhere", []);
         var (_, obstacles) = Look([entry]);
         foreach (var obstacle in obstacles)
         {
-            if (obstacle.Node == target) return new Placement(null, $"it runs with {with}, and cannot run there: {obstacle.Reason}", obstacles) { HasFailed = entry.IsFailedOn(target) };
+            if (obstacle.Node == target) return new LegacyPlacement(null, $"it runs with {with}, and cannot run there: {obstacle.Reason}", obstacles) { HasFailed = entry.IsFailedOn(target) };
         }
 
-        return new Placement(target, $"it runs with {with}", obstacles);
+        return new LegacyPlacement(target, $"it runs with {with}", obstacles);
     }
 
     /// <summary>Of nodes that could all run it those do not count on which more of its probes fail than on the best.</summary>
-    private void LeaveWorseConnected(List<ResourceEntry> group, List<NodeId> free, List<Obstacle> obstacles)
+    private void LeaveWorseConnected(List<LegacyResourceEntry> group, List<NodeId> free, List<Obstacle> obstacles)
     {
         var probed = group.FindAll(static entry => entry.Spec.Probes.Count > 0);
         if (probed.Count == 0) return;
@@ -104,7 +104,7 @@ internal sealed class PlacementRule(ResourceTable table)
     }
 
     /// <summary>Members that could run all of these, and of the others why not; both ascending.</summary>
-    private (List<NodeId> Free, List<Obstacle> Obstacles) Look(List<ResourceEntry> group)
+    private (List<NodeId> Free, List<Obstacle> Obstacles) Look(List<LegacyResourceEntry> group)
     {
         List<NodeId> free = [];
         List<Obstacle> obstacles = [];
@@ -120,7 +120,7 @@ internal sealed class PlacementRule(ResourceTable table)
         return (free, obstacles);
     }
 
-    private Obstacle? ObstacleTo(ResourceEntry entry, NodeId node, MemberFacts facts, Dictionary<NodeId, string>? taken)
+    private Obstacle? ObstacleTo(LegacyResourceEntry entry, NodeId node, MemberFacts facts, Dictionary<NodeId, string>? taken)
     {
         table.Steps++;
         var name = entry.Spec.Name;
@@ -135,7 +135,7 @@ internal sealed class PlacementRule(ResourceTable table)
     }
 
     /// <summary>Nodes with something that a resource has to be apart from, and the first such thing on each; null: none.</summary>
-    private Dictionary<NodeId, string>? Taken(ResourceEntry entry)
+    private Dictionary<NodeId, string>? Taken(LegacyResourceEntry entry)
     {
         Dictionary<NodeId, string>? taken = null;
         foreach (var other in table.ApartFrom(entry))
@@ -147,11 +147,11 @@ internal sealed class PlacementRule(ResourceTable table)
     }
 
     /// <summary>Where it will be, as far as that is known: what an operator holds stays.</summary>
-    private NodeId? PlaceOf(ResourceEntry entry) =>
+    private NodeId? PlaceOf(LegacyResourceEntry entry) =>
         _placed.TryGetValue(entry.Spec.Name, out var placed) ? placed.Target : entry.IsHandsOff && table.Rules >= ProtocolVersions.V3 ? entry.Owner : null;
 
     /// <summary>Nodes from which nothing has to go that is not placed yet; all, where there is no such node.</summary>
-    private List<NodeId> Undisturbed(List<ResourceEntry> group, List<NodeId> free)
+    private List<NodeId> Undisturbed(List<LegacyResourceEntry> group, List<NodeId> free)
     {
         if (table.Rules < ProtocolVersions.V3) return free;
         var disturbed = group.SelectMany(table.ApartFrom).Where(other => !_placed.ContainsKey(other.Spec.Name)).Select(static other => other.Owner).ToHashSet();
@@ -159,7 +159,7 @@ internal sealed class PlacementRule(ResourceTable table)
         return quiet.Count > 0 ? quiet : free;
     }
 
-    private (NodeId Target, string Reason) Choose(ResourceEntry entry, List<ResourceEntry> group, List<NodeId> free)
+    private (NodeId Target, string Reason) Choose(LegacyResourceEntry entry, List<LegacyResourceEntry> group, List<NodeId> free)
     {
         if (entry.MovedTo is { } moved && free.Contains(moved)) return (moved, $"an operator moved it to node {moved}");
         if (entry.Owner is null && entry.Spec.Type is "systemd" or "script" && table.Beside(entry) is [var only] && free.Contains(only)) return (only, $"it runs on node {only} already, and the cluster takes it over there");

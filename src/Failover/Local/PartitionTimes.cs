@@ -3,7 +3,7 @@ using Membership.Links;
 namespace Membership.Failover;
 
 /// <summary>Machines that this node has lost out of its view, and since when. The turns of a pair begin with the cut, and go by the times that the file had then until the two have met again: the other one cannot hear of new ones.</summary>
-internal sealed class Cuts
+internal sealed class PartitionTimes
 {
     private readonly Dictionary<NodeId, Cut> _cuts = [];
 
@@ -13,7 +13,7 @@ internal sealed class Cuts
     private readonly record struct Cut(Instant From, TimeSpan Delay, TimeSpan Longest);
 
     /// <summary>A view has this machine, or does not.</summary>
-    public void Note(NodeId node, bool isMissing, Instant now, PowerPlan plan)
+    public void Note(NodeId node, bool isMissing, Instant now, FencingPlan plan)
     {
         if (!isMissing) _cuts.Remove(node);
         else if (!_cuts.ContainsKey(node)) _cuts.Add(node, new Cut(now, plan.Delay, plan.Devices.Select(static target => target.OffWithin).DefaultIfEmpty(plan.Delay).Max()));
@@ -23,9 +23,9 @@ internal sealed class Cuts
     /// <param name="node">The other one.</param>
     /// <param name="number">The turn of this node, among three.</param>
     /// <param name="offWithin">How long the devices may take.</param>
-    public ShotTurn TurnOfPair(NodeId node, int number, TimeSpan offWithin)
+    public FencingTurn TurnOfPair(NodeId node, int number, TimeSpan offWithin)
     {
         var cut = _cuts[node];
-        return ShotTurn.OfPair(cut.From, number, cut.Delay, offWithin < cut.Longest ? offWithin : cut.Longest);
+        return FencingTurn.OfPair(cut.From, number, cut.Delay, offWithin < cut.Longest ? offWithin : cut.Longest);
     }
 }

@@ -1,17 +1,17 @@
 namespace Membership.Failover;
 
 /// <summary>Who has to do with whom, by name, so that nobody looks through all resources for it. Made anew when there are others.</summary>
-internal sealed class Relations
+internal sealed class LegacyRelations
 {
-    private readonly Dictionary<string, ResourceEntry> _byName = [];
-    private readonly Dictionary<string, List<ResourceEntry>> _followers = [];
-    private readonly Dictionary<string, List<ResourceEntry>> _apart = [];
-    private readonly Dictionary<string, ResourceEntry> _first = [];
+    private readonly Dictionary<string, LegacyResourceEntry> _byName = [];
+    private readonly Dictionary<string, List<LegacyResourceEntry>> _followers = [];
+    private readonly Dictionary<string, List<LegacyResourceEntry>> _apart = [];
+    private readonly Dictionary<string, LegacyResourceEntry> _first = [];
 
-    public Relations(IReadOnlyList<ResourceEntry> entries)
+    public LegacyRelations(IReadOnlyList<LegacyResourceEntry> entries)
     {
         foreach (var entry in entries) _byName.TryAdd(entry.Spec.Name, entry);
-        HashSet<(ResourceEntry, ResourceEntry)> noted = [];
+        HashSet<(LegacyResourceEntry, LegacyResourceEntry)> noted = [];
         foreach (var entry in entries)
         {
             if (entry.Spec.With is { } with) Add(_followers, with, entry);
@@ -24,16 +24,16 @@ internal sealed class Relations
         }
     }
 
-    public ResourceEntry? Find(string name) => _byName.GetValueOrDefault(name);
+    public LegacyResourceEntry? Find(string name) => _byName.GetValueOrDefault(name);
 
     /// <summary>What runs with it, in the order of the table.</summary>
-    public IReadOnlyList<ResourceEntry> FollowersOf(ResourceEntry entry) => _followers.TryGetValue(entry.Spec.Name, out var followers) ? followers : [];
+    public IReadOnlyList<LegacyResourceEntry> FollowersOf(LegacyResourceEntry entry) => _followers.TryGetValue(entry.Spec.Name, out var followers) ? followers : [];
 
     /// <summary>What must not be on its node, whichever of the two says so.</summary>
-    public IReadOnlyList<ResourceEntry> ApartFrom(ResourceEntry entry) => _apart.TryGetValue(entry.Spec.Name, out var others) ? others : [];
+    public IReadOnlyList<LegacyResourceEntry> ApartFrom(LegacyResourceEntry entry) => _apart.TryGetValue(entry.Spec.Name, out var others) ? others : [];
 
     /// <summary>What it runs with, at the beginning of that chain; itself where it runs with nothing.</summary>
-    public ResourceEntry FirstOf(ResourceEntry entry)
+    public LegacyResourceEntry FirstOf(LegacyResourceEntry entry)
     {
         if (_first.TryGetValue(entry.Spec.Name, out var known)) return known;
         return _first[entry.Spec.Name] = entry.Spec.With is { } name && Find(name) is { } with ? FirstOf(with) : entry;
@@ -55,7 +55,7 @@ internal sealed class Relations
         return false;
     }
 
-    private static void Add(Dictionary<string, List<ResourceEntry>> relation, string name, ResourceEntry entry)
+    private static void Add(Dictionary<string, List<LegacyResourceEntry>> relation, string name, LegacyResourceEntry entry)
     {
         if (!relation.TryGetValue(name, out var entries)) relation[name] = entries = [];
         entries.Add(entry);

@@ -5,7 +5,7 @@ using Membership.Replication;
 namespace Membership.Failover;
 
 /// <summary>Who has a resource and what becomes of it.</summary>
-internal enum Phase : byte
+internal enum LegacyPhase : byte
 {
     /// <summary>Nobody in the view has it.</summary>
     Idle,
@@ -21,13 +21,13 @@ internal enum Phase : byte
 }
 
 /// <summary>What went wrong with a resource on one node since that node started, or an operator cleared it.</summary>
-/// <param name="Boot">Of that node.</param>
+/// <param name="Incarnation">Of that node.</param>
 /// <param name="Count">How often.</param>
 /// <param name="Reason">The last one, a sentence.</param>
-public sealed record ResourceFailure(ulong Boot, int Count, string Reason);
+public sealed record ResourceFailure(ulong Incarnation, int Count, string Reason);
 
-/// <summary>One resource in the table. Mutable: it belongs to one <see cref="ResourceTable"/>.</summary>
-internal sealed class ResourceEntry(ResourceSpec spec)
+/// <summary>One resource in the table. Mutable: it belongs to one <see cref="LegacyResourceTable"/>.</summary>
+internal sealed class LegacyResourceEntry(ResourceSpec spec)
 {
     private HashSet<NodeId> _only = [.. spec.Only];
 
@@ -44,9 +44,9 @@ internal sealed class ResourceEntry(ResourceSpec spec)
     /// <summary>A section brought it while others were in force before, and it has never started: what it replaces may still run under another name.</summary>
     public bool IsNew { get; set; }
 
-    public Phase Phase { get; private set; }
+    public LegacyPhase LegacyPhase { get; private set; }
 
-    /// <summary>Who has it; null while <see cref="Failover.Phase.Idle"/>.</summary>
+    /// <summary>Who has it; null while <see cref="Failover.LegacyPhase.Idle"/>.</summary>
     public NodeId? Owner { get; private set; }
 
     /// <summary>Number of the last start; never used twice.</summary>
@@ -105,7 +105,7 @@ internal sealed class ResourceEntry(ResourceSpec spec)
     public void Start(NodeId owner, ulong startNumber, string why, LogPosition place)
     {
         if (Promised != owner) GivenAt = place;
-        (Phase, Owner, StartNumber, StartedAs, Why) = (Phase.Starting, owner, startNumber, StartText, why);
+        (LegacyPhase, Owner, StartNumber, StartedAs, Why) = (LegacyPhase.Starting, owner, startNumber, StartText, why);
         IsFree = IsFailbackDue = IsNew = false;
         Promised = null;
     }
@@ -116,12 +116,12 @@ internal sealed class ResourceEntry(ResourceSpec spec)
     public void Runs()
     {
         Trouble = null;
-        if (Phase == Phase.Starting) Phase = Phase.Running;
+        if (LegacyPhase == LegacyPhase.Starting) LegacyPhase = LegacyPhase.Running;
     }
 
-    public void Stop() => Phase = Phase.Stopping;
+    public void Stop() => LegacyPhase = LegacyPhase.Stopping;
 
-    public void LetGo() => (Phase, Owner, Promised, Trouble, CannotEnd) = (Phase.Idle, null, null, null, false);
+    public void LetGo() => (LegacyPhase, Owner, Promised, Trouble, CannotEnd) = (LegacyPhase.Idle, null, null, null, false);
 
     /// <summary>It was moved to a node that could not run it.</summary>
     public void ForgetMove(NodeId node)
@@ -138,14 +138,14 @@ internal sealed class ResourceEntry(ResourceSpec spec)
         if (startNumber != StartNumber) (StartedAs, Why) = (StartNumber == 0 && StartedAs.Length > 0 ? StartedAs : StartText, $"it was on node {owner} when the view began");
         (Owner, StartNumber, IsNew, Promised, Trouble, CannotEnd) = (owner, startNumber, false, null, null, false);
         LostWith.Clear();
-        if (Phase != Phase.Stopping) Phase = runs ? Phase.Running : Phase.Starting;
+        if (LegacyPhase != LegacyPhase.Stopping) LegacyPhase = runs ? LegacyPhase.Running : LegacyPhase.Starting;
     }
 
     public void Write(StateWriter writer)
     {
-        SpecText.Write(writer, Spec);
+        ResourceSpecCodec.Write(writer, Spec);
         writer.WriteBoolean(IsRemoved);
-        writer.WriteByte((byte)Phase);
+        writer.WriteByte((byte)LegacyPhase);
         writer.WriteNodeId(Owner ?? default);
         writer.WriteUInt64(StartNumber);
         writer.WriteString(StartedAs);
@@ -160,7 +160,7 @@ internal sealed class ResourceEntry(ResourceSpec spec)
         foreach (var (node, failure) in Failures)
         {
             writer.WriteNodeId(node);
-            writer.WriteUInt64(failure.Boot);
+            writer.WriteUInt64(failure.Incarnation);
             writer.WriteUInt32((uint)failure.Count);
             writer.WriteString(failure.Reason);
         }
@@ -170,7 +170,7 @@ internal sealed class ResourceEntry(ResourceSpec spec)
     /// <param name="staysThere">Its owner ends, and it goes on there.</param>
     public void WriteDurable(StateWriter writer, bool staysThere)
     {
-        SpecText.Write(writer, Spec);
+        ResourceSpecCodec.Write(writer, Spec);
         writer.WriteBoolean(IsStopped);
         writer.WriteBoolean(IsHandsOff);
         writer.WriteNodeId(MovedTo ?? default);
@@ -185,21 +185,21 @@ internal sealed class ResourceEntry(ResourceSpec spec)
         writer.WriteNodeIds([.. LostWith.Union((Spec.Exclusive || staysThere) && Holder is { } holder ? [holder] : [])]);
     }
 
-    public static ResourceEntry ReadDurable(ref StateReader reader)
+    public static LegacyResourceEntry ReadDurable(ref StateReader reader)
     {
-        var entry = new ResourceEntry(SpecText.Read(ref reader)) { IsStopped = reader.ReadBoolean(), IsHandsOff = reader.ReadBoolean(), MovedTo = NodeOrNull(ref reader) };
+        var entry = new LegacyResourceEntry(ResourceSpecCodec.Read(ref reader)) { IsStopped = reader.ReadBoolean(), IsHandsOff = reader.ReadBoolean(), MovedTo = NodeOrNull(ref reader) };
         if (reader.ProtocolVersion > 0) (entry.IsRemoved, entry.IsNew) = (reader.ReadBoolean(), reader.ReadBoolean());
         entry.LostWith.UnionWith(reader.ProtocolVersion > 0 ? reader.ReadNodeIds() : NodeOrNull(ref reader) is { } lost ? [lost] : []);
         if (reader.ProtocolVersion >= ProtocolVersions.V3) entry.StartedAs = entry.StartText;   // what a keeper has kept was started by the section that was in force, and the next one may say otherwise
         return entry;
     }
 
-    public static ResourceEntry Read(ref StateReader reader)
+    public static LegacyResourceEntry Read(ref StateReader reader)
     {
-        var entry = new ResourceEntry(SpecText.Read(ref reader)) { IsRemoved = reader.ReadBoolean() };
+        var entry = new LegacyResourceEntry(ResourceSpecCodec.Read(ref reader)) { IsRemoved = reader.ReadBoolean() };
         var phase = reader.ReadByte();
-        if (phase > (byte)Phase.Stopping) reader.MarkFailed();
-        (entry.Phase, entry.Owner, entry.StartNumber, entry.StartedAs, entry.Why) = ((Phase)phase, NodeOrNull(ref reader), reader.ReadUInt64(), reader.ReadString(), reader.ReadString());
+        if (phase > (byte)LegacyPhase.Stopping) reader.MarkFailed();
+        (entry.LegacyPhase, entry.Owner, entry.StartNumber, entry.StartedAs, entry.Why) = ((LegacyPhase)phase, NodeOrNull(ref reader), reader.ReadUInt64(), reader.ReadString(), reader.ReadString());
         if (reader.ProtocolVersion > 0) entry.ReadWho(ref reader);
         else if (NodeOrNull(ref reader) is { } lost) entry.LostWith.Add(lost);
         (entry.IsStopped, entry.IsHandsOff) = (reader.ReadBoolean(), reader.ReadBoolean());

@@ -7,21 +7,21 @@ namespace Membership.Failover;
 /// <param name="Rules">By which it decides.</param>
 /// <param name="Sections">Of this node's file, by digest.</param>
 /// <param name="State">The table before the view.</param>
-/// <param name="Verdict">See <see cref="DecisionBytes.Write(StateWriter, QuorumState)"/>.</param>
+/// <param name="Verdict">See <see cref="DecisionCodec.Write(StateWriter, QuorumState)"/>.</param>
 /// <param name="Place">Where the view begins.</param>
 /// <param name="IsClear">Nobody outside it holds anything.</param>
 /// <param name="Members">What each said of itself.</param>
-internal sealed record ViewStep(uint Rules, IReadOnlyDictionary<ulong, IReadOnlyList<ResourceSpec>> Sections, byte[] State, QuorumState Verdict, LogPosition Place, bool IsClear, IReadOnlyList<ReplicaMember> Members)
+internal sealed record RecordedView(uint Rules, IReadOnlyDictionary<ulong, IReadOnlyList<ResourceSpec>> Sections, byte[] State, QuorumState Verdict, LogPosition Place, bool IsClear, IReadOnlyList<ReplicaMember> Members)
 {
     public byte[] ToBytes(Func<string, string>? textAs = null)
     {
         var writer = new StateWriter { ProtocolVersion = Rules, MapText = textAs };
         writer.WriteUInt32(Rules);
         writer.WriteUInt16((ushort)Sections.Count);
-        foreach (var (digest, section) in Sections) DecisionBytes.Write(writer, digest, section);
+        foreach (var (digest, section) in Sections) DecisionCodec.Write(writer, digest, section);
         writer.WriteBlob(textAs is null ? State : Renamed(State, textAs));
-        DecisionBytes.Write(writer, Verdict);
-        DecisionBytes.Write(writer, Place);
+        DecisionCodec.Write(writer, Verdict);
+        DecisionCodec.Write(writer, Place);
         writer.WriteBoolean(IsClear);
         writer.WriteUInt16((ushort)Members.Count);
         foreach (var member in Members)
@@ -35,18 +35,18 @@ internal sealed record ViewStep(uint Rules, IReadOnlyDictionary<ulong, IReadOnly
         return writer.ToArray();
     }
 
-    public static ViewStep? Read(ReadOnlySpan<byte> bytes)
+    public static RecordedView? Read(ReadOnlySpan<byte> bytes)
     {
         var reader = new StateReader(bytes);
         var rules = reader.ReadUInt32();
         Dictionary<ulong, IReadOnlyList<ResourceSpec>> sections = [];
         for (var left = reader.ReadCount(sizeof(ulong)); left > 0 && !reader.HasFailed; left--)
         {
-            var (digest, section) = DecisionBytes.ReadSection(ref reader);
+            var (digest, section) = DecisionCodec.ReadSection(ref reader);
             sections[digest] = section;
         }
 
-        var (state, verdict, place, isClear) = (reader.ReadBlob().ToArray(), DecisionBytes.ReadVerdict(ref reader), DecisionBytes.ReadPlace(ref reader), reader.ReadBoolean());
+        var (state, verdict, place, isClear) = (reader.ReadBlob().ToArray(), DecisionCodec.ReadVerdict(ref reader), DecisionCodec.ReadPlace(ref reader), reader.ReadBoolean());
         var members = new ReplicaMember[reader.ReadCount(sizeof(ushort) + sizeof(ulong))];
         for (var i = 0; i < members.Length; i++)
         {
@@ -54,12 +54,12 @@ internal sealed record ViewStep(uint Rules, IReadOnlyDictionary<ulong, IReadOnly
             members[i] = new ReplicaMember(node, boot, reader.ReadBlob().ToArray(), itsRules);
         }
 
-        return reader.IsComplete ? new ViewStep(rules, sections, state, verdict, place, isClear, members) : null;
+        return reader.IsComplete ? new RecordedView(rules, sections, state, verdict, place, isClear, members) : null;
     }
 
     private byte[] Renamed(byte[] state, Func<string, string> textAs)
     {
-        var table = new ResourceTable();
+        var table = new LegacyResourceTable();
         table.GoBy(Rules, isLive: false);
         var reader = new StateReader(state) { ProtocolVersion = Rules };
         table.Read(ref reader);
@@ -78,7 +78,7 @@ internal sealed record ViewStep(uint Rules, IReadOnlyDictionary<ulong, IReadOnly
 }
 
 /// <summary>The bytes of the other steps.</summary>
-internal static class DecisionBytes
+internal static class DecisionCodec
 {
     public static void Write(StateWriter writer, LogPosition place)
     {
@@ -117,15 +117,15 @@ internal static class DecisionBytes
     {
         writer.WriteUInt64(digest);
         writer.WriteUInt16((ushort)section.Count);
-        foreach (var spec in section) SpecText.Write(writer, spec);
+        foreach (var spec in section) ResourceSpecCodec.Write(writer, spec);
     }
 
     public static (ulong Digest, IReadOnlyList<ResourceSpec> Section) ReadSection(ref StateReader reader)
     {
         var digest = reader.ReadUInt64();
         var section = new ResourceSpec[reader.ReadCount(1)];
-        for (var i = 0; i < section.Length; i++) section[i] = SpecText.Read(ref reader);
-        if (Relations.AreMalformed(section)) reader.MarkFailed();
+        for (var i = 0; i < section.Length; i++) section[i] = ResourceSpecCodec.Read(ref reader);
+        if (LegacyRelations.AreMalformed(section)) reader.MarkFailed();
         return (digest, section);
     }
 

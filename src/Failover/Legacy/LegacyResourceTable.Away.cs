@@ -5,22 +5,22 @@ using Membership.Replication;
 namespace Membership.Failover;
 
 /// <summary>A daemon that ends while what its node has goes on.</summary>
-/// <param name="Boot">Short boot id of that daemon; the next one has another.</param>
+/// <param name="Incarnation">Short boot id of that daemon; the next one has another.</param>
 /// <param name="Milliseconds">For so long; 0: until there is a daemon again, because an operator holds it.</param>
-internal readonly record struct Away(ulong Boot, uint Milliseconds);
+internal readonly record struct RestartLease(ulong Incarnation, uint Milliseconds);
 
 /// <content>
 /// The daemon of a node ends, and the next one goes on with what it had. It says so in the order, and gives its keeper a lease for that time only when enough disks have the word: whoever can become quorate without
 /// that node knows then that its resources run there. The word is over when the next daemon says that the lease of its keeper is as short as any other again: were it over with what the keeper has, a daemon that is lost
 /// in that moment would leave the long lease behind, and nobody would wait for it. Else it is over when the time is, at every member's clock.
 /// </content>
-internal sealed partial class ResourceTable
+internal sealed partial class LegacyResourceTable
 {
-    private readonly SortedDictionary<NodeId, Away> _away = [];
+    private readonly SortedDictionary<NodeId, RestartLease> _away = [];
     private readonly Dictionary<NodeId, LogPosition> _awaySaid = [];   // in this view
 
     /// <summary>Nodes without a daemon whose resources go on.</summary>
-    public IReadOnlyDictionary<NodeId, Away> WhoIsAway => _away;
+    public IReadOnlyDictionary<NodeId, RestartLease> WhoIsAway => _away;
 
     /// <summary>Nobody who could start what this node has is without the word that its daemon ends and it goes on: each member has it on disk, and those who are absent cannot act without one of them.</summary>
     public bool IsAwayKnown(NodeId node) =>
@@ -34,11 +34,11 @@ internal sealed partial class ResourceTable
 
     /// <summary>The daemon before this one of a member said that it would be away, and that still counts. Null: it does not, or the rules do not ask this one to end it.</summary>
     public ulong? OwesReturn(NodeId node) =>
-        Rules >= ProtocolVersions.V3 && _away.TryGetValue(node, out var away) && Members.TryGetValue(node, out var facts) && facts.Boot != away.Boot ? away.Boot : null;
+        Rules >= ProtocolVersions.V3 && _away.TryGetValue(node, out var away) && Members.TryGetValue(node, out var facts) && facts.Incarnation != away.Incarnation ? away.Incarnation : null;
 
     private void GoAway(NodeId node, uint milliseconds)
     {
-        _away[node] = new Away(Members[node].Boot, milliseconds);
+        _away[node] = new RestartLease(Members[node].Incarnation, milliseconds);
         _awaySaid[node] = LastAwaited = Now;
     }
 
@@ -61,18 +61,18 @@ internal sealed partial class ResourceTable
         foreach (var (node, away) in _away.ToArray())
         {
             if (!Members.TryGetValue(node, out var facts)) continue;
-            if (facts.Boot == away.Boot) _awaySaid[node] = LastAwaited = Now;
-            else if (facts.Keeper == KeeperState.There) NoteBack(node);
+            if (facts.Incarnation == away.Incarnation) _awaySaid[node] = LastAwaited = Now;
+            else if (facts.Keeper == KeeperState.Answering) NoteBack(node);
         }
     }
 
     /// <summary>By older rules its word is over as soon as its keeper answers; from the third on the next daemon itself ends it.</summary>
     private void NoteBack(NodeId node)
     {
-        if (Rules < ProtocolVersions.V3 && _away.TryGetValue(node, out var away) && Members[node].Boot != away.Boot) _away.Remove(node);
+        if (Rules < ProtocolVersions.V3 && _away.TryGetValue(node, out var away) && Members[node].Incarnation != away.Incarnation) _away.Remove(node);
     }
 
-    private bool IsWithAbsentDaemon(ResourceEntry entry) => entry.Holder is { } holder && _away.ContainsKey(holder);
+    private bool IsWithAbsentDaemon(LegacyResourceEntry entry) => entry.Holder is { } holder && _away.ContainsKey(holder);
 
     private void WriteAway(StateWriter writer)
     {
@@ -80,15 +80,15 @@ internal sealed partial class ResourceTable
         foreach (var (node, away) in _away)
         {
             writer.WriteNodeId(node);
-            writer.WriteUInt64(away.Boot);
+            writer.WriteUInt64(away.Incarnation);
             writer.WriteUInt32(away.Milliseconds);
         }
     }
 
-    private static SortedDictionary<NodeId, Away> ReadAway(ref StateReader reader)
+    private static SortedDictionary<NodeId, RestartLease> ReadAway(ref StateReader reader)
     {
-        SortedDictionary<NodeId, Away> away = [];
-        for (var left = reader.ReadCount(sizeof(ushort) + sizeof(ulong) + sizeof(uint)); left > 0; left--) away[reader.ReadNodeId()] = new Away(reader.ReadUInt64(), reader.ReadUInt32());
+        SortedDictionary<NodeId, RestartLease> away = [];
+        for (var left = reader.ReadCount(sizeof(ushort) + sizeof(ulong) + sizeof(uint)); left > 0; left--) away[reader.ReadNodeId()] = new RestartLease(reader.ReadUInt64(), reader.ReadUInt32());
         return away;
     }
 }

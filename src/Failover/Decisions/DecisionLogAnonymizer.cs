@@ -4,11 +4,11 @@ using Membership.Quorum;
 namespace Membership.Failover;
 
 /// <summary>Leaves names, commands and last words of programs out of what a <see cref="DecisionLog"/> has kept. What is left comes to the same decisions.</summary>
-public static class DecisionNames
+public static class DecisionLogAnonymizer
 {
     /// <summary>The same steps; resources and probes have numbers in the order of their names.</summary>
     /// <exception cref="InvalidDataException">A step is not what it says.</exception>
-    public static IReadOnlyList<DecisionStep> Hide(IReadOnlyList<DecisionStep> steps)
+    public static IReadOnlyList<DecisionStep> Anonymize(IReadOnlyList<DecisionStep> steps)
     {
         ArgumentNullException.ThrowIfNull(steps);
         SortedSet<string> names = new(steps.Where(static step => step.Input == DecisionInput.Settled).SelectMany(static step => step.Decided).Select(static decided => decided.Key), StringComparer.Ordinal);
@@ -43,7 +43,7 @@ public static class DecisionNames
         if (step.Input == DecisionInput.View) return Read(step).Sections.Values;
         if (step.Input != DecisionInput.File) return [];
         var reader = new StateReader(step.Bytes.Span);
-        return [DecisionBytes.ReadSection(ref reader).Section];
+        return [DecisionCodec.ReadSection(ref reader).Section];
     }
 
     private static ReadOnlyMemory<byte> Renamed(DecisionStep step, Func<string, string> textAs)
@@ -55,11 +55,11 @@ public static class DecisionNames
             case DecisionInput.View: return Read(step).ToBytes(textAs);
             case DecisionInput.Votes: return (QuorumInput.Decode(step.Bytes.Span) ?? throw Wrong()).Encode(textAs);
             case DecisionInput.File:
-                var (digest, section) = DecisionBytes.ReadSection(ref reader);
-                DecisionBytes.Write(writer, digest, section);
+                var (digest, section) = DecisionCodec.ReadSection(ref reader);
+                DecisionCodec.Write(writer, digest, section);
                 return writer.ToArray();
             case DecisionInput.Operation:
-                DecisionBytes.Write(writer, DecisionBytes.ReadPlace(ref reader));
+                DecisionCodec.Write(writer, DecisionCodec.ReadPlace(ref reader));
                 writer.WriteNodeId(reader.ReadNodeId());
                 writer.WriteBlob(Operation.Read(reader.ReadBlob())?.ToBytes(textAs));   // one that makes no sense does nothing
                 return writer.ToArray();
@@ -67,7 +67,7 @@ public static class DecisionNames
         }
     }
 
-    private static ViewStep Read(DecisionStep step) => ViewStep.Read(step.Bytes.Span) ?? throw Wrong();
+    private static RecordedView Read(DecisionStep step) => RecordedView.Read(step.Bytes.Span) ?? throw Wrong();
 
     private static InvalidDataException Wrong() => new("a step is not what it says it is");
 }

@@ -5,15 +5,15 @@ using Membership.Replication;
 namespace Membership.Failover;
 
 /// <content>What would become of the resources if something happened, tried on a copy by the same rules.</content>
-internal sealed partial class ResourceTable
+internal sealed partial class LegacyResourceTable
 {
     /// <summary>What runs with something that runs with something else starts in rounds; a chain that is longer counts as lost.</summary>
     private const int RoundsMax = 16;
 
     /// <summary>A table that knows the same and belongs to whoever asked for it.</summary>
-    public static ResourceTable Copy(ReadOnlySpan<byte> written, uint rules, LogPosition now, QuorumState verdict, IEnumerable<KeyValuePair<NodeId, MemberFacts>> members, IReadOnlyDictionary<ulong, IReadOnlyList<ResourceSpec>> sections)
+    public static LegacyResourceTable Copy(ReadOnlySpan<byte> written, uint rules, LogPosition now, QuorumState verdict, IEnumerable<KeyValuePair<NodeId, MemberFacts>> members, IReadOnlyDictionary<ulong, IReadOnlyList<ResourceSpec>> sections)
     {
-        var copy = new ResourceTable { Rules = rules, Now = now, Verdict = verdict };
+        var copy = new LegacyResourceTable { Rules = rules, Now = now, Verdict = verdict };
         var reader = new StateReader(written) { ProtocolVersion = rules };
         copy.Read(ref reader);
         foreach (var (node, facts) in members) copy.Members.Add(node, facts);
@@ -32,8 +32,8 @@ internal sealed partial class ResourceTable
     {
         NodeId[] lost = [.. Members.Keys.Except(members)];
         foreach (var node in lost) Members.Remove(node);
-        foreach (var node in members) Members.TryAdd(node, new MemberFacts(0, KeeperState.There, false, Digest) { Beside = [] });
-        var held = _entries.Where(entry => entry.Owner is { } owner && Members.ContainsKey(owner)).Select(static entry => new HeldResource(entry.Owner!.Value, entry.Spec.Name, entry.StartNumber, entry.Phase == Phase.Running));
+        foreach (var node in members) Members.TryAdd(node, new MemberFacts(0, KeeperState.Answering, false, Digest) { Unmanaged = [] });
+        var held = _entries.Where(entry => entry.Owner is { } owner && Members.ContainsKey(owner)).Select(static entry => new HeldResource(entry.Owner!.Value, entry.Spec.Name, entry.StartNumber, entry.LegacyPhase == LegacyPhase.Running));
         Verdict = verdict;
         BeginView(new LogPosition(Now.Era + 1, 0), new SortedDictionary<NodeId, MemberFacts>(Members), [.. held], isClear: false);
         WaitForOthers(verdict);
@@ -61,7 +61,7 @@ internal sealed partial class ResourceTable
     /// <summary>All members have read this, and every start and stop that follows comes to its end.</summary>
     public void GoBy(IReadOnlyList<ResourceSpec> section)
     {
-        var digest = SpecText.Digest(section);
+        var digest = ResourceSpecCodec.Digest(section);
         Know(digest, section);
         foreach (var node in Members.Keys.ToList()) Members[node] = Members[node] with { Digest = digest };
         TakeSection();
@@ -80,7 +80,7 @@ internal sealed partial class ResourceTable
     private void Rest()
     {
         for (var round = 0; round < RoundsMax && GoOn(); round++) Advance();
-        var waits = _entries.FindAll(entry => entry is { Phase: Phase.Running, IsFailbackDue: false } && MayGoBack(entry));
+        var waits = _entries.FindAll(entry => entry is { LegacyPhase: LegacyPhase.Running, IsFailbackDue: false } && MayGoBack(entry));
         if (waits.Count == 0) return;
         foreach (var entry in waits) entry.IsFailbackDue = true;
         Advance();
@@ -93,10 +93,10 @@ internal sealed partial class ResourceTable
     /// <summary>What is under way comes to its end. False: nothing was.</summary>
     private bool GoOn()
     {
-        var underWay = _entries.FindAll(static entry => entry.Phase is Phase.Starting or Phase.Stopping);
+        var underWay = _entries.FindAll(static entry => entry.LegacyPhase is LegacyPhase.Starting or LegacyPhase.Stopping);
         foreach (var entry in underWay)
         {
-            if (entry.Phase == Phase.Starting)
+            if (entry.LegacyPhase == LegacyPhase.Starting)
             {
                 entry.Runs();
                 continue;

@@ -8,7 +8,7 @@ namespace Membership.Failover;
 /// An exclusive resource starts in two steps. The order gives it to a node. That node starts it when its own disk and enough others have this: whoever can become quorate without it knows then that it may run there, also when only
 /// that node heard in time that it may begin. What runs with it is given in the same step.
 /// </content>
-internal sealed partial class ResourceTable
+internal sealed partial class LegacyResourceTable
 {
     private readonly Dictionary<NodeId, LogPosition> _stored = [];   // up to where each member's disk has this table
 
@@ -16,8 +16,8 @@ internal sealed partial class ResourceTable
     public LogPosition LastAwaited { get; private set; }
 
     /// <summary>The disks that the start of a resource waits for, of which it needs one at least; empty: it may start.</summary>
-    public IReadOnlyList<NodeId> AwaitedDisks(ResourceEntry entry) =>
-        Rules == 0 || !entry.Spec.Exclusive || entry is not { Phase: Phase.Starting, Owner: { } owner } ? [] : AwaitedDisks(entry.GivenAt, owner);
+    public IReadOnlyList<NodeId> AwaitedDisks(LegacyResourceEntry entry) =>
+        Rules == 0 || !entry.Spec.Exclusive || entry is not { LegacyPhase: LegacyPhase.Starting, Owner: { } owner } ? [] : AwaitedDisks(entry.GivenAt, owner);
 
     /// <summary>Whoever goes on without this node knows what it was told to be done at this place, also after a start from disk.</summary>
     public bool IsKept(NodeId node, LogPosition place) => AwaitedDisks(place, node).Count == 0;
@@ -65,12 +65,12 @@ internal sealed partial class ResourceTable
     }
 
     /// <summary>A resource was given to a node: so is all that runs with it there and must never run twice.</summary>
-    private void NoteGiven(ResourceEntry entry, NodeId node)
+    private void NoteGiven(LegacyResourceEntry entry, NodeId node)
     {
         if (entry.Spec.Exclusive && entry.GivenAt == Now) LastAwaited = Now;
         foreach (var follower in FollowersOf(entry))
         {
-            if (follower.Phase != Phase.Idle || follower.Promised == node || follower.LostWith.Count > 0 || follower.IsHandsOff || Placements[follower.Spec.Name].Target != node) continue;
+            if (follower.LegacyPhase != LegacyPhase.Idle || follower.Promised == node || follower.LostWith.Count > 0 || follower.IsHandsOff || Placements[follower.Spec.Name].Target != node) continue;
             follower.Promise(node, Now);
             NoteGiven(follower, node);
         }
@@ -83,7 +83,7 @@ internal sealed partial class ResourceTable
         {
             if (entry.Promised is not { } node) continue;
             var first = _relations.FirstOf(entry);
-            if (first == entry || first.Owner != node || first.Phase == Phase.Stopping || Placements[entry.Spec.Name].Target != node) entry.Promise(null, default);
+            if (first == entry || first.Owner != node || first.LegacyPhase == LegacyPhase.Stopping || Placements[entry.Spec.Name].Target != node) entry.Promise(null, default);
         }
     }
 }

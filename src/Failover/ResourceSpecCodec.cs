@@ -3,7 +3,7 @@ using Membership.Quorum;
 namespace Membership.Failover;
 
 /// <summary>The bytes of a resource's description: in reports, and for the digest that tells whether two files say the same.</summary>
-public static class SpecText
+public static class ResourceSpecCodec
 {
     private const ulong FnvOffset = 14695981039346656037;
     private const ulong FnvPrime = 1099511628211;
@@ -38,7 +38,7 @@ public static class SpecText
         writer.WriteUInt64((ulong)spec.FailbackAfter.Ticks);
         writer.WriteUInt32((uint)spec.Restarts);
         writer.WriteUInt64((ulong)spec.StopTimeout.Ticks);
-        writer.WriteByte((byte)((spec.Exclusive ? ExclusiveWord : spec.ServesBothSides ? BothSidesWord : 0) | (spec.Probes.Count > 0 ? ProbesFollow : 0)));
+        writer.WriteByte((byte)((spec.Exclusive ? ExclusiveWord : spec.ServesBothPartitions ? BothSidesWord : 0) | (spec.Probes.Count > 0 ? ProbesFollow : 0)));
         if (spec.Probes.Count > 0) writer.WriteStrings(spec.Probes);
     }
 
@@ -61,6 +61,6 @@ public static class SpecText
         var word = reader.ReadByte();
         var times = word & ~ProbesFollow;
         if (times > BothSidesWord) reader.MarkFailed();
-        return spec with { Exclusive = times == ExclusiveWord, ServesBothSides = times == BothSidesWord, Probes = times == word ? [] : reader.ReadStrings() };
+        return spec with { Exclusive = times == ExclusiveWord, ServesBothPartitions = times == BothSidesWord, Probes = times == word ? [] : reader.ReadStrings() };
     }
 }

@@ -5,7 +5,7 @@ namespace Membership.Failover;
 /// <summary>What this node has its keeper do about the power of one machine, one order after the other.</summary>
 /// <param name="target">The machine, and how long its devices may take.</param>
 /// <param name="nextCheck">When its devices are asked next though nobody needs the answer: one that fails has to be known before it is needed.</param>
-internal sealed class Errand(PowerTarget target, Instant nextCheck)
+internal sealed class FenceTargetTracker(FenceTarget target, Instant nextCheck)
 {
     /// <summary>Every member hears what a device said, and that may be much.</summary>
     private const int SaidMax = 300;
@@ -25,22 +25,22 @@ internal sealed class Errand(PowerTarget target, Instant nextCheck)
     private int _fruitless;
     private Instant? _wrongFrom;   // unless the machine is out of the view by then, or its devices say something else
 
-    public PowerTarget Target => target;
+    public FenceTarget Target => target;
 
     /// <summary>Under way; null: nothing is.</summary>
-    public PowerOrder? Order { get; private set; }
+    public FenceOrder? Order { get; private set; }
 
     /// <summary>Names the absence that the order is about; 0: the machine was a member.</summary>
     public ulong Since { get; private set; }
 
     /// <summary>What is needed of the machine.</summary>
-    public PowerNeed Need { get; private set; }
+    public FencingNeed Need { get; private set; }
 
     /// <summary>Names the absence in which that is needed; 0: the machine is a member.</summary>
     public ulong Absence { get; private set; }
 
     /// <summary>When this node may switch it off for that.</summary>
-    public ShotTurn Turn { get; private set; } = ShotTurn.None;
+    public FencingTurn Turn { get; private set; } = FencingTurn.None;
 
     /// <summary>It has power, as its devices said since something is needed: whoever may switch it off need not ask again.</summary>
     public bool IsOn { get; private set; }
@@ -61,19 +61,19 @@ internal sealed class Errand(PowerTarget target, Instant nextCheck)
     /// The next request, unless a power-off is due. A status query cannot show that power is restored, because one level or one supply
     /// that reports "on" satisfies it. Once the power-on attempts are used up, power-on is repeated only while a level reports "off".
     /// </summary>
-    public PowerDeed NextDeed => Need == PowerNeed.On && _fruitless < PowerOnAttempts ? PowerDeed.SwitchOn : PowerDeed.Ask;
+    public FenceAction NextDeed => Need == FencingNeed.On && _fruitless < PowerOnAttempts ? FenceAction.PowerOn : FenceAction.QueryStatus;
 
     /// <summary>The devices said so, whoever asked them.</summary>
     /// <param name="answer">Of the machine.</param>
     /// <param name="reason">In their words.</param>
     /// <param name="now">The time.</param>
     /// <param name="leavesWithin">The machine is a member, and would be out of the view after so long if it were off; null: it is none.</param>
-    public void Hear(PowerAnswer answer, string reason, Instant now, TimeSpan? leavesWithin)
+    public void Hear(PowerStatus answer, string reason, Instant now, TimeSpan? leavesWithin)
     {
-        _wrongFrom = answer == PowerAnswer.Off && leavesWithin is { } time ? _wrongFrom ?? now + time : null;
-        if (leavesWithin is not null && answer != PowerAnswer.Unknown) AreWrong = answer == PowerAnswer.Off && (AreWrong || now >= _wrongFrom);
+        _wrongFrom = answer == PowerStatus.Off && leavesWithin is { } time ? _wrongFrom ?? now + time : null;
+        if (leavesWithin is not null && answer != PowerStatus.Unknown) AreWrong = answer == PowerStatus.Off && (AreWrong || now >= _wrongFrom);
         var said = reason.Length > SaidMax ? reason[..SaidMax] : reason;
-        (Answers, Said) = answer == PowerAnswer.Unknown || !AreWrong ? (answer != PowerAnswer.Unknown, said) : (false, $"{said}, and {(leavesWithin is null ? "said off while that machine was here" : "that machine is here")}");
+        (Answers, Said) = answer == PowerStatus.Unknown || !AreWrong ? (answer != PowerStatus.Unknown, said) : (false, $"{said}, and {(leavesWithin is null ? "said off while that machine was here" : "that machine is here")}");
         AskAgainOfMember();
     }
 
@@ -91,11 +91,11 @@ internal sealed class Errand(PowerTarget target, Instant nextCheck)
     /// <param name="absence">In which absence of the machine; 0: it is a member.</param>
     /// <param name="at">Not before: other members are asked first.</param>
     /// <param name="turn">When this node may switch it off.</param>
-    public void Begin(PowerNeed need, ulong absence, Instant at, ShotTurn turn) => (Need, Absence, Next, Turn, IsOn, _fruitless) = (need, absence, at, turn, false, 0);
+    public void Begin(FencingNeed need, ulong absence, Instant at, FencingTurn turn) => (Need, Absence, Next, Turn, IsOn, _fruitless) = (need, absence, at, turn, false, 0);
 
-    public void Allow(ShotTurn turn) => Turn = turn;
+    public void Allow(FencingTurn turn) => Turn = turn;
 
-    public void Give(PowerOrder order, ulong since, Instant now) => (Order, Since, Next) = (order, since, now + order.Within + AnswerTime);
+    public void Give(FenceOrder order, ulong since, Instant now) => (Order, Since, Next) = (order, since, now + order.Within + AnswerTime);
 
     /// <summary>It has no power now, and must not get any: it is switched off as if it had, so that it does not start by itself.</summary>
     public void HoldOff() => IsOn = true;
@@ -107,11 +107,11 @@ internal sealed class Errand(PowerTarget target, Instant nextCheck)
     /// <param name="answer">Of the machine.</param>
     /// <param name="now">The time.</param>
     /// <param name="nextCheck">Where nothing is needed.</param>
-    public void Take(PowerAnswer answer, Instant now, TimeSpan nextCheck)
+    public void Take(PowerStatus answer, Instant now, TimeSpan nextCheck)
     {
-        IsOn = Order?.Deed == PowerDeed.Ask && answer == PowerAnswer.On && !AreWrong;
+        IsOn = Order?.Action == FenceAction.QueryStatus && answer == PowerStatus.On && !AreWrong;
         Order = null;
-        if (Need == PowerNeed.Nothing)
+        if (Need == FencingNeed.Nothing)
         {
             Next = now + nextCheck;
             AskAgainOfMember();

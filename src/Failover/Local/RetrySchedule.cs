@@ -32,7 +32,7 @@ internal sealed class RetrySchedule
     public Instant Next { get; private set; } = Instant.Never;
 
     /// <summary>Schedules a retry of each resource that has failed everywhere, and resets the pause of those that ran steadily.</summary>
-    public void Observe(Instant now, ResourceTable table)
+    public void Observe(Instant now, LegacyResourceTable table)
     {
         foreach (var (name, backoff) in _backoffs.ToArray())
         {
@@ -48,19 +48,19 @@ internal sealed class RetrySchedule
             if (backoff.StartNumber != entry.StartNumber)
                 (backoff.StartNumber, backoff.Due, backoff.RunningSince) = (entry.StartNumber, null, null);
             backoff.Due = hasFailed ? backoff.Due ?? now + backoff.Pause : null;
-            backoff.RunningSince = entry.Phase == Phase.Running ? backoff.RunningSince ?? now : null;
+            backoff.RunningSince = entry.LegacyPhase == LegacyPhase.Running ? backoff.RunningSince ?? now : null;
         }
 
         UpdateNext();
     }
 
     /// <summary>Returns the retries that are due. One that has had no effect after another pause is returned again.</summary>
-    public IReadOnlyList<Operation.Forgive> Take(Instant now)
+    public IReadOnlyList<Operation.ResetFailures> Take(Instant now)
     {
-        List<Operation.Forgive> retries = [];
+        List<Operation.ResetFailures> retries = [];
         foreach (var (name, backoff) in _backoffs.Where(pair => pair.Value.Due <= now))
         {
-            retries.Add(new Operation.Forgive(name, backoff.StartNumber));
+            retries.Add(new Operation.ResetFailures(name, backoff.StartNumber));
             backoff.Due = now + backoff.Pause;
         }
 
@@ -71,12 +71,12 @@ internal sealed class RetrySchedule
     /// <summary>
     /// Doubles the pause with each ordered retry; an operator's command resets it. Called before the table applies the operation.
     /// </summary>
-    public void Apply(Operation operation, ResourceTable table)
+    public void Apply(Operation operation, LegacyResourceTable table)
     {
-        if (operation is Operation.Act act) _backoffs.Remove(act.Name);
-        if (operation is not Operation.Forgive forgive || table.Find(forgive.Name) is not { } entry) return;
+        if (operation is Operation.ResourceCommand act) _backoffs.Remove(act.Name);
+        if (operation is not Operation.ResetFailures forgive || table.Find(forgive.Name) is not { } entry) return;
         if (entry.StartNumber != forgive.StartNumber || !_backoffs.TryGetValue(forgive.Name, out var backoff)) return;
-        if (entry.Phase == Phase.Running)
+        if (entry.LegacyPhase == LegacyPhase.Running)
         {
             _backoffs.Remove(forgive.Name);   // its owner reports that it has run steadily
             return;

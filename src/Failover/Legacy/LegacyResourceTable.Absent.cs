@@ -6,7 +6,7 @@ namespace Membership.Failover;
 /// What an operator vouches for: an absent node runs nothing. Such a word is about one absence, for who came back may have begun something. It is on no disk: after a stop the node may have been
 /// switched on, and the operator is asked anew. Only a daemon that goes on with all that its keeper had says it again.
 /// </content>
-internal sealed partial class ResourceTable
+internal sealed partial class LegacyResourceTable
 {
     private readonly SortedSet<NodeId> _confirmedDown = [];
     private readonly SortedSet<NodeId> _goneForGood = [];   // of those: who could act alone by earlier terms only
@@ -29,7 +29,7 @@ internal sealed partial class ResourceTable
         Rules = rules;
         if (!isLive) return;
         NoteWhoIsHere();
-        if (_entries.Exists(static entry => entry is { Spec.Exclusive: true, Phase: Phase.Starting })) AwaitDisks();   // what was given by other rules, and has not started, waits for disks from here on
+        if (_entries.Exists(static entry => entry is { Spec.Exclusive: true, LegacyPhase: LegacyPhase.Starting })) AwaitDisks();   // what was given by other rules, and has not started, waits for disks from here on
     }
 
     private void NoteWhoIsHere()

@@ -31,7 +31,7 @@ public sealed class RecordedTable(FailoverNode table, DecisionLog log) : IInline
     public void OnQuorumState(QuorumState quorum)
     {
         _verdict = quorum;
-        Tell(DecisionInput.Verdict, writer => DecisionBytes.Write(writer, quorum));
+        Tell(DecisionInput.Verdict, writer => DecisionCodec.Write(writer, quorum));
         _table.OnQuorumState(quorum);
     }
 
@@ -42,10 +42,10 @@ public sealed class RecordedTable(FailoverNode table, DecisionLog log) : IInline
     public void Apply(LogPosition position, NodeId sender, ReadOnlySpan<byte> operation)
     {
         var writer = new StateWriter();
-        DecisionBytes.Write(writer, position);
+        DecisionCodec.Write(writer, position);
         writer.WriteNodeId(sender);
         writer.WriteBlob(operation);
-        log.Tell(DecisionInput.Operation, writer.ToArray());
+        log.RecordInput(DecisionInput.Operation, writer.ToArray());
         _table.Apply(position, sender, operation);
     }
 
@@ -54,21 +54,21 @@ public sealed class RecordedTable(FailoverNode table, DecisionLog log) : IInline
     {
         var state = new StateWriter { ProtocolVersion = _rules };
         _table.Write(state);
-        log.Begin(new ViewStep(_rules, log.Sections, state.ToArray(), _verdict!, position, earlierLeasesExpired, members));   // a view is judged before it begins
+        log.RecordView(new RecordedView(_rules, log.Sections, state.ToArray(), _verdict!, position, earlierLeasesExpired, members));   // a view is judged before it begins
         _table.BeginView(position, members, earlierLeasesExpired);
     }
 
     /// <inheritdoc/>
     public void OnEarlierLeasesExpired(LogPosition position)
     {
-        Tell(DecisionInput.Cleared, writer => DecisionBytes.Write(writer, position));
+        Tell(DecisionInput.Cleared, writer => DecisionCodec.Write(writer, position));
         _table.OnEarlierLeasesExpired(position);
     }
 
     /// <inheritdoc/>
     public void OnIndefinitePartition(LogPosition position)
     {
-        Tell(DecisionInput.Parted, writer => DecisionBytes.Write(writer, position));
+        Tell(DecisionInput.Parted, writer => DecisionCodec.Write(writer, position));
         _table.OnIndefinitePartition(position);
     }
 
@@ -101,6 +101,6 @@ public sealed class RecordedTable(FailoverNode table, DecisionLog log) : IInline
     {
         var writer = new StateWriter();
         write(writer);
-        log.Tell(input, writer.ToArray());
+        log.RecordInput(input, writer.ToArray());
     }
 }

@@ -9,10 +9,10 @@ namespace Membership.Failover;
 /// <remarks>
 /// Two machines that are cut off from each other must not both end up off, for then nobody is left to switch them on. Each of the two has turns in which it may act, and the other one has none before all that was begun in them has ended.
 /// </remarks>
-internal readonly record struct ShotTurn(Instant From, TimeSpan Length, TimeSpan Every)
+internal readonly record struct FencingTurn(Instant From, TimeSpan Length, TimeSpan Every)
 {
     /// <summary>It may not.</summary>
-    public static readonly ShotTurn None = new(Instant.Never, TimeSpan.Zero, TimeSpan.Zero);
+    public static readonly FencingTurn None = new(Instant.Never, TimeSpan.Zero, TimeSpan.Zero);
 
     /// <summary>Whoever began with less would hardly end in time.</summary>
     private static readonly TimeSpan Least = TimeSpan.FromSeconds(1);
@@ -21,7 +21,7 @@ internal readonly record struct ShotTurn(Instant From, TimeSpan Length, TimeSpan
     private static readonly TimeSpan StartWindowMin = TimeSpan.FromSeconds(10);
 
     /// <summary>For a pair: the turn of this number among three, which begin with the cut and come again and again.</summary>
-    public static ShotTurn OfPair(Instant cut, int number, TimeSpan delay, TimeSpan length) => new(cut + (delay * number), length, delay * 3);
+    public static FencingTurn OfPair(Instant cut, int number, TimeSpan delay, TimeSpan length) => new(cut + (delay * number), length, delay * 3);
 
     /// <summary>What was begun now would have so much time; zero: it must not begin.</summary>
     public TimeSpan LeftAt(Instant now)

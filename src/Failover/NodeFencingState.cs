@@ -5,32 +5,32 @@ namespace Membership.Failover;
 
 /// <summary>What the cluster knows of the power of one machine.</summary>
 /// <param name="Node">Which.</param>
-/// <param name="Means">Members that can do something about it, those first who would act first.</param>
-public sealed record MachineState(NodeId Node, IReadOnlyList<KeyValuePair<NodeId, PowerMeans>> Means)
+/// <param name="Capabilities">Members that can do something about it, those first who would act first.</param>
+public sealed record NodeFencingState(NodeId Node, IReadOnlyList<KeyValuePair<NodeId, FenceCapability>> Capabilities)
 {
     /// <summary>A watchdog resets it so long after its last feed; zero: none that counts.</summary>
     public TimeSpan Watchdog { get; init; }
 
     /// <summary>Whose keeper switches it off now; null: nobody's.</summary>
-    public NodeId? Shooter { get; init; }
+    public NodeId? Executor { get; init; }
 
     /// <summary>Where in the order that was decided; names it. Default: nobody switches it off.</summary>
-    public LogPosition ShotAt { get; init; }
+    public LogPosition DecidedAt { get; init; }
 
     /// <summary>An operator wants it off.</summary>
     public bool IsWantedOff { get; init; }
 
     /// <summary>It was switched off by the cluster, or may have been, and is switched on again as soon as nothing waits for it.</summary>
-    public bool IsToComeBack { get; init; }
+    public bool IsPowerOnPending { get; init; }
 
     /// <summary>It was switched on again, and has not come back yet.</summary>
-    public bool IsStarting { get; init; }
+    public bool IsBooting { get; init; }
 
-    /// <summary>When it was switched off within the last hour, by where that was decided; at most <see cref="ShotsMax"/>, but for what operators asked for.</summary>
-    public IReadOnlyList<LogPosition> Shots { get; init; } = [];
+    /// <summary>When it was switched off within the last hour, by where that was decided; at most <see cref="AttemptsPerHourMax"/>, but for what operators asked for.</summary>
+    public IReadOnlyList<LogPosition> RecentAttempts { get; init; } = [];
 
     /// <summary>So often, and not again within the hour.</summary>
-    public const int ShotsMax = MachinePower.ShotsMax;
+    public const int AttemptsPerHourMax = NodePowerRecord.AttemptsPerHourMax;
 
     /// <summary>How the last attempt to switch it off ended, a sentence; empty: there was none.</summary>
     public string Outcome { get; init; } = "";

@@ -18,7 +18,7 @@ public sealed class DecisionLog
     public Instant Now { get; set; }
 
     /// <summary>The present view had more than there is room for.</summary>
-    public bool IsCut { get; private set; }
+    public bool IsTruncated { get; private set; }
 
     /// <summary>All that is kept, the oldest first.</summary>
     public IReadOnlyList<DecisionStep> Steps => [.. _views.SelectMany(static view => view.Steps)];
@@ -27,7 +27,7 @@ public sealed class DecisionLog
     internal Dictionary<ulong, IReadOnlyList<ResourceSpec>> Sections { get; } = [];
 
     /// <summary>Votes were counted.</summary>
-    public void Count(QuorumInput question, QuorumState verdict)
+    public void RecordQuorumDecision(QuorumInput question, QuorumState verdict)
     {
         ArgumentNullException.ThrowIfNull(question);
         ArgumentNullException.ThrowIfNull(verdict);
@@ -35,17 +35,17 @@ public sealed class DecisionLog
     }
 
     /// <summary>This node's file says this of resources.</summary>
-    public void Read(IReadOnlyList<ResourceSpec> section)
+    public void RecordConfiguration(IReadOnlyList<ResourceSpec> section)
     {
-        var digest = SpecText.Digest(section);
+        var digest = ResourceSpecCodec.Digest(section);
         if (!Sections.TryAdd(digest, section)) return;
         var writer = new StateWriter();
-        DecisionBytes.Write(writer, digest, section);
+        DecisionCodec.Write(writer, digest, section);
         Add(DecisionInput.File, writer.ToArray());
     }
 
     /// <summary>The resources are like this after all that was told.</summary>
-    public void Settle(FailoverState state)
+    public void RecordOutcome(FailoverState state)
     {
         ArgumentNullException.ThrowIfNull(state);
         if (!_isTold) return;
@@ -53,15 +53,15 @@ public sealed class DecisionLog
         Add(DecisionInput.Settled, [], DecisionText.Changes(_decided, state));
     }
 
-    internal void Begin(ViewStep view)
+    internal void RecordView(RecordedView view)
     {
-        (IsCut, _isTold) = (false, true);
+        (IsTruncated, _isTold) = (false, true);
         _decided.Clear();
         _views.AddLast(([], 0));
         Add(DecisionInput.View, view.ToBytes());
     }
 
-    internal void Tell(DecisionInput input, byte[] bytes)
+    internal void RecordInput(DecisionInput input, byte[] bytes)
     {
         _isTold = true;
         Add(input, bytes);
@@ -69,13 +69,13 @@ public sealed class DecisionLog
 
     private void Add(DecisionInput input, byte[] bytes, IReadOnlyList<KeyValuePair<string, string>>? decided = null)
     {
-        if (IsCut) return;
+        if (IsTruncated) return;
         var (steps, size) = _views.Last!.Value;   // there is one from the beginning
         steps.Add(new DecisionStep(Now, input, bytes, decided ?? []));
         _views.Last.Value = (steps, size + bytes.Length + BytesOfStep + (decided?.Sum(static each => each.Key.Length + each.Value.Length) ?? 0));
         while (_views.Sum(static view => view.Bytes) > BytesMax && _views.Count > 1) _views.RemoveFirst();
         if (_views.Last.Value.Bytes <= BytesMax) return;
         _views.Last.Value = ([], 0);
-        IsCut = true;
+        IsTruncated = true;
     }
 }

@@ -58,14 +58,14 @@ public sealed class DecisionReplay : IFailoverEffects
     private DecisionDifference? Take(int place, DecisionStep step)
     {
         if (step.Input == DecisionInput.Votes) return Count(place, step);
-        if (step.Input == DecisionInput.View) Begin(ViewStep.Read(step.Bytes.Span) ?? throw Wrong(place));
+        if (step.Input == DecisionInput.View) Begin(RecordedView.Read(step.Bytes.Span) ?? throw Wrong(place));
         if (_node is null) return null;   // nothing was decided yet
         if (step.Input == DecisionInput.Settled) return Settle(place, step);
         if (step.Input != DecisionInput.View) Tell(place, step);
         return null;
     }
 
-    private void Begin(ViewStep view)
+    private void Begin(RecordedView view)
     {
         _node = new FailoverNode(_self, []);
         _was.Clear();
@@ -86,16 +86,16 @@ public sealed class DecisionReplay : IFailoverEffects
         switch (step.Input)
         {
             case DecisionInput.Rules: table.SetProtocolVersion(reader.ReadUInt32()); break;
-            case DecisionInput.Verdict: table.OnQuorumState(DecisionBytes.ReadVerdict(ref reader)); break;
-            case DecisionInput.Cleared: table.OnEarlierLeasesExpired(DecisionBytes.ReadPlace(ref reader)); break;
-            case DecisionInput.Parted: table.OnIndefinitePartition(DecisionBytes.ReadPlace(ref reader)); break;
+            case DecisionInput.Verdict: table.OnQuorumState(DecisionCodec.ReadVerdict(ref reader)); break;
+            case DecisionInput.Cleared: table.OnEarlierLeasesExpired(DecisionCodec.ReadPlace(ref reader)); break;
+            case DecisionInput.Parted: table.OnIndefinitePartition(DecisionCodec.ReadPlace(ref reader)); break;
             case DecisionInput.EndOfView: table.EndView(); break;
             case DecisionInput.File:
-                var (digest, section) = DecisionBytes.ReadSection(ref reader);
+                var (digest, section) = DecisionCodec.ReadSection(ref reader);
                 _node!.Know(digest, section);   // as above
                 break;
             case DecisionInput.Operation:
-                var (at, sender) = (DecisionBytes.ReadPlace(ref reader), reader.ReadNodeId());
+                var (at, sender) = (DecisionCodec.ReadPlace(ref reader), reader.ReadNodeId());
                 var operation = reader.ReadBlob();
                 _after = $"node {sender} said {Operation.Read(operation)?.ToString() ?? "something unknown"}";
                 table.Apply(at, sender, operation);
