@@ -4,38 +4,6 @@ using Membership.Replication;
 
 namespace Membership.Failover;
 
-/// <summary>What failover asks of its surroundings.</summary>
-public interface IFailoverEffects
-{
-    /// <summary>Have the keeper start this. What it says about it goes to <see cref="FailoverNode.OnStarted"/> or <see cref="FailoverNode.OnEnded"/>.</summary>
-    void StartResource(ResourceSpec spec, ulong startNumber);
-
-    /// <summary>Have the keeper stop what was started with this number.</summary>
-    /// <param name="name">What.</param>
-    /// <param name="startNumber">The number.</param>
-    /// <param name="within">After this time it is killed, as the file in force says now; null: as the file said when it was started.</param>
-    void StopResource(string name, ulong startNumber, TimeSpan? within);
-
-    /// <summary>The others know what the keeper has: from here on its lease is renewed. Until then what an earlier daemon gave it ends in time. Comes before the first order to it, and may be repeated.</summary>
-    void KeeperKnown()
-    {
-    }
-
-    /// <summary>Order this for the table of resources.</summary>
-    void SubmitOperation(ReadOnlySpan<byte> operation);
-
-    /// <summary>Have the keeper do this about the power of another machine. The answer goes to <see cref="FailoverNode.OnFenceResult"/>.</summary>
-    void RunFenceOrder(FenceOrder order)
-    {
-    }
-
-    /// <summary>What an operator said by the operation of this number is done, and holds also after a start of all nodes.</summary>
-    void OperationDone(ulong number);
-
-    /// <summary>The resources changed, or what is known of them.</summary>
-    void ResourcesChanged(FailoverState state);
-}
-
 /// <summary>Failover of one node: the table that all members share, and what this node's keeper has to do for it.</summary>
 /// <remarks>Single-threaded; no I/O. After each input that may have changed something <see cref="Settle"/> compares what the table gives this node with what its keeper has.</remarks>
 public sealed partial class FailoverNode : IInlineReplicatedTable

@@ -59,12 +59,22 @@ public sealed record ResourceStatus(
 
     /// <summary>Its owner is cut off from a node that may serve it too, as its description allows.</summary>
     public bool MayRunOutside { get; init; }
+
+    /// <summary>The stable code of <see cref="Reason"/>, from <see cref="ReasonCodes"/>.</summary>
+    public string Code { get; init; } = ReasonCodes.Unspecified;
+
+    /// <summary>The nodes whose probe the resource is waiting for before it can start or move, in ascending order.</summary>
+    public IReadOnlyList<NodeId> AwaitedProbes { get; init; } = [];
 }
 
 /// <summary>A node is missing.</summary>
 /// <param name="Node">Which.</param>
 /// <param name="Id">Names this absence among all of that node: the era of the first primary view without it.</param>
-public readonly record struct Absence(NodeId Node, ulong Id);
+public readonly record struct Absence(NodeId Node, ulong Id)
+{
+    /// <summary>In <see cref="FailoverState.Confirmed"/>: the evidence is a clean departure, not a confirmation that the node is down.</summary>
+    public bool IsDeparture { get; init; }
+}
 
 /// <summary>All resources at one place of the order.</summary>
 /// <param name="IsPrimary">This node's view decides; else what follows is what it knew last.</param>
@@ -105,6 +115,9 @@ public sealed record FailoverState(
 
     /// <summary>Digest of the section in force; 0: there is none yet.</summary>
     public ulong ConfigurationDigest { get; init; }
+
+    /// <summary>The absent nodes that stopped cleanly and are not fenced automatically, in ascending order.</summary>
+    public IReadOnlyList<NodeId> LeftCleanly { get; init; } = [];
 
     /// <summary>Of a node that has not been in a primary view yet.</summary>
     public static FailoverState Unknown { get; } = new(false, false, default, [], [], [], [], []);

@@ -3,15 +3,18 @@ using Membership.Quorum;
 
 namespace Membership.Failover;
 
-/// <summary>Something that a keeper has, as it says itself.</summary>
-/// <param name="Node">On whose machine.</param>
-/// <param name="Name">Of the resource.</param>
-/// <param name="StartNumber">Number of its start.</param>
-/// <param name="Runs">False: it is starting or stopping.</param>
+/// <summary>A resource that a keeper reports holding.</summary>
+/// <param name="Node">The keeper's node.</param>
+/// <param name="Name">The resource name.</param>
+/// <param name="StartNumber">The number of the grant under which it was started.</param>
+/// <param name="Runs">False while it is starting or stopping.</param>
 public sealed record HeldResource(NodeId Node, string Name, ulong StartNumber, bool Runs)
 {
-    /// <summary>The keeper knows that it must never run twice; null: it does not say. Only for the node of that keeper.</summary>
+    /// <summary>Whether the keeper has confirmed that it treats the resource as exclusive; null if that is not known.</summary>
     public bool? IsExclusive { get; init; }
+
+    /// <summary>Whether the keeper knows that the resource is on hold. Not sent to other nodes.</summary>
+    public bool IsOnHold { get; init; }
 
     internal void Write(StateWriter writer)
     {
@@ -24,7 +27,27 @@ public sealed record HeldResource(NodeId Node, string Name, ulong StartNumber, b
     internal static HeldResource[] ReadAll(ref StateReader reader)
     {
         var all = new HeldResource[reader.ReadCount(sizeof(ushort) + sizeof(uint) + sizeof(ulong) + 1)];
-        for (var i = 0; i < all.Length; i++) all[i] = new HeldResource(reader.ReadNodeId(), reader.ReadString(), reader.ReadUInt64(), reader.ReadBoolean());
+        for (var i = 0; i < all.Length; i++)
+            all[i] = new HeldResource(reader.ReadNodeId(), reader.ReadString(), reader.ReadUInt64(), reader.ReadBoolean());
         return all;
+    }
+
+    /// <summary>Writes <see cref="IsExclusive"/> of each resource, which protocol version 4 appends to the list.</summary>
+    internal static void WriteExclusivity(StateWriter writer, IReadOnlyList<HeldResource> all)
+    {
+        foreach (var resource in all) writer.WriteByte(resource.IsExclusive switch { null => 0, false => 1, true => 2 });
+    }
+
+    internal static HeldResource[] ReadExclusivity(ref StateReader reader, IReadOnlyList<HeldResource> all)
+    {
+        var result = new HeldResource[all.Count];
+        for (var i = 0; i < result.Length; i++)
+        {
+            var value = reader.ReadByte();
+            if (value > 2) reader.MarkFailed();
+            result[i] = all[i] with { IsExclusive = value == 0 ? null : value == 2 };
+        }
+
+        return result;
     }
 }

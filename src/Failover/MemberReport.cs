@@ -3,40 +3,73 @@ using Membership.Quorum;
 
 namespace Membership.Failover;
 
-/// <summary>What a member says of itself when a view begins.</summary>
+/// <summary>Whether a node's keeper can be given resources.</summary>
+internal enum KeeperState : byte
+{
+    /// <summary>No keeper answers.</summary>
+    None,
+
+    /// <summary>The daemon has just started and has not reached its keeper yet.</summary>
+    Starting,
+
+    /// <summary>The keeper answers.</summary>
+    Answering,
+}
+
+/// <summary>What a member's own table knew before a view, in case the view adopts a table that does not know it.</summary>
+/// <param name="ViewEra">The era of the last primary view of that table; 0 if it is not known.</param>
+/// <param name="Claims">The exclusive instances that may be running on each node, according to that table.</param>
+internal sealed record TableMemory(ulong ViewEra, IReadOnlyList<ActivityClaim> Claims)
+{
+    public static TableMemory None { get; } = new(0, []);
+}
+
+/// <summary>The exclusive instances that a node may be running, with or without a grant.</summary>
+internal sealed record ActivityClaim(NodeId Node, IReadOnlyList<string> Granted, IReadOnlyList<string> Unmanaged);
+
+/// <summary>What a member reports about itself at the start of a view.</summary>
 /// <param name="Keeper">Whether its keeper answers.</param>
-/// <param name="IsLeaving">It gives back all that it has.</param>
-/// <param name="Digest">Of the resources in its file.</param>
-/// <param name="Held">What its keeper has.</param>
+/// <param name="IsLeaving">The member is releasing all its resources in order to stop.</param>
+/// <param name="Digest">The digest of the resources in its configuration file.</param>
+/// <param name="Held">The resources that its keeper holds or has been told to start.</param>
 internal sealed record MemberReport(KeeperState Keeper, bool IsLeaving, ulong Digest, IReadOnlyList<HeldResource> Held)
 {
-    /// <summary>Probes that fail there.</summary>
+    /// <summary>The connectivity probes that fail on the member.</summary>
     public IReadOnlyList<string> FailedProbes { get; init; } = [];
 
-    /// <summary>Resources that run there though the cluster has not started them there; null: it does not say.</summary>
+    /// <summary>The resources that probes last found running there without a grant; null under protocol version 0.</summary>
     public IReadOnlyList<string>? Unmanaged { get; init; }
 
-    /// <summary>Somebody there waits until the disks have what he said.</summary>
+    /// <summary>An operator command on the member is waiting to be stored on enough disks.</summary>
     public bool IsAwaited { get; init; }
 
-    /// <summary>What it can do about the power of other machines.</summary>
+    /// <summary>The nodes whose fence devices the member can operate.</summary>
     public IReadOnlyList<FenceCapability> Capabilities { get; init; } = [];
 
-    /// <summary>See <see cref="MemberFacts.Watchdog"/>.</summary>
+    /// <summary>The timeout of the member's watchdog in milliseconds; 0 if it has none.</summary>
     public uint Watchdog { get; init; }
 
-    /// <summary>See <see cref="MemberFacts.LocksWait"/>.</summary>
+    /// <summary>A client of the member has waited a long time for a lock that an absent node may hold.</summary>
     public bool LocksWait { get; init; }
 
-    /// <summary>See <see cref="MemberFacts.MayHave"/>.</summary>
+    /// <summary>
+    /// The exclusive resources that the member's own table placed on it before this view. Reported while its keeper does not answer.
+    /// </summary>
     public IReadOnlyList<string> MayHave { get; init; } = [];
 
-    /// <summary>What a table keeps of it.</summary>
-    public MemberFacts Facts(ulong boot) => new(boot, Keeper, IsLeaving, Digest) { FailedProbes = FailedProbes, Unmanaged = Unmanaged, Capabilities = Capabilities, Watchdog = Watchdog, LocksWait = LocksWait, MayHave = MayHave };
+    /// <summary>
+    /// The number of times that a keeper has reported its inventory to this daemon run. If it is above 0, <see cref="Held"/> is complete.
+    /// Always 0 before protocol version 4.
+    /// </summary>
+    public uint KeeperSession { get; init; }
 
-    /// <summary>Writes it for the rules that the writer names.</summary>
+    /// <summary>What the member's own table knew. Empty before protocol version 4.</summary>
+    public TableMemory Memory { get; init; } = TableMemory.None;
+
+    /// <summary>Writes the report in the writer's protocol version.</summary>
     public void Write(StateWriter writer)
     {
+        var version = writer.ProtocolVersion;
         writer.WriteByte((byte)Keeper);
         writer.WriteBoolean(IsLeaving);
         writer.WriteUInt64(Digest);
@@ -48,26 +81,65 @@ internal sealed record MemberReport(KeeperState Keeper, bool IsLeaving, ulong Di
             writer.WriteBoolean(held.Runs);
         }
 
-        if (FailedProbes.Count > 0 || writer.ProtocolVersion > 0) writer.WriteStrings(FailedProbes);
-        if (writer.ProtocolVersion == 0) return;
+        if (FailedProbes.Count > 0 || version >= ProtocolFeatures.KeeperReports) writer.WriteStrings(FailedProbes);
+        if (version < ProtocolFeatures.KeeperReports) return;
         writer.WriteStrings(Unmanaged ?? []);
         writer.WriteBoolean(IsAwaited);
-        if (writer.ProtocolVersion < LegacyResourceTable.PowerRules) return;
+        if (version < ProtocolFeatures.Fencing) return;
         FencingOperationCodec.WriteCapabilities(writer, Capabilities);
         writer.WriteUInt32(Watchdog);
         writer.WriteBoolean(LocksWait);
         writer.WriteStrings(MayHave);
+        if (version < ProtocolFeatures.ResourceActivity) return;
+        HeldResource.WriteExclusivity(writer, Held);
+        writer.WriteUInt32(KeeperSession);
+        writer.WriteUInt64(Memory.ViewEra);
+        writer.WriteUInt16((ushort)Memory.Claims.Count);
+        foreach (var claim in Memory.Claims)
+        {
+            writer.WriteNodeId(claim.Node);
+            writer.WriteStrings(claim.Granted);
+            writer.WriteStrings(claim.Unmanaged);
+        }
     }
 
-    /// <summary>Reads what <see cref="Write"/> wrote.</summary>
+    /// <summary>Reads a report in the reader's protocol version.</summary>
     public static MemberReport Read(NodeId node, ref StateReader reader)
     {
+        var version = reader.ProtocolVersion;
         var (keeper, isLeaving, digest) = ((KeeperState)reader.ReadByte(), reader.ReadBoolean(), reader.ReadUInt64());
         List<HeldResource> held = [];
-        for (var left = reader.ReadCount(sizeof(uint) + sizeof(ulong) + 1); left > 0; left--) held.Add(new HeldResource(node, reader.ReadString(), reader.ReadUInt64(), reader.ReadBoolean()));
+        for (var left = reader.ReadCount(sizeof(uint) + sizeof(ulong) + 1); left > 0; left--)
+            held.Add(new HeldResource(node, reader.ReadString(), reader.ReadUInt64(), reader.ReadBoolean()));
         var report = new MemberReport(keeper, isLeaving, digest, held);
         if (!reader.IsComplete) report = report with { FailedProbes = reader.ReadStrings() };
-        if (reader.ProtocolVersion > 0) report = report with { Unmanaged = reader.ReadStrings(), IsAwaited = reader.ReadBoolean() };
-        return reader.ProtocolVersion < LegacyResourceTable.PowerRules ? report : report with { Capabilities = FencingOperationCodec.ReadCapabilities(ref reader), Watchdog = reader.ReadUInt32(), LocksWait = reader.ReadBoolean(), MayHave = reader.ReadStrings() };
+        if (version < ProtocolFeatures.KeeperReports) return report;
+        report = report with { Unmanaged = reader.ReadStrings(), IsAwaited = reader.ReadBoolean() };
+        if (version < ProtocolFeatures.Fencing) return report;
+        report = report with
+        {
+            Capabilities = FencingOperationCodec.ReadCapabilities(ref reader),
+            Watchdog = reader.ReadUInt32(),
+            LocksWait = reader.ReadBoolean(),
+            MayHave = reader.ReadStrings(),
+        };
+        if (version < ProtocolFeatures.ResourceActivity) return report;
+        return report with
+        {
+            Held = HeldResource.ReadExclusivity(ref reader, held),
+            KeeperSession = reader.ReadUInt32(),
+            Memory = ReadMemory(ref reader),
+        };
+    }
+
+    private static TableMemory ReadMemory(ref StateReader reader)
+    {
+        var era = reader.ReadUInt64();
+        var claims = new ActivityClaim[reader.ReadCount(3 * sizeof(ushort))];
+        for (var i = 0; i < claims.Length; i++) claims[i] = new ActivityClaim(reader.ReadNodeId(), reader.ReadStrings(), reader.ReadStrings());
+        return new TableMemory(era, claims);
     }
 }
+
+/// <summary>A member of a primary view, with the incarnation of its daemon and its report.</summary>
+internal sealed record ReportingMember(NodeId Node, ulong Incarnation, MemberReport Report);

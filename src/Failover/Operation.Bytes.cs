@@ -11,7 +11,8 @@ public abstract partial record Operation
     public byte[] ToBytes(Func<string, string>? textAs = null)
     {
         var writer = new StateWriter { MapText = textAs };
-        if (!TryWriteOfResource(writer) && !TryWriteOfMember(writer)) FencingOperationCodec.Write(writer, this);
+        if (!TryWriteOfResource(writer) && !TryWriteOfMember(writer) && !ActivityOperationCodec.TryWrite(writer, this))
+            FencingOperationCodec.Write(writer, this);
         return writer.ToArray();
     }
 
@@ -149,6 +150,7 @@ public abstract partial record Operation
             42 => new UnmanagedFound(reader.ReadStrings()),
             43 => new Troubled(reader.ReadString(), reader.ReadUInt64(), (Trouble)reader.ReadByte(), reader.ReadString()),
             44 => new KeeperLeaving(),
+            var kind when kind >= ActivityOperationCodec.FirstKind => ActivityOperationCodec.Read(kind, ref reader),
             var kind => FencingOperationCodec.Read(kind, ref reader),
         };
         return reader.IsComplete ? operation : null;

@@ -156,6 +156,33 @@ public abstract partial record Operation
 
     /// <summary>Somebody at the sender has waited for long for a lock that a missing machine may have, or no longer.</summary>
     public sealed record LocksWaiting(bool AreWaiting) : Operation;
+
+    /// <summary>
+    /// The sender's keeper has connected and holds these resources. Sent after every connection, and before <see cref="Ended"/> for
+    /// resources that the keeper no longer knows. This operation and all that follow need protocol version 4.
+    /// </summary>
+    /// <param name="Session">The number of this connection within the daemon's run, from 1.</param>
+    public sealed record KeeperInventory(uint Session, IReadOnlyList<HeldResource> Held) : Operation;
+
+    /// <summary>The sender's keeper has confirmed whether it treats a grant as exclusive.</summary>
+    public sealed record ExclusivityConfirmed(string Name, ulong StartNumber, bool IsExclusive) : Operation;
+
+    /// <summary>The result of a probe on the sender's host.</summary>
+    /// <param name="BeganAt">The sender's log position when the probe began; the default value if it was in no primary view.</param>
+    /// <param name="Inactive">The instances that the probe found not running.</param>
+    /// <param name="Active">The instances that the probe found running without a grant.</param>
+    public sealed record ProbeReport(LogPosition BeganAt, IReadOnlyList<string> Inactive, IReadOnlyList<string> Active) : Operation;
+
+    /// <summary>The last operation of a daemon that stops for good. The sender starts nothing and renews no lease afterwards.</summary>
+    /// <param name="Remaining">The instances that its keeper still holds. All other grants of the sender end.</param>
+    /// <param name="FinalProbe">The result of the probe that preceded the departure; empty if there was none.</param>
+    public sealed record Departure(IReadOnlyList<string> Remaining, ProbeReport FinalProbe) : Operation;
+
+    /// <summary>Repeats a clean departure that the previous daemon run on the sender's host witnessed.</summary>
+    public sealed record DepartureRecalled(NodeId Node, ulong AbsenceId) : Operation;
+
+    /// <summary>An operator confirms that a resource is not running on a node that cannot be probed.</summary>
+    public sealed record SkipProbe(string Name, NodeId Node) : Operation;
 }
 
 /// <summary>What an operator can say about a resource.</summary>

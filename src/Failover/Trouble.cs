@@ -14,4 +14,10 @@ public enum Trouble : byte
 
     /// <summary>It has to end and does not: somebody has to help.</summary>
     Stuck = 4,
+
+    /// <summary>The resource is on hold and fails its health check. The keeper leaves it alone until the hold is released.</summary>
+    CheckFailsOnHold = 5,
+
+    /// <summary>The resource is on hold and is not running. The keeper keeps its grant until the hold is released.</summary>
+    StoppedOnHold = 6,
 }

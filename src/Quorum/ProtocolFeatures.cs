@@ -7,9 +7,10 @@ public static class ProtocolVersions
     public const uint V1 = 1;
     public const uint V2 = 2;
     public const uint V3 = 3;
+    public const uint V4 = 4;
 
     /// <summary>The highest version that this release supports.</summary>
-    public const uint Newest = V3;
+    public const uint Newest = V4;
 }
 
 /// <summary>
@@ -17,8 +18,8 @@ public static class ProtocolVersions
 /// </summary>
 /// <remarks>
 /// All members must make the same decisions from the same messages, also during a rolling upgrade. Any change to a replicated decision or
-/// to a message therefore needs a new version and an entry here, and the old behavior must stay for lower versions. The resource table in
-/// <c>src/Failover</c> compares version numbers directly.
+/// to a message therefore needs a new version and an entry here, and the old behavior must stay for lower versions. Only the frozen table in
+/// <c>src/Failover/Legacy</c> compares version numbers directly.
 /// </remarks>
 public static class ProtocolFeatures
 {
@@ -109,4 +110,12 @@ public static class ProtocolFeatures
 
     /// <summary>A semaphore slot that becomes an exclusive lock gets a fencing token above those of all other slots.</summary>
     public const uint SemaphoreUpgradeTokens = ProtocolVersions.V3;
+
+    /// <summary>
+    /// Members report their keeper's resources, their disk writes, restarts, unmanaged copies and resource trouble to the resource table.
+    /// </summary>
+    public const uint KeeperReports = ProtocolVersions.V1;
+
+    /// <summary>The resource table is made of grants and doubts, and a node that stops for good announces its clean departure.</summary>
+    public const uint ResourceActivity = ProtocolVersions.V4;
 }

@@ -1,7 +1,7 @@
 using Membership.Links;
 using Membership.Quorum;
 
-namespace Membership.Failover;
+namespace Membership.Failover.Activity;
 
 /// <summary>Who is missing, and since when: each absence has a name, the era of the first primary view without the node. Who came back, even for a moment, has another one after that.</summary>
 internal sealed class Absences

@@ -2,7 +2,7 @@ using Membership.Links;
 using Membership.Quorum;
 using Membership.Replication;
 
-namespace Membership.Failover;
+namespace Membership.Failover.Fencing;
 
 /// <summary>A machine that is about to be switched off. One at a time: whoever acts next has to know how the last one ended.</summary>
 /// <param name="Executor">Whose keeper does it.</param>

@@ -1,7 +1,7 @@
 using Membership.Links;
 using Membership.Quorum;
 
-namespace Membership.Failover;
+namespace Membership.Failover.Legacy;
 
 /// <summary>Where a resource should be, and why.</summary>
 /// <param name="Target">Null: nowhere.</param>

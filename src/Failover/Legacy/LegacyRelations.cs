@@ -1,4 +1,4 @@
-namespace Membership.Failover;
+namespace Membership.Failover.Legacy;
 
 /// <summary>Who has to do with whom, by name, so that nobody looks through all resources for it. Made anew when there are others.</summary>
 internal sealed class LegacyRelations

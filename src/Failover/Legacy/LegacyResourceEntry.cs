@@ -2,7 +2,7 @@ using Membership.Links;
 using Membership.Quorum;
 using Membership.Replication;
 
-namespace Membership.Failover;
+namespace Membership.Failover.Legacy;
 
 /// <summary>Who has a resource and what becomes of it.</summary>
 internal enum LegacyPhase : byte
@@ -19,12 +19,6 @@ internal enum LegacyPhase : byte
     /// <summary>Its owner was told to stop it.</summary>
     Stopping,
 }
-
-/// <summary>What went wrong with a resource on one node since that node started, or an operator cleared it.</summary>
-/// <param name="Incarnation">Of that node.</param>
-/// <param name="Count">How often.</param>
-/// <param name="Reason">The last one, a sentence.</param>
-public sealed record ResourceFailure(ulong Incarnation, int Count, string Reason);
 
 /// <summary>One resource in the table. Mutable: it belongs to one <see cref="LegacyResourceTable"/>.</summary>
 internal sealed class LegacyResourceEntry(ResourceSpec spec)

@@ -1,6 +1,6 @@
 using Membership.Links;
 
-namespace Membership.Failover;
+namespace Membership.Failover.Legacy;
 
 /// <content>
 /// What an operator vouches for: an absent node runs nothing. Such a word is about one absence, for who came back may have begun something. It is on no disk: after a stop the node may have been

@@ -2,12 +2,7 @@ using Membership.Links;
 using Membership.Quorum;
 using Membership.Replication;
 
-namespace Membership.Failover;
-
-/// <summary>A daemon that ends while what its node has goes on.</summary>
-/// <param name="Incarnation">Short boot id of that daemon; the next one has another.</param>
-/// <param name="Milliseconds">For so long; 0: until there is a daemon again, because an operator holds it.</param>
-internal readonly record struct RestartLease(ulong Incarnation, uint Milliseconds);
+namespace Membership.Failover.Legacy;
 
 /// <content>
 /// The daemon of a node ends, and the next one goes on with what it had. It says so in the order, and gives its keeper a lease for that time only when enough disks have the word: whoever can become quorate without

@@ -1,6 +1,6 @@
 using Membership.Links;
 
-namespace Membership.Failover;
+namespace Membership.Failover.Legacy;
 
 /// <content>
 /// What runs on a machine though the cluster has not started it there: at boot, by hand, by a socket or timer. The keepers look for it. It is taken over where it runs; what must never run twice starts nowhere else meanwhile.

@@ -1,7 +1,7 @@
 using Membership.Links;
 using Membership.Replication;
 
-namespace Membership.Failover;
+namespace Membership.Failover.Legacy;
 
 /// <content>What users see of it.</content>
 internal sealed partial class LegacyResourceTable

@@ -2,7 +2,7 @@ using Membership.Links;
 using Membership.Quorum;
 using Membership.Replication;
 
-namespace Membership.Failover;
+namespace Membership.Failover.Legacy;
 
 /// <content>
 /// An exclusive resource starts in two steps. The order gives it to a node. That node starts it when its own disk and enough others have this: whoever can become quorate without it knows then that it may run there, also when only

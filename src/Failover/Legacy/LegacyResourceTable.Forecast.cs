@@ -2,7 +2,7 @@ using Membership.Links;
 using Membership.Quorum;
 using Membership.Replication;
 
-namespace Membership.Failover;
+namespace Membership.Failover.Legacy;
 
 /// <content>What would become of the resources if something happened, tried on a copy by the same rules.</content>
 internal sealed partial class LegacyResourceTable

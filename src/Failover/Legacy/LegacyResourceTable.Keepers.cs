@@ -1,7 +1,7 @@
 using Membership.Links;
 using Membership.Quorum;
 
-namespace Membership.Failover;
+namespace Membership.Failover.Legacy;
 
 /// <content>Who has what, as the keepers say: in the reports at the beginning of a view, or later.</content>
 internal sealed partial class LegacyResourceTable

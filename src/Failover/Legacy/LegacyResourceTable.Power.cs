@@ -1,22 +1,7 @@
 using Membership.Links;
 using Membership.Quorum;
 
-namespace Membership.Failover;
-
-/// <summary>What the cluster needs of the power of a machine.</summary>
-internal enum FencingNeed : byte
-{
-    Nothing,
-
-    /// <summary>To know whether it is off: something waits that is not worth a healthy machine.</summary>
-    Status,
-
-    /// <summary>That it is off.</summary>
-    Off,
-
-    /// <summary>That it is on again.</summary>
-    On,
-}
+namespace Membership.Failover.Legacy;
 
 /// <summary>What the cluster does about a missing machine that something waits for.</summary>
 /// <param name="Text">A part of a sentence.</param>

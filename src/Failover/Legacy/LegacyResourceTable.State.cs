@@ -1,7 +1,7 @@
 using Membership.Links;
 using Membership.Quorum;
 
-namespace Membership.Failover;
+namespace Membership.Failover.Legacy;
 
 /// <content>The table as bytes: what members tell each other when a view begins, and what has to outlive a stop of all nodes.</content>
 internal sealed partial class LegacyResourceTable

@@ -1,6 +1,6 @@
 using Membership.Links;
 
-namespace Membership.Failover;
+namespace Membership.Failover.Legacy;
 
 /// <content>What a resource waits for that could start, in a sentence for operators.</content>
 internal sealed partial class LegacyResourceTable

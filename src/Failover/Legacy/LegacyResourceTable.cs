@@ -2,7 +2,7 @@ using Membership.Links;
 using Membership.Quorum;
 using Membership.Replication;
 
-namespace Membership.Failover;
+namespace Membership.Failover.Legacy;
 
 /// <summary>What is known of a member of the view.</summary>
 /// <param name="Incarnation">Short boot id of its start.</param>
@@ -31,19 +31,6 @@ internal sealed record MemberFacts(ulong Incarnation, KeeperState Keeper, bool I
 
     /// <summary>Somebody there has waited for long for a lock that a missing machine may have.</summary>
     public bool LocksWait { get; init; }
-}
-
-/// <summary>What is known of the keeper of a machine.</summary>
-internal enum KeeperState : byte
-{
-    /// <summary>None answers.</summary>
-    None,
-
-    /// <summary>The node has just started and has not reached it yet.</summary>
-    Starting,
-
-    /// <summary>It answers.</summary>
-    Answering,
 }
 
 /// <summary>All resources as every member of the primary view knows them, and the transitions that follow from where each should be.</summary>

@@ -1,6 +1,6 @@
 using Membership.Links;
 
-namespace Membership.Failover;
+namespace Membership.Failover.Local;
 
 /// <summary>What this node has its keeper do about the power of one machine, one order after the other.</summary>
 /// <param name="target">The machine, and how long its devices may take.</param>

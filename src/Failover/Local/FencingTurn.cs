@@ -1,6 +1,6 @@
 using Membership.Links;
 
-namespace Membership.Failover;
+namespace Membership.Failover.Local;
 
 /// <summary>When this node may switch off a machine that it does not see.</summary>
 /// <param name="From">Not before.</param>

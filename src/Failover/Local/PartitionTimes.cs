@@ -1,6 +1,6 @@
 using Membership.Links;
 
-namespace Membership.Failover;
+namespace Membership.Failover.Local;
 
 /// <summary>Machines that this node has lost out of its view, and since when. The turns of a pair begin with the cut, and go by the times that the file had then until the two have met again: the other one cannot hear of new ones.</summary>
 internal sealed class PartitionTimes

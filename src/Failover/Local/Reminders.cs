@@ -1,6 +1,6 @@
 using Membership.Links;
 
-namespace Membership.Failover;
+namespace Membership.Failover.Local;
 
 /// <summary>What this node will say on behalf of all when its time has come: in the order it takes effect at one place.</summary>
 /// <remarks>A timer's key is the operation and its delay: the same operation with another delay never inherits a deadline.</remarks>

@@ -1,6 +1,6 @@
 using Membership.Links;
 
-namespace Membership.Failover;
+namespace Membership.Failover.Local;
 
 /// <summary>When resources that failed on every eligible node are tried again: after 2 s, 4 s and so on, up to a minute.</summary>
 /// <remarks>

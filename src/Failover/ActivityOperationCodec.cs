@@ -1,0 +1,75 @@
+using Membership.Quorum;
+using Membership.Replication;
+
+namespace Membership.Failover;
+
+/// <summary>The wire format of the operations that protocol version 4 added. Kind numbers are never reused.</summary>
+internal static class ActivityOperationCodec
+{
+    /// <summary>The lowest kind number. The table of earlier versions must treat these kinds as unknown, as earlier releases do.</summary>
+    public const byte FirstKind = 60;
+
+    /// <summary>Writes the operation, or returns false if it is of another kind.</summary>
+    public static bool TryWrite(StateWriter writer, Operation operation)
+    {
+        switch (operation)
+        {
+            case Operation.KeeperInventory inventory:
+                writer.WriteByte(60);
+                writer.WriteUInt32(inventory.Session);
+                writer.WriteUInt16((ushort)inventory.Held.Count);
+                foreach (var resource in inventory.Held) resource.Write(writer);
+                HeldResource.WriteExclusivity(writer, inventory.Held);
+                return true;
+            case Operation.ExclusivityConfirmed confirmed:
+                writer.WriteByte(61);
+                writer.WriteString(confirmed.Name);
+                writer.WriteUInt64(confirmed.StartNumber);
+                writer.WriteBoolean(confirmed.IsExclusive);
+                return true;
+            case Operation.ProbeReport report:
+                writer.WriteByte(62);
+                WriteProbe(writer, report);
+                return true;
+            case Operation.Departure departure:
+                writer.WriteByte(63);
+                writer.WriteStrings(departure.Remaining);
+                WriteProbe(writer, departure.FinalProbe);
+                return true;
+            case Operation.DepartureRecalled recalled:
+                writer.WriteByte(64);
+                writer.WriteNodeId(recalled.Node);
+                writer.WriteUInt64(recalled.AbsenceId);
+                return true;
+            case Operation.SkipProbe skip:
+                writer.WriteByte(65);
+                writer.WriteString(skip.Name);
+                writer.WriteNodeId(skip.Node);
+                return true;
+            default: return false;
+        }
+    }
+
+    /// <summary>Reads an operation, or returns null if the kind is unknown.</summary>
+    public static Operation? Read(byte kind, ref StateReader reader) => kind switch
+    {
+        60 => new Operation.KeeperInventory(reader.ReadUInt32(), HeldResource.ReadExclusivity(ref reader, HeldResource.ReadAll(ref reader))),
+        61 => new Operation.ExclusivityConfirmed(reader.ReadString(), reader.ReadUInt64(), reader.ReadBoolean()),
+        62 => ReadProbe(ref reader),
+        63 => new Operation.Departure(reader.ReadStrings(), ReadProbe(ref reader)),
+        64 => new Operation.DepartureRecalled(reader.ReadNodeId(), reader.ReadUInt64()),
+        65 => new Operation.SkipProbe(reader.ReadString(), reader.ReadNodeId()),
+        _ => null,
+    };
+
+    private static void WriteProbe(StateWriter writer, Operation.ProbeReport report)
+    {
+        writer.WriteUInt64(report.BeganAt.Era);
+        writer.WriteUInt64(report.BeganAt.Step);
+        writer.WriteStrings(report.Inactive);
+        writer.WriteStrings(report.Active);
+    }
+
+    private static Operation.ProbeReport ReadProbe(ref StateReader reader) =>
+        new(new LogPosition(reader.ReadUInt64(), reader.ReadUInt64()), reader.ReadStrings(), reader.ReadStrings());
+}

@@ -1,0 +1,53 @@
+namespace Membership.Failover;
+
+/// <summary>The actions that <see cref="FailoverNode"/> requests from its host.</summary>
+public interface IFailoverEffects
+{
+    /// <summary>
+    /// Tells the keeper to start a resource. The result goes to <see cref="FailoverNode.OnStarted"/> or <see cref="FailoverNode.OnEnded"/>.
+    /// </summary>
+    void StartResource(ResourceSpec spec, ulong startNumber);
+
+    /// <summary>Tells the keeper to stop a resource.</summary>
+    /// <param name="name">The resource name.</param>
+    /// <param name="startNumber">The number with which the resource was started.</param>
+    /// <param name="within">The current stop timeout, or null to use the timeout from the start.</param>
+    void StopResource(string name, ulong startNumber, TimeSpan? within);
+
+    /// <summary>Tells the keeper whether a resource is on hold. During a hold it reports failed checks but does not act on them.</summary>
+    void SetResourceHold(string name, ulong startNumber, bool isOnHold)
+    {
+    }
+
+    /// <summary>Tells the keeper to run a probe. The result goes to <see cref="FailoverNode.OnActivityProbeResult"/>.</summary>
+    void RunActivityProbe(ActivityProbe probe)
+    {
+    }
+
+    /// <summary>
+    /// Reports that all members know what the keeper holds, so its lease may be renewed from now on. Until then, the lease that an earlier
+    /// daemon run gave it is left to expire. Precedes the first command to the keeper, and may be repeated.
+    /// </summary>
+    void KeeperKnown()
+    {
+    }
+
+    /// <summary>Reports that this node is about to announce its clean departure. No lease of any table may be renewed afterwards.</summary>
+    void StopRenewingLeases()
+    {
+    }
+
+    /// <summary>Submits an operation on the resource table for total ordering.</summary>
+    void SubmitOperation(ReadOnlySpan<byte> operation);
+
+    /// <summary>Tells the keeper to operate a node's fence devices. The result goes to <see cref="FailoverNode.OnFenceResult"/>.</summary>
+    void RunFenceOrder(FenceOrder order)
+    {
+    }
+
+    /// <summary>Reports that the operator command with this number has taken effect and survives a restart of all nodes.</summary>
+    void OperationDone(ulong number);
+
+    /// <summary>Reports a change in the resources or in what is known about them.</summary>
+    void ResourcesChanged(FailoverState state);
+}

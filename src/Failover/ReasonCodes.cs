@@ -1,0 +1,67 @@
+namespace Membership.Failover;
+
+/// <summary>The stable codes that accompany the sentences about resources. Programs match on these; sentences may be reworded.</summary>
+public static class ReasonCodes
+{
+    /// <summary>There is no code, because the cluster still uses a protocol version below 4.</summary>
+    public const string Unspecified = "unspecified";
+
+    // Why an instance is placed on its node.
+    public const string Moved = "moved";
+    public const string Preferred = "preferred";
+    public const string OnlyCandidate = "only-candidate";
+    public const string LeastLoaded = "least-loaded";
+    public const string Colocated = "colocated";
+    public const string Adopted = "adopted";
+    public const string AlreadyRunning = "already-running";
+    public const string DaemonRestarting = "daemon-restarting";
+    public const string ChangeDeferred = "change-deferred";
+
+    // Why an instance has no node.
+    public const string NotDecided = "not-decided";
+    public const string Removed = "removed";
+    public const string Held = "held";
+    public const string HeldNotRunning = "held-not-running";
+    public const string StoppedByOperator = "stopped-by-operator";
+    public const string NoEligibleNode = "no-eligible-node";
+    public const string LeaderNotPlaced = "leader-not-placed";
+    public const string CannotFollow = "cannot-follow";
+
+    // What an instance is waiting for.
+    public const string LeasesNotExpired = "leases-not-expired";
+    public const string StillActive = "still-active";
+    public const string LostGrant = "lost-grant";
+    public const string Unmanaged = "unmanaged";
+    public const string NotProbed = "not-probed";
+    public const string MayHaveActed = "may-have-acted";
+    public const string PredecessorActive = "predecessor-active";
+    public const string KeeperStarting = "keeper-starting";
+    public const string AwaitsLeader = "awaits-leader";
+    public const string AwaitsDependency = "awaits-dependency";
+    public const string AwaitsSeparation = "awaits-separation";
+    public const string AwaitsDisks = "awaits-disks";
+
+    // What the keeper reports about an instance.
+    public const string KeeperSilent = "keeper-silent";
+    public const string StatusUnknown = "status-unknown";
+    public const string ExternalRestart = "external-restart";
+    public const string FailedAndStopping = "failed-and-stopping";
+    public const string StopFailed = "stop-failed";
+    public const string HeldCheckFails = "held-check-fails";
+
+    // Why a node cannot run an instance.
+    public const string NotAllowed = "not-allowed";
+    public const string Standby = "standby";
+    public const string Leaving = "leaving";
+    public const string NoKeeper = "no-keeper";
+    public const string TooManyFailures = "too-many-failures";
+    public const string Apart = "apart";
+    public const string WorseConnected = "worse-connected";
+    public const string BeingFenced = "being-fenced";
+
+    // Why this node cannot report on an instance, or another node cannot run it. The daemon sets these.
+    public const string NoQuorum = "no-quorum";
+    public const string Synchronizing = "synchronizing";
+    public const string Absent = "absent";
+    public const string Eligible = "eligible";
+}

@@ -1,0 +1,7 @@
+namespace Membership.Failover;
+
+/// <summary>The failures of a resource on one node since that node's daemon started or an operator cleared them.</summary>
+/// <param name="Incarnation">The incarnation of that node's daemon.</param>
+/// <param name="Count">The number of failures.</param>
+/// <param name="Reason">The keeper's description of the last failure. It is only displayed.</param>
+public sealed record ResourceFailure(ulong Incarnation, int Count, string Reason);

@@ -1,0 +1,36 @@
+namespace Membership.Failover;
+
+/// <summary>What a resource type can do. The resource table decides by these capabilities, never by the name of a type.</summary>
+/// <remarks>All members must agree on them, so changing the capabilities of a type needs a new protocol version.</remarks>
+public sealed record ResourceType
+{
+    private static readonly ResourceType Unit = new() { CanProbe = true, IsProbeCheap = true, CanAdopt = true };
+    private static readonly ResourceType Script = new() { CanProbe = true, CanAdopt = true };
+    private static readonly ResourceType Address = new() { CanProbe = true, IsProbeCheap = true };
+    private static readonly ResourceType Consumer = new() { RunsInClient = true };
+    private static readonly ResourceType Process = new();
+
+    /// <summary>The keeper can find a copy that it did not start. Otherwise its list of what it holds is the only evidence.</summary>
+    public bool CanProbe { get; private init; }
+
+    /// <summary>A probe costs so little that it is always repeated at the shortest interval.</summary>
+    public bool IsProbeCheap { get; private init; }
+
+    /// <summary>A copy that is already running is placed where it runs, and taken over without a restart.</summary>
+    public bool CanAdopt { get; private init; }
+
+    /// <summary>
+    /// A client program runs the resource instead of the keeper. The watchdog does not cover it, and its name alone identifies it.
+    /// </summary>
+    public bool RunsInClient { get; private init; }
+
+    /// <summary>Returns the capabilities of a type. An unknown type has none.</summary>
+    public static ResourceType Named(string type) => type switch
+    {
+        "systemd" => Unit,
+        "script" => Script,
+        "ip" => Address,
+        "consumer" => Consumer,
+        _ => Process,
+    };
+}
