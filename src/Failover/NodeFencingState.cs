@@ -1,3 +1,4 @@
+using Membership.Failover.Fencing;
 using Membership.Links;
 using Membership.Replication;
 
@@ -34,6 +35,9 @@ public sealed record NodeFencingState(NodeId Node, IReadOnlyList<KeyValuePair<No
 
     /// <summary>How the last attempt to switch it off ended, a sentence; empty: there was none.</summary>
     public string Outcome { get; init; } = "";
+
+    /// <summary>The stable code of <see cref="Outcome"/>: <c>off</c>, <c>failed</c> or <c>timed-out</c>. Empty if unknown.</summary>
+    public string OutcomeCode { get; init; } = "";
 
     /// <summary>It is missing, and something waits for the certainty that it is off.</summary>
     public bool IsAwaited { get; init; }

@@ -59,6 +59,9 @@ public sealed record ResourceSpec(string Name, string Type, string Settings)
     /// <summary>Commands that each node runs all the time: it runs where most of them succeed.</summary>
     public IReadOnlyList<string> Probes { get; init; } = [];
 
+    /// <summary>The capabilities of <see cref="Type"/>.</summary>
+    public ResourceType Capabilities => ResourceType.Named(Type);
+
     public const int RestartsDefault = 3;
 
     /// <summary>What probes say counts when it has stood for so long: nodes notice the same failure at different times.</summary>

@@ -1,3 +1,5 @@
+using Membership.Failover.Placement;
+using Membership.Failover.Table;
 using Membership.Quorum;
 using Membership.Replication;
 
@@ -59,12 +61,12 @@ internal sealed record RecordedView(uint Rules, IReadOnlyDictionary<ulong, IRead
 
     private byte[] Renamed(byte[] state, Func<string, string> textAs)
     {
-        var table = new LegacyResourceTable();
-        table.GoBy(Rules, isLive: false);
+        var table = new VersionedResourceTable();
+        table.SetProtocolVersion(Rules, isLive: false);
         var reader = new StateReader(state) { ProtocolVersion = Rules };
         table.Read(ref reader);
         var writer = new StateWriter { ProtocolVersion = Rules, MapText = textAs };
-        table.Write(writer);
+        table.Current.Write(writer);
         return writer.ToArray();
     }
 
@@ -125,7 +127,7 @@ internal static class DecisionCodec
         var digest = reader.ReadUInt64();
         var section = new ResourceSpec[reader.ReadCount(1)];
         for (var i = 0; i < section.Length; i++) section[i] = ResourceSpecCodec.Read(ref reader);
-        if (LegacyRelations.AreMalformed(section)) reader.MarkFailed();
+        if (ResourceRelations.AreMalformed(section)) reader.MarkFailed();
         return (digest, section);
     }
 

@@ -70,7 +70,7 @@ public sealed class DecisionReplay : IFailoverEffects
         _node = new FailoverNode(_self, []);
         _was.Clear();
         IInlineReplicatedTable table = _node;
-        foreach (var (digest, section) in view.Sections) _node.Know(digest, section);
+        foreach (var (digest, section) in view.Sections) _node.AddConfiguration(digest, section);
         table.SetProtocolVersion(view.Rules);
         var state = new StateReader(view.State) { ProtocolVersion = view.Rules };
         table.Read(ref state);
@@ -92,7 +92,7 @@ public sealed class DecisionReplay : IFailoverEffects
             case DecisionInput.EndOfView: table.EndView(); break;
             case DecisionInput.File:
                 var (digest, section) = DecisionCodec.ReadSection(ref reader);
-                _node!.Know(digest, section);   // as above
+                _node!.AddConfiguration(digest, section);   // as above
                 break;
             case DecisionInput.Operation:
                 var (at, sender) = (DecisionCodec.ReadPlace(ref reader), reader.ReadNodeId());

@@ -7,7 +7,7 @@ namespace Membership.Failover.Legacy;
 /// <param name="Target">Null: nowhere.</param>
 /// <param name="Reason">One sentence.</param>
 /// <param name="Obstacles">Of each member where it cannot be: why not.</param>
-internal sealed record LegacyPlacement(NodeId? Target, string Reason, IReadOnlyList<Obstacle> Obstacles)
+internal sealed record LegacyPlacement(NodeId? Target, string Reason, IReadOnlyList<LegacyObstacle> Obstacles)
 {
     /// <summary>It would have a target if it had not failed there too often.</summary>
     public bool HasFailed { get; init; }
@@ -92,7 +92,7 @@ internal sealed class LegacyPlacementRule(LegacyResourceTable table)
     }
 
     /// <summary>Of nodes that could all run it those do not count on which more of its probes fail than on the best.</summary>
-    private void LeaveWorseConnected(List<LegacyResourceEntry> group, List<NodeId> free, List<Obstacle> obstacles)
+    private void LeaveWorseConnected(List<LegacyResourceEntry> group, List<NodeId> free, List<LegacyObstacle> obstacles)
     {
         var probed = group.FindAll(static entry => entry.Spec.Probes.Count > 0);
         if (probed.Count == 0) return;
@@ -100,18 +100,18 @@ internal sealed class LegacyPlacementRule(LegacyResourceTable table)
         var least = failed.Values.Min();
         free.RemoveAll(node => failed[node] > least);
         obstacles.AddRange(failed.Where(each => each.Value > least)
-            .Select(each => new Obstacle(each.Key, ObstacleKind.WorseConnected, "", failed: each.Value, least: least)));
+            .Select(each => new LegacyObstacle(each.Key, ObstacleKind.WorseConnected, "", Failed: each.Value, Least: least)));
     }
 
     /// <summary>Members that could run all of these, and of the others why not; both ascending.</summary>
-    private (List<NodeId> Free, List<Obstacle> Obstacles) Look(List<LegacyResourceEntry> group)
+    private (List<NodeId> Free, List<LegacyObstacle> Obstacles) Look(List<LegacyResourceEntry> group)
     {
         List<NodeId> free = [];
-        List<Obstacle> obstacles = [];
+        List<LegacyObstacle> obstacles = [];
         var taken = group.ConvertAll(Taken);
         foreach (var (node, facts) in table.Members)
         {
-            Obstacle? obstacle = null;
+            LegacyObstacle? obstacle = null;
             for (var i = 0; i < group.Count && obstacle is null; i++) obstacle = ObstacleTo(group[i], node, facts, taken[i]);
             if (obstacle is { } found) obstacles.Add(found);
             else free.Add(node);
@@ -120,18 +120,18 @@ internal sealed class LegacyPlacementRule(LegacyResourceTable table)
         return (free, obstacles);
     }
 
-    private Obstacle? ObstacleTo(LegacyResourceEntry entry, NodeId node, MemberFacts facts, Dictionary<NodeId, string>? taken)
+    private LegacyObstacle? ObstacleTo(LegacyResourceEntry entry, NodeId node, MemberFacts facts, Dictionary<NodeId, string>? taken)
     {
         table.Steps++;
         var name = entry.Spec.Name;
-        if (!entry.MayRunOn(node)) return new Obstacle(node, ObstacleKind.NotAmongItsNodes, name);
-        if (table.Standby.Contains(node)) return new Obstacle(node, ObstacleKind.Standby, name);
-        if (facts.IsLeaving) return new Obstacle(node, ObstacleKind.Leaving, name);
-        if (table.IsGoing(node)) return new Obstacle(node, ObstacleKind.Going, name);
-        if (facts.Keeper == KeeperState.None) return new Obstacle(node, ObstacleKind.NoKeeper, name);
-        if (facts.Keeper == KeeperState.Starting && _isAnyKeeperThere) return new Obstacle(node, ObstacleKind.KeeperStarts, name);
-        if (entry.IsFailedOn(node)) return new Obstacle(node, ObstacleKind.Failed, name, entry.Failures[node]);
-        return taken?.GetValueOrDefault(node) is { } other ? new Obstacle(node, ObstacleKind.Apart, name, other) : null;
+        if (!entry.MayRunOn(node)) return new LegacyObstacle(node, ObstacleKind.NotAmongItsNodes, name);
+        if (table.Standby.Contains(node)) return new LegacyObstacle(node, ObstacleKind.Standby, name);
+        if (facts.IsLeaving) return new LegacyObstacle(node, ObstacleKind.Leaving, name);
+        if (table.IsGoing(node)) return new LegacyObstacle(node, ObstacleKind.Going, name);
+        if (facts.Keeper == KeeperState.None) return new LegacyObstacle(node, ObstacleKind.NoKeeper, name);
+        if (facts.Keeper == KeeperState.Starting && _isAnyKeeperThere) return new LegacyObstacle(node, ObstacleKind.KeeperStarts, name);
+        if (entry.IsFailedOn(node)) return new LegacyObstacle(node, ObstacleKind.Failed, name, entry.Failures[node]);
+        return taken?.GetValueOrDefault(node) is { } other ? new LegacyObstacle(node, ObstacleKind.Apart, name, other) : null;
     }
 
     /// <summary>Nodes with something that a resource has to be apart from, and the first such thing on each; null: none.</summary>

@@ -40,7 +40,7 @@ internal sealed class LegacyResourceEntry(ResourceSpec spec)
 
     public LegacyPhase LegacyPhase { get; private set; }
 
-    /// <summary>Who has it; null while <see cref="Failover.LegacyPhase.Idle"/>.</summary>
+    /// <summary>Who has it; null while <see cref="Legacy.LegacyPhase.Idle"/>.</summary>
     public NodeId? Owner { get; private set; }
 
     /// <summary>Number of the last start; never used twice.</summary>

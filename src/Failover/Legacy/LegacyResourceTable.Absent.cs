@@ -1,3 +1,4 @@
+using Membership.Failover.Activity;
 using Membership.Links;
 
 namespace Membership.Failover.Legacy;

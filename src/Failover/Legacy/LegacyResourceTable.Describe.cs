@@ -1,3 +1,4 @@
+using Membership.Failover.Fencing;
 using Membership.Links;
 using Membership.Replication;
 
@@ -58,7 +59,7 @@ internal sealed partial class LegacyResourceTable
         var isBlocked = state == ResourceState.Blocked && ((lost is { } gone && !IsExpected(gone) && HelpFor(gone) is not { IsEnough: true }) || placement.Target is null);
         var status = new ResourceStatus(
             entry.Spec, state, entry.Owner, placement.Target, reason, entry.StartNumber, entry.IsStopped, entry.IsHandsOff, entry.MovedTo, [.. entry.Failures],
-            placement.Obstacles, lost, isSilent || isBlocked || state == ResourceState.Failed || entry.Trouble?.Trouble == Trouble.Stuck)
+            [.. placement.Obstacles.Select(static obstacle => obstacle.ToObstacle())], lost, isSilent || isBlocked || state == ResourceState.Failed || entry.Trouble?.Trouble == Trouble.Stuck)
         {
             UnmanagedOn = entry.Owner is null ? [] : Beside(entry),
             MayRunOutside = entry.Owner is not null && MayRunOutside(entry),

@@ -1,3 +1,4 @@
+using Membership.Failover.Fencing;
 using Membership.Links;
 using Membership.Quorum;
 

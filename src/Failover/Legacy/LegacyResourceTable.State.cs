@@ -1,3 +1,5 @@
+using Membership.Failover.Activity;
+using Membership.Failover.Fencing;
 using Membership.Links;
 using Membership.Quorum;
 
