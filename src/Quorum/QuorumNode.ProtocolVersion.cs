@@ -14,11 +14,22 @@ namespace Membership.Quorum;
 /// is committed as a change of the voting configuration. Every node has then persisted it, so no later partition can miss it. A node that
 /// is downgraded afterwards cannot parse the reports, and its votes do not count.
 /// </para>
+/// <para>
+/// A host can limit the version that its node offers for an upgrade. The announcement then carries the offer as a third number, and is
+/// repeated within the view when the offer changes. Older releases ignore both the number and the repetition.
+/// </para>
 /// </content>
 public sealed partial class QuorumNode
 {
+    /// <summary>
+    /// The lowest effective upgrade limit. Releases up to this version ignore limits, and all members must start the same upgrades.
+    /// </summary>
+    private const uint UpgradeLimitMin = ProtocolVersions.V3;
+
     private readonly uint _supportedProtocolVersion;
     private readonly SortedDictionary<NodeId, uint> _memberProtocolVersions = [];   // as announced by the members of this view
+    private readonly SortedDictionary<NodeId, uint> _memberUpgradeOffers = [];   // the same versions, lowered by each member's limit
+    private uint _upgradeLimit = uint.MaxValue;
     // A version that a member uses and this node does not support.
     private uint _unsupportedPeerVersion;
     // This view started the upgrade, so no other partition can have committed it.
@@ -27,25 +38,61 @@ public sealed partial class QuorumNode
     /// <summary>True if another member uses a protocol version that this node does not support.</summary>
     private bool IsLocalVersionOutdated => _unsupportedPeerVersion > _supportedProtocolVersion;
 
+    private uint LocalUpgradeOffer => ApplyUpgradeLimit(_supportedProtocolVersion, _upgradeLimit);
+
+    /// <summary>
+    /// Sets the highest protocol version that this node offers for an upgrade; null removes the limit. The limit takes effect when its
+    /// announcement is delivered. It does not affect a version that is active or pending, and a limit below 3 acts as 3.
+    /// </summary>
+    public void LimitProtocolUpgrade(uint? highest, IQuorumEffects effects)
+    {
+        var previousOffer = LocalUpgradeOffer;
+        _upgradeLimit = highest ?? uint.MaxValue;
+        if (_view is not null && LocalUpgradeOffer != previousOffer) SendProtocolVersion(effects);
+    }
+
+    private static uint ApplyUpgradeLimit(uint supported, uint limit) => Math.Min(supported, Math.Max(limit, UpgradeLimitMin));
+
     private void AnnounceProtocolVersion(IQuorumEffects effects)
     {
         _memberProtocolVersions.Clear();
+        _memberUpgradeOffers.Clear();
         _unsupportedPeerVersion = 0;
-        if (_supportedProtocolVersion < ProtocolFeatures.VersionNegotiation) return;
+        if (_supportedProtocolVersion >= ProtocolFeatures.VersionNegotiation) SendProtocolVersion(effects);
+    }
+
+    /// <summary>Repeats a changed offer whose announcement may have been lost in a view change.</summary>
+    private void ResendUpgradeOffer(IQuorumEffects effects)
+    {
+        if (_memberUpgradeOffers.TryGetValue(_self, out var offer) && offer != LocalUpgradeOffer) SendProtocolVersion(effects);
+    }
+
+    private void SendProtocolVersion(IQuorumEffects effects)
+    {
         var writer = BeginMessage(QuorumMessageKind.ProtocolVersion);
         writer.WriteUInt32(_supportedProtocolVersion);
         writer.WriteUInt32(Record.HighestProtocolVersion);
+        if (LocalUpgradeOffer < _supportedProtocolVersion) writer.WriteUInt32(LocalUpgradeOffer);
         effects.Submit(writer.ToArray());
     }
 
     /// <summary>
-    /// Handles a member's protocol version announcement. Any bytes after the two version numbers come from a newer release and are ignored.
+    /// Handles a member's protocol version announcement. Any bytes after the upgrade offer come from a newer release and are ignored.
     /// </summary>
-    private bool OnProtocolVersionMessage(NodeId sender, RingId ring, ref StateReader reader, IQuorumEffects effects)
+    private bool OnProtocolVersionMessage(Instant now, NodeId sender, RingId ring, ref StateReader reader, IQuorumEffects effects)
     {
         var (supported, active) = (reader.ReadUInt32(), reader.ReadUInt32());
         if (reader.HasFailed || supported < active) return false;
-        if (!IsCurrentRing(ring) || !_isSynchronizing || _isInTransitionalView) return true;
+        if (!IsCurrentRing(ring) || _isInTransitionalView) return true;
+        var limit = reader.ReadUInt32();
+        _memberUpgradeOffers[sender] = reader.HasFailed ? supported : ApplyUpgradeLimit(supported, limit);
+        if (!_isSynchronizing)
+        {
+            PublishState(State with { NodesBlockingUpgrade = FindNodesBlockingUpgrade(_view) }, effects);
+            StartNextChange(now, effects);
+            return true;
+        }
+
         _memberProtocolVersions[sender] = supported;
         if (IsLocalVersionOutdated || active <= _supportedProtocolVersion) return true;
         _unsupportedPeerVersion = active;
@@ -63,15 +110,15 @@ public sealed partial class QuorumNode
     }
 
     /// <summary>
-    /// Returns the configuration with the highest protocol version that all nodes support. Returns null if that version is already active,
+    /// Returns the configuration with the highest protocol version that all nodes offer. Returns null if that version is already active,
     /// if a voter is absent, or if the cluster would lose quorum under it. In the last case an operator must change the votes first.
     /// </summary>
     private VotingConfiguration? FindProtocolUpgrade()
     {
         if (ActiveOptions.Voters.Any(voter => !IsPresent(voter.Node))) return null;
-        var supported = _presentNodes.Min(node => _memberProtocolVersions.GetValueOrDefault(node.Node));
-        if (supported <= Record.Voting.ProtocolVersion) return null;
-        var next = Record.Voting with { Number = NextConfigurationNumber, ProtocolVersion = supported };
+        var offered = _presentNodes.Min(node => _memberUpgradeOffers.GetValueOrDefault(node.Node));
+        if (offered <= Record.Voting.ProtocolVersion) return null;
+        var next = Record.Voting with { Number = NextConfigurationNumber, ProtocolVersion = offered };
         return DescribeQuorumLoss(next) is null ? next : null;
     }
 
@@ -81,7 +128,7 @@ public sealed partial class QuorumNode
         [
             .. ActiveOptions.Voters.Select(static voter => voter.Node)
                 .Union(view.Members.Select(static member => member.Node))
-                .Where(node => !Contains(view, node) || _memberProtocolVersions.GetValueOrDefault(node) < _supportedProtocolVersion)
+                .Where(node => !Contains(view, node) || _memberUpgradeOffers.GetValueOrDefault(node) < _supportedProtocolVersion)
                 .Order(),
         ];
 }

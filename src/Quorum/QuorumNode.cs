@@ -114,7 +114,7 @@ public sealed partial class QuorumNode
             QuorumMessageKind.LastGrantElsewhere when _supportedProtocolVersion >= ProtocolFeatures.WitnessGrantHistory =>
                 OnLastGrantElsewhereMessage(ring, ref reader),
             QuorumMessageKind.ProtocolVersion when _supportedProtocolVersion >= ProtocolFeatures.VersionNegotiation =>
-                OnProtocolVersionMessage(delivery.Sender, ring, ref reader, effects),
+                OnProtocolVersionMessage(now, delivery.Sender, ring, ref reader, effects),
             _ => false,
         };
         if (!isWellFormed) MalformedCount++;
@@ -224,6 +224,7 @@ public sealed partial class QuorumNode
         DecideQuorum(now, effects);
         SendConfigFile(effects);
         ResendLocalChanges(effects);
+        ResendUpgradeOffer(effects);
         ProposeEndWaitForAll(effects);
         StartNextChange(now, effects);
     }

@@ -86,8 +86,8 @@ public sealed record QuorumState(
     public bool HasPreVersioningMember { get; init; }
 
     /// <summary>
-    /// The nodes that block an upgrade to this node's highest protocol version, because they run an older release or are absent. Empty if
-    /// that version is already active.
+    /// The nodes that block an upgrade to this node's highest protocol version, because they run an older release, have a lower upgrade
+    /// limit or are absent. Empty if that version is already active.
     /// </summary>
     public IReadOnlyCollection<NodeId> NodesBlockingUpgrade { get; init; } = [];
 

@@ -33,8 +33,8 @@ internal enum QuorumMessageKind : byte
     ReadFiles = 8,
 
     /// <summary>
-    /// The sender's highest supported protocol version and the version that it uses. Sent before the report. Older versions ignore this
-    /// message and never send it.
+    /// The sender's highest supported protocol version and the version that it uses, then its upgrade offer if that is lower. Sent before
+    /// the report, and again when the offer changes. Releases without protocol versions ignore this message and never send it.
     /// </summary>
     ProtocolVersion = 9,
 
