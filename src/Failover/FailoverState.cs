@@ -3,39 +3,39 @@ using Membership.Replication;
 
 namespace Membership.Failover;
 
-/// <summary>What users see of a resource.</summary>
+/// <summary>The state of a resource as shown to users.</summary>
 public enum ResourceState
 {
-    /// <summary>Nobody runs it, and nobody should.</summary>
+    /// <summary>The resource is not running and is not meant to run.</summary>
     Stopped,
     Starting,
     Running,
     Stopping,
 
-    /// <summary>It failed too often on every node that could run it now; it is tried again after pauses that grow.</summary>
+    /// <summary>The resource has failed too often on every eligible node. It is retried with increasing delays.</summary>
     Failed,
 
-    /// <summary>It should run and cannot yet; the reason says what it waits for.</summary>
+    /// <summary>The resource should run but cannot start yet. The reason states what it is waiting for.</summary>
     Blocked,
 
-    /// <summary>Its owner has it, and nobody can say whether it runs.</summary>
+    /// <summary>The resource may be running, but the cluster cannot determine whether it is.</summary>
     Unknown,
 }
 
-/// <summary>One resource as all members of the view see it. In sentences nodes appear as <c>node 3</c>.</summary>
-/// <param name="Spec">Its description in the section in force.</param>
-/// <param name="State">What becomes of it.</param>
-/// <param name="Owner">Who has it; null: nobody in the view.</param>
-/// <param name="Wanted">Where it should be; null: nowhere.</param>
-/// <param name="Reason">Why, in one sentence.</param>
-/// <param name="StartNumber">Number of its last start.</param>
-/// <param name="IsStopped">By an operator.</param>
-/// <param name="IsHeld">By an operator: nothing is done to it.</param>
-/// <param name="MovedTo">By an operator.</param>
-/// <param name="Failures">By node.</param>
-/// <param name="Obstacles">Of each member where it cannot be: why not.</param>
-/// <param name="LostWith">The node that went away with it, for whose return it waits.</param>
-/// <param name="NeedsOperator">It stays failed or blocked until somebody acts, or a node comes back.</param>
+/// <summary>The status of a resource, which is the same on all members of the view. Sentences name nodes as <c>node 3</c>.</summary>
+/// <param name="Spec">The resource in the active configuration.</param>
+/// <param name="State">The current state.</param>
+/// <param name="Owner">The member that holds the resource; null if none does.</param>
+/// <param name="Wanted">The node on which the resource should run; null if there is none.</param>
+/// <param name="Reason">A sentence that explains the state.</param>
+/// <param name="StartNumber">The number of the latest start.</param>
+/// <param name="IsStopped">An operator has stopped the resource.</param>
+/// <param name="IsHeld">An operator has put the resource on hold, so the cluster does not start, stop or move it.</param>
+/// <param name="MovedTo">The node to which an operator has moved the resource.</param>
+/// <param name="Failures">The recorded failures, by node.</param>
+/// <param name="Obstacles">The members on which the resource cannot run, with the reasons.</param>
+/// <param name="LostWith">The node that may still be running the resource and that it is waiting for.</param>
+/// <param name="NeedsOperator">The resource stays failed or blocked until an operator acts or a node returns.</param>
 public sealed record ResourceStatus(
     ResourceSpec Spec,
     ResourceState State,
@@ -51,13 +51,13 @@ public sealed record ResourceStatus(
     NodeId? LostWith,
     bool NeedsOperator)
 {
-    /// <summary>Members on whose machines it runs though the cluster has not started it there.</summary>
+    /// <summary>The members on which the resource is running although the cluster did not start it there.</summary>
     public IReadOnlyList<NodeId> UnmanagedOn { get; init; } = [];
 
-    /// <summary>The section in force does not have it any more.</summary>
+    /// <summary>The active configuration no longer contains the resource.</summary>
     public bool IsRemoved { get; init; }
 
-    /// <summary>Its owner is cut off from a node that may serve it too, as its description allows.</summary>
+    /// <summary>The resource may also be running in another partition, as its configuration allows.</summary>
     public bool MayRunOutside { get; init; }
 
     /// <summary>The stable code of <see cref="Reason"/>, from <see cref="ReasonCodes"/>.</summary>
@@ -67,24 +67,26 @@ public sealed record ResourceStatus(
     public IReadOnlyList<NodeId> AwaitedProbes { get; init; } = [];
 }
 
-/// <summary>A node is missing.</summary>
-/// <param name="Node">Which.</param>
-/// <param name="Id">Names this absence among all of that node: the era of the first primary view without it.</param>
+/// <summary>One period during which a node is missing from the primary view.</summary>
+/// <param name="Node">The absent node.</param>
+/// <param name="Id">Distinguishes the node's absences: the era of the first primary view without it.</param>
 public readonly record struct Absence(NodeId Node, ulong Id)
 {
-    /// <summary>In <see cref="FailoverState.Confirmed"/>: the evidence is a clean departure, not a confirmation that the node is down.</summary>
+    /// <summary>
+    /// In <see cref="FailoverState.Confirmed"/>: the evidence is a clean departure, not a confirmation that the node is down.
+    /// </summary>
     public bool IsDeparture { get; init; }
 }
 
-/// <summary>All resources at one place of the order.</summary>
-/// <param name="IsPrimary">This node's view decides; else what follows is what it knew last.</param>
-/// <param name="IsClear">Nobody outside the view holds anything.</param>
-/// <param name="Position">Where in the history this is.</param>
-/// <param name="Resources">In the order of the configuration.</param>
-/// <param name="Standby">Nodes that an operator keeps free.</param>
-/// <param name="ConfirmedDown">Absent nodes of which an operator vouches that they run nothing.</param>
-/// <param name="NodesWithOtherConfiguration">Members whose file describes other resources than the section in force.</param>
-/// <param name="WithoutKeeper">Members on which nothing can be started, because no keeper answers there.</param>
+/// <summary>The state of all resources at one log position.</summary>
+/// <param name="IsPrimary">This node is in a primary view. Otherwise the other values are the last that it knew.</param>
+/// <param name="IsClear">All leases of nodes outside the view have expired.</param>
+/// <param name="Position">The log position of this state.</param>
+/// <param name="Resources">The resources, in configuration order.</param>
+/// <param name="Standby">The nodes in standby.</param>
+/// <param name="ConfirmedDown">The absent nodes that are confirmed to run nothing.</param>
+/// <param name="NodesWithOtherConfiguration">The members whose file has other resources than the active configuration.</param>
+/// <param name="WithoutKeeper">The members that cannot start resources because their keeper does not answer.</param>
 public sealed record FailoverState(
     bool IsPrimary,
     bool IsClear,
@@ -95,30 +97,36 @@ public sealed record FailoverState(
     IReadOnlyList<NodeId> NodesWithOtherConfiguration,
     IReadOnlyList<NodeId> WithoutKeeper)
 {
-    /// <summary>Absent nodes that something waits for, ascending: an operator can vouch that one is down.</summary>
+    /// <summary>The absences that block something, in ascending node order. An operator can confirm that such a node is down.</summary>
     public IReadOnlyList<Absence> Awaited { get; init; } = [];
 
-    /// <summary>Of <see cref="ConfirmedDown"/>, the absence that the operator's word is about. A daemon that goes on with all that this machine had may say it again: <see cref="Operation.ConfirmAbsence"/>.</summary>
+    /// <summary>
+    /// The absences to which the confirmations apply. A daemon that takes over all resources of its predecessor may repeat them with
+    /// <see cref="Operation.ConfirmAbsence"/>.
+    /// </summary>
     public IReadOnlyList<Absence> Confirmed { get; init; } = [];
 
-    /// <summary>Of <see cref="ConfirmedDown"/>, who can act alone by earlier terms only, and is not waited for any more: it has to stay off until it can reach the others.</summary>
+    /// <summary>
+    /// The nodes in <see cref="ConfirmedDown"/> that can be quorate alone only under an earlier voting configuration. They are no longer
+    /// waited for, and must stay off until they can reach the others.
+    /// </summary>
     public IReadOnlyList<NodeId> PermanentlyDown { get; init; } = [];
 
-    /// <summary>Machines of whose power something is known, or that can be switched off; ascending.</summary>
+    /// <summary>The nodes that can be fenced or that have a fencing record, in ascending order.</summary>
     public IReadOnlyList<NodeFencingState> Fencing { get; init; } = [];
 
-    /// <summary>Whose knowledge this is.</summary>
+    /// <summary>The node that produced this state.</summary>
     public NodeId Self { get; init; }
 
-    /// <summary>What the keeper of this machine has now, whether or not this node's view decides.</summary>
+    /// <summary>The resources that this node's keeper holds, whether or not the view is primary.</summary>
     public IReadOnlyList<string> LocalResources { get; init; } = [];
 
-    /// <summary>Digest of the section in force; 0: there is none yet.</summary>
+    /// <summary>The digest of the active configuration; 0 if there is none yet.</summary>
     public ulong ConfigurationDigest { get; init; }
 
     /// <summary>The absent nodes that stopped cleanly and are not fenced automatically, in ascending order.</summary>
     public IReadOnlyList<NodeId> LeftCleanly { get; init; } = [];
 
-    /// <summary>Of a node that has not been in a primary view yet.</summary>
+    /// <summary>The state of a node that has not been in a primary view yet.</summary>
     public static FailoverState Unknown { get; } = new(false, false, default, [], [], [], [], []);
 }

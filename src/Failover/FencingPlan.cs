@@ -2,83 +2,91 @@ using Membership.Links;
 
 namespace Membership.Failover;
 
-/// <summary>What this node's file says of the power of machines.</summary>
-/// <param name="Devices">Other machines whose power this node can cut.</param>
-/// <param name="Delay">Of a pair that is cut: how long the one that ran less waits for the other.</param>
-/// <param name="ForLocks">A machine is switched off also for a lock that somebody has waited for.</param>
+/// <summary>The fencing settings in this node's configuration file.</summary>
+/// <param name="Devices">The nodes that this node can fence.</param>
+/// <param name="Delay">In a partitioned pair, how long the node that ran fewer exclusive resources waits for the other to act.</param>
+/// <param name="ForLocks">A node is also fenced if a client has waited a long time for a lock that the node may hold.</param>
 public sealed record FencingPlan(IReadOnlyList<FenceTarget> Devices, TimeSpan Delay, bool ForLocks)
 {
-    /// <summary>The first rules by which a cluster acts on the power of machines.</summary>
+    /// <summary>The first protocol version that supports fencing.</summary>
     public const uint FirstProtocolVersion = Quorum.ProtocolFeatures.Fencing;
 
-    /// <summary>There are no devices.</summary>
+    /// <summary>The plan without fence devices.</summary>
     public static FencingPlan None { get; } = new([], TimeSpan.Zero, false);
 }
 
-/// <summary>A machine with devices that cut its power.</summary>
-/// <param name="Node">Which.</param>
-/// <param name="OffWithin">All its devices together take no longer to switch it off and to say so; whoever does is ended.</param>
-/// <param name="StaysOff">It is not switched on again by itself.</param>
+/// <summary>A node that has fence devices.</summary>
+/// <param name="Node">The node.</param>
+/// <param name="OffWithin">The time that all its devices together have to power it off and confirm that. Slower agents are killed.</param>
+/// <param name="StaysOff">The node is not powered on again automatically.</param>
 public sealed record FenceTarget(NodeId Node, TimeSpan OffWithin, bool StaysOff)
 {
-    /// <summary>What tells its devices from others: what was known of those is void.</summary>
+    /// <summary>Identifies the device settings. When it changes, earlier results of the devices are discarded.</summary>
     public string Devices { get; init; } = "";
 }
 
-/// <summary>What the host has the keeper of this machine do about another one. Answered by <see cref="FailoverNode.OnFenceResult"/>, once.</summary>
-/// <param name="Number">Names this order.</param>
-/// <param name="Node">The other machine.</param>
-/// <param name="Action">What is to be done.</param>
-/// <param name="Within">After so long nothing of it may be under way, whoever was frozen meanwhile.</param>
+/// <summary>
+/// An order for the local keeper to operate another node's fence devices. The host must answer it exactly once, through
+/// <see cref="FailoverNode.OnFenceResult"/>.
+/// </summary>
+/// <param name="Number">Identifies the order.</param>
+/// <param name="Node">The target.</param>
+/// <param name="Action">The action to perform.</param>
+/// <param name="Within">The time after which the action must have ended, even if a process was frozen meanwhile.</param>
 public sealed record FenceOrder(ulong Number, NodeId Node, FenceAction Action, TimeSpan Within)
 {
-    /// <summary>A failover waits for this status query, so one level that reports "on" is enough and slower levels are not awaited.</summary>
+    /// <summary>
+    /// A failover waits for this status query, so one level that reports "on" is enough and slower levels are not awaited.
+    /// </summary>
     public bool IsUrgent { get; init; }
 }
 
-/// <summary>What becomes of the power of a machine.</summary>
+/// <summary>An action of a fence device.</summary>
 public enum FenceAction : byte
 {
-    /// <summary>It is only asked for.</summary>
+    /// <summary>Queries the power status.</summary>
     QueryStatus = 1,
 
-    /// <summary>It is switched off, and asked for after that.</summary>
+    /// <summary>Powers the node off, then queries the status.</summary>
     PowerOff = 2,
 
-    /// <summary>It is switched on.</summary>
+    /// <summary>Powers the node on.</summary>
     PowerOn = 3,
 }
 
-/// <summary>What the devices of a machine say.</summary>
+/// <summary>The power status that a node's fence devices report.</summary>
 public enum PowerStatus : byte
 {
-    /// <summary>Nobody can say, or nobody answers.</summary>
+    /// <summary>The devices do not respond or cannot determine the status.</summary>
     Unknown,
 
-    /// <summary>It has power.</summary>
+    /// <summary>The node has power.</summary>
     On,
 
-    /// <summary>It has none.</summary>
+    /// <summary>The node is powered off.</summary>
     Off,
 }
 
-/// <summary>What a member can do about the power of another machine.</summary>
-/// <param name="Node">The other machine.</param>
-/// <param name="MayFence">It may switch it off, and not only ask whether it is: a machine that was started behind a cut cable does not know who is healthy, and a member may have votes that the others need.</param>
-/// <param name="DevicesRespond">Its devices answered when they were asked last.</param>
-/// <param name="Reason">What they said then, a sentence; empty: they were not asked yet.</param>
+/// <summary>A member's ability to fence another node.</summary>
+/// <param name="Node">The target.</param>
+/// <param name="MayFence">
+/// The member may power the target off, and not only query it. False if the member started during a partition and cannot know which node is
+/// healthy, or if the others need the target's votes.
+/// </param>
+/// <param name="DevicesRespond">The devices responded to the last query.</param>
+/// <param name="Reason">A sentence that describes that response; empty if the devices have not been queried yet.</param>
 public sealed record FenceCapability(NodeId Node, bool MayFence, bool DevicesRespond, string Reason)
 {
     /// <summary>The member has queried the devices. Until then <see cref="DevicesRespond"/> is true but proves nothing.</summary>
     public bool WasQueried => Reason.Length > 0;
 }
 
-/// <summary>By what it is certain that a machine is off.</summary>
+/// <summary>The evidence that a node is down.</summary>
 public enum DownProof : byte
 {
-    /// <summary>Its devices say so.</summary>
+    /// <summary>Its fence devices report that it is off.</summary>
     Devices = 1,
 
-    /// <summary>Its watchdog has reset it by now.</summary>
+    /// <summary>Its watchdog must have reset it by now.</summary>
     Watchdog = 2,
 }

@@ -4,44 +4,46 @@ using Membership.Replication;
 
 namespace Membership.Failover;
 
-/// <summary>What the cluster knows of the power of one machine.</summary>
-/// <param name="Node">Which.</param>
-/// <param name="Capabilities">Members that can do something about it, those first who would act first.</param>
+/// <summary>The fencing state of one node.</summary>
+/// <param name="Node">The node.</param>
+/// <param name="Capabilities">The members that can operate its fence devices, in the order in which they act.</param>
 public sealed record NodeFencingState(NodeId Node, IReadOnlyList<KeyValuePair<NodeId, FenceCapability>> Capabilities)
 {
-    /// <summary>A watchdog resets it so long after its last feed; zero: none that counts.</summary>
+    /// <summary>The timeout of the node's watchdog; zero if it has no usable one.</summary>
     public TimeSpan Watchdog { get; init; }
 
-    /// <summary>Whose keeper switches it off now; null: nobody's.</summary>
+    /// <summary>The member that is fencing the node now; null if none is.</summary>
     public NodeId? Executor { get; init; }
 
-    /// <summary>Where in the order that was decided; names it. Default: nobody switches it off.</summary>
+    /// <summary>The log position of the decision, which identifies the operation; the default value if none is in progress.</summary>
     public LogPosition DecidedAt { get; init; }
 
-    /// <summary>An operator wants it off.</summary>
+    /// <summary>An operator wants the node powered off.</summary>
     public bool IsWantedOff { get; init; }
 
-    /// <summary>It was switched off by the cluster, or may have been, and is switched on again as soon as nothing waits for it.</summary>
+    /// <summary>The cluster has, or may have, powered the node off, and will power it on once nothing is waiting for it.</summary>
     public bool IsPowerOnPending { get; init; }
 
-    /// <summary>It was switched on again, and has not come back yet.</summary>
+    /// <summary>The node has been powered on again but has not rejoined yet.</summary>
     public bool IsBooting { get; init; }
 
-    /// <summary>When it was switched off within the last hour, by where that was decided; at most <see cref="AttemptsPerHourMax"/>, but for what operators asked for.</summary>
+    /// <summary>
+    /// The decision positions of the last hour's attempts. Only operator commands can exceed <see cref="AttemptsPerHourMax"/>.
+    /// </summary>
     public IReadOnlyList<LogPosition> RecentAttempts { get; init; } = [];
 
-    /// <summary>So often, and not again within the hour.</summary>
+    /// <summary>The maximum number of automatic fencing attempts per node and hour.</summary>
     public const int AttemptsPerHourMax = NodePowerRecord.AttemptsPerHourMax;
 
-    /// <summary>How the last attempt to switch it off ended, a sentence; empty: there was none.</summary>
+    /// <summary>A sentence that describes the result of the last attempt; empty if there was none.</summary>
     public string Outcome { get; init; } = "";
 
     /// <summary>The stable code of <see cref="Outcome"/>: <c>off</c>, <c>failed</c> or <c>timed-out</c>. Empty if unknown.</summary>
     public string OutcomeCode { get; init; } = "";
 
-    /// <summary>It is missing, and something waits for the certainty that it is off.</summary>
+    /// <summary>The node is absent, and something is waiting for proof that it is off.</summary>
     public bool IsAwaited { get; init; }
 
-    /// <summary>It is awaited, and somebody has to look at it: nothing that the cluster does is likely to end that.</summary>
+    /// <summary>The node is awaited, and the cluster is unlikely to obtain that proof without an operator.</summary>
     public bool NeedsOperator { get; init; }
 }

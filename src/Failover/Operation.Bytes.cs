@@ -3,55 +3,55 @@ using Membership.Replication;
 
 namespace Membership.Failover;
 
-/// <content>As bytes. Numbers of kinds are never used again.</content>
+/// <content>The wire format. The number of a kind is never reused.</content>
 public abstract partial record Operation
 {
-    /// <summary>As it is ordered.</summary>
-    /// <param name="textAs">What stands there instead of each name and text; null: they do.</param>
-    public byte[] ToBytes(Func<string, string>? textAs = null)
+    /// <summary>Encodes the operation for the replicated log.</summary>
+    /// <param name="mapText">Replaces each name and text, for anonymization; null keeps them.</param>
+    public byte[] ToBytes(Func<string, string>? mapText = null)
     {
-        var writer = new StateWriter { MapText = textAs };
-        if (!TryWriteOfResource(writer) && !TryWriteOfMember(writer) && !ActivityOperationCodec.TryWrite(writer, this))
+        var writer = new StateWriter { MapText = mapText };
+        if (!TryWriteResourceOperation(writer) && !TryWriteNodeOperation(writer) && !ActivityOperationCodec.TryWrite(writer, this))
             FencingOperationCodec.Write(writer, this);
         return writer.ToArray();
     }
 
-    /// <summary>Writes what is about one resource; false: this is not.</summary>
-    private bool TryWriteOfResource(StateWriter writer)
+    /// <summary>Writes an operation on one resource. Returns false for any other kind.</summary>
+    private bool TryWriteResourceOperation(StateWriter writer)
     {
         switch (this)
         {
             case Runs runs:
-                Begin(writer, 1, runs.Name);
+                WriteHeader(writer, 1, runs.Name);
                 writer.WriteUInt64(runs.StartNumber);
                 break;
             case Ended ended:
-                Begin(writer, 2, ended.Name);
+                WriteHeader(writer, 2, ended.Name);
                 writer.WriteUInt64(ended.StartNumber);
                 writer.WriteBoolean(ended.HasFailed);
                 writer.WriteBoolean(ended.LeaseEnded);
                 writer.WriteString(ended.Reason);
                 break;
             case FailbackDue due:
-                Begin(writer, 4, due.Name);
+                WriteHeader(writer, 4, due.Name);
                 writer.WriteUInt64(due.StartNumber);
                 break;
-            case ResourceCommand act:
-                Begin(writer, 5, act.Name);
-                writer.WriteByte((byte)act.Action);
-                writer.WriteNodeId(act.Node);
+            case ResourceCommand command:
+                WriteHeader(writer, 5, command.Name);
+                writer.WriteByte((byte)command.Action);
+                writer.WriteNodeId(command.Node);
                 break;
-            case ResetFailures forgive:
-                Begin(writer, 9, forgive.Name);
-                writer.WriteUInt64(forgive.StartNumber);
+            case ResetFailures reset:
+                WriteHeader(writer, 9, reset.Name);
+                writer.WriteUInt64(reset.StartNumber);
                 break;
             case StartNumberUsed used:
-                Begin(writer, 16, used.Name);
+                WriteHeader(writer, 16, used.Name);
                 writer.WriteUInt64(used.StartNumber);
                 writer.WriteUInt64(used.Highest);
                 break;
             case Troubled troubled:
-                Begin(writer, 43, troubled.Name);
+                WriteHeader(writer, 43, troubled.Name);
                 writer.WriteUInt64(troubled.StartNumber);
                 writer.WriteByte((byte)troubled.Trouble);
                 writer.WriteString(troubled.Reason);
@@ -59,11 +59,12 @@ public abstract partial record Operation
             default: return false;
         }
 
+
         return true;
     }
 
-    /// <summary>Writes what a member or an operator says of a machine, its keeper and its disk; false: it is about power.</summary>
-    private bool TryWriteOfMember(StateWriter writer)
+    /// <summary>Writes an operation on a node, its keeper or its disk. Returns false for any other kind.</summary>
+    private bool TryWriteNodeOperation(StateWriter writer)
     {
         switch (this)
         {
@@ -81,14 +82,14 @@ public abstract partial record Operation
                 writer.WriteNodeId(down.Node);
                 break;
             case Leaving: writer.WriteByte(8); break;
-            case ConfigurationRead section:
+            case ConfigurationRead configuration:
                 writer.WriteByte(10);
-                writer.WriteUInt64(section.Digest);
+                writer.WriteUInt64(configuration.Digest);
                 break;
-            case ConnectivityReport probed: Begin(writer, 11, probed.Failed); break;
-            case ApplyConnectivity weigh:
+            case ConnectivityReport connectivity: WriteHeader(writer, 11, connectivity.Failed); break;
+            case ApplyConnectivity apply:
                 writer.WriteByte(12);
-                writer.WriteUInt32(weigh.ReportCount);
+                writer.WriteUInt32(apply.ReportCount);
                 break;
             case KeeperAnswers answers:
                 writer.WriteByte(13);
@@ -106,24 +107,25 @@ public abstract partial record Operation
                 writer.WriteUInt64(stored.Position.Era);
                 writer.WriteUInt64(stored.Position.Step);
                 break;
-            case RestartAnnounced away:
+            case RestartAnnounced restart:
                 writer.WriteByte(40);
-                writer.WriteUInt32(away.Milliseconds);
+                writer.WriteUInt32(restart.Milliseconds);
                 break;
-            case RestartLeaseEnded over:
+            case RestartLeaseEnded leaseEnded:
                 writer.WriteByte(41);
-                writer.WriteNodeId(over.Node);
-                writer.WriteUInt64(over.Incarnation);
+                writer.WriteNodeId(leaseEnded.Node);
+                writer.WriteUInt64(leaseEnded.Incarnation);
                 break;
-            case UnmanagedFound seen: Begin(writer, 42, seen.Names); break;
+            case UnmanagedFound unmanaged: WriteHeader(writer, 42, unmanaged.Names); break;
             case KeeperLeaving: writer.WriteByte(44); break;
             default: return false;
         }
 
+
         return true;
     }
 
-    /// <summary>Null: it makes no sense, at every member alike.</summary>
+    /// <summary>Decodes an operation. Returns null for malformed bytes, which all members then ignore.</summary>
     internal static Operation? Read(ReadOnlySpan<byte> bytes)
     {
         var reader = new StateReader(bytes);
@@ -156,13 +158,13 @@ public abstract partial record Operation
         return reader.IsComplete ? operation : null;
     }
 
-    private static void Begin(StateWriter writer, byte kind, IReadOnlyCollection<string> names)
+    private static void WriteHeader(StateWriter writer, byte kind, IReadOnlyCollection<string> names)
     {
         writer.WriteByte(kind);
         writer.WriteStrings(names);
     }
 
-    private static void Begin(StateWriter writer, byte kind, string name)
+    private static void WriteHeader(StateWriter writer, byte kind, string name)
     {
         writer.WriteByte(kind);
         writer.WriteString(name);

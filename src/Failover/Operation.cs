@@ -3,50 +3,50 @@ using Membership.Replication;
 
 namespace Membership.Failover;
 
-/// <summary>What changes the table of resources, besides the beginning of a view.</summary>
+/// <summary>An ordered operation on the resource table. Apart from view changes, only operations change the table.</summary>
 public abstract partial record Operation
 {
     private Operation()
     {
     }
 
-    /// <summary>The sender's keeper has it running.</summary>
+    /// <summary>The sender's keeper reports that the resource is running.</summary>
     public sealed record Runs(string Name, ulong StartNumber) : Operation;
 
-    /// <summary>Nothing of it is left on the sender's machine.</summary>
-    /// <param name="Name">Of the resource.</param>
-    /// <param name="StartNumber">Of the start that ended.</param>
-    /// <param name="HasFailed">Nobody had asked for it.</param>
-    /// <param name="LeaseEnded">The keeper let it go because it might no longer hold it.</param>
-    /// <param name="Reason">A sentence.</param>
+    /// <summary>The resource has stopped completely on the sender's host.</summary>
+    /// <param name="Name">The resource name.</param>
+    /// <param name="StartNumber">The number of the start that ended.</param>
+    /// <param name="HasFailed">The resource stopped without being asked to.</param>
+    /// <param name="LeaseEnded">The keeper stopped the resource because its lease expired.</param>
+    /// <param name="Reason">A sentence that explains the end.</param>
     public sealed record Ended(string Name, ulong StartNumber, bool HasFailed, bool LeaseEnded, string Reason) : Operation;
 
-    /// <summary>A keeper answers on the sender's machine, or no longer.</summary>
+    /// <summary>The sender's keeper has started or stopped answering.</summary>
     public sealed record KeeperChanged(bool IsThere) : Operation;
 
     /// <summary>The sender is about to leave the cluster.</summary>
     public sealed record Leaving : Operation;
 
-    /// <summary>A preferred node has been there for as long as the resource asks for.</summary>
+    /// <summary>A preferred node has been available for the resource's failback delay.</summary>
     public sealed record FailbackDue(string Name, ulong StartNumber) : Operation;
 
-    /// <summary>It has run for so long, or has been nowhere for so long, that its failures are forgotten.</summary>
+    /// <summary>Clears a resource's failures, because it has run steadily or because a retry is due.</summary>
     public sealed record ResetFailures(string Name, ulong StartNumber) : Operation;
 
-    /// <summary>An operator's word about one resource.</summary>
+    /// <summary>An operator command for one resource.</summary>
     public sealed record ResourceCommand(string Name, ResourceAction Action, NodeId Node) : Operation;
 
-    /// <summary>An operator keeps a node free of resources, or no longer.</summary>
+    /// <summary>An operator puts a node into standby or takes it out again.</summary>
     public sealed record Standby(NodeId Node, bool IsOn) : Operation;
 
-    /// <summary>An operator vouches that a node is down.</summary>
+    /// <summary>An operator confirms that a node is down. From protocol version 1 it is ordered as <see cref="ConfirmAbsence"/>.</summary>
     public sealed record ConfirmDown(NodeId Node) : Operation;
 
-    /// <summary>The sender's file has this section now.</summary>
-    /// <param name="Digest">Of its resources.</param>
+    /// <summary>The sender has read a configuration file with different resources.</summary>
+    /// <param name="Digest">The digest of the resources.</param>
     public sealed record ConfigurationRead(ulong Digest) : Operation;
 
-    /// <summary>These probes fail on the sender's machine, and no others.</summary>
+    /// <summary>The complete list of connectivity probes that fail on the sender.</summary>
     public sealed record ConnectivityReport(IReadOnlyList<string> Failed) : Operation
     {
         public bool Equals(ConnectivityReport? other) => other is not null && Failed.SequenceEqual(other.Failed);
@@ -54,11 +54,13 @@ public abstract partial record Operation
         public override int GetHashCode() => Failed.Count;
     }
 
-    /// <summary>What nodes said of their probes has stood long enough to count.</summary>
-    /// <param name="ReportCount">How often they had said something in this view.</param>
+    /// <summary>The connectivity reports have been stable for long enough to affect placement.</summary>
+    /// <param name="ReportCount">The number of reports in this view so far.</param>
     public sealed record ApplyConnectivity(uint ReportCount) : Operation;
 
-    /// <summary>A keeper answers on the sender's machine, and has this. It counts as what a member reports when a view begins. From rules 1 on.</summary>
+    /// <summary>
+    /// The sender's keeper answers and holds these resources. Equivalent to the report at the start of a view. Protocol versions 1 to 3.
+    /// </summary>
     public sealed record KeeperAnswers(IReadOnlyList<HeldResource> Held) : Operation
     {
         public bool Equals(KeeperAnswers? other) => other is not null && Held.SequenceEqual(other.Held);
@@ -66,28 +68,37 @@ public abstract partial record Operation
         public override int GetHashCode() => Held.Count;
     }
 
-    /// <summary>An operator vouches that a node is down, for as long as it has been missing now. From rules 1 on.</summary>
-    /// <param name="Node">Who is missing.</param>
-    /// <param name="AbsenceId">Era of the first primary view without it: of any other absence the word says nothing.</param>
-    /// <param name="IsPermanent">Only earlier terms let it be quorate alone: it is not waited for any more, also after a stop of all nodes.</param>
+    /// <summary>An operator confirms that a node is down during its current absence. Since protocol version 1.</summary>
+    /// <param name="Node">The absent node.</param>
+    /// <param name="AbsenceId">The era of the first primary view without the node. The confirmation applies to no other absence.</param>
+    /// <param name="IsPermanent">
+    /// The node can be quorate alone only under an earlier voting configuration. It is never waited for again, even after a full restart.
+    /// </param>
     public sealed record ConfirmAbsence(NodeId Node, ulong AbsenceId, bool IsPermanent) : Operation;
 
-    /// <summary>The sender's disk has the table as it was here, or later. From rules 1 on.</summary>
+    /// <summary>The sender has stored the table up to at least this position. Since protocol version 1.</summary>
     public sealed record Stored(LogPosition Position) : Operation;
 
-    /// <summary>The sender was given a resource by a number that its keeper has seen exceeded: another history of this cluster has used it. From rules 1 on.</summary>
+    /// <summary>
+    /// The sender's keeper has seen a higher start number than the one granted, from an earlier history of the cluster. Since protocol
+    /// version 1.
+    /// </summary>
     public sealed record StartNumberUsed(string Name, ulong StartNumber, ulong Highest) : Operation;
 
-    /// <summary>The sender's daemon ends, and what its keeper has goes on for the next one. From rules 1 on.</summary>
-    /// <param name="Milliseconds">So long; 0: until there is one again.</param>
+    /// <summary>
+    /// The sender's daemon is exiting, and its resources keep running until the next one starts. Since protocol version 1.
+    /// </summary>
+    /// <param name="Milliseconds">The duration of the restart lease; 0 means until a daemon returns.</param>
     public sealed record RestartAnnounced(uint Milliseconds) : Operation;
 
-    /// <summary>That time is over, and a margin for clocks; or the next daemon of that node has taken over. From rules 1 on.</summary>
-    /// <param name="Node">Whose daemon was away.</param>
-    /// <param name="Incarnation">Of the one that had said so.</param>
+    /// <summary>
+    /// A restart lease has expired, allowing for clock drift, or the node's next daemon has taken over. Since protocol version 1.
+    /// </summary>
+    /// <param name="Node">The node whose daemon was restarting.</param>
+    /// <param name="Incarnation">The incarnation that announced the restart.</param>
     public sealed record RestartLeaseEnded(NodeId Node, ulong Incarnation) : Operation;
 
-    /// <summary>These resources run on the sender's machine, and no others, though the cluster has not started them there. From rules 1 on.</summary>
+    /// <summary>The complete list of resources that run on the sender's host without a grant. Protocol versions 1 to 3.</summary>
     public sealed record UnmanagedFound(IReadOnlyList<string> Names) : Operation
     {
         public bool Equals(UnmanagedFound? other) => other is not null && Names.SequenceEqual(other.Names);
@@ -95,13 +106,19 @@ public abstract partial record Operation
         public override int GetHashCode() => Names.Count;
     }
 
-    /// <summary>The sender's keeper has it, and it does not simply run; <see cref="Runs"/> says when it does. Changes what users see and no decision. From rules 1 on.</summary>
+    /// <summary>
+    /// A resource that the sender's keeper holds is not running normally, until the next <see cref="Runs"/>. Since protocol version 1.
+    /// </summary>
     public sealed record Troubled(string Name, ulong StartNumber, Trouble Trouble, string Reason) : Operation;
 
-    /// <summary>The sender's keeper takes no start any more, and still stops what it has. From rules 1 on.</summary>
+    /// <summary>
+    /// The sender's keeper accepts no more starts, but still stops the resources that it holds. Since protocol version 1.
+    /// </summary>
     public sealed record KeeperLeaving : Operation;
 
-    /// <summary>What the sender can do about the power of other machines. From rules 2 on, like all that follow.</summary>
+    /// <summary>
+    /// The nodes whose fence devices the sender can operate. This operation and all that follow need at least protocol version 2.
+    /// </summary>
     public sealed record FenceCapabilities(IReadOnlyList<FenceCapability> Capabilities) : Operation
     {
         public bool Equals(FenceCapabilities? other) => other is not null && Capabilities.SequenceEqual(other.Capabilities);
@@ -109,52 +126,55 @@ public abstract partial record Operation
         public override int GetHashCode() => Capabilities.Count;
     }
 
-    /// <summary>The sender is about to switch a machine off, and begins when enough disks have this.</summary>
-    /// <param name="Node">Which.</param>
-    /// <param name="AbsenceId">Names its absence; 0: it is a member that cannot end what must never run twice, or that an operator wants off.</param>
-    /// <param name="Milliseconds">After so long nothing of it is under way any more.</param>
-    /// <param name="StaysOff">It is not switched on again by itself.</param>
+    /// <summary>The sender will fence a node as soon as enough disks have this decision.</summary>
+    /// <param name="Node">The target.</param>
+    /// <param name="AbsenceId">
+    /// The id of the target's absence; 0 for a member that cannot stop an exclusive resource or that an operator wants off.
+    /// </param>
+    /// <param name="Milliseconds">The time after which the operation is certain to have ended.</param>
+    /// <param name="StaysOff">The target is not powered on again automatically.</param>
     public sealed record FenceDecided(NodeId Node, ulong AbsenceId, uint Milliseconds, bool StaysOff) : Operation
     {
-        /// <summary>The keeper is at it already, and a view has begun that does not know.</summary>
+        /// <summary>The keeper has already begun; the decision is repeated for a view that does not know it.</summary>
         public bool HasBegun { get; init; }
     }
 
-    /// <summary>How that ended.</summary>
-    /// <param name="DecidedAt">Where it was decided.</param>
-    /// <param name="HasBegun">False: the keeper was told nothing, because the machine came back first.</param>
-    /// <param name="Answer">Of the devices, after it.</param>
+    /// <summary>The result of a fencing operation.</summary>
+    /// <param name="DecidedAt">The position of the decision.</param>
+    /// <param name="HasBegun">False if the operation was cancelled before the keeper received it.</param>
+    /// <param name="Answer">The power status that the devices reported afterwards.</param>
     /// <param name="IsPermanent">As in <see cref="ConfirmAbsence"/>.</param>
-    /// <param name="Reason">A sentence.</param>
-    public sealed record FenceFinished(LogPosition DecidedAt, bool HasBegun, PowerStatus Answer, bool IsPermanent, string Reason) : Operation;
+    /// <param name="Reason">A sentence that describes the result.</param>
+    public sealed record FenceFinished(LogPosition DecidedAt, bool HasBegun, PowerStatus Answer, bool IsPermanent, string Reason)
+        : Operation;
 
-    /// <summary>The time of a shot is over by the sender's clock, and a margin; whoever decided it has not said how it ended.</summary>
+    /// <summary>A fencing operation has timed out by the sender's clock, allowing for drift.</summary>
     public sealed record FenceExpired(LogPosition DecidedAt) : Operation;
 
-    /// <summary>An hour has passed since a machine was switched off.</summary>
+    /// <summary>A fencing attempt is an hour old and no longer counts towards the limit.</summary>
     public sealed record FenceForgotten(NodeId Node, LogPosition DecidedAt) : Operation;
 
-    /// <summary>A missing machine is certainly off, or was reset: it runs nothing that it had.</summary>
-    /// <param name="Node">Which.</param>
-    /// <param name="AbsenceId">Names its absence.</param>
-    /// <param name="Proof">Who says so.</param>
+    /// <summary>An absent node is known to be off or to have been reset, so it runs none of its resources.</summary>
+    /// <param name="Node">The absent node.</param>
+    /// <param name="AbsenceId">The id of its absence.</param>
+    /// <param name="Proof">The kind of evidence.</param>
     /// <param name="IsPermanent">As in <see cref="ConfirmAbsence"/>.</param>
     public sealed record NodeProvedDown(NodeId Node, ulong AbsenceId, DownProof Proof, bool IsPermanent) : Operation;
 
-    /// <summary>A machine that was switched off by the cluster has power again.</summary>
+    /// <summary>A fenced node has power again.</summary>
     public sealed record PoweredOn(NodeId Node) : Operation;
 
-    /// <summary>An operator wants a machine off, or on again.</summary>
+    /// <summary>An operator wants a node powered off or on.</summary>
     public sealed record PowerCommand(NodeId Node, bool IsOn) : Operation;
 
-    /// <summary>The sender's machine is reset so long after the last feed of its watchdog.</summary>
-    /// <param name="Milliseconds">0: by none that counts.</param>
+    /// <summary>The timeout of the sender's watchdog has changed.</summary>
+    /// <param name="Milliseconds">The timeout; 0 if there is no usable watchdog.</param>
     public sealed record WatchdogChanged(uint Milliseconds) : Operation;
 
-    /// <summary>The sender cannot end this, and its file wants the machine to be switched off for it.</summary>
+    /// <summary>The sender cannot stop a resource, and its configuration asks for the node to be fenced in that case.</summary>
     public sealed record StopFailed(string Name, ulong StartNumber) : Operation;
 
-    /// <summary>Somebody at the sender has waited for long for a lock that a missing machine may have, or no longer.</summary>
+    /// <summary>Whether a client of the sender has waited a long time for a lock that an absent node may hold.</summary>
     public sealed record LocksWaiting(bool AreWaiting) : Operation;
 
     /// <summary>
@@ -185,24 +205,24 @@ public abstract partial record Operation
     public sealed record SkipProbe(string Name, NodeId Node) : Operation;
 }
 
-/// <summary>What an operator can say about a resource.</summary>
+/// <summary>The operator commands for a resource.</summary>
 public enum ResourceAction : byte
 {
-    /// <summary>Run it on a certain node for as long as that node can; node 0: forget where it was moved to.</summary>
+    /// <summary>Runs the resource on a given node for as long as that node is eligible. Node 0 cancels the move.</summary>
     Move = 1,
 
-    /// <summary>Undo <see cref="Stop"/>.</summary>
+    /// <summary>Undoes <see cref="Stop"/>.</summary>
     Start = 2,
 
-    /// <summary>Run it nowhere.</summary>
+    /// <summary>Stops the resource and keeps it stopped.</summary>
     Stop = 3,
 
-    /// <summary>Do nothing to it: neither start, nor stop, nor move.</summary>
+    /// <summary>Puts the resource on hold: the cluster does not start, stop or move it.</summary>
     Hold = 4,
 
-    /// <summary>Undo <see cref="Hold"/>.</summary>
+    /// <summary>Undoes <see cref="Hold"/>.</summary>
     Release = 5,
 
-    /// <summary>Forget its failures on a node; node 0: on all.</summary>
+    /// <summary>Clears the resource's failures on a node, or on all nodes for node 0.</summary>
     Clear = 6,
 }

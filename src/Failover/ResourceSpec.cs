@@ -2,61 +2,61 @@ using Membership.Links;
 
 namespace Membership.Failover;
 
-/// <summary>When a resource goes back to a node it prefers, after it had to move.</summary>
+/// <summary>When a resource returns to a preferred node after it had to move.</summary>
 public enum Failback
 {
-    /// <summary>It stays where it is: no second interruption.</summary>
+    /// <summary>The resource stays where it is, which avoids a second interruption.</summary>
     Never,
 
-    /// <summary>At once.</summary>
+    /// <summary>The resource returns immediately.</summary>
     Always,
 
-    /// <summary>When a preferred node has been there for <see cref="ResourceSpec.FailbackAfter"/>.</summary>
+    /// <summary>The resource returns once a preferred node has been available for <see cref="ResourceSpec.FailbackAfter"/>.</summary>
     After,
 }
 
-/// <summary>One resource as the configuration describes it: what it is, and where it may run.</summary>
-/// <param name="Name">Unique; 1 to 64 of a-z, A-Z, 0-9, '-', '_', '.'.</param>
-/// <param name="Type">Which class of the keeper acts: <c>systemd</c>, <c>script</c>, <c>process</c>, <c>ip</c>.</param>
-/// <param name="Settings">For that class alone: a JSON object in one line, the same bytes for the same settings.</param>
+/// <summary>The configuration of a resource: what it is and where it may run.</summary>
+/// <param name="Name">A unique name of 1 to 64 characters from a-z, A-Z, 0-9, '-', '_' and '.'.</param>
+/// <param name="Type">The resource type: <c>systemd</c>, <c>script</c>, <c>process</c>, <c>ip</c> or <c>consumer</c>.</param>
+/// <param name="Settings">The settings of that type, as a canonical JSON object on one line.</param>
 public sealed record ResourceSpec(string Name, string Type, string Settings)
 {
-    /// <summary>Nodes it would rather run on, the dearest first.</summary>
+    /// <summary>The preferred nodes, most preferred first.</summary>
     public IReadOnlyList<NodeId> Prefer { get; init; } = [];
 
-    /// <summary>The only nodes it may run on; empty: all.</summary>
+    /// <summary>The only nodes on which the resource may run; empty for all nodes.</summary>
     public IReadOnlyList<NodeId> Only { get; init; } = [];
 
-    /// <summary>Runs on the node of this resource, starts after it and stops before it; null: of none.</summary>
+    /// <summary>Colocation: the resource runs on the same node as this one, starts after it and stops before it.</summary>
     public string? With { get; init; }
 
-    /// <summary>Starts only while these run, wherever they do.</summary>
+    /// <summary>Ordering: the resource starts only while these resources are running, on any node.</summary>
     public IReadOnlyList<string> After { get; init; } = [];
 
-    /// <summary>Never runs on a node of these.</summary>
+    /// <summary>Anti-colocation: the resource never shares a node with these resources.</summary>
     public IReadOnlyList<string> ApartFrom { get; init; } = [];
 
     public Failback Failback { get; init; }
 
-    /// <summary>Of <see cref="Failover.Failback.After"/>.</summary>
+    /// <summary>The delay of <see cref="Failover.Failback.After"/>.</summary>
     public TimeSpan FailbackAfter { get; init; }
 
-    /// <summary>Failures on one node after which it moves on.</summary>
+    /// <summary>The number of restarts on one node before the resource moves to another.</summary>
     public int Restarts { get; init; } = RestartsDefault;
 
-    /// <summary>How long it may take to stop before it is killed.</summary>
+    /// <summary>The time that the resource has to stop before it is killed.</summary>
     public TimeSpan StopTimeout { get; init; } = StopTimeoutDefault;
 
-    /// <summary>Must never run twice at any instant, not even beside a machine that only seems to be dead.</summary>
+    /// <summary>The resource must never run on two nodes at once, even if one of them only appears to be down.</summary>
     public bool Exclusive { get; init; }
 
-    /// <summary>Where it cannot be ended its machine is switched off, so that it can run elsewhere. Of the file of that machine: no part of what all members have in their tables.</summary>
+    /// <summary>A node that cannot stop the resource is fenced. Each node reads this from its own file; it is not replicated.</summary>
     public bool FencesOnStopFailure { get; init; }
 
-    /// <summary>Of two nodes that do not see each other both may run it; when they meet again one goes on.</summary>
+    /// <summary>Both nodes of a partitioned pair may run the resource. When they merge, one of them stops it.</summary>
     public bool ServesBothPartitions { get; init; }
 
-    /// <summary>Commands that each node runs all the time: it runs where most of them succeed.</summary>
+    /// <summary>Connectivity probes: commands that every node runs periodically. The resource runs where the fewest fail.</summary>
     public IReadOnlyList<string> Probes { get; init; } = [];
 
     /// <summary>The capabilities of <see cref="Type"/>.</summary>
@@ -64,13 +64,15 @@ public sealed record ResourceSpec(string Name, string Type, string Settings)
 
     public const int RestartsDefault = 3;
 
-    /// <summary>What probes say counts when it has stood for so long: nodes notice the same failure at different times.</summary>
+    /// <summary>
+    /// How long probe results must be stable before they count, because nodes notice the same failure at different times.
+    /// </summary>
     public static readonly TimeSpan ConnectivitySettleTime = TimeSpan.FromSeconds(5);
 
-    /// <summary>Whoever has run for so long has recovered: its failures are forgotten.</summary>
+    /// <summary>A resource that has run for this long has recovered, and its failures are cleared.</summary>
     public static readonly TimeSpan SteadyAfter = TimeSpan.FromMinutes(10);
 
-    /// <summary>What failed too often wherever it may run is tried again, after pauses that grow up to this one.</summary>
+    /// <summary>The longest delay between retries of a resource that has failed on every eligible node.</summary>
     public static readonly TimeSpan RetryAfterMax = TimeSpan.FromMinutes(1);
 
     public static readonly TimeSpan StopTimeoutDefault = TimeSpan.FromSeconds(60);

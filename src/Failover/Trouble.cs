@@ -1,18 +1,18 @@
 namespace Membership.Failover;
 
-/// <summary>How a resource is that a keeper has, and that does not simply run.</summary>
+/// <summary>The condition of a resource that a keeper holds and that is not running normally.</summary>
 public enum Trouble : byte
 {
-    /// <summary>Nobody can say whether it runs.</summary>
+    /// <summary>The keeper cannot determine whether the resource is running.</summary>
     Unknown = 1,
 
-    /// <summary>Somebody else is starting it anew: its own manager, or a person by hand.</summary>
+    /// <summary>The resource is being restarted outside the cluster, by its service manager or by hand.</summary>
     Starting = 2,
 
-    /// <summary>It has failed, and something of it is still there.</summary>
+    /// <summary>The resource has failed and has not stopped completely yet.</summary>
     Stopping = 3,
 
-    /// <summary>It has to end and does not: somebody has to help.</summary>
+    /// <summary>The resource does not stop and needs an operator.</summary>
     Stuck = 4,
 
     /// <summary>The resource is on hold and fails its health check. The keeper leaves it alone until the hold is released.</summary>

@@ -4,131 +4,140 @@ using Membership.Replication;
 
 namespace Membership.Failover;
 
-/// <summary>Runs what a <see cref="DecisionLog"/> has kept through the same code, and finds the first decision that comes out otherwise.</summary>
+/// <summary>Replays a <see cref="DecisionLog"/> and finds the first decision that differs from the recorded one.</summary>
 public sealed class DecisionReplay : IFailoverEffects
 {
     private readonly NodeId _self;
-    private readonly Dictionary<string, string> _was = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, string> _recorded = new(StringComparer.Ordinal);
     private FailoverNode? _node;   // null before the first view
-    private string _after = "";
+    private string _lastInput = "";
 
     private DecisionReplay(NodeId self) => _self = self;
 
-    /// <summary>Null: all comes out as it did.</summary>
-    /// <param name="self">Whose log it is.</param>
-    /// <param name="steps">All of it.</param>
-    /// <exception cref="InvalidDataException">A step is not what it says.</exception>
+    /// <summary>Returns the first difference, or null if there is none.</summary>
+    /// <param name="self">The node that recorded the log.</param>
+    /// <param name="steps">The complete log.</param>
+    /// <exception cref="InvalidDataException">A step is malformed.</exception>
     public static DecisionDifference? Run(NodeId self, IReadOnlyList<DecisionStep> steps)
     {
         ArgumentNullException.ThrowIfNull(steps);
         var replay = new DecisionReplay(self);
-        for (var place = 0; place < steps.Count; place++)
+        for (var index = 0; index < steps.Count; index++)
         {
-            if (replay.Take(place, steps[place]) is { } difference) return difference;
+            if (replay.Replay(index, steps[index]) is { } difference) return difference;
         }
+
 
         return null;
     }
 
     void IFailoverEffects.StartResource(ResourceSpec spec, ulong startNumber)
     {
-        // Nothing is done again.
+        // A replay starts nothing.
     }
 
     void IFailoverEffects.StopResource(string name, ulong startNumber, TimeSpan? within)
     {
-        // As above.
+        // A replay stops nothing.
     }
 
     void IFailoverEffects.SubmitOperation(ReadOnlySpan<byte> operation)
     {
-        // What was ordered is in the log.
+        // The log already contains the operations that were ordered.
     }
 
     void IFailoverEffects.OperationDone(ulong number)
     {
-        // Nobody waits.
+        // No client is waiting.
     }
 
     void IFailoverEffects.ResourcesChanged(FailoverState state)
     {
-        // The state is asked for.
+        // The replay reads the state from the node.
     }
 
-    private DecisionDifference? Take(int place, DecisionStep step)
+    private DecisionDifference? Replay(int index, DecisionStep step)
     {
-        if (step.Input == DecisionInput.Votes) return Count(place, step);
-        if (step.Input == DecisionInput.View) Begin(RecordedView.Read(step.Bytes.Span) ?? throw Wrong(place));
-        if (_node is null) return null;   // nothing was decided yet
-        if (step.Input == DecisionInput.Settled) return Settle(place, step);
-        if (step.Input != DecisionInput.View) Tell(place, step);
+        if (step.Input == DecisionInput.Votes) return ReplayVotes(index, step);
+        if (step.Input == DecisionInput.View) BeginView(RecordedView.Read(step.Bytes.Span) ?? throw Malformed(index));
+        if (_node is null) return null;   // no view has begun yet
+        if (step.Input == DecisionInput.Settled) return Settle(index, step);
+        if (step.Input != DecisionInput.View) ApplyInput(index, step);
         return null;
     }
 
-    private void Begin(RecordedView view)
+    private void BeginView(RecordedView view)
     {
         _node = new FailoverNode(_self, []);
-        _was.Clear();
+        _recorded.Clear();
         IInlineReplicatedTable table = _node;
-        foreach (var (digest, section) in view.Sections) _node.AddConfiguration(digest, section);
-        table.SetProtocolVersion(view.Rules);
-        var state = new StateReader(view.State) { ProtocolVersion = view.Rules };
+        foreach (var (digest, resources) in view.Configurations) _node.AddConfiguration(digest, resources);
+        table.SetProtocolVersion(view.ProtocolVersion);
+        var state = new StateReader(view.State) { ProtocolVersion = view.ProtocolVersion };
         table.Read(ref state);
-        table.OnQuorumState(view.Verdict);
-        table.BeginView(view.Place, view.Members, view.IsClear);
-        _after = $"a view of node {string.Join(", ", view.Members.Select(static member => member.Node))} began";
+        table.OnQuorumState(view.Quorum);
+        table.BeginView(view.Position, view.Members, view.EarlierLeasesExpired);
+        _lastInput = $"a view of node {string.Join(", ", view.Members.Select(static member => member.Node))} began";
     }
 
-    private void Tell(int place, DecisionStep step)
+    private void ApplyInput(int index, DecisionStep step)
     {
-        IInlineReplicatedTable table = _node!;   // there was a view
+        IInlineReplicatedTable table = _node!;   // set by the first view
         var reader = new StateReader(step.Bytes.Span);
         switch (step.Input)
         {
             case DecisionInput.Rules: table.SetProtocolVersion(reader.ReadUInt32()); break;
-            case DecisionInput.Verdict: table.OnQuorumState(DecisionCodec.ReadVerdict(ref reader)); break;
-            case DecisionInput.Cleared: table.OnEarlierLeasesExpired(DecisionCodec.ReadPlace(ref reader)); break;
-            case DecisionInput.Parted: table.OnIndefinitePartition(DecisionCodec.ReadPlace(ref reader)); break;
+            case DecisionInput.Verdict: table.OnQuorumState(DecisionCodec.ReadQuorum(ref reader)); break;
+            case DecisionInput.Cleared: table.OnEarlierLeasesExpired(DecisionCodec.ReadPosition(ref reader)); break;
+            case DecisionInput.Parted: table.OnIndefinitePartition(DecisionCodec.ReadPosition(ref reader)); break;
             case DecisionInput.EndOfView: table.EndView(); break;
             case DecisionInput.File:
-                var (digest, section) = DecisionCodec.ReadSection(ref reader);
-                _node!.AddConfiguration(digest, section);   // as above
+                var (digest, resources) = DecisionCodec.ReadConfiguration(ref reader);
+                _node!.AddConfiguration(digest, resources);   // set by the first view
                 break;
             case DecisionInput.Operation:
-                var (at, sender) = (DecisionCodec.ReadPlace(ref reader), reader.ReadNodeId());
+                var (at, sender) = (DecisionCodec.ReadPosition(ref reader), reader.ReadNodeId());
                 var operation = reader.ReadBlob();
-                _after = $"node {sender} said {Operation.Read(operation)?.ToString() ?? "something unknown"}";
+                _lastInput = $"node {sender} said {Operation.Read(operation)?.ToString() ?? "something unknown"}";
                 table.Apply(at, sender, operation);
                 break;
-            default: throw Wrong(place);
+            default: throw Malformed(index);
         }
 
-        if (!reader.IsComplete) throw Wrong(place);
-        if (step.Input != DecisionInput.Operation) _after = $"{step.Input}";
+
+        if (!reader.IsComplete) throw Malformed(index);
+        if (step.Input != DecisionInput.Operation) _lastInput = $"{step.Input}";
     }
 
-    private DecisionDifference? Settle(int place, DecisionStep step)
+    private DecisionDifference? Settle(int index, DecisionStep step)
     {
-        _node!.Settle(step.At, this);   // there was a view
-        DecisionText.Take(_was, step.Decided);
-        Dictionary<string, string> now = new(StringComparer.Ordinal);
-        DecisionText.Changes(now, _node.State);
-        foreach (var name in _was.Keys.Union(now.Keys))
+        _node!.Settle(step.At, this);   // set by the first view
+        DecisionText.Apply(_recorded, step.Decided);
+        Dictionary<string, string> current = new(StringComparer.Ordinal);
+        DecisionText.TakeChanges(current, _node.State);
+        foreach (var name in _recorded.Keys.Union(current.Keys))
         {
-            var (was, isNow) = (_was.GetValueOrDefault(name, "not there"), now.GetValueOrDefault(name, "not there"));
-            if (was != isNow) return new DecisionDifference(place, step.At, _after, name, was, isNow, _node.State.Resources.FirstOrDefault(resource => resource.Spec.Name == name)?.Reason ?? "");
+            var (recorded, replayed) = (_recorded.GetValueOrDefault(name, "not there"), current.GetValueOrDefault(name, "not there"));
+            if (recorded != replayed)
+            {
+                return new DecisionDifference(index, step.At, _lastInput, name, recorded, replayed,
+                    _node.State.Resources.FirstOrDefault(resource => resource.Spec.Name == name)?.Reason ?? "");
+            }
         }
+
 
         return null;
     }
 
-    private static DecisionDifference? Count(int place, DecisionStep step)
+    private static DecisionDifference? ReplayVotes(int index, DecisionStep step)
     {
-        var question = QuorumInput.Decode(step.Bytes.Span) ?? throw Wrong(place);
-        var verdict = QuorumRule.Decide(question);
-        var (was, isNow) = (step.Decided[0].Value, DecisionText.Of(verdict.IsQuorate, verdict.Votes, verdict.Needed));
-        return was == isNow ? null : new DecisionDifference(place, step.At, "votes were counted", step.Decided[0].Key, was, isNow, verdict.Reason);
+        var input = QuorumInput.Decode(step.Bytes.Span) ?? throw Malformed(index);
+        var quorum = QuorumRule.Decide(input);
+        var (recorded, replayed) = (step.Decided[0].Value, DecisionText.Format(quorum.IsQuorate, quorum.Votes, quorum.Needed));
+        return recorded == replayed
+            ? null
+            : new DecisionDifference(index, step.At, "votes were counted", step.Decided[0].Key, recorded, replayed, quorum.Reason);
     }
 
-    private static InvalidDataException Wrong(int place) => new($"step {place + 1} is not what it says it is");
+    private static InvalidDataException Malformed(int index) => new($"step {index + 1} is not what it says it is");
 }

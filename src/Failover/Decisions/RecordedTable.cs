@@ -4,14 +4,14 @@ using Membership.Replication;
 
 namespace Membership.Failover;
 
-/// <summary>Notes all that a table of resources is told, and passes it on.</summary>
-/// <param name="table">Decides.</param>
-/// <param name="log">Keeps it.</param>
+/// <summary>Records every input of the resource table in a decision log, and passes it on.</summary>
+/// <param name="table">The table that receives the inputs.</param>
+/// <param name="log">The log that records them.</param>
 public sealed class RecordedTable(FailoverNode table, DecisionLog log) : IInlineReplicatedTable
 {
     private readonly IInlineReplicatedTable _table = table;
-    private QuorumState? _verdict;
-    private uint _rules;
+    private QuorumState? _quorum;
+    private uint _protocolVersion;
 
     /// <inheritdoc/>
     public bool IsUnused => _table.IsUnused;
@@ -22,16 +22,16 @@ public sealed class RecordedTable(FailoverNode table, DecisionLog log) : IInline
     /// <inheritdoc/>
     public void SetProtocolVersion(uint protocolVersion)
     {
-        _rules = protocolVersion;
-        Tell(DecisionInput.Rules, writer => writer.WriteUInt32(protocolVersion));
+        _protocolVersion = protocolVersion;
+        Record(DecisionInput.Rules, writer => writer.WriteUInt32(protocolVersion));
         _table.SetProtocolVersion(protocolVersion);
     }
 
     /// <inheritdoc/>
     public void OnQuorumState(QuorumState quorum)
     {
-        _verdict = quorum;
-        Tell(DecisionInput.Verdict, writer => DecisionCodec.Write(writer, quorum));
+        _quorum = quorum;
+        Record(DecisionInput.Verdict, writer => DecisionCodec.Write(writer, quorum));
         _table.OnQuorumState(quorum);
     }
 
@@ -52,23 +52,25 @@ public sealed class RecordedTable(FailoverNode table, DecisionLog log) : IInline
     /// <inheritdoc/>
     public void BeginView(LogPosition position, IReadOnlyList<ReplicaMember> members, bool earlierLeasesExpired)
     {
-        var state = new StateWriter { ProtocolVersion = _rules };
+        var state = new StateWriter { ProtocolVersion = _protocolVersion };
         _table.Write(state);
-        log.RecordView(new RecordedView(_rules, log.Sections, state.ToArray(), _verdict!, position, earlierLeasesExpired, members));   // a view is judged before it begins
+        // The quorum state always precedes the view.
+        log.RecordView(
+            new RecordedView(_protocolVersion, log.Configurations, state.ToArray(), _quorum!, position, earlierLeasesExpired, members));
         _table.BeginView(position, members, earlierLeasesExpired);
     }
 
     /// <inheritdoc/>
     public void OnEarlierLeasesExpired(LogPosition position)
     {
-        Tell(DecisionInput.Cleared, writer => DecisionCodec.Write(writer, position));
+        Record(DecisionInput.Cleared, writer => DecisionCodec.Write(writer, position));
         _table.OnEarlierLeasesExpired(position);
     }
 
     /// <inheritdoc/>
     public void OnIndefinitePartition(LogPosition position)
     {
-        Tell(DecisionInput.Parted, writer => DecisionCodec.Write(writer, position));
+        Record(DecisionInput.Parted, writer => DecisionCodec.Write(writer, position));
         _table.OnIndefinitePartition(position);
     }
 
@@ -78,7 +80,7 @@ public sealed class RecordedTable(FailoverNode table, DecisionLog log) : IInline
     /// <inheritdoc/>
     public void EndView()
     {
-        Tell(DecisionInput.EndOfView, static _ => { });
+        Record(DecisionInput.EndOfView, static _ => { });
         _table.EndView();
     }
 
@@ -97,7 +99,7 @@ public sealed class RecordedTable(FailoverNode table, DecisionLog log) : IInline
     /// <inheritdoc/>
     public void ReadDurable(ref StateReader reader) => _table.ReadDurable(ref reader);
 
-    private void Tell(DecisionInput input, Action<StateWriter> write)
+    private void Record(DecisionInput input, Action<StateWriter> write)
     {
         var writer = new StateWriter();
         write(writer);

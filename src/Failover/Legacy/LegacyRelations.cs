@@ -1,6 +1,6 @@
 namespace Membership.Failover.Legacy;
 
-/// <summary>Who has to do with whom, by name, so that nobody looks through all resources for it. Made anew when there are others.</summary>
+/// <summary>An index of the relations between resources. It is rebuilt whenever the set of resources changes.</summary>
 internal sealed class LegacyRelations
 {
     private readonly Dictionary<string, LegacyResourceEntry> _byName = [];
@@ -26,20 +26,24 @@ internal sealed class LegacyRelations
 
     public LegacyResourceEntry? Find(string name) => _byName.GetValueOrDefault(name);
 
-    /// <summary>What runs with it, in the order of the table.</summary>
-    public IReadOnlyList<LegacyResourceEntry> FollowersOf(LegacyResourceEntry entry) => _followers.TryGetValue(entry.Spec.Name, out var followers) ? followers : [];
+    /// <summary>Returns the resources that are colocated with a resource, in table order.</summary>
+    public IReadOnlyList<LegacyResourceEntry> FollowersOf(LegacyResourceEntry entry) =>
+        _followers.TryGetValue(entry.Spec.Name, out var followers) ? followers : [];
 
-    /// <summary>What must not be on its node, whichever of the two says so.</summary>
-    public IReadOnlyList<LegacyResourceEntry> ApartFrom(LegacyResourceEntry entry) => _apart.TryGetValue(entry.Spec.Name, out var others) ? others : [];
+    /// <summary>Returns the resources that must not share a node with a resource, whichever of the two declares it.</summary>
+    public IReadOnlyList<LegacyResourceEntry> ApartFrom(LegacyResourceEntry entry) =>
+        _apart.TryGetValue(entry.Spec.Name, out var others) ? others : [];
 
-    /// <summary>What it runs with, at the beginning of that chain; itself where it runs with nothing.</summary>
+    /// <summary>Returns the leader of a resource's colocation group, which may be the resource itself.</summary>
     public LegacyResourceEntry FirstOf(LegacyResourceEntry entry)
     {
         if (_first.TryGetValue(entry.Spec.Name, out var known)) return known;
         return _first[entry.Spec.Name] = entry.Spec.With is { } name && Find(name) is { } with ? FirstOf(with) : entry;
     }
 
-    /// <summary>True when a name is there twice or <c>with</c> forms a cycle. Only damaged bytes say that, and placement would never end.</summary>
+    /// <summary>
+    /// Returns true if a name occurs twice or <c>with</c> forms a cycle. Only corrupt bytes cause that, and placement would never end.
+    /// </summary>
     public static bool AreMalformed(IEnumerable<ResourceSpec> resources)
     {
         Dictionary<string, string?> next = [];
@@ -51,6 +55,7 @@ internal sealed class LegacyRelations
             while (name is not null && reachedFrom.TryAdd(name, start)) name = next.GetValueOrDefault(name);
             if (name is not null && reachedFrom[name] == start) return true;
         }
+
 
         return false;
     }

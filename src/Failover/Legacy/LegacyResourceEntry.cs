@@ -4,85 +4,89 @@ using Membership.Replication;
 
 namespace Membership.Failover.Legacy;
 
-/// <summary>Who has a resource and what becomes of it.</summary>
+/// <summary>The lifecycle phase of a resource.</summary>
 internal enum LegacyPhase : byte
 {
-    /// <summary>Nobody in the view has it.</summary>
+    /// <summary>No member holds the resource.</summary>
     Idle,
 
-    /// <summary>Its owner was told to start it.</summary>
+    /// <summary>The owner has been ordered to start the resource.</summary>
     Starting,
 
-    /// <summary>Its owner said that it runs.</summary>
+    /// <summary>The owner has reported that the resource is running.</summary>
     Running,
 
-    /// <summary>Its owner was told to stop it.</summary>
+    /// <summary>The owner has been ordered to stop the resource.</summary>
     Stopping,
 }
 
-/// <summary>One resource in the table. Mutable: it belongs to one <see cref="LegacyResourceTable"/>.</summary>
+/// <summary>The mutable state of one resource in a <see cref="LegacyResourceTable"/>.</summary>
 internal sealed class LegacyResourceEntry(ResourceSpec spec)
 {
     private HashSet<NodeId> _only = [.. spec.Only];
 
-    /// <summary>As the section in force describes it.</summary>
+    /// <summary>The resource in the active configuration.</summary>
     public ResourceSpec Spec
     {
         get;
         set => (field, _only) = (value, [.. value.Only]);
     } = spec;
 
-    /// <summary>The section in force does not have it any more: it is stopped, and forgotten when nobody can have it.</summary>
+    /// <summary>The resource was removed from the configuration. It is stopped, and dropped once it cannot be running anywhere.</summary>
     public bool IsRemoved { get; set; }
 
-    /// <summary>A section brought it while others were in force before, and it has never started: what it replaces may still run under another name.</summary>
+    /// <summary>
+    /// A configuration change added the resource and it has never started. It may still be running under an earlier name.
+    /// </summary>
     public bool IsNew { get; set; }
 
     public LegacyPhase LegacyPhase { get; private set; }
 
-    /// <summary>Who has it; null while <see cref="Legacy.LegacyPhase.Idle"/>.</summary>
+    /// <summary>The member that holds the resource; null while it is idle.</summary>
     public NodeId? Owner { get; private set; }
 
-    /// <summary>Number of the last start; never used twice.</summary>
+    /// <summary>The number of the latest start. Numbers are never reused.</summary>
     public ulong StartNumber { get; private set; }
 
-    /// <summary>Type and settings of the last start.</summary>
+    /// <summary>The type and settings of the latest start.</summary>
     public string StartedAs { get; private set; } = "";
 
-    /// <summary>Its last owner gave it back in this view: it may start before the view is clear.</summary>
+    /// <summary>The last owner released the resource in this view, so it need not wait for earlier leases to expire.</summary>
     public bool IsFree { get; set; }
 
-    /// <summary>Nodes that may still run it though nobody who answers has it: for their word, or an operator's, an exclusive resource waits.</summary>
+    /// <summary>
+    /// The nodes that may still be running the resource. It waits for their report or for a confirmation that they are down.
+    /// </summary>
     public SortedSet<NodeId> LostWith { get; } = [];
 
-    /// <summary>The node that starts it as soon as what it runs with runs there. An exclusive resource is given with that in one step, so that the disks are waited for once.</summary>
+    /// <summary>The node reserved for a follower until its leader runs there, so that the group waits for disks only once.</summary>
     public NodeId? Promised { get; private set; }
 
-    /// <summary>Where in the order it was given to its node: that one starts it when enough disks have this.</summary>
+    /// <summary>The position of the assignment, which enough disks must have before an exclusive resource starts.</summary>
     public LogPosition GivenAt { get; private set; }
 
-    /// <summary>Who may run it by what this table says: its owner, or who was promised it.</summary>
+    /// <summary>The owner, or else the reserved node.</summary>
     public NodeId? Holder => Owner ?? Promised;
 
-    /// <summary>It must never run twice, and somebody may have it.</summary>
+    /// <summary>True if the resource has lost nodes, or is exclusive and has a holder.</summary>
     public bool MayRun => LostWith.Count > 0 || (Spec.Exclusive && Holder is not null);
 
-    /// <summary>What its owner's keeper says of it; null: it is as the phase says. Each view hears it anew.</summary>
+    /// <summary>The problem that the owner's keeper reports, if any. It is reported again in each view.</summary>
     public Operation.Troubled? Trouble { get; set; }
 
-    /// <summary>Its owner cannot end it, and is to be switched off for it. Each view hears it anew.</summary>
+    /// <summary>The owner cannot stop the resource and is to be fenced. It is reported again in each view.</summary>
     public bool CannotEnd { get; set; }
 
-    /// <summary>An operator stopped it.</summary>
+    /// <summary>An operator has stopped the resource.</summary>
     public bool IsStopped { get; set; }
 
-    /// <summary>An operator wants nothing done to it.</summary>
+    /// <summary>An operator has put the resource on hold.</summary>
     public bool IsHandsOff { get; set; }
 
-    /// <summary>An operator moved it there; forgotten when that node goes away.</summary>
+    /// <summary>The node to which an operator has moved the resource. Cleared when that node leaves.</summary>
     public NodeId? MovedTo { get; set; }
 
-    /// <summary>A preferred node has been there for long enough.</summary>
+    /// <summary>A preferred node has been available for the failback delay.</summary>
     public bool IsFailbackDue { get; set; }
 
     public SortedDictionary<NodeId, ResourceFailure> Failures { get; } = [];
@@ -91,21 +95,21 @@ internal sealed class LegacyResourceEntry(ResourceSpec spec)
 
     public bool IsFailedOn(NodeId node) => Failures.TryGetValue(node, out var failure) && failure.Count > Spec.Restarts;
 
-    /// <summary>Why its owner was chosen, a sentence.</summary>
+    /// <summary>A sentence that explains the choice of the owner. It is replicated.</summary>
     public string Why { get; private set; } = "";
 
     public string StartText => $"{Spec.Type} {Spec.Settings}";
 
-    public void Start(NodeId owner, ulong startNumber, string why, LogPosition place)
+    public void Start(NodeId owner, ulong startNumber, string why, LogPosition position)
     {
-        if (Promised != owner) GivenAt = place;
+        if (Promised != owner) GivenAt = position;
         (LegacyPhase, Owner, StartNumber, StartedAs, Why) = (LegacyPhase.Starting, owner, startNumber, StartText, why);
         IsFree = IsFailbackDue = IsNew = false;
         Promised = null;
     }
 
-    /// <summary>Gives it to the node of what it runs with, before it can start there. Null: it stays here no longer.</summary>
-    public void Promise(NodeId? node, LogPosition place) => (Promised, GivenAt) = (node, place);
+    /// <summary>Reserves a node for a follower; null cancels the reservation.</summary>
+    public void Promise(NodeId? node, LogPosition position) => (Promised, GivenAt) = (node, position);
 
     public void Runs()
     {
@@ -117,19 +121,23 @@ internal sealed class LegacyResourceEntry(ResourceSpec spec)
 
     public void LetGo() => (LegacyPhase, Owner, Promised, Trouble, CannotEnd) = (LegacyPhase.Idle, null, null, null, false);
 
-    /// <summary>It was moved to a node that could not run it.</summary>
+    /// <summary>Cancels a move to a node that cannot run the resource.</summary>
     public void ForgetMove(NodeId node)
     {
         if (MovedTo == node) MovedTo = null;
     }
 
-    /// <summary>Numbers up to this one were used for it before, by a history that this table does not know.</summary>
+    /// <summary>Records that an earlier history of the cluster has used start numbers up to this one.</summary>
     public void NoteStart(ulong used) => StartNumber = Math.Max(StartNumber, used);
 
-    /// <summary>A member has it, as its keeper says.</summary>
+    /// <summary>Records that a member's keeper reports holding the resource.</summary>
     public void Found(NodeId owner, ulong startNumber, bool runs)
     {
-        if (startNumber != StartNumber) (StartedAs, Why) = (StartNumber == 0 && StartedAs.Length > 0 ? StartedAs : StartText, $"it was on node {owner} when the view began");
+        if (startNumber != StartNumber)
+        {
+            (StartedAs, Why) =
+                (StartNumber == 0 && StartedAs.Length > 0 ? StartedAs : StartText, $"it was on node {owner} when the view began");
+        }
         (Owner, StartNumber, IsNew, Promised, Trouble, CannotEnd) = (owner, startNumber, false, null, null, false);
         LostWith.Clear();
         if (LegacyPhase != LegacyPhase.Stopping) LegacyPhase = runs ? LegacyPhase.Running : LegacyPhase.Starting;
@@ -145,7 +153,7 @@ internal sealed class LegacyResourceEntry(ResourceSpec spec)
         writer.WriteString(StartedAs);
         writer.WriteString(Why);
         if (writer.ProtocolVersion == 0) writer.WriteNodeId(LostWith.Min);
-        else WriteWho(writer);
+        else WritePossibleHolders(writer);
         writer.WriteBoolean(IsStopped);
         writer.WriteBoolean(IsHandsOff);
         writer.WriteNodeId(MovedTo ?? default);
@@ -160,9 +168,9 @@ internal sealed class LegacyResourceEntry(ResourceSpec spec)
         }
     }
 
-    /// <summary>The part that has to outlive a stop of all nodes. Of what must never run twice also the node that may be running it.</summary>
-    /// <param name="staysThere">Its owner ends, and it goes on there.</param>
-    public void WriteDurable(StateWriter writer, bool staysThere)
+    /// <summary>Writes what must survive a full restart, including the nodes that may be running an exclusive resource.</summary>
+    /// <param name="hasRestartLease">The resource keeps running on its owner under a restart lease.</param>
+    public void WriteDurable(StateWriter writer, bool hasRestartLease)
     {
         ResourceSpecCodec.Write(writer, Spec);
         writer.WriteBoolean(IsStopped);
@@ -174,17 +182,22 @@ internal sealed class LegacyResourceEntry(ResourceSpec spec)
             return;
         }
 
+
         writer.WriteBoolean(IsRemoved);
         writer.WriteBoolean(IsNew);
-        writer.WriteNodeIds([.. LostWith.Union((Spec.Exclusive || staysThere) && Holder is { } holder ? [holder] : [])]);
+        writer.WriteNodeIds([.. LostWith.Union((Spec.Exclusive || hasRestartLease) && Holder is { } holder ? [holder] : [])]);
     }
 
     public static LegacyResourceEntry ReadDurable(ref StateReader reader)
     {
-        var entry = new LegacyResourceEntry(ResourceSpecCodec.Read(ref reader)) { IsStopped = reader.ReadBoolean(), IsHandsOff = reader.ReadBoolean(), MovedTo = NodeOrNull(ref reader) };
+        var entry = new LegacyResourceEntry(ResourceSpecCodec.Read(ref reader))
+            { IsStopped = reader.ReadBoolean(), IsHandsOff = reader.ReadBoolean(), MovedTo = ReadOptionalNode(ref reader) };
         if (reader.ProtocolVersion > 0) (entry.IsRemoved, entry.IsNew) = (reader.ReadBoolean(), reader.ReadBoolean());
-        entry.LostWith.UnionWith(reader.ProtocolVersion > 0 ? reader.ReadNodeIds() : NodeOrNull(ref reader) is { } lost ? [lost] : []);
-        if (reader.ProtocolVersion >= ProtocolVersions.V3) entry.StartedAs = entry.StartText;   // what a keeper has kept was started by the section that was in force, and the next one may say otherwise
+        entry.LostWith.UnionWith(reader.ProtocolVersion > 0
+            ? reader.ReadNodeIds() : ReadOptionalNode(ref reader) is { } lost ? [lost]
+            : []);
+        // A resource that kept running was started with these settings, which the next configuration may change.
+        if (reader.ProtocolVersion >= ProtocolVersions.V3) entry.StartedAs = entry.StartText;
         return entry;
     }
 
@@ -193,30 +206,31 @@ internal sealed class LegacyResourceEntry(ResourceSpec spec)
         var entry = new LegacyResourceEntry(ResourceSpecCodec.Read(ref reader)) { IsRemoved = reader.ReadBoolean() };
         var phase = reader.ReadByte();
         if (phase > (byte)LegacyPhase.Stopping) reader.MarkFailed();
-        (entry.LegacyPhase, entry.Owner, entry.StartNumber, entry.StartedAs, entry.Why) = ((LegacyPhase)phase, NodeOrNull(ref reader), reader.ReadUInt64(), reader.ReadString(), reader.ReadString());
-        if (reader.ProtocolVersion > 0) entry.ReadWho(ref reader);
-        else if (NodeOrNull(ref reader) is { } lost) entry.LostWith.Add(lost);
+        (entry.LegacyPhase, entry.Owner, entry.StartNumber, entry.StartedAs, entry.Why) =
+            ((LegacyPhase)phase, ReadOptionalNode(ref reader), reader.ReadUInt64(), reader.ReadString(), reader.ReadString());
+        if (reader.ProtocolVersion > 0) entry.ReadPossibleHolders(ref reader);
+        else if (ReadOptionalNode(ref reader) is { } lost) entry.LostWith.Add(lost);
         (entry.IsStopped, entry.IsHandsOff) = (reader.ReadBoolean(), reader.ReadBoolean());
-        entry.MovedTo = NodeOrNull(ref reader);
+        entry.MovedTo = ReadOptionalNode(ref reader);
         entry.IsFailbackDue = reader.ReadBoolean();
         for (var left = reader.ReadCount(sizeof(ushort) + sizeof(ulong) + sizeof(uint) + sizeof(uint)); left > 0; left--)
             entry.Failures[reader.ReadNodeId()] = new ResourceFailure(reader.ReadUInt64(), (int)reader.ReadUInt32(), reader.ReadString());
         return entry;
     }
 
-    private void WriteWho(StateWriter writer)
+    private void WritePossibleHolders(StateWriter writer)
     {
         writer.WriteNodeIds(LostWith);
         writer.WriteBoolean(IsNew);
         writer.WriteNodeId(Promised ?? default);
     }
 
-    private void ReadWho(ref StateReader reader)
+    private void ReadPossibleHolders(ref StateReader reader)
     {
         LostWith.UnionWith(reader.ReadNodeIds());
         IsNew = reader.ReadBoolean();
-        Promised = NodeOrNull(ref reader);
+        Promised = ReadOptionalNode(ref reader);
     }
 
-    private static NodeId? NodeOrNull(ref StateReader reader) => reader.ReadNodeId() is { Value: not 0 } node ? node : null;
+    private static NodeId? ReadOptionalNode(ref StateReader reader) => reader.ReadNodeId() is { Value: not 0 } node ? node : null;
 }

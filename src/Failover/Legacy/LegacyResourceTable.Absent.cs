@@ -4,48 +4,52 @@ using Membership.Links;
 namespace Membership.Failover.Legacy;
 
 /// <content>
-/// What an operator vouches for: an absent node runs nothing. Such a word is about one absence, for who came back may have begun something. It is on no disk: after a stop the node may have been
-/// switched on, and the operator is asked anew. Only a daemon that goes on with all that its keeper had says it again.
+/// Confirmations that an absent node is down. Each applies to one absence, because a node that returned may have started resources. They
+/// are not stored on disk, because the node may be powered on while the cluster is stopped.
+/// Only a daemon that takes over all resources of its predecessor repeats them.
 /// </content>
 internal sealed partial class LegacyResourceTable
 {
     private readonly SortedSet<NodeId> _confirmedDown = [];
-    private readonly SortedSet<NodeId> _goneForGood = [];   // of those: who could act alone by earlier terms only
+    private readonly SortedSet<NodeId> _goneForGood = [];   // a subset of _confirmedDown
     private Absences _absences = new();
 
-    /// <summary>Absent nodes of which an operator vouches that they run nothing.</summary>
+    /// <summary>The absent nodes that are confirmed to run nothing.</summary>
     public IReadOnlySet<NodeId> ConfirmedDown => _confirmedDown;
 
-    /// <summary>Of those, who can act alone by earlier terms only: nobody waits for it again, also after a stop of all nodes.</summary>
+    /// <summary>
+    /// The confirmed nodes that can be quorate alone only under an earlier voting configuration. They are never waited for again.
+    /// </summary>
     public IReadOnlySet<NodeId> GoneForGood => _goneForGood;
 
-    /// <summary>Names the absence of a node that is no member.</summary>
+    /// <summary>Returns the id of a node's current absence.</summary>
     public ulong MissingSince(NodeId node) => _absences.Of(node);
 
-    /// <summary>From here on it decides by the rules of this number.</summary>
-    /// <param name="rules">The number.</param>
-    /// <param name="isLive">In the middle of a primary view.</param>
-    public void GoBy(uint rules, bool isLive)
+    /// <summary>Switches the table to a protocol version.</summary>
+    /// <param name="version">The protocol version.</param>
+    /// <param name="isLive">The switch happens within a primary view.</param>
+    public void GoBy(uint version, bool isLive)
     {
-        Rules = rules;
+        Rules = version;
         if (!isLive) return;
-        NoteWhoIsHere();
-        if (_entries.Exists(static entry => entry is { Spec.Exclusive: true, LegacyPhase: LegacyPhase.Starting })) AwaitDisks();   // what was given by other rules, and has not started, waits for disks from here on
+        UpdateAbsences();
+        // Exclusive starts from before the switch now wait for disks too.
+        if (_entries.Exists(static entry => entry is { Spec.Exclusive: true, LegacyPhase: LegacyPhase.Starting })) AwaitDisks();
     }
 
-    private void NoteWhoIsHere()
+    private void UpdateAbsences()
     {
         _confirmedDown.ExceptWith(Members.Keys);
         _goneForGood.ExceptWith(Members.Keys);
         if (Rules == 0) return;
-        if (_absences.AreUnknown) _confirmedDown.IntersectWith(_goneForGood);   // what was said by the first rules was about any absence
+        if (_absences.AreUnknown) _confirmedDown.IntersectWith(_goneForGood);   // confirmations under version 0 named no absence
         _absences.Begin(Now.Era, Members.Keys);
     }
 
-    private void Confirm(NodeId node, bool isForGood = false)
+    private void Confirm(NodeId node, bool isPermanent = false)
     {
         _confirmedDown.Add(node);
-        if (isForGood) _goneForGood.Add(node);
-        RunsNothing(node);
+        if (isPermanent) _goneForGood.Add(node);
+        ClearLostWith(node);
     }
 }

@@ -4,16 +4,16 @@ using Membership.Replication;
 
 namespace Membership.Failover.Legacy;
 
-/// <content>What users see of it.</content>
+/// <content>The state that is shown to users.</content>
 internal sealed partial class LegacyResourceTable
 {
-    /// <summary>All of it as users see it.</summary>
-    /// <param name="isLive">Its view decides.</param>
-    /// <param name="place">Where in the order it stands.</param>
-    public FailoverState Describe(bool isLive, LogPosition place) => new(
+    /// <summary>Describes the whole table.</summary>
+    /// <param name="isLive">The node is in a primary view.</param>
+    /// <param name="position">The current log position.</param>
+    public FailoverState Describe(bool isLive, LogPosition position) => new(
         isLive,
         isLive && IsClear,
-        place,
+        position,
         [.. _entries.Select(Describe)],
         [.. Standby],
         [.. ConfirmedDown],
@@ -24,55 +24,73 @@ internal sealed partial class LegacyResourceTable
         Fencing = [.. KnownMachines.Select(node => Describe(node, isLive))],
         Confirmed = [.. ConfirmedDown.Select(node => new Absence(node, MissingSince(node)))],
         PermanentlyDown = [.. GoneForGood],
-        Awaited = [.. Entries.SelectMany(static entry => entry.LostWith).Where(node => !Members.ContainsKey(node)).Union(Unaccounted).Order().Select(node => new Absence(node, MissingSince(node)))],
+        Awaited = [.. Entries.SelectMany(static entry => entry.LostWith).Where(node => !Members.ContainsKey(node)).Union(Unaccounted)
+            .Order().Select(node => new Absence(node, MissingSince(node)))],
     };
 
     private NodeFencingState Describe(NodeId node, bool isLive)
     {
-        var machine = Power.Find(node);
+        var record = Power.Find(node);
         var isAwaited = isLive && !Members.ContainsKey(node) && NeedOf(node) is FencingNeed.Off or FencingNeed.Status;
-        return new NodeFencingState(node, [.. MeansFor(node).Select(static means => KeyValuePair.Create(means.Member, means.Means))])
+        return new NodeFencingState(node,
+            [.. MeansFor(node).Select(static executor => KeyValuePair.Create(executor.Member, executor.Means))])
         {
-            Watchdog = TimeSpan.FromMilliseconds(machine?.Watchdog ?? 0),
-            Executor = Power.FenceOperation is { HasFailed: false } shot && shot.Node == node ? shot.Executor : null,
-            DecidedAt = Power.FenceOperation is { HasFailed: false } under && under.Node == node ? under.DecidedAt : default,
-            IsWantedOff = machine is { IsWantedOff: true },
-            IsPowerOnPending = machine is { IsPowerOnPending: true } && !Members.ContainsKey(node),
-            IsBooting = machine is { IsBooting: true },
-            RecentAttempts = [.. machine?.RecentAttempts ?? []],
-            Outcome = machine?.Outcome ?? "",
+            Watchdog = TimeSpan.FromMilliseconds(record?.Watchdog ?? 0),
+            Executor = Power.FenceOperation is { HasFailed: false } operation && operation.Node == node ? operation.Executor : null,
+            DecidedAt = Power.FenceOperation is { HasFailed: false } current && current.Node == node ? current.DecidedAt : default,
+            IsWantedOff = record is { IsWantedOff: true },
+            IsPowerOnPending = record is { IsPowerOnPending: true } && !Members.ContainsKey(node),
+            IsBooting = record is { IsBooting: true },
+            RecentAttempts = [.. record?.RecentAttempts ?? []],
+            Outcome = record?.Outcome ?? "",
             IsAwaited = isAwaited,
             NeedsOperator = isAwaited && HelpFor(node) is not { IsEnough: true },
         };
     }
 
-    /// <summary>A resource as users see it.</summary>
+    /// <summary>Describes one resource.</summary>
     public ResourceStatus Describe(LegacyResourceEntry entry)
     {
-        var placement = Placements.TryGetValue(entry.Spec.Name, out var decided) ? decided : new LegacyPlacement(null, "this node has not been in a quorate view yet", []);
-        var isSilent = entry.Owner is { } at && Members.TryGetValue(at, out var owner) && owner is { Keeper: KeeperState.None, IsKeeperLeaving: false };
+        var placement = Placements.TryGetValue(entry.Spec.Name, out var decided)
+            ? decided
+            : new LegacyPlacement(null, "this node has not been in a quorate view yet", []);
+        var isSilent = entry.Owner is { } at && Members.TryGetValue(at, out var owner)
+            && owner is { Keeper: KeeperState.None, IsKeeperLeaving: false };
         var state = StateOf(entry, placement, isSilent);
-        var reason = state == ResourceState.Failed ? $"{placement.Reason}; it is tried again after pauses that grow up to a minute" : ReasonOf(entry, placement, isSilent);
-        var lost = entry.LostWith.Count > 0 ? entry.LostWith.Min : state == ResourceState.Blocked && placement.Target is not null && !entry.IsFree && !entry.Spec.ServesBothPartitions ? Unaccounted.Cast<NodeId?>().FirstOrDefault() : null;
-        if (entry.Owner is not null && MayRunOutside(entry)) reason += "; a node that is not seen from here may run it too, as split: serve-both says";
-        if (entry.Owner is not null && RunsBeside(entry) is { } beside) reason += $"; it also runs {beside}: stop it there, and keep the machine from starting it";
-        var isBlocked = state == ResourceState.Blocked && ((lost is { } gone && !IsExpected(gone) && HelpFor(gone) is not { IsEnough: true }) || placement.Target is null);
+        var reason = state == ResourceState.Failed
+            ? $"{placement.Reason}; it is tried again after pauses that grow up to a minute"
+            : ReasonOf(entry, placement, isSilent);
+        var lost = entry.LostWith.Count > 0
+            ? entry.LostWith.Min
+            : state == ResourceState.Blocked && placement.Target is not null && !entry.IsFree && !entry.Spec.ServesBothPartitions
+                ? Unaccounted.Cast<NodeId?>().FirstOrDefault()
+                : null;
+        if (entry.Owner is not null && MayRunOutside(entry))
+            reason += "; a node that is not seen from here may run it too, as split: serve-both says";
+        if (entry.Owner is not null && RunsBeside(entry) is { } unmanaged)
+            reason += $"; it also runs {unmanaged}: stop it there, and keep the machine from starting it";
+        var isBlocked = state == ResourceState.Blocked
+            && ((lost is { } gone && !IsExpected(gone) && HelpFor(gone) is not { IsEnough: true }) || placement.Target is null);
         var status = new ResourceStatus(
-            entry.Spec, state, entry.Owner, placement.Target, reason, entry.StartNumber, entry.IsStopped, entry.IsHandsOff, entry.MovedTo, [.. entry.Failures],
-            [.. placement.Obstacles.Select(static obstacle => obstacle.ToObstacle())], lost, isSilent || isBlocked || state == ResourceState.Failed || entry.Trouble?.Trouble == Trouble.Stuck)
+            entry.Spec, state, entry.Owner, placement.Target, reason, entry.StartNumber, entry.IsStopped, entry.IsHandsOff, entry.MovedTo,
+                [.. entry.Failures],
+            [.. placement.Obstacles.Select(static obstacle => obstacle.ToObstacle())], lost,
+                isSilent || isBlocked || state == ResourceState.Failed || entry.Trouble?.Trouble == Trouble.Stuck)
         {
             UnmanagedOn = entry.Owner is null ? [] : Beside(entry),
             MayRunOutside = entry.Owner is not null && MayRunOutside(entry),
             IsRemoved = entry.IsRemoved,
         };
-        if (GoesOnWithoutDaemon(entry) is not { } there) return status;
-        return status with { State = ResourceState.Running, Owner = there, Wanted = entry.IsStopped || entry.IsRemoved ? null : there, Reason = WaitsForLost(entry, ""), LostWith = null, NeedsOperator = false };
+        if (FindRestartingOwner(entry) is not { } restarting) return status;
+        return status
+            with { State = ResourceState.Running, Owner = restarting, Wanted = entry.IsStopped || entry.IsRemoved ? null : restarting,
+            Reason = WaitsForLost(entry, ""), LostWith = null, NeedsOperator = false };
     }
 
-    /// <summary>The node whose keeper serves it while its daemon is started anew; null: there is none.</summary>
-    private NodeId? GoesOnWithoutDaemon(LegacyResourceEntry entry) => entry is { LegacyPhase: LegacyPhase.Idle, LostWith.Count: > 0 } && entry.LostWith.All(IsExpected) ? entry.LostWith.Min : null;
+    /// <summary>Returns the node on which the resource keeps running during a daemon restart, or null.</summary>
+    private NodeId? FindRestartingOwner(LegacyResourceEntry entry) =>
+        entry is { LegacyPhase: LegacyPhase.Idle, LostWith.Count: > 0 } && entry.LostWith.All(IsExpected) ? entry.LostWith.Min : null;
 
-    /// <param name="isSilent">The keeper of its owner does not answer.</param>
     private static ResourceState StateOf(LegacyResourceEntry entry, LegacyPlacement placement, bool isSilent) => entry.LegacyPhase switch
     {
         LegacyPhase.Idle when placement.HasFailed => ResourceState.Failed,
@@ -95,12 +113,12 @@ internal sealed partial class LegacyResourceTable
         if (isSilent) return $"the keeper of node {entry.Owner} does not answer; it moves when that keeper is back";
         if (AwaitedDisks(entry) is { Count: > 0 } disks) return WaitsForDisks(disks);
         if (entry.IsRemoved && entry.LostWith.Count > 0) return $"{placement.Reason}; {WaitsForLost(entry, "it is forgotten")}";
-        if (entry.Trouble is { } troubled) return $"{Beginning(troubled.Trouble)}{troubled.Reason}";
+        if (entry.Trouble is { } troubled) return $"{GetReasonPrefix(troubled.Trouble)}{troubled.Reason}";
         return (entry.LegacyPhase == LegacyPhase.Idle && placement.Target is { } target ? Waits(entry, target) : null) ?? placement.Reason;
     }
 
-    /// <summary>The state says the rest.</summary>
-    private static string Beginning(Trouble trouble) => trouble switch
+    /// <summary>Returns the text that precedes the keeper's reason.</summary>
+    private static string GetReasonPrefix(Trouble trouble) => trouble switch
     {
         Trouble.Starting => "somebody else stops or starts it: ",
         Trouble.Stopping => "it failed: ",
@@ -109,5 +127,6 @@ internal sealed partial class LegacyResourceTable
     };
 
     private static string WaitsForDisks(IReadOnlyList<NodeId> disks) =>
-        $"it starts when the disk of node {string.Join(" or node ", disks)} has noted where it runs; if that disk does not answer, stop the daemon there";
+        $"it starts when the disk of node {string.Join(" or node ", disks)} has noted where it runs; "
+        + "if that disk does not answer, stop the daemon there";
 }
