@@ -71,6 +71,9 @@ public sealed record SimulatedClusterOptions
 
     /// <summary>The fence devices and watchdogs of the hosts, or null if there are none.</summary>
     public VirtualFencingOptions? Fencing { get; init; }
+
+    /// <summary>If true, a restarted daemon repeats the confirmations and clean departures that its predecessor knew of.</summary>
+    public bool RecallsConfirmations { get; init; }
 }
 
 /// <summary>Falsifies the events recorded in the history, to test that the invariant checker detects violations.</summary>
@@ -138,6 +141,10 @@ public sealed partial class SimulatedCluster
     public TimeSpan LinkDownTimeout => _options.LinkDownTimeout;
 
     internal KeeperDelays? KeeperTiming => _options.KeeperTiming;
+
+    internal bool RecallsConfirmations => _options.RecallsConfirmations;
+
+    internal IReadOnlyList<ResourceSpec> InitialResources => _options.Resources;
 
     /// <summary>True if the run has resources for the keepers to manage.</summary>
     public bool HasResources => _options.Resources.Count > 0;
@@ -312,7 +319,7 @@ public sealed partial class SimulatedCluster
             ringSequence, (int)(_random.NextUInt64() >> 33))
         // Small chunks, so that a simulated table snapshot spans several.
         {
-            Resources = _options.Resources,
+            Resources = host.ResourceFile,
             SnapshotChunkBytes = 100,
             PendingLockOperationsMax = _options.LockOperationsMax,
             DecisionRecorder = host.StartDecisionLog(),

@@ -1,6 +1,7 @@
 using Membership.Failover;
 using Membership.Links;
 using Membership.Node;
+using Membership.Quorum;
 using Membership.Totem;
 
 namespace Membership.Virtual;
@@ -28,8 +29,27 @@ public sealed partial class SimulatedHost
     private readonly Dictionary<NodeId, long> _absentSince = [];
     private Dictionary<Absence, long> _awaitedSince = [];   // as the daemon reports it to operators
     private ulong _lastSeenEra;
+    private OrderlyStop? _orderlyStop;
+    private IReadOnlyList<Absence> _storedConfirmations = [];   // survive a daemon restart, but not a reboot
+    private IReadOnlyList<Absence> _recalledConfirmations = [];   // stored by the previous daemon run, and not yet repeated
 
     internal VirtualKeeper Keeper { get; }
+
+    internal VirtualProber Prober { get; }
+
+    internal UnmanagedServices Unmanaged { get; }
+
+    /// <summary>The resources in this host's configuration file.</summary>
+    public IReadOnlyList<ResourceSpec> ResourceFile { get; private set; }
+
+    /// <summary>The resource state that the running daemon reported last, or null if there is none.</summary>
+    internal FailoverState? ReportedResources { get; private set; }
+
+    /// <summary>The protocol version that the running daemon uses, or 0 if there is no daemon.</summary>
+    internal uint ActiveProtocolVersion => Node?.Quorum.ProtocolVersion ?? 0;
+
+    /// <summary>The time at which a daemon on this host last began a clean departure.</summary>
+    internal long LastDepartureAt { get; set; }
 
     /// <summary>The number of resource starts on this host since the run began.</summary>
     public int ResourceStartCount => Keeper.ResourceStartCount;
@@ -43,11 +63,65 @@ public sealed partial class SimulatedHost
     public bool ServesResource(string resource) =>
         HoldsResource(resource) && Keeper.HeldResources.Any(held => held.Name == resource && held.Runs);
 
+    /// <summary>Returns true if a process of the service really runs on this host, whoever started it.</summary>
+    public bool RunsService(string name) => Keeper.Processes.Find(name) is not null || RunsUnmanagedCopy(name);
+
+    /// <summary>Returns true if the service runs on this host although the keeper did not start it.</summary>
+    public bool RunsUnmanagedCopy(string name) => Unmanaged.Find(name) is not null;
+
+    /// <summary>Starts a script or unit on this host without the cluster. Does nothing if the host has no power.</summary>
+    public void StartServiceByHand(string name)
+    {
+        if (_isWithoutPower) return;
+        _world.WriteTraceLine(this, $"an operator starts {name} by hand");
+        if (Keeper.Holds(name)) Keeper.SetRunningByHand(name, isRunning: true);
+        else Unmanaged.Start(name);
+    }
+
+    /// <summary>Stops a script or unit on this host without the cluster, whoever started it.</summary>
+    public void StopServiceByHand(string name)
+    {
+        if (!RunsService(name)) return;
+        _world.WriteTraceLine(this, $"an operator stops {name} by hand");
+        if (!Unmanaged.Remove(name)) Keeper.SetRunningByHand(name, isRunning: false);
+    }
+
+    /// <summary>Sets whether this host starts a script or unit by itself when it boots.</summary>
+    public void SetServiceEnabledAtBoot(string name, bool isEnabled) => Unmanaged.SetEnabledAtBoot(name, isEnabled);
+
+    /// <summary>Makes the activity probes that begin within the duration take the given delay. Both are in nanoseconds.</summary>
+    public void DelayProbes(long delay, long duration) => Prober.Delay(delay, duration);
+
+    /// <summary>Makes the activity probes that begin within the given time in nanoseconds hang until they time out.</summary>
+    public void HangProbes(long duration) => Prober.Delay(long.MaxValue, duration);
+
+    /// <summary>Makes activity probes fast again.</summary>
+    public void RepairProbes() => Prober.Repair();
+
+    /// <summary>Replaces the resources in this host's configuration file, and makes the daemon reload it.</summary>
+    public void ReloadResources(IReadOnlyList<ResourceSpec> resources)
+    {
+        ResourceFile = resources;
+        _world.WriteTraceLine(this, $"reloads the resources {string.Join(' ', resources.Select(static spec => spec.Name))}");
+        DeliverToNode(DaemonGeneration, node => node.OnFileRead(LocalTime, new VoterSet(ConfigurationFile, ""), "", ResourceFile, this));
+    }
+
+    /// <summary>Stops the daemon for good: it releases its resources, announces its departure and leaves.</summary>
+    public void StopCleanly()
+    {
+        if (IsLeaving || _restartGraceUntil != 0 || _isRestartGraceActive || GetAwakeNode() is not { } node) return;
+        _world.WriteTraceLine(this, "is asked to stop cleanly");
+        _orderlyStop = new OrderlyStop(_world, this);
+        _orderlyStop.Begin(node);
+        AfterInput();
+    }
+
     /// <summary>Submits an operator command to this node.</summary>
     public void SubmitOperatorCommand(Operation operation)
     {
         if (GetAwakeNode() is not { } node) return;
         _world.WriteTraceLine(this, $"receives command {operation}");
+        if (operation is Operation.SkipProbe skip) _world.UnmanagedCopyChecker.OnProbeSkipped(skip.Name, skip.Node);
         _world.CommandDurabilityChecker?.OnSubmitted(this, operation, node.Replication.NextOperationNumber);
         node.Operate(LocalTime, operation, this);
         AfterInput();
@@ -72,7 +146,7 @@ public sealed partial class SimulatedHost
     /// </summary>
     public void LeaveForRestart(long time)
     {
-        if (GetAwakeNode() is not { } node) return;
+        if (_orderlyStop is not null || GetAwakeNode() is not { } node) return;
         _restartGraceUntil = ToGlobalTime(LocalTime + TimeSpan.FromMicroseconds(time / 1000));
         var (generation, isAnnounced) = (DaemonGeneration, node.KeepResources(LocalTime, TimeSpan.FromMicroseconds(time / 1000), this));
         AfterInput();
@@ -94,10 +168,16 @@ public sealed partial class SimulatedHost
     private void LeaveIfRestartConfirmed(MembershipNode node)
     {
         if (_restartGraceUntil == 0 || _isRestartGraceActive || !node.IsRestartAcknowledged) return;
-        _isRestartGraceActive = true;
-        Keeper.ExtendLeaseForRestart(_restartGraceUntil);
-        _world.WriteTraceLine(this, "resources keep running without a daemon");
+        WriteFinalLease(_restartGraceUntil);
         FinishLeaveForRestart(DaemonGeneration);
+    }
+
+    /// <summary>Lets the keeper run its resources without a daemon until the given time. This daemon renews no later lease.</summary>
+    internal void WriteFinalLease(long until)
+    {
+        _isRestartGraceActive = true;
+        Keeper.ExtendLeaseForRestart(until);
+        _world.WriteTraceLine(this, "resources keep running without a daemon");
     }
 
     /// <summary>Makes exactly the given probes fail on this host from now on.</summary>
@@ -156,6 +236,8 @@ public sealed partial class SimulatedHost
             if (view.Members.Any(member => member.Node == host.Id)) _absentSince.Remove(host.Id);
             else _absentSince.TryAdd(host.Id, _world.Now);
         }
+
+        _storedConfirmations = [.. _storedConfirmations.Where(absence => _absentSince.ContainsKey(absence.Node))];
     }
 
     /// <summary>Checks that, at rest, each resource runs on one node and this node reports the correct owner.</summary>
@@ -207,7 +289,23 @@ public sealed partial class SimulatedHost
             ArmAndReportWatchdog(node);
             node.OnKeeper(LocalTime, Keeper.HeldResources, this);
             Keeper.ReportHungStops();
+            Keeper.ReportStoppedOnHold();
+            RecallConfirmations(node);
         });
+    }
+
+    /// <summary>Repeats what the previous daemon run knew of absent nodes, provided that its lease is still valid.</summary>
+    private void RecallConfirmations(MembershipNode node)
+    {
+        var recalled = _world.RecallsConfirmations && Keeper.HasLease ? _recalledConfirmations : [];
+        _recalledConfirmations = [];
+        foreach (var absence in recalled)
+        {
+            Operation operation = absence.IsDeparture
+                ? new Operation.DepartureRecalled(absence.Node, absence.Id)
+                : new Operation.ConfirmAbsence(absence.Node, absence.Id, IsPermanent: false);
+            node.Operate(LocalTime, operation, this);
+        }
     }
 
     private void OnKeeperTimeout(int generation, int session)
@@ -255,6 +353,20 @@ public sealed partial class SimulatedHost
         if (IsKeeperConnected) Keeper.HandleStopCommand(name, hold);
     }
 
+    void INodeObserver.SetResourceHold(string name, ulong startNumber, bool isOnHold)
+    {
+        if (IsKeeperConnected) Keeper.HandleHoldCommand(name, startNumber, isOnHold);
+    }
+
+    void INodeObserver.RunActivityProbe(ActivityProbe probe)
+    {
+        var (generation, session) = (DaemonGeneration, _keeperSession);
+        Keeper.HandleProbeCommand(probe, result => DeliverToNode(generation, node =>
+        {
+            if (session == _keeperSession) node.OnActivityProbeResult(LocalTime, result, this);
+        }));
+    }
+
     void INodeObserver.KeeperKnown()
     {
         if (_hasKeeperReported) return;
@@ -277,6 +389,9 @@ public sealed partial class SimulatedHost
     {
         if (state.IsPrimary && state.Position.Era != _lastSeenEra) _world.CommandDurabilityChecker?.CheckCommandsAreDurable(this, state);
         _lastSeenEra = state.Position.Era;
+        ReportedResources = state;
+        if (state.IsPrimary) _storedConfirmations = state.Confirmed;
+        _world.UnmanagedCopyChecker.OnResourcesChanged(this, state);
         TrackFencingNeed(state);
         TrackAwaitedNodes(state);
         _world.ResourcesChanged?.Invoke(this, state);

@@ -36,6 +36,9 @@ public sealed partial class SimulatedHost : INodeEffects, INodeObserver
         (_world, NodeIndex, Id, _random, KnownNodes, ConfigurationFile) =
             (world, position, id, random, world.Nodes, world.GetInitialConfiguration(id));
         Keeper = new VirtualKeeper(world, this, random.Fork(400));
+        Prober = new VirtualProber(world, this, random.Fork(402));
+        Unmanaged = new UnmanagedServices(world, this);
+        ResourceFile = world.InitialResources;
         if (world.FencingOptions is not { } power) return;
         if (power.PowerSupplyCounts[position] > 0)
             Outlets = new SimulatedPowerOutlets(world, this, power, power.PowerSupplyCounts[position], random.Fork(401));
@@ -94,7 +97,7 @@ public sealed partial class SimulatedHost : INodeEffects, INodeObserver
     public bool IsRunning => Node is not null;
 
     /// <summary>True if the daemon is running and has been asked to leave the cluster.</summary>
-    public bool IsLeaving => IsRunning && _isLeaving;
+    public bool IsLeaving => IsRunning && (_isLeaving || _orderlyStop is not null);
 
     /// <summary>The current time on this host's clock.</summary>
     public Instant LocalTime => new(ClockOffset + _world.Now + DriftAt(_world.Now));
@@ -137,7 +140,10 @@ public sealed partial class SimulatedHost : INodeEffects, INodeObserver
             if (_world.KeeperTiming is not null) foreach (var program in LockClients) program.LosePower();
         }
 
+        if (_isWithoutPower) _storedConfirmations = [];
+        if (_isWithoutPower || DaemonGeneration == 0) Unmanaged.StartEnabledServices();
         if (_isWithoutPower) (_isWithoutPower, PoweredOnAt) = (false, _world.Now);
+        (_recalledConfirmations, _storedConfirmations) = (_storedConfirmations, []);
         DaemonGeneration++;
         IncarnationId = new IncarnationId(_random.NextUInt64(), _random.NextUInt64());
         IncarnationIndex = _world.History.AddIncarnation(new ViewMember(Id, IncarnationId.ShortId), hasDisk && !isOlderDisk);
@@ -372,6 +378,7 @@ public sealed partial class SimulatedHost : INodeEffects, INodeObserver
         if (Node is not { } node) return;
         RecordLease(node);
         LeaveIfRestartConfirmed(node);
+        _orderlyStop?.Advance(node);
         CheckLockTable(node);
         var deadline = node.NextDeadline;
         if (deadline == Instant.Never) return;
@@ -414,6 +421,7 @@ public sealed partial class SimulatedHost : INodeEffects, INodeObserver
         CheckDecisionReplay();
         SaveGroupCounters();
         Node = null;
+        (_orderlyStop, ReportedResources) = (null, null);
         LastRegularView = null;
         _isWakeScheduled = false;
         ClearSocket();

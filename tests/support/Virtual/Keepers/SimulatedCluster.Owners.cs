@@ -5,6 +5,8 @@ namespace Membership.Virtual;
 /// <content>Checks the resource ownership invariants with a global view of all hosts at the same instant.</content>
 public sealed partial class SimulatedCluster
 {
+    internal UnmanagedCopyChecker UnmanagedCopyChecker => field ??= new UnmanagedCopyChecker(this);
+
     /// <summary>
     /// Checks the invariants for a resource start.
     /// I41: no node starts a resource that a lease still covers on another node, unless the resource may run in both partitions.
@@ -19,6 +21,7 @@ public sealed partial class SimulatedCluster
             && Hosts.FirstOrDefault(other => other.Keeper.IsFencingHost(host)) is { } fencer)
             throw new InvariantViolationException(
                 "I57", $"node {host.Id} starts {spec.Name} ({startNumber:x}) while node {fencer.Id} is about to fence it");
+        if (spec.Exclusive) UnmanagedCopyChecker.CheckStart(host, spec, startNumber);
         var minProtocolVersion = KeeperTiming is null ? 0u : 1;
         foreach (var other in Hosts)
         {

@@ -12,8 +12,12 @@ namespace Membership.Virtual;
 /// </remarks>
 internal sealed partial class VirtualKeeper(SimulatedCluster world, SimulatedHost host, SeededRandom random)
 {
+    /// <summary>The lease expiry for resources on hold that outlive their daemon.</summary>
+    public const long UnlimitedLease = long.MaxValue;
+
     private const long CommandDelay = 300_000;
     private const long StepDelay = 4_000_000;
+    private const long HealthCheckDelay = 500_000_000;
 
     /// <summary>The maximum number of end reports that <see cref="GetEndReport"/> remembers.</summary>
     private const int MaxEndReports = 1024;
@@ -25,6 +29,7 @@ internal sealed partial class VirtualKeeper(SimulatedCluster world, SimulatedHos
     private readonly SortedDictionary<ulong, Operation.Ended> _endReports = [];
     // How the last run of each resource ended.
     private readonly SortedDictionary<string, Operation.Ended> _lastEndReports = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, int> _startCommandCounts = [];
     private long _leaseEnd;
     private bool _isLeaseWatched;
     private bool _isRestartGraceActive;
@@ -35,7 +40,7 @@ internal sealed partial class VirtualKeeper(SimulatedCluster world, SimulatedHos
     /// <summary>The keeper's record of one run of a resource.</summary>
     private sealed class ResourceRun(ResourceSpec spec, ulong startNumber, uint protocolVersion)
     {
-        public ResourceSpec Spec => spec;
+        public ResourceSpec Spec { get; set; } = spec;
 
         public ulong StartNumber => startNumber;
 
@@ -50,6 +55,11 @@ internal sealed partial class VirtualKeeper(SimulatedCluster world, SimulatedHos
         public bool IsRunning { get; set; }
 
         public bool IsStopping { get; set; }
+
+        public bool IsOnHold { get; set; }
+
+        /// <summary>True if the keeper has reported that the process is gone, and keeps the run because of a hold.</summary>
+        public bool IsStoppedOnHold { get; set; }
 
         /// <summary>True if the lease has expired since the start. The resource must then stop, even if the lease is renewed.</summary>
         public bool HasLeaseExpired { get; set; }
@@ -74,8 +84,20 @@ internal sealed partial class VirtualKeeper(SimulatedCluster world, SimulatedHos
     public IReadOnlyList<HeldResource> HeldResources =>
     [
         .. _resourceRuns.Values.Select(
-            start => new HeldResource(host.Id, start.Spec.Name, start.StartNumber, start.IsRunning && !start.IsStopping)),
+            start => new HeldResource(host.Id, start.Spec.Name, start.StartNumber, start.IsRunning && !start.IsStopping)
+            {
+                IsExclusive = start.Spec.Exclusive,
+                IsOnHold = start.IsOnHold,
+            }),
     ];
+
+    /// <summary>True if the lease has not expired.</summary>
+    public bool HasLease => world.Now < _leaseEnd;
+
+    public bool Holds(string name) => _resourceRuns.Keys.Any(key => key.Name == name);
+
+    /// <summary>Returns how many start commands for a resource the keepers of this host have accepted.</summary>
+    public int CountStartCommands(string name) => _startCommandCounts.GetValueOrDefault(name);
 
     /// <summary>How the last run of each resource ended, for a daemon that may have missed the report.</summary>
     public IReadOnlyList<Operation.Ended> LastEndReports => [.. _lastEndReports.Values];
@@ -145,6 +167,35 @@ internal sealed partial class VirtualKeeper(SimulatedCluster world, SimulatedHos
         else RunWhenAwake(NextCommandDelay(), () => StopResource(name, startNumber));
     }
 
+    public void HandleHoldCommand(string name, ulong startNumber, bool isOnHold) =>
+        RunWhenAwake(NextCommandDelay(), () =>
+        {
+            if (!_resourceRuns.TryGetValue((name, startNumber), out var start)) return;
+            start.IsOnHold = isOnHold;
+            CheckHealth(start);
+        });
+
+    /// <summary>Starts a probe in the order of the daemon's commands.</summary>
+    public void HandleProbeCommand(ActivityProbe probe, Action<ActivityProbeResult> onResult) =>
+        RunWhenAwake(NextCommandDelay(), () => host.Prober.Run(probe, onResult));
+
+    /// <summary>Starts or stops the process of a managed resource behind the keeper's back, which notices at its next check.</summary>
+    public void SetRunningByHand(string name, bool isRunning)
+    {
+        if (_resourceRuns.Values.FirstOrDefault(run => run.Spec.Name == name && run is { IsRunning: true, IsStopping: false })
+            is not { } start)
+            return;
+        if (isRunning) Processes.Add(new ResourceProcesses.ResourceProcess(start.Spec, start.StartNumber, start.ProtocolVersion));
+        else Processes.Remove(start.StartNumber);
+        RunWhenAwake(HealthCheckDelay, () => CheckHealth(start));
+    }
+
+    /// <summary>Reports the resources that were stopped during a hold again, because a new daemon does not know of them.</summary>
+    public void ReportStoppedOnHold()
+    {
+        foreach (var start in _resourceRuns.Values.Where(static start => start.IsStoppedOnHold).ToList()) ReportStoppedOnHold(start);
+    }
+
     /// <summary>Freezes the keeper for the given time in nanoseconds. Commands stay queued meanwhile.</summary>
     public void Freeze(long duration) => MakeUnavailable(duration, "is frozen");
 
@@ -168,6 +219,7 @@ internal sealed partial class VirtualKeeper(SimulatedCluster world, SimulatedHos
         _resourceRuns.Clear();
         _lastEndReports.Clear();
         Processes.KillAll();
+        host.Unmanaged.KillAll();
         (_leaseEnd, _unavailableUntil, _isRestartGraceActive) = (0, 0, false);
     }
 
@@ -201,7 +253,7 @@ internal sealed partial class VirtualKeeper(SimulatedCluster world, SimulatedHos
     private long RandomDelay(long min, long max) => (long)random.NextLogUniform(min, Math.Max(min, max));
 
     /// <summary>Schedules an action for when the keeper is awake. The action is dropped if the keeper has been restarted by then.</summary>
-    private void RunWhenAwake(long after, Action action)
+    public void RunWhenAwake(long after, Action action)
     {
         var generation = _generation;
         world.ScheduleAt(Math.Max(world.Now + after, _unavailableUntil), () =>
@@ -221,6 +273,7 @@ internal sealed partial class VirtualKeeper(SimulatedCluster world, SimulatedHos
             if (start is { IsWaitingForEarlierRun: true, HasLeaseExpired: false } && start.KeeperGeneration == _generation) continue;
             if (start.IsStopHung && Processes.Contains(start.StartNumber)) ReportHungStops(start);
             else if (start.HasLeaseExpired) FinishResourceRun(start, hasFailed: true, leaseEnded: true, "the lease is over");
+            else if (start is { IsRunning: true, IsStopping: false }) CheckHealth(start);
             else if (!Processes.Contains(start.StartNumber))
                 FinishResourceRun(
                     start, hasFailed: !start.IsStopping, leaseEnded: false, start.IsStopping ? "it was stopped" : "it ended by itself");
@@ -231,10 +284,43 @@ internal sealed partial class VirtualKeeper(SimulatedCluster world, SimulatedHos
         WatchLease();
     }
 
+    /// <summary>Ends the run of a resource whose process is gone. During a hold, a type that can be probed is only reported.</summary>
+    private void CheckHealth(ResourceRun start)
+    {
+        if (!IsRunTracked(start) || start is not { IsRunning: true, IsStopping: false, HasLeaseExpired: false }) return;
+        var wasStopped = start.IsStoppedOnHold;
+        start.IsStoppedOnHold = !Processes.Contains(start.StartNumber);
+        if (!start.IsStoppedOnHold)
+        {
+            if (wasStopped) ReportStarted(start);
+        }
+        else if (!start.IsOnHold || !ResourceType.Named(start.Spec.Type).CanProbe)
+            FinishResourceRun(start, hasFailed: true, leaseEnded: false, "it ended by itself");
+        else if (!wasStopped) ReportStoppedOnHold(start);
+    }
+
+    private void ReportStoppedOnHold(ResourceRun start) =>
+        host.DeliverToNode(
+            host.DaemonGeneration,
+            node => node.OnResourceTroubled(
+                host.LocalTime, new Operation.Troubled(start.Spec.Name, start.StartNumber, Trouble.StoppedOnHold, "it is not running"),
+                host));
+
+    private void ReportStarted(ResourceRun start) =>
+        host.DeliverToNode(host.DaemonGeneration, node => node.OnResourceStarted(host.LocalTime, start.Spec.Name, start.StartNumber, host));
+
     private void StartResource(ResourceSpec spec, ulong startNumber, uint protocolVersion, long until)
     {
         var name = spec.Name;
-        if (_resourceRuns.ContainsKey((name, startNumber))) return;
+        if (_resourceRuns.TryGetValue((name, startNumber), out var known))
+        {
+            // A repeated start only changes whether the resource is exclusive.
+            if (known.Spec.Exclusive == spec.Exclusive) return;
+            known.Spec = known.Spec with { Exclusive = spec.Exclusive };
+            if (known is { IsRunning: true, IsStopping: false, IsStoppedOnHold: false }) ReportStarted(known);
+            return;
+        }
+
         if (Delays is not null && _lastEndReports.GetValueOrDefault(name) is { } ended && ended.StartNumber == startNumber)
         {
             ReportEnded(ended);
@@ -255,6 +341,7 @@ internal sealed partial class VirtualKeeper(SimulatedCluster world, SimulatedHos
 
         var next = new ResourceRun(spec, startNumber, protocolVersion) { KeeperGeneration = _generation };
         _resourceRuns.Add((name, startNumber), next);
+        _startCommandCounts[name] = CountStartCommands(name) + 1;
         _lastEndReports.Remove(name);
         LaunchResource(next);
     }
@@ -273,7 +360,8 @@ internal sealed partial class VirtualKeeper(SimulatedCluster world, SimulatedHos
         next.IsWaitingForEarlierRun = false;
         Processes.Add(new ResourceProcesses.ResourceProcess(next.Spec, next.StartNumber, next.ProtocolVersion));
         ResourceStartCount++;
-        world.WriteTraceLine(host, $"starts {next.Spec.Name} ({next.StartNumber:x})");
+        var isAdopted = host.Unmanaged.Remove(next.Spec.Name);
+        world.WriteTraceLine(host, $"{(isAdopted ? "adopts" : "starts")} {next.Spec.Name} ({next.StartNumber:x})");
         if (!FailsToStart(next)) ScheduleStartCompletion(next);
         ScheduleFailure(next);
     }
@@ -285,8 +373,7 @@ internal sealed partial class VirtualKeeper(SimulatedCluster world, SimulatedHos
                 || !Processes.Contains(start.StartNumber))
                 return;
             start.IsRunning = true;
-            host.DeliverToNode(
-                host.DaemonGeneration, node => node.OnResourceStarted(host.LocalTime, start.Spec.Name, start.StartNumber, host));
+            ReportStarted(start);
         });
 
     private bool IsRunTracked(ResourceRun start) =>
@@ -347,7 +434,7 @@ internal sealed partial class VirtualKeeper(SimulatedCluster world, SimulatedHos
 
     private void WatchLease()
     {
-        if (_isLeaseWatched || !_resourceRuns.Values.Any(static start => !start.HasLeaseExpired)) return;
+        if (_isLeaseWatched || _leaseEnd == UnlimitedLease || !_resourceRuns.Values.Any(static start => !start.HasLeaseExpired)) return;
         _isLeaseWatched = true;
         world.ScheduleAt(_leaseEnd, () =>
         {

@@ -53,6 +53,15 @@ public sealed partial class SimulatedCluster
     /// </summary>
     public bool ChecksStartsBeforeFencing { get; set; }
 
+    /// <summary>Enables the check of I60. Set it while nothing but documented maintenance happens to the cluster.</summary>
+    public bool IsFaultFree { get; set; }
+
+    /// <summary>Checks the first half of I60: without a fault, no node is fenced.</summary>
+    internal void CheckNoFencingWithoutFault(string fencing)
+    {
+        if (IsFaultFree) throw new InvariantViolationException("I60", $"{fencing} although there was no fault");
+    }
+
     /// <summary>
     /// Checks a node's decision to fence another. I53: a node does not fence the node that fenced it until the two have shared a view
     /// again; otherwise they would fence each other in an endless loop. I55: a node is fenced only if an exclusive resource waits for it or
@@ -61,6 +70,7 @@ public sealed partial class SimulatedCluster
     internal void CheckFencingDecision(SimulatedHost fencer, SimulatedHost target)
     {
         if (WasFencingRequested(target.Id)) return;
+        CheckNoFencingWithoutFault($"node {fencer.Id} fences node {target.Id}");
         if (fencer.HasNotRejoinedSinceFencedBy(target) && Now - fencer.PoweredOnAt < StartupFencingDelay)
             throw new InvariantViolationException(
                 "I53", $"node {fencer.Id} fences node {target.Id}, which had fenced it, although the two have not shared a view since");
@@ -73,7 +83,8 @@ public sealed partial class SimulatedCluster
     /// <summary>Checks I54: at least one host is not fenced, so that it can power the others on again.</summary>
     internal void CheckNotAllFenced(SimulatedHost fencer, SimulatedHost target)
     {
-        if (Hosts.All(static host => host.IsPoweredOffByFencing))
+        // The guarantee assumes that devices act within their timeout.
+        if (Hosts.All(static host => host.IsPoweredOffByFencing) && !Hosts.Any(static host => host.Outlets is { HasSwitchedLate: true }))
             throw new InvariantViolationException("I54", $"node {fencer.Id} fenced node {target.Id}, and now all hosts are powered off");
     }
 }

@@ -50,7 +50,7 @@ public sealed partial class SimulatedHost
     internal void OnFenced(SimulatedHost fencer)
     {
         TimesFenced++;
-        _fencedBy.Add(fencer.Id);
+        if (Outlets is { HasSwitchedLate: false }) _fencedBy.Add(fencer.Id);
         PowerOff();
         _world.CheckNotAllFenced(fencer, this);
     }
@@ -59,6 +59,7 @@ public sealed partial class SimulatedHost
     internal void ResetByWatchdog()
     {
         _world.WriteTraceLine(this, "is reset by its watchdog");
+        _world.CheckNoFencingWithoutFault($"node {Id} is reset by its watchdog");
         WatchdogResetCount++;
         PowerOff();
         ScheduleBoot();
@@ -77,8 +78,9 @@ public sealed partial class SimulatedHost
     {
         if (_world.FencingOptions is not { } power || SupportedProtocolVersion < FencingProtocolVersion) return;
         var targets = _world.Hosts.Where(host => host != this && host.Outlets is not null)
-            .Select(host => new FenceTarget(host.Id, power.PowerOffTimeout, StaysOff: false));
-        node.OnPowerPlan(LocalTime, new FencingPlan([.. targets], power.TwoNodeFencingDelay, ForLocks: false), this);
+            .Select(host => new FenceTarget(host.Id, power.PowerOffTimeout, power.StaysOff));
+        node.OnPowerPlan(LocalTime, new FencingPlan([.. targets], power.TwoNodeFencingDelay, power.ForLocks), this);
+        if (power.ForLocks) new SimulatedLockWaitMonitor(_world, this).ScheduleScan();
     }
 
     /// <summary>

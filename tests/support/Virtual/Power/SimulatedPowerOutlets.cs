@@ -17,11 +17,21 @@ internal sealed class SimulatedPowerOutlets(
     /// </summary>
     private const long MaxLateExecutionDelay = 1_000_000_000;
 
+    /// <summary>The fraction of commands that are executed late, if the options allow it.</summary>
+    private const double LateSwitchRate = 0.3;
+
+    private readonly SeededRandom _faultRandom = random.Fork(1);
     private readonly bool[] _isOff = new bool[supplies];
     private long _unresponsiveUntil;
 
     /// <summary>True if all outlets are off.</summary>
     public bool AreAllOff => !_isOff.Contains(false);
+
+    /// <summary>True if a device has executed a command long after its agent was killed, or is going to.</summary>
+    public bool HasSwitchedLate { get; private set; }
+
+    /// <summary>The time by which all late commands have been executed.</summary>
+    public long LateSwitchesEndAt { get; private set; }
 
     /// <summary>The power status that the devices report for the host.</summary>
     public PowerStatus Status =>
@@ -49,11 +59,12 @@ internal sealed class SimulatedPowerOutlets(
     /// <param name="timeSinceEnd">Returns the time since the fencing action ended, or a negative value if it is still running.</param>
     public long SwitchPower(bool isOn, SimulatedHost sender, Func<long> timeSinceEnd)
     {
-        var totalDelay = 0L;
+        if (TrySwitchLate(isOn, sender) is { } lateDelay) return lateDelay;
+        var (totalDelay, failedLevelsDelay) = (0L, NextFailedLevelsDelay());
         var reportsFalseSuccess = !world.AreFencingFaultsOver && random.Chance(options.FalseSuccessRate);
         for (var supply = 0; supply < supplies; supply++)
         {
-            var (outlet, delay) = (supply, NextResponseDelay());
+            var (outlet, delay) = (supply, failedLevelsDelay + NextResponseDelay());
             totalDelay = Math.Max(totalDelay, delay);
             if (reportsFalseSuccess || IsUnresponsive) continue;
             world.ScheduleAt(world.Now + delay, () =>
@@ -70,6 +81,30 @@ internal sealed class SimulatedPowerOutlets(
     {
         world.WriteTraceLine(host, "is powered on manually");
         for (var supply = 0; supply < supplies; supply++) SetOutlet(supply, isOn: true, host);
+    }
+
+    /// <summary>Returns the time lost on levels that time out before one acts.</summary>
+    private long NextFailedLevelsDelay()
+    {
+        var failedLevels = 0;
+        while (failedLevels < options.LevelCount - 1 && !world.AreFencingFaultsOver && _faultRandom.Chance(options.LevelFailureRate))
+            failedLevels++;
+        return failedLevels * (long)options.PowerOffTimeout.TotalNanoseconds / options.LevelCount;
+    }
+
+    /// <summary>Decides at random whether the devices execute a command after its timeout. Returns the delay if they do.</summary>
+    private long? TrySwitchLate(bool isOn, SimulatedHost sender)
+    {
+        if (options.MaxLateSwitchDelay == 0 || world.AreFencingFaultsOver || IsUnresponsive || !_faultRandom.Chance(LateSwitchRate))
+            return null;
+        var delay = _faultRandom.Between((long)options.PowerOffTimeout.TotalNanoseconds, options.MaxLateSwitchDelay);
+        (HasSwitchedLate, LateSwitchesEndAt) = (true, Math.Max(LateSwitchesEndAt, world.Now + delay));
+        world.WriteTraceLine(host, $"its devices will switch it {(isOn ? "on" : "off")} in {delay / 1_000_000} ms");
+        world.ScheduleAt(world.Now + delay, () =>
+        {
+            for (var supply = 0; supply < supplies; supply++) SetOutlet(supply, isOn, sender);
+        });
+        return delay;
     }
 
     private void SetOutlet(int outlet, bool isOn, SimulatedHost sender)

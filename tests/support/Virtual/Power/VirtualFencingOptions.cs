@@ -31,4 +31,19 @@ public sealed record VirtualFencingOptions
 
     /// <summary>The fraction of stops that hang, among resources whose node is fenced on a stop failure.</summary>
     public required double HungStopRate { get; init; }
+
+    /// <summary>The number of fencing levels. They are tried in order, and share <see cref="PowerOffTimeout"/> equally.</summary>
+    public int LevelCount { get; init; } = 1;
+
+    /// <summary>The fraction of attempts in which a level other than the last one times out.</summary>
+    public double LevelFailureRate { get; init; }
+
+    /// <summary>If true, a fenced host stays off until an operator powers it on (<c>after: off</c>).</summary>
+    public bool StaysOff { get; init; }
+
+    /// <summary>If true, a host is also fenced for a lock that a client has waited for (<c>for_locks</c>).</summary>
+    public bool ForLocks { get; init; }
+
+    /// <summary>If not 0, devices execute some commands up to this long after accepting them, although their agent was killed.</summary>
+    public long MaxLateSwitchDelay { get; init; }
 }

@@ -1,0 +1,16 @@
+namespace Membership.Virtual;
+
+/// <summary>A copy of a service that an operator or the boot sequence started.</summary>
+/// <param name="Name">The resource name.</param>
+/// <param name="StartedAt">The global time of the start.</param>
+/// <param name="DaemonGeneration">The number of daemon starts on its host before the copy started.</param>
+internal sealed record UnmanagedCopy(string Name, long StartedAt, int DaemonGeneration)
+{
+    /// <summary>The copy was running before the resource first became exclusive, and no confirmation has covered it since.</summary>
+    public bool PrecedesResource { get; set; }
+
+    /// <summary>
+    /// The daemon runs whose resource table must account for this copy, each with the last start number that it had issued until then.
+    /// </summary>
+    public Dictionary<(int NodeIndex, int DaemonGeneration), (ulong LastStartNumber, string Cause)> RequiredBy { get; } = [];
+}

@@ -1,0 +1,103 @@
+using Membership.Failover;
+using Membership.Links;
+using Membership.Quorum;
+
+namespace Membership.Virtual;
+
+/// <summary>Checks I51 for copies that no keeper started: an exclusive resource is not granted while such a copy runs elsewhere.</summary>
+/// <remarks>
+/// A copy counts once the rules require a probe that must find it: it was running when the resource was added, when its host's daemon
+/// joined, or during a hold. It also counts once a probe has found it. Any other copy was started after the last required probe, and is
+/// outside the guarantee. So is a copy on a node that was confirmed down, or that was started after the node's departure.
+/// </remarks>
+internal sealed class UnmanagedCopyChecker(SimulatedCluster world)
+{
+    /// <summary>The protocol version under which each resource first became exclusive.</summary>
+    private readonly Dictionary<string, uint> _exclusiveSince = [];
+    private readonly HashSet<(string Name, NodeId Node)> _skippedProbes = [];
+
+    public UnmanagedCopy CreateCopy(SimulatedHost host, string name)
+    {
+        var copy = new UnmanagedCopy(name, world.Now, host.DaemonGeneration) { PrecedesResource = !_exclusiveSince.ContainsKey(name) };
+        Update(host, copy);
+        return copy;
+    }
+
+    /// <summary>Exempts all copies of a resource on a node, because an operator has taken responsibility for them.</summary>
+    public void OnProbeSkipped(string name, NodeId node) => _skippedProbes.Add((name, node));
+
+    public void OnResourcesChanged(SimulatedHost observer, FailoverState state)
+    {
+        if (!state.IsPrimary) return;
+        foreach (var resource in state.Resources)
+        {
+            if (resource.Spec.Exclusive) _exclusiveSince.TryAdd(resource.Spec.Name, observer.ActiveProtocolVersion);
+        }
+
+        foreach (var host in world.Hosts)
+        {
+            foreach (var copy in host.Unmanaged.All) Update(host, copy);
+        }
+    }
+
+    public void CheckStart(SimulatedHost starter, ResourceSpec spec, ulong startNumber)
+    {
+        foreach (var host in world.Hosts)
+        {
+            if (host == starter || host.Unmanaged.Find(spec.Name) is not { } copy || _skippedProbes.Contains((spec.Name, host.Id))) continue;
+            if (copy.RequiredBy.TryGetValue((starter.NodeIndex, starter.DaemonGeneration), out var required)
+                && startNumber > required.LastStartNumber)
+                throw new InvariantViolationException(
+                    "I51",
+                    $"node {starter.Id} starts the exclusive resource {spec.Name} ({startNumber:x}) while an unmanaged copy has been "
+                    + $"running on node {host.Id} since {copy.StartedAt / 1e6:F0} ms, {required.Cause}");
+        }
+    }
+
+    private void Update(SimulatedHost host, UnmanagedCopy copy)
+    {
+        foreach (var observer in world.Hosts)
+        {
+            if (observer.ReportedResources is not { IsPrimary: true } state
+                || observer.ActiveProtocolVersion < ProtocolFeatures.ResourceActivity
+                || FindResource(state, copy.Name) is not { Spec.Exclusive: true } resource)
+                continue;
+            if (IsCoveredByEvidence(host, copy, state, resource))
+            {
+                copy.PrecedesResource = false;
+                copy.RequiredBy.Clear();
+                return;
+            }
+
+            var key = (observer.NodeIndex, observer.DaemonGeneration);
+            if (!copy.RequiredBy.ContainsKey(key) && FindCause(host, copy, state, resource) is { } cause)
+                copy.RequiredBy[key] = (resource.StartNumber, cause);
+        }
+    }
+
+    private static bool IsCoveredByEvidence(SimulatedHost host, UnmanagedCopy copy, FailoverState state, ResourceStatus resource)
+    {
+        // A member that has no keeper and never had a grant is not waited for.
+        if (state.WithoutKeeper.Contains(host.Id) && host.ResourceStartCount == 0 && !resource.UnmanagedOn.Contains(host.Id)) return true;
+        if (state.PermanentlyDown.Contains(host.Id)) return true;
+        return state.Confirmed.Any(absence => absence.Node == host.Id && absence.IsDeparture)
+            ? copy.StartedAt >= host.LastDepartureAt && !copy.PrecedesResource
+            : state.ConfirmedDown.Contains(host.Id);
+    }
+
+    private string? FindCause(SimulatedHost host, UnmanagedCopy copy, FailoverState state, ResourceStatus resource)
+    {
+        if (resource.UnmanagedOn.Contains(host.Id)) return "and a probe had found it";
+        if (copy.PrecedesResource && _exclusiveSince.GetValueOrDefault(copy.Name) >= ProtocolFeatures.ResourceActivity)
+            return "before the resource was added";
+        if (copy.DaemonGeneration < host.DaemonGeneration && host.ReportedResources is { IsPrimary: true } own
+            && own.Position.Era == state.Position.Era)
+            return "before that node's daemon started and joined";
+        var isHeldEverywhere = resource.IsHeld && world.Hosts.All(each =>
+            each.ReportedResources is not { IsPrimary: true } other || FindResource(other, copy.Name) is { IsHeld: true });
+        return isHeldEverywhere ? "before a hold was released" : null;
+    }
+
+    private static ResourceStatus? FindResource(FailoverState state, string name) =>
+        state.Resources.FirstOrDefault(resource => resource.Spec.Name == name);
+}
