@@ -3,20 +3,23 @@ using Membership.Quorum;
 
 namespace Membership.Failover.Activity;
 
-/// <summary>Who is missing, and since when: each absence has a name, the era of the first primary view without the node. Who came back, even for a moment, has another one after that.</summary>
+/// <summary>
+/// Gives each absence of a node an id: the era of the first primary view without that node. A node that returns, even for a moment, has a
+/// new id when it is absent again, so evidence about one absence cannot be applied to the next.
+/// </summary>
 internal sealed class Absences
 {
     private readonly SortedSet<NodeId> _lastMembers = [];
     private readonly SortedDictionary<NodeId, ulong> _since = [];
-    private ulong _first;   // whoever was never seen is missing since then
+    private ulong _first;   // the id for nodes that were never members
 
-    /// <summary>No view has begun since this was made: nobody knows what was before.</summary>
+    /// <summary>True until the first view begins.</summary>
     public bool AreUnknown => _first == 0;
 
-    /// <summary>Names the absence of a node that is no member.</summary>
+    /// <summary>Returns the id of a node's current absence.</summary>
     public ulong Of(NodeId node) => _since.GetValueOrDefault(node, _first);
 
-    /// <summary>A primary view begins.</summary>
+    /// <summary>Records the start of a primary view.</summary>
     public void Begin(ulong era, IReadOnlyCollection<NodeId> members)
     {
         if (AreUnknown) _first = era;
@@ -24,6 +27,14 @@ internal sealed class Absences
         foreach (var member in members) _since.Remove(member);
         _lastMembers.Clear();
         _lastMembers.UnionWith(members);
+    }
+
+    public Absences Copy()
+    {
+        var copy = new Absences { _first = _first };
+        copy._lastMembers.UnionWith(_lastMembers);
+        foreach (var (node, since) in _since) copy._since.Add(node, since);
+        return copy;
     }
 
     public void Write(StateWriter writer)
@@ -42,7 +53,8 @@ internal sealed class Absences
     {
         var absences = new Absences { _first = reader.ReadUInt64() };
         absences._lastMembers.UnionWith(reader.ReadNodeIds());
-        for (var left = reader.ReadCount(sizeof(ushort) + sizeof(ulong)); left > 0; left--) absences._since[reader.ReadNodeId()] = reader.ReadUInt64();
+        for (var left = reader.ReadCount(sizeof(ushort) + sizeof(ulong)); left > 0; left--)
+            absences._since[reader.ReadNodeId()] = reader.ReadUInt64();
         return absences;
     }
 }

@@ -1,0 +1,86 @@
+using Membership.Links;
+using Membership.Quorum;
+using Membership.Replication;
+
+namespace Membership.Failover.Activity;
+
+/// <summary>Tracks how far each member's disk has stored the table in this view, and decides when a change is durable.</summary>
+/// <remarks>
+/// An exclusive grant takes effect only when every quorum that can form without its node includes a disk that has it. Otherwise the other
+/// nodes could restart, forget the grant and make another. The queries read the current quorum state, so only a node's own actions may
+/// depend on them, never the replicated state.
+/// </remarks>
+internal sealed class DiskAcknowledgements
+{
+    private readonly SortedDictionary<NodeId, LogPosition> _stored = [];
+    private readonly SortedDictionary<NodeId, LogPosition> _restartLeases = [];
+
+    /// <summary>The position of the last change that waits for disks; the default value if there is none in this view.</summary>
+    public LogPosition LastAwaited { get; private set; }
+
+    /// <summary>Returns true if absent nodes could be quorate without any member, alone or with the witness's votes.</summary>
+    public static bool CanAbsentNodesAct(NodeEvidence nodes, QuorumState? quorum) =>
+        quorum is not null && (quorum.NodesQuorateAlone.Any(node => !nodes.IsMember(node)) || IsQuorumWithout([.. nodes.Members.Keys], quorum));
+
+    /// <summary>Asks the members to report when their disks have this position.</summary>
+    public void Await(LogPosition position) => LastAwaited = position;
+
+    public void AwaitRestartLease(NodeId node, LogPosition position) => _restartLeases[node] = LastAwaited = position;
+
+    public void OnStored(NodeId node, LogPosition position)
+    {
+        if (!_stored.TryGetValue(node, out var before) || position.IsAfter(before)) _stored[node] = position;
+    }
+
+    public void Reset()
+    {
+        _stored.Clear();
+        _restartLeases.Clear();
+        LastAwaited = default;
+    }
+
+    /// <summary>Returns the disks that a starting grant waits for, of which it needs at least one more. Empty if it may start.</summary>
+    public IReadOnlyList<NodeId> GetAwaitedDisks(NodeEvidence nodes, QuorumState? quorum, InstanceActivity instance, in Grant grant) =>
+        instance.Traits.IsExclusive && grant is { Phase: GrantPhase.Starting, GrantedAt: { } position }
+            ? GetAwaitedDisks(nodes, quorum, grant.Node, position)
+            : [];
+
+    /// <summary>Returns the disks that a change must still reach before the given node may rely on it. Empty if it is durable.</summary>
+    public IReadOnlyList<NodeId> GetAwaitedDisks(NodeEvidence nodes, QuorumState? quorum, NodeId node, LogPosition position)
+    {
+        List<NodeId> awaited = [.. nodes.Members.Keys.Where(member => !HasStored(member, position))];
+        if (awaited.Contains(node)) return [node];
+
+        // In two-node mode the other node is quorate alone, but its view never becomes clear without proof that this node is down.
+        if (awaited.Count == 0 || quorum is null || quorum.Flags.Contains("two-node")) return [];
+        return IsQuorumWithout([.. nodes.Members.Keys.Except(awaited)], quorum) ? awaited : [];
+    }
+
+    /// <summary>Returns true if every node that could start this node's instances has its restart lease on disk.</summary>
+    public bool IsRestartLeaseStored(NodeEvidence nodes, QuorumState? quorum, NodeId node) =>
+        _restartLeases.TryGetValue(node, out var position) && nodes.Members.Keys.All(member => HasStored(member, position))
+        && !CanAbsentNodesAct(nodes, quorum);
+
+    public DiskAcknowledgements Copy()
+    {
+        var copy = new DiskAcknowledgements { LastAwaited = LastAwaited };
+        foreach (var (node, position) in _stored) copy._stored.Add(node, position);
+        foreach (var (node, position) in _restartLeases) copy._restartLeases.Add(node, position);
+        return copy;
+    }
+
+    private bool HasStored(NodeId member, LogPosition position) => _stored.TryGetValue(member, out var stored) && !position.IsAfter(stored);
+
+    /// <summary>Returns true if all votes except those of the given nodes make a quorum.</summary>
+    private static bool IsQuorumWithout(List<NodeId> nodes, QuorumState quorum)
+    {
+        var excluded = 0UL;
+        foreach (var member in quorum.Members)
+        {
+            if (nodes.Contains(member.Node)) excluded += member.Votes;
+        }
+
+        var others = quorum.Expected - Math.Min(excluded, quorum.Expected);
+        return others >= quorum.Needed || (quorum.Flags.Contains("tie-breaker") && others * 2 == quorum.Expected);
+    }
+}

@@ -1,0 +1,137 @@
+using Membership.Links;
+
+namespace Membership.Failover.Activity;
+
+/// <summary>The grants and doubts of one instance. On a node with neither, the instance is inactive.</summary>
+/// <remarks>Only the classes in this folder, and the conversion from the old table, change it.</remarks>
+internal sealed class InstanceActivity(string name, InstanceTraits traits)
+{
+    private readonly List<Grant> _grants = [];   // ordered by node
+    private readonly List<Doubt> _doubts = [];   // ordered by cause, then by node
+
+    public string Name => name;
+
+    public InstanceTraits Traits { get; set; } = traits;
+
+    /// <summary>An operator may start and stop the instance by hand, on any node.</summary>
+    public bool IsHeld { get; set; }
+
+    /// <summary>The configuration no longer has the instance.</summary>
+    public bool IsRemoved { get; set; }
+
+    /// <summary>The instance has never been granted, so it may be a removed instance under a new name.</summary>
+    public bool IsNew { get; set; }
+
+    /// <summary>The last holder gave the instance back in this view, with its lease intact.</summary>
+    public bool IsReleasedInView { get; set; }
+
+    /// <summary>The highest grant number known; 0 if there is none.</summary>
+    public ulong LastGrantNumber { get; set; }
+
+    /// <summary>Grants up to this number were made for an earlier definition of the instance.</summary>
+    public ulong OutdatedThrough { get; set; }
+
+    public IReadOnlyList<Grant> Grants => _grants;
+
+    /// <summary>The doubts, gravest first.</summary>
+    public IReadOnlyList<Doubt> Doubts => _doubts;
+
+    /// <summary>The grant that prevails, or else a superseded one; null if there is none.</summary>
+    public Grant? CurrentGrant
+    {
+        get
+        {
+            foreach (var grant in _grants)
+            {
+                if (!grant.IsSuperseded) return grant;
+            }
+
+            return _grants.Count > 0 ? _grants[0] : null;
+        }
+    }
+
+    /// <summary>The current grant, unless it is only reserved.</summary>
+    public Grant? ActiveGrant => CurrentGrant is { Phase: not GrantPhase.Reserved } grant ? grant : null;
+
+    public bool IsInactive => _grants.Count == 0 && _doubts.Count == 0;
+
+    public bool IsOutdated(in Grant grant) => grant.Number <= OutdatedThrough;
+
+    public Grant? FindGrant(NodeId node) => IndexOfGrant(node) is >= 0 and var index ? _grants[index] : null;
+
+    public Doubt? FindDoubt(NodeId node, DoubtCause cause) => IndexOfDoubt(node, cause) is >= 0 and var index ? _doubts[index] : null;
+
+    public bool HasDoubt(NodeId node, DoubtCause cause) => IndexOfDoubt(node, cause) >= 0;
+
+    /// <summary>Returns the nodes with a doubt of this cause, in ascending order.</summary>
+    public IReadOnlyList<NodeId> GetNodesInDoubt(DoubtCause cause) =>
+        _doubts.Count == 0 ? [] : [.. _doubts.Where(doubt => doubt.Cause == cause).Select(static doubt => doubt.Node)];
+
+    /// <summary>Adds a grant, or replaces the grant of the same node.</summary>
+    public void SetGrant(in Grant grant)
+    {
+        var index = IndexOfGrant(grant.Node);
+        if (index >= 0) _grants[index] = grant;
+        else _grants.Insert(~index, grant);
+    }
+
+    public void RemoveGrant(NodeId node)
+    {
+        if (IndexOfGrant(node) is >= 0 and var index) _grants.RemoveAt(index);
+    }
+
+    /// <summary>Adds a doubt, or replaces the doubt of the same node and cause.</summary>
+    public void SetDoubt(in Doubt doubt)
+    {
+        var index = IndexOfDoubt(doubt.Node, doubt.Cause);
+        if (index >= 0) _doubts[index] = doubt;
+        else _doubts.Insert(~index, doubt);
+    }
+
+    public void EndDoubt(NodeId node, DoubtCause cause)
+    {
+        if (IndexOfDoubt(node, cause) is >= 0 and var index) _doubts.RemoveAt(index);
+    }
+
+    public void EndDoubts(Predicate<Doubt> hasEnded) => _doubts.RemoveAll(hasEnded);
+
+    public InstanceActivity Copy()
+    {
+        var copy = new InstanceActivity(name, Traits)
+        {
+            IsHeld = IsHeld,
+            IsRemoved = IsRemoved,
+            IsNew = IsNew,
+            IsReleasedInView = IsReleasedInView,
+            LastGrantNumber = LastGrantNumber,
+            OutdatedThrough = OutdatedThrough,
+        };
+        copy._grants.AddRange(_grants);
+        copy._doubts.AddRange(_doubts);
+        return copy;
+    }
+
+    /// <summary>Returns the index of the node's grant, or the complement of the index at which it belongs.</summary>
+    private int IndexOfGrant(NodeId node)
+    {
+        var index = 0;
+        while (index < _grants.Count && _grants[index].Node < node) index++;
+        return index < _grants.Count && _grants[index].Node == node ? index : ~index;
+    }
+
+    /// <summary>Returns the index of the doubt, or the complement of the index at which it belongs.</summary>
+    private int IndexOfDoubt(NodeId node, DoubtCause cause)
+    {
+        var (low, high) = (0, _doubts.Count - 1);
+        while (low <= high)
+        {
+            var middle = (low + high) / 2;
+            var order = _doubts[middle].Cause != cause ? (int)_doubts[middle].Cause - (int)cause : _doubts[middle].Node.Value - node.Value;
+            if (order == 0) return middle;
+            if (order < 0) low = middle + 1;
+            else high = middle - 1;
+        }
+
+        return ~low;
+    }
+}

@@ -1,0 +1,130 @@
+using Membership.Links;
+
+namespace Membership.Failover.Activity;
+
+/// <summary>Applies what a member's keeper reports. While its node is a member, only the keeper ends a grant that may have reached it.</summary>
+internal static class KeeperEvidence
+{
+    /// <summary>The keeper runs the instance under this grant, and has thereby taken over any copy that was running there.</summary>
+    public static void OnRunning(InstanceActivity instance, NodeId node, ulong number)
+    {
+        if (instance.FindGrant(node) is not { Phase: not GrantPhase.Reserved } grant || grant.Number != number) return;
+        instance.SetGrant(grant with { Phase = grant.IsStopping ? GrantPhase.Stopping : GrantPhase.Running, HasRun = true });
+
+        // A grant for an earlier definition says nothing about the current one.
+        if (instance.IsOutdated(grant)) return;
+        instance.EndDoubt(node, DoubtCause.Unmanaged);
+        instance.EndDoubt(node, DoubtCause.NotProbed);
+    }
+
+    /// <summary>Nothing that was started under this grant is left. Returns false if the node has no such grant.</summary>
+    /// <param name="table">The table.</param>
+    /// <param name="instance">The instance.</param>
+    /// <param name="node">The keeper's node.</param>
+    /// <param name="number">The number of the grant.</param>
+    /// <param name="hasLeaseEnded">The lease was broken, so another partition may have granted the instance since.</param>
+    public static bool OnEnded(ActivityTable table, InstanceActivity instance, NodeId node, ulong number, bool hasLeaseEnded)
+    {
+        if (instance.FindGrant(node) is not { } grant || grant.Number != number) return false;
+        instance.RemoveGrant(node);
+        if (!grant.IsSuperseded) instance.IsReleasedInView = !hasLeaseEnded;
+        if (instance.IsHeld) ProbeEvidence.RequireProbeForHold(table, instance, node);
+        return true;
+    }
+
+    /// <summary>The keeper cannot stop the instance. The grant stays.</summary>
+    public static void OnStopFailed(InstanceActivity instance, NodeId node, ulong number, bool requestsFencing)
+    {
+        if (instance.FindGrant(node) is not { } grant || grant.Number != number) return;
+        instance.SetGrant(grant with { Phase = GrantPhase.StopFailed, RequestsFencing = grant.RequestsFencing || requestsFencing });
+    }
+
+    public static void OnExclusivityConfirmed(InstanceActivity instance, NodeId node, ulong number, bool isExclusive)
+    {
+        if (instance.FindGrant(node) is { } grant && grant.Number == number) instance.SetGrant(grant with { IsExclusiveInKeeper = isExclusive });
+    }
+
+    /// <summary>
+    /// The node refuses a grant because its keeper has seen a higher number, from a history that all state directories have lost. The
+    /// next grant gets a number above that one.
+    /// </summary>
+    public static void OnNumberRefused(ActivityTable table, InstanceActivity instance, NodeId node, ulong number, ulong highest)
+    {
+        if (OnEnded(table, instance, node, number, hasLeaseEnded: false))
+            instance.LastGrantNumber = Math.Max(instance.LastGrantNumber, highest);
+    }
+
+    /// <summary>A member's keeper has stopped answering, or takes no more starts. Its grants and doubts stay: silence proves nothing.</summary>
+    public static void OnKeeperMissing(ActivityTable table, NodeId node)
+    {
+        table.Nodes.Members[node] = KeeperState.None;
+        foreach (var instance in table.Instances) ProbeEvidence.DropNeedlessDoubts(table, instance);
+    }
+
+    /// <summary>
+    /// A member's keeper has connected and holds these instances. The list ends no grant, because a grant may have been made while the
+    /// list was on its way.
+    /// </summary>
+    public static void OnInventory(ActivityTable table, NodeId node, uint session, IReadOnlyList<HeldResource> held)
+    {
+        table.Nodes.Members[node] = KeeperState.Answering;
+        var hasStarted = RecordIdentity(table, node, table.Nodes.Keepers[node] with { Session = session });
+        var names = held.Select(static resource => resource.Name).ToHashSet();
+        foreach (var instance in table.Instances)
+        {
+            EndDoubtsOfSilence(instance, node);
+            if (!hasStarted) continue;
+
+            // A keeper that has lost its records no longer answers for what it was running.
+            if (!names.Contains(instance.Name) && instance.FindGrant(node) is { } forgotten)
+                instance.SetGrant(forgotten with { HasRun = false });
+            ProbeEvidence.RequireProbe(table, instance, node);
+        }
+
+        foreach (var resource in held)
+        {
+            if (table.Find(resource.Name) is { } instance) Restore(table, instance, resource with { Node = node });
+        }
+    }
+
+    /// <summary>Records a node's daemon run and keeper connection. Returns true if either has started since the last record.</summary>
+    public static bool RecordIdentity(ActivityTable table, NodeId node, KeeperIdentity identity)
+    {
+        var hasStarted = !table.Nodes.Keepers.TryGetValue(node, out var known) || known != identity;
+        table.Nodes.Keepers[node] = identity;
+        return hasStarted;
+    }
+
+    /// <summary>Ends the doubts that a keeper's complete list of what it holds answers.</summary>
+    public static void EndDoubtsOfSilence(InstanceActivity instance, NodeId node)
+    {
+        instance.EndDoubt(node, DoubtCause.LostGrant);
+        instance.EndDoubt(node, DoubtCause.MayHaveActed);
+        if (!instance.Traits.CanProbe) instance.EndDoubt(node, DoubtCause.NotProbed);
+    }
+
+    /// <summary>
+    /// Records a grant that a keeper holds. This makes no new grant: the safety rule allowed it once, and the table has lost sight of it
+    /// since. A grant that the table already has prevails over it, and so does a later one that is lost.
+    /// </summary>
+    public static void Restore(ActivityTable table, InstanceActivity instance, HeldResource held)
+    {
+        var (node, number) = (held.Node, held.StartNumber);
+        if (instance.FindGrant(node) is not { } known || known.Number < number)
+        {
+            var hasRival = instance.Grants.Any(grant => grant.Node != node && !grant.IsSuperseded);
+            var isOvertaken = number < instance.LastGrantNumber && instance.Doubts.Any(static doubt => doubt.Cause == DoubtCause.LostGrant);
+            var isSuperseded = !instance.Traits.ServesBothPartitions && (hasRival || isOvertaken);
+            var phase = isSuperseded ? GrantPhase.Stopping : GrantPhase.Starting;
+            instance.SetGrant(new Grant(node, number, phase, held.IsExclusive ?? instance.Traits.IsExclusive) { IsSuperseded = isSuperseded });
+            (instance.LastGrantNumber, instance.IsNew) = (Math.Max(instance.LastGrantNumber, number), false);
+            table.Nodes.HaveHadGrants.Add(node);
+        }
+
+        if (held.IsExclusive is { } isExclusive) OnExclusivityConfirmed(instance, node, number, isExclusive);
+        if (held.Runs) OnRunning(instance, node, number);
+
+        // An absent node could have started the instance only after proof that this keeper's host had been off.
+        if (instance.FindGrant(node) is { IsSuperseded: false }) instance.EndDoubts(static doubt => doubt.Cause == DoubtCause.MayHaveActed);
+    }
+}

@@ -1,0 +1,153 @@
+using Membership.Links;
+
+namespace Membership.Failover.Activity;
+
+/// <summary>
+/// Brings the newest table in line with a new view. A member's keeper decides about that member; the table decides about absent nodes.
+/// </summary>
+/// <remarks>Call <see cref="Install"/>, then apply any new configuration, then call <see cref="ApplyReports"/>.</remarks>
+internal sealed class ViewReconciliation
+{
+    private readonly ActivityTable _table;
+    private readonly ViewStart _view;
+    private readonly List<ReportingMember> _fromOtherPartitions;
+
+    private ViewReconciliation(ActivityTable table, ViewStart view) =>
+        (_table, _view, _fromOtherPartitions) = (table, view, [.. view.Members.Where(member => table.Nodes.WasPrimaryApart(view, member))]);
+
+    private NodeEvidence Nodes => _table.Nodes;
+
+    private bool IsMerge => _fromOtherPartitions.Count > 0;
+
+    /// <summary>Installs the members of the view.</summary>
+    public static ViewReconciliation Install(ActivityTable table, ViewStart view)
+    {
+        var reconciliation = new ViewReconciliation(table, view);
+        (table.Position, table.GrantsInView) = (view.Position, 0);
+        table.Nodes.InstallView(view, reconciliation.IsMerge);
+        table.Disks.Reset();
+        foreach (var member in view.Members)
+        {
+            if (member.Report.IsAwaited) table.Disks.Await(view.Position);
+
+            // A daemon that has announced its restart and is still here needs the disks of this view too.
+            if (table.Nodes.RestartLeases.TryGetValue(member.Node, out var lease) && lease.Incarnation == member.Incarnation)
+                table.Disks.AwaitRestartLease(member.Node, view.Position);
+        }
+
+        return reconciliation;
+    }
+
+    /// <summary>Applies the members' reports, and raises the doubts about everything that they do not cover.</summary>
+    public void ApplyReports()
+    {
+        var complete = _view.Members.Where(HasKeeperAnswered).Select(static member => member.Node).ToHashSet();
+        var started = _view.Members
+            .Where(member => KeeperEvidence.RecordIdentity(_table, member.Node, new(member.Incarnation, member.Report.KeeperSession)))
+            .Select(static member => member.Node)
+            .ToList();
+        var held = _view.Members.SelectMany(static member => member.Report.Held).ToLookup(static resource => resource.Name);
+        UniteClaims();
+        foreach (var instance in _table.Instances)
+        {
+            instance.IsReleasedInView = false;
+            ReconcileGrants(instance, [.. held[instance.Name]], complete, started);
+            DoubtNodesThatMayHaveActed(instance);
+            RequireProbes(instance, started);
+        }
+
+        foreach (var member in _view.Members)
+        {
+            foreach (var instance in Find(member.Report.Unmanaged ?? [])) ProbeEvidence.RecordUnmanaged(_table, instance, member.Node);
+        }
+
+        foreach (var instance in _table.Instances)
+        {
+            ProbeEvidence.DropNeedlessDoubts(_table, instance);
+            AbsenceEvidence.ExpireLeases(_table, instance);
+        }
+    }
+
+    /// <summary>
+    /// A report lists everything on its node only if a keeper has answered that daemon run. Otherwise a frozen keeper's silence would be
+    /// read as "nothing runs".
+    /// </summary>
+    private static bool HasKeeperAnswered(ReportingMember member) =>
+        member.Report.KeeperSession > 0 || member.Report.Keeper == KeeperState.Answering;
+
+    /// <summary>
+    /// Adds what the members' own tables knew and the adopted table may not. A member always knows best about itself. Its claims about
+    /// other nodes count only after a merge, or a node that was off for a week would bring old grants back.
+    /// </summary>
+    private void UniteClaims()
+    {
+        foreach (var member in _view.Members.Where(static member => !HasKeeperAnswered(member)))
+        {
+            foreach (var instance in Find(member.Report.MayHave)) LoseGrant(instance, member.Node, isExclusiveInKeeper: true);
+        }
+
+        foreach (var claim in _fromOtherPartitions.SelectMany(static member => member.Report.Memory.Claims))
+        {
+            foreach (var instance in Find(claim.Granted)) LoseGrant(instance, claim.Node, isExclusiveInKeeper: true);
+            foreach (var instance in Find(claim.Unmanaged)) ProbeEvidence.RecordUnmanaged(_table, instance, claim.Node);
+        }
+    }
+
+    private void ReconcileGrants(InstanceActivity instance, List<HeldResource> held, HashSet<NodeId> complete, List<NodeId> started)
+    {
+        foreach (var grant in instance.Grants.ToList())
+        {
+            if (held.Exists(resource => resource.Node == grant.Node && resource.StartNumber == grant.Number))
+            {
+                // Each view hears anew whether a stop has failed.
+                var phase = grant.IsStopping ? GrantPhase.Stopping : GrantPhase.Starting;
+                var hasRun = grant.HasRun && !started.Contains(grant.Node);
+                instance.SetGrant(grant with { Phase = phase, GrantedAt = null, HasRun = hasRun, RequestsFencing = false });
+                continue;
+            }
+
+            instance.RemoveGrant(grant.Node);
+            LoseGrant(instance, grant.Node, grant.IsExclusiveInKeeper);
+        }
+
+        if (instance.Doubts.Count > 0)
+        {
+            foreach (var node in complete) KeeperEvidence.EndDoubtsOfSilence(instance, node);
+        }
+
+        foreach (var resource in held.OrderByDescending(static resource => resource.StartNumber))
+            KeeperEvidence.Restore(_table, instance, resource);
+    }
+
+    private void LoseGrant(InstanceActivity instance, NodeId node, bool isExclusiveInKeeper)
+    {
+        if (instance.HasDoubt(node, DoubtCause.LostGrant)) return;
+        instance.SetDoubt(new Doubt(node, DoubtCause.LostGrant, _view.Position) { IsExclusiveInKeeper = isExclusiveInKeeper });
+    }
+
+    /// <summary>An absent node may have been primary without this view, unless a member's keeper has held the instance all along.</summary>
+    private void DoubtNodesThatMayHaveActed(InstanceActivity instance)
+    {
+        if (instance is not { Traits.IsExclusive: true, IsRemoved: false } || instance.CurrentGrant is { IsSuperseded: false }) return;
+        foreach (var node in _view.NodesQuorateAlone.Concat(Nodes.PossiblyActive))
+        {
+            if (!Nodes.IsMember(node) && !Nodes.IsAccountedFor(node) && instance.Traits.MayRunOn(node))
+                instance.SetDoubt(new Doubt(node, DoubtCause.MayHaveActed, _view.Position));
+        }
+    }
+
+    private void RequireProbes(InstanceActivity instance, List<NodeId> started)
+    {
+        foreach (var node in started) ProbeEvidence.RequireProbe(_table, instance, node);
+        if (!instance.IsHeld && !IsMerge) return;
+        foreach (var node in Nodes.AllNodes)
+        {
+            if (instance.IsHeld) ProbeEvidence.RequireProbeForHold(_table, instance, node);
+
+            // The other partition may have been waiting for a probe on a node that is absent from both.
+            if (IsMerge && !Nodes.IsMember(node)) ProbeEvidence.RequireProbe(_table, instance, node);
+        }
+    }
+
+    private IEnumerable<InstanceActivity> Find(IEnumerable<string> names) => names.Select(_table.Find).OfType<InstanceActivity>();
+}
