@@ -38,15 +38,13 @@ public static class ResourceSpecCodec
         writer.WriteUInt64((ulong)spec.FailbackAfter.Ticks);
         writer.WriteUInt32((uint)spec.Restarts);
         writer.WriteUInt64((ulong)spec.StopTimeout.Ticks);
-        writer.WriteByte(
-            (byte)((spec.Exclusive ? ExclusiveFlag : spec.ServesBothPartitions ? BothPartitionsFlag : 0) | (spec.Probes.Count > 0
-            ? ProbesFlag
-            : 0)));
+        var mode = spec.Exclusive ? ExclusiveFlag : spec.ServesBothPartitions ? BothPartitionsFlag : 0;
+        writer.WriteByte((byte)(mode | (spec.Probes.Count > 0 ? ProbesFlag : 0)));
         if (spec.Probes.Count > 0) writer.WriteStrings(spec.Probes);
     }
 
-    internal static ResourceSpec Read(ref StateReader reader) =>
-        new ResourceSpec(reader.ReadString(), reader.ReadString(), reader.ReadString())
+    internal static ResourceSpec Read(ref StateReader reader) => new ResourceSpec(
+        reader.ReadString(), reader.ReadString(), reader.ReadString())
     {
         Prefer = reader.ReadNodeIds(),
         Only = reader.ReadNodeIds(),
@@ -66,7 +64,10 @@ public static class ResourceSpecCodec
         var mode = flags & ~ProbesFlag;
         if (mode > BothPartitionsFlag) reader.MarkFailed();
         return spec with
-            { Exclusive = mode == ExclusiveFlag, ServesBothPartitions = mode == BothPartitionsFlag,
-            Probes = mode == flags ? [] : reader.ReadStrings() };
+        {
+            Exclusive = mode == ExclusiveFlag,
+            ServesBothPartitions = mode == BothPartitionsFlag,
+            Probes = mode == flags ? [] : reader.ReadStrings(),
+        };
     }
 }

@@ -43,8 +43,8 @@ public enum DecisionInput : byte
 /// <param name="Decided">
 /// The decisions, keyed by resource name or by <c>quorum</c>. An empty text means that the resource no longer exists.
 /// </param>
-public sealed record DecisionStep(Instant At, DecisionInput Input, ReadOnlyMemory<byte> Bytes, IReadOnlyList<KeyValuePair<string,
-    string>> Decided);
+public sealed record DecisionStep(
+    Instant At, DecisionInput Input, ReadOnlyMemory<byte> Bytes, IReadOnlyList<KeyValuePair<string, string>> Decided);
 
 /// <summary>A decision that came out differently in a replay.</summary>
 /// <param name="Step">The index of the step.</param>

@@ -160,17 +160,16 @@ internal sealed class LegacyPlacementRule(LegacyResourceTable table)
 
     /// <summary>Returns a resource's target if it is already known. A held resource stays where it is.</summary>
     private NodeId? FindTarget(LegacyResourceEntry entry) =>
-        _placed.TryGetValue(entry.Spec.Name, out var placed) ? placed.Target : entry.IsHandsOff && table.Rules >= ProtocolVersions.V3
-            ? entry.Owner
-            : null;
+        _placed.TryGetValue(entry.Spec.Name, out var placed) ? placed.Target
+        : entry.IsHandsOff && table.Rules >= ProtocolVersions.V3 ? entry.Owner
+        : null;
 
     /// <summary>Returns the nodes on which the group would evict nothing, or all of them if there is no such node.</summary>
     private List<NodeId> PreferWithoutEviction(List<LegacyResourceEntry> group, List<NodeId> eligible)
     {
         if (table.Rules < ProtocolVersions.V3) return eligible;
-        var disturbed =
-            group.SelectMany(table.ApartFrom).Where(other => !_placed.ContainsKey(other.Spec.Name)).Select(static other => other.Owner)
-            .ToHashSet();
+        var disturbed = group.SelectMany(table.ApartFrom).Where(other => !_placed.ContainsKey(other.Spec.Name))
+            .Select(static other => other.Owner).ToHashSet();
         var quiet = eligible.FindAll(node => !disturbed.Contains(node));
         return quiet.Count > 0 ? quiet : eligible;
     }

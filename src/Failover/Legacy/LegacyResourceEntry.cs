@@ -193,9 +193,8 @@ internal sealed class LegacyResourceEntry(ResourceSpec spec)
         var entry = new LegacyResourceEntry(ResourceSpecCodec.Read(ref reader))
             { IsStopped = reader.ReadBoolean(), IsHandsOff = reader.ReadBoolean(), MovedTo = ReadOptionalNode(ref reader) };
         if (reader.ProtocolVersion > 0) (entry.IsRemoved, entry.IsNew) = (reader.ReadBoolean(), reader.ReadBoolean());
-        entry.LostWith.UnionWith(reader.ProtocolVersion > 0
-            ? reader.ReadNodeIds() : ReadOptionalNode(ref reader) is { } lost ? [lost]
-            : []);
+        entry.LostWith.UnionWith(
+            reader.ProtocolVersion > 0 ? reader.ReadNodeIds() : ReadOptionalNode(ref reader) is { } lost ? [lost] : []);
         // A resource that kept running was started with these settings, which the next configuration may change.
         if (reader.ProtocolVersion >= ProtocolVersions.V3) entry.StartedAs = entry.StartText;
         return entry;

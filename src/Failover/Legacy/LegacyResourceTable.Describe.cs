@@ -73,18 +73,23 @@ internal sealed partial class LegacyResourceTable
             && ((lost is { } gone && !IsExpected(gone) && HelpFor(gone) is not { IsEnough: true }) || placement.Target is null);
         var status = new ResourceStatus(
             entry.Spec, state, entry.Owner, placement.Target, reason, entry.StartNumber, entry.IsStopped, entry.IsHandsOff, entry.MovedTo,
-                [.. entry.Failures],
-            [.. placement.Obstacles.Select(static obstacle => obstacle.ToObstacle())], lost,
-                isSilent || isBlocked || state == ResourceState.Failed || entry.Trouble?.Trouble == Trouble.Stuck)
+            [.. entry.Failures], [.. placement.Obstacles.Select(static obstacle => obstacle.ToObstacle())], lost,
+            isSilent || isBlocked || state == ResourceState.Failed || entry.Trouble?.Trouble == Trouble.Stuck)
         {
             UnmanagedOn = entry.Owner is null ? [] : Beside(entry),
             MayRunOutside = entry.Owner is not null && MayRunOutside(entry),
             IsRemoved = entry.IsRemoved,
         };
         if (FindRestartingOwner(entry) is not { } restarting) return status;
-        return status
-            with { State = ResourceState.Running, Owner = restarting, Wanted = entry.IsStopped || entry.IsRemoved ? null : restarting,
-            Reason = WaitsForLost(entry, ""), LostWith = null, NeedsOperator = false };
+        return status with
+        {
+            State = ResourceState.Running,
+            Owner = restarting,
+            Wanted = entry.IsStopped || entry.IsRemoved ? null : restarting,
+            Reason = WaitsForLost(entry, ""),
+            LostWith = null,
+            NeedsOperator = false,
+        };
     }
 
     /// <summary>Returns the node on which the resource keeps running during a daemon restart, or null.</summary>

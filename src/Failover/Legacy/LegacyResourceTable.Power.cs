@@ -79,9 +79,8 @@ internal sealed partial class LegacyResourceTable
 
     /// <summary>Returns true if this node had at least as many exclusive resources as the other before the partition.</summary>
     public bool HadAsMuch(NodeId self, NodeId other) =>
-        _entries.Count(entry => entry.Spec.Exclusive
-            && (entry.Holder == self || entry.LostWith.Contains(self))) >= _entries.Count(entry =>
-            entry.Spec.Exclusive && entry.LostWith.Contains(other));
+        _entries.Count(entry => entry.Spec.Exclusive && (entry.Holder == self || entry.LostWith.Contains(self)))
+            >= _entries.Count(entry => entry.Spec.Exclusive && entry.LostWith.Contains(other));
 
     /// <summary>
     /// Returns how long after its lease an absent node's watchdog has reset it; null if that is no proof or is not needed.
@@ -220,8 +219,8 @@ internal sealed partial class LegacyResourceTable
                 EndFencing(operation);
                 break;
             case Operation.FenceForgotten forgotten: Power.Find(forgotten.Node)?.RecentAttempts.Remove(forgotten.DecidedAt); break;
-            case Operation.NodeProvedDown { Proof:
-                DownProof.Watchdog } reset when IsMissingSince(reset.Node, reset.AbsenceId): OnWatchdogReset(reset.Node);
+            case Operation.NodeProvedDown { Proof: DownProof.Watchdog } reset when IsMissingSince(reset.Node, reset.AbsenceId):
+                OnWatchdogReset(reset.Node);
                 break;
             case Operation.NodeProvedDown off when IsMissingSince(off.Node, off.AbsenceId): Confirm(off.Node, off.IsPermanent); break;
             case Operation.PoweredOn on when Power.Find(on.Node) is { } record:
