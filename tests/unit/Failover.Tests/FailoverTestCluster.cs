@@ -82,6 +82,30 @@ internal sealed class FailoverTestCluster
         }
     }
 
+    /// <summary>Returns the status of a resource on the first member of a primary view.</summary>
+    public ResourceStatus StatusOf(string name) =>
+        PoweredOnNodes.First(static node => node.Failover.State.IsPrimary).Failover.State.Resources
+            .Single(resource => resource.Spec.Name == name);
+
+    /// <summary>Asserts that a resource is blocked for the given reason.</summary>
+    public void AssertBlocked(string name, string code) =>
+        Assert.Equal((ResourceState.Blocked, code), (StatusOf(name).State, StatusOf(name).Code));
+
+    /// <summary>Reloads the configuration on every node that is powered on.</summary>
+    public void ReloadResources(string resources)
+    {
+        foreach (var node in PoweredOnNodes) node.ReloadResources(resources);
+        Settle();
+    }
+
+    /// <summary>Activates a protocol version within the current views.</summary>
+    public void UpgradeTo(uint protocolVersion)
+    {
+        QuorumStateOverride = state => state with { ProtocolVersion = protocolVersion };
+        DeliverQuorumState();
+        Settle();
+    }
+
     /// <summary>
     /// Forms a new ring for each partition and processes all resulting work. A node that is in no partition is powered off.
     /// </summary>

@@ -45,13 +45,20 @@ public sealed class SerializationTests
         new Operation.WatchdogChanged(10_000),
         new Operation.StopFailed("web", 7),
         new Operation.LocksWaiting(true),
+        new Operation.KeeperInventory(2, [new HeldResource(new NodeId(3), "db", 7, true) { IsExclusive = true }]),
+        new Operation.ExclusivityConfirmed("db", 7, true),
+        new Operation.ProbeReport(new LogPosition(1, 2), ["web"], ["db"]),
+        new Operation.Departure(["ip"], new Operation.ProbeReport(new LogPosition(1, 2), ["web"], ["db"])),
+        new Operation.DepartureRecalled(new NodeId(2), 7),
+        new Operation.SkipProbe("db", new NodeId(2)),
     ];
 
     [Fact]
     public void Every_operation_type_survives_a_serialization_round_trip()
     {
         Assert.Equal(typeof(Operation).GetNestedTypes().Length, Operations.Select(operation => operation.GetType()).Distinct().Count());
-        Assert.All(Operations, operation => Assert.Equal(operation, Operation.Read(operation.ToBytes())));
+        Assert.All(Operations, operation => Assert.Equivalent(operation, Operation.Read(operation.ToBytes()), strict: true));
+        Assert.All(Operations, operation => Assert.IsType(operation.GetType(), Operation.Read(operation.ToBytes())));
     }
 
     [Fact]

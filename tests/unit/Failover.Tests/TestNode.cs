@@ -17,6 +17,11 @@ internal sealed class TestNode : IReplicationEffects, IFailoverEffects
     private readonly Queue<Action> _keeperCommands = new();
     private readonly SortedDictionary<string, (ulong Hold, bool Runs)> _heldResources = new(StringComparer.Ordinal);
     private readonly Dictionary<string, bool> _exclusiveFlags = [];   // the exclusive flag of each resource, as last sent to the keeper
+    private readonly HashSet<string> _resourcesOnHold = [];
+    private readonly Dictionary<string, Trouble> _troublesOnHold = [];   // what the keeper acts on after the release
+    private readonly HashSet<string> _handStartedCopies = [];
+    private ActivityProbeResult? _delayedProbeResult;
+    private bool _hasStoppedRenewing;
     private PersistedTableState? _disk;
     private Instant _keeperLeaseExpiry;      // the lease expiry that the keeper last read
     private bool _isRenewingLease;      // true while the daemon renews the keeper's lease
@@ -58,6 +63,18 @@ internal sealed class TestNode : IReplicationEffects, IFailoverEffects
     /// <summary>The resources that never finish starting on this node.</summary>
     public HashSet<string> ResourcesThatHangOnStart { get; } = [];
 
+    /// <summary>The resources whose probe times out on this node, so that no result covers them.</summary>
+    public HashSet<string> ResourcesWithHangingProbe { get; } = [];
+
+    /// <summary>If true, the keeper runs a probe immediately but reports its result only in <see cref="FinishProbe"/>.</summary>
+    public bool DelaysProbeResults { get; set; }
+
+    /// <summary>The resource names of all probes that the keeper has run, in order.</summary>
+    public List<string> ProbedResources { get; } = [];
+
+    /// <summary>The resources that the keeper holds and knows to be on hold.</summary>
+    public IReadOnlySet<string> ResourcesOnHold => _resourcesOnHold;
+
     /// <summary>The nodes that receive this node's messages, including itself. Empty while the node is powered off.</summary>
     public TestNode[] PartitionMembers { get; set; } = [];
 
@@ -73,6 +90,9 @@ internal sealed class TestNode : IReplicationEffects, IFailoverEffects
     public void Start(bool hasKeeper = true)
     {
         _heldResources.Clear();
+        _handStartedCopies.Clear();
+        _resourcesOnHold.Clear();
+        _troublesOnHold.Clear();
         HasFrozenKeeper = false;
         RestartDaemon();
         if (hasKeeper && Resources.Length > 0) Failover.OnKeeper([], this);
@@ -82,6 +102,7 @@ internal sealed class TestNode : IReplicationEffects, IFailoverEffects
     public void RestartDaemon()
     {
         (_keeperLeaseExpiry, _isRenewingLease) = (LeaseEnd, false);
+        (_delayedProbeResult, _hasStoppedRenewing) = (null, false);
         Incarnation++;
         (Notes, Failover, View) = (new NoteTable(), new FailoverNode(Id, Resources), null);
         Replication = new ReplicationNode(new ReplicationOptions { Self = Id }, Incarnation, [Failover, Notes], _disk);
@@ -109,8 +130,11 @@ internal sealed class TestNode : IReplicationEffects, IFailoverEffects
         StopResourcesIfLeaseExpired();
         Failover.OnKeeper(
             [
-                .. _heldResources.Select(
-                    held => new HeldResource(Id, held.Key, held.Value.Hold, held.Value.Runs) { IsExclusive = _exclusiveFlags[held.Key] }),
+                .. _heldResources.Select(held => new HeldResource(Id, held.Key, held.Value.Hold, held.Value.Runs)
+                {
+                    IsExclusive = _exclusiveFlags[held.Key],
+                    IsOnHold = _resourcesOnHold.Contains(held.Key),
+                }),
             ], this);
         Settle();
     }
@@ -133,7 +157,8 @@ internal sealed class TestNode : IReplicationEffects, IFailoverEffects
     public bool HoldsResource(string name) => _heldResources.ContainsKey(name) && _cluster.Now < LeaseEnd;
 
     /// <summary>Returns true if a process of the resource is left on this node, regardless of the lease.</summary>
-    public bool HasProcess(string name) => _heldResources.ContainsKey(name) && (HasFrozenKeeper || PartitionMembers.Length > 0);
+    public bool HasProcess(string name) =>
+        (_heldResources.ContainsKey(name) || _handStartedCopies.Contains(name)) && (HasFrozenKeeper || PartitionMembers.Length > 0);
 
     public void SubmitNote(string text) => Replication.Submit(1, System.Text.Encoding.UTF8.GetBytes(text), this);
 
@@ -144,11 +169,29 @@ internal sealed class TestNode : IReplicationEffects, IFailoverEffects
         Settle();
     }
 
-    /// <summary>Reports the resources that run on this node although the cluster has not started them here.</summary>
-    public void ReportUnmanaged(params string[] names)
+    /// <summary>Starts a resource outside the cluster. Unless the keeper holds it, the cluster learns of that only from a probe.</summary>
+    public void StartByHand(string name)
     {
-        Failover.OnSeen(names);
-        Settle();
+        _troublesOnHold.Remove(name);
+        if (_heldResources.TryGetValue(name, out var held)) ReportStarted(name, held.Hold);
+        else _handStartedCopies.Add(name);
+    }
+
+    /// <summary>Stops a resource outside the cluster.</summary>
+    public void StopByHand(string name)
+    {
+        if (!_handStartedCopies.Remove(name)) OnCheckFailed(name, Trouble.StoppedOnHold, "it is not running");
+    }
+
+    /// <summary>Makes the health check of a running resource fail.</summary>
+    public void FailCheck(string name) => OnCheckFailed(name, Trouble.CheckFailsOnHold, "its check failed");
+
+    /// <summary>Reports the result that <see cref="DelaysProbeResults"/> has held back.</summary>
+    public void FinishProbe()
+    {
+        var result = _delayedProbeResult ?? throw new InvalidOperationException($"node {Id} has no probe in flight");
+        _delayedProbeResult = null;
+        ReportProbeResult(result);
     }
 
     /// <summary>Makes exactly the given probes fail on this node.</summary>
@@ -196,6 +239,17 @@ internal sealed class TestNode : IReplicationEffects, IFailoverEffects
         Settle();
     }
 
+    /// <summary>Releases the node's resources and announces its clean departure, as a daemon does that stops for good.</summary>
+    public void Depart()
+    {
+        Leave();
+        _cluster.Settle();
+        if (!Failover.HoldsNothing) AnnounceRestart(null);
+        Failover.Depart(_cluster.Now, this);
+        Settle();
+        _cluster.Settle();
+    }
+
     public void InstallView(View view, QuorumState quorumState)
     {
         StopResourcesIfLeaseExpired();   // the lease may have expired while the node was paused
@@ -214,7 +268,8 @@ internal sealed class TestNode : IReplicationEffects, IFailoverEffects
     public void OnTokenReturned(Instant since)
     {
         _lastTokenTime = _cluster.Now;
-        if (View is not null) Replication.OnRingConfirmed(View.Id.Ring, since + FailoverTestCluster.LeaseDuration, this);
+        if (View is not null && !_hasStoppedRenewing)
+            Replication.OnRingConfirmed(View.Id.Ring, since + FailoverTestCluster.LeaseDuration, this);
     }
 
     public void Tick()
@@ -322,6 +377,7 @@ internal sealed class TestNode : IReplicationEffects, IFailoverEffects
         if (_cluster.Nodes.Find(other =>
             other != this && other.HoldsResource(spec.Name) && (!spec.ServesBothPartitions || PartitionMembers.Contains(other))) is { } holder)
             throw new InvalidOperationException($"node {Id} starts {spec.Name} while node {holder.Id} holds it");
+        _handStartedCopies.Remove(spec.Name);   // the keeper adopts it
         _heldResources[spec.Name] = (hold, false);
         if (FailingResources.Contains(spec.Name)) ReportEnded(spec.Name, hold, hasFailed: true, leaseEnded: false, "exit status 1");
         else if (!ResourcesThatHangOnStart.Contains(spec.Name)) ReportStarted(spec.Name, hold);
@@ -333,6 +389,33 @@ internal sealed class TestNode : IReplicationEffects, IFailoverEffects
         if (ResourcesThatIgnoreStop.Contains(name)) return;
         ReportEnded(name, hold, hasFailed: false, leaseEnded: false, "it was stopped");
     });
+
+    public void SetResourceHold(string name, ulong startNumber, bool isOnHold) => _keeperCommands.Enqueue(() =>
+    {
+        if (!_heldResources.TryGetValue(name, out var held) || held.Hold != startNumber) return;
+        if (isOnHold)
+        {
+            _resourcesOnHold.Add(name);
+            return;
+        }
+
+        _resourcesOnHold.Remove(name);
+        if (_troublesOnHold.Remove(name, out var trouble)) OnCheckFailed(name, trouble, "it failed during the hold");
+    });
+
+    public void RunActivityProbe(ActivityProbe probe) => _keeperCommands.Enqueue(() =>
+    {
+        if (_delayedProbeResult is not null) throw new InvalidOperationException($"node {Id} runs two probes at once");
+        string[] names = [.. probe.Resources.Select(static spec => spec.Name)];
+        ProbedResources.AddRange(names);
+        string[] covered = [.. names.Except(_heldResources.Keys).Except(ResourcesWithHangingProbe)];
+        var result = new ActivityProbeResult(
+            probe.Number, [.. covered.Except(_handStartedCopies)], [.. covered.Intersect(_handStartedCopies)]);
+        if (DelaysProbeResults) _delayedProbeResult = result;
+        else ReportProbeResult(result);
+    });
+
+    public void StopRenewingLeases() => _hasStoppedRenewing = true;
 
     public void SubmitOperation(ReadOnlySpan<byte> operation) => Replication.Submit(0, operation, this);
 
@@ -358,6 +441,25 @@ internal sealed class TestNode : IReplicationEffects, IFailoverEffects
             ReportEnded(name, held.Hold, hasFailed: true, leaseEnded: true, "the lease is over");
     }
 
+    private void OnCheckFailed(string name, Trouble troubleOnHold, string reason)
+    {
+        if (_resourcesOnHold.Contains(name))
+        {
+            _troublesOnHold[name] = troubleOnHold;
+            ReportTrouble(name, troubleOnHold, reason);
+        }
+        else
+        {
+            ReportEnded(name, _heldResources[name].Hold, hasFailed: true, leaseEnded: false, reason);
+        }
+    }
+
+    private void ReportProbeResult(ActivityProbeResult result)
+    {
+        Failover.OnActivityProbeResult(_cluster.Now, result, this);
+        Settle();
+    }
+
     private void ReportStarted(string name, ulong hold)
     {
         _heldResources[name] = (hold, true);
@@ -368,6 +470,8 @@ internal sealed class TestNode : IReplicationEffects, IFailoverEffects
     private void ReportEnded(string name, ulong hold, bool hasFailed, bool leaseEnded, string reason)
     {
         _heldResources.Remove(name);
+        _resourcesOnHold.Remove(name);
+        _troublesOnHold.Remove(name);
         Failover.OnEnded(new Operation.Ended(name, hold, hasFailed, leaseEnded, reason), this);
         Settle();
     }

@@ -9,7 +9,7 @@ public sealed class UnmanagedResourceTests
     public void Unmanaged_instance_on_one_node_is_adopted_on_that_node(bool isFirstStart)
     {
         var cluster = new FailoverTestCluster(3, "db type=systemd prefer=1 exclusive");
-        cluster[2].ReportUnmanaged("db");
+        cluster[2].StartByHand("db");
         if (!isFirstStart)
         {
             cluster.FormViews([1, 3]);
@@ -28,8 +28,8 @@ public sealed class UnmanagedResourceTests
     public void Exclusive_resource_is_blocked_while_unmanaged_instances_run_on_two_nodes()
     {
         var cluster = new FailoverTestCluster(3, "db type=systemd prefer=1 exclusive");
-        cluster[2].ReportUnmanaged("db");
-        cluster[3].ReportUnmanaged("db");
+        cluster[2].StartByHand("db");
+        cluster[3].StartByHand("db");
         cluster.FormViews([1, 2, 3]);
         cluster.RunForSeconds(2);
         Assert.Equal(
@@ -37,8 +37,8 @@ public sealed class UnmanagedResourceTests
             + "it starts when somebody stops it there",
             cluster.ResourceStatesText);
 
-        cluster[2].ReportUnmanaged();
-        cluster.RunForSeconds(1);
+        cluster[2].StopByHand("db");
+        cluster.RunForSeconds(11);
 
         Assert.Equal("db@3 running", cluster.ResourceStatesText);
     }
@@ -47,15 +47,15 @@ public sealed class UnmanagedResourceTests
     public void Unmanaged_duplicate_of_a_running_resource_is_reported_until_it_stops()
     {
         var cluster = FailoverTestCluster.CreateFormed(3, "db type=systemd prefer=1 exclusive");
-        cluster[2].ReportUnmanaged("db");
-        cluster.RunForSeconds(0.1);
+        cluster[2].StartByHand("db");
+        cluster.RunForSeconds(11);
         Assert.Equal("db@1 running", cluster.ResourceStatesText);
         Assert.EndsWith(
             "it also runs on node 2, where the cluster has not started it: stop it there, and keep the machine from starting it",
             cluster[3].Failover.State.Resources[0].Reason, StringComparison.Ordinal);
 
-        cluster[2].ReportUnmanaged();
-        cluster.RunForSeconds(0.1);
+        cluster[2].StopByHand("db");
+        cluster.RunForSeconds(11);
 
         Assert.DoesNotContain("also runs", cluster[3].Failover.State.Resources[0].Reason, StringComparison.Ordinal);
     }
@@ -64,8 +64,8 @@ public sealed class UnmanagedResourceTests
     public void Non_exclusive_resource_starts_despite_unmanaged_instances()
     {
         var cluster = new FailoverTestCluster(3, "web type=systemd prefer=1");
-        cluster[2].ReportUnmanaged("web");
-        cluster[3].ReportUnmanaged("web");
+        cluster[2].StartByHand("web");
+        cluster[3].StartByHand("web");
         cluster.FormViews([1, 2, 3]);
         cluster.RunForSeconds(2);
 

@@ -32,8 +32,10 @@ internal sealed class ResourceTableHarness : IFailoverEffects
     /// <summary>One resource operation of each kind, ordered so that most of them change the table.</summary>
     public static IReadOnlyList<Operation> Operations { get; } =
     [
-        new Operation.KeeperChanged(true), new Operation.KeeperAnswers([new HeldResource(Two, "ip", 1, true)]), new Operation.UnmanagedFound([]),
-        new Operation.Runs("ip", 1), new Operation.ConnectivityReport(["/bin/true"]), new Operation.ApplyConnectivity(1), new Operation.FailbackDue("ip", 1),
+        new Operation.KeeperChanged(true), new Operation.KeeperAnswers([new HeldResource(Two, "ip", 1, true)]),
+            new Operation.UnmanagedFound([]),
+        new Operation.Runs("ip", 1), new Operation.ConnectivityReport(["/bin/true"]), new Operation.ApplyConnectivity(1),
+            new Operation.FailbackDue("ip", 1),
         new Operation.Troubled("ip", 1, default, "slow"), new Operation.Ended("ip", 1, true, false, "exit 1"),
         new Operation.ResetFailures("ip", 2),
         new Operation.ResourceCommand("db", ResourceAction.Move, One), new Operation.Standby(Two, true), new Operation.ConfirmDown(Three),
@@ -41,11 +43,17 @@ internal sealed class ResourceTableHarness : IFailoverEffects
         new Operation.StartNumberUsed("db", 1, 9), new Operation.FenceCapabilities([new FenceCapability(Three, true, true, "")]),
         new Operation.WatchdogChanged(5000),
         new Operation.PowerCommand(Three, false), new Operation.FenceDecided(Three, 1, 10_000, false) { HasBegun = true },
-        new Operation.FenceFinished(new LogPosition(1, 21), true, PowerStatus.Off, true, ""), new Operation.FenceExpired(new LogPosition(1, 21)),
+        new Operation.FenceFinished(new LogPosition(1, 21), true, PowerStatus.Off, true, ""),
+            new Operation.FenceExpired(new LogPosition(1, 21)),
         new Operation.FenceForgotten(Three, new LogPosition(1, 21)),
         new Operation.NodeProvedDown(Three, 1, Enum.GetValues<DownProof>()[0], true),
-        new Operation.PoweredOn(Three), new Operation.StopFailed("db", 1), new Operation.LocksWaiting(true), new Operation.RestartAnnounced(1000),
+        new Operation.PoweredOn(Three), new Operation.StopFailed("db", 1), new Operation.LocksWaiting(true),
+            new Operation.RestartAnnounced(1000),
         new Operation.RestartLeaseEnded(Two, 2), new Operation.KeeperLeaving(), new Operation.Leaving(),
+        new Operation.KeeperInventory(2, [new HeldResource(Two, "db", 9, true) { IsExclusive = false }]),
+        new Operation.ExclusivityConfirmed("db", 9, true), new Operation.ProbeReport(new LogPosition(1, 34), ["job"], ["ip"]),
+        new Operation.SkipProbe("ip", Three), new Operation.DepartureRecalled(Three, 1),
+        new Operation.Departure(["db"], new Operation.ProbeReport(new LogPosition(1, 37), ["ip"], [])),
     ];
 
     public DecisionLog Log { get; } = new();
@@ -158,7 +166,7 @@ internal sealed class ResourceStateTarget : ReplicatedTableTarget
     public override IEnumerable<SeedInput> CreateSeedInputs()
     {
         foreach (var (protocolVersion, operations) in ProtocolVersionsToSeed.SelectMany(
-            _ => new[] { 4, 21, 30 }, (protocolVersion, operations) => (protocolVersion, operations)))
+            _ => new[] { 4, 21, 30, 38 }, (protocolVersion, operations) => (protocolVersion, operations)))
         {
             var harness = ResourceTableHarness.CreateAfter(protocolVersion, operations);
             yield return new SeedInput($"sent-{protocolVersion}-{operations}", [(byte)protocolVersion, .. harness.SerializeState()]);

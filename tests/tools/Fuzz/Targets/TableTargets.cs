@@ -19,7 +19,7 @@ internal abstract class ReplicatedTableTarget : FuzzTarget
     public override int CampaignWeight => 2;
 
     /// <summary>The protocol versions for which seed inputs are generated.</summary>
-    protected static IEnumerable<uint> ProtocolVersionsToSeed => [0, ProtocolVersions.V3];
+    protected static IEnumerable<uint> ProtocolVersionsToSeed => [0, ProtocolVersions.V3, ProtocolVersions.V4];
 
     public override int Run(ReadOnlySpan<byte> input) => !input.IsEmpty && TryFeedTable(input[0], input[1..]) ? 0 : 1;
 

@@ -1,3 +1,4 @@
+using Membership.Failover.Legacy;
 using Membership.Links;
 using Membership.Quorum;
 using Membership.Replication;

@@ -1,0 +1,180 @@
+using Membership.Links;
+
+namespace Membership.Failover.Tests;
+
+/// <summary>Tests the clean departure of a node that stops for good.</summary>
+public sealed class DepartureTests
+{
+    private const string Group = "disk type=script exclusive prefer=1; db type=script exclusive with=disk";
+
+    [Theory]
+    [InlineData(1, false)]
+    [InlineData(1, true)]
+    [InlineData(2, false)]
+    [InlineData(2, true)]
+    public void Orderly_stop_in_a_pair_neither_blocks_resources_nor_fences_the_node(int leaver, bool hasFenceDevices)
+    {
+        var cluster = CreatePair(Group, hasFenceDevices);
+        var survivor = 3 - leaver;
+
+        cluster[leaver].Depart();
+        Assert.True(cluster[leaver].Failover.IsDepartureComplete);
+        cluster.FormViews([survivor]);
+        cluster.RunForSeconds(120);
+
+        Assert.Equal($"disk@{survivor} running; db@{survivor} running", cluster.ResourceStatesText);
+        Assert.Empty(cluster.FenceDevices.PowerCommands);
+        Assert.Equal([cluster[leaver].Id], cluster[survivor].Failover.State.LeftCleanly);
+    }
+
+    [Fact]
+    public void Follower_starts_after_the_departure_if_its_leader_was_still_starting()
+    {
+        var cluster = CreatePair(Group);
+        cluster[2].ResourcesThatHangOnStart.Add("disk");
+        cluster[1].Depart();
+        cluster.FormViews([2]);
+        cluster.RunForSeconds(30);
+
+        cluster[2].ReportResourceRecovered("disk");
+        cluster.RunForSeconds(1);
+
+        Assert.Equal("disk@2 running; db@2 running", cluster.ResourceStatesText);
+        Assert.Empty(cluster.FenceDevices.PowerCommands);
+    }
+
+    [Fact]
+    public void View_of_a_pair_becomes_clear_one_lease_after_the_departure()
+    {
+        var cluster = CreatePair(Group);
+        cluster.ActOnResource("disk", ResourceAction.Stop);
+        cluster[1].Depart();
+        cluster.FormViews([2]);
+        cluster.ActOnResource("disk", ResourceAction.Start);
+        cluster.AssertBlocked("disk", ReasonCodes.LeasesNotExpired);
+
+        cluster.RunForSeconds(5);
+
+        Assert.True(cluster[2].Failover.State.IsClear);
+        Assert.Equal("disk@2 running; db@2 running", cluster.ResourceStatesText);
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void Waiting_lock_fences_the_other_node_of_a_pair_unless_it_departed(bool hasDeparted)
+    {
+        var cluster = CreatePair("web prefer=1");
+        if (hasDeparted) cluster[2].Depart();
+        cluster.FormViews([1]);
+
+        cluster[1].Failover.OnLocksWait(true);
+        cluster.RunForSeconds(120);
+
+        Assert.Equal(!hasDeparted, cluster.FenceDevices.PowerCommands.Contains("1 switches 2 off"));
+    }
+
+    [Fact]
+    public void Departure_is_no_evidence_after_a_restart_from_disk_but_still_forbids_fencing()
+    {
+        var cluster = CreatePair(Group);
+        cluster[1].Depart();
+        cluster.FormViews([2]);
+        cluster.RunForSeconds(5);
+
+        cluster[2].Start();
+        cluster.FormViews([2]);
+        cluster.RunForSeconds(200);
+
+        cluster.AssertBlocked("disk", ReasonCodes.MayHaveActed);
+        Assert.Equal([new NodeId(1)], cluster[2].Failover.State.LeftCleanly);
+        Assert.Empty(cluster.FenceDevices.PowerCommands);
+    }
+
+    [Fact]
+    public void Node_that_returned_after_its_departure_is_fenced_when_it_is_lost()
+    {
+        var cluster = CreatePair("db exclusive prefer=1 failback=always");
+        cluster[1].Depart();
+        cluster.FormViews([2]);
+        cluster.RunForSeconds(5);
+        cluster[1].Start();
+        cluster.FormViews([1, 2]);
+        cluster.RunForSeconds(5);
+        Assert.Equal("db@1 running", cluster.ResourceStatesText);
+        Assert.Empty(cluster[2].Failover.State.LeftCleanly);
+
+        cluster.FormViews([2]);
+        cluster.RunForSeconds(60);
+
+        Assert.Contains("2 switches 1 off", cluster.FenceDevices.PowerCommands);
+        Assert.Equal("db@2 running", cluster.ResourceStatesText);
+    }
+
+    [Fact]
+    public void Departure_does_not_cover_a_resource_that_failed_to_stop()
+    {
+        var cluster = FailoverTestCluster.CreateFormed(3, "db exclusive prefer=1");
+        cluster[1].ResourcesThatIgnoreStop.Add("db");
+
+        cluster[1].Depart();
+        cluster.FormViews([2, 3]);
+        cluster.RunForSeconds(30);
+
+        cluster.AssertBlocked("db", ReasonCodes.LostGrant);
+        Assert.Empty(cluster[2].Failover.State.LeftCleanly);
+    }
+
+    [Fact]
+    public void Departure_does_not_cover_a_copy_that_was_started_by_hand()
+    {
+        var cluster = FailoverTestCluster.CreateFormed(3, "db type=systemd exclusive prefer=2");
+        cluster.ActOnResource("db", ResourceAction.Stop);
+        cluster[1].StartByHand("db");
+        cluster.RunForSeconds(11);
+
+        cluster[1].Depart();
+        cluster.FormViews([2, 3]);
+        cluster.ActOnResource("db", ResourceAction.Start);
+        cluster.RunForSeconds(30);
+
+        cluster.AssertBlocked("db", ReasonCodes.Unmanaged);
+    }
+
+    [Fact]
+    public void Hanging_probe_delays_the_departure_by_at_most_two_seconds()
+    {
+        var cluster = FailoverTestCluster.CreateFormed(3, "db type=script exclusive prefer=2");
+        cluster[1].DelaysProbeResults = true;
+        cluster.ActOnResource("db", ResourceAction.Hold);
+
+        cluster[1].Depart();
+        Assert.False(cluster[1].Failover.IsDepartureComplete);
+        cluster.RunForSeconds(2.01);
+
+        Assert.True(cluster[1].Failover.IsDepartureComplete);
+    }
+
+    [Fact]
+    public void Departure_is_complete_immediately_without_quorum_or_under_an_older_protocol_version()
+    {
+        var older = FailoverTestCluster.CreateFormed(3, "db exclusive", protocolVersion: 3);
+        var partitioned = FailoverTestCluster.CreateFormed(3, "db exclusive");
+        partitioned.FormViews([1], [2, 3]);
+
+        foreach (var cluster in new[] { older, partitioned })
+        {
+            cluster[1].Depart();
+            Assert.True(cluster[1].Failover.IsDepartureComplete);
+        }
+    }
+
+    private static FailoverTestCluster CreatePair(string resources, bool hasFenceDevices = true)
+    {
+        var cluster = new FailoverTestCluster(2, resources, quorateAloneCount: 2);
+        if (hasFenceDevices) cluster.FenceDevices.Configure();
+        cluster.FormViews([1, 2]);
+        cluster.RunForSeconds(2);
+        return cluster;
+    }
+}
