@@ -1,269 +1,404 @@
+using Membership.Failover.Local;
 using Membership.Links;
 using Membership.Quorum;
 using Membership.Replication;
 
 namespace Membership.Failover;
 
-/// <summary>Failover of one node: the table that all members share, and what this node's keeper has to do for it.</summary>
-/// <remarks>Single-threaded; no I/O. After each input that may have changed something <see cref="Settle"/> compares what the table gives this node with what its keeper has.</remarks>
-public sealed partial class FailoverNode : IInlineReplicatedTable
+/// <summary>One node's part in failover: its copy of the replicated resource table, and the work that the table gives its keeper.</summary>
+/// <remarks>Single-threaded; performs no I/O. The host calls <see cref="Settle"/> at the end of each input.</remarks>
+public sealed class FailoverNode : IInlineReplicatedTable
 {
-    private readonly NodeId _self;
-    private IReadOnlyList<ResourceSpec> _own;
-    private ulong _digest;
-    private readonly LegacyResourceTable _table = new();
-    private readonly SortedDictionary<string, Local> _held = new(StringComparer.Ordinal);
-    private readonly Dictionary<string, ulong> _lastStarts = new(StringComparer.Ordinal);   // what was started once never starts again: it may have been let go
-    private readonly HashSet<ulong> _refused = [];   // numbers of starts, so that each is refused once
+    private readonly ReplicaContext _context;
+    private readonly KeeperTracker _keeper;
+    private readonly KeeperReconciler _reconciler;
+    private readonly ActivityProber _prober;
+    private readonly TroubleReporter _troubles;
+    private readonly FencingReporter _fencingReporter;
+    private readonly FencingCoordinator _fencing;
+    private readonly ShutdownCoordinator _shutdown;
+    private readonly CommandAcknowledgements _commands;
     private readonly Reminders _reminders = new();
-    private KeeperState _keeper;
+    private readonly RetrySchedule _retries = new();
+    private Instant _nextRetry = Instant.Never;   // only the first member of a live view retries
+    private ulong _digest;
     private IReadOnlyList<string> _failedProbes = [];
-    private bool _owesProbes;   // they changed while this node was in no live view
-    private bool _isLeaving;
-    private bool _isLive;
-    private bool _hasChanged;
-    private bool _isSuspended;
-    private bool _isKeeperAway;
-    private bool _isKeeperKnown;   // to all members: what it has is in their tables
-    private bool _isKnownWhenEmpty;   // by the first rules the others heard that it answers, and not what it has
-    private LogPosition _storedSaid;
-    private LogPosition _place;
-
-    /// <summary>What the keeper was told, or told by itself.</summary>
-    /// <param name="StartNumber">Number of its start.</param>
-    /// <param name="Runs">It says so.</param>
-    /// <param name="IsStopping">It was told to stop it.</param>
-    /// <param name="IsExclusive">It knows that this must never run twice; null: nobody has to tell it, or it does not say.</param>
-    private readonly record struct Local(ulong StartNumber, bool Runs, bool IsStopping, bool? IsExclusive = null);
+    private bool _owesConnectivity;
+    private LogPosition _reportedStored;
 
     /// <param name="self">This node.</param>
-    /// <param name="resources">Of this node's file.</param>
+    /// <param name="resources">The resources in this node's configuration file.</param>
     public FailoverNode(NodeId self, IReadOnlyList<ResourceSpec> resources)
     {
-        (_self, _own, _digest) = (self, resources, ResourceSpecCodec.Digest(resources));
-        _table.Know(_digest, _own);
-        _keeper = resources.Count > 0 ? KeeperState.Starting : KeeperState.None;
+        _context = new ReplicaContext(self) { OwnResources = resources };
+        _keeper = new KeeperTracker(_context, resources.Count > 0 ? KeeperState.Starting : KeeperState.None);
+        _fencingReporter = new FencingReporter(_context, _keeper);
+        _fencing = new FencingCoordinator(_context, _keeper, _fencingReporter);
+        _reconciler = new KeeperReconciler(_context, _keeper, _fencingReporter);
+        _prober = new ActivityProber(_context, _keeper);
+        _troubles = new TroubleReporter(_context);
+        _shutdown = new ShutdownCoordinator(_context, _keeper, _prober);
+        _commands = new CommandAcknowledgements(_context);
+        _digest = ResourceSpecCodec.Digest(resources);
+        AddConfiguration(_digest, resources);
     }
-
-    /// <summary>This node's file was read again, and has this section.</summary>
-    public void OnConfigurationRead(IReadOnlyList<ResourceSpec> resources, IFailoverEffects effects)
-    {
-        var digest = ResourceSpecCodec.Digest(resources);
-        if (digest == _digest) return;
-        (_own, _digest) = (resources, digest);
-        _table.Know(digest, resources);
-        Say(new Operation.ConfigurationRead(digest), effects);
-    }
-
-    /// <summary>A section that this node's file had, by the digest that all members know it by.</summary>
-    internal void Know(ulong digest, IReadOnlyList<ResourceSpec> section) => _table.Know(digest, section);
-
-    /// <summary>To ask what a failure would take away; null while this node's view decides nothing, or there is nothing to lose.</summary>
-    public Forecast? Forecast => _isLive && _table.Entries.Count > 0 ? new Forecast(_table) : null;
 
     /// <summary>All resources, as this node knows them.</summary>
     public FailoverState State { get; private set; } = FailoverState.Unknown;
 
-    bool IReplicatedTable.IsUnused => _own.Count == 0 && _plan.Devices.Count == 0 && _table.IsUnused;
+    /// <summary>Predicts the effect of a failure. Null outside a primary view, or if there are no resources.</summary>
+    public Forecast? Forecast => _context.IsLive ? Table.CreateForecast() : null;
 
-    IReadOnlyCollection<NodeId> IReplicatedTable.ConfirmedDown => _table.ConfirmedDown;
+    /// <summary>The absent nodes that run nothing and must stay off until they can reach the others.</summary>
+    public IReadOnlyCollection<NodeId> PermanentlyDown => Table.PermanentlyDown;
 
-    /// <summary>Absent nodes that run nothing, and stay off until they can reach the others.</summary>
-    public IReadOnlyCollection<NodeId> PermanentlyDown => _table.GoneForGood;
+    /// <summary>The time at which <see cref="OnTick"/> must next be called.</summary>
+    public Instant NextDeadline => Min(NextTableDeadline, Min(_prober.NextDeadline, _shutdown.NextDeadline));
 
-    /// <summary>When <see cref="OnTick"/> is next due.</summary>
-    public Instant NextDeadline => new(Math.Min(_reminders.Next.Nanoseconds, Math.Min(_nextErrand.Nanoseconds, _nextRetry.Nanoseconds)));
+    /// <summary>True if the only resources left on this node are on hold.</summary>
+    public bool HasReleasedResources => _keeper.Entries.Keys.All(name => _context.FindInstance(name) is { IsHeld: true });
 
-    /// <summary>These probes fail on this machine now, and no others.</summary>
+    /// <summary>True if this node runs an exclusive resource, which nobody else could start if no daemon returned.</summary>
+    public bool HoldsExclusive => _keeper.Entries.Keys.Any(name => _context.FindInstance(name) is { Spec.Exclusive: true, IsHeld: false });
+
+    /// <summary>True if no resource is left on this node.</summary>
+    public bool HoldsNothing => _keeper.Entries.Count == 0;
+
+    /// <summary>True if every node that could start this node's resources knows of its restart. Holds until the view changes.</summary>
+    public bool IsRestartAcknowledged => _context.CanDecide && Table.IsRestartAcknowledged(_context.Self);
+
+    /// <summary>True once the departure that <see cref="Depart"/> began has been ordered.</summary>
+    public bool HasDeparted => _shutdown.HasDeparted;
+
+    bool IReplicatedTable.IsUnused => _context.OwnResources.Count == 0 && _fencing.Plan.Devices.Count == 0 && Table.IsUnused;
+
+    IReadOnlyCollection<NodeId> IReplicatedTable.ConfirmedDown => Table.AccountedFor;
+
+    private IResourceTable Table => _context.Table;
+
+    private Instant NextTableDeadline => Min(_reminders.Next, Min(_fencing.NextDeadline, _nextRetry));
+
+    /// <summary>Supplies the resources from this node's reloaded configuration file.</summary>
+    public void OnConfigurationRead(IReadOnlyList<ResourceSpec> resources, IFailoverEffects effects)
+    {
+        var digest = ResourceSpecCodec.Digest(resources);
+        if (digest == _digest) return;
+        (_context.OwnResources, _digest, _context.HasChanged) = (resources, digest, true);
+        AddConfiguration(digest, resources);
+        effects.Submit(new Operation.ConfigurationRead(digest));
+    }
+
+    /// <summary>Reports the complete set of connectivity probes that fail on this node.</summary>
     public void OnConnectivityProbes(IReadOnlyList<string> failed, IFailoverEffects effects)
     {
         if (failed.SequenceEqual(_failedProbes)) return;
-        _failedProbes = failed;
-        _owesProbes = true;
-        SayProbes(effects);
+        (_failedProbes, _owesConnectivity) = (failed, true);
+        ReportConnectivity(effects);
     }
 
-    /// <summary>Without quorum only the newest result is kept: a flapping probe would fill the queue of operations within days.</summary>
-    private void SayProbes(IFailoverEffects effects)
+    /// <summary>Reports that the keeper can take probes, although its inventory has not been passed on yet.</summary>
+    public void OnKeeperConnected(Instant now, IFailoverEffects effects)
     {
-        if (!_owesProbes || !_isLive) return;
-        _owesProbes = false;
-        Say(new Operation.ConnectivityReport(_failedProbes), effects);
+        _prober.OnKeeperConnected();
+        Settle(now, effects);
     }
 
-    /// <summary>A deadline came.</summary>
-    public void OnTick(Instant now, IFailoverEffects effects)
+    /// <summary>Reports that the keeper answers and holds these resources.</summary>
+    public void OnKeeper(IReadOnlyList<HeldResource> held, IFailoverEffects effects)
     {
-        if (now < NextDeadline) return;
-        foreach (var word in _reminders.Take(now)) Say(word, effects);
-        if (now >= _nextRetry) foreach (var retry in _retries.Take(now)) Say(retry, effects);
-        _hasChanged = true;
+        _keeper.OnInventory(held, _troubles, effects);
+        _prober.OnInventory(held);
     }
 
-    /// <summary>Does what follows from the table for this node. Called at the end of each input.</summary>
-    public void Settle(Instant now, IFailoverEffects effects)
+    /// <summary>
+    /// Reports that the connection to the keeper has closed. The keeper gets no command before its next inventory, because a command that
+    /// arrived after the inventory would be carried out although it seemed lost.
+    /// </summary>
+    public void OnKeeperLost()
     {
-        if (!_hasChanged) return;
-        _hasChanged = false;
-        _isKeeperKnown |= _isKnownWhenEmpty && _held.All(held => IsGiven(held.Key, held.Value.StartNumber));
-        if (_isLive && _keeper == KeeperState.Answering && _isKeeperKnown) TakeOver(effects);
-        if (_isLive && _keeper == KeeperState.Answering && _isKeeperKnown && !_isKeeperAway)
-        {
-            foreach (var entry in _table.Entries) Order(entry, effects);
-            foreach (var (name, local) in _held.ToArray()) Stop(name, local, effects);
-        }
-        else if (_isLeaving)
-        {
-            foreach (var (name, local) in _held.ToArray()) StopNow(name, local, effects);
-        }
-
-        TellDone(effects);
-        SayProbes(effects);
-        SayBeside(effects);
-        SayTroubles(effects);
-        TryAgain(effects);
-        LookAtPower(now, effects);
-        _reminders.Want(now, Wanted());
-        ScheduleRetries(now);
-        State = Describe();
-        effects.ResourcesChanged(State);
+        _keeper.OnDisconnected();
+        _prober.OnKeeperLost();
     }
 
-    /// <summary>This node's disk has all that the table says. The others hear it where the start of something waits for it. Called at the end of each input.</summary>
+    /// <summary>Reports that the keeper has been unresponsive for too long to be given resources.</summary>
+    public void OnKeeperGone(IFailoverEffects effects) => _keeper.OnGone(effects);
+
+    /// <summary>Reports that the keeper is shutting down for good. It still stops its resources, which then move elsewhere.</summary>
+    public void OnKeeperLeaving(IFailoverEffects effects) => _keeper.OnLeaving(effects);
+
+    /// <summary>Reports that the keeper is running a resource.</summary>
+    public void OnStarted(string name, ulong startNumber, IFailoverEffects effects)
+    {
+        if (!_keeper.OnStarted(name, startNumber, effects)) return;
+        _troubles.OnStartedOrEnded(name);
+        _prober.OnStartedOrEnded(name);
+    }
+
+    /// <summary>Reports that nothing of a resource is left on this node.</summary>
+    public void OnEnded(Operation.Ended ended, IFailoverEffects effects)
+    {
+        _keeper.OnEnded(ended, effects);
+        _troubles.OnStartedOrEnded(ended.Name);
+        _prober.OnStartedOrEnded(ended.Name);
+    }
+
+    /// <summary>Reports that a resource in the keeper is not running normally. <see cref="OnStarted"/> ends the trouble.</summary>
+    public void OnTroubled(Operation.Troubled troubled)
+    {
+        if (_keeper.Entries.GetValueOrDefault(troubled.Name)?.StartNumber == troubled.StartNumber) _troubles.OnTroubled(troubled);
+    }
+
+    /// <summary>Reports that a resource's missing prerequisite is back. If it has failed everywhere, it is retried here at once.</summary>
+    public void OnPrerequisitesRestored(string name) => _troubles.OnPrerequisitesRestored(name);
+
+    /// <summary>Reports the result of <see cref="IFailoverEffects.RunActivityProbe"/>.</summary>
+    public void OnActivityProbeResult(Instant now, ActivityProbeResult result, IFailoverEffects effects) =>
+        _prober.OnResult(now, result, effects);
+
+    /// <summary>Supplies the fencing configuration from this node's file.</summary>
+    public void OnFencingPlan(FencingPlan plan) => (_fencing.Plan, _context.HasChanged) = (plan, true);
+
+    /// <summary>Reports the watchdog's timeout, or zero if there is none. Precedes any keeper command, and disarming the watchdog.</summary>
+    public void OnWatchdog(TimeSpan time) => _fencingReporter.OnWatchdog(time);
+
+    /// <summary>Reports whether a local client has waited a long time for a lock that an absent node may hold.</summary>
+    public void OnLocksWait(bool areWaiting) => _fencingReporter.OnLocksWait(areWaiting);
+
+    /// <summary>Reports the result of a fence order, from the keeper or on behalf of a keeper that does not answer.</summary>
+    public void OnFenceResult(Instant now, ulong number, PowerStatus answer, string reason, IFailoverEffects effects) =>
+        _fencing.OnResult(now, number, answer, reason, effects);
+
+    /// <summary>Reports what a node's fence devices answered to an operator's query.</summary>
+    public void OnPowerStatusQueried(Instant now, NodeId node, PowerStatus answer, string reason) =>
+        _fencing.OnStatusQueried(now, node, answer, reason);
+
+    /// <summary>Returns an operator command in the form in which it is ordered: a confirmation names the absence that it is about.</summary>
+    public Operation BindToAbsence(Operation operation) =>
+        operation is Operation.ConfirmDown down && _context.Supports(ProtocolFeatures.KeeperReports)
+            ? new Operation.ConfirmAbsence(down.Node, Table.GetAbsenceId(down.Node), FencingPermissions.MustStayOff(Table.Quorum, down.Node))
+            : operation;
+
+    /// <summary>Reports that an operator is waiting for the operation with this number.</summary>
+    public void OnCommandSubmitted(ulong number) => _commands.OnSubmitted(number);
+
+    /// <summary>Reports that nobody is waiting for the operation any more.</summary>
+    public void OnCommandWithdrawn(ulong number) => _commands.OnWithdrawn(number);
+
+    /// <summary>Reports that an operation of this node was applied at or before a position, and is on this node's disk.</summary>
+    public void OnCommandStored(ulong number, LogPosition place, IFailoverEffects effects) => _commands.OnStored(number, place, effects);
+
+    /// <summary>Reports that this node's disk has the whole table. The members are told if something waits for that.</summary>
     public void OnStored(IFailoverEffects effects)
     {
-        if (!_isLive || _table.Rules == 0 || !_table.LastAwaited.IsAfter(_storedSaid)) return;
-        _storedSaid = _place;
-        Say(new Operation.Stored(_place), effects);
+        if (!_context.IsLive || !_context.Supports(ProtocolFeatures.KeeperReports)) return;
+        if (!Table.LastAwaitedPosition.IsAfter(_reportedStored)) return;
+        _reportedStored = _context.Position;
+        effects.Submit(new Operation.Stored(_reportedStored));
     }
 
-    /// <summary>An operator's word as it is ordered: one about a machine names the absence that it is about.</summary>
-    public Operation BindToAbsence(Operation operation) => _table.Rules > 0 && operation is Operation.ConfirmDown down
-        ? new Operation.ConfirmAbsence(down.Node, _table.MissingSince(down.Node), _table.Verdict is { } verdict && verdict.NodesQuorateAlone.Contains(down.Node) && !verdict.Flags.Contains("two-node"))
-        : operation;
+    /// <summary>Moves this node's resources elsewhere before a shutdown. See <see cref="HasReleasedResources"/>.</summary>
+    public void BeginLeaving(IFailoverEffects effects) => _shutdown.BeginLeaving(effects);
+
+    /// <summary>
+    /// Announces that the next daemon continues with what the keeper holds. Once <see cref="IsRestartAcknowledged"/> is true, the keeper may
+    /// be given the time, counted from before this call. Returns false if the members would not wait or do not know all that it holds.
+    /// </summary>
+    /// <param name="time">The time allowed for the next daemon to start, or null for no limit.</param>
+    /// <param name="effects">The receiver of the resulting effects.</param>
+    public bool AnnounceRestart(TimeSpan? time, IFailoverEffects effects) => _shutdown.AnnounceRestart(time, effects);
+
+    /// <summary>
+    /// Begins the clean departure of a daemon that stops for good: a final probe, the end of lease renewal, and
+    /// <see cref="Operation.Departure"/>. From this call on, the node starts nothing and takes no fencing action.
+    /// </summary>
+    public void Depart(Instant now, IFailoverEffects effects)
+    {
+        _shutdown.BeginDeparture(now);
+        _context.HasChanged = true;
+        Settle(now, effects);
+    }
+
+    /// <summary>Runs the timers that are due. <see cref="Settle"/> runs those of probes and of the departure.</summary>
+    public void OnTick(Instant now, IFailoverEffects effects)
+    {
+        if (now < NextTableDeadline) return;
+        foreach (var operation in _reminders.Take(now)) effects.Submit(operation);
+        foreach (var retry in now >= _nextRetry ? _retries.Take(now) : []) effects.Submit(retry);
+        _context.HasChanged = true;
+    }
+
+    /// <summary>Does whatever the table and the timers require of this node. Called at the end of each input.</summary>
+    public void Settle(Instant now, IFailoverEffects effects)
+    {
+        if (_context.HasChanged) ActOnChanges(now, effects);
+        _prober.Advance(now, effects);
+        _shutdown.ContinueDeparture(now, effects);
+    }
 
     void IReplicatedTable.SetProtocolVersion(uint protocolVersion)
     {
-        _owesBeside |= protocolVersion != _table.Rules;
-        if (protocolVersion != _table.Rules) OweTroubles();
-        if (protocolVersion != _table.Rules) OwePower();
-        _table.GoBy(protocolVersion, _isLive);
+        if (protocolVersion != _context.ProtocolVersion)
+        {
+            var isConverted = protocolVersion >= ProtocolFeatures.ResourceActivity && !_context.Supports(ProtocolFeatures.ResourceActivity);
+            if (isConverted && _keeper.State == KeeperState.Answering) _keeper.OnTableConverted();
+            _prober.OnProtocolVersionChanged();
+            _troubles.ReportAgain();
+            _fencingReporter.OnProtocolVersionChanged();
+        }
+
+        _context.ProtocolVersion = protocolVersion;
+        _context.Tables.SetProtocolVersion(protocolVersion, _context.IsLive);
     }
 
-    byte[] IReplicatedTable.Rewrite(ReadOnlySpan<byte> operation, uint encodedVersion) => _table.Rules == 0 ? operation.ToArray() : Operation.Read(operation) switch
+    byte[] IReplicatedTable.Rewrite(ReadOnlySpan<byte> operation, uint encodedVersion) => Operation.Read(operation) switch
     {
-        Operation.KeeperAnswers or Operation.KeeperChanged { IsThere: true } => new Operation.KeeperAnswers(Held).ToBytes(),   // as it is now
+        Operation.KeeperInventory => _keeper.CreateAnnouncement().ToBytes(),
+        Operation.KeeperAnswers or Operation.KeeperChanged { IsThere: true } when _context.Supports(ProtocolFeatures.KeeperReports) =>
+            _keeper.CreateAnnouncement().ToBytes(),
+        Operation.UnmanagedFound found when _context.Supports(ProtocolFeatures.ResourceActivity) =>
+            new Operation.ProbeReport(default, [], found.Names).ToBytes(),
         _ => operation.ToArray(),
     };
 
-    void IReplicatedTable.OnQuorumState(QuorumState quorum) => (_table.Verdict, _hasChanged) = (quorum, true);
+    void IReplicatedTable.OnQuorumState(QuorumState quorum) => (Table.Quorum, _context.HasChanged) = (quorum, true);
 
     void IReplicatedTable.Apply(LogPosition position, NodeId sender, ReadOnlySpan<byte> operation)
     {
-        _place = _table.Now = position;
-        if (Operation.Read(operation) is { } understood)
-        {
-            _retries.Apply(understood, _table);
-            var isOwnShot = IsOwn(_table.Power.FenceOperation);
-            _table.Apply(sender, understood);
-            if (isOwnShot && _table.Power.FenceOperation is null) _begunShot = null;
-            if (sender == _self) NoteShot(understood);
-            if (sender == _self && !_isSuspended) NoteKnown(understood);
-        }
-
-        _hasChanged = true;
+        MoveTo(position);
+        if (_context.Tables.Decode(operation) is not { } decoded) return;
+        _retries.Apply(decoded, decoded is Operation.ResetFailures reset ? _context.FindInstance(reset.Name) : null);
+        var ownedFenceOperation = _fencing.OwnsCurrentOperation;
+        Table.Apply(sender, decoded);
+        _fencing.OnApplied(sender, decoded, ownedFenceOperation);
+        if (sender != _context.Self) return;
+        _shutdown.OnOwnOperation(decoded);
+        if (!_context.IsSuspended) _keeper.OnOwnOperation(decoded);
     }
 
     void IReplicatedTable.BeginView(LogPosition position, IReadOnlyList<ReplicaMember> members, bool earlierLeasesExpired)
     {
-        SortedDictionary<NodeId, MemberFacts> facts = [];
-        List<HeldResource> held = [];
-        var isAwaited = false;
-        foreach (var member in members)
-        {
-            var reader = new StateReader(member.Local.Span) { ProtocolVersion = member.ProtocolVersion };
-            var report = MemberReport.Read(member.Node, ref reader);
-            Invariant.Holds(reader.IsComplete, "FAILOVER-2", $"{member.Local.Length} bytes of node {member.Node}, rules {member.ProtocolVersion}");   // it was written by a member that runs the same table
-            facts[member.Node] = report.Facts(member.Incarnation) with { Capabilities = JudgedAnew(report.Capabilities, members) };
-            held.AddRange(report.Held);
-            isAwaited |= report.IsAwaited;
-        }
-
-        _table.BeginView(position, facts, held, earlierLeasesExpired);
-        if (isAwaited) _table.AwaitDisks();
-        OweTroubles();
-        (_place, _isLive, _hasChanged, _isSuspended, _storedSaid, _returnSaid) = (position, true, true, false, default, 0);
-        _isKeeperKnown |= facts[_self].Keeper == KeeperState.Answering;
-        _met.UnionWith(_table.Members.Keys);
-        _isWatchdogSaid = false;
-        _means = [.. facts[_self].Capabilities];
-        NoteShotOfView();
+        ReportingMember[] reports = [.. members.OrderBy(static member => member.Node).Select(member => ReadReport(member, members))];
+        Table.BeginView(position, reports, earlierLeasesExpired);
+        MoveTo(position);
+        (_context.IsLive, _context.IsSuspended, _reportedStored) = (true, false, default);
+        var ownReport = reports.First(member => member.Node == _context.Self).Report;
+        _keeper.OnView(ownReport);
+        _fencingReporter.OnView(ownReport);
+        _fencing.OnView();
+        _troubles.ReportAgain();
+        _prober.OnView();
+        _shutdown.OnView();
     }
 
-    void IReplicatedTable.Suspend() => _isSuspended = true;
+    void IReplicatedTable.Suspend() => _context.IsSuspended = true;
 
     void IReplicatedTable.OnEarlierLeasesExpired(LogPosition position)
     {
-        _place = _table.Now = position;
-        _table.Cleared();
-        _hasChanged = true;
+        MoveTo(position);
+        Table.OnEarlierLeasesExpired();
     }
 
     void IReplicatedTable.OnIndefinitePartition(LogPosition position)
     {
-        _place = _table.Now = position;
-        _table.Parted();
-        _hasChanged = true;
+        MoveTo(position);
+        Table.OnIndefinitePartition();
     }
 
-    void IReplicatedTable.EndView()
-    {
-        _isLive = false;
-        _hasChanged = true;
-    }
+    void IReplicatedTable.EndView() => (_context.IsLive, _context.HasChanged) = (false, true);
 
-    void IInlineReplicatedTable.Write(StateWriter writer) => _table.Write(writer);
-
-    void IInlineReplicatedTable.Read(ref StateReader reader) => _table.Read(ref reader);
-
-    void IInlineReplicatedTable.WriteDurable(StateWriter writer) => _table.WriteDurable(writer);
-
-    void IInlineReplicatedTable.ReadDurable(ref StateReader reader) => _table.ReadDurable(ref reader);
-
-    void IReplicatedTable.WriteLocal(StateWriter writer) => new MemberReport(_isKeeperLeaving ? KeeperState.None : _keeper, _isLeaving, _digest, Held)
-    {
-        FailedProbes = _failedProbes,
-        Unmanaged = _beside,
-        IsAwaited = _words.Count > 0,
-        Capabilities = _means,
-        Watchdog = _watchdog,
-        LocksWait = _locksWait,
-        MayHave = _keeper == KeeperState.Answering ? [] : _table.MayHave(_self),
-    }.Write(writer);
-
-    private HeldResource[] Held => [.. _held.Select(held => new HeldResource(_self, held.Key, held.Value.StartNumber, held.Value.Runs))];
-
-    private void NoteStart(string name, ulong startNumber) => _lastStarts[name] = Math.Max(startNumber, _lastStarts.GetValueOrDefault(name));
-
-    private static void Say(Operation operation, IFailoverEffects effects) => effects.SubmitOperation(operation.ToBytes());
-
-    private IEnumerable<(Operation Word, TimeSpan After)> Wanted()
-    {
-        if (!_isLive) yield break;
-        foreach (var word in Returns()) yield return word;
-        var isFirst = _table.Members.Keys.First() == _self;
-        foreach (var word in PowerReminders(isFirst)) yield return word;
-        if (isFirst && _table.HasProbeNews) yield return (new Operation.ApplyConnectivity(_table.ProbeNews), ResourceSpec.ConnectivitySettleTime);
-        foreach (var entry in _table.Entries)
+    void IReplicatedTable.WriteLocal(StateWriter writer) =>
+        new MemberReport(_keeper.IsLeaving ? KeeperState.None : _keeper.State, _shutdown.IsLeaving, _digest, _keeper.ListHeld())
         {
-            var (name, spec) = (entry.Spec.Name, entry.Spec);
-            var runsHere = entry.LegacyPhase == LegacyPhase.Running && entry.Owner == _self;
+            FailedProbes = _failedProbes,
+            Unmanaged = _prober.ListActive(),
+            IsAwaited = _commands.IsAnyAwaited,
+            Capabilities = _fencingReporter.Capabilities,
+            Watchdog = _fencingReporter.Watchdog,
+            LocksWait = _fencingReporter.AreLocksWaiting,
+            MayHave = _keeper.State == KeeperState.Answering ? [] : Table.GetExclusiveResourcesOn(_context.Self),
+            KeeperSession = _keeper.Session,
+            Memory = Table.GetMemory(),
+        }.Write(writer);
 
-            // The owner measures how long a dearer node has been there.
-            if (runsHere && _table.MayGoBack(entry)) yield return (new Operation.FailbackDue(name, entry.StartNumber), spec.FailbackAfter);
+    void IInlineReplicatedTable.Write(StateWriter writer) => Table.Write(writer);
 
-            // Failures that have nothing to do with each other must not add up over months.
-            if (runsHere && entry.Failures.Count > 0) yield return (new Operation.ResetFailures(name, entry.StartNumber), ResourceSpec.SteadyAfter);
+    void IInlineReplicatedTable.Read(ref StateReader reader) => _context.Tables.Read(ref reader);
+
+    void IInlineReplicatedTable.WriteDurable(StateWriter writer) => Table.WriteDurable(writer);
+
+    void IInlineReplicatedTable.ReadDurable(ref StateReader reader) => _context.Tables.ReadDurable(ref reader);
+
+    /// <summary>Makes resources from this node's file known to the table, under the digest by which all members refer to them.</summary>
+    internal void AddConfiguration(ulong digest, IReadOnlyList<ResourceSpec> resources) => _context.Tables.AddConfiguration(digest, resources);
+
+    private void ActOnChanges(Instant now, IFailoverEffects effects)
+    {
+        _context.HasChanged = false;
+        List<InstanceView> instances = [.. Table.GetInstances(_context.Self)];
+        _keeper.Settle(effects);
+        var isKeeperReady = _context.IsLive && _keeper.State == KeeperState.Answering && _keeper.IsKnown;
+        if (isKeeperReady) _shutdown.TakeOverKeeper(effects);
+        if (isKeeperReady && !_keeper.IsDisconnected) _reconciler.Reconcile(instances, effects);
+        else if (_shutdown.IsLeaving) _reconciler.StopAll(effects);
+
+        _commands.AcknowledgeDurable(effects);
+        ReportConnectivity(effects);
+        _prober.UpdateCandidates(instances);
+        _prober.ReportUnmanaged(effects);
+        _troubles.Settle(effects);
+        _fencing.Settle(now, effects);
+        _reminders.Set(now, _context.IsLive ? _shutdown.GetTimers().Concat(_fencing.GetTimers()).Concat(GetTimers(instances)) : []);
+        if (_context.IsLive) _retries.Observe(now, instances);
+        _nextRetry = _context.IsFirstMember ? _retries.Next : Instant.Never;
+        State = Table.Describe(_context.IsLive) with
+        {
+            Position = _context.Position,
+            Self = _context.Self,
+            LocalResources = [.. _keeper.Entries.Keys],
+        };
+        effects.ResourcesChanged(State);
+    }
+
+    /// <summary>Outside a primary view only the latest result is kept, or a flapping probe would fill the queue of operations.</summary>
+    private void ReportConnectivity(IFailoverEffects effects)
+    {
+        if (!_owesConnectivity || !_context.IsLive) return;
+        _owesConnectivity = false;
+        effects.Submit(new Operation.ConnectivityReport(_failedProbes));
+    }
+
+    /// <summary>Returns the placement operations that this node submits after a delay.</summary>
+    private IEnumerable<(Operation Operation, TimeSpan Delay)> GetTimers(List<InstanceView> instances)
+    {
+        if (_context.IsFirstMember && Table.PendingConnectivityReports is { } reports)
+            yield return (new Operation.ApplyConnectivity(reports), ResourceSpec.ConnectivitySettleTime);
+        foreach (var instance in instances)
+        {
+            if (instance.Grant is not { Phase: GrantPhase.Running } grant) continue;
+
+            // The owner measures how long a preferred node has been available.
+            if (instance.MayFailBack) yield return (new Operation.FailbackDue(instance.Name, grant.StartNumber), instance.Spec.FailbackAfter);
+
+            // Unrelated failures must not add up over months.
+            if (instance.HasFailures) yield return (new Operation.ResetFailures(instance.Name, grant.StartNumber), ResourceSpec.SteadyAfter);
         }
     }
+
+    private void MoveTo(LogPosition position) => (_context.Position, Table.Position, _context.HasChanged) = (position, position, true);
+
+    private static ReportingMember ReadReport(ReplicaMember member, IReadOnlyList<ReplicaMember> members)
+    {
+        var reader = new StateReader(member.Local.Span) { ProtocolVersion = member.ProtocolVersion };
+        var report = MemberReport.Read(member.Node, ref reader);
+
+        // The writer runs the same table, so the report must parse.
+        Invariant.Holds(reader.IsComplete, "FAILOVER-2", $"{member.Local.Length} bytes of node {member.Node}, rules {member.ProtocolVersion}");
+
+        // Whether a member may be fenced depends on the votes of the new view, so that permission has to be reported again.
+        var capabilities = report.Capabilities.Select(
+            capability => capability with { MayFence = capability.MayFence && members.All(other => other.Node != capability.Node) });
+        return new ReportingMember(member.Node, member.Incarnation, report with { Capabilities = [.. capabilities] });
+    }
+
+    private static Instant Min(Instant left, Instant right) => left < right ? left : right;
 }

@@ -105,6 +105,19 @@ public interface INodeObserver
     {
     }
 
+    /// <summary>Tells the local keeper whether a resource is on hold. See <see cref="IFailoverEffects.SetResourceHold"/>.</summary>
+    void SetResourceHold(string name, ulong startNumber, bool isOnHold)
+    {
+    }
+
+    /// <summary>
+    /// Asks the local keeper which of some resources are running outside its control. The host must answer each probe through
+    /// <see cref="MembershipNode.OnActivityProbeResult"/>, unless it reports the loss of the keeper first.
+    /// </summary>
+    void RunActivityProbe(ActivityProbe probe)
+    {
+    }
+
     /// <summary>
     /// Asks the local keeper to perform a fencing action on another node. The host passes the result to
     /// <see cref="MembershipNode.OnPower"/>.

@@ -141,6 +141,12 @@ internal sealed class LayerEffectRouter(
         EnqueueControlMessage(RingServiceId.ProblemReports, payload);
     }
 
+    /// <summary>Stops renewing the leases of all replicas, so that neither the keeper nor a lock client gets more time.</summary>
+    public void StopRenewingLeases()
+    {
+        foreach (var replica in replicas) replica.Replication.StopRenewingLease();
+    }
+
     /// <summary>Notifies the ring that leases are in use, so that it no longer holds an idle token for long.</summary>
     public void EnableLeases() => totem.HasLeases = true;
 

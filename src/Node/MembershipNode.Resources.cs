@@ -1,5 +1,6 @@
 using Membership.Failover;
 using Membership.Links;
+using Membership.Quorum;
 using Membership.Replication;
 
 namespace Membership.Node;
@@ -53,14 +54,21 @@ public sealed partial class MembershipNode
     /// </summary>
     public void OnKeeperLost() => _resources.Failover.OnKeeperLost();
 
-    /// <summary>The resources for which the local keeper should check whether an unmanaged instance is running.</summary>
-    public IReadOnlyList<ResourceSpec> ResourcesToScanFor => _resources.Failover.Sought;
-
-    /// <summary>Reports the complete set of resources that are running on this node outside the keeper's control.</summary>
-    public void OnSeen(Instant now, IReadOnlyList<string> names, INodeEffects effects)
+    /// <summary>
+    /// Reports that the keeper can take probes, although its inventory has not been passed on yet. <see cref="OnKeeper"/> implies this.
+    /// </summary>
+    public void OnKeeperConnected(Instant now, INodeEffects effects)
     {
         BeginInput(now, effects);
-        _resources.Failover.OnSeen(names);
+        _resources.Failover.OnKeeperConnected(now, _resources);
+        EndInput();
+    }
+
+    /// <summary>Reports the result of <see cref="INodeObserver.RunActivityProbe"/>.</summary>
+    public void OnActivityProbeResult(Instant now, ActivityProbeResult result, INodeEffects effects)
+    {
+        BeginInput(now, effects);
+        _resources.Failover.OnActivityProbeResult(now, result, _resources);
         EndInput();
     }
 
@@ -105,6 +113,26 @@ public sealed partial class MembershipNode
 
     /// <summary>True once the other nodes know of the restart and will not start this node's resources.</summary>
     public bool IsRestartAcknowledged => _resources.Failover.IsRestartAcknowledged;
+
+    /// <summary>
+    /// Announces that this daemon stops for good, so that the other nodes need not wait for it or fence it. No lease is renewed afterwards.
+    /// Call this after <see cref="ReleaseResources"/> and never for a restart, then call <see cref="Leave"/> once
+    /// <see cref="IsDepartureComplete"/> is true.
+    /// </summary>
+    public void Depart(Instant now, INodeEffects effects)
+    {
+        BeginInput(now, effects);
+        if (CanAnnounceDeparture) _resources.Failover.Depart(now, _resources);
+        EndInput();
+    }
+
+    /// <summary>True once the departure has been ordered, or if no departure is possible or needed.</summary>
+    public bool IsDepartureComplete => _resources.Failover.HasDeparted || !CanAnnounceDeparture;
+
+    private bool CanAnnounceDeparture =>
+        _quorum.State is { ProtocolVersion: >= ProtocolFeatures.ResourceActivity, IsQuorate: true } quorum
+        && View is { Members.Count: > 1 }
+        && (!((IReplicatedTable)_resources.Failover).IsUnused || quorum.NodesQuorateAlone.Count > 0);
 
     /// <summary>
     /// Reports that the keeper is shutting down permanently. It still stops its resources, which then move to other nodes.

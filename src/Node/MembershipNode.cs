@@ -438,7 +438,10 @@ public sealed partial class MembershipNode : IDisposable
     {
         _wiring.DrainPeerUpdates();
         foreach (var replica in _replicas) replica.EndInput(_lastInputAt);
-        _quorum.OnConfirmedDown(((IReplicatedTable)_resources.Failover).ConfirmedDown, _resources.Failover.PermanentlyDown, _wiring);
+
+        // The state exchange of a new view may void confirmations, so they count only while the resource table is live.
+        if (_resources.Replication.IsPrimary || _quorum.State.ProtocolVersion < ProtocolFeatures.ResourceActivity)
+            _quorum.OnConfirmedDown(((IReplicatedTable)_resources.Failover).ConfirmedDown, _resources.Failover.PermanentlyDown, _wiring);
         _wiring.DrainControlMessages();
         _links.Flush(_wiring);
         _expectedWakeup = NextDeadline;

@@ -90,6 +90,13 @@ internal sealed class ResourceReplica : TableReplica, IFailoverEffects
     void IFailoverEffects.StopResource(string name, ulong startNumber, TimeSpan? within) =>
         Router.Observer.StopResource(name, startNumber, within);
 
+    void IFailoverEffects.SetResourceHold(string name, ulong startNumber, bool isOnHold) =>
+        Router.Observer.SetResourceHold(name, startNumber, isOnHold);
+
+    void IFailoverEffects.RunActivityProbe(ActivityProbe probe) => Router.Observer.RunActivityProbe(probe);
+
+    void IFailoverEffects.StopRenewingLeases() => Router.StopRenewingLeases();
+
     void IFailoverEffects.RunFenceOrder(FenceOrder order) => Router.Observer.RunFencingAction(order);
 
     void IFailoverEffects.KeeperKnown() => Router.Observer.KeeperKnown();

@@ -38,7 +38,7 @@ public interface IReplicatedTable
     /// </summary>
     bool IsUnused { get; }
 
-    /// <summary>The absent nodes that an operator has confirmed to be running nothing.</summary>
+    /// <summary>The absent nodes that are known not to act: confirmed down by an operator, fenced or cleanly departed.</summary>
     IReadOnlyCollection<NodeId> ConfirmedDown { get; }
 
     /// <summary>

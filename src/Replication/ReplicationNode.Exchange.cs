@@ -144,9 +144,9 @@ public sealed partial class ReplicationNode
         foreach (var (node, (_, report)) in _reports)
         {
             // Members from different partitions may have applied different transitional-view operations at the same position. Members from
-            // the same primary view must agree.
+            // the same primary view must agree, but the same state has different bytes in different protocol versions.
             if (report.Position == newest.Position && report.PreviousRing != default && report.PreviousRing == newest.PreviousRing
-                && !report.State.AsSpan().SequenceEqual(newest.State))
+                && report.ProtocolVersion == newest.ProtocolVersion && !report.State.AsSpan().SequenceEqual(newest.State))
                 effects.StateDiverged(node, newest.Position);
         }
 

@@ -42,6 +42,7 @@ public sealed partial class ReplicationNode
     // Restart the wait when a solo-quorate node is confirmed down: it may have issued grants until then.
     private bool _waitsAfterConfirmedDown;
     private bool _mustConfirmExpiry;
+    private bool _hasStoppedRenewing;
     private bool _hasSentExpiryConfirmation;
     private bool _hasSentPartitionConfirmation;
     private (RingId Ring, Instant Until) _lastRingConfirmation;
@@ -57,8 +58,12 @@ public sealed partial class ReplicationNode
         RenewLease(effects);
     }
 
+    /// <summary>Stops renewing this node's lease for good. The current lease runs until <see cref="LeaseExpiresAt"/>.</summary>
+    public void StopRenewingLease() => _hasStoppedRenewing = true;
+
     private void RenewLease(IReplicationEffects effects)
     {
+        if (_hasStoppedRenewing) return;
         if (_quorum is not { IsQuorate: true } || _lastRingConfirmation.Ring != _view!.Id.Ring
             || _lastRingConfirmation.Until <= LeaseExpiresAt)
             return;

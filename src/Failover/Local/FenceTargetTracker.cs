@@ -1,14 +1,15 @@
+using Membership.Failover.Fencing;
 using Membership.Links;
 
 namespace Membership.Failover.Local;
 
-/// <summary>What this node has its keeper do about the power of one machine, one order after the other.</summary>
-/// <param name="target">The machine, and how long its devices may take.</param>
-/// <param name="nextCheck">When its devices are asked next though nobody needs the answer: one that fails has to be known before it is needed.</param>
-internal sealed class FenceTargetTracker(FenceTarget target, Instant nextCheck)
+/// <summary>Tracks the orders that this node sends to the fence devices of one other node, one at a time.</summary>
+/// <param name="target">The node, and the time that its devices may take.</param>
+/// <param name="firstCheck">When the devices are first checked, so that a failure is known before they are needed.</param>
+internal sealed class FenceTargetTracker(FenceTarget target, Instant firstCheck)
 {
-    /// <summary>Every member hears what a device said, and that may be much.</summary>
-    private const int SaidMax = 300;
+    /// <summary>A device's message is sent to every member, so its length is limited.</summary>
+    private const int MessageLengthMax = 300;
 
     /// <summary>Power-on attempts that require every device to confirm. After them, a dead level no longer keeps the node pending.</summary>
     private const int PowerOnAttempts = 5;
@@ -19,114 +20,119 @@ internal sealed class FenceTargetTracker(FenceTarget target, Instant nextCheck)
     private static readonly TimeSpan FirstPause = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan PauseMax = TimeSpan.FromMinutes(1);
 
-    /// <summary>For the way of an answer, after the time that the order has.</summary>
-    private static readonly TimeSpan AnswerTime = TimeSpan.FromSeconds(2);
+    /// <summary>The time allowed for a result to arrive, beyond the order's own time limit.</summary>
+    private static readonly TimeSpan ResponseMargin = TimeSpan.FromSeconds(2);
 
-    private int _fruitless;
-    private Instant? _wrongFrom;   // unless the machine is out of the view by then, or its devices say something else
+    private int _attempts;
+    private Instant? _wrongFrom;   // when "off" proves the devices wrong, unless the node leaves the view or the answer changes first
 
     public FenceTarget Target => target;
 
-    /// <summary>Under way; null: nothing is.</summary>
+    /// <summary>The order in flight, if any.</summary>
     public FenceOrder? Order { get; private set; }
 
-    /// <summary>Names the absence that the order is about; 0: the machine was a member.</summary>
-    public ulong Since { get; private set; }
+    /// <summary>The absence during which the last order was sent; 0 if the node was a member.</summary>
+    public ulong OrderAbsenceId { get; private set; }
 
-    /// <summary>What is needed of the machine.</summary>
     public FencingNeed Need { get; private set; }
 
-    /// <summary>Names the absence in which that is needed; 0: the machine is a member.</summary>
-    public ulong Absence { get; private set; }
+    /// <summary>The absence to which <see cref="Need"/> applies; 0 if the node is a member.</summary>
+    public ulong AbsenceId { get; private set; }
 
-    /// <summary>When this node may switch it off for that.</summary>
-    public FencingTurn Turn { get; private set; } = FencingTurn.None;
+    /// <summary>When this node may power the target off for that need.</summary>
+    public FencingTurn Turn { get; set; } = FencingTurn.None;
 
-    /// <summary>It has power, as its devices said since something is needed: whoever may switch it off need not ask again.</summary>
+    /// <summary>The devices have reported "on" since the need arose, so a power-off needs no further query.</summary>
     public bool IsOn { get; private set; }
 
-    /// <summary>They have said "off" of a machine that was a member all the while, and not "on" of a member since. They belong to another machine, or are broken: what they say of one that is missing proves nothing.</summary>
-    public bool AreWrong { get; private set; }
+    /// <summary>
+    /// The devices reported "off" for a node that stayed a member, and have not reported "on" for it as a member since. They are broken or
+    /// belong to another host, so their answers about an absent node prove nothing.
+    /// </summary>
+    public bool AreDevicesWrong { get; private set; }
 
-    /// <summary>Its devices answered last, or were not asked yet. Wrong ones are as good as none.</summary>
-    public bool Answers { get; private set; } = true;
+    /// <summary>The devices answered the last request, or have not been asked yet. Wrong devices count as not responding.</summary>
+    public bool DevicesRespond { get; private set; } = true;
 
-    /// <summary>What they said then.</summary>
-    public string Said { get; private set; } = "";
+    /// <summary>The devices' last message.</summary>
+    public string Message { get; private set; } = "";
 
-    /// <summary>When something has to be done about it, if nothing comes before.</summary>
-    public Instant Next { get; private set; } = nextCheck;
+    /// <summary>When the next step is due.</summary>
+    public Instant Next { get; private set; } = firstCheck;
 
     /// <summary>
     /// The next request, unless a power-off is due. A status query cannot show that power is restored, because one level or one supply
     /// that reports "on" satisfies it. Once the power-on attempts are used up, power-on is repeated only while a level reports "off".
     /// </summary>
-    public FenceAction NextDeed => Need == FencingNeed.On && _fruitless < PowerOnAttempts ? FenceAction.PowerOn : FenceAction.QueryStatus;
+    public FenceAction NextAction => Need == FencingNeed.On && _attempts < PowerOnAttempts ? FenceAction.PowerOn : FenceAction.QueryStatus;
 
-    /// <summary>The devices said so, whoever asked them.</summary>
-    /// <param name="answer">Of the machine.</param>
-    /// <param name="reason">In their words.</param>
-    /// <param name="now">The time.</param>
-    /// <param name="leavesWithin">The machine is a member, and would be out of the view after so long if it were off; null: it is none.</param>
-    public void Hear(PowerStatus answer, string reason, Instant now, TimeSpan? leavesWithin)
+    /// <summary>Records an answer from the devices, whoever asked for it.</summary>
+    /// <param name="answer">The power status.</param>
+    /// <param name="reason">The devices' message.</param>
+    /// <param name="now">The current time.</param>
+    /// <param name="leavesWithin">The time within which the node would leave the view if it were off; null if it is no member.</param>
+    public void RecordAnswer(PowerStatus answer, string reason, Instant now, TimeSpan? leavesWithin)
     {
         _wrongFrom = answer == PowerStatus.Off && leavesWithin is { } time ? _wrongFrom ?? now + time : null;
-        if (leavesWithin is not null && answer != PowerStatus.Unknown) AreWrong = answer == PowerStatus.Off && (AreWrong || now >= _wrongFrom);
-        var said = reason.Length > SaidMax ? reason[..SaidMax] : reason;
-        (Answers, Said) = answer == PowerStatus.Unknown || !AreWrong ? (answer != PowerStatus.Unknown, said) : (false, $"{said}, and {(leavesWithin is null ? "said off while that machine was here" : "that machine is here")}");
-        AskAgainOfMember();
+        var hasAnswered = answer != PowerStatus.Unknown;
+        if (leavesWithin is not null && hasAnswered) AreDevicesWrong = answer == PowerStatus.Off && (AreDevicesWrong || now >= _wrongFrom);
+        DevicesRespond = hasAnswered && !AreDevicesWrong;
+        Message = reason.Length > MessageLengthMax ? reason[..MessageLengthMax] : reason;
+        if (hasAnswered && AreDevicesWrong)
+            Message += leavesWithin is null ? ", and said off while that machine was here" : ", and that machine is here";
+        ScheduleRecheck();
     }
 
-    /// <summary>It is no member any more: what they said may have been true.</summary>
-    public void NoteMissing() => _wrongFrom = null;
+    /// <summary>Records that the node is not a member, so an earlier "off" may have been true.</summary>
+    public void OnAbsent() => _wrongFrom = null;
 
-    /// <summary>Others have to say something first, and that wakes this node.</summary>
-    public void Rest(Instant now)
+    /// <summary>Moves an expired deadline forward while the next step depends on another event.</summary>
+    public void Postpone(Instant now)
     {
-        if (Next <= now) Next = now + AnswerTime;
+        if (Next <= now) Next = now + ResponseMargin;
     }
 
-    /// <summary>Something else is needed from here on.</summary>
-    /// <param name="need">What.</param>
-    /// <param name="absence">In which absence of the machine; 0: it is a member.</param>
-    /// <param name="at">Not before: other members are asked first.</param>
-    /// <param name="turn">When this node may switch it off.</param>
-    public void Begin(FencingNeed need, ulong absence, Instant at, FencingTurn turn) => (Need, Absence, Next, Turn, IsOn, _fruitless) = (need, absence, at, turn, false, 0);
+    /// <summary>Starts working on a new need.</summary>
+    /// <param name="need">What the table needs.</param>
+    /// <param name="absence">The absence to which it applies; 0 if the node is a member.</param>
+    /// <param name="at">The time of the first step, which lets other members act first.</param>
+    /// <param name="turn">When this node may power the target off.</param>
+    public void Begin(FencingNeed need, ulong absence, Instant at, FencingTurn turn) =>
+        (Need, AbsenceId, Next, Turn, IsOn, _attempts) = (need, absence, at, turn, false, 0);
 
-    public void Allow(FencingTurn turn) => Turn = turn;
+    public void OnOrderSent(FenceOrder order, ulong absenceId, Instant now) =>
+        (Order, OrderAbsenceId, Next) = (order, absenceId, now + order.Within + ResponseMargin);
 
-    public void Give(FenceOrder order, ulong since, Instant now) => (Order, Since, Next) = (order, since, now + order.Within + AnswerTime);
+    /// <summary>Treats a node that is off but must stay off as if it were on, so that it is powered off and cannot boot by itself.</summary>
+    public void RequirePowerOff() => IsOn = true;
 
-    /// <summary>It has no power now, and must not get any: it is switched off as if it had, so that it does not start by itself.</summary>
-    public void HoldOff() => IsOn = true;
+    /// <summary>Records that a power-off was submitted for ordering. If nothing comes of it, the status is queried again.</summary>
+    public void OnPowerOffProposed(Instant now) => (IsOn, Next) = (false, now + ResponseMargin);
 
-    /// <summary>The others hear that it is to be switched off. If nothing comes of that it is asked again.</summary>
-    public void Decide(Instant now) => (IsOn, Next) = (false, now + AnswerTime);
-
-    /// <summary>An answer was heard, or none came in time. It is looked at again after a pause, which grows while something is needed.</summary>
-    /// <param name="answer">Of the machine.</param>
-    /// <param name="now">The time.</param>
-    /// <param name="nextCheck">Where nothing is needed.</param>
-    public void Take(PowerStatus answer, Instant now, TimeSpan nextCheck)
+    /// <summary>Ends the order in flight and schedules the next one, after a pause that grows while the need lasts.</summary>
+    /// <param name="answer">The power status; unknown if no answer came in time.</param>
+    /// <param name="now">The current time.</param>
+    /// <param name="checkInterval">The pause if nothing is needed.</param>
+    public void CompleteOrder(PowerStatus answer, Instant now, TimeSpan checkInterval)
     {
-        IsOn = Order?.Action == FenceAction.QueryStatus && answer == PowerStatus.On && !AreWrong;
+        IsOn = Order?.Action == FenceAction.QueryStatus && answer == PowerStatus.On && !AreDevicesWrong;
         Order = null;
         if (Need == FencingNeed.Nothing)
         {
-            Next = now + nextCheck;
-            AskAgainOfMember();
+            Next = now + checkInterval;
+            ScheduleRecheck();
             return;
         }
 
-        var pause = FirstPause * Math.Pow(2, _fruitless);
-        _fruitless = Math.Min(_fruitless + 1, AttemptsMax);
+        var pause = FirstPause * Math.Pow(2, _attempts);
+        _attempts = Math.Min(_attempts + 1, AttemptsMax);
         Next = now + (pause < PauseMax ? pause : PauseMax);
         if (Turn.Next(now) is var turn && turn > now && turn < Next) Next = turn;
     }
 
-    /// <summary>One that says "off" of a member may have lost its power just now, or its devices are wrong: the next answer tells.</summary>
-    private void AskAgainOfMember()
+    /// <summary>A member reported as "off" has either just lost power or has wrong devices. The next answer shows which.</summary>
+    private void ScheduleRecheck()
     {
-        if (Order is null && !AreWrong && _wrongFrom < Next) Next = _wrongFrom.Value;
+        if (Order is null && !AreDevicesWrong && _wrongFrom < Next) Next = _wrongFrom.Value;
     }
 }

@@ -2,30 +2,32 @@ using Membership.Links;
 
 namespace Membership.Failover.Local;
 
-/// <summary>Machines that this node has lost out of its view, and since when. The turns of a pair begin with the cut, and go by the times that the file had then until the two have met again: the other one cannot hear of new ones.</summary>
+/// <summary>Records when each absent node left this node's view, which is when the fencing turns of a pair begin.</summary>
+/// <remarks>The turns keep the times that were configured then until the nodes meet again, because the peer cannot learn new ones.</remarks>
 internal sealed class PartitionTimes
 {
-    private readonly Dictionary<NodeId, Cut> _cuts = [];
+    private readonly Dictionary<NodeId, Partition> _partitions = [];
 
-    /// <param name="From">When it was noticed.</param>
-    /// <param name="Delay">Between two turns.</param>
-    /// <param name="Longest">No turn is longer.</param>
-    private readonly record struct Cut(Instant From, TimeSpan Delay, TimeSpan Longest);
+    /// <param name="From">When the partition was noticed.</param>
+    /// <param name="Delay">The time from the start of one turn to the start of the next.</param>
+    /// <param name="LongestTurn">The limit on the length of a turn.</param>
+    private readonly record struct Partition(Instant From, TimeSpan Delay, TimeSpan LongestTurn);
 
-    /// <summary>A view has this machine, or does not.</summary>
-    public void Note(NodeId node, bool isMissing, Instant now, FencingPlan plan)
+    public void Observe(NodeId node, bool isAbsent, Instant now, FencingPlan plan)
     {
-        if (!isMissing) _cuts.Remove(node);
-        else if (!_cuts.ContainsKey(node)) _cuts.Add(node, new Cut(now, plan.Delay, plan.Devices.Select(static target => target.OffWithin).DefaultIfEmpty(plan.Delay).Max()));
+        if (!isAbsent) _partitions.Remove(node);
+        if (!isAbsent || _partitions.ContainsKey(node)) return;
+        var longest = plan.Devices.Select(static target => target.OffWithin).DefaultIfEmpty(plan.Delay).Max();
+        _partitions.Add(node, new Partition(now, plan.Delay, longest));
     }
 
-    /// <summary>When this node may switch off the other one of a pair, which is missing.</summary>
-    /// <param name="node">The other one.</param>
-    /// <param name="number">The turn of this node, among three.</param>
-    /// <param name="offWithin">How long the devices may take.</param>
-    public FencingTurn TurnOfPair(NodeId node, int number, TimeSpan offWithin)
+    /// <summary>Returns when this node may power off its absent peer.</summary>
+    /// <param name="node">The peer.</param>
+    /// <param name="number">Which of the three turns belongs to this node.</param>
+    /// <param name="offWithin">The time that the peer's devices may take.</param>
+    public FencingTurn GetTurnOfPair(NodeId node, int number, TimeSpan offWithin)
     {
-        var cut = _cuts[node];
-        return FencingTurn.OfPair(cut.From, number, cut.Delay, offWithin < cut.Longest ? offWithin : cut.Longest);
+        var (from, delay, longest) = _partitions[node];
+        return FencingTurn.OfPair(from, number, delay, offWithin < longest ? offWithin : longest);
     }
 }

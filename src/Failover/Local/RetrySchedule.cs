@@ -32,23 +32,27 @@ internal sealed class RetrySchedule
     public Instant Next { get; private set; } = Instant.Never;
 
     /// <summary>Schedules a retry of each resource that has failed everywhere, and resets the pause of those that ran steadily.</summary>
-    public void Observe(Instant now, LegacyResourceTable table)
+    public void Observe(Instant now, IReadOnlyList<InstanceView> instances)
     {
         foreach (var (name, backoff) in _backoffs.ToArray())
         {
-            if (now - backoff.RunningSince >= ResourceSpec.SteadyAfter || !table.Placements.ContainsKey(name)) _backoffs.Remove(name);
+            if (now - backoff.RunningSince >= ResourceSpec.SteadyAfter) _backoffs.Remove(name);
         }
 
-        foreach (var entry in table.Entries)
+        if (_backoffs.Count > 0)
         {
-            var name = entry.Spec.Name;
-            var hasFailed = entry.Failures.Count > 0 && table.Placements[name].HasFailed;
-            if (hasFailed && !_backoffs.ContainsKey(name)) _backoffs.Add(name, new Backoff());
-            if (!_backoffs.TryGetValue(name, out var backoff)) continue;
-            if (backoff.StartNumber != entry.StartNumber)
-                (backoff.StartNumber, backoff.Due, backoff.RunningSince) = (entry.StartNumber, null, null);
+            foreach (var name in _backoffs.Keys.Except(instances.Select(static instance => instance.Name)).ToArray()) _backoffs.Remove(name);
+        }
+
+        foreach (var instance in instances)
+        {
+            var hasFailed = instance.HasFailures && instance.HasFailedEverywhere;
+            if (hasFailed && !_backoffs.ContainsKey(instance.Name)) _backoffs.Add(instance.Name, new Backoff());
+            if (!_backoffs.TryGetValue(instance.Name, out var backoff)) continue;
+            if (backoff.StartNumber != instance.LastStartNumber)
+                (backoff.StartNumber, backoff.Due, backoff.RunningSince) = (instance.LastStartNumber, null, null);
             backoff.Due = hasFailed ? backoff.Due ?? now + backoff.Pause : null;
-            backoff.RunningSince = entry.LegacyPhase == LegacyPhase.Running ? backoff.RunningSince ?? now : null;
+            backoff.RunningSince = instance.IsRunning ? backoff.RunningSince ?? now : null;
         }
 
         UpdateNext();
@@ -71,14 +75,16 @@ internal sealed class RetrySchedule
     /// <summary>
     /// Doubles the pause with each ordered retry; an operator's command resets it. Called before the table applies the operation.
     /// </summary>
-    public void Apply(Operation operation, LegacyResourceTable table)
+    /// <param name="operation">The ordered operation.</param>
+    /// <param name="retried">The instance that a retry names, if the table has it.</param>
+    public void Apply(Operation operation, InstanceView? retried)
     {
-        if (operation is Operation.ResourceCommand act) _backoffs.Remove(act.Name);
-        if (operation is not Operation.ResetFailures forgive || table.Find(forgive.Name) is not { } entry) return;
-        if (entry.StartNumber != forgive.StartNumber || !_backoffs.TryGetValue(forgive.Name, out var backoff)) return;
-        if (entry.LegacyPhase == LegacyPhase.Running)
+        if (operation is Operation.ResourceCommand command) _backoffs.Remove(command.Name);
+        if (operation is not Operation.ResetFailures reset || retried is not { } instance) return;
+        if (instance.LastStartNumber != reset.StartNumber || !_backoffs.TryGetValue(reset.Name, out var backoff)) return;
+        if (instance.IsRunning)
         {
-            _backoffs.Remove(forgive.Name);   // its owner reports that it has run steadily
+            _backoffs.Remove(reset.Name);   // its owner reports that it has run steadily
             return;
         }
 

@@ -1,0 +1,194 @@
+using Membership.Links;
+using Membership.Quorum;
+using Membership.Replication;
+
+namespace Membership.Failover.Local;
+
+/// <summary>Has the keeper probe for resources that run on this host without a grant, and reports what the table does not know.</summary>
+/// <remarks>One probe is in flight at a time. <see cref="ProbeCandidate"/> decides when each resource is due.</remarks>
+internal sealed class ActivityProber(ReplicaContext context, KeeperTracker keeper)
+{
+    private static readonly TimeSpan ProbeTimeout = TimeSpan.FromMinutes(2);
+
+    /// <summary>A probe also includes the resources that are due within this time, to save wakeups.</summary>
+    private static readonly TimeSpan BatchWindow = TimeSpan.FromSeconds(5);
+
+    private readonly Dictionary<string, ProbeCandidate> _candidates = new(StringComparer.Ordinal);
+    private PendingProbe? _pending;
+    private ulong _lastNumber;
+    private bool _isConnected;
+    private bool _awaitsInventory;   // the current connection has not delivered its inventory yet
+    private bool _needsScheduling;
+    private bool _owesUnmanaged;     // before protocol version 4: the members do not have the current set
+
+    private readonly record struct PendingProbe(ulong Number, LogPosition BeganAt, Instant GiveUpAt, bool IsFinal);
+
+    public Instant NextDeadline { get; private set; } = Instant.Never;
+
+    /// <summary>The result of a departure's final probe; null until it has finished or has turned out to be unnecessary.</summary>
+    public Operation.ProbeReport? FinalReport { get; private set; }
+
+    /// <summary>Returns the resources that were last found running.</summary>
+    public IReadOnlyList<string> ListActive() =>
+        [.. _candidates.Where(static pair => pair.Value.IsActive).OrderBy(static pair => pair.Value.Index).Select(static pair => pair.Key)];
+
+    public void OnKeeperConnected()
+    {
+        (_isConnected, _awaitsInventory, context.HasChanged) = (true, true, true);
+        foreach (var candidate in _candidates.Values) candidate.MakeDue();
+    }
+
+    public void OnInventory(IReadOnlyList<HeldResource> held)
+    {
+        if (!_awaitsInventory) OnKeeperConnected();
+        _awaitsInventory = false;
+        foreach (var resource in held.Where(static resource => resource.Runs)) OnStartedOrEnded(resource.Name);
+    }
+
+    public void OnKeeperLost()
+    {
+        (_isConnected, _awaitsInventory, _pending, _needsScheduling, NextDeadline) = (false, false, null, true, Instant.Never);
+        foreach (var candidate in _candidates.Values) candidate.Invalidate();
+    }
+
+    public void OnStartedOrEnded(string name)
+    {
+        if (!_candidates.TryGetValue(name, out var candidate)) return;
+        candidate.Invalidate();
+        SetActive(candidate, false);
+    }
+
+    public void OnView()
+    {
+        foreach (var candidate in _candidates.Values.Where(static candidate => candidate.HasShortInterval)) candidate.MakeDue();
+    }
+
+    public void OnProtocolVersionChanged() => _owesUnmanaged = true;
+
+    public void OnResult(Instant now, ActivityProbeResult result, IFailoverEffects effects)
+    {
+        if (_pending is not { } probe || probe.Number != result.Number) return;
+        (_pending, _needsScheduling) = (null, true);
+        var (foundInactive, foundActive) = (result.Inactive.ToHashSet(), result.Active.ToHashSet());
+
+        // Outside a primary view nothing is submitted: the next view's report lists the active copies, and doubts are probed again.
+        var canReport = context.IsLive && context.Supports(ProtocolFeatures.ResourceActivity);
+        List<string> inactive = [], active = [];
+        foreach (var (name, candidate) in _candidates.Where(static pair => pair.Value.AwaitsResult).OrderBy(static pair => pair.Value.Index))
+        {
+            var isCovered = foundActive.Contains(name) || foundInactive.Contains(name);
+            candidate.EndProbe(now, isCovered);
+            if (!isCovered) continue;
+            SetActive(candidate, foundActive.Contains(name));
+            if (context.FindInstance(name) is not { } instance) continue;
+            var isNews = probe.IsFinal
+                ? candidate.IsActive || instance.ProbeWantedFrom is not null
+                : canReport && candidate.TryReport(instance, probe.BeganAt);
+            if (isNews) (candidate.IsActive ? active : inactive).Add(name);
+        }
+
+        var report = new Operation.ProbeReport(probe.BeganAt, inactive, active);
+        if (probe.IsFinal) FinalReport = report;
+        else if (inactive.Count + active.Count > 0) effects.Submit(report);
+    }
+
+    /// <summary>Brings the candidates up to date with the table, the configuration file and the keeper.</summary>
+    public void UpdateCandidates(IReadOnlyList<InstanceView> instances)
+    {
+        _needsScheduling = true;
+        HashSet<string> inTable = new(StringComparer.Ordinal), current = new(StringComparer.Ordinal);
+        foreach (var instance in context.Supports(ProtocolFeatures.ResourceActivity) ? instances : [])
+        {
+            if (instance.IsRemoved) continue;
+            inTable.Add(instance.Name);
+            if (MayRunHere(instance.Spec) || instance.ProbeWantedFrom is not null) Update(instance.Name, instance.Spec, instance, current);
+        }
+
+        foreach (var spec in context.OwnResources)
+        {
+            if (!inTable.Contains(spec.Name) && MayRunHere(spec)) Update(spec.Name, spec, null, current);
+        }
+
+        if (current.Count == _candidates.Count) return;
+        foreach (var (name, candidate) in _candidates.Where(pair => !current.Contains(pair.Key)).ToArray())
+        {
+            _owesUnmanaged |= candidate.IsActive;
+            _candidates.Remove(name);
+        }
+    }
+
+    /// <summary>Before protocol version 4, reports the whole set of active copies after each change.</summary>
+    public void ReportUnmanaged(IFailoverEffects effects)
+    {
+        if (!_owesUnmanaged || !context.IsLive || !context.Supports(ProtocolFeatures.KeeperReports) || context.OwnResources.Count == 0) return;
+        _owesUnmanaged = false;
+        if (!context.Supports(ProtocolFeatures.ResourceActivity)) effects.Submit(new Operation.UnmanagedFound(ListActive()));
+    }
+
+    /// <summary>Starts a probe if one is due. Costs nothing unless something has changed or the deadline has passed.</summary>
+    public void Advance(Instant now, IFailoverEffects effects)
+    {
+        if (!_needsScheduling && now < NextDeadline) return;
+        if (_pending is { } overdue && now >= overdue.GiveUpAt) OnResult(now, new ActivityProbeResult(overdue.Number, [], []), effects);
+        (_needsScheduling, NextDeadline) = (false, _pending?.GiveUpAt ?? Instant.Never);
+        if (context.IsDeparting) AdvanceFinalProbe(now, effects);
+        else if (_isConnected && _pending is null) AdvancePeriodicProbe(now, effects);
+    }
+
+    /// <summary>Ends all probing and returns the final report, which is empty if the final probe has not finished.</summary>
+    public Operation.ProbeReport Stop()
+    {
+        (_pending, NextDeadline) = (null, Instant.Never);
+        return FinalReport ??= new Operation.ProbeReport(default, [], []);
+    }
+
+    private void AdvancePeriodicProbe(Instant now, IFailoverEffects effects)
+    {
+        foreach (var candidate in _candidates.Values)
+        {
+            var due = candidate.GetDueTime(now, context.IsLive);
+            if (due < NextDeadline) NextDeadline = due;
+        }
+
+        if (NextDeadline <= now) BeginProbe(now, candidate => candidate.GetDueTime(now, context.IsLive) <= now + BatchWindow, effects);
+    }
+
+    private void AdvanceFinalProbe(Instant now, IFailoverEffects effects)
+    {
+        if (FinalReport is not null || _pending is { IsFinal: true }) return;
+        if (!_isConnected || !_candidates.Values.Any(IsInDoubt)) Stop();
+        else if (_pending is null) BeginProbe(now, IsInDoubt, effects);
+    }
+
+    private static bool IsInDoubt(ProbeCandidate candidate) => candidate is { WantedFrom: not null, IsInKeeper: false };
+
+    private void BeginProbe(Instant now, Func<ProbeCandidate, bool> isDue, IFailoverEffects effects)
+    {
+        // The keeper derives its systemd drop-ins from the list of a probe, so every probe includes all cheap candidates.
+        var included = _candidates.Values
+            .Where(candidate => !candidate.IsInKeeper && (candidate.Spec.Capabilities.IsProbeCheap || isDue(candidate)))
+            .OrderBy(static candidate => candidate.Index)
+            .ToList();
+        LogPosition? position = context.IsLive ? context.Position : null;
+        foreach (var candidate in included) candidate.BeginProbe(position);
+        NextDeadline = now + ProbeTimeout;
+        _pending = new PendingProbe(++_lastNumber, position ?? default, NextDeadline, context.IsDeparting);
+        effects.RunActivityProbe(new ActivityProbe(_lastNumber, included.ConvertAll(static candidate => candidate.Spec)));
+    }
+
+    private bool MayRunHere(ResourceSpec spec) => spec.Only.Count == 0 || spec.Only.Contains(context.Self);
+
+    private void Update(string name, ResourceSpec spec, InstanceView? instance, HashSet<string> current)
+    {
+        if (!spec.Capabilities.CanProbe) return;
+        if (!_candidates.TryGetValue(name, out var candidate)) _candidates.Add(name, candidate = new ProbeCandidate(spec));
+        candidate.Index = current.Count;
+        candidate.Update(spec, instance, keeper.Entries.ContainsKey(name));
+        current.Add(name);
+    }
+
+    private void SetActive(ProbeCandidate candidate, bool isActive)
+    {
+        if (candidate.IsActive != isActive) (candidate.IsActive, _owesUnmanaged, context.HasChanged) = (isActive, true, true);
+    }
+}

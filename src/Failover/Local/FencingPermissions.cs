@@ -1,0 +1,70 @@
+using Membership.Links;
+using Membership.Quorum;
+
+namespace Membership.Failover.Local;
+
+/// <summary>Decides whether and when this node may power off another.</summary>
+/// <remarks>
+/// A node that started behind a partition does not fence. Otherwise each fenced node would boot and fence the healthy owner, forever. The
+/// nodes of a pair in two-node mode take turns (<see cref="FencingTurn"/>).
+/// </remarks>
+internal sealed class FencingPermissions(ReplicaContext context)
+{
+    /// <summary>A majority may fence a node that it has never met after this time, by which nodes that booted with it have joined.</summary>
+    private static readonly TimeSpan StartupGrace = TimeSpan.FromMinutes(2);
+
+    private readonly HashSet<NodeId> _met = [];   // in a view, by this daemon run
+    private readonly PartitionTimes _partitions = new();
+    private Instant? _startedAt;
+
+    public void OnView() => _met.UnionWith(context.Table.Members);
+
+    /// <summary>Records which nodes are absent. Nodes without devices count too, because the file may gain some during a partition.</summary>
+    public void Observe(Instant now, FencingPlan plan, IEnumerable<NodeId> targets)
+    {
+        _startedAt ??= now;
+        if (!context.IsLive || plan == FencingPlan.None) return;
+        foreach (var node in _met.Union(targets)) _partitions.Observe(node, !context.Table.IsMember(node), now, plan);
+    }
+
+    public bool MayFence(Instant now, NodeId node) => _met.Contains(node) || (HasMajority() && now >= _startedAt + StartupGrace);
+
+    /// <summary>
+    /// Returns false if fencing a member would cost the others their quorum: they would run nothing, and nobody would power the member on
+    /// again. An operator's command overrides this.
+    /// </summary>
+    public bool KeepsQuorumWithout(NodeId node)
+    {
+        if (!context.Table.IsMember(node) || IsWantedOff(node)) return true;
+        if (context.Table.Quorum is not { } quorum) return false;
+        var votes = quorum.Members
+            .Where(member => member.IsPresent && member.Node == node)
+            .Aggregate(0UL, static (sum, member) => sum + member.Votes);
+        return quorum.Votes >= quorum.Needed + votes;
+    }
+
+    /// <summary>Returns true if only an earlier voting configuration lets the node be quorate alone, so it has to stay off.</summary>
+    public static bool MustStayOff(QuorumState? quorum, NodeId node) =>
+        quorum is not null && quorum.NodesQuorateAlone.Contains(node) && !quorum.Flags.Contains("two-node");
+
+    public bool IsWantedOff(NodeId node) => context.Table.Fencing.Records.Find(node) is { IsWantedOff: true };
+
+    public FencingTurn GetTurn(Instant now, FenceTarget target, FencingPlan plan)
+    {
+        var (node, unlimited) = (target.Node, new FencingTurn(now, target.OffWithin, TimeSpan.Zero));
+        if (context.Table.IsMember(node) || IsWantedOff(node)) return unlimited;
+        if (!MayFence(now, node) || context.Table.Quorum is not { } quorum) return FencingTurn.None;
+        if (quorum.NodesQuorateAlone.Contains(node))
+            return _partitions.GetTurnOfPair(node, context.Table.Fencing.GetTurnOfPair(context.Self, node), target.OffWithin);
+
+        // A node that may have had a primary view of its own may have decided to fence this one.
+        return quorum.PossiblyActiveAbsentNodes.Contains(node) ? unlimited with { From = now + plan.Delay } : unlimited;
+    }
+
+    private bool HasMajority()
+    {
+        var members = context.Table.Quorum?.Members ?? [];
+        var present = members.Where(static member => member.IsPresent).Sum(static member => (decimal)member.Votes);
+        return present * 2 > members.Sum(static member => (decimal)member.Votes);
+    }
+}

@@ -1,0 +1,61 @@
+using Membership.Quorum;
+
+namespace Membership.Failover.Local;
+
+/// <summary>Tells the members about this node's fence devices, its watchdog and its waiting locks.</summary>
+internal sealed class FencingReporter(ReplicaContext context, KeeperTracker keeper)
+{
+    private bool _owesCapabilities;
+    private bool _owesStatus;           // the watchdog and the waiting locks
+    private bool _isWatchdogReported;   // in this view
+
+    public IReadOnlyList<FenceCapability> Capabilities { get; private set; } = [];
+
+    /// <summary>The watchdog's timeout in milliseconds; 0 if there is no usable watchdog.</summary>
+    public uint Watchdog { get; private set; }
+
+    public bool AreLocksWaiting { get; private set; }
+
+    /// <summary>
+    /// False while the members rely on a watchdog that is not armed or has a longer timeout than they believe. No exclusive resource may
+    /// start here in that time.
+    /// </summary>
+    public bool IsWatchdogKnown =>
+        context.Table.Fencing.Records.Find(context.Self) is not { Watchdog: > 0 and var known } || (Watchdog > 0 && Watchdog <= known);
+
+    public void OnWatchdog(TimeSpan timeout)
+    {
+        // A reset that comes later than the maximum is of no use for a failover.
+        var milliseconds = timeout < FencingOperationCodec.WatchdogMax ? (uint)timeout.TotalMilliseconds : 0;
+        if (milliseconds != Watchdog) (Watchdog, _owesStatus, context.HasChanged) = (milliseconds, true, true);
+    }
+
+    public void OnLocksWait(bool areWaiting)
+    {
+        if (areWaiting != AreLocksWaiting) (AreLocksWaiting, _owesStatus, context.HasChanged) = (areWaiting, true, true);
+    }
+
+    public void OnView(MemberReport ownReport) => (Capabilities, _isWatchdogReported) = (ownReport.Capabilities, false);
+
+    public void OnProtocolVersionChanged() => (_owesCapabilities, _owesStatus) = (Capabilities.Count > 0, Watchdog > 0 || AreLocksWaiting);
+
+    /// <summary>Submits what has changed. At the start of a view, the member report carries the same data.</summary>
+    public void Report(IReadOnlyList<FenceCapability> capabilities, IFailoverEffects effects)
+    {
+        _owesCapabilities |= !capabilities.SequenceEqual(Capabilities);
+        Capabilities = capabilities;
+        if (!context.IsLive || !context.Supports(ProtocolFeatures.Fencing)) return;
+
+        // An earlier daemon on this host may have reported a different watchdog.
+        _owesStatus |= keeper.State == KeeperState.Answering && !_isWatchdogReported && !IsWatchdogKnown;
+        if (_owesCapabilities) effects.Submit(new Operation.FenceCapabilities(capabilities));
+        if (_owesStatus)
+        {
+            effects.Submit(new Operation.WatchdogChanged(Watchdog));
+            effects.Submit(new Operation.LocksWaiting(AreLocksWaiting));
+        }
+
+        _isWatchdogReported |= _owesStatus;
+        _owesCapabilities = _owesStatus = false;
+    }
+}

@@ -1,0 +1,32 @@
+namespace Membership.Failover.Local;
+
+/// <summary>What the keeper has been told about one start of a resource, and what it has reported.</summary>
+/// <param name="startNumber">The number of the start.</param>
+/// <param name="isExclusive">The exclusivity stated by the first start command or by an inventory; null if there is none.</param>
+internal sealed class KeeperEntry(ulong startNumber, bool? isExclusive)
+{
+    private bool? _confirmedExclusivity = isExclusive;
+
+    public ulong StartNumber => startNumber;
+
+    public bool Runs { get; set; }
+
+    /// <summary>The keeper has been told to stop the resource.</summary>
+    public bool IsStopping { get; set; }
+
+    /// <summary>The keeper has been told that the resource is on hold.</summary>
+    public bool IsOnHold { get; set; }
+
+    /// <summary>The exclusivity that the keeper was last told; null if it need not be told or does not report it.</summary>
+    public bool? RequestedExclusivity { get; set; } = isExclusive;
+
+    /// <summary>The exclusivity that was submitted in this view and that the table does not have yet.</summary>
+    public bool? ReportedExclusivity { get; set; }
+
+    /// <summary>Returns the exclusivity that the keeper has confirmed. A resource that runs in a client needs no confirmation.</summary>
+    public bool? GetConfirmedExclusivity(ResourceSpec? spec) =>
+        spec is { Capabilities.RunsInClient: true } ? spec.Exclusive : _confirmedExclusivity;
+
+    /// <summary>Records the keeper's answer to a start command, which also confirms that command's exclusivity.</summary>
+    public void ConfirmRunning() => (Runs, _confirmedExclusivity) = (true, RequestedExclusivity);
+}

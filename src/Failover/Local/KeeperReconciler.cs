@@ -1,0 +1,117 @@
+using Membership.Quorum;
+
+namespace Membership.Failover.Local;
+
+/// <summary>Compares this node's grants with what its keeper holds, and sends the keeper the commands that close the gap.</summary>
+internal sealed class KeeperReconciler(ReplicaContext context, KeeperTracker keeper, FencingReporter fencing)
+{
+    private readonly HashSet<ulong> _refusedStartNumbers = [];
+
+    /// <summary>Starts, updates and stops resources. The view must be live, and the keeper must be known and connected.</summary>
+    public void Reconcile(IReadOnlyList<InstanceView> instances, IFailoverEffects effects)
+    {
+        HashSet<string> wanted = new(StringComparer.Ordinal);
+        foreach (var instance in instances)
+        {
+            if (instance.Grant is { } granted) CarryOut(instance, granted, effects);
+            if (!keeper.Entries.TryGetValue(instance.Name, out var entry)) continue;
+            if (!instance.Spec.Capabilities.RunsInClient) SetHold(instance.Name, entry, instance.IsHeld, effects);
+            if (instance.Grant is not { } grant || grant.StartNumber != entry.StartNumber) continue;
+            ReportExclusivity(instance, grant, entry, effects);
+            if (!IsStopping(grant)) wanted.Add(instance.Name);
+        }
+
+        foreach (var (name, entry) in keeper.Entries.ToArray())
+        {
+            if (wanted.Contains(name)) continue;
+            if (entry.IsOnHold && context.FindInstance(name) is null) SetHold(name, entry, false, effects);
+            Stop(name, entry, effects);
+        }
+    }
+
+    /// <summary>Stops everything, whatever the table says.</summary>
+    public void StopAll(IFailoverEffects effects)
+    {
+        foreach (var (name, entry) in keeper.Entries.ToArray()) Stop(name, entry, effects);
+    }
+
+    private static bool IsStopping(LocalGrant grant) => grant.Phase is GrantPhase.Stopping or GrantPhase.StopFailed;
+
+    /// <summary>
+    /// Passes a new grant to the keeper. A grant that was withdrawn before it could start still gets a stop command, because the other
+    /// members wait for the report that nothing is left.
+    /// </summary>
+    private void CarryOut(in InstanceView instance, LocalGrant grant, IFailoverEffects effects)
+    {
+        if (grant.Phase == GrantPhase.Starting && MustWait(instance.Spec, grant)) return;
+        if (context.IsDeparting && !IsStopping(grant)) return;
+        var last = keeper.GetLastStartNumber(instance.Name);
+        if (grant.StartNumber < last) Refuse(instance.Name, grant, last, effects);
+        if (grant.StartNumber == last) UpdateExclusivity(instance, grant, effects);
+        if (grant.StartNumber <= last) return;
+        var spec = instance.Spec;
+        bool? isExclusive = spec.Capabilities.RunsInClient ? null : spec.Exclusive;
+        keeper.Add(instance.Name, new KeeperEntry(grant.StartNumber, isExclusive) { IsStopping = IsStopping(grant) });
+        if (IsStopping(grant)) effects.StopResource(instance.Name, grant.StartNumber, spec.StopTimeout);
+        else effects.StartResource(spec, grant.StartNumber);
+    }
+
+    /// <summary>
+    /// A start waits for disks and for the watchdog to be known. It also waits in a transitional view, because the next primary view may
+    /// lack the grant and give the resource to another node.
+    /// </summary>
+    private bool MustWait(ResourceSpec spec, LocalGrant grant) =>
+        (context.IsSuspended && context.Supports(ProtocolFeatures.KeeperReports))
+        || grant.AwaitsDisks
+        || (spec.Exclusive && !fencing.IsWatchdogKnown);
+
+    /// <summary>Refuses a start number that the keeper has passed. Numbers restart if a cluster loses all its state directories.</summary>
+    private void Refuse(string name, LocalGrant grant, ulong last, IFailoverEffects effects)
+    {
+        if (!context.Supports(ProtocolFeatures.KeeperReports) || grant.Phase != GrantPhase.Starting) return;
+        if (keeper.Entries.ContainsKey(name) || !_refusedStartNumbers.Add(grant.StartNumber)) return;
+        effects.Submit(new Operation.StartNumberUsed(name, grant.StartNumber, last));
+    }
+
+    /// <summary>
+    /// Tells the keeper that a resource's exclusivity has changed, by repeating the start command, which changes nothing else there. After
+    /// its lease has ended, the keeper feeds the watchdog only if no exclusive resource is left.
+    /// </summary>
+    private void UpdateExclusivity(in InstanceView instance, LocalGrant grant, IFailoverEffects effects)
+    {
+        var spec = instance.Spec;
+        if (context.IsDeparting || spec.Capabilities.RunsInClient) return;
+        if (!keeper.Entries.TryGetValue(instance.Name, out var entry) || entry.StartNumber != grant.StartNumber) return;
+        if (entry.RequestedExclusivity is not { } requested || requested == spec.Exclusive) return;
+        entry.RequestedExclusivity = spec.Exclusive;
+        effects.StartResource(spec, grant.StartNumber);
+    }
+
+    private void ReportExclusivity(in InstanceView instance, LocalGrant grant, KeeperEntry entry, IFailoverEffects effects)
+    {
+        if (!context.Supports(ProtocolFeatures.ResourceActivity) || entry.GetConfirmedExclusivity(instance.Spec) is not { } confirmed) return;
+        if (grant.IsExclusiveInKeeper == confirmed)
+        {
+            entry.ReportedExclusivity = null;
+        }
+        else if (entry.ReportedExclusivity != confirmed)
+        {
+            entry.ReportedExclusivity = confirmed;
+            effects.Submit(new Operation.ExclusivityConfirmed(instance.Name, grant.StartNumber, confirmed));
+        }
+    }
+
+    private static void SetHold(string name, KeeperEntry entry, bool isOnHold, IFailoverEffects effects)
+    {
+        if (entry.IsOnHold == isOnHold) return;
+        entry.IsOnHold = isOnHold;
+        effects.SetResourceHold(name, entry.StartNumber, isOnHold);
+    }
+
+    private void Stop(string name, KeeperEntry entry, IFailoverEffects effects)
+    {
+        if (entry.IsStopping) return;
+        entry.IsStopping = true;
+        effects.StopResource(name, entry.StartNumber, context.FindInstance(name)?.Spec.StopTimeout);
+    }
+}

@@ -1,0 +1,158 @@
+using Membership.Quorum;
+
+namespace Membership.Failover.Local;
+
+/// <summary>Tracks the local keeper's state and the resources that it holds, and passes its reports on to the table.</summary>
+internal sealed class KeeperTracker(ReplicaContext context, KeeperState initialState)
+{
+    private readonly SortedDictionary<string, KeeperEntry> _entries = new(StringComparer.Ordinal);
+
+    // A start number is never used twice, because the table may have given the resource to another node in between.
+    private readonly Dictionary<string, ulong> _lastStartNumbers = new(StringComparer.Ordinal);
+
+    // Under protocol version 0, the members learn that the keeper answers but not what it holds.
+    private bool _isAnnouncedWithoutInventory;
+    private bool _owesInventory;
+
+    public KeeperState State { get; private set; } = initialState;
+
+    /// <summary>The number of inventories that this daemon run has received.</summary>
+    public uint Session { get; private set; }
+
+    /// <summary>The connection was lost, and the keeper has not reported its inventory since.</summary>
+    public bool IsDisconnected { get; private set; }
+
+    /// <summary>The keeper accepts no more starts, but still stops what it holds.</summary>
+    public bool IsLeaving { get; private set; }
+
+    /// <summary>The tables of all members include what the keeper holds.</summary>
+    public bool IsKnown { get; private set; }
+
+    public bool AcceptsCommands => State == KeeperState.Answering && !IsDisconnected;
+
+    /// <summary>The resources that the keeper holds or has been told to start, in name order.</summary>
+    public IReadOnlyDictionary<string, KeeperEntry> Entries => _entries;
+
+    public ulong GetLastStartNumber(string name) => _lastStartNumbers.GetValueOrDefault(name);
+
+    /// <summary>Records that the keeper holds a resource or is being given it.</summary>
+    public void Add(string name, KeeperEntry entry)
+    {
+        RecordStartNumber(name, entry.StartNumber);
+        _entries[name] = entry;
+    }
+
+    /// <summary>Returns what the keeper holds, as it is reported to the members.</summary>
+    public HeldResource[] ListHeld() =>
+    [
+        .. _entries.Select(pair => new HeldResource(context.Self, pair.Key, pair.Value.StartNumber, pair.Value.Runs)
+        {
+            IsExclusive = pair.Value.GetConfirmedExclusivity(context.FindInstance(pair.Key)?.Spec),
+        }),
+    ];
+
+    /// <summary>Returns the operation that announces an answering keeper in the active protocol version.</summary>
+    public Operation CreateAnnouncement()
+    {
+        _owesInventory = false;
+        if (context.Supports(ProtocolFeatures.ResourceActivity)) return new Operation.KeeperInventory(Session, ListHeld());
+        return context.Supports(ProtocolFeatures.KeeperReports) ? new Operation.KeeperAnswers(ListHeld()) : new Operation.KeeperChanged(true);
+    }
+
+    /// <summary>Replaces the entries with the keeper's inventory, and reports the differences.</summary>
+    public void OnInventory(IReadOnlyList<HeldResource> held, TroubleReporter troubles, IFailoverEffects effects)
+    {
+        Session++;
+        List<Operation> differences = [];
+        var kept = held.Select(static resource => (resource.Name, resource.StartNumber)).ToHashSet();
+        foreach (var (name, entry) in _entries.ToArray())
+        {
+            if (kept.Contains((name, entry.StartNumber))) continue;
+            _entries.Remove(name);
+            differences.Add(new Operation.Ended(name, entry.StartNumber, false, true, "the keeper does not have it any more"));
+        }
+
+        foreach (var resource in held)
+        {
+            var entry = new KeeperEntry(resource.StartNumber, resource.IsExclusive) { Runs = resource.Runs, IsOnHold = resource.IsOnHold };
+            Add(resource.Name, entry);
+
+            // The keeper reports a trouble again after its inventory if the trouble persists.
+            if (troubles.ClearTrouble(resource.Name) && resource.Runs) differences.Add(new Operation.Runs(resource.Name, resource.StartNumber));
+        }
+
+        // The inventory goes first, so that the table knows of a new keeper before an ended grant lets it start anything.
+        var sendsInventory = context.Supports(ProtocolFeatures.ResourceActivity);
+        if (sendsInventory) effects.Submit(CreateAnnouncement());
+        foreach (var difference in differences) effects.Submit(difference);
+        if (!sendsInventory && (State != KeeperState.Answering || IsLeaving)) effects.Submit(CreateAnnouncement());
+        (State, IsDisconnected, IsLeaving, context.HasChanged) = (KeeperState.Answering, false, false, true);
+    }
+
+    public void OnDisconnected() => IsDisconnected = true;
+
+    public void OnGone(IFailoverEffects effects)
+    {
+        if (State != KeeperState.None) effects.Submit(new Operation.KeeperChanged(false));
+        State = KeeperState.None;
+    }
+
+    public void OnLeaving(IFailoverEffects effects)
+    {
+        IsLeaving = true;
+        effects.Submit(context.Supports(ProtocolFeatures.KeeperReports) ? new Operation.KeeperLeaving() : new Operation.KeeperChanged(false));
+    }
+
+    /// <summary>Handles the report that a resource is running. Returns false if a later start has superseded it.</summary>
+    public bool OnStarted(string name, ulong startNumber, IFailoverEffects effects)
+    {
+        var entry = _entries.GetValueOrDefault(name);
+        if (entry?.StartNumber > startNumber) return false;
+
+        // A start whose grant has been withdrawn in the meantime is recorded too, so that it is stopped again.
+        if (entry is null || entry.StartNumber != startNumber) Add(name, entry = new KeeperEntry(startNumber, null));
+        entry.ConfirmRunning();
+        context.HasChanged = true;
+        effects.Submit(new Operation.Runs(name, startNumber));
+        return true;
+    }
+
+    public void OnEnded(Operation.Ended ended, IFailoverEffects effects)
+    {
+        RecordStartNumber(ended.Name, ended.StartNumber);
+        if (_entries.GetValueOrDefault(ended.Name)?.StartNumber == ended.StartNumber) _entries.Remove(ended.Name);
+        context.HasChanged = true;
+        effects.Submit(ended);
+    }
+
+    /// <summary>Handles an operation of this node that was ordered in a regular view.</summary>
+    public void OnOwnOperation(Operation operation)
+    {
+        var reportsInventory = context.Supports(ProtocolFeatures.KeeperReports);
+        IsKnown |= reportsInventory && operation is Operation.KeeperAnswers or Operation.KeeperInventory;
+        _isAnnouncedWithoutInventory |= !reportsInventory && operation is Operation.KeeperChanged { IsThere: true };
+    }
+
+    public void OnView(MemberReport ownReport)
+    {
+        IsKnown |= ownReport.Keeper == KeeperState.Answering;
+        foreach (var entry in _entries.Values) entry.ReportedExclusivity = null;
+    }
+
+    /// <summary>Schedules an inventory after an upgrade, because the converted table takes no action until an operation follows.</summary>
+    public void OnTableConverted() => (_owesInventory, context.HasChanged) = (true, true);
+
+    public void Settle(IFailoverEffects effects)
+    {
+        IsKnown = IsKnown || (_isAnnouncedWithoutInventory && _entries.All(pair => IsGranted(pair.Key, pair.Value.StartNumber)));
+        if (!_owesInventory || !context.IsLive) return;
+        _owesInventory = false;
+        if (State == KeeperState.Answering && !IsLeaving && context.Supports(ProtocolFeatures.ResourceActivity))
+            effects.Submit(CreateAnnouncement());
+    }
+
+    private bool IsGranted(string name, ulong startNumber) => context.FindInstance(name)?.Grant?.StartNumber == startNumber;
+
+    private void RecordStartNumber(string name, ulong startNumber) =>
+        _lastStartNumbers[name] = Math.Max(startNumber, GetLastStartNumber(name));
+}

@@ -1,0 +1,101 @@
+using Membership.Links;
+using Membership.Replication;
+
+namespace Membership.Failover.Local;
+
+/// <summary>One resource that may be probed on this host: when its next probe is due, and what the last one found.</summary>
+internal sealed class ProbeCandidate(ResourceSpec spec)
+{
+    private static readonly TimeSpan ShortInterval = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan ExclusiveInterval = TimeSpan.FromMinutes(1);
+    private static readonly TimeSpan LongInterval = TimeSpan.FromMinutes(10);
+    private static readonly TimeSpan FirstRetryPause = TimeSpan.FromSeconds(1);
+
+    private bool _isDueNow = true;
+    private bool _isInTable;
+    private bool _isOnHold;
+    private Instant _lastProbeAt;
+    private LogPosition _lastProbePosition;
+    private Instant _retryAt = Instant.Never;
+    private TimeSpan _retryPause = FirstRetryPause;
+    private LogPosition? _reportedActiveFor;   // the doubt for which the resource was last reported as active
+    private bool _wasJustReportedActive;
+
+    public ResourceSpec Spec { get; private set; } = spec;
+
+    /// <summary>The candidate's index in the table or in the configuration file.</summary>
+    public int Index { get; set; }
+
+    /// <summary>See <see cref="InstanceView.ProbeWantedFrom"/>.</summary>
+    public LogPosition? WantedFrom { get; private set; }
+
+    public bool IsInKeeper { get; private set; }
+
+    /// <summary>The last probe found the resource running.</summary>
+    public bool IsActive { get; set; }
+
+    /// <summary>The probe in flight includes the resource, and nothing has happened since that would make its result stale.</summary>
+    public bool AwaitsResult { get; private set; }
+
+    public bool HasShortInterval => Spec.Capabilities.IsProbeCheap || _isOnHold || WantedFrom is not null || IsActive;
+
+    public void Update(ResourceSpec current, InstanceView? instance, bool isInKeeper)
+    {
+        if (current.Type != Spec.Type || current.Settings != Spec.Settings || isInKeeper != IsInKeeper) Invalidate();
+
+        // A copy that was found before the table had the resource has not been reported.
+        _isDueNow |= IsActive && instance is not null && !_isInTable;
+        (Spec, IsInKeeper, _isInTable) = (current, isInKeeper, instance is not null);
+        (_isOnHold, WantedFrom) = (instance is { IsHeld: true }, instance?.ProbeWantedFrom);
+    }
+
+    public void MakeDue() => _isDueNow = true;
+
+    /// <summary>Discards the result of the probe in flight and asks for a new one.</summary>
+    public void Invalidate() => (AwaitsResult, _isDueNow) = (false, true);
+
+    public Instant GetDueTime(Instant now, bool isLive)
+    {
+        if (IsInKeeper) return Instant.Never;
+        if (_isDueNow) return now;
+
+        // The report of an active copy raises a new doubt, so the probe for that doubt waits to avoid a tight loop.
+        if (isLive && WantedFrom is { } wanted && wanted.IsAfter(_lastProbePosition))
+            return _wasJustReportedActive ? _lastProbeAt + FirstRetryPause : now;
+        var periodic = _lastProbeAt + (HasShortInterval ? ShortInterval : Spec.Exclusive ? ExclusiveInterval : LongInterval);
+        return WantedFrom is not null && _retryAt < periodic ? _retryAt : periodic;
+    }
+
+    /// <param name="position">The table position, or null outside a primary view.</param>
+    public void BeginProbe(LogPosition? position)
+    {
+        (AwaitsResult, _isDueNow, _wasJustReportedActive, _retryAt) = (true, false, false, Instant.Never);
+        _lastProbePosition = position is { } current && WantedFrom is { } wanted && wanted.IsAfter(current) ? wanted : position ?? default;
+    }
+
+    public void EndProbe(Instant now, bool isCovered)
+    {
+        (AwaitsResult, _lastProbeAt) = (false, now);
+        if (isCovered || WantedFrom is null)
+        {
+            _retryPause = FirstRetryPause;
+            return;
+        }
+
+        _retryAt = now + _retryPause;
+        _retryPause = _retryPause * 2 < ShortInterval ? _retryPause * 2 : ShortInterval;
+    }
+
+    /// <summary>Returns true if the last result would change the table, and then counts it as reported.</summary>
+    public bool TryReport(in InstanceView instance, LogPosition beganAt)
+    {
+        var mayEndDoubt = instance is { ProbeWantedFrom: not null, IsHeld: false };
+        if (!IsActive) return instance.IsUnmanagedHere || mayEndDoubt;
+        if (instance.IsUnmanagedHere && (!mayEndDoubt || _reportedActiveFor == instance.ProbeWantedFrom)) return false;
+
+        // A probe that began before the doubt arose does not answer it.
+        if (instance.ProbeWantedFrom is { } wanted && !wanted.IsAfter(beganAt)) _reportedActiveFor = wanted;
+        _wasJustReportedActive = true;
+        return true;
+    }
+}

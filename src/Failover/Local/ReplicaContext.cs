@@ -1,0 +1,46 @@
+using Membership.Failover.Table;
+using Membership.Links;
+using Membership.Replication;
+
+namespace Membership.Failover.Local;
+
+/// <summary>This node's copy of the resource table and its place in the view, which all parts of <see cref="FailoverNode"/> read.</summary>
+internal sealed class ReplicaContext(NodeId self)
+{
+    public NodeId Self => self;
+
+    public VersionedResourceTable Tables { get; } = new();
+
+    /// <summary>The table of the active protocol version. A version change replaces it, so it must not be stored.</summary>
+    public IResourceTable Table => Tables.Current;
+
+    public uint ProtocolVersion { get; set; }
+
+    /// <summary>The resources in this node's configuration file.</summary>
+    public IReadOnlyList<ResourceSpec> OwnResources { get; set; } = [];
+
+    /// <summary>The position of the last view, operation or event that this node applied.</summary>
+    public LogPosition Position { get; set; }
+
+    /// <summary>This node is in a primary view.</summary>
+    public bool IsLive { get; set; }
+
+    /// <summary>The view is transitional, so the next primary view may lack what is applied now.</summary>
+    public bool IsSuspended { get; set; }
+
+    /// <summary>The daemon is stopping for good. It starts nothing and takes no fencing action.</summary>
+    public bool IsDeparting { get; set; }
+
+    /// <summary>Something has changed since the last call to <see cref="FailoverNode.Settle"/>.</summary>
+    public bool HasChanged { get; set; }
+
+    public bool CanDecide => IsLive && !IsSuspended;
+
+    /// <summary>This node is the member that submits timed operations on behalf of all.</summary>
+    public bool IsFirstMember => IsLive && Table.Members.First() == self;
+
+    /// <summary>Returns true if the active protocol version has one of the <see cref="Quorum.ProtocolFeatures"/>.</summary>
+    public bool Supports(uint feature) => ProtocolVersion >= feature;
+
+    public InstanceView? FindInstance(string name) => Table.FindInstance(name, self);
+}

@@ -1,0 +1,100 @@
+using Membership.Links;
+using Membership.Quorum;
+using Membership.Replication;
+
+namespace Membership.Failover.Local;
+
+/// <summary>Handles the end of this daemon: releasing its resources, keeping them across a restart, and the clean departure.</summary>
+internal sealed class ShutdownCoordinator(ReplicaContext context, KeeperTracker keeper, ActivityProber prober)
+{
+    private static readonly TimeSpan FinalProbeTimeout = TimeSpan.FromSeconds(2);
+
+    private ulong _endedIncarnation;   // the earlier daemon whose restart lease this one has ended in this view
+    private DepartureStage _stage;
+
+    private enum DepartureStage
+    {
+        None,
+        Probing,
+        Submitted,
+        AppliedInTransitionalView,
+        Complete,
+    }
+
+    /// <summary>This node is releasing all its resources in order to stop.</summary>
+    public bool IsLeaving { get; private set; }
+
+    public bool HasDeparted => _stage == DepartureStage.Complete;
+
+    /// <summary>The time at which the departure stops waiting for its final probe.</summary>
+    public Instant NextDeadline { get; private set; } = Instant.Never;
+
+    public void BeginLeaving(IFailoverEffects effects)
+    {
+        IsLeaving = context.HasChanged = true;
+        effects.Submit(new Operation.Leaving());
+    }
+
+    public bool AnnounceRestart(TimeSpan? time, IFailoverEffects effects)
+    {
+        if (!context.IsLive || !keeper.IsKnown || keeper.IsDisconnected) return false;
+        if (!context.Supports(ProtocolFeatures.KeeperReports) || context.Table.CanAbsentNodesAct) return false;
+        effects.Submit(new Operation.RestartAnnounced((uint)(time?.TotalMilliseconds ?? 0)));
+        return true;
+    }
+
+    /// <summary>Takes over the keeper's lease, for good even if the connection is lost again, and ends an earlier restart lease.</summary>
+    /// <remarks>The operation is sent with a token, and each token renews the keeper's lease before anything is sent.</remarks>
+    public void TakeOverKeeper(IFailoverEffects effects)
+    {
+        effects.KeeperKnown();
+        if (context.Table.FindRestartLeaseToEnd(context.Self) is not { } incarnation || incarnation == _endedIncarnation) return;
+        _endedIncarnation = incarnation;
+        effects.Submit(new Operation.RestartLeaseEnded(context.Self, incarnation));
+    }
+
+    /// <summary>
+    /// Returns the timers that end finite restart leases. Each member counts from when it learned of the lease or from its own start, which
+    /// is later than the keeper does.
+    /// </summary>
+    public IEnumerable<(Operation Operation, TimeSpan Delay)> GetTimers()
+    {
+        foreach (var (node, lease) in context.Table.RestartLeases)
+        {
+            if (lease.Milliseconds == 0) continue;
+            var wait = ReplicationOptions.GetLeaseExpiryWait(TimeSpan.FromMilliseconds(lease.Milliseconds));
+            yield return (new Operation.RestartLeaseEnded(node, lease.Incarnation), wait);
+        }
+    }
+
+    public void BeginDeparture(Instant now)
+    {
+        if (_stage != DepartureStage.None) return;
+        (_stage, NextDeadline, context.IsDeparting) = (DepartureStage.Probing, now + FinalProbeTimeout, true);
+    }
+
+    /// <summary>Submits the departure once the final probe has finished or timed out.</summary>
+    public void ContinueDeparture(Instant now, IFailoverEffects effects)
+    {
+        if (_stage != DepartureStage.Probing || (prober.FinalReport is null && now < NextDeadline)) return;
+        (_stage, NextDeadline) = (DepartureStage.Submitted, Instant.Never);
+        var finalProbe = prober.Stop();
+
+        // A keeper that does not answer may still hold whatever the table places on this node.
+        var unconfirmed = keeper.State == KeeperState.Answering ? [] : context.Table.GetExclusiveResourcesOn(context.Self);
+        effects.StopRenewingLeases();
+        effects.Submit(new Operation.Departure([.. keeper.Entries.Keys.Union(unconfirmed)], finalProbe));
+    }
+
+    public void OnOwnOperation(Operation operation)
+    {
+        if (operation is not Operation.Departure || _stage != DepartureStage.Submitted) return;
+        _stage = context.IsSuspended ? DepartureStage.AppliedInTransitionalView : DepartureStage.Complete;
+    }
+
+    public void OnView()
+    {
+        _endedIncarnation = 0;
+        if (_stage == DepartureStage.AppliedInTransitionalView) _stage = DepartureStage.Complete;
+    }
+}

@@ -1,0 +1,70 @@
+using Membership.Quorum;
+
+namespace Membership.Failover.Local;
+
+/// <summary>Reports local resources that are not running normally, and failed ones that could run here again.</summary>
+internal sealed class TroubleReporter(ReplicaContext context)
+{
+    private readonly SortedDictionary<string, Operation.Troubled> _troubles = new(StringComparer.Ordinal);
+    private readonly SortedSet<string> _unreported = new(StringComparer.Ordinal);   // in this view
+    private readonly SortedSet<string> _restored = new(StringComparer.Ordinal);     // their missing prerequisites are back
+
+    public void OnTroubled(Operation.Troubled troubled)
+    {
+        _troubles[troubled.Name] = troubled;
+        context.HasChanged |= _unreported.Add(troubled.Name);
+    }
+
+    public void OnPrerequisitesRestored(string name) => context.HasChanged |= _restored.Add(name);
+
+    /// <summary>Forgets a resource's trouble. Returns true if it had one.</summary>
+    public bool ClearTrouble(string name) => _troubles.Remove(name);
+
+    public void OnStartedOrEnded(string name)
+    {
+        _troubles.Remove(name);
+        _restored.Remove(name);
+    }
+
+    /// <summary>Schedules all troubles to be reported again, as a new view or protocol version requires.</summary>
+    public void ReportAgain() => _unreported.UnionWith(_troubles.Keys);
+
+    public void Settle(IFailoverEffects effects)
+    {
+        if (!context.IsLive) return;
+        if (context.Supports(ProtocolFeatures.KeeperReports)) ReportTroubles(effects);
+        RetryRestored(effects);
+    }
+
+    private void ReportTroubles(IFailoverEffects effects)
+    {
+        foreach (var name in _unreported)
+        {
+            if (!_troubles.TryGetValue(name, out var troubled)) continue;
+            effects.Submit(ForActiveVersion(troubled));
+            if (troubled.Trouble == Trouble.Stuck && context.Supports(ProtocolFeatures.Fencing) && FencesOnStopFailure(name))
+                effects.Submit(new Operation.StopFailed(name, troubled.StartNumber));
+        }
+
+        _unreported.Clear();
+    }
+
+    /// <summary>Members that run an earlier release cannot decode the troubles of a hold.</summary>
+    private Operation.Troubled ForActiveVersion(Operation.Troubled troubled) =>
+        troubled.Trouble is Trouble.CheckFailsOnHold or Trouble.StoppedOnHold && !context.Supports(ProtocolFeatures.ResourceActivity)
+            ? troubled with { Trouble = Trouble.Unknown }
+            : troubled;
+
+    private bool FencesOnStopFailure(string name) => context.OwnResources.Any(spec => spec.Name == name && spec.FencesOnStopFailure);
+
+    private void RetryRestored(IFailoverEffects effects)
+    {
+        foreach (var name in _restored.ToArray())
+        {
+            // A resource that runs elsewhere stays in the set, because it may need this node later.
+            if (context.FindInstance(name) is not { HasFailedHere: true, HasFailedEverywhere: true }) continue;
+            _restored.Remove(name);
+            effects.Submit(new Operation.ResourceCommand(name, ResourceAction.Clear, context.Self));
+        }
+    }
+}
