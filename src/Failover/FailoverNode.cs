@@ -158,7 +158,7 @@ public sealed class FailoverNode : IInlineReplicatedTable
     /// <summary>Supplies the fencing configuration from this node's file.</summary>
     public void OnFencingPlan(FencingPlan plan) => (_fencing.Plan, _context.HasChanged) = (plan, true);
 
-    /// <summary>Reports the watchdog's timeout, or zero if there is none. Precedes any keeper command, and disarming the watchdog.</summary>
+    /// <summary>Reports the watchdog's timeout, or zero for none. Call it before any keeper command and before disarming.</summary>
     public void OnWatchdog(TimeSpan time) => _fencingReporter.OnWatchdog(time);
 
     /// <summary>Reports whether a local client has waited a long time for a lock that an absent node may hold.</summary>
@@ -172,10 +172,11 @@ public sealed class FailoverNode : IInlineReplicatedTable
     public void OnPowerStatusQueried(Instant now, NodeId node, PowerStatus answer, string reason) =>
         _fencing.OnStatusQueried(now, node, answer, reason);
 
-    /// <summary>Returns an operator command in the form in which it is ordered: a confirmation names the absence that it is about.</summary>
+    /// <summary>Returns an operator command as it is ordered: a confirmation names the absence that it is about.</summary>
     public Operation BindToAbsence(Operation operation) =>
         operation is Operation.ConfirmDown down && _context.Supports(ProtocolFeatures.KeeperReports)
-            ? new Operation.ConfirmAbsence(down.Node, Table.GetAbsenceId(down.Node), FencingPermissions.MustStayOff(Table.Quorum, down.Node))
+            ? new Operation.ConfirmAbsence(
+                down.Node, Table.GetAbsenceId(down.Node), FencingPermissions.MustStayOff(Table.Quorum, down.Node))
             : operation;
 
     /// <summary>Reports that an operator is waiting for the operation with this number.</summary>
@@ -200,7 +201,7 @@ public sealed class FailoverNode : IInlineReplicatedTable
     public void BeginLeaving(IFailoverEffects effects) => _shutdown.BeginLeaving(effects);
 
     /// <summary>
-    /// Announces that the next daemon continues with what the keeper holds. Once <see cref="IsRestartAcknowledged"/> is true, the keeper may
+    /// Announces that the next daemon takes over the keeper's resources. Once <see cref="IsRestartAcknowledged"/> is true, the keeper may
     /// be given the time, counted from before this call. Returns false if the members would not wait or do not know all that it holds.
     /// </summary>
     /// <param name="time">The time allowed for the next daemon to start, or null for no limit.</param>
@@ -329,7 +330,8 @@ public sealed class FailoverNode : IInlineReplicatedTable
     void IInlineReplicatedTable.ReadDurable(ref StateReader reader) => _context.Tables.ReadDurable(ref reader);
 
     /// <summary>Makes resources from this node's file known to the table, under the digest by which all members refer to them.</summary>
-    internal void AddConfiguration(ulong digest, IReadOnlyList<ResourceSpec> resources) => _context.Tables.AddConfiguration(digest, resources);
+    internal void AddConfiguration(ulong digest, IReadOnlyList<ResourceSpec> resources) =>
+        _context.Tables.AddConfiguration(digest, resources);
 
     private void ActOnChanges(Instant now, IFailoverEffects effects)
     {
@@ -377,10 +379,12 @@ public sealed class FailoverNode : IInlineReplicatedTable
             if (instance.Grant is not { Phase: GrantPhase.Running } grant) continue;
 
             // The owner measures how long a preferred node has been available.
-            if (instance.MayFailBack) yield return (new Operation.FailbackDue(instance.Name, grant.StartNumber), instance.Spec.FailbackAfter);
+            if (instance.MayFailBack)
+                yield return (new Operation.FailbackDue(instance.Name, grant.StartNumber), instance.Spec.FailbackAfter);
 
             // Unrelated failures must not add up over months.
-            if (instance.HasFailures) yield return (new Operation.ResetFailures(instance.Name, grant.StartNumber), ResourceSpec.SteadyAfter);
+            if (instance.HasFailures)
+                yield return (new Operation.ResetFailures(instance.Name, grant.StartNumber), ResourceSpec.SteadyAfter);
         }
     }
 
@@ -392,7 +396,8 @@ public sealed class FailoverNode : IInlineReplicatedTable
         var report = MemberReport.Read(member.Node, ref reader);
 
         // The writer runs the same table, so the report must parse.
-        Invariant.Holds(reader.IsComplete, "FAILOVER-2", $"{member.Local.Length} bytes of node {member.Node}, rules {member.ProtocolVersion}");
+        Invariant.Holds(
+            reader.IsComplete, "FAILOVER-2", $"{member.Local.Length} bytes of node {member.Node}, rules {member.ProtocolVersion}");
 
         // Whether a member may be fenced depends on the votes of the new view, so that permission has to be reported again.
         var capabilities = report.Capabilities.Select(

@@ -74,7 +74,8 @@ internal sealed class ActivityProber(ReplicaContext context, KeeperTracker keepe
         // Outside a primary view nothing is submitted: the next view's report lists the active copies, and doubts are probed again.
         var canReport = context.IsLive && context.Supports(ProtocolFeatures.ResourceActivity);
         List<string> inactive = [], active = [];
-        foreach (var (name, candidate) in _candidates.Where(static pair => pair.Value.AwaitsResult).OrderBy(static pair => pair.Value.Index))
+        var probed = _candidates.Where(static pair => pair.Value.AwaitsResult).OrderBy(static pair => pair.Value.Index);
+        foreach (var (name, candidate) in probed)
         {
             var isCovered = foundActive.Contains(name) || foundInactive.Contains(name);
             candidate.EndProbe(now, isCovered);
@@ -120,7 +121,8 @@ internal sealed class ActivityProber(ReplicaContext context, KeeperTracker keepe
     /// <summary>Before protocol version 4, reports the whole set of active copies after each change.</summary>
     public void ReportUnmanaged(IFailoverEffects effects)
     {
-        if (!_owesUnmanaged || !context.IsLive || !context.Supports(ProtocolFeatures.KeeperReports) || context.OwnResources.Count == 0) return;
+        if (!_owesUnmanaged || !context.IsLive || !context.Supports(ProtocolFeatures.KeeperReports)) return;
+        if (context.OwnResources.Count == 0) return;
         _owesUnmanaged = false;
         if (!context.Supports(ProtocolFeatures.ResourceActivity)) effects.Submit(new Operation.UnmanagedFound(ListActive()));
     }

@@ -11,7 +11,7 @@ internal sealed class FenceTargetTracker(FenceTarget target, Instant firstCheck)
     /// <summary>A device's message is sent to every member, so its length is limited.</summary>
     private const int MessageLengthMax = 300;
 
-    /// <summary>Power-on attempts that require every device to confirm. After them, a dead level no longer keeps the node pending.</summary>
+    /// <summary>Power-on attempts that every device must confirm. After them, a dead level does not keep the node pending.</summary>
     private const int PowerOnAttempts = 5;
 
     /// <summary>The pause has reached <see cref="PauseMax"/> by this attempt, so counting stops here.</summary>
@@ -103,7 +103,7 @@ internal sealed class FenceTargetTracker(FenceTarget target, Instant firstCheck)
     public void OnOrderSent(FenceOrder order, ulong absenceId, Instant now) =>
         (Order, OrderAbsenceId, Next) = (order, absenceId, now + order.Within + ResponseMargin);
 
-    /// <summary>Treats a node that is off but must stay off as if it were on, so that it is powered off and cannot boot by itself.</summary>
+    /// <summary>Treats a node that must stay off as if it were on, so that it is powered off and cannot boot by itself.</summary>
     public void RequirePowerOff() => IsOn = true;
 
     /// <summary>Records that a power-off was submitted for ordering. If nothing comes of it, the status is queried again.</summary>

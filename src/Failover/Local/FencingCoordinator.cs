@@ -73,7 +73,8 @@ internal sealed class FencingCoordinator(ReplicaContext context, KeeperTracker k
     public void OnView()
     {
         _permissions.OnView();
-        var isOutcomeKnown = _begunDecision is { } begun && Fencing.Records.Find(begun.Node)?.RecentAttempts.Contains(_ownDecidedAt) == true;
+        var isOutcomeKnown = _begunDecision is { } begun
+            && Fencing.Records.Find(begun.Node)?.RecentAttempts.Contains(_ownDecidedAt) == true;
         if (isOutcomeKnown) _begunDecision = null;
         _owesBegunDecision = _begunDecision is not null && !OwnsCurrentOperation;
     }
@@ -190,8 +191,10 @@ internal sealed class FencingCoordinator(ReplicaContext context, KeeperTracker k
         else if (keeper.AcceptsCommands && context.Table.IsDurable(context.Self, operation.DecidedAt))
         {
             _hasBegunOwn = true;
-            _begunDecision =
-                new Operation.FenceDecided(operation.Node, operation.AbsenceId, operation.Milliseconds, operation.StaysOff) { HasBegun = true };
+            _begunDecision = new Operation.FenceDecided(operation.Node, operation.AbsenceId, operation.Milliseconds, operation.StaysOff)
+            {
+                HasBegun = true,
+            };
             SendOrder(now, tracker, FenceAction.PowerOff, within, effects);
         }
     }
@@ -263,12 +266,12 @@ internal sealed class FencingCoordinator(ReplicaContext context, KeeperTracker k
 
     private ulong GetAbsenceId(NodeId node) => context.Table.IsMember(node) ? 0 : context.Table.GetAbsenceId(node);
 
-    /// <summary>Returns the time within which a member that lost power leaves the view; null for a non-member or if it is unknown.</summary>
+    /// <summary>Returns the time within which a member that lost power leaves the view; null for a non-member or if unknown.</summary>
     private TimeSpan? GetTimeToLeaveView(NodeId node) =>
         context.CanDecide && context.Table.IsMember(node) && context.Table.Quorum is { } quorum
             ? quorum.LongestLeases.Lease + MemberStagger
             : null;
 
-    /// <summary>An operation gets the devices' time twice: once for the disks that must store the decision, and once for the devices.</summary>
+    /// <summary>An operation gets the devices' time twice: once for storing the decision on disk, and once for the devices.</summary>
     private static TimeSpan GetOperationTime(FenceTarget target) => target.OffWithin * 2;
 }

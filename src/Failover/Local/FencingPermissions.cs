@@ -10,7 +10,7 @@ namespace Membership.Failover.Local;
 /// </remarks>
 internal sealed class FencingPermissions(ReplicaContext context)
 {
-    /// <summary>A majority may fence a node that it has never met after this time, by which nodes that booted with it have joined.</summary>
+    /// <summary>A majority may fence a node that it has never met after this time, which lets a booting node join first.</summary>
     private static readonly TimeSpan StartupGrace = TimeSpan.FromMinutes(2);
 
     private readonly HashSet<NodeId> _met = [];   // in a view, by this daemon run
@@ -19,7 +19,7 @@ internal sealed class FencingPermissions(ReplicaContext context)
 
     public void OnView() => _met.UnionWith(context.Table.Members);
 
-    /// <summary>Records which nodes are absent. Nodes without devices count too, because the file may gain some during a partition.</summary>
+    /// <summary>Records which nodes are absent. Nodes without devices count too, as the file may gain some during a partition.</summary>
     public void Observe(Instant now, FencingPlan plan, IEnumerable<NodeId> targets)
     {
         _startedAt ??= now;

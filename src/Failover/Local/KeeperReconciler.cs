@@ -89,7 +89,8 @@ internal sealed class KeeperReconciler(ReplicaContext context, KeeperTracker kee
 
     private void ReportExclusivity(in InstanceView instance, LocalGrant grant, KeeperEntry entry, IFailoverEffects effects)
     {
-        if (!context.Supports(ProtocolFeatures.ResourceActivity) || entry.GetConfirmedExclusivity(instance.Spec) is not { } confirmed) return;
+        if (!context.Supports(ProtocolFeatures.ResourceActivity)) return;
+        if (entry.GetConfirmedExclusivity(instance.Spec) is not { } confirmed) return;
         if (grant.IsExclusiveInKeeper == confirmed)
         {
             entry.ReportedExclusivity = null;

@@ -56,7 +56,9 @@ internal sealed class KeeperTracker(ReplicaContext context, KeeperState initialS
     {
         _owesInventory = false;
         if (context.Supports(ProtocolFeatures.ResourceActivity)) return new Operation.KeeperInventory(Session, ListHeld());
-        return context.Supports(ProtocolFeatures.KeeperReports) ? new Operation.KeeperAnswers(ListHeld()) : new Operation.KeeperChanged(true);
+        return context.Supports(ProtocolFeatures.KeeperReports)
+            ? new Operation.KeeperAnswers(ListHeld())
+            : new Operation.KeeperChanged(true);
     }
 
     /// <summary>Replaces the entries with the keeper's inventory, and reports the differences.</summary>
@@ -78,7 +80,8 @@ internal sealed class KeeperTracker(ReplicaContext context, KeeperState initialS
             Add(resource.Name, entry);
 
             // The keeper reports a trouble again after its inventory if the trouble persists.
-            if (troubles.ClearTrouble(resource.Name) && resource.Runs) differences.Add(new Operation.Runs(resource.Name, resource.StartNumber));
+            if (troubles.ClearTrouble(resource.Name) && resource.Runs)
+                differences.Add(new Operation.Runs(resource.Name, resource.StartNumber));
         }
 
         // The inventory goes first, so that the table knows of a new keeper before an ended grant lets it start anything.
@@ -100,7 +103,8 @@ internal sealed class KeeperTracker(ReplicaContext context, KeeperState initialS
     public void OnLeaving(IFailoverEffects effects)
     {
         IsLeaving = true;
-        effects.Submit(context.Supports(ProtocolFeatures.KeeperReports) ? new Operation.KeeperLeaving() : new Operation.KeeperChanged(false));
+        effects.Submit(
+            context.Supports(ProtocolFeatures.KeeperReports) ? new Operation.KeeperLeaving() : new Operation.KeeperChanged(false));
     }
 
     /// <summary>Handles the report that a resource is running. Returns false if a later start has superseded it.</summary>

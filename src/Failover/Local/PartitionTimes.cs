@@ -3,7 +3,7 @@ using Membership.Links;
 namespace Membership.Failover.Local;
 
 /// <summary>Records when each absent node left this node's view, which is when the fencing turns of a pair begin.</summary>
-/// <remarks>The turns keep the times that were configured then until the nodes meet again, because the peer cannot learn new ones.</remarks>
+/// <remarks>The turns keep the times configured then until the nodes meet again, because the peer cannot learn new ones.</remarks>
 internal sealed class PartitionTimes
 {
     private readonly Dictionary<NodeId, Partition> _partitions = [];

@@ -41,7 +41,8 @@ internal sealed class RetrySchedule
 
         if (_backoffs.Count > 0)
         {
-            foreach (var name in _backoffs.Keys.Except(instances.Select(static instance => instance.Name)).ToArray()) _backoffs.Remove(name);
+            var removed = _backoffs.Keys.Except(instances.Select(static instance => instance.Name)).ToArray();
+            foreach (var name in removed) _backoffs.Remove(name);
         }
 
         foreach (var instance in instances)
