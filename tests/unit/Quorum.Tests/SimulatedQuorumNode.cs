@@ -87,6 +87,8 @@ internal sealed class SimulatedQuorumNode(QuorumSimulation world, NodeId id) : I
         if (losesDisk) PersistedRecord = null;
     }
 
+    public void LimitProtocolUpgrade(uint? highest) => Core?.LimitProtocolUpgrade(highest, this);
+
     public void RequestChange(QuorumChange change)
     {
         if (Core is null) return;
