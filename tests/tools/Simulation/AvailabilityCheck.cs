@@ -60,10 +60,11 @@ internal sealed class AvailabilityCheck(SimulatedCluster world, RandomizedRunSet
         world.RunTo(world.Now + Second);   // let operator commands that were issued without quorum be ordered first
         swarm.RevertOperatorCommands(world);
         // Clear failures: a resource that was killed four times on a node avoids that node for a while.
-        foreach (var spec in swarm.ClusterOptions.Resources)
+        foreach (var spec in world.Hosts[0].ResourceFile)
             world.Hosts[0].SubmitOperatorCommand(new Operation.ResourceCommand(spec.Name, ResourceAction.Clear, default));
         AwaitResourcesRunning(
-            _keeperTiming.MaxResponseTime + LeaseExpiryDuration + WitnessGrantTime + (2 * ResourceMoveDuration) + ExtraTimeAllowance,
+            _keeperTiming.MaxResponseTime + LeaseExpiryDuration + WitnessGrantTime + (2 * ResourceMoveDuration) + ExtraTimeAllowance
+            + (swarm.ServiceFaults is null ? 0 : ServiceFaults.ProbeAllowance),
             "all nodes joined", static _ => true);
         if (world.Hosts.Count < 2 || world.History.Violations.Count > 0) return;
         if (MaxFencingDuration > 0) world.RunTo(world.Now + MaxFencingDuration, () => !IsFencingInProgress);
@@ -128,6 +129,6 @@ internal sealed class AvailabilityCheck(SimulatedCluster world, RandomizedRunSet
     }
 
     private string? FindStoppedResource(Func<ResourceSpec, bool> mustRun) =>
-        swarm.ClusterOptions.Resources
+        world.Hosts[0].ResourceFile
             .FirstOrDefault(spec => mustRun(spec) && !world.Hosts.Any(host => host.ServesResource(spec.Name)))?.Name;
 }

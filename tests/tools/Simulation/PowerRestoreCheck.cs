@@ -27,19 +27,22 @@ internal sealed class PowerRestoreCheck(SimulatedCluster world)
     public void WaitUntilAllPoweredOn()
     {
         if (world.MaxBootTime == 0) return;
+        world.RunTo(world.Hosts.Max(static host => host.Outlets?.LateSwitchesEndAt ?? 0));
         var (timeWithActor, timeWithoutActor, stableTime) = (0L, 0L, world.WasAnyFencingRequested ? 0 : OperatorCommandTime);
         while ((stableTime < OperatorCommandTime || world.Hosts.Any(static host => host.IsPoweredOffByFencing))
             && world.History.Violations.Count == 0)
         {
             var actor = world.Hosts.FirstOrDefault(CanPowerOnHosts);
-            if (actor is not null) CancelPowerOffRequests(actor);
+            if (actor is not null) RequestPowerOn(actor);
             world.RunTo(world.Now + Second);
             if (actor is null) timeWithoutActor += Second;
             else timeWithActor += Second;
             stableTime = actor is null || world.Hosts.Any(static host => host.IsPoweredOffByFencing) ? 0 : stableTime + Second;
             foreach (var host in world.Hosts.Where(static host => host.IsPoweredOffByFencing))
             {
-                if (timeWithoutActor >= ViewTimeout || actor?.Node is { } node && node.Resources.PermanentlyDown.Contains(host.Id))
+                // The cluster cannot know of a command that a device executes long after its timeout.
+                if (timeWithoutActor >= ViewTimeout || host.Outlets is { HasSwitchedLate: true }
+                    || actor?.Node is { } node && node.Resources.PermanentlyDown.Contains(host.Id))
                     host.PowerOnManually();
                 else if (timeWithActor >= PowerOnTimeout)
                     throw new InvariantViolationException(
@@ -51,9 +54,11 @@ internal sealed class PowerRestoreCheck(SimulatedCluster world)
         world.RunTo(world.Now + world.MaxBootTime, () => world.Hosts.All(static host => host.IsRunning));
     }
 
-    private void CancelPowerOffRequests(SimulatedHost actor)
+    /// <summary>Asks for power for the hosts that an operator wanted off, and for those that stay off after fencing.</summary>
+    private void RequestPowerOn(SimulatedHost actor)
     {
-        foreach (var host in world.Hosts.Where(host => world.WasFencingRequested(host.Id)))
+        var staysOff = world.FencingOptions is { StaysOff: true };
+        foreach (var host in world.Hosts.Where(host => world.WasFencingRequested(host.Id) || (staysOff && host.IsPoweredOffByFencing)))
             actor.SubmitOperatorCommand(new Operation.PowerCommand(host.Id, true));
     }
 

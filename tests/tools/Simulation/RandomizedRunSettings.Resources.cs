@@ -52,9 +52,10 @@ public sealed partial record RandomizedRunSettings
         }
     }
 
-    /// <summary>Reverts the operators' standby and stop commands, so that every resource should run again.</summary>
+    /// <summary>Reverts the operators' hold, standby and stop commands, so that every resource should run again.</summary>
     internal void RevertOperatorCommands(SimulatedCluster world)
     {
+        if (ServiceFaults is not null) ServiceFaults.ReleaseHolds(world.Hosts[0]);
         if (OperatorCommandInterval is null) return;
         foreach (var host in world.Hosts) world.Hosts[0].SubmitOperatorCommand(new Operation.Standby(host.Id, false));
         foreach (var resource in ClusterOptions.Resources)

@@ -50,6 +50,9 @@ public sealed partial record RandomizedRunSettings
     /// <summary>Whether the run uses real AES-GCM instead of the keyed hash.</summary>
     public required bool HasRealCipher { get; init; }
 
+    /// <summary>The faults that concern services outside the cluster's control, or null if the run has none.</summary>
+    public ServiceFaults? ServiceFaults { get; init; }
+
     /// <param name="seed">The seed that determines all random settings.</param>
     /// <param name="options">The settings that the caller fixes.</param>
     public static RandomizedRunSettings Generate(ulong seed, SimulationRunOptions options)
@@ -58,7 +61,7 @@ public sealed partial record RandomizedRunSettings
         var random = new SeededRandom(seed).Fork(7);
         var isFast = random.Chance(0.3);
         var hop = random.Chance(0.6) ? 2_000_000 : (long)random.NextLogUniform(100_000, isFast ? 4_000_000 : 10_000_000);
-        return WithConfigurationChanges(WithResources(WithQuorum(WithFencing(WithKeeperFaults(WithContention(new RandomizedRunSettings
+        var swarm = WithConfigurationChanges(WithResources(WithQuorum(WithFencing(WithKeeperFaults(WithContention(new RandomizedRunSettings
         {
             ClusterOptions = new SimulatedClusterOptions
             {
@@ -99,6 +102,7 @@ public sealed partial record RandomizedRunSettings
             options.KeeperFaults, isNeeded: options.Fencing == true),
             seed, options.Fencing),
             seed), seed), seed);
+        return ServiceFaults.AddTo(swarm, seed, options.Services);
     }
 
     private static List<StepKind> PickFaultKinds(SeededRandom random)

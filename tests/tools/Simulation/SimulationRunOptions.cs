@@ -9,12 +9,14 @@ namespace Membership.Simulation;
 /// <param name="Fencing">
 /// Whether the run has keeper faults and also fence devices and watchdogs that power off or reset hosts. If null, the seed decides.
 /// </param>
-public sealed record SimulationRunOptions(int Nodes = 5, bool? LockContention = null, bool? KeeperFaults = null, bool? Fencing = null)
+/// <param name="Services">Whether a run with keeper faults also has <see cref="ServiceFaults"/>. If null, the seed decides.</param>
+public sealed record SimulationRunOptions(
+    int Nodes = 5, bool? LockContention = null, bool? KeeperFaults = null, bool? Fencing = null, bool? Services = null)
 {
     /// <summary>These settings as command-line arguments.</summary>
     public string CommandLineArguments =>
         (Nodes == 5 ? "" : $" --nodes {Nodes}") + FormatToggle(LockContention, "contention") + FormatToggle(KeeperFaults, "owners")
-        + FormatToggle(Fencing, "fencing");
+        + FormatToggle(Fencing, "fencing") + FormatToggle(Services, "services");
 
     private static string FormatToggle(bool? isEnabled, string name) =>
         isEnabled switch { true => $" --{name}", false => $" --no-{name}", null => "" };

@@ -100,6 +100,7 @@ public static class Simulator
             swarm.ScheduleOperatorCommands(world, seed);
             swarm.ScheduleConfirmDownCommands(world, seed);
             swarm.ScheduleResourceMoves(world, seed);
+            swarm.ServiceFaults?.Schedule(world, seed);
             if (swarm.Contention is { } contention) world.StartLockContention(contention);
             else foreach (var host in world.Hosts) host.StartLockClients(swarm.LockClientsPerNode, swarm.LockClientsMigrate);
             swarm.ScheduleConfigurationChanges(world, seed);
@@ -163,6 +164,7 @@ public static class Simulator
     /// </summary>
     private static TimeSpan EndFaultsAndConverge(SimulatedCluster world, RandomizedRunSettings swarm, PlanStepRunner runner, ulong seed)
     {
+        swarm.ServiceFaults?.End(world);
         runner.EndAllFaults();
         swarm.RestoreInitialConfiguration(world);
         world.WakeFrozenLockClients();
@@ -212,6 +214,7 @@ public static class Simulator
             host.CheckDecisionReplay();
             world.History.RecordEndOfObservation(host.IncarnationIndex, world.Now);
         }
+        ResourceStatusChecker.Check(world);
         world.History.RunFinalChecks(new HistoryEnding
         {
             IsQuiesced = true,

@@ -125,7 +125,10 @@ public sealed partial class SimulatedHost
         if (_world.FencingOptions is null) return;
         var isNeeded = state.IsPrimary
             && state.Resources.Any(
-                static resource => resource is { Spec.Exclusive: true, State: ResourceState.Blocked or ResourceState.Stopping });
+                static resource => resource is
+                {
+                    Spec.Exclusive: true, IsHeld: false, State: ResourceState.Blocked or ResourceState.Stopping or ResourceState.Unknown,
+                });
         if (isNeeded) _fencingNeededUntil = long.MaxValue;
         else if (_fencingNeededUntil == long.MaxValue) _fencingNeededUntil = _world.Now;
     }
