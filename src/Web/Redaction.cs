@@ -64,6 +64,8 @@ public static class Redaction
         "resource-moving" => $"{subject} is starting or stopping.",
         "resource-failures" => $"{subject} has failed before.",
         "resource-held" => $"{subject} is held by an operator.",
+        "resource-held-faulty" => $"{subject} is held by an operator and may not be working.",
+        "resource-no-failover" => $"{subject} cannot fail over.",
         "fence-device" => $"A fence device of {subject} needs attention.",
         "fence-missing" => "Some nodes cannot be fenced.",
         "fence-running" => $"{subject} is being fenced.",

@@ -146,6 +146,8 @@ public sealed class WebPageJsonSerializer(bool showsReasons)
         ["state"] = resource.State.ToString().ToLowerInvariant(),
         ["owner"] = resource.Owner,
         ["with"] = resource.With,
+        ["stopped"] = resource.Stopped,
+        ["held"] = resource.Held,
         ["needs_operator"] = resource.NeedsOperator,
         ["reason"] = showsReasons ? resource.Reason : "",
     };

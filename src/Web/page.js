@@ -81,7 +81,8 @@ function services() {
     const parts = [first];
     for (const part of parts) parts.push(...cluster.services.filter(each => each.with === part.name));
     const worst = parts.find(part => ['failed', 'blocked', 'unknown'].includes(part.state)) ?? parts.find(part => part.state !== 'running') ?? first;
-    return { name: first.name, label: parts.map(part => part.name).join(' + '), owner: first.owner, state: worst.state, reason: worst.reason, needsOperator: parts.some(part => part.needs_operator), worst: worst.name };
+    const intent = [parts.some(part => part.stopped && !['stopped', 'stopping'].includes(part.state)) && 'stopped', parts.some(part => part.held) && 'held'].filter(Boolean).join(', ');
+    return { name: first.name, intent: intent && ` (${intent})`, label: parts.map(part => part.name).join(' + '), owner: first.owner, state: worst.state, reason: worst.reason, needsOperator: parts.some(part => part.needs_operator), worst: worst.name };
   });
 }
 
@@ -96,6 +97,7 @@ function headline(all) {
   const stopped = named(service => service.state === 'stopped');
   const rest = `All services are running${stopped.length ? ` except ${list(stopped)}` : ''}`;
   const critical = cluster.problems.find(problem => problem.level === 'critical');
+  const heldFaulty = cluster.problems.find(problem => problem.id.startsWith('resource-held-faulty:'));
   if (!cluster.quorum.quorate) return ['bad', `${cluster.asked} has no quorum: no services can run on this node.`];
   const parts = [];
   if (away.length) parts.push(`${list(away)} ${away.length > 1 ? 'are' : 'is'} missing.`);
@@ -103,6 +105,7 @@ function headline(all) {
   else if (lost.length) parts.push(`The state of ${list(lost)} is unknown.`);
   else if (between.length) parts.push(`${list(between)} ${between.length > 1 ? 'are' : 'is'} not running yet.`);
   else if (critical) parts.push(critical.text);
+  else if (heldFaulty) parts.push(heldFaulty.text);
   else if (away.length && all.length) parts.push(`${rest}.`);
   if (parts.length) return [sick.length || lost.length || critical ? 'bad' : 'warning', parts.join(' ')];
   return cluster.state === 'healthy' ? ['good', 'The cluster is healthy.'] : ['warning', all.length ? `${rest}, but redundancy is reduced.` : 'Redundancy is reduced.'];
@@ -232,7 +235,7 @@ function cameFrom(service) {
 function drawService(service) {
   const isBad = ['failed', 'blocked', 'unknown'].includes(service.state) && !game && !past;
   const from = cameFrom(service);
-  const note = isBad || service.state !== 'running' && !game && !past ? service.state : from && ownerOf(service) ? `from ${from}` : null;
+  const note = isBad || (service.state !== 'running' || service.intent) && !game && !past ? service.state + service.intent : from && ownerOf(service) ? `from ${from}` : null;
   return button(`service ${service.name}`, {
     class: `service${isBad ? ' bad' : service.state === 'stopped' && !past ? ' stopped' : from ? ' came' : ''}`, title: service.label, 'aria-current': selected === `service/${service.name}`, onclick: () => select(`service/${service.name}`),
   }, isBad && icon('bad'), h('span', {}, service.label), note && h('small', {}, note));
@@ -264,7 +267,7 @@ function drawMachine(node, all) {
 function drawReason(service) {
   const others = cluster.nodes.filter(node => node.state === 'member' && node.id !== service.owner);
   return h('section', {}, h('h2', {}, 'Service'), h('h3', {}, service.label),
-    h('p', {}, service.owner ? `${service.state} on ${nameOf(service.owner)}` : service.state, service.reason && `: ${service.reason.replace(/\.$/, '')}`, '.'),
+    h('p', {}, service.owner ? `${service.state} on ${nameOf(service.owner)}` : service.state, service.intent, service.reason && `: ${service.reason.replace(/\.$/, '')}`, '.'),
     command(`mbr why ${service.worst}`), h('h2', {}, `What if ${service.name} …`),
     h('div', { class: 'acts' }, others.slice(0, 8).map(node => button(`move ${node.id}`, { class: 'act', onclick: () => suppose(`move=${encodeURIComponent(service.name)}/${node.id}`, `${service.name} moves to ${node.name}`) }, `moves to ${node.name}`)),
       service.state === 'stopped'

@@ -16,26 +16,33 @@ internal static class ResourceChecks
     /// The daemon's problems. A resource with a critical problem, such as a transition that takes too long, also counts as down.
     /// </param>
     /// <param name="warning">
-    /// The warning threshold. It counts resources that failed or are in transition, and nodes with no keeper or a different resources
-    /// section.
+    /// The warning threshold. It counts resources that failed, are in transition, are held and not working or cannot fail over, and nodes
+    /// with no keeper or a different resources section.
     /// </param>
     /// <param name="critical">The critical threshold. It counts resources that should be running but are not.</param>
     public static CheckResult Evaluate(ResourceTable table, ProblemList problems, long warning, long critical)
     {
         var text = new ResourceFormatter(table);
         var down = table.Resources
-            .Where(resource => ResourceFormatter.IsDown(resource) || FindCriticalProblem(problems, resource) is not null)
+            .Where(resource =>
+                (ResourceFormatter.IsDown(resource) && !IsLeftToProblemList(resource, problems))
+                || FindCriticalProblem(problems, resource) is not null)
             .ToList();
+        var heldFaulty = table.Resources.Where(resource => HasProblem(problems, resource, "resource-held-faulty")).Except(down).ToList();
         var inTransition = table.Resources
             .Where(static resource =>
-                resource.Wanted != 0 && resource.State is ResourceState.Starting or ResourceState.Stopping or ResourceState.Unknown)
+                resource.Wanted != 0
+                && resource.State is ResourceState.Starting or ResourceState.Stopping or ResourceState.Unknown or ResourceState.Blocked)
             .Except(down)
+            .Except(heldFaulty)
             .ToList();
+        var withoutFailover = table.Resources.Where(resource => HasProblem(problems, resource, "resource-no-failover")).ToList();
         var failed = table.Resources.Where(static resource => resource.Failures.Count > 0).ToList();
         var differing = table.Nodes.Where(static node => node.SectionDiffers).ToList();
         var withoutKeeper = table.Nodes.Where(static node => node.KeeperMissing).ToList();
         var running = table.Resources.Count(static resource => resource.State is ResourceState.Running);
-        var warningCount = inTransition.Count + failed.Count + differing.Count + withoutKeeper.Count;
+        var warningCount = inTransition.Count + failed.Count + differing.Count + withoutKeeper.Count
+            + heldFaulty.Count + withoutFailover.Count;
         var hasResources = table.Resources.Count + differing.Count > 0;
         var state = (hasResources && !table.Quorate) || (down.Count >= critical && down.Count > 0) ? CheckState.Critical
             : warningCount >= warning && warningCount > 0 ? CheckState.Warning
@@ -48,6 +55,8 @@ internal static class ResourceChecks
                 ? $"; {DescribeDownResource(text, problems, down[0])}{(down.Count > 1 ? $"; {down.Count - 1} more are not running" : "")}"
                 : "") +
             FormatNames("in transition", inTransition.Select(static resource => resource.Name)) +
+            FormatNames("held and not working", heldFaulty.Select(static resource => resource.Name)) +
+            FormatNames("cannot fail over", withoutFailover.Select(static resource => resource.Name)) +
             FormatNames("failed earlier", failed.Except(down).Select(static resource => resource.Name)) +
             FormatNames("different resources section", differing.Select(static node => node.Name)) +
             FormatNames("no keeper", withoutKeeper.Select(static node => node.Name));
@@ -75,6 +84,17 @@ internal static class ResourceChecks
                         node.KeeperMissing ? 1 : 0, ("node", node.Name))),
             ]);
     }
+
+    /// <summary>
+    /// Returns whether only the daemon's problems decide if a resource is down: the daemon knows whether a wait for the probes of members
+    /// has lasted too long, and reports a held resource as a warning.
+    /// </summary>
+    private static bool IsLeftToProblemList(ResourceStatus resource, ProblemList problems) =>
+        resource is { NeedsOperator: false, Code: "not-probed" or "awaits-leader" }
+        || HasProblem(problems, resource, "resource-held-faulty");
+
+    private static bool HasProblem(ProblemList problems, ResourceStatus resource, string kind) =>
+        problems.ForResource(resource.Name).Visible.Any(problem => ProblemList.GetKind(problem) == kind);
 
     private static Problem? FindCriticalProblem(ProblemList problems, ResourceStatus resource) =>
         problems.ForResource(resource.Name).Visible.FirstOrDefault(static problem => problem.Level == ProblemLevel.Critical);

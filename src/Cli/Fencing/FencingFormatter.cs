@@ -76,6 +76,8 @@ internal sealed class FencingFormatter(MachineTable table)
         json.WriteBoolean("wanted_off", machine.WantedOff);
         json.WriteBoolean("needs_operator", machine.NeedsOperator);
         json.WriteString("outcome", machine.Outcome);
+        json.WriteString("outcome_code", machine.OutcomeCode);
+        json.WriteBoolean("left_cleanly", machine.LeftCleanly);
     }
 
     private string GetNodeName(uint node) =>

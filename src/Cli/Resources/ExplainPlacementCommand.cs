@@ -38,6 +38,7 @@ internal static class ExplainPlacementCommand
                     {
                         text.WriteFields(json, explanation.Resource);
                         json.WriteString("decision", explanation.Decision);
+                        json.WriteString("decision_code", ResourceFormatter.FormatCode(explanation.DecisionCode));
                         json.WriteObjects("nodes", explanation.Nodes, node =>
                         {
                             json.WriteNumber("id", node.Node);
@@ -45,6 +46,7 @@ internal static class ExplainPlacementCommand
                             json.WriteBoolean("chosen", node.Chosen);
                             json.WriteBoolean("possible", node.Possible);
                             json.WriteString("reason", node.Reason);
+                            json.WriteString("code", ResourceFormatter.FormatCode(node.Code));
                         });
                         json.WriteArray("changes", explanation.Changes, json.WriteStringValue);
                         json.WriteObjects("problems", problems.All, problem => ProblemFormatter.WriteFields(json, problem));

@@ -68,9 +68,29 @@ internal static class ResourceCommands
     }
 
     /// <summary>Builds <c>resource start</c>.</summary>
-    public static Command CreateStartCommand(CliHost host) => CreateChangeCommand(
-        host, "start", "Start a stopped resource, and wait until it is running.", [],
-        async (resources, _, name, _, token) => (await resources.StartAsync(name, token), ResourceWaitCondition.Running));
+    public static Command CreateStartCommand(CliHost host)
+    {
+        var without = new Option<string[]>("--without")
+        {
+            Description = "Do not wait for this node to be probed for a running copy (name or ID; repeatable; needs the admin role). "
+                + "You confirm that neither the resource nor anything that runs with it is running there. "
+                + "If it is, it will run twice (split brain).",
+            HelpName = "NODE",
+        };
+        return CreateChangeCommand(
+            host, "start", "Start a stopped resource, and wait until it is running.", [without],
+            async (resources, table, name, parse, token) =>
+            {
+                var nodes = (parse.GetValue(without) ?? []).Select(node => ResourceTableReader.FindNode(table, node)).Distinct().ToList();
+                if (nodes.Count == 0) return (await resources.StartAsync(name, token), ResourceWaitCondition.Running);
+                var change = await resources.StartWithoutAsync(name, nodes.Select(static node => node.Node), token);
+                // Printed before the wait, because the confirmation stands even if the start fails.
+                await host.Error.WriteLineAsync(Escape.ForTerminal(
+                    $"you confirm that neither {name} nor anything that runs with it is running on "
+                    + NameList.Format([.. nodes.Select(static node => node.Name)])));
+                return (change, ResourceWaitCondition.Running);
+            });
+    }
 
     /// <summary>Builds <c>resource stop</c>.</summary>
     public static Command CreateStopCommand(CliHost host) => CreateChangeCommand(
@@ -94,7 +114,7 @@ internal static class ResourceCommands
                 var text = new ResourceFormatter(table);
                 context.WriteResult(
                     json => text.WriteFields(json, change.Resource),
-                    $"{resourceName} stays {text.FormatState(change.Resource)} until mbr resource release {resourceName}");
+                    $"{resourceName} stays {text.FormatActivity(change.Resource)} until mbr resource release {resourceName}");
                 return ExitCode.Ok;
             });
     }

@@ -16,8 +16,11 @@ internal sealed class ResourceFormatter(ResourceTable table)
     /// <summary>Returns the name of a node, or null for ID 0 (no node).</summary>
     public string? GetNodeName(uint node) => node == 0 ? null : table.Nodes.FirstOrDefault(each => each.Node == node)?.Name ?? $"#{node}";
 
+    /// <summary>Formats a resource's activity and the operator's intent, such as <c>running on n1 (held)</c>.</summary>
+    public string FormatState(ResourceStatus resource) => FormatActivity(resource) + FormatIntent(resource);
+
     /// <summary>Formats a resource's state and owner, such as <c>running on n1</c> or <c>stopped</c>.</summary>
-    public string FormatState(ResourceStatus resource) =>
+    public string FormatActivity(ResourceStatus resource) =>
         GetNodeName(resource.Owner) is { } owner
             ? $"{KebabCaseEnumNames.Format(resource.State)} on {owner}"
             : KebabCaseEnumNames.Format(resource.State);
@@ -38,7 +41,7 @@ internal sealed class ResourceFormatter(ResourceTable table)
         {
             var rows = new Table("RESOURCE", "TYPE", "STATE", "OWNER");
             foreach (var resource in table.Resources)
-                rows.AddRow(CreateSummaryRow(resource));
+                rows.AddRow(CreateSummaryRow(resource, FormatIntent(resource)));
             rows.WriteTo(screen);
         }
         if (showNotes) AddNotes(screen);
@@ -51,7 +54,7 @@ internal sealed class ResourceFormatter(ResourceTable table)
         foreach (var resource in table.Resources)
             rows.AddRow(
             [
-                .. CreateSummaryRow(resource),
+                .. CreateSummaryRow(resource, intent: ""),   // The next column shows the intent.
                 new StyledSpan(GetOperatorOverrides(resource) is [_, ..] overrides ? string.Join(", ", overrides) : "-"),
                 FormatFailures(resource),
             ]);
@@ -79,6 +82,11 @@ internal sealed class ResourceFormatter(ResourceTable table)
             screen.AddLine(new StyledSpan($" {bar} it should run on {GetNodeName(resource.Wanted) ?? "no node"}."));
         foreach (var overrides in GetOperatorOverrides(resource))
             screen.AddLine(new StyledSpan($" {bar} {overrides} by an operator."));
+        if (resource.UnmanagedOn.Count > 0)
+            screen.AddLine(new StyledSpan(
+                $" {bar} running on {FormatNodes(resource.UnmanagedOn)}, where the cluster did not start it.", TextStyle.Warning));
+        if (resource.AwaitedProbes.Count > 0)
+            screen.AddLine(new StyledSpan($" {bar} not yet probed on {FormatNodes(resource.AwaitedProbes)}."));
         foreach (var failure in resource.Failures)
             screen.AddLine(new StyledSpan(
                 $" {bar} {FormatFailureCount(failure)} on {GetNodeName(failure.Node)}, last error: {failure.Reason.TrimEnd('.')}.",
@@ -123,6 +131,9 @@ internal sealed class ResourceFormatter(ResourceTable table)
         json.WriteString("state", KebabCaseEnumNames.Format(resource.State));
         json.WriteString("owner", GetNodeName(resource.Owner)); // Null if the resource has no owner.
         json.WriteString("reason", resource.Reason);
+        json.WriteString("code", FormatCode(resource.Code));
+        json.WriteBoolean("stopped", resource.Stopped);
+        json.WriteBoolean("held", resource.Held);
     }
 
     /// <summary>Writes all fields of a resource into the current JSON object.</summary>
@@ -131,10 +142,10 @@ internal sealed class ResourceFormatter(ResourceTable table)
         WriteSummaryFields(json, resource);
         json.WriteNumber("hold", resource.Hold);
         json.WriteString("wanted", GetNodeName(resource.Wanted));
-        json.WriteBoolean("stopped", resource.Stopped);
-        json.WriteBoolean("held", resource.Held);
         json.WriteString("moved_to", GetNodeName(resource.MovedTo));
         json.WriteBoolean("needs_operator", resource.NeedsOperator);
+        json.WriteArray("unmanaged_on", resource.UnmanagedOn, node => json.WriteStringValue(GetNodeName(node)));
+        json.WriteArray("awaited_probes", resource.AwaitedProbes, node => json.WriteStringValue(GetNodeName(node)));
         json.WriteObjects("failures", resource.Failures, failure =>
         {
             json.WriteString("node", GetNodeName(failure.Node));
@@ -151,6 +162,7 @@ internal sealed class ResourceFormatter(ResourceTable table)
         json.WriteBoolean("present", node.Present);
         json.WriteBoolean("standby", node.Standby);
         json.WriteBoolean("confirmed_down", node.ConfirmedDown);
+        json.WriteBoolean("left_cleanly", node.LeftCleanly);
         json.WriteBoolean("section_differs", node.SectionDiffers);
         json.WriteBoolean("keeper_missing", node.KeeperMissing);
         if (node.MissingSinceUnixMs > 0)
@@ -172,6 +184,20 @@ internal sealed class ResourceFormatter(ResourceTable table)
     /// </summary>
     public static bool IsDown(ResourceStatus resource) =>
         resource.State is ResourceState.Failed or ResourceState.Blocked || resource.NeedsOperator;
+
+    /// <summary>Returns a reason code for JSON output. A daemon that predates the codes sends none.</summary>
+    public static string FormatCode(string code) => code.Length > 0 ? code : "unspecified";
+
+    // An operator's stop is left out where the state already says it.
+    private static string FormatIntent(ResourceStatus resource) => resource switch
+    {
+        { Stopped: true, Held: true } => " (stopped, held)",
+        { Held: true } => " (held)",
+        { Stopped: true, State: not (ResourceState.Stopped or ResourceState.Stopping) } => " (stopped)",
+        _ => "",
+    };
+
+    private string FormatNodes(IEnumerable<uint> nodes) => NameList.Format([.. nodes.Select(GetNodeName).OfType<string>()]);
 
     private static string FormatNumber(ulong value) => value.ToString(CultureInfo.InvariantCulture);
 
@@ -197,9 +223,9 @@ internal sealed class ResourceFormatter(ResourceTable table)
             new StyledSpan($"{symbol} {FormatState(resource)}", GetTextStyle(resource)));
     }
 
-    private StyledSpan[] CreateSummaryRow(ResourceStatus resource) =>
+    private StyledSpan[] CreateSummaryRow(ResourceStatus resource, string intent) =>
         [
-            new(resource.Name), new(resource.Type), new(KebabCaseEnumNames.Format(resource.State), GetTextStyle(resource)),
+            new(resource.Name), new(resource.Type), new(KebabCaseEnumNames.Format(resource.State) + intent, GetTextStyle(resource)),
             new(GetNodeName(resource.Owner) ?? "-"),
         ];
 

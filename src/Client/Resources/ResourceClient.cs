@@ -70,6 +70,28 @@ public sealed class ResourceClient
     public Task<ActOnResourceResponse> StartAsync(string name, CancellationToken cancellationToken = default) =>
         ActAsync("Starting", name, ResourceAction.Start, 0, cancellationToken);
 
+    /// <summary>
+    /// Starts an exclusive resource without waiting for some nodes to be probed for a running copy. The caller confirms that neither the
+    /// resource nor any resource that runs with it is running on those nodes. If one is, it will run twice (split brain).
+    /// </summary>
+    /// <remarks>
+    /// Needs the admin role. Fails with <see cref="MembershipReason.NotPossibleNow"/> until every node supports protocol version 4.
+    /// </remarks>
+    /// <param name="name">The name of the resource.</param>
+    /// <param name="nodes">The ids of the nodes whose probe to skip; see <see cref="ResourceStatus.AwaitedProbes"/>.</param>
+    /// <param name="cancellationToken">Cancels the wait. Some of the probes may have been skipped by then.</param>
+    public async Task<ActOnResourceResponse> StartWithoutAsync(
+        string name, IEnumerable<uint> nodes, CancellationToken cancellationToken = default)
+    {
+        ArgumentException.ThrowIfNullOrEmpty(name);
+        ArgumentNullException.ThrowIfNull(nodes);
+        var request = new StartResourceWithoutRequest { Name = name, Nodes = { nodes } };
+        var response = await _client
+            .CallAsync($"Starting {name}", call => _service.StartResourceWithoutAsync(request, call), cancellationToken)
+            .ConfigureAwait(false);
+        return response.Change ?? new ActOnResourceResponse();
+    }
+
     /// <summary>Stops a resource on all nodes until <see cref="StartAsync"/> is called.</summary>
     public Task<ActOnResourceResponse> StopAsync(string name, CancellationToken cancellationToken = default) =>
         ActAsync("Stopping", name, ResourceAction.Stop, 0, cancellationToken);
@@ -128,8 +150,9 @@ public sealed class ResourceClient
 
     /// <summary>Waits until a changed resource reaches its target state, or cannot progress without an operator.</summary>
     /// <remarks>
-    /// Check the returned state: it is <see cref="ResourceState.Failed"/> or <see cref="ResourceState.Blocked"/> if the resource did not
-    /// reach its target. There is no timeout, and the wait continues while the resource is temporarily blocked, for example without quorum.
+    /// Check the returned state: the resource may have failed or be blocked, and a stopped resource may be unknown or still be running
+    /// where someone started it by hand. There is no timeout, and the wait continues while the resource is temporarily blocked, for example
+    /// without quorum.
     /// </remarks>
     /// <param name="change">The response of the call that changed the resource.</param>
     /// <param name="cancellationToken">Cancels the wait, but not the change.</param>

@@ -10,11 +10,12 @@ internal static class ResourceConvergence
         table.Era > era || (table.Era == era && table.Place >= place);
 
     /// <summary>
-    /// Returns whether a resource will not change further by itself: it has reached its target, is on hold, has failed or needs an
-    /// operator.
+    /// Returns whether a resource will not change further by itself: it has reached its target, is on hold, has failed, needs an
+    /// operator, or is stopped but runs outside the cluster's control.
     /// </summary>
     public static bool IsSettled(ResourceStatus resource) =>
-        resource.Held || resource.NeedsOperator || resource.State is ResourceState.Failed || HasReachedTarget(resource);
+        resource.Held || resource.NeedsOperator || resource.State is ResourceState.Failed || HasReachedTarget(resource)
+        || (resource is { Stopped: true, State: ResourceState.Running } && resource.UnmanagedOn.Contains(resource.Owner));
 
     /// <summary>Returns whether a resource is running on its target node, or is stopped as intended.</summary>
     public static bool HasReachedTarget(ResourceStatus resource) => resource.State switch

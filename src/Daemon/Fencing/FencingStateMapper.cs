@@ -37,12 +37,13 @@ internal sealed class FencingStateMapper(
     {
         var machine = known.State.Fencing.FirstOrDefault(machine => machine.Node == node.Id) ?? new MachineState(node.Id, []);
         var state = GetState(known, machine);
+        var hasLeftCleanly = known.State.LeftCleanly.Contains(node.Id);
         return new Proto.Machine
         {
             Node = node.Id.Value,
             Name = node.Name,
             State = state,
-            Text = names.ReplaceNodeIdsWithNames(Describe(state, machine, node.Name)),
+            Text = names.ReplaceNodeIdsWithNames(Describe(state, machine, node.Name, hasLeftCleanly)),
             Devices = { node.FencingLevels.SelectMany(static (level, index) => level.Select(device => ToProto(device, index + 1))) },
             Reach =
             {
@@ -63,6 +64,8 @@ internal sealed class FencingStateMapper(
             NeedsOperator = machine.NeedsOperator,
             AnsweredMsAgo = timeSinceResponse(node.Name) is { } since ? (long)since.TotalMilliseconds : -1,
             Outcome = names.ReplaceNodeIdsWithNames(machine.Outcome),
+            OutcomeCode = machine.OutcomeCode,
+            LeftCleanly = hasLeftCleanly,
         };
     }
 
@@ -97,7 +100,7 @@ internal sealed class FencingStateMapper(
         quorumStates.Current?.State.Members.Any(member => member.Node == node && member.IsPresent) ?? false;
 
     /// <summary>Describes the fencing state of a node for the operator. Returns an empty string if there is nothing to report.</summary>
-    private static string Describe(Proto.MachineState state, MachineState machine, string name) => state switch
+    private static string Describe(Proto.MachineState state, MachineState machine, string name, bool hasLeftCleanly) => state switch
     {
         Proto.MachineState.SwitchingOff => $"being fenced by node {machine.Executor}",
         Proto.MachineState.GoingOff => "an operator requested fencing; its resources are moving away first",
@@ -107,6 +110,7 @@ internal sealed class FencingStateMapper(
             machine.IsWantedOff || machine.Capabilities.Count > 0
                 ? $"stays off until you power it on: mbr fence on {name}"
                 : "an operator confirmed that it is down",
+        Proto.MachineState.Missing when hasLeftCleanly && !machine.IsAwaited => "stopped cleanly; the cluster does not fence it",
         Proto.MachineState.Missing when machine.NeedsOperator =>
             $"recovery is blocked until this node is confirmed down. Check the host, and only if it is powered off run: "
             + $"mbr node confirm-down {name}",

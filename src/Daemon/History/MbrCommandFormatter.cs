@@ -9,6 +9,7 @@ namespace Membership.Daemon.History;
 internal static class MbrCommandFormatter
 {
     private const int ArgumentLengthMax = 100;
+    private const int ListedNodesMax = 64;
 
     /// <summary>Returns a sentence such as "root ran `mbr resource clear web` on n1".</summary>
     /// <param name="localNode">The name of the node that received the call.</param>
@@ -21,6 +22,9 @@ internal static class MbrCommandFormatter
     private static string? FindCommand(object? request, Func<uint, string> nameOf) => request switch
     {
         ActOnResourceRequest resource => FindResourceCommand(resource, nameOf),
+        StartResourceWithoutRequest start =>
+            $"resource start {Escape(start.Name)}"
+            + string.Concat(start.Nodes.Distinct().Take(ListedNodesMax).Select(node => $" --without {nameOf(node)}")),
         SetNodeStandbyRequest node => $"node {(node.Standby ? "standby" : "online")} {nameOf(node.Node)}",
         ConfirmNodeDownRequest node => $"node confirm-down {nameOf(node.Node)}",
         LeaveRequest => "node stop",

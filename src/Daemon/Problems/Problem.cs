@@ -31,6 +31,9 @@ internal sealed record Problem(ProblemKind Kind, string Subject, ProblemLevel Le
     /// <summary>The duration after which the problem becomes critical, or null if it never escalates.</summary>
     public TimeSpan? CriticalAfter { get; init; }
 
+    /// <summary>How long the condition must last before it is listed. For conditions that are normal as long as they are brief.</summary>
+    public TimeSpan ListedAfter { get; init; }
+
     /// <summary>
     /// True if this node observes the problem directly. It then reports the problem to the other members, and its text takes precedence
     /// over that of nodes that only infer it.

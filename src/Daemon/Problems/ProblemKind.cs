@@ -18,12 +18,14 @@ internal sealed record ProblemKind(string Name, params ProblemLevel[] Levels)
     public static readonly ProblemKind RingStalled = new("ring-stalled", Critical);
     public static readonly ProblemKind RingForming = new("ring-forming", Warning);
     public static readonly ProblemKind ResourceDown = new("resource-down", Critical);
-    public static readonly ProblemKind ResourceUnknown = new("resource-unknown", Critical);
+    public static readonly ProblemKind ResourceUnknown = new("resource-unknown", Critical, Warning);
     public static readonly ProblemKind ResourceMoving = new("resource-moving", Warning, Critical);
     public static readonly ProblemKind AddressConflict = new("resource-elsewhere", Critical);
     public static readonly ProblemKind ResourceFailures = new("resource-failures", Note, Warning);
     public static readonly ProblemKind ResourceStopped = new("resource-stopped", Note);
     public static readonly ProblemKind ResourceOnHold = new("resource-held", Note);
+    public static readonly ProblemKind HeldResourceFaulty = new("resource-held-faulty", Warning);
+    public static readonly ProblemKind ResourceCannotFailOver = new("resource-no-failover", Warning);
     public static readonly ProblemKind UnmanagedInstance = new("resource-beside", Warning);
     public static readonly ProblemKind PossibleSplitBrain = new("served-twice", Warning);
     public static readonly ProblemKind ServiceStartsAutomatically = new("starts-by-itself", Note);
@@ -80,7 +82,8 @@ internal sealed record ProblemKind(string Name, params ProblemLevel[] Levels)
     public static IReadOnlyList<ProblemKind> All { get; } =
     [
         NoQuorum, RingStalled, RingForming, ResourceDown, ResourceUnknown, ResourceMoving, AddressConflict, ResourceFailures,
-        ResourceStopped, ResourceOnHold, UnmanagedInstance, PossibleSplitBrain, ServiceStartsAutomatically,
+        ResourceStopped, ResourceOnHold, HeldResourceFaulty, ResourceCannotFailOver, UnmanagedInstance, PossibleSplitBrain,
+        ServiceStartsAutomatically,
         FenceDeviceFaulty, FencingNotConfigured, FencingInProgress, FencingLimitReached, FenceTimeout, FenceUnsafe, FenceDeviceShared,
         FenceSecretExposed, FenceAfter,
         NodeFencedAndOff, WatchdogUnusable,

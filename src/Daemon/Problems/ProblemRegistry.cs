@@ -130,6 +130,7 @@ internal sealed class ProblemRegistry(NodeId self, TimeProvider time)
             }
 
             foreach (var resolved in _firstSeenAtById.Keys.Where(id => !all.ContainsKey(id)).ToList()) _firstSeenAtById.Remove(resolved);
+            RemoveBriefProblems(all, detected);
             _hidden.RemoveExpired(now);
             foreach (var (id, candidate) in all) candidate.Problem.HiddenMs = (long)_hidden.GetRemainingTime(id, now).TotalMilliseconds;
             Volatile.Write(ref _problems, [.. all.Values.Select(static candidate => candidate.Problem)
@@ -181,6 +182,17 @@ internal sealed class ProblemRegistry(NodeId self, TimeProvider time)
     {
         Volatile.Write(ref _mustReport, true);
         if (retrySoon) NotifyChanged();
+    }
+
+    /// <summary>Removes the problems that have not lasted long enough yet, and schedules another evaluation for them.</summary>
+    private void RemoveBriefProblems(Dictionary<string, ProblemCandidate> all, IEnumerable<Problem> detected)
+    {
+        foreach (var problem in detected)
+        {
+            if (TimeSpan.FromMilliseconds(all[problem.Id].Problem.SinceMs) >= problem.ListedAfter) continue;
+            all.Remove(problem.Id);
+            Volatile.Write(ref _hasChanged, true);
+        }
     }
 
     /// <summary>Parses the reports that the ring thread has stored, and drops those of nodes that have left.</summary>

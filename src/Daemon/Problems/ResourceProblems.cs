@@ -1,5 +1,7 @@
 using System.Text.Json.Nodes;
+using Membership.Links;
 using Membership.V1;
+using ReasonCodes = Membership.Failover.ReasonCodes;
 using ResourceState = Membership.Failover.ResourceState;
 using ResourceStatus = Membership.Failover.ResourceStatus;
 
@@ -13,6 +15,9 @@ internal static class ResourceProblems
 {
     /// <summary>The duration after which a start or stop is as critical as an outage. Most take seconds.</summary>
     private static readonly TimeSpan TransitionCriticalAfter = TimeSpan.FromMinutes(1);
+
+    /// <summary>How long a start may wait for the probes of members before that is a problem. They normally answer at once.</summary>
+    private static readonly TimeSpan ProbeWaitListedAfter = TimeSpan.FromSeconds(5);
 
     /// <summary>Returns the problems of all resources.</summary>
     public static IEnumerable<Problem> Detect(ProblemFacts facts) =>
@@ -33,11 +38,33 @@ internal static class ResourceProblems
                 ProblemKind.ResourceStopped, name, $"{name} was stopped by an operator.",
                 "Start it again when it is needed.")
             { SuggestedCommand = $"mbr resource start {name}" };
-        else if (DetectStateProblem(facts, resource) is { } down)
+        else if ((DetectHeldProblem(facts, resource) ?? DetectStateProblem(facts, resource)) is { } down)
             yield return down;
         if (resource.Failures.Count > 0 && resource.State != ResourceState.Failed) yield return CreatePastFailuresProblem(facts, resource);
-        if (resource.UnmanagedOn is [var other, ..]) yield return CreateUnmanagedInstanceProblem(facts, resource, facts.NameOf(other));
+        if (DetectUnmanagedInstance(facts, resource) is { } unmanaged) yield return unmanaged;
+        if (DetectBlockedFailover(facts, resource) is { } noFailover) yield return noFailover;
         if (resource is { MayRunOutside: true, Owner: { } owner }) yield return CreateSplitBrainProblem(facts, name, facts.NameOf(owner));
+    }
+
+    /// <summary>Reports a held resource that should be serving but is not. The cluster does nothing about it during the hold.</summary>
+    private static Problem? DetectHeldProblem(ProblemFacts facts, ResourceStatus resource)
+    {
+        if (resource is not { IsHeld: true, IsStopped: false, IsRemoved: false }) return null;
+        var name = resource.Spec.Name;
+        var reason = facts.Formatter.ReplaceNodeIdsWithNames(resource.Reason).TrimEnd('.');
+        var text = resource switch
+        {
+            { Code: ReasonCodes.HeldCheckFails } => $"{name} is on hold and fails its health check: {reason}.",
+            { State: ResourceState.Stopped } => $"{name} is on hold and is not running. The cluster does not start it during the hold.",
+            { State: ResourceState.Unknown } => $"{name} is on hold and may not be running: {reason}.",
+            _ => null,
+        };
+        return text is null
+            ? null
+            : new Problem(
+                ProblemKind.HeldResourceFaulty, name, text,
+                "When the maintenance is finished, release the hold so that the cluster recovers it.")
+            { SuggestedCommand = $"mbr resource release {name}" };
     }
 
     /// <summary>Returns the problem that a resource's state represents, or null if it is running or stopped as intended.</summary>
@@ -57,6 +84,12 @@ internal static class ResourceProblems
                 { CriticalAfter = TransitionCriticalAfter };
             case ResourceState.Failed: return CreateFailedProblem(facts, resource);
             case ResourceState.Blocked: return CreateBlockedProblem(facts, resource, reason);
+            case ResourceState.Unknown when resource.Owner is null:
+                return new Problem(
+                    ProblemKind.ResourceUnknown, name,
+                    resource.IsStopped || resource.IsRemoved ? ProblemLevel.Warning : ProblemLevel.Critical,
+                    $"The state of {name} is unknown: {reason}.", "Check the node on which it may still be running.")
+                { SuggestedCommand = $"mbr why {name}" };
             default:
                 return new Problem(
                     ProblemKind.ResourceUnknown, name, $"The state of {name} on {owner} is unknown: {reason}.",
@@ -82,10 +115,27 @@ internal static class ResourceProblems
             resource.NeedsOperator
                 ? $"Run `mbr why {name}` to see what prevents it from running on each node."
                 : "The cluster will start it automatically.");
+        if (IsWaitingForMemberProbes(facts, resource))
+            return problem with
+            {
+                NextStep = "The cluster will start it when the probes have answered. If this persists, read the keeper's log on that node.",
+                SuggestedCommand = $"mbr why {name}",
+                ListedAfter = ProbeWaitListedAfter,
+            };
+        if (resource.Code == ReasonCodes.NotProbed && FindAbsentUnprobedNodes(facts, resource) is [_, ..] unprobed)
+            return problem with { NextStep = DescribeWaysPastProbes(name, unprobed), SuggestedCommand = $"mbr why {name}" };
         if (resource.LostWith is not { } lost || !resource.NeedsOperator) return problem;
         var node = facts.NameOf(lost);
         // Not null: the resource came from this state.
-        var canBeFenced = facts.Resources!.State.Fencing
+        var state = facts.Resources!.State;
+        if (state.LeftCleanly.Contains(lost))
+            return problem with
+            {
+                NextStep = $"{node} was stopped cleanly, but {name} may still be running there. Start membershipd on {node}.",
+                SuggestedCommand = "systemctl start membershipd",
+                NodeToRunCommandOn = node,
+            };
+        var canBeFenced = state.Fencing
             .Any(machine => machine.Node == lost && (machine.Capabilities.Count > 0 || machine.Watchdog > TimeSpan.Zero));
         return problem with
         {
@@ -95,6 +145,42 @@ internal static class ResourceProblems
             SuggestedCommand = $"mbr node confirm-down {node}",
         };
     }
+
+    /// <summary>Returns true if a resource, or the resource that it runs with, waits only for probes that members will answer.</summary>
+    private static bool IsWaitingForMemberProbes(ProblemFacts facts, ResourceStatus resource) => resource switch
+    {
+        { NeedsOperator: true } => false,
+        { Code: ReasonCodes.NotProbed } => true,
+        // The resource came from this state, and colocation has no cycles.
+        { Code: ReasonCodes.AwaitsLeader } => facts.Resources!.State.Resources
+            .Any(leader => leader.Spec.Name == resource.Spec.With && IsWaitingForMemberProbes(facts, leader)),
+        _ => false,
+    };
+
+    /// <summary>Reports a running exclusive resource that could not start on another node, because an absent node is not probed.</summary>
+    private static Problem? DetectBlockedFailover(ProblemFacts facts, ResourceStatus resource)
+    {
+        if (resource is not { State: ResourceState.Running, Spec.Exclusive: true, IsHeld: false, IsStopped: false }
+            || FindAbsentUnprobedNodes(facts, resource, except: resource.Owner) is not [_, ..] unprobed)
+            return null;
+        var name = resource.Spec.Name;
+        return new Problem(
+            ProblemKind.ResourceCannotFailOver, name,
+            $"{name} is running, but cannot fail over, move or restart until it has been probed on {NameListFormatter.Join(unprobed)}.",
+            DescribeWaysPastProbes(name, unprobed))
+        { SuggestedCommand = $"mbr why {name}" };
+    }
+
+    private static List<string> FindAbsentUnprobedNodes(ProblemFacts facts, ResourceStatus resource, NodeId? except = null) =>
+    [
+        .. resource.AwaitedProbes
+            .Where(node => node != except && facts.Quorum?.View?.Members.Any(member => member.Node == node) != true)
+            .Select(facts.NameOf),
+    ];
+
+    private static string DescribeWaysPastProbes(string name, List<string> nodes) =>
+        $"Bring {NameListFormatter.Join(nodes)} back. Or, if you are certain that {name} is not running there, run "
+        + $"`mbr resource start {name}{string.Concat(nodes.Select(static node => $" --without {node}"))}`.";
 
     /// <summary>
     /// Reports a resource's earlier failures. A resource no longer starts on a node where it has exceeded its restart limit.
@@ -120,14 +206,21 @@ internal static class ResourceProblems
         return $"failed on {NameListFormatter.Join([.. failures.Select(failure => facts.NameOf(failure.Key))])}{(failures.Count > 1 ? $". Last error on {facts.NameOf(failures[^1].Key)}" : "")}: {last}";
     }
 
-    private static Problem CreateUnmanagedInstanceProblem(ProblemFacts facts, ResourceStatus resource, string node) => new(
-        ProblemKind.UnmanagedInstance, resource.Spec.Name,
-        $"{resource.Spec.Name} is also running on {node}, where the cluster did not start it.",
-        $"Stop it on {node} and disable its automatic start there.")
+    /// <summary>Reports a copy that the cluster did not start. An operator may start the only copy of a held resource by hand.</summary>
+    private static Problem? DetectUnmanagedInstance(ProblemFacts facts, ResourceStatus resource)
     {
-        SuggestedCommand = FindSystemdUnit(resource) is { } unit ? $"systemctl disable --now {unit}" : "",
-        NodeToRunCommandOn = node,
-    };
+        if (resource.UnmanagedOn.Where(each => !resource.IsHeld || each != resource.Owner).ToList() is not [var found, ..]) return null;
+        var (name, node) = (resource.Spec.Name, facts.NameOf(found));
+        var isSecondCopy = resource.UnmanagedOn.Count > 1 || (resource.Owner is { } owner && owner != found);
+        return new Problem(
+            ProblemKind.UnmanagedInstance, name,
+            $"{name} is {(isSecondCopy ? "also " : "")}running on {node}, where the cluster did not start it.",
+            $"Stop it on {node} and disable its automatic start there.")
+        {
+            SuggestedCommand = FindSystemdUnit(resource) is { } unit ? $"systemctl disable --now {unit}" : "",
+            NodeToRunCommandOn = node,
+        };
+    }
 
     private static Problem CreateSplitBrainProblem(ProblemFacts facts, string name, string owner)
     {

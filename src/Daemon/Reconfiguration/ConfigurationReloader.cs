@@ -164,9 +164,9 @@ internal sealed class ConfigurationReloader(
 
     private async Task<(ConfigurationResult LastValidFile, Proto.ReloadResponse Response)> ReadAsync(CancellationToken cancellationToken)
     {
-        var (resources, members, unknownNodes) = await host.InvokeAsync(
+        var (resources, members, unknownNodes, protocolVersion) = await host.InvokeAsync(
             static loop => (loop.Node.Resources, loop.Node.View?.Members.Select(static member => member.Node).ToList() ?? [],
-                loop.UnconfiguredNodes), cancellationToken);
+                loop.UnconfiguredNodes, loop.Node.Quorum.ProtocolVersion), cancellationToken);
         // Read last, so that the later of two overlapping reloads announces the newer file.
         var file = ConfigurationCheck.Reload(running.FilePath);
         if (file.Configuration is { } read && (CheckNodeIdsUnchanged(read, members) ?? CheckWitnessChange(read, members)) is { } error)
@@ -176,9 +176,14 @@ internal sealed class ConfigurationReloader(
         if (file.Configuration is { } configuration)
         {
             response.Differences.Add([.. ListDifferences(configuration), .. ListDifferences(configuration, resources)]);
-            response.Caution = QuorumImpact.WarnOfAbsentVoters(
-                configuration, [.. current.Value.Nodes.Where(static each => !each.IsNonVotingMember).Select(static each => each.Id)],
-                [.. members, .. unknownNodes]);
+            NodeId[] voters = [.. current.Value.Nodes.Where(static each => !each.IsNonVotingMember).Select(static each => each.Id)];
+            NodeId[] runningNodes = [.. members, .. unknownNodes];
+            string[] cautions =
+            [
+                ProbeImpact.WarnOfAbsentNodes(configuration, resources, runningNodes, protocolVersion),
+                QuorumImpact.WarnOfAbsentVoters(configuration, voters, runningNodes),
+            ];
+            response.Caution = string.Join(' ', cautions.Where(static caution => caution.Length > 0));
         }
 
         return (file, response);

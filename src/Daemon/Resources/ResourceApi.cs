@@ -2,10 +2,12 @@ using Grpc.Core;
 using Membership.Daemon.Configuration;
 using Membership.Daemon.Resources.Consumers;
 using Membership.Daemon.Streams;
+using Membership.Daemon.Views;
 using Membership.Failover;
 using Membership.Grpc.Errors;
 using Membership.KeeperContract;
 using Membership.Links;
+using Membership.Quorum;
 using Proto = Membership.V1;
 
 namespace Membership.Daemon.Resources;
@@ -15,9 +17,15 @@ namespace Membership.Daemon.Resources;
 /// <param name="configuration">The active configuration, used to look up nodes.</param>
 /// <param name="feed">Provides the resource state from the ring thread.</param>
 /// <param name="mapper">Converts the resource state to API messages.</param>
+/// <param name="quorumStates">Provides the cluster's protocol version.</param>
+/// <param name="quorumText">Describes the nodes that hold up a protocol upgrade.</param>
 internal sealed class ResourceApi(
-    ResourceOperationSubmitter operations, CurrentConfiguration configuration, ResourceOutputRouter feed, ResourceStateMapper mapper)
-    : Proto.ResourceService.ResourceServiceBase
+    ResourceOperationSubmitter operations,
+    CurrentConfiguration configuration,
+    ResourceOutputRouter feed,
+    ResourceStateMapper mapper,
+    QuorumHistory quorumStates,
+    QuorumProtoMapper quorumText) : Proto.ResourceService.ResourceServiceBase
 {
     /// <summary>The maximum number of concurrent watch streams.</summary>
     public const int WatchesMax = 1024;
@@ -59,13 +67,22 @@ internal sealed class ResourceApi(
         };
         var node = request.Node == 0 ? default : FindNode(request.Node);
         FindResource(request.Name);
-        var known = await operations.SubmitAsync(new Operation.ResourceCommand(request.Name, action, node), null, context.CancellationToken);
-        return new Proto.ActOnResourceResponse
-        {
-            Resource = mapper.ToProto(FindResource(request.Name)),
-            Era = known.State.Position.Era,
-            Place = known.State.Position.Step,
-        };
+        return await SubmitCommandAsync(new Operation.ResourceCommand(request.Name, action, node), context.CancellationToken);
+    }
+
+    public override async Task<Proto.StartResourceWithoutResponse> StartResourceWithout(
+        Proto.StartResourceWithoutRequest request, ServerCallContext context)
+    {
+        if (request.Nodes.Count == 0) throw ApiErrors.InvalidArgument("NO_NODES", "the request does not name a node whose probe to skip");
+        var awaited = FindResource(request.Name).AwaitedProbes;
+        var nodes = request.Nodes.Distinct().Select(number => FindNode(number, awaited)).ToList();
+        EnsureProbesCanBeSkipped();
+        foreach (var node in nodes)
+            await operations.SubmitAsync(
+                new Operation.SkipProbe(request.Name, node), "the resource might be running on that node by the time quorum returns",
+                context.CancellationToken);
+        var start = new Operation.ResourceCommand(request.Name, ResourceAction.Start, default);
+        return new Proto.StartResourceWithoutResponse { Change = await SubmitCommandAsync(start, context.CancellationToken) };
     }
 
     public override async Task<Proto.SetNodeStandbyResponse> SetNodeStandby(
@@ -80,11 +97,7 @@ internal sealed class ResourceApi(
     public override async Task<Proto.ConfirmNodeDownResponse> ConfirmNodeDown(
         Proto.ConfirmNodeDownRequest request, ServerCallContext context)
     {
-        // A node that was removed from the configuration is accepted too, as long as the cluster is still waiting for it.
-        var node = Current.State.Awaited.Select(static absence => absence.Node).FirstOrDefault(awaited => awaited.Value == request.Node)
-            is { Value: > 0 } missing
-            ? missing
-            : FindNode(request.Node);
+        var node = FindNode(request.Node, Current.State.Awaited.Select(static absence => absence.Node));
         var known = await operations.SubmitAsync(
             new Operation.ConfirmDown(node), "the node might be running again by the time quorum returns", context.CancellationToken);
         if (!known.State.ConfirmedDown.Contains(node))
@@ -125,6 +138,32 @@ internal sealed class ResourceApi(
             await reading.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             reading.LogOnFailure("reading the requests of a consumer");
         }
+    }
+
+    private async Task<Proto.ActOnResourceResponse> SubmitCommandAsync(
+        Operation.ResourceCommand command, CancellationToken cancellationToken)
+    {
+        var known = await operations.SubmitAsync(command, null, cancellationToken);
+        return new Proto.ActOnResourceResponse
+        {
+            Resource = mapper.ToProto(FindResource(command.Name)),
+            Era = known.State.Position.Era,
+            Place = known.State.Position.Step,
+        };
+    }
+
+    private void EnsureProbesCanBeSkipped()
+    {
+        var quorum = quorumStates.Current?.State;
+        if (quorum is { ProtocolVersion: >= ProtocolFeatures.ResourceActivity }) return;
+        if (quorum is not { IsQuorate: true }) throw ResourceOperationSubmitter.CreateNotQuorateError();
+        var upgrade = quorum.NodesBlockingUpgrade.Count > 0 ? quorumText.DescribePendingUpgrade(quorum) : "the upgrade has not finished";
+        throw RichError
+            .Of(
+                StatusCode.FailedPrecondition, "OLDER_RULES",
+                $"skipping a probe needs protocol version {ProtocolFeatures.ResourceActivity}, but {upgrade}. "
+                + "Until then no start waits for a probe, so start the resource without this option.")
+            .ToException();
     }
 
     private static async Task ReadRequestsAsync(
@@ -195,6 +234,10 @@ internal sealed class ResourceApi(
     }
 
     private NodeId FindNode(uint number) => ApiErrors.FindNode(configuration.Value, number);
+
+    /// <summary>Also accepts a node that was removed from the configuration, as long as the cluster is still waiting for it.</summary>
+    private NodeId FindNode(uint number, IEnumerable<NodeId> awaited) =>
+        awaited.FirstOrDefault(node => node.Value == number) is { Value: > 0 } missing ? missing : FindNode(number);
 
     private string NameOf(NodeId node) => configuration.GetDisplayName(node);
 }

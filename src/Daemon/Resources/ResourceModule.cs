@@ -21,7 +21,8 @@ internal sealed class ResourceModule(
     public void MapServices(IEndpointRouteBuilder services) =>
         services.MapGrpcService(new ResourceApi(
             operations, node.CurrentConfiguration, feed,
-            new ResourceStateMapper(node.CurrentConfiguration, node.QuorumFormatter, node.QuorumHistory)));
+            new ResourceStateMapper(node.CurrentConfiguration, node.QuorumFormatter, node.QuorumHistory),
+            node.QuorumHistory, node.QuorumFormatter));
 
     public IEnumerable<Task> Start(CancellationToken cancellationToken) =>
     [

@@ -30,14 +30,7 @@ internal sealed class ResourceOperationSubmitter(RingHost host, ResourceOutputRo
     /// <exception cref="RpcException">The operation was not applied, or its outcome is unknown.</exception>
     public async Task<ResourceSnapshot> SubmitAsync(Operation operation, string? withdrawReason, CancellationToken cancellationToken)
     {
-        if (!Current.State.IsPrimary)
-        {
-            throw RichError.Of(
-                StatusCode.FailedPrecondition, "NOT_QUORATE",
-                "this node cannot change resources now: it has no quorum, or the members are still synchronizing their state. "
-                + "Run `mbr status` to see which.").ToException();
-        }
-
+        if (!Current.State.IsPrimary) throw CreateNotQuorateError();
         var (number, done) = await host.InvokeAsync(loop => Submit(loop, operation), cancellationToken).WithStoppedAsRpcError();
         try
         {
@@ -68,6 +61,12 @@ internal sealed class ResourceOperationSubmitter(RingHost host, ResourceOutputRo
 
         return Current;
     }
+
+    /// <summary>Creates the error for an operation that is refused because this node's view makes no decisions.</summary>
+    public static RpcException CreateNotQuorateError() => RichError.Of(
+        StatusCode.FailedPrecondition, "NOT_QUORATE",
+        "this node cannot change resources now: it has no quorum, or the members are still synchronizing their state. "
+        + "Run `mbr status` to see which.").ToException();
 
     private (ulong Number, Task Done) Submit(RingLoop loop, Operation operation)
     {

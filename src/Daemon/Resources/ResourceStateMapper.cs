@@ -48,21 +48,25 @@ internal sealed class ResourceStateMapper(CurrentConfiguration configuration, Qu
                 State = ResourceState.Unknown,
                 Wanted = null,
                 Reason = $"{SynchronizingReason}{(resource.Owner is { } before ? $"; last known on node {before}" : "")}",
+                Code = ReasonCodes.Synchronizing,
             };
-        return resource.Owner is { } owner && owner == state.Self
+        // The end of the lease does not stop a copy that the cluster did not start.
+        return resource.Owner is { } owner && owner == state.Self && !resource.UnmanagedOn.Contains(owner)
             ? resource with
             {
                 State = ResourceState.Stopped,
                 Owner = null,
                 Wanted = null,
                 Reason = $"stopped on node {owner} because this partition has no quorum; another partition may be running it",
+                Code = ReasonCodes.NoQuorum,
             }
             : resource with
             {
                 State = ResourceState.Unknown,
                 Wanted = null,
                 Reason = $"state unknown because this partition has no "
-                    + $"quorum{(resource.Owner is { } last ? $"; last known on node {last}" : "")}"
+                    + $"quorum{(resource.Owner is { } last ? $"; last known on node {last}" : "")}",
+                Code = ReasonCodes.NoQuorum,
             };
     }
 
@@ -108,6 +112,9 @@ internal sealed class ResourceStateMapper(CurrentConfiguration configuration, Qu
         NeedsOperator = resource.NeedsOperator,
         Prefer = { resource.Spec.Prefer.Select(node => (uint)node.Value) },
         With = resource.Spec.With ?? "",
+        Code = resource.Code,
+        UnmanagedOn = { resource.UnmanagedOn.Select(static node => (uint)node.Value) },
+        AwaitedProbes = { resource.AwaitedProbes.Select(static node => (uint)node.Value) },
     };
 
     /// <summary>Explains a resource's placement, using the reason that the placement decision recorded for each node.</summary>
@@ -118,9 +125,10 @@ internal sealed class ResourceStateMapper(CurrentConfiguration configuration, Qu
         {
             Resource = ToProto(visible),
             Decision = names.ReplaceNodeIdsWithNames(visible.Reason),
+            DecisionCode = visible.Code,
             Nodes =
             {
-                configuration.Value.Nodes.Select(node => DescribeNodeChoice(known.State.IsPrimary, resource, node))
+                configuration.Value.Nodes.Select(node => DescribeNodeChoice(known.State, resource, node))
                     .OrderByDescending(choice => choice.Chosen)
                     .ThenByDescending(choice => choice.Possible),
             },
@@ -138,6 +146,7 @@ internal sealed class ResourceStateMapper(CurrentConfiguration configuration, Qu
         SectionDiffers = known.State.NodesWithOtherConfiguration.Contains(node),
         KeeperMissing = known.State.Resources.Count > 0 && known.State.WithoutKeeper.Contains(node),
         StaysOff = known.State.PermanentlyDown.Contains(node),
+        LeftCleanly = known.State.LeftCleanly.Contains(node),
         MissingSinceUnixMs = GetMissingSince(known, node)?.ToUnixTimeMilliseconds() ?? 0,
     };
 
@@ -164,22 +173,23 @@ internal sealed class ResourceStateMapper(CurrentConfiguration configuration, Qu
     private bool IsPresent(NodeId node) =>
         quorumStates.Current?.State.Members.Any(member => member.Node == node && member.IsPresent) ?? false;
 
-    private Proto.NodeChoice DescribeNodeChoice(bool isDecided, ResourceStatus resource, NodeConfiguration node)
+    private Proto.NodeChoice DescribeNodeChoice(FailoverState state, ResourceStatus resource, NodeConfiguration node)
     {
-        if (!isDecided)
+        if (!state.IsPrimary)
             return new Proto.NodeChoice
             {
                 Node = node.Id.Value,
                 Name = node.Name,
                 Reason = IsQuorate ? SynchronizingReason : "this partition has no quorum and makes no placement decisions",
+                Code = IsQuorate ? ReasonCodes.Synchronizing : ReasonCodes.NoQuorum,
             };
-        var obstacle = resource.Obstacles.Where(obstacle => obstacle.Node == node.Id)
-            .Select(static obstacle => obstacle.Reason)
-            .FirstOrDefault();
+        var obstacle = resource.Obstacles.Where(obstacle => obstacle.Node == node.Id).Cast<Obstacle?>().FirstOrDefault();
         var isChosen = resource.Wanted == node.Id;
-        var reason = isChosen ? resource.Reason
-            : !IsPresent(node.Id) ? $"node {node.Id} is not a member"
-            : obstacle ?? $"node {node.Id} is eligible";
+        var (reason, code) = isChosen ? (resource.Reason, resource.Code)
+            : state.LeftCleanly.Contains(node.Id) ? ($"node {node.Id} was stopped cleanly and is not a member", ReasonCodes.Absent)
+            : !IsPresent(node.Id) ? ($"node {node.Id} is not a member", ReasonCodes.Absent)
+            : obstacle is { } found ? (found.Reason, found.Code)
+            : ($"node {node.Id} is eligible", ReasonCodes.Eligible);
         return new Proto.NodeChoice
         {
             Node = node.Id.Value,
@@ -187,6 +197,7 @@ internal sealed class ResourceStateMapper(CurrentConfiguration configuration, Qu
             Chosen = isChosen,
             Possible = isChosen || (IsPresent(node.Id) && obstacle is null),
             Reason = names.ReplaceNodeIdsWithNames(reason),
+            Code = code,
         };
     }
 
@@ -199,17 +210,41 @@ internal sealed class ResourceStateMapper(CurrentConfiguration configuration, Qu
             yield return $"the manual move to node {moved} is cancelled as soon as that node can no longer run it";
         if (resource.Failures.Any(failure => failure.Value.Count > resource.Spec.Restarts))
             yield return $"`mbr resource clear {name}` clears its failures and retries it";
-        if (resource.LostWith is { } lost)
+        if (resource.LostWith is { } lost && (resource.IsHeld || !resource.AwaitedProbes.Contains(lost)))
+            yield return $"if the host of node {lost} has been powered off or rebooted{FormatMissingSince(known, lost)}, "
+                + $"`mbr node confirm-down` for that node lets {name} start elsewhere";
+
+        // A hold keeps its probes pending until the release.
+        if (state.IsPrimary && !resource.IsHeld)
         {
-            var since = GetMissingSince(known, lost) is { } time
-                ? string.Create(CultureInfo.InvariantCulture, $" since {time:yyyy-MM-dd HH:mm:ss} UTC")
-                : "";
-            yield return $"if the host of node {lost} has been powered off or rebooted{since}, `mbr node confirm-down` for that node lets "
-                + $"{name} start elsewhere";
+            foreach (var change in resource.AwaitedProbes.SelectMany(node => ListWaysPastProbe(known, name, node))) yield return change;
         }
 
         foreach (var node in state.Standby.Where(node => configuration.Value.FindNode(node) is not null))
             yield return $"`mbr node online` for node {node} lets resources run there again";
         foreach (var node in state.WithoutKeeper) yield return $"starting the keeper on node {node} would let resources run there";
     }
+
+    private IEnumerable<string> ListWaysPastProbe(ResourceSnapshot known, string resource, NodeId node)
+    {
+        var name = configuration.GetDisplayName(node);
+        if (IsPresent(node))
+        {
+            yield return $"the wait for {name} ends when its keeper has probed {resource}; if it persists, read the keeper's log there";
+        }
+        else
+        {
+            yield return $"bringing {name} back lets the cluster probe {resource} there";
+            yield return $"if the host of {name} has been powered off or rebooted{FormatMissingSince(known, node)}, "
+                + $"`mbr node confirm-down {name}` ends the wait for it";
+        }
+
+        yield return $"if you are certain that {resource} is not running on {name}, "
+            + $"`mbr resource start {resource} --without {name}` skips that probe";
+        yield return $"if {resource} never runs on {name}, an `only:` list without {name} makes that probe unnecessary";
+    }
+
+    private static string FormatMissingSince(ResourceSnapshot known, NodeId node) => GetMissingSince(known, node) is { } time
+        ? string.Create(CultureInfo.InvariantCulture, $" since {time:yyyy-MM-dd HH:mm:ss} UTC")
+        : "";
 }

@@ -172,15 +172,7 @@ internal sealed class StateDirectory : INodeStateStore, IDisposable
             "both quorum files were unreadable; starting without them as requested (--accept-new-identity). "
             + "They are kept as *.unreadable.");
         WarnIfCopyLost(_quorumRecordFiles);
-        if (newest?.Voting.ProtocolVersion > ProtocolVersions.Newest)
-        {
-            throw new StateDirectoryException(
-                ExitCode.BadStateDirectory,
-                $"{_directory.Path}: the cluster uses protocol version {newest.Voting.ProtocolVersion}, "
-                + $"but this release supports only versions up to {ProtocolVersions.Newest}. "
-                    + "The daemon does not start, because it could not take part in the cluster. Fix: reinstall the newer release.");
-        }
-
+        EnsureSupported(newest?.Voting.ProtocolVersion ?? 0);
         return newest;
     }
 
@@ -192,7 +184,18 @@ internal sealed class StateDirectory : INodeStateStore, IDisposable
             "both resource state files were unreadable; starting without them as requested (--accept-new-identity). "
             + "They are kept as *.unreadable.");
         WarnIfCopyLost(_tables);
+        EnsureSupported(newest?.ProtocolVersion ?? 0);
         return newest;
+    }
+
+    private void EnsureSupported(uint protocolVersion)
+    {
+        if (protocolVersion <= ProtocolVersions.Newest) return;
+        throw new StateDirectoryException(
+            ExitCode.BadStateDirectory,
+            $"{_directory.Path}: the cluster uses protocol version {protocolVersion}, "
+            + $"but this release supports only versions up to {ProtocolVersions.Newest}. "
+            + "The daemon does not start, because it could not take part in the cluster. Fix: reinstall the newer release.");
     }
 
     private void WarnIfCopyLost<T>(MirroredFile<T> files)

@@ -121,7 +121,7 @@ internal sealed class QuorumProtoMapper(
         var absent = state.NodesBlockingUpgrade.Except(older).ToList();
         List<NodeText> parts = [];
         if (older.Count > 0)
-            parts.Add($"{NodeText.FromNodeList(older)} {(older.Count == 1 ? "runs" : "run")} an older version: "
+            parts.Add($"{NodeText.FromNodeList(older)} {(older.Count == 1 ? "runs" : "run")} an older version of the daemon or the keeper: "
                 + $"upgrade {(older.Count == 1 ? "it" : "them")}");
         if (absent.Count > 0) parts.Add($"{NodeText.FromNodeList(absent)} {(absent.Count == 1 ? "has" : "have")} to join the cluster once");
         return Format(

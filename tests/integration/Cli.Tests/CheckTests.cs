@@ -132,6 +132,9 @@ public sealed class CheckTests : IDisposable
     [InlineData("stuck", 2, "; db is stopping: so it is | ")]
     [InlineData("moving", 7, "RESOURCES WARNING - 1 of 2 resources running; in transition: db | ")]
     [InlineData("long", 2, "RESOURCES CRITICAL - 1 of 2 resources running; db is starting: so it is | ")]
+    [InlineData("probing", 7, "RESOURCES WARNING - 1 of 2 resources running; in transition: db | ")]
+    [InlineData("held", 7, "RESOURCES WARNING - 1 of 2 resources running; held and not working: db | ")]
+    [InlineData("unprobed", 7, "; cannot fail over: web | ")]
     [InlineData("failures", 7, "; failed earlier: web | ")]
     [InlineData("failures --warn 2", 0, "RESOURCES OK")]
     [InlineData("section", 7, "; different resources section: n1 | ")]
@@ -156,6 +159,14 @@ public sealed class CheckTests : IDisposable
             case "long":
                 (db.State, db.Wanted) = (ResourceState.Starting, 2);
                 status.Problems.Add(new Problem { Id = "resource-moving:db", About = "db", Level = ProblemLevel.Critical });
+                break;
+            case "probing": (db.State, db.Wanted, db.Code) = (ResourceState.Blocked, 2, "not-probed"); break;
+            case "held":
+                (db.Stopped, db.Held) = (false, true);
+                status.Problems.Add(new Problem { Id = "resource-held-faulty:db", About = "db", Level = ProblemLevel.Warning });
+                break;
+            case "unprobed":
+                status.Problems.Add(new Problem { Id = "resource-no-failover:web", About = "web", Level = ProblemLevel.Warning });
                 break;
             case "failures": web.Failures.Add(new ResourceFailures { Node = 2, Count = 3 }); break;
             case "section": table.Nodes[0].SectionDiffers = true; break;

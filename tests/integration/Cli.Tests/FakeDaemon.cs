@@ -295,17 +295,12 @@ internal sealed class FakeDaemon
         }
 
         public override Task<ActOnResourceResponse> ActOnResource(ActOnResourceRequest request, ServerCallContext context) =>
+            daemon.RecordAndRespondAsync(request, () => ApplyChange(request, request.Name), context);
+
+        public override Task<StartResourceWithoutResponse> StartResourceWithout(
+            StartResourceWithoutRequest request, ServerCallContext context) =>
             daemon.RecordAndRespondAsync(
-                request, () =>
-                {
-                    var table = ApplyChange(request);
-                    return new ActOnResourceResponse
-                    {
-                        Resource = table.Resources.Single(resource => resource.Name == request.Name),
-                        Era = table.Era,
-                        Place = table.Place,
-                    };
-                }, context);
+                request, () => new StartResourceWithoutResponse { Change = ApplyChange(request, request.Name) }, context);
 
         public override Task<SetNodeStandbyResponse> SetNodeStandby(SetNodeStandbyRequest request, ServerCallContext context) =>
             daemon.RecordAndRespondAsync(request, () => new SetNodeStandbyResponse { Table = ApplyChange(request) }, context);
@@ -315,6 +310,17 @@ internal sealed class FakeDaemon
 
         public override Task<ExplainResourceResponse> ExplainResource(ExplainResourceRequest request, ServerCallContext context) =>
             daemon.RespondAsync(() => daemon.ExplainResourceResult, context);
+
+        private ActOnResourceResponse ApplyChange(object request, string name)
+        {
+            var table = ApplyChange(request);
+            return new ActOnResourceResponse
+            {
+                Resource = table.Resources.Single(resource => resource.Name == name),
+                Era = table.Era,
+                Place = table.Place,
+            };
+        }
 
         private ResourceTable ApplyChange(object request)
         {

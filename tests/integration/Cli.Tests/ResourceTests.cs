@@ -115,7 +115,7 @@ public sealed class ResourceTests
 
         Assert.Equal(
             """
-            {"resources":[{"name":"web-ip","type":"ip","state":"running","owner":"n1","reason":"n1 is the first node it prefers","hold":7,"wanted":"n1","stopped":false,"held":false,"moved_to":null,"needs_operator":false,"failures":[]},{"name":"db","type":"process","state":"blocked","owner":null,"reason":"n3 is lost and may still run it","hold":4,"wanted":"n1","stopped":false,"held":false,"moved_to":"n3","needs_operator":true,"failures":[{"node":"n1","count":2,"reason":"it ended with code 1"}]}],"nodes":[{"id":1,"name":"n1","present":true,"standby":false,"confirmed_down":false,"section_differs":false,"keeper_missing":false},{"id":2,"name":"n2","present":true,"standby":true,"confirmed_down":false,"section_differs":false,"keeper_missing":false},{"id":3,"name":"n3","present":false,"standby":false,"confirmed_down":false,"section_differs":false,"keeper_missing":false}],"quorate":true,"clear":true,"clear_for_ms":60000,"era":3,"place":40}
+            {"resources":[{"name":"web-ip","type":"ip","state":"running","owner":"n1","reason":"n1 is the first node it prefers","code":"unspecified","stopped":false,"held":false,"hold":7,"wanted":"n1","moved_to":null,"needs_operator":false,"unmanaged_on":[],"awaited_probes":[],"failures":[]},{"name":"db","type":"process","state":"blocked","owner":null,"reason":"n3 is lost and may still run it","code":"unspecified","stopped":false,"held":false,"hold":4,"wanted":"n1","moved_to":"n3","needs_operator":true,"unmanaged_on":[],"awaited_probes":[],"failures":[{"node":"n1","count":2,"reason":"it ended with code 1"}]}],"nodes":[{"id":1,"name":"n1","present":true,"standby":false,"confirmed_down":false,"left_cleanly":false,"section_differs":false,"keeper_missing":false},{"id":2,"name":"n2","present":true,"standby":true,"confirmed_down":false,"left_cleanly":false,"section_differs":false,"keeper_missing":false},{"id":3,"name":"n3","present":false,"standby":false,"confirmed_down":false,"left_cleanly":false,"section_differs":false,"keeper_missing":false}],"quorate":true,"clear":true,"clear_for_ms":60000,"era":3,"place":40}
 
             """, run.Output);
     }
@@ -195,15 +195,89 @@ public sealed class ResourceTests
     }
 
     [Fact]
-    public async Task Status_JSON_has_five_fields_per_resource_and_no_resources_for_an_older_daemon()
+    public async Task Status_JSON_has_a_summary_of_each_resource_and_no_resources_for_an_older_daemon()
     {
         var run = await Run(CreateDaemon(), "status", "--json");
         var older = await Run(new FakeDaemon { Status = SampleClusterStatuses.Healthy() }, "status", "--json");
 
         Assert.Equal(
-            """[{"name":"web-ip","type":"ip","state":"running","owner":"n1","reason":"n1 is the first node it prefers"},{"name":"db","type":"process","state":"blocked","owner":null,"reason":"n3 is lost and may still run it"}]""",
+            """[{"name":"web-ip","type":"ip","state":"running","owner":"n1","reason":"n1 is the first node it prefers","code":"unspecified","stopped":false,"held":false},{"name":"db","type":"process","state":"blocked","owner":null,"reason":"n3 is lost and may still run it","code":"unspecified","stopped":false,"held":false}]""",
             run.Json.GetProperty("resources").GetRawText());
         Assert.Equal("[]", older.Json.GetProperty("resources").GetRawText());
+    }
+
+    [Theory]
+    [InlineData(ResourceState.Running, false, true, "running (held)")]
+    [InlineData(ResourceState.Stopped, false, true, "stopped (held)")]
+    [InlineData(ResourceState.Unknown, true, false, "unknown (stopped)")]
+    [InlineData(ResourceState.Running, true, true, "running (stopped, held)")]
+    [InlineData(ResourceState.Stopped, true, false, "stopped")]
+    public async Task Status_and_show_print_the_operator_intent_beside_the_state(ResourceState state, bool stopped, bool held, string text)
+    {
+        var daemon = CreateDaemon();
+        var resource = daemon.Resources!.Resources[0];
+        (resource.State, resource.Owner, resource.Stopped, resource.Held) = (state, 0, stopped, held);
+
+        Assert.Contains($" {text}  ", (await Run(daemon, "status")).Output, StringComparison.Ordinal);
+        Assert.Contains($" {text}\n", (await Run(daemon, "resource", "show", "web-ip")).Output, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task Show_names_unmanaged_copies_and_awaited_probes_and_its_JSON_has_the_code()
+    {
+        var daemon = CreateDaemon();
+        var db = daemon.Resources!.Resources[1];
+        db.Code = "not-probed";
+        db.UnmanagedOn.Add(2);
+        db.AwaitedProbes.Add(3);
+
+        var run = await Run(daemon, "resource", "show", "db");
+        var json = await Run(daemon, "resource", "show", "db", "--json");
+
+        Assert.Contains(
+            " │ running on n2, where the cluster did not start it.\n │ not yet probed on n3.\n", run.Output, StringComparison.Ordinal);
+        Assert.Equal("not-probed", json.Json.GetProperty("code").GetString());
+        Assert.Equal("""["n2"]""", json.Json.GetProperty("unmanaged_on").GetRawText());
+        Assert.Equal("""["n3"]""", json.Json.GetProperty("awaited_probes").GetRawText());
+    }
+
+    [Fact]
+    public async Task Start_without_sends_each_node_once_and_prints_what_the_operator_confirms()
+    {
+        var daemon = CreateDaemon();
+
+        var run = await Run(daemon, "resource", "start", "--without", "n3", "web-ip", "--without", "2", "--without", "3");
+
+        Assert.Equal((0, "web-ip is running on n1\n"), (run.ExitCode, run.Output));
+        Assert.Equal("you confirm that neither web-ip nor anything that runs with it is running on n3 n2\n", run.Error);
+        Assert.Equal([new StartResourceWithoutRequest { Name = "web-ip", Nodes = { 3, 2 } }], daemon.RecordedRequests);
+    }
+
+    [Fact]
+    public async Task Start_without_an_unknown_node_changes_nothing()
+    {
+        var daemon = CreateDaemon();
+
+        var run = await Run(daemon, "resource", "start", "db", "--without", "n3", "--without", "n9");
+
+        Assert.Contains("MB1013", run.Error, StringComparison.Ordinal);
+        Assert.Empty(daemon.RecordedRequests);
+    }
+
+    [Fact]
+    public async Task Stop_fails_without_waiting_if_the_resource_runs_outside_the_control_of_the_cluster()
+    {
+        var daemon = CreateDaemon();
+        daemon.OnResourceChange = static (_, table) =>
+        {
+            (table.Resources[0].Stopped, table.Resources[0].Wanted) = (true, 0);
+            table.Resources[0].UnmanagedOn.Add(1);
+        };
+
+        var run = await Run(daemon, "resource", "stop", "web-ip");
+
+        Assert.Equal(1, run.ExitCode);
+        Assert.Contains("web-ip is running on n1 (stopped)", run.Error, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -388,7 +462,7 @@ public sealed class ResourceTests
 
         Assert.Equal("n2 is online\n", online.Output);
         Assert.Equal(
-            """{"id":3,"name":"n3","present":false,"standby":false,"confirmed_down":true,"section_differs":false,"keeper_missing":false,"resources":[]}"""
+            """{"id":3,"name":"n3","present":false,"standby":false,"confirmed_down":true,"left_cleanly":false,"section_differs":false,"keeper_missing":false,"resources":[]}"""
             + "\n",
             down.Output);
         Assert.Equal([new SetNodeStandbyRequest { Node = 2 }, new ConfirmNodeDownRequest { Node = 3 }], daemon.RecordedRequests);

@@ -83,6 +83,12 @@ internal sealed partial class FakeResourceService : ResourceService.ResourceServ
         return Task.FromResult(new ActOnResourceResponse { Resource = table.Resources[0], Era = table.Era, Place = table.Place });
     }
 
+    public override Task<StartResourceWithoutResponse> StartResourceWithout(StartResourceWithoutRequest request, ServerCallContext context)
+    {
+        lock (_gate) Requests.Add(request);
+        return Task.FromResult(new StartResourceWithoutResponse { Change = new ActOnResourceResponse { Era = 7 } });
+    }
+
     public override Task<SetNodeStandbyResponse> SetNodeStandby(SetNodeStandbyRequest request, ServerCallContext context)
     {
         lock (_gate) Requests.Add(request);

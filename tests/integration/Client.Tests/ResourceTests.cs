@@ -35,6 +35,7 @@ public sealed class ResourceTests
         await resources.ClearAsync("web", 2).WaitAsync(TestTimeout);
         var standby = await resources.SetStandbyAsync(2, true).WaitAsync(TestTimeout);
         var down = await resources.ConfirmDownAsync(1).WaitAsync(TestTimeout);
+        var started = await resources.StartWithoutAsync("web", [1, 2]).WaitAsync(TestTimeout);
 
         Assert.Equal(
             [
@@ -45,9 +46,11 @@ public sealed class ResourceTests
                 new ActOnResourceRequest { Name = "web", Action = ResourceAction.Clear, Node = 2 },
                 new SetNodeStandbyRequest { Node = 2, Standby = true },
                 new ConfirmNodeDownRequest { Node = 1 },
+                new StartResourceWithoutRequest { Name = "web", Nodes = { 1, 2 } },
             ],
             daemon.Resources.Requests);
         Assert.Equal((true, true), (standby.Nodes[1].Standby, down.Nodes[0].ConfirmedDown));
+        Assert.Equal(7UL, started.Era);
     }
 
     [Fact]

@@ -27,6 +27,22 @@ public sealed class ProblemRegistryTests
     }
 
     [Fact]
+    public void Problem_with_a_delay_is_listed_once_it_has_lasted_that_long_without_interruption()
+    {
+        var registry = new ProblemRegistry(N1, _time);
+        var problem = new Problem(ProblemKind.ResourceDown, "db", "blocked", "wait") { ListedAfter = TimeSpan.FromSeconds(5) };
+
+        Assert.Empty(registry.RebuildProblemList([problem]));
+        Assert.True(registry.ConsumeChangeFlag());
+        _time.Advance(TimeSpan.FromSeconds(5));
+        Assert.Equal(5_000, Assert.Single(registry.RebuildProblemList([problem])).SinceMs);
+        Assert.False(registry.ConsumeChangeFlag());
+
+        registry.RebuildProblemList([]);
+        Assert.Empty(registry.RebuildProblemList([problem]));
+    }
+
+    [Fact]
     public void Problem_reported_by_another_member_is_listed_until_that_member_leaves()
     {
         var (registry, other) = (new ProblemRegistry(N1, _time), new ProblemRegistry(N2, _time));

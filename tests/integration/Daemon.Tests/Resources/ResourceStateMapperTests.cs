@@ -62,6 +62,41 @@ public sealed class ResourceStateMapperTests
         Assert.InRange(DateTimeOffset.UtcNow.ToUnixTimeMilliseconds() - node.MissingSinceUnixMs, 59_000, 120_000);
     }
 
+    [Fact]
+    public void Explanation_of_a_missing_probe_has_codes_and_lists_the_ways_out()
+    {
+        var db = CreateStatus(ResourceState.Blocked) with { Code = ReasonCodes.NotProbed, AwaitedProbes = [new NodeId(3)] };
+        var state = FailoverState.Unknown with { IsPrimary = true, Resources = [db], LeftCleanly = [new NodeId(3)] };
+        var snapshot = new ResourceSnapshot(state, 1, 0);
+
+        var explanation = CreateMapper().Explain(snapshot, db);
+
+        Assert.Equal(("not-probed", "not-probed"), (explanation.DecisionCode, explanation.Resource.Code));
+        Assert.Equal([3u], explanation.Resource.AwaitedProbes);
+        Assert.Equal("absent", explanation.Nodes[^1].Code);
+        Assert.Contains("was stopped cleanly", explanation.Nodes[^1].Reason, StringComparison.Ordinal);
+        Assert.All(
+            ["bringing n3 back", "`mbr node confirm-down n3`", "`mbr resource start db --without n3`", "`only:`"],
+            way => Assert.Single(explanation.Changes, change => change.Contains(way, StringComparison.Ordinal)));
+        Assert.Equal([false, false, true], CreateMapper().ToProto(snapshot).Nodes.Select(static node => node.LeftCleanly));
+    }
+
+    [Theory]
+    [InlineData(false, V1.ResourceState.Stopped)]
+    [InlineData(true, V1.ResourceState.Unknown)]
+    public void Loss_of_quorum_stops_a_local_resource_only_if_the_cluster_started_it(bool isUnmanaged, V1.ResourceState expected)
+    {
+        var self = new NodeId(1);
+        var db = CreateStatus(ResourceState.Running) with { Owner = self, IsHeld = true, UnmanagedOn = isUnmanaged ? [self] : [] };
+
+        var table = CreateMapper().ToProto(new ResourceSnapshot(FailoverState.Unknown with { Self = self, Resources = [db] }, 1, 0));
+
+        Assert.Equal((expected, "no-quorum"), (table.Resources[0].State, table.Resources[0].Code));
+    }
+
+    private static ResourceStatus CreateStatus(ResourceState state) =>
+        new(new ResourceSpec("db", "systemd", "{}"), state, null, null, "", 1, false, false, null, [], [], null, false);
+
     private static ResourceStateMapper CreateMapper()
     {
         var nodes = string.Concat(

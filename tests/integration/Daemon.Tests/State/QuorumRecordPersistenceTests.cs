@@ -10,6 +10,14 @@ public sealed class QuorumRecordPersistenceTests
 {
     private static readonly VotingConfiguration Voting = new(4, [new Voter(new NodeId(2), 3)], [new NodeId(5)], 6, [new NodeId(1)]);
 
+    private static void Persist(TemporaryStateDirectory directory, uint quorumVersion, uint tablesVersion)
+    {
+        using var state = StateDirectory.Open(directory.Path, acceptNewIdentity: false);
+        var (sink, record) = (new RecordingReservationSink(), Record(9));
+        state.Persist(record with { Voting = record.Voting with { ProtocolVersion = quorumVersion } }, sink);
+        state.Persist(new Replication.PersistedTableState(default, []) { ProtocolVersion = tablesVersion }, sink);
+    }
+
     private static QuorumRecord Record(ulong epoch) =>
         new(epoch, [new NodeId(1), new NodeId(2)], Voting, [Voting with { Number = 5, Excluded = [] }], 7);
 
@@ -47,6 +55,33 @@ public sealed class QuorumRecordPersistenceTests
         var refused = Assert.Throws<StateDirectoryException>(() => StateDirectory.Open(temporary.Path, acceptNewIdentity: false));
 
         Assert.Equal(ExitCode.BadStateDirectory, refused.ExitCode);
+        Assert.Contains("reinstall the newer release", refused.Message, StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData(0)]
+    [InlineData(ProtocolVersions.V1)]
+    [InlineData(ProtocolVersions.V2)]
+    [InlineData(ProtocolVersions.V3)]
+    [InlineData(ProtocolVersions.V4)]
+    public void Directory_of_each_supported_protocol_version_opens(uint version)
+    {
+        using var temporary = new TemporaryStateDirectory();
+        Persist(temporary, version, version);
+
+        using var state = StateDirectory.Open(temporary.Path, acceptNewIdentity: false);
+
+        Assert.Equal((version, version), (state.QuorumRecord!.Voting.ProtocolVersion, state.Tables!.ProtocolVersion));
+    }
+
+    [Fact]
+    public void Tables_of_a_newer_protocol_version_are_refused_even_if_the_quorum_record_is_older()
+    {
+        using var temporary = new TemporaryStateDirectory();
+        Persist(temporary, ProtocolVersions.Newest, ProtocolVersions.Newest + 1);
+
+        var refused = Assert.Throws<StateDirectoryException>(() => StateDirectory.Open(temporary.Path, acceptNewIdentity: false));
+
         Assert.Contains("reinstall the newer release", refused.Message, StringComparison.Ordinal);
     }
 

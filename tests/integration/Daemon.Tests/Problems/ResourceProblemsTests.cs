@@ -1,0 +1,107 @@
+using Membership.Daemon.Problems;
+using Membership.Failover;
+using Membership.Links;
+using static Membership.Daemon.Tests.Problems.ProblemFactsBuilder;
+using ProblemLevel = Membership.V1.ProblemLevel;
+
+namespace Membership.Daemon.Tests.Problems;
+
+/// <summary>Tests the problems of resources that are held, stopped by an operator, or waiting for probes.</summary>
+public sealed class ResourceProblemsTests
+{
+    private static readonly NodeId N1 = new(1);
+    private static readonly NodeId N2 = new(2);
+    private static readonly NodeId N3 = new(3);
+
+    [Theory]
+    [InlineData(ResourceState.Stopped, ReasonCodes.HeldNotRunning)]
+    [InlineData(ResourceState.Stopped, ReasonCodes.Unspecified)]
+    [InlineData(ResourceState.Unknown, ReasonCodes.Unspecified)]
+    [InlineData(ResourceState.Running, ReasonCodes.HeldCheckFails)]
+    public void Held_resource_that_is_not_working_is_a_warning(ResourceState state, string code)
+    {
+        var problems = Detect(CreateResourceStatus(state) with { IsHeld = true, Code = code });
+
+        Assert.Equal(
+            [("resource-held:web", ProblemLevel.Note), ("resource-held-faulty:web", ProblemLevel.Warning)],
+            problems.Select(static problem => (problem.Id, problem.Level)));
+    }
+
+    [Fact]
+    public void Held_resource_may_be_started_by_hand_on_one_node_but_not_on_a_second()
+    {
+        var held = CreateResourceStatus(ResourceState.Running) with { IsHeld = true, UnmanagedOn = [N1] };
+
+        Assert.Equal("resource-held:web", Assert.Single(Detect(held)).Id);
+        Assert.Equal(
+            "web is also running on n2, where the cluster did not start it.", Detect(held with { UnmanagedOn = [N1, N2] })[^1].Text);
+    }
+
+    [Fact]
+    public void Stopped_resource_that_was_started_by_hand_is_a_warning()
+    {
+        var problem = Detect(CreateResourceStatus(ResourceState.Running) with { IsStopped = true, UnmanagedOn = [N1] })[^1];
+
+        Assert.Equal(("web is running on n1, where the cluster did not start it.", ProblemLevel.Warning), (problem.Text, problem.Level));
+    }
+
+    [Fact]
+    public void Stopped_resource_that_may_run_on_an_absent_node_is_a_warning()
+    {
+        var problem = Assert.Single(Detect(CreateResourceStatus(ResourceState.Unknown, null, "node 3 is lost") with { IsStopped = true }));
+
+        Assert.Equal(("resource-unknown:web", ProblemLevel.Warning), (problem.Id, problem.Level));
+        Assert.StartsWith("The state of web is unknown: ", problem.Text, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void Wait_for_the_probe_of_a_member_is_listed_after_a_delay_for_the_resource_and_its_follower()
+    {
+        var leader = CreateResourceStatus(ResourceState.Blocked, null) with { Code = ReasonCodes.NotProbed, AwaitedProbes = [N2] };
+        var follower = leader with { Spec = new ResourceSpec("ip", "ip", "{}") { With = "web" }, Code = ReasonCodes.AwaitsLeader };
+
+        Assert.Equal([true, true], Detect(leader, follower).Select(static problem => problem.ListedAfter > TimeSpan.Zero));
+    }
+
+    [Fact]
+    public void Wait_for_the_probe_of_an_absent_node_is_listed_at_once_with_the_way_out()
+    {
+        var blocked = CreateResourceStatus(ResourceState.Blocked, null) with
+        {
+            Code = ReasonCodes.NotProbed,
+            AwaitedProbes = [N3],
+            NeedsOperator = true,
+        };
+
+        var problem = Assert.Single(Detect(blocked));
+
+        Assert.Equal(("resource-down:web", TimeSpan.Zero), (problem.Id, problem.ListedAfter));
+        Assert.Contains("`mbr resource start web --without n3`", problem.NextStep, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void Running_exclusive_resource_with_an_unprobed_absent_node_cannot_fail_over_unless_it_is_held()
+    {
+        var running = CreateResourceStatus(ResourceState.Running) with { AwaitedProbes = [N3] };
+        running = running with { Spec = running.Spec with { Exclusive = true } };
+
+        var problem = Assert.Single(Detect(running));
+
+        Assert.Equal(("resource-no-failover:web", ProblemLevel.Warning), (problem.Id, problem.Level));
+        Assert.Equal("resource-held:web", Assert.Single(Detect(running with { IsHeld = true })).Id);
+    }
+
+    [Fact]
+    public void Node_that_left_cleanly_is_to_be_started_instead_of_confirmed_down()
+    {
+        var blocked = CreateResourceStatus(ResourceState.Blocked, null) with { LostWith = N3, NeedsOperator = true };
+        var builder = new ProblemFactsBuilder(3) { Resources = CreateFailoverState(blocked) with { LeftCleanly = [N3] } };
+
+        var problem = Assert.Single(ResourceProblems.Detect(builder.Facts));
+
+        Assert.Equal(("systemctl start membershipd", "n3"), (problem.SuggestedCommand, problem.NodeToRunCommandOn));
+    }
+
+    private static List<Problem> Detect(params ResourceStatus[] resources) =>
+        [.. ResourceProblems.Detect(new ProblemFactsBuilder(3) { Resources = CreateFailoverState(resources) }.Facts)];
+}
