@@ -12,12 +12,19 @@ namespace Membership.Exploration.Cluster;
 public sealed class ClusterSuite
 {
     private readonly Action<ClusterIteration> _script;
-    private readonly ClusterTemplate _template;
-    private readonly ConditionalWeakTable<Thread, ObjectGraphSnapshot<InitialClusterState>> _initialStates = [];
+    private readonly Func<IExploration, InitialClusterState> _createInitialState;
 
+    /// <summary>Creates a suite whose iterations all start from a copy of the same state.</summary>
     internal ClusterSuite(string name, string safety, string liveness, ClusterTemplate template, Action<ClusterIteration> script)
+        : this(name, safety, liveness, CopySnapshotOf(template), script)
     {
-        (Name, SafetyProperty, LivenessProperty, _template, _script) = (name, safety, liveness, template, script);
+    }
+
+    /// <summary>Creates a suite whose iterations each build their own initial state, so that the explorer can choose its options.</summary>
+    internal ClusterSuite(
+        string name, string safety, string liveness, Func<IExploration, InitialClusterState> createState, Action<ClusterIteration> script)
+    {
+        (Name, SafetyProperty, LivenessProperty, _createInitialState, _script) = (name, safety, liveness, createState, script);
     }
 
     /// <summary>The suite's name, in lower case with hyphens between words.</summary>
@@ -41,18 +48,21 @@ public sealed class ClusterSuite
             RunIteration = exploration => Run(exploration),
         };
 
-    /// <summary>The initial state that the current thread copies for each iteration.</summary>
-    internal ObjectGraphSnapshot<InitialClusterState> InitialSnapshot =>
-        _initialStates.GetValue(Thread.CurrentThread, _ => _template.Build());
-
     /// <param name="distort">Falsifies what the simulation reports, so that tests can verify that the checks detect a violation.</param>
     internal ClusterIteration Run(IExploration exploration, Action<SimulatedCluster>? distort = null)
     {
-        var run = new ClusterIteration(exploration, InitialSnapshot.Copy());
+        var run = new ClusterIteration(exploration, _createInitialState(exploration));
         distort?.Invoke(run.World);
         _script(run);
         return run;
     }
 
     public override string ToString() => Name;
+
+    /// <summary>Each thread has its own snapshot, because the copies of a snapshot share scratch buffers.</summary>
+    private static Func<IExploration, InitialClusterState> CopySnapshotOf(ClusterTemplate template)
+    {
+        ConditionalWeakTable<Thread, ObjectGraphSnapshot<InitialClusterState>> snapshots = [];
+        return _ => snapshots.GetValue(Thread.CurrentThread, _ => template.Build()).Copy();
+    }
 }

@@ -1,3 +1,4 @@
+using Membership.Exploration.Cluster.Services;
 using Membership.Exploration.Cluster.Suites;
 using Membership.Explorer;
 
@@ -13,6 +14,7 @@ public sealed class ClusterSuites : ISuiteProvider
         [
             .. FormationSuites.All, .. MessageLossSuites.All, .. CrashSuites.All, .. PartitionSuites.All, .. SplitBrainSuites.All,
             .. ConfigurationChangeSuites.All, .. WitnessSuites.All, .. RestartSuites.All, .. ClientSuites.All,
-            .. ResourceOwnershipSuites.All, .. LockSuites.All,
+            .. ResourceOwnershipSuites.All, .. LockSuites.All, .. FencingSuites.All, .. WatchdogSuites.All, .. HoldSuites.All,
+            .. DepartureSuites.All, .. UpgradeSuites.All,
         ];
 }

@@ -21,7 +21,6 @@ internal sealed class InitialClusterState(SimulatedCluster world, PendingEvents 
 /// </summary>
 internal sealed record ClusterTemplate
 {
-    private const ulong Seed = 20260813;
     private const long FormationTimeout = 60_000_000_000;
     private const long QuietTime = 1_500_000_000;
 
@@ -29,6 +28,9 @@ internal sealed record ClusterTemplate
     public const string DefaultGroupName = "a";
 
     public required SimulatedClusterOptions Options { get; init; }
+
+    /// <summary>The seed of the simulated delays, such as those of keepers and fence devices.</summary>
+    public ulong Seed { get; init; } = 20260813;
 
     /// <summary>Whether the ring is already formed. If false, no node has been started.</summary>
     public bool IsRingFormed { get; init; } = true;
@@ -64,7 +66,10 @@ internal sealed record ClusterTemplate
     /// <summary>
     /// Builds the initial state and takes a snapshot of it. Each iteration on the calling thread starts from a copy of that snapshot.
     /// </summary>
-    public ObjectGraphSnapshot<InitialClusterState> Build()
+    public ObjectGraphSnapshot<InitialClusterState> Build() => new(CreateState(), Sharing);
+
+    /// <summary>Builds the initial state for a single iteration.</summary>
+    public InitialClusterState CreateState()
     {
         var pending = new PendingEvents();
         var world = new SimulatedCluster(Options, Seed, new KeyedHashCipherSuite(), pending);
@@ -76,7 +81,7 @@ internal sealed record ClusterTemplate
         if (world.History.Violations.Count > 0)
             throw new InvalidOperationException(
                 $"an invariant was violated during setup, before the exploration started: {world.History.Violations[0]}");
-        return new ObjectGraphSnapshot<InitialClusterState>(new InitialClusterState(world, pending), Sharing);
+        return new InitialClusterState(world, pending);
     }
 
     private void FormRing(SimulatedCluster world)
