@@ -17,11 +17,15 @@ internal sealed partial class HeldResources
     /// <summary>Whether an exclusive resource may still be active on this node.</summary>
     public bool HasExclusiveResource => _isAdopting || _supervisors.Any(supervisor => GetCurrentRecord(supervisor).Exclusive is not false);
 
-    /// <summary>Returns the record to persist for a resource, with the latest value of its exclusive flag.</summary>
+    /// <summary>Returns the record to persist for a resource, with the latest value of its exclusive and maintenance flags.</summary>
     private HoldRecord GetCurrentRecord(ResourceSupervisor supervisor) =>
-        _exclusiveOverrides.TryGetValue(supervisor.Record.Hold, out var isExclusive)
-            ? supervisor.Record with { Exclusive = isExclusive }
-            : supervisor.Record;
+        supervisor.Record with
+        {
+            Exclusive = _exclusiveOverrides.TryGetValue(supervisor.Record.Hold, out var isExclusive)
+                ? isExclusive
+                : supervisor.Record.Exclusive,
+            InMaintenance = supervisor.Maintenance.IsSet,
+        };
 
     /// <summary>Updates the exclusive flag when the daemon repeats a start command.</summary>
     /// <param name="supervisor">The supervisor of the hold that the command names.</param>

@@ -38,6 +38,7 @@ internal sealed partial class HeldResources(
     private volatile bool _isAdopting = true;   // True until the previous keeper's resources are in _held.
     private ChannelWriter<KeeperEvent>? _daemonEvents;
     private bool _daemonSentVersion;   // The daemon sent a version, so it understands events added after the first release.
+    private bool _daemonSupportsMaintenance;
     private TaskCompletionSource? _handoverDone;   // Non-null once a permanent shutdown has begun.
 
     /// <summary>Whether every resource has stopped completely.</summary>
@@ -78,10 +79,12 @@ internal sealed partial class HeldResources(
                 from.TryWrite(new KeeperEvent.Rejected("commands are accepted only from the connection that sent hello last"));
             else if (command is KeeperCommand.Start start) HandleStartCommand(start);
             else if (command is KeeperCommand.Stop stop) HandleStopCommand(stop);
+            else if (command is KeeperCommand.SetMaintenance maintenance)
+                SetMaintenance(_supervisors.Where(each => each.Record.Hold == maintenance.Hold), maintenance.InMaintenance);
             else if (command is KeeperCommand.Leave) _handoverDone?.TrySetResult();
             else if (command is KeeperCommand.AddScanTarget seek && _scanTargets.Count < KeeperDirectory.ResourcesMax)
                 _scanTargets.Add(seek);
-            else if (command is KeeperCommand.Scan look) StartUnmanagedScan(look.Number);
+            else if (command is KeeperCommand.Scan look) QueueScan(look.Number, from);
             else if (command is KeeperCommand.Announce) AnnounceAddresses();
             else if (command is KeeperCommand.ConfigureWatchdog watchdogCommand)
                 watchdog.HandleCommand(watchdogCommand, status => SendWatchdogStatus(status, from));
@@ -121,15 +124,19 @@ internal sealed partial class HeldResources(
     {
         if (daemon != _daemonEvents) _daemonEvents?.TryComplete();
         (_daemonEvents, _daemonSentVersion, _lastScanResult) = (daemon, hello.Version is not null, null);
+        _daemonSupportsMaintenance = hello.SupportsMaintenance;
+        _scanTargets.Clear();
+        if (!hello.SupportsMaintenance) SetMaintenance(_supervisors, inMaintenance: false);
         log.WriteLine(
             $"node {hello.Node}: daemon connected (incarnation {hello.Boot}{(hello.Version is null ? "" : $", version {hello.Version}")}); "
             + $"resources held: {(IsEmpty ? "none" : string.Join(", ", _supervisors.Select(supervisor => supervisor.Record.Name)))}");
         var held = _supervisors.Select(supervisor =>
             new HeldResourceStatus(
                 supervisor.Record.Name, supervisor.Record.Hold, supervisor.Record.State, supervisor.StateDescription,
-                supervisor.WasStoppedByLeaseExpiry, GetCurrentRecord(supervisor).Exclusive));
+                supervisor.WasStoppedByLeaseExpiry, GetCurrentRecord(supervisor).Exclusive, supervisor.Maintenance.IsSet));
         SendEvent(new KeeperEvent.Inventory(
-            [.. held, .. _finalStatusByName.Values], KeeperVersion.Text, watchdog.ReliableTimeoutMs, Fences: true));
+            [.. held, .. _finalStatusByName.Values], KeeperVersion.Text, watchdog.ReliableTimeoutMs, Fences: true,
+            SupportsMaintenance: true, ReportsInactive: true));
         foreach (var supervisor in _supervisors) ReportProblem(supervisor);
         if (_handoverDone is not null) SendEvent(new KeeperEvent.Leaving());
     }
@@ -239,6 +246,18 @@ internal sealed partial class HeldResources(
         else SendEvent(new KeeperEvent.Stopped(stop.Name, stop.Hold, "is not running on this node", Failed: false, LeaseEnded: false));
     }
 
+    private void SetMaintenance(IEnumerable<ResourceSupervisor> supervisors, bool inMaintenance)
+    {
+        foreach (var supervisor in supervisors)
+        {
+            if (!supervisor.Maintenance.Set(inMaintenance)) continue;
+            log.WriteLine(
+                $"{supervisor.Record.Name}: "
+                + (inMaintenance ? "is in maintenance; failures are reported but not acted on" : "is no longer in maintenance"));
+            if (!TrySaveState(out var failure)) log.WriteLine(failure);
+        }
+    }
+
     private void AnnounceAddresses()
     {
         foreach (var supervisor in _supervisors) supervisor.AnnounceAddress();
@@ -278,6 +297,8 @@ internal sealed partial class HeldResources(
     {
         if (supervisor.Problem is not var (kind, reason)) return;
         log.WriteLine($"{supervisor.Record.Name}: {reason}");
+        if (!_daemonSupportsMaintenance && kind is HeldResourceProblem.CheckFailsInMaintenance or HeldResourceProblem.StoppedInMaintenance)
+            kind = HeldResourceProblem.Unknown;
         if (_daemonSentVersion) SendEvent(new KeeperEvent.Troubled(supervisor.Record.Name, supervisor.Record.Hold, kind, reason));
     }
 
@@ -330,9 +351,10 @@ internal sealed partial class HeldResources(
 
     private ResourceSupervisor CreateSupervisor(HoldRecord record)
     {
-        var resource = types.Create(record);
+        var maintenance = new MaintenanceFlag(record.InMaintenance);
+        var resource = types.Create(record, maintenance);
         resource.OnAddressConflict(ReportAddressConflicts);
-        return new ResourceSupervisor(record, lease.HandledExpiryCount, resource, OnStateChanged);
+        return new ResourceSupervisor(record, lease.HandledExpiryCount, resource, maintenance, OnStateChanged);
     }
 
     private ResourceSupervisor AddSupervisor(ResourceSupervisor supervisor)

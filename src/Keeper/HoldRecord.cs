@@ -27,6 +27,10 @@ internal sealed record HoldRecord(
     /// </summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public bool RanBeforeStart { get; init; }
+
+    /// <summary>The persisted value of the <see cref="MaintenanceFlag"/>.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool InMaintenance { get; init; }
 }
 
 /// <summary>The contents of the keeper's state file, which lists the held resources so that they can outlive this keeper process.</summary>

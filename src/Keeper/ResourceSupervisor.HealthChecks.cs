@@ -28,32 +28,62 @@ internal sealed partial class ResourceSupervisor
     public (HeldResourceProblem Kind, string Reason)? Problem { get; private set; }
 
     /// <summary>
-    /// Repeats the health check after a start until it succeeds. Returns null on success, otherwise the reason for the failure.
+    /// Repeats the health check after a start until it succeeds. Returns null on success, otherwise the failure.
     /// </summary>
-    private async Task<string?> WaitUntilHealthyAsync(CancellationToken cancellationToken)
+    private async Task<HealthCheckResult?> WaitUntilHealthyAsync(CancellationToken cancellationToken)
     {
         if (_resource.HealthCheckInterval is not { } interval) return null;
         var started = TimeProvider.System.GetTimestamp();
-        while (await _resource.CheckHealthAsync(cancellationToken) is { Health: not Health.Healthy } result)
+        while (await CheckHealthAsync(cancellationToken) is { Health: not Health.Healthy } result)
         {
-            if (result.Health == Health.Exited) return result.Message;
+            if (result.Health is Health.Exited or Health.CannotCheck) return result;
             if (TimeProvider.System.GetElapsedTime(started) > _resource.StartTimeout)
-                return $"did not become healthy within {_resource.StartTimeout.TotalSeconds} s: {result.Message}";
+                return result with { Message = $"did not become healthy within {_resource.StartTimeout.TotalSeconds} s: {result.Message}" };
             await Task.Delay(interval < FirstCheckInterval ? interval : FirstCheckInterval, cancellationToken);
         }
 
         return null;
     }
 
+    /// <summary>Runs health checks until one fails outside maintenance. Returns the reason for the failure.</summary>
+    /// <param name="maintenanceChange">Brings the first check forward when it completes.</param>
+    private async Task<string> MonitorAsync(Task maintenanceChange, CancellationToken cancellationToken)
+    {
+        while (true)
+        {
+            await WaitForNextCheckAsync(maintenanceChange, cancellationToken);
+            maintenanceChange = Maintenance.NextChange;
+            if (await CheckUntilConclusiveAsync(cancellationToken) is not { } failure) continue;
+            if (Maintenance.IsSet) ReportFailureInMaintenance(failure);
+            // A check that overlapped maintenance is repeated, because the operator may have repaired the resource since it began.
+            else if (!maintenanceChange.IsCompleted) return failure.Message;
+        }
+    }
+
+    private async Task WaitForNextCheckAsync(Task maintenanceChange, CancellationToken cancellationToken)
+    {
+        using var wait = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+        var due = _resource.WaitForNextCheckAsync(_resource.HealthCheckInterval ?? Timeout.InfiniteTimeSpan, wait.Token);
+        if (await Task.WhenAny(due, maintenanceChange) != due) await wait.CancelAsync();
+        try
+        {
+            await due;
+        }
+        catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
+        {
+            // Maintenance has begun or ended.
+        }
+    }
+
     /// <summary>
-    /// Repeats the health check until its result is conclusive. Returns null if the resource is healthy, otherwise the reason.
+    /// Repeats the health check until its result is conclusive. Returns null if the resource is healthy, otherwise the failure.
     /// </summary>
-    private async Task<string?> CheckUntilConclusiveAsync(CancellationToken cancellationToken)
+    private async Task<HealthCheckResult?> CheckUntilConclusiveAsync(CancellationToken cancellationToken)
     {
         var began = TimeProvider.System.GetTimestamp();
         for (var attempts = 1; ; attempts++)
         {
-            var result = await _resource.CheckHealthAsync(cancellationToken);
+            var result = await CheckHealthAsync(cancellationToken);
             var elapsed = TimeProvider.System.GetElapsedTime(began);
             if (result.Health == Health.Healthy)
             {
@@ -67,13 +97,31 @@ internal sealed partial class ResourceSupervisor
                 Health.Transitioning => elapsed >= _resource.StartTimeout + StopTimeout,   // A manual restart may take this long.
                 _ => true,
             };
-            if (isConclusive) return result.Message;
-            if (elapsed >= ProblemReportDelay)
+            if (isConclusive) return result;
+            var isAlreadyReported = Maintenance.IsSet && Problem is { Kind: HeldResourceProblem.CheckFailsInMaintenance };
+            if (elapsed >= ProblemReportDelay && !isAlreadyReported)
                 ReportProblem(
                     result.Health == Health.NoResponse ? HeldResourceProblem.Unknown : HeldResourceProblem.Starting, result.Message);
             await Task.Delay(NoResponsePolicy.RetryInterval, cancellationToken);
         }
     }
+
+    private async Task<HealthCheckResult> CheckHealthAsync(CancellationToken cancellationToken)
+    {
+        try
+        {
+            return await _resource.CheckHealthAsync(cancellationToken);
+        }
+        catch (ResourceException e)
+        {
+            // The check cannot be run, for example while a package upgrade replaces the script.
+            return new HealthCheckResult(Health.CannotCheck, e.Message);
+        }
+    }
+
+    private void ReportFailureInMaintenance(HealthCheckResult failure) =>
+        ReportProblem(
+            failure.IsStopped ? HeldResourceProblem.StoppedInMaintenance : HeldResourceProblem.CheckFailsInMaintenance, failure.Message);
 
     private void ReportProblem(HeldResourceProblem kind, string reason)
     {

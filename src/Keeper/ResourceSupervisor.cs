@@ -32,8 +32,12 @@ internal sealed partial class ResourceSupervisor
 
     /// <param name="leaseExpiryCount">The number of lease expiries that the keeper had handled when the resource was started.</param>
     /// <param name="changed">Called after each state change. Calls are never concurrent.</param>
-    public ResourceSupervisor(HoldRecord record, long leaseExpiryCount, IResource resource, Action<ResourceSupervisor> changed) =>
-        (Record, LeaseExpiryCount, _resource, _onStateChanged) = (record, leaseExpiryCount, resource, changed);
+    public ResourceSupervisor(
+        HoldRecord record, long leaseExpiryCount, IResource resource, MaintenanceFlag maintenance, Action<ResourceSupervisor> changed) =>
+        (Record, LeaseExpiryCount, _resource, Maintenance, _onStateChanged) = (record, leaseExpiryCount, resource, maintenance, changed);
+
+    /// <summary>Whether failed health checks are only reported. Stop requests and lease expiry apply regardless.</summary>
+    public MaintenanceFlag Maintenance { get; }
 
     /// <summary>The number of lease expiries that the keeper had handled when the resource was started.</summary>
     public long LeaseExpiryCount { get; }
@@ -165,18 +169,20 @@ internal sealed partial class ResourceSupervisor
             if (isAdopted) _resource.Adopt(Record.Trace);
             else await _resource.StartAsync(cancellationToken);
             Record = Record with { Trace = _resource.MainProcess, RanBeforeStart = _resource.RanBeforeStart };
+            HealthCheckResult? startFailure = null;
             if (Record.State is HeldState.Starting && _resource.HealthCheckInterval is not null)
             {
                 SetState(HeldState.Starting, "was started; waiting for its first successful health check");
-                if (await WaitUntilHealthyAsync(cancellationToken) is { } startFailure) return startFailure;
+                startFailure = await WaitUntilHealthyAsync(cancellationToken);
             }
 
-            SetState(HeldState.Running, "is running");
-            while (true)
-            {
-                await _resource.WaitForNextCheckAsync(_resource.HealthCheckInterval ?? Timeout.InfiniteTimeSpan, cancellationToken);
-                if (await CheckUntilConclusiveAsync(cancellationToken) is { } checkFailure) return checkFailure;
-            }
+            var maintenanceChange = Maintenance.NextChange;
+            var inMaintenance = Maintenance.IsSet;
+            if (startFailure is null) SetState(HeldState.Running, "is running");
+            else if (inMaintenance) ReportFailureInMaintenance(startFailure);
+            else return startFailure.Message;
+            // The state of a resource that was adopted in maintenance is not known until it has been checked.
+            return await MonitorAsync(isAdopted && inMaintenance ? Task.CompletedTask : maintenanceChange, cancellationToken);
         }
         catch (OperationCanceledException)
         {

@@ -10,6 +10,7 @@ namespace Membership.KeeperContract;
 [JsonDerivedType(typeof(Hello), "hello")]
 [JsonDerivedType(typeof(Start), "start")]
 [JsonDerivedType(typeof(Stop), "stop")]
+[JsonDerivedType(typeof(SetMaintenance), "maintenance")]
 [JsonDerivedType(typeof(Leave), "leave")]
 [JsonDerivedType(typeof(AddScanTarget), "seek")]
 [JsonDerivedType(typeof(Scan), "look")]
@@ -32,7 +33,11 @@ public abstract record KeeperCommand
     /// <param name="Version">
     /// The daemon's version. Null for a daemon that predates this field and does not understand <see cref="KeeperEvent.Leaving"/>.
     /// </param>
-    public sealed record Hello(string Node, string Boot, string? Version = null) : KeeperCommand;
+    /// <param name="SupportsMaintenance">
+    /// Whether the daemon sends <see cref="SetMaintenance"/>, understands the problems that result from it, and matches each scan result to
+    /// its request. If not, the keeper ends all maintenance, because this daemon never would.
+    /// </param>
+    public sealed record Hello(string Node, string Boot, string? Version = null, bool SupportsMaintenance = false) : KeeperCommand;
 
     /// <summary>Starts a resource, after stopping any earlier hold (run) of the same resource.</summary>
     /// <remarks>
@@ -73,6 +78,16 @@ public abstract record KeeperCommand
     public sealed record Stop(string Name, ulong Hold, long? StopTimeoutMs = null) : KeeperCommand;
 
     /// <summary>
+    /// Begins or ends maintenance, during which the keeper reports a failed check or a stopped service as
+    /// <see cref="KeeperEvent.Troubled"/> and does not act on it. There is no response. Sent only to a keeper that reports
+    /// <see cref="KeeperEvent.Inventory.SupportsMaintenance"/>.
+    /// </summary>
+    /// <param name="Name">The resource name, as in <see cref="Start"/>.</param>
+    /// <param name="Hold">The hold ID from the start command. An unknown ID is ignored.</param>
+    /// <param name="InMaintenance">True while an operator has put the resource on hold.</param>
+    public sealed record SetMaintenance(string Name, ulong Hold, bool InMaintenance) : KeeperCommand;
+
+    /// <summary>
     /// The response to <see cref="KeeperEvent.Leaving"/>: no more stop commands will follow. Resources still held keep running, because an
     /// operator requested that.
     /// </summary>
@@ -85,7 +100,8 @@ public abstract record KeeperCommand
 
     /// <summary>
     /// Scans for resources that run on this node although the keeper does not hold them, among those added since the last scan. The
-    /// response is <see cref="KeeperEvent.ScanResult"/>. There is no response if an earlier scan is still running.
+    /// response is <see cref="KeeperEvent.ScanResult"/>. Scans run one after another. A keeper that does not report
+    /// <see cref="KeeperEvent.Inventory.ReportsInactive"/> ignores the command while an earlier scan is running.
     /// </summary>
     /// <param name="Number">The request ID, which the response repeats.</param>
     public sealed record Scan(ulong Number) : KeeperCommand;

@@ -34,8 +34,15 @@ public abstract record KeeperEvent
     /// <param name="Fences">
     /// Whether the keeper supports <see cref="KeeperCommand.Fence"/> and <see cref="KeeperCommand.ConfigureWatchdog"/>.
     /// </param>
+    /// <param name="SupportsMaintenance">Whether the keeper supports <see cref="KeeperCommand.SetMaintenance"/>.</param>
+    /// <param name="ReportsInactive">Whether the keeper responds to every scan, and sets <see cref="ScanResult.Inactive"/>.</param>
     public sealed record Inventory(
-        IReadOnlyList<HeldResourceStatus> Resources, string? Version = null, long WatchdogMs = 0, bool Fences = false) : KeeperEvent;
+        IReadOnlyList<HeldResourceStatus> Resources,
+        string? Version = null,
+        long WatchdogMs = 0,
+        bool Fences = false,
+        bool SupportsMaintenance = false,
+        bool ReportsInactive = false) : KeeperEvent;
 
     /// <summary>Reports that the resource is running and that its health check, if it has one, has succeeded.</summary>
     public sealed record Running(string Name, ulong Hold) : KeeperEvent;
@@ -53,12 +60,17 @@ public abstract record KeeperEvent
     public sealed record Leaving : KeeperEvent;
 
     /// <summary>
-    /// The result of a scan for unmanaged resources (<see cref="KeeperCommand.Scan"/>). It omits resources that were started or stopped
-    /// during the scan.
+    /// The result of a scan for unmanaged resources (<see cref="KeeperCommand.Scan"/>). It omits resources that the keeper held at any
+    /// time during the scan. The keeper repeats its last result unasked when an address conflict arises.
     /// </summary>
     /// <param name="Names">The resources that run on this node although the cluster did not start them here.</param>
     /// <param name="Remarks">Warnings for the operator about this node. Null from an older keeper.</param>
-    public sealed record ScanResult(ulong Number, IReadOnlyList<string> Names, IReadOnlyList<ScanWarning>? Remarks = null) : KeeperEvent;
+    /// <param name="Inactive">
+    /// The resources that are certainly not running, including those that are not installed. Null from an older keeper, and in a repeat.
+    /// </param>
+    public sealed record ScanResult(
+        ulong Number, IReadOnlyList<string> Names, IReadOnlyList<ScanWarning>? Remarks = null, IReadOnlyList<string>? Inactive = null)
+        : KeeperEvent;
 
     /// <summary>
     /// Reports that a held resource is not running or stopping normally. A later <see cref="Running"/> or <see cref="Stopped"/> event
@@ -124,7 +136,9 @@ public enum PowerState
 /// <param name="Reason">The explanation shown to the operator.</param>
 /// <param name="LeaseEnded">True if the resource is no longer held because the lease expired.</param>
 /// <param name="Exclusive">The latest exclusive flag that the keeper received. Null if the keeper is older or never received one.</param>
-public sealed record HeldResourceStatus(string Name, ulong Hold, HeldState State, string Reason, bool LeaseEnded, bool? Exclusive = null);
+/// <param name="InMaintenance">Whether the hold is in maintenance (<see cref="KeeperCommand.SetMaintenance"/>).</param>
+public sealed record HeldResourceStatus(
+    string Name, ulong Hold, HeldState State, string Reason, bool LeaseEnded, bool? Exclusive = null, bool InMaintenance = false);
 
 /// <summary>The lifecycle state of a hold (one run of a resource).</summary>
 [JsonConverter(typeof(JsonStringEnumConverter<HeldState>))]
@@ -178,4 +192,12 @@ public enum HeldResourceProblem
     /// <summary>The resource cannot be stopped. The keeper keeps retrying.</summary>
     [JsonStringEnumMemberName("stuck")]
     Stuck,
+
+    /// <summary>The resource is in maintenance and fails its health check. Sent only to a daemon that supports maintenance.</summary>
+    [JsonStringEnumMemberName("check-fails-in-maintenance")]
+    CheckFailsInMaintenance,
+
+    /// <summary>The resource is in maintenance and is not running. Sent only to a daemon that supports maintenance.</summary>
+    [JsonStringEnumMemberName("stopped-in-maintenance")]
+    StoppedInMaintenance,
 }

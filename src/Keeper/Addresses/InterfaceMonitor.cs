@@ -54,6 +54,9 @@ internal sealed class InterfaceMonitor
     /// <summary>Returns the interface on which an address is configured, or null if there is none.</summary>
     public HostInterface? FindInterfaceWithAddress(IPAddress address) => Query(table => table.FindInterfaceWithAddress(address));
 
+    /// <summary>Returns the interface and prefix length with which an address is configured, or null if it is not.</summary>
+    public (HostInterface Interface, int PrefixLength)? FindAssignment(IPAddress address) => Query(table => table.FindAssignment(address));
+
     /// <summary>Returns whether the interface is up and has a carrier (link).</summary>
     public bool HasCarrier(HostInterface nic) => Query(table => table.HasCarrier(nic.Index));
 

@@ -48,6 +48,9 @@ internal sealed class InterfaceTable
             ? known.Interface
             : null;
 
+    public (HostInterface Interface, int PrefixLength)? FindAssignment(IPAddress address) =>
+        FindInterfaceWithAddress(address) is { } nic ? (nic, _addresses[WithoutScope(address)][0].PrefixLength) : null;
+
     public bool HasCarrier(int nic) => _interfaces.TryGetValue(nic, out var known) && known.HasCarrier;
 
     public bool HasAddress(int nic, IPAddress address) =>

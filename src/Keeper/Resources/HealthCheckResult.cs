@@ -16,6 +16,9 @@ internal enum Health
 
     /// <summary>The health check got no response.</summary>
     NoResponse,
+
+    /// <summary>The program that performs the health check cannot be run.</summary>
+    CannotCheck,
 }
 
 /// <summary>The result of one resource health check.</summary>
@@ -24,6 +27,9 @@ internal enum Health
 internal sealed record HealthCheckResult(Health Health, string Message, bool IsAlive = false)
 {
     public static HealthCheckResult Healthy { get; } = new(Health.Healthy, "");
+
+    /// <summary>Whether the resource is not running at all, as opposed to running badly.</summary>
+    public bool IsStopped { get; init; }
 }
 
 /// <summary>

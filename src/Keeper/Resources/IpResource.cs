@@ -59,19 +59,26 @@ internal sealed class IpResource : IResource
     private static readonly TimeSpan ConflictReportDuration = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan RemovalRetryInterval = TimeSpan.FromMilliseconds(50);
 
+    /// <summary>The interval between checks of an address that is missing or has no carrier during maintenance.</summary>
+    private static readonly TimeSpan MaintenancePollInterval = TimeSpan.FromMilliseconds(250);
+
     private readonly IPAddress _address;
     private int _prefixLength;         // If not configured, 0 until the interface is known.
     private readonly string? _interfaceName;
     private readonly InterfaceMonitor _interfaces;
     private readonly AddressGuardHandle _guard;
     private readonly NeighbourListenerPool _listenerPool;
+    private readonly MaintenanceFlag _maintenance;
     private readonly Action<string> _log;
+    private readonly SemaphoreSlim _healthChanged = new(0);
     private readonly CancellationTokenSource _stopping = new();
     private readonly SemaphoreSlim _mustAnnounce = new(0);
     private readonly TaskCompletionSource<string> _ended = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private NeighbourChannel? _neighbours;   // Null if the interface has no MAC address.
     private HostInterface? _nic;        // Set once the address may be configured on it.
     private bool _isGuarded;
+    private bool _wasLeftToOperator;   // The address or its link was lost during maintenance.
+    private volatile HealthCheckResult _health = HealthCheckResult.Healthy;   // Outside maintenance, a failure ends the resource instead.
     private volatile ConflictClaim? _latestConflictClaim;    // The latest claim by another host.
     private Action _onConflict = static () => { };
     private Task _monitoringTask = Task.CompletedTask;
@@ -87,10 +94,11 @@ internal sealed class IpResource : IResource
         InterfaceMonitor interfaces,
         Func<IPAddress, AddressGuardHandle> guard,
         NeighbourListenerPool segments,
+        MaintenanceFlag maintenance,
         Action<string> log)
     {
         (_address, _prefixLength, _interfaceName) = settings;
-        (_interfaces, _guard, _listenerPool, _log) = (interfaces, guard(_address), segments, log);
+        (_interfaces, _guard, _listenerPool, _maintenance, _log) = (interfaces, guard(_address), segments, maintenance, log);
     }
 
     public TimeSpan? HealthCheckInterval => null;
@@ -136,8 +144,10 @@ internal sealed class IpResource : IResource
             var nic = _nic = FindInterface();
             OpenNeighbourChannel(nic);
             // Do not restore a missing address. It may have been stopped and moved to another node before the state file was updated.
-            if (_interfaces.HasAddress(nic, _address) && _interfaces.UpdateAddress(nic, _address, _prefixLength) == 0)
-                StartMonitoring(nic, takenAt: null);
+            var isIntact = _interfaces.HasAddress(nic, _address) && _interfaces.UpdateAddress(nic, _address, _prefixLength) == 0;
+            _wasLeftToOperator = _maintenance.IsSet;
+            if (_wasLeftToOperator && FindFault(nic) is { } fault) SetHealth(fault);
+            if (isIntact || _wasLeftToOperator) StartMonitoring(nic, takenAt: null);
             else _ended.TrySetResult($"{_address} is no longer configured on {nic.Name}");
         }
         catch (ResourceException e)
@@ -146,7 +156,15 @@ internal sealed class IpResource : IResource
         }
     }
 
-    public Task<HealthCheckResult> CheckHealthAsync(CancellationToken cancellationToken) => Task.FromResult(HealthCheckResult.Healthy);
+    public async Task<HealthCheckResult> CheckHealthAsync(CancellationToken cancellationToken)
+    {
+        // After maintenance, WatchInterfaceAsync either finds the address intact or ends the resource.
+        while (_health.Health != Health.Healthy && !_maintenance.IsSet) await _healthChanged.WaitAsync(cancellationToken);
+        return _health;
+    }
+
+    public Task WaitForNextCheckAsync(TimeSpan interval, CancellationToken cancellationToken) =>
+        _healthChanged.WaitAsync(cancellationToken);
 
     public string? AddressConflict =>
         _latestConflictClaim is { } claim && TimeProvider.System.GetElapsedTime(claim.At) < ConflictReportDuration
@@ -184,6 +202,12 @@ internal sealed class IpResource : IResource
         {
             while (_interfaces.RemoveAddress(nic, _address, _prefixLength) is not (0 or Libc.Eaddrnotavail or Libc.Enodev))
                 await Task.Delay(RemovalRetryInterval);
+        }
+
+        // An operator may have added the address again with another prefix length, or on another interface.
+        while (_wasLeftToOperator && _interfaces.FindAssignment(_address) is var (other, prefixLength))
+        {
+            if (_interfaces.RemoveAddress(other, _address, prefixLength) != 0) await Task.Delay(RemovalRetryInterval);
         }
 
         if (_isGuarded) await _guard.RemoveAsync();
@@ -268,11 +292,36 @@ internal sealed class IpResource : IResource
     {
         while (true)
         {
-            await _interfaces.WaitForAddressOrLinkLossAsync(nic, _address, _stopping.Token);
+            if (_health.Health == Health.Healthy) await _interfaces.WaitForAddressOrLinkLossAsync(nic, _address, _stopping.Token);
+            var fault = FindFault(nic);
+            for (; fault is not null && _maintenance.IsSet; fault = FindFault(nic))
+            {
+                _wasLeftToOperator = true;
+                SetHealth(fault);
+                await Task.Delay(MaintenancePollInterval, _stopping.Token);
+            }
+
             if (!_interfaces.HasCarrier(nic)) throw new ResourceException($"interface {nic.Name} lost its carrier (link down)");
-            RestoreAddress(nic);
+            // An address that was removed during maintenance is not restored, because the operator may have moved it to another host.
+            if (fault is not null && _health.IsStopped) throw new ResourceException($"it was removed from {nic.Name} during maintenance");
+            if (fault is not null) RestoreAddress(nic);
+            SetHealth(HealthCheckResult.Healthy);
+            AnnounceAddress();
             await Task.Delay(RemovalRetryInterval, _stopping.Token);   // Avoid a busy loop if something keeps removing the address.
         }
+    }
+
+    private HealthCheckResult? FindFault(HostInterface nic) =>
+        !_interfaces.HasAddress(nic, _address)
+            ? new HealthCheckResult(Health.Exited, $"{_address} is not configured on {nic.Name}") { IsStopped = true }
+            : !_interfaces.HasCarrier(nic) ? new HealthCheckResult(Health.Unhealthy, $"interface {nic.Name} has no carrier (link down)")
+            : null;
+
+    private void SetHealth(HealthCheckResult health)
+    {
+        if (health == _health) return;
+        _health = health;
+        _healthChanged.Release();
     }
 
     /// <summary>
@@ -284,7 +333,6 @@ internal sealed class IpResource : IResource
         if (_guard.RemainingLeaseMs == 0) throw new ResourceException($"another program removed it from {nic.Name}");
         if (_interfaces.AddAddress(nic, _address, _prefixLength) is not (0 or Libc.Eexist) and var errno)
             throw new ResourceException($"another program removed it from {nic.Name}, and it cannot be restored: {Libc.Describe(errno)}");
-        AnnounceAddress();
         _log($"restored {_address} after another program removed it from {nic.Name}");
     }
 
@@ -314,6 +362,7 @@ internal sealed class IpResource : IResource
         while (true)
         {
             var claimant = await neighbours.WaitForConflictingMacAsync(_stopping.Token);
+            if (_health.IsStopped) continue;
             if (takenAt is { } since && TimeProvider.System.GetElapsedTime(since) < LateReplyWindow) throw AddressInUseError(nic, claimant);
             AnnounceIfLeased();
             if (await DefendAddressAsync(neighbours, claimant)) AnnounceAddress();
@@ -358,7 +407,7 @@ internal sealed class IpResource : IResource
     {
         // Outgoing ARP frames bypass the nftables guard. A keeper that was frozen must not announce an address that has moved to another
         // node.
-        if (_guard.RemainingLeaseMs > 0) SendOrLogFailure(neighbours => neighbours.AnnounceAddress());
+        if (_guard.RemainingLeaseMs > 0 && !_health.IsStopped) SendOrLogFailure(neighbours => neighbours.AnnounceAddress());
     }
 
     /// <summary>

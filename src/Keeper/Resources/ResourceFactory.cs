@@ -19,17 +19,19 @@ internal sealed class ResourceFactory(
 
     /// <summary>Creates the resource object for a hold, without changing anything on the node.</summary>
     /// <exception cref="ResourceException">The resource type is unknown or its settings are invalid.</exception>
-    public IResource Create(HoldRecord record) => record.Type switch
+    public IResource Create(HoldRecord record, MaintenanceFlag maintenance) => record.Type switch
     {
         "process" => new ProcessResource(
             ProcessSettings.Parse(record.Settings), GetMarkerVariable(record), ControlGroup.Find(record.Group), children,
             () => OpenOutput(record)),
-        "ip" => CreateIpResource(record, text => log.WriteLine($"{record.Name}: {text}")),
+        "ip" => CreateIpResource(record, maintenance, text => log.WriteLine($"{record.Name}: {text}")),
         "systemd" when SystemdSettings.Parse(record.Settings) is var settings =>
-            CreateService(record, new SystemdService(settings), settings),
+            CreateService(record, new SystemdService(settings), settings, maintenance),
         "script" when ScriptSettings.Parse(record.Settings) is { Monitor: false } settings =>
-            new UnmonitoredResource(CreateService(record, new ScriptService(settings), settings), record.State is HeldState.Starting),
-        "script" when ScriptSettings.Parse(record.Settings) is var settings => CreateService(record, new ScriptService(settings), settings),
+            new UnmonitoredResource(
+                CreateService(record, new ScriptService(settings), settings, maintenance), record.State is HeldState.Starting),
+        "script" when ScriptSettings.Parse(record.Settings) is var settings =>
+            CreateService(record, new ScriptService(settings), settings, maintenance),
         "hook" => new HookResource(
             HookSettings.Parse(record.Settings), GetMarkerVariable(record), record.State is not HeldState.Starting, children,
             () => OpenOutput(record), text => log.WriteLine($"{record.Name}: {text}")),
@@ -55,15 +57,15 @@ internal sealed class ResourceFactory(
         }
     }
 
-    private IpResource CreateIpResource(HoldRecord record, Action<string> logMessage) =>
+    private IpResource CreateIpResource(HoldRecord record, MaintenanceFlag maintenance, Action<string> logMessage) =>
         new(
             IpSettings.Parse(record.Settings), interfaces,
             address => new AddressGuardHandle(address, _guardWorker.GetGuard(leaseMonitor.HandledExpiryCount), _guardWorker), _listenerPool,
-            logMessage);
+            maintenance, logMessage);
 
-    private ServiceResource CreateService(HoldRecord record, IServiceCommands service, ServiceTimeouts timeouts) =>
+    private ServiceResource CreateService(HoldRecord record, IServiceCommands service, ServiceTimeouts timeouts, MaintenanceFlag maintenance) =>
         new(
-            service, timeouts, GetMarkerVariable(record), ControlGroup.Find(record.Group), children,
+            service, timeouts, GetMarkerVariable(record), ControlGroup.Find(record.Group), children, maintenance,
             () => new ServiceOutput(OpenOutput(record)), text => log.WriteLine($"{record.Name}: {text}"))
         {
             RanBeforeStart = record.RanBeforeStart,

@@ -15,9 +15,6 @@ internal sealed partial class ScriptService(ScriptSettings settings, SystemdServ
     private static readonly string[] InitDirectories = ["/etc/init.d", "/etc/rc.d/init.d"];
     private const string SkipRedirectVariable = "SYSTEMCTL_SKIP_REDIRECT";
 
-    /// <summary>A directory that exists if the host was booted with systemd. See sd_booted(3).</summary>
-    private const string SystemdBootedPath = "/run/systemd/system";
-
     /// <summary>
     /// A wrapper that discards standard error. heartbeat reads only standard output, so a warning must not affect the status.
     /// </summary>
@@ -54,7 +51,7 @@ internal sealed partial class ScriptService(ScriptSettings settings, SystemdServ
         settings.StatusIsText ? [.. DiscardStderrWrapper, .. BuildCommand("status")] : BuildCommand("status");
 
     public string? Unit =>
-        Directory.Exists(SystemdBootedPath) && FindScript() is var script && InitDirectories.Contains(Path.GetDirectoryName(script))
+        SystemdService.IsHostBooted && FindScript() is var script && InitDirectories.Contains(Path.GetDirectoryName(script))
             ? $"{(script.EndsWith(".sh", StringComparison.Ordinal) ? Path.GetFileNameWithoutExtension(script) : Path.GetFileName(script))}.service"
             : null;
 

@@ -26,6 +26,8 @@ internal sealed class ServiceResource : IResource
     private static readonly TimeSpan KillRetryInterval = TimeSpan.FromMilliseconds(50);
 
     private IServiceCommands _service;
+    private readonly IServiceCommands _configuredService;
+    private readonly MaintenanceFlag _maintenance;
     private readonly ServiceTimeouts _timeouts;
     private readonly IReadOnlyList<string> _environment;
     private readonly ProcessFamily _family;
@@ -40,6 +42,7 @@ internal sealed class ServiceResource : IResource
     private bool _wasStopKilled;   // The last stop command was killed by a signal.
     private ServiceOutput? _output;   // Opened before any command runs.
     private Task _starting = Task.CompletedTask;
+    private Task _maintenanceChange;   // Completes when maintenance has begun or ended since the last unit lookup.
     private Task<bool>? _unitLookup;
     private volatile ControlGroup? _unitCgroup;   // The cgroup of the systemd unit that runs the service, if any.
     private bool _isStarted;
@@ -56,10 +59,12 @@ internal sealed class ServiceResource : IResource
         string marker,
         ControlGroup? group,
         ChildProcesses children,
+        MaintenanceFlag maintenance,
         Func<ServiceOutput> openOutput,
         Action<string> log)
     {
         (_service, _timeouts, _cgroup, _children, _openOutput, _log) = (service, timeouts, group, children, openOutput, log);
+        (_configuredService, _maintenance, _maintenanceChange) = (service, maintenance, maintenance.NextChange);
         (_environment, _family) = (ProgramEnvironment.Build(service.Environment, marker), new ProcessFamily(marker, leader: null, group));
         _unitStopper =
             new UnitStopper(async (command, token) => await QueryAsync(command, token) is ({ IsSuccess: true }, var text) ? text : null);
@@ -75,6 +80,8 @@ internal sealed class ServiceResource : IResource
     public ProcessKey? MainProcess => null;
 
     public bool RanBeforeStart { get; set; }
+
+    private bool MayHaveBeenRestartedByHand => _maintenance.IsSet || _maintenanceChange.IsCompleted;
 
     private ServiceOutput Output => _output ?? throw new InvalidOperationException("the output pipe has not been opened yet");
 
@@ -139,6 +146,7 @@ internal sealed class ServiceResource : IResource
     {
         await FindUnitOnceAsync(cancellationToken);
         var status = await QueryStatusAsync(cancellationToken);
+        if (status.State == ServiceState.Running && MayHaveBeenRestartedByHand) await FindUnitAgainAsync(cancellationToken);
         if (status.State == ServiceState.Running && await IsMaskedAsync(cancellationToken))
             return new HealthCheckResult(Health.Exited, $"{_service.Name} reports that it is running, but it is not: {MaskedMessage}");
         var health = status.State switch
@@ -156,7 +164,11 @@ internal sealed class ServiceResource : IResource
         return isRestarted ? new HealthCheckResult(Health.Exited, $"{_service.Name} exited and was restarted by systemd")
             : health == Health.Healthy ? HealthCheckResult.Healthy
             : new HealthCheckResult(
-                health, $"{_service.Name} {status.Description}", IsAlive: _service.HasReliableStatus && _unitCgroup?.HasProcesses == true);
+                health, $"{_service.Name} {status.Description}", IsAlive: _service.HasReliableStatus && _unitCgroup?.HasProcesses == true)
+            {
+                // A script also reports "not running" for a service that still has processes but does not work.
+                IsStopped = health == Health.Exited || (health == Health.Unhealthy && !HasProcesses),
+            };
     }
 
     public async Task WaitForNextCheckAsync(TimeSpan interval, CancellationToken cancellationToken)
@@ -202,6 +214,7 @@ internal sealed class ServiceResource : IResource
             await FindUnitOnceAsync(CancellationToken.None);
             // Retry: the query in progress was killed along with everything else.
             if (_unitLookup is null) await FindUnitOnceAsync(CancellationToken.None);
+            if (MayHaveBeenRestartedByHand && !_service.HasReliableStatus) await FindUnitAgainAsync(CancellationToken.None);
             if (!MustForce()) await _unitStopper.RecordStartingUnitsAsync();
             await StopUntilConfirmedAsync();
             for (var isConfirmed = false; await TerminateLeftoversAsync(MustForce) && !isConfirmed;)
@@ -250,6 +263,14 @@ internal sealed class ServiceResource : IResource
             ? _unitLookup = FindUnitAsync(cancellationToken)
             : _unitLookup;
         if (!await lookup) _unitLookup = null;   // The next call queries systemd again.
+    }
+
+    /// <summary>Finds the service again after an operator may have restarted it, with or without systemd.</summary>
+    private Task FindUnitAgainAsync(CancellationToken cancellationToken)
+    {
+        (_maintenanceChange, _unitLookup) = (_maintenance.NextChange, null);
+        if (!_service.HasReliableStatus) (_service, _unitCgroup) = (_configuredService, null);
+        return FindUnitOnceAsync(cancellationToken);
     }
 
     /// <summary>

@@ -11,6 +11,9 @@ internal sealed class SystemdService(SystemdSettings settings) : IServiceCommand
     /// <summary>The marker variable for query processes that belong to no resource.</summary>
     public const string QueryMarker = "MEMBERSHIP_LOOK=1";
 
+    /// <summary>Whether the host was booted with systemd. See sd_booted(3).</summary>
+    public static bool IsHostBooted => Directory.Exists("/run/systemd/system");
+
     /// <summary>The units that run on behalf of this one, if it has no process of its own.</summary>
     public IReadOnlyList<string> PartOfUnits { get; init; } = [];
 
@@ -59,7 +62,7 @@ internal sealed class SystemdService(SystemdSettings settings) : IServiceCommand
     /// <see cref="IsRunningOrStarting"/>.
     /// </summary>
     public static IReadOnlyList<string> BuildStatesQuery(IEnumerable<string> units) =>
-        [SystemctlPath, "show", "--property=Id,ActiveState,UnitFileState,TriggeredBy", "--", .. units];
+        [SystemctlPath, "show", "--property=Id,ActiveState,Job,UnitFileState,TriggeredBy", "--", .. units];
 
     /// <summary>Returns whether an ActiveState value means that the unit is running or starting.</summary>
     public static bool IsRunningOrStarting(string activeState) => activeState is "active" or "reloading" or "refreshing" or "activating";

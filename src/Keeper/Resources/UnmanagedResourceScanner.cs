@@ -14,34 +14,20 @@ namespace Membership.Keeper.Resources;
 /// <param name="directory">The keeper's runtime directory.</param>
 internal sealed class UnmanagedResourceScanner(string directory, InterfaceMonitor interfaces, ChildProcesses children, KeeperLog log)
 {
-    private const string AutoStartKind = "starts-by-itself";
-
     private readonly UnitDropIns _dropIns = new(directory, children, log);
-    private HashSet<ScanWarning> _loggedWarnings = [];
+    private readonly UnitScanner _units = new(directory, children, log);
+    private readonly ScriptScanner _scripts = new(directory, children, log);
 
-    private static readonly TimeSpan SystemdTimeout = TimeSpan.FromSeconds(10);
-
-    /// <summary>
-    /// Returns the names of the resources found running, and warnings for the operator. A resource whose status query fails is not reported
-    /// as running.
-    /// </summary>
+    /// <summary>Queries the state of the targets. Those with invalid settings, or of a type that cannot be queried, are omitted.</summary>
     /// <param name="held">The resources that the cluster runs on this node. They are checked only for other ways of being started.</param>
-    /// <exception cref="ResourceException">The queries cannot be run at the moment.</exception>
-    public async Task<(IReadOnlySet<string> Names, IReadOnlyList<ScanWarning> Warnings)> ScanAsync(
+    public async Task<ScanFindings> ScanAsync(
         IReadOnlyList<KeeperCommand.AddScanTarget> targets, IReadOnlyList<KeeperCommand.AddScanTarget> held)
     {
-        using var outputPipe = new CommandOutputPipe(Path.Combine(directory, "look.answer"));
-        var (units, warnings) = await ScanUnitsAsync([.. targets, .. held], outputPipe);
-        HashSet<string> running = [.. FindConfiguredAddresses(targets), .. units];
-        foreach (var each in targets)
-        {
-            if (each.Type == "script" && await IsScriptRunningAsync(each, outputPipe)) running.Add(each.Name);
-        }
-
-        foreach (var warning in warnings.Where(warning => !_loggedWarnings.Contains(warning)))
-            log.WriteLine($"{warning.Name}: {warning.Text}. Run: {warning.Command}");
-        _loggedWarnings = [.. warnings];
-        return (running, warnings);
+        var units = _units.ScanAsync(GetUnits([.. targets, .. held]));
+        var scripts = _scripts.ScanAsync([.. GetScripts(targets)]);
+        await Task.WhenAll(units, scripts);
+        var states = (await units).States.Concat(await scripts).Concat(ScanAddresses(targets));
+        return new ScanFindings(states.DistinctBy(static each => each.Key).ToDictionary(), (await units).Warnings);
     }
 
     /// <summary>Updates the systemd drop-ins for the cluster's units, meaning those configured for this node or running on it.</summary>
@@ -51,12 +37,23 @@ internal sealed class UnmanagedResourceScanner(string directory, InterfaceMonito
     /// <summary>Removes the systemd drop-ins when the keeper shuts down permanently.</summary>
     public Task RemoveDropInsAsync() => _dropIns.RemoveAllAsync();
 
-    private IEnumerable<string> FindConfiguredAddresses(IReadOnlyList<KeeperCommand.AddScanTarget> targets) =>
-        targets
-            .Where(each =>
-                each.Type == "ip" && TryParse(() => IpSettings.Parse(each.Settings)) is ({ } address, _, _)
-                && interfaces.FindInterfaceWithAddress(address) is not null)
-            .Select(static each => each.Name);
+    private IEnumerable<KeyValuePair<string, ScannedState>> ScanAddresses(IEnumerable<KeeperCommand.AddScanTarget> targets)
+    {
+        foreach (var each in targets.Where(static each => each.Type == "ip"))
+        {
+            if (TryParse(() => IpSettings.Parse(each.Settings)) is ({ } address, _, _))
+                yield return new(
+                    each.Name, interfaces.FindInterfaceWithAddress(address) is null ? ScannedState.Inactive : ScannedState.Active);
+        }
+    }
+
+    private static IEnumerable<(string Name, ScriptSettings Settings)> GetScripts(IEnumerable<KeeperCommand.AddScanTarget> targets)
+    {
+        foreach (var each in targets.Where(static each => each.Type == "script"))
+        {
+            if (TryParse(() => ScriptSettings.Parse(each.Settings)) is { } settings) yield return (each.Name, settings);
+        }
+    }
 
     private static List<(string Name, string Unit)> GetUnits(IEnumerable<KeeperCommand.AddScanTarget> resources) =>
         [
@@ -65,78 +62,6 @@ internal sealed class UnmanagedResourceScanner(string directory, InterfaceMonito
                 .Where(static each => each.Unit is not null)
                 .Select(static each => (each.Name, each.Unit!)),
         ];
-
-    /// <summary>
-    /// Queries all units with one systemctl call, because a node may have hundreds. A second call covers the sockets, timers and path units
-    /// that trigger them.
-    /// </summary>
-    private async Task<(IEnumerable<string> Running, IReadOnlyList<ScanWarning> Warnings)> ScanUnitsAsync(
-        IReadOnlyList<KeeperCommand.AddScanTarget> resources, CommandOutputPipe outputPipe)
-    {
-        var units = GetUnits(resources);
-        if (units.Count == 0) return ([], []);
-        var states = await QueryStatesAsync(units.Select(static each => each.Unit), units.Count, outputPipe);
-        var triggers = states.SelectMany(GetTriggers).Distinct().ToList();
-        var activeTriggers = triggers.Count == 0
-            ? []
-            : triggers.Zip(await QueryStatesAsync(triggers, triggers.Count, outputPipe))
-                .Where(static each => SystemdService.IsRunningOrStarting(each.Second.GetValueOrDefault("ActiveState", "")))
-                .Select(static each => each.First)
-                .ToHashSet();
-        List<ScanWarning> warnings = [];
-        foreach (var ((name, unit), state) in units.Zip(states))
-        {
-            if (state.GetValueOrDefault("UnitFileState") is "enabled" or "enabled-runtime")
-                warnings.Add(new ScanWarning(
-                    name, AutoStartKind, $"unit {unit} is enabled to start at boot, but only the cluster may start it",
-                    $"systemctl disable {unit}"));
-            warnings.AddRange(
-                GetTriggers(state)
-                    .Where(activeTriggers.Contains)
-                    .Select(trigger =>
-                        new ScanWarning(
-                            name, AutoStartKind, $"unit {unit} is also triggered by {trigger}, but only the cluster may start it",
-                            $"systemctl disable --now {trigger}")));
-        }
-
-        return (units.Where((_, index) => SystemdService.IsRunningOrStarting(states[index].GetValueOrDefault("ActiveState", "")))
-            .Select(static each => each.Name), warnings);
-    }
-
-    private async Task<IReadOnlyList<IReadOnlyDictionary<string, string>>> QueryStatesAsync(
-        IEnumerable<string> units, int count, CommandOutputPipe outputPipe) =>
-        UnitProperties.Parse(
-            await SystemdService.QueryAsync(outputPipe, children, SystemdService.BuildStatesQuery(units), SystemdTimeout) ?? "", count);
-
-    private static string[] GetTriggers(IReadOnlyDictionary<string, string> unit) =>
-        unit.GetValueOrDefault("TriggeredBy", "").Split(' ', StringSplitOptions.RemoveEmptyEntries);
-
-    private async Task<bool> IsScriptRunningAsync(KeeperCommand.AddScanTarget script, CommandOutputPipe outputPipe)
-    {
-        try
-        {
-            var settings = ScriptSettings.Parse(script.Settings);
-            if (!settings.Monitor) return false;   // Its status action may have side effects, or may always report a running service.
-            var service = new ScriptService(settings);
-            var (exitStatus, text) = await outputPipe.RunAsync(
-                children,
-                new SpawnRequest(service.StatusCommand, "/", ProgramEnvironment.Build(service.Environment, SystemdService.QueryMarker)),
-                TimeSpan.FromMilliseconds(settings.CheckTimeoutMs));
-            return exitStatus is { } ended && service.ParseStatus(ended, text).State == ServiceState.Running
-                && !await IsMaskedAsync(service, outputPipe);
-        }
-        catch (ResourceException)
-        {
-            return false;   // The script does not exist on this node.
-        }
-    }
-
-    /// <summary>
-    /// Returns whether the script's systemd unit is masked, in which case the script reports success without doing anything.
-    /// </summary>
-    private async Task<bool> IsMaskedAsync(ScriptService service, CommandOutputPipe outputPipe) =>
-        service.Unit is { } unit
-        && await SystemdService.QueryAsync(outputPipe, children, SystemdService.BuildLoadStateQuery(unit), SystemdTimeout) == "masked";
 
     /// <summary>Parses settings and ignores errors. Invalid settings are reported when the resource is started.</summary>
     private static T? TryParse<T>(Func<T> parse)

@@ -64,12 +64,23 @@ internal sealed class FakeDaemonConnection : IAsyncDisposable
         Assert.True(await Connection.SendAsync(new KeeperCommand.Stop(name, hold, stopTimeoutMs), CancellationToken.None));
 
     /// <summary>Requests a scan and returns the names of the targets that are running although the keeper did not start them.</summary>
-    public async Task<IReadOnlyList<string>> ScanUnmanagedResourcesAsync(ulong number, params KeeperCommand.AddScanTarget[] targets)
+    public async Task<IReadOnlyList<string>> ScanUnmanagedResourcesAsync(ulong number, params KeeperCommand.AddScanTarget[] targets) =>
+        (await ScanAsync(number, targets)).Names;
+
+    public async Task<KeeperEvent.ScanResult> ScanAsync(ulong number, params KeeperCommand.AddScanTarget[] targets)
+    {
+        await RequestScanAsync(number, targets);
+        return await WaitForScanAsync(number);
+    }
+
+    public async Task RequestScanAsync(ulong number, params KeeperCommand.AddScanTarget[] targets)
     {
         foreach (var target in targets) Assert.True(await Connection.SendAsync(target, CancellationToken.None));
         Assert.True(await Connection.SendAsync(new KeeperCommand.Scan(number), CancellationToken.None));
-        return (await WaitForEventAsync<KeeperEvent.ScanResult>(result => result.Number == number)).Names;
     }
+
+    public Task<KeeperEvent.ScanResult> WaitForScanAsync(ulong number) =>
+        WaitForEventAsync<KeeperEvent.ScanResult>(result => result.Number == number);
 
     public Task<KeeperEvent.Running> WaitForRunningAsync(ulong hold) =>
         WaitForEventAsync<KeeperEvent.Running>(keeperEvent => keeperEvent.Hold == hold);

@@ -1,0 +1,65 @@
+using System.Collections.Concurrent;
+using Membership.Keeper.Processes;
+
+namespace Membership.Keeper.Resources;
+
+/// <summary>Runs the status action of scripts that the keeper does not hold. Runs one scan at a time.</summary>
+/// <param name="directory">The keeper's runtime directory.</param>
+internal sealed class ScriptScanner(string directory, ChildProcesses children, KeeperLog log)
+{
+    /// <summary>The maximum number of status actions that run at once. Each is limited by its resource's check timeout.</summary>
+    private const int ConcurrentScriptsMax = 8;
+
+    /// <summary>Returns the state of each script, by resource name.</summary>
+    public async Task<IReadOnlyDictionary<string, ScannedState>> ScanAsync(IReadOnlyList<(string Name, ScriptSettings Settings)> scripts)
+    {
+        ConcurrentDictionary<string, ScannedState> states = [];
+        await Parallel.ForAsync(
+            0, scripts.Count, new ParallelOptions { MaxDegreeOfParallelism = ConcurrentScriptsMax },
+            async (index, _) => states[scripts[index].Name] = await QueryAsync(scripts[index].Name, scripts[index].Settings, index));
+        return states;
+    }
+
+    private async Task<ScannedState> QueryAsync(string name, ScriptSettings settings, int index)
+    {
+        // Its status action may have side effects, or may always report a running service. As for a process, the only evidence is that the
+        // keeper does not hold it.
+        if (!settings.Monitor) return ScannedState.Inactive;
+        var service = new ScriptService(settings);
+        try
+        {
+            using var outputPipe = new CommandOutputPipe(Path.Combine(directory, $"look.{index}.answer"));
+            var (exitStatus, text) = await outputPipe.RunAsync(
+                children,
+                new SpawnRequest(service.StatusCommand, "/", ProgramEnvironment.Build(service.Environment, SystemdService.QueryMarker)),
+                TimeSpan.FromMilliseconds(settings.CheckTimeoutMs));
+            // After a timeout, the script's file system may be hung, so its existence is not checked.
+            if (exitStatus is not { } ended) return ScannedState.Unknown;
+            return service.ParseStatus(ended, text).State switch
+            {
+                ServiceState.Running => await GetMaskedUnitStateAsync(service, outputPipe) ?? ScannedState.Active,
+                ServiceState.Stopped => ScannedState.Inactive,
+                _ => service.IsInstalled ? ScannedState.Unknown : ScannedState.Inactive,
+            };
+        }
+        catch (ResourceException e)
+        {
+            if (!service.IsInstalled) return ScannedState.Inactive;
+            log.WriteLine($"{name}: cannot check whether it is running: {e.Message}");
+            return ScannedState.Unknown;
+        }
+    }
+
+    /// <summary>
+    /// Returns the state of the script's systemd unit if that is masked, and null otherwise. The script of a masked unit reports success
+    /// without doing anything.
+    /// </summary>
+    private async Task<ScannedState?> GetMaskedUnitStateAsync(ScriptService service, CommandOutputPipe outputPipe)
+    {
+        Task<string?> RunAsync(IReadOnlyList<string> command) =>
+            SystemdService.QueryAsync(outputPipe, children, command, UnitScanner.QueryTimeout);
+
+        if (service.Unit is not { } unit || await RunAsync(SystemdService.BuildLoadStateQuery(unit)) != "masked") return null;
+        return UnitScanner.GetState(UnitProperties.Parse(await RunAsync(SystemdService.BuildStatesQuery([unit])) ?? "", 1)[0]);
+    }
+}

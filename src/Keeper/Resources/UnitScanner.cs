@@ -1,0 +1,96 @@
+using Membership.Keeper.Processes;
+using Membership.KeeperContract;
+using UnitValues = System.Collections.Generic.IReadOnlyDictionary<string, string>;
+
+namespace Membership.Keeper.Resources;
+
+/// <summary>Asks systemd whether units are running, and whether the host can start them by itself. Runs one scan at a time.</summary>
+/// <param name="directory">The keeper's runtime directory.</param>
+internal sealed class UnitScanner(string directory, ChildProcesses children, KeeperLog log)
+{
+    /// <summary>The time after which systemd counts as unreachable.</summary>
+    public static readonly TimeSpan QueryTimeout = TimeSpan.FromSeconds(10);
+
+    private const string AutoStartKind = "starts-by-itself";
+
+    private List<ScanWarning> _warnings = [];
+    private HashSet<string> _previousNames = [];
+
+    /// <summary>Returns the state that the output of <see cref="SystemdService.BuildStatesQuery"/> shows for one unit.</summary>
+    public static ScannedState GetState(UnitValues unit) => unit.GetValueOrDefault("ActiveState", "") switch
+    {
+        "" => SystemdService.IsHostBooted ? ScannedState.Unknown : ScannedState.Inactive,
+        // A pending job means that the unit is about to start.
+        "inactive" or "failed" => unit.GetValueOrDefault("Job", "") is "" or "0" ? ScannedState.Inactive : ScannedState.Unknown,
+        var state => SystemdService.IsRunningOrStarting(state) ? ScannedState.Active : ScannedState.Unknown,
+    };
+
+    /// <summary>
+    /// Queries all units with one systemctl call, because a node may have hundreds. A second call covers the sockets, timers and path units
+    /// that trigger them.
+    /// </summary>
+    /// <remarks>A warning is kept while systemd does not respond, and until its resource is missing from two scans in a row.</remarks>
+    public async Task<ScanFindings> ScanAsync(IReadOnlyList<(string Name, string Unit)> units)
+    {
+        var reports = await QueryAsync([.. units.Select(static each => each.Unit)]);
+        string[] triggerNames = [.. reports.SelectMany(GetTriggers).Distinct()];
+        var triggers = triggerNames.Zip(await QueryAsync(triggerNames), static (name, report) => (name, GetState(report))).ToDictionary();
+        Dictionary<string, ScannedState> states = [];
+        List<ScanWarning> warnings = [];
+        foreach (var ((name, unit), report) in units.Zip(reports))
+        {
+            states[name] = GetState(report);
+            var isAnswered = report.ContainsKey("ActiveState") && GetTriggers(report).All(each => triggers[each] != ScannedState.Unknown);
+            warnings.AddRange(isAnswered ? GetWarnings(name, unit, report, triggers) : _warnings.Where(warning => warning.Name == name));
+        }
+
+        warnings.AddRange(_warnings.Where(warning => !states.ContainsKey(warning.Name) && _previousNames.Contains(warning.Name)));
+        foreach (var warning in warnings.Except(_warnings)) log.WriteLine($"{warning.Name}: {warning.Text}. Run: {warning.Command}");
+        _warnings = [.. warnings.Distinct().OrderBy(static warning => warning.Name, StringComparer.Ordinal)];
+        _previousNames = [.. states.Keys];
+        return new ScanFindings(states, _warnings);
+    }
+
+    private static IEnumerable<ScanWarning> GetWarnings(
+        string name, string unit, UnitValues report, Dictionary<string, ScannedState> triggers)
+    {
+        if (report.GetValueOrDefault("UnitFileState") is "enabled" or "enabled-runtime")
+            yield return new ScanWarning(
+                name, AutoStartKind, $"unit {unit} is enabled to start at boot, but only the cluster may start it",
+                $"systemctl disable {unit}");
+        foreach (var trigger in GetTriggers(report).Where(trigger => triggers[trigger] == ScannedState.Active))
+            yield return new ScanWarning(
+                name, AutoStartKind, $"unit {unit} is also triggered by {trigger}, but only the cluster may start it",
+                $"systemctl disable --now {trigger}");
+    }
+
+    private static string[] GetTriggers(UnitValues unit) =>
+        unit.GetValueOrDefault("TriggeredBy", "").Split(' ', StringSplitOptions.RemoveEmptyEntries);
+
+    /// <summary>Returns the properties of each unit, which are empty if systemd did not report them.</summary>
+    private async Task<IReadOnlyList<UnitValues>> QueryAsync(string[] units)
+    {
+        if (units.Length == 0) return [];
+        var text = await RunAsync(SystemdService.BuildStatesQuery(units));
+        if (text is not null || units.Length == 1 || await RunAsync([SystemdService.SystemctlPath, "show", "--property=Version"]) is null)
+            return UnitProperties.Parse(text ?? "", units.Length);
+
+        // systemd responds, so it rejected a unit name. That must not hide the other units.
+        var half = units.Length / 2;
+        return [.. await QueryAsync(units[..half]), .. await QueryAsync(units[half..])];
+    }
+
+    private async Task<string?> RunAsync(IReadOnlyList<string> command)
+    {
+        try
+        {
+            using var outputPipe = new CommandOutputPipe(Path.Combine(directory, "look.answer"));
+            return await SystemdService.QueryAsync(outputPipe, children, command, QueryTimeout);
+        }
+        catch (ResourceException e)
+        {
+            if (SystemdService.IsHostBooted) log.WriteLine($"cannot scan for unmanaged units: {e.Message}");
+            return null;
+        }
+    }
+}
