@@ -225,6 +225,9 @@ internal sealed class DaemonProcess
         if (signal is not null)
         {
             foreach (var module in modules) await module.HandOverAsync(signal == SigTerm);
+            // With resources, the departure is the last step of their handover.
+            if (_startupConfiguration.Resources.Count == 0)
+                await ShutdownHandover.DepartWithoutResourcesAsync(_self.Name, node.Host, signal == SigTerm, _logger);
         }
 
         var exit = await LeaveRingAsync(node.Host, signal);

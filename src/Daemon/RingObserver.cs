@@ -128,6 +128,11 @@ internal sealed class RingObserver(
 
     public void StopResource(string name, ulong hold, TimeSpan? within) => resources?.EnqueueResourceStop(name, hold, within);
 
+    public void SetResourceHold(string name, ulong startNumber, bool isOnHold) =>
+        resources?.EnqueueResourceHold(name, startNumber, isOnHold);
+
+    public void RunActivityProbe(ActivityProbe probe) => resources?.ScanClient?.Request(probe);
+
     public void RunFencingAction(FenceOrder order) => resources?.EnqueueFenceTask(order);
 
     public void KeeperKnown() => resources?.StartExtendingLease();

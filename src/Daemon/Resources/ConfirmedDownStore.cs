@@ -7,8 +7,8 @@ using Membership.Links;
 namespace Membership.Daemon.Resources;
 
 /// <summary>
-/// Stores the nodes that operators have confirmed down, for the next daemon run on this host. Otherwise operators would have to confirm
-/// again after every daemon restart.
+/// Stores the nodes that operators have confirmed down or that departed cleanly, for the next daemon run on this host. Otherwise operators
+/// would have to confirm again after every daemon restart.
 /// </summary>
 /// <remarks>
 /// The store is a memory-mapped page, so it is updated in the same step that changes the confirmations and never waits for the disk. Its
@@ -24,6 +24,7 @@ internal sealed class ConfirmedDownStore : IDisposable
     private const int BootIdentityOffset = 8;
     private const int EntriesOffset = 64;
     private const int EntryBytes = 2 * sizeof(ulong);
+    private const ulong DepartureFlag = 1UL << 16;   // stored above the node id
     private const int EntriesMax = (PageBytes - EntriesOffset) / EntryBytes;
 
     private readonly MemoryMappedFile _file;
@@ -89,29 +90,35 @@ internal sealed class ConfirmedDownStore : IDisposable
     private List<Absence> Read()
     {
         List<Absence> confirmations = [];
-        var count = Math.Min(_page.ReadInt32(0), EntriesMax);
+        var count = Math.Min(Math.Abs((long)_page.ReadInt32(0)), EntriesMax);
         for (var i = 0; i < count; i++)
-            confirmations.Add(new Absence(
-                new NodeId((ushort)_page.ReadUInt64(EntriesOffset + (i * EntryBytes))),
-                _page.ReadUInt64(EntriesOffset + (i * EntryBytes) + sizeof(ulong))));
+        {
+            var node = _page.ReadUInt64(EntriesOffset + (i * EntryBytes));
+            var id = _page.ReadUInt64(EntriesOffset + (i * EntryBytes) + sizeof(ulong));
+            confirmations.Add(new Absence(new NodeId((ushort)node), id) { IsDeparture = (node & DepartureFlag) != 0 });
+        }
+
         return confirmations;
     }
 
     /// <summary>
     /// Writes the confirmations. The count is zeroed first and set last, so a process killed in between leaves an empty list.
     /// </summary>
+    /// <remarks>
+    /// The count is negated if there is a departure. An older daemon then reads no entries, instead of taking it for a confirmation.
+    /// </remarks>
     private void Write(List<Absence> confirmations)
     {
         _page.Write(0, 0);
         Thread.MemoryBarrier();
         for (var i = 0; i < confirmations.Count; i++)
         {
-            _page.Write(EntriesOffset + (i * EntryBytes), (ulong)confirmations[i].Node.Value);
+            _page.Write(EntriesOffset + (i * EntryBytes), confirmations[i].Node.Value | (confirmations[i].IsDeparture ? DepartureFlag : 0));
             _page.Write(EntriesOffset + (i * EntryBytes) + sizeof(ulong), confirmations[i].Id);
         }
 
         Thread.MemoryBarrier();
-        _page.Write(0, confirmations.Count);
+        _page.Write(0, confirmations.Exists(static each => each.IsDeparture) ? -confirmations.Count : confirmations.Count);
         _confirmations = confirmations;
     }
 }

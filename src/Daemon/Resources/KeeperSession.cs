@@ -47,6 +47,7 @@ internal sealed class KeeperSession(
     /// <summary>The longest time that this node waits for the keeper's first scan for unmanaged resources.</summary>
     private static readonly TimeSpan FirstScanTimeout = TimeSpan.FromSeconds(1);
 
+    private readonly KeeperUpgradeLimit _upgradeLimit = new(node, logger);
     private long _connectionLostAt;
     private bool _isUnresponsive;   // initially false, because the node expects a keeper from startup
 
@@ -56,6 +57,7 @@ internal sealed class KeeperSession(
         try
         {
             _connectionLostAt = time.GetTimestamp();
+            await ApplyUpgradeLimitAsync(cancellationToken);
             while (true)
             {
                 if (await RunConnectionAsync(cancellationToken))
@@ -85,7 +87,12 @@ internal sealed class KeeperSession(
         _isUnresponsive = true;
         KeeperSessionLog.Unresponsive(logger, node, directory);
         await host.InvokeAsync(loop => loop.Node.OnKeeper(loop.Now, null, loop), cancellationToken);
+        _upgradeLimit.OnUnresponsive();
+        await ApplyUpgradeLimitAsync(cancellationToken);
     }
+
+    private Task ApplyUpgradeLimitAsync(CancellationToken cancellationToken) =>
+        host.InvokeAsync(loop => loop.Node.LimitProtocolUpgrade(loop.Now, _upgradeLimit.Highest, loop), cancellationToken);
 
     /// <summary>Handles one connection from the handshake until it is lost. Returns false if no keeper completed the handshake.</summary>
     private async Task<bool> RunConnectionAsync(CancellationToken cancellationToken)
@@ -103,10 +110,11 @@ internal sealed class KeeperSession(
         await using (link)
         {
             var commands = feed.ResetCommandQueue();
-            if (!await link.SendAsync(new KeeperCommand.Hello(node, incarnationId, DaemonVersion.Text), cancellationToken)) return false;
+            var hello = new KeeperCommand.Hello(node, incarnationId, DaemonVersion.Text, SupportsMaintenance: true);
+            if (!await link.SendAsync(hello, cancellationToken)) return false;
             using var ended = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
             var sending = ForwardCommandsAsync(link, commands, ended.Token);
-            var scanner = new UnmanagedResourceScanScheduler(node, link, host, feed, time);
+            var firstProbe = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
             var watchdogController = new KeeperWatchdogClient(node, link, host, feed, watchdog, logger, time);
             var handshakeCompleted = false;
             List<Task> work = [StopDaemonOnFailure(sending)];
@@ -121,24 +129,25 @@ internal sealed class KeeperSession(
                 {
                     feed.ProbeClient.OnConnected(first.Version is null ? null : link.SendAsync);
                     feed.FencingClient.OnConnected(first.Fences ? link.SendAsync : null);
+                    _upgradeLimit.OnConnected(first);
+                    await ApplyUpgradeLimitAsync(cancellationToken);
+                    await host.InvokeAsync(loop => BeginProbing(loop, first, firstProbe), cancellationToken);
+                    work.Add(StopDaemonOnFailure(TickScanClientAsync(ended.Token)));
                 }
 
                 // Not awaited, so that keeper events are still processed meanwhile.
                 if (events.Current is KeeperEvent.Leaving) work.Add(StopDaemonOnFailure(HandleKeeperShutdownAsync(link, ended.Token)));
                 else if (events.Current is KeeperEvent.ProbeResult probed) feed.ProbeClient.HandleResponse(probed);
                 else if (events.Current is KeeperEvent.FenceResult powered) feed.FencingClient.HandleResponse(powered);
-                else if (events.Current is KeeperEvent.ScanResult seen) await scanner.HandleResultAsync(seen, cancellationToken);
+                else if (events.Current is KeeperEvent.ScanResult seen)
+                    await host.InvokeAsync(loop => HandleScanResult(loop, seen, firstProbe), cancellationToken);
                 else if (events.Current is KeeperEvent.WatchdogStatus guarded)
                     await watchdogController.HandleStatusAsync(guarded, cancellationToken);
                 else if (events.Current is KeeperEvent.Inventory { Version: not null } holding)
                 {
-                    work.AddRange(
-                        [
-                            StopDaemonOnFailure(scanner.RunAsync(ended.Token)),
-                            StopDaemonOnFailure(watchdogController.RunAsync(holding, ended.Token)),
-                        ]);
+                    work.Add(StopDaemonOnFailure(watchdogController.RunAsync(holding, ended.Token)));
                     work.Add(StopDaemonOnFailure(CompleteHandshakeAsync(
-                        holding, watchdogController, Task.WhenAll(scanner.FirstResult, watchdogController.FirstResponse), ended.Token)));
+                        holding, watchdogController, Task.WhenAll(firstProbe.Task, watchdogController.FirstResponse), ended.Token)));
                 }
                 else await HandleEventAsync(events.Current, cancellationToken);
             }
@@ -148,9 +157,54 @@ internal sealed class KeeperSession(
             await ended.CancelAsync();
             await Task.WhenAll(work);
             // Must follow this connection's last event and precede the next connection's first command.
-            await host.InvokeAsync(static loop => loop.Node.OnKeeperLost(), cancellationToken);
+            await host.InvokeAsync(EndConnection, cancellationToken);
             return handshakeCompleted;
         }
+    }
+
+    /// <param name="firstProbe">Completed here if there is no probe to wait for.</param>
+    private void BeginProbing(RingLoop loop, KeeperEvent.Inventory keeper, TaskCompletionSource firstProbe)
+    {
+        var scans = feed.OnKeeperConnected(keeper);
+        loop.Node.OnKeeperConnected(loop.Now, loop);
+        if (scans.IsProbeInFlight) return;
+        firstProbe.SetResult();
+        ReportProbeResult(loop, scans.OnTick());
+    }
+
+    private void HandleScanResult(RingLoop loop, KeeperEvent.ScanResult scan, TaskCompletionSource firstProbe)
+    {
+        feed.ScanWarnings = scan.Remarks ?? [];
+        if (feed.ScanClient?.HandleResult(scan) is not { } result) return;
+        ReportProbeResult(loop, result);
+        firstProbe.TrySetResult();
+    }
+
+    private static void ReportProbeResult(RingLoop loop, ActivityProbeResult? result)
+    {
+        if (result is not null) loop.Node.OnActivityProbeResult(loop.Now, result, loop);
+    }
+
+    private async Task TickScanClientAsync(CancellationToken cancellationToken)
+    {
+        try
+        {
+            while (true)
+            {
+                await Task.Delay(KeeperScanClient.TickInterval, time, cancellationToken);
+                await host.InvokeAsync(loop => ReportProbeResult(loop, feed.ScanClient?.OnTick()), cancellationToken);
+            }
+        }
+        catch (Exception exception) when (exception is OperationCanceledException or RingStoppedException)
+        {
+            // The connection has ended, or the daemon is stopping.
+        }
+    }
+
+    private void EndConnection(RingLoop loop)
+    {
+        feed.OnKeeperLost();
+        loop.Node.OnKeeperLost();
     }
 
     /// <summary>
@@ -187,7 +241,7 @@ internal sealed class KeeperSession(
                 {
                     // An older keeper does not support this command.
                     if (command is KeeperCommand.Announce && feed.KeeperVersion is null) continue;
-                    if (!await link.SendAsync(ResourceEnvironment.AddTo(command, node), cancellationToken)) return;
+                    if (!await link.SendAsync(AddEnvironment(command), cancellationToken)) return;
                 }
             }
 
@@ -198,6 +252,14 @@ internal sealed class KeeperSession(
             // The connection has ended.
         }
     }
+
+    /// <summary>Gives a script's status action in a scan the same environment variables as after a start.</summary>
+    private KeeperCommand AddEnvironment(KeeperCommand command) =>
+        command is KeeperCommand.AddScanTarget target
+        && ResourceEnvironment.AddTo(new KeeperCommand.Start(target.Name, 0, target.Type, target.Settings, 0), node)
+            is KeeperCommand.Start start
+            ? target with { Settings = start.Settings }
+            : ResourceEnvironment.AddTo(command, node);
 
     /// <summary>
     /// Handles a permanent keeper shutdown: stops its resources so that they start on other nodes. Resources that an operator put on hold
@@ -285,11 +347,15 @@ internal sealed class KeeperSession(
             .Select(resource =>
                 new Failover.HeldResource(
                     self, resource.Name, resource.Hold, resource.State == HeldState.Running)
-                { IsExclusive = resource.Exclusive });
+                { IsExclusive = resource.Exclusive, IsOnHold = resource.InMaintenance });
         loop.Node.OnKeeper(loop.Now, [.. held, .. feed.Consumers?.HeldResources ?? []], loop);
         foreach (var confirmation in feed.TakeRecoveredConfirmations())
-            loop.Node.Operate(loop.Now, new Operation.ConfirmAbsence(confirmation.Node, confirmation.Id, false), loop);
+            loop.Node.Operate(loop.Now, ToOperation(confirmation), loop);
     }
+
+    private static Operation ToOperation(Absence recovered) => recovered.IsDeparture
+        ? new Operation.DepartureRecalled(recovered.Node, recovered.Id)
+        : new Operation.ConfirmAbsence(recovered.Node, recovered.Id, false);
 
     private static bool IsActive(HeldResourceStatus resource) =>
         resource.State is HeldState.Starting or HeldState.Running or HeldState.Stopping;
@@ -299,6 +365,8 @@ internal sealed class KeeperSession(
         HeldResourceProblem.Starting => Trouble.Starting,
         HeldResourceProblem.Stopping => Trouble.Stopping,
         HeldResourceProblem.Stuck => Trouble.Stuck,
+        HeldResourceProblem.CheckFailsInMaintenance => Trouble.CheckFailsOnHold,
+        HeldResourceProblem.StoppedInMaintenance => Trouble.StoppedOnHold,
         _ => Trouble.Unknown,
     };
 

@@ -53,6 +53,17 @@ internal static partial class KeeperSessionLog
         "Node {Node}: other nodes cannot rely on this node's watchdog for self-fencing: {Reason}.")]
     public static partial void WatchdogUnusable(ILogger logger, string node, string reason);
 
+    [LoggerMessage(EventId = 5013, Level = LogLevel.Warning, Message =
+        "Node {Node}: the running keeper is too old for cluster protocol version 4. The cluster does not upgrade to that version; if it "
+        + "already has, exclusive resources may wait for this node before they start. Run `systemctl restart membership-keeper`; resources "
+        + "keep running.")]
+    public static partial void KeeperTooOld(ILogger logger, string node);
+
+    [LoggerMessage(EventId = 5014, Level = LogLevel.Warning, Message =
+        "Node {Node}: the other nodes did not acknowledge within {Seconds} s that this node is stopping cleanly. They may treat it as "
+        + "failed.")]
+    public static partial void DepartureTimedOut(ILogger logger, string node, int seconds);
+
     [LoggerMessage(EventId = 5006, Level = LogLevel.Error, Message = "Node {Node}: failed to start the keeper: {Reason}")]
     public static partial void StartFailed(ILogger logger, string node, string reason);
 }

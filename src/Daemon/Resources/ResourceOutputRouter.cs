@@ -27,6 +27,7 @@ internal sealed class ResourceOutputRouter : IDisposable
     private bool _isKeeperResponding;
     private long _lastKeeperMessageAt;
     private ulong _lastAnnouncedEra;   // the era of the last announcement; used only on the ring thread
+    private bool _keeperSupportsMaintenance;   // used only on the ring thread
     private Channel<KeeperCommand> _commands = CreateCommandQueue();
 
     /// <param name="lease">The shared lease page that the keeper reads, or null if this node has no keeper.</param>
@@ -52,6 +53,9 @@ internal sealed class ResourceOutputRouter : IDisposable
 
     /// <summary>Runs this host's health probes through the keeper.</summary>
     public KeeperProbeClient ProbeClient { get; } = new(TimeProvider.System);
+
+    /// <summary>Runs activity probes through the connected keeper; null while there is none. Used only on the ring thread.</summary>
+    public KeeperScanClient? ScanClient { get; private set; }
 
     /// <summary>Queries and operates other nodes' fence devices through the keeper.</summary>
     public KeeperFencingClient FencingClient { get; } = new(TimeProvider.System);
@@ -87,8 +91,8 @@ internal sealed class ResourceOutputRouter : IDisposable
     }
 
     /// <summary>
-    /// The time since the keeper's last message, or null if it is not connected. A scan is requested every ten seconds, so a longer silence
-    /// reveals a frozen keeper.
+    /// The time since the keeper's last message, or null if it is not connected. A scan is requested at least every 20 seconds, so a longer
+    /// silence reveals a frozen keeper.
     /// </summary>
     public TimeSpan? TimeSinceKeeperMessage =>
         Volatile.Read(ref _isKeeperResponding) ? TimeProvider.System.GetElapsedTime(Volatile.Read(ref _lastKeeperMessageAt)) : null;
@@ -106,6 +110,16 @@ internal sealed class ResourceOutputRouter : IDisposable
         Interlocked.Exchange(ref _commands, next).Writer.TryComplete();
         return next.Reader;
     }
+
+    /// <summary>Enables the commands that a newly connected keeper supports. Called on the ring thread.</summary>
+    public KeeperScanClient OnKeeperConnected(KeeperEvent.Inventory keeper)
+    {
+        _keeperSupportsMaintenance = keeper.SupportsMaintenance;
+        return ScanClient = new KeeperScanClient(keeper, (ulong)LeasePage.MonotonicNowNs, EnqueueCommand);
+    }
+
+    /// <summary>Forgets the connection's probe in flight. Called on the ring thread, before the command queue is replaced.</summary>
+    public void OnKeeperLost() => (ScanClient, _keeperSupportsMaintenance) = (null, false);
 
     /// <summary>
     /// Records the time until which this node may hold its resources, in CLOCK_MONOTONIC nanoseconds. Called on the ring thread.
@@ -189,10 +203,17 @@ internal sealed class ResourceOutputRouter : IDisposable
     public void EnqueueResourceStop(string name, ulong hold, TimeSpan? within) =>
         EnqueueCommand(new KeeperCommand.Stop(name, hold, (long?)within?.TotalMilliseconds));
 
+    /// <summary>Tells a keeper that supports it whether an operator has put a resource on hold. Called on the ring thread.</summary>
+    public void EnqueueResourceHold(string name, ulong startNumber, bool isOnHold)
+    {
+        if (_keeperSupportsMaintenance) EnqueueCommand(new KeeperCommand.SetMaintenance(name, startNumber, isOnHold));
+    }
+
     /// <summary>
     /// Queues a fencing task. A status query needs no lease, so even a node that may not fence can send one. Called on the ring thread.
     /// </summary>
-    public void EnqueueFenceTask(FenceOrder order) => FenceTasks.Enqueue(order, order.Action == FenceAction.QueryStatus ? null : LeaseLapseCount);
+    public void EnqueueFenceTask(FenceOrder order) =>
+        FenceTasks.Enqueue(order, order.Action == FenceAction.QueryStatus ? null : LeaseLapseCount);
 
     /// <summary>
     /// Asks the keeper to announce this node's virtual IPs once in each new era. Called on the ring thread, after the commands that follow

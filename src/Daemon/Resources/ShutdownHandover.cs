@@ -36,6 +36,19 @@ internal sealed class ShutdownHandover(
     /// <summary>Extra time for the ring to deliver the message that the last resource has stopped.</summary>
     private static readonly TimeSpan ReleaseMargin = TimeSpan.FromSeconds(5);
 
+    /// <summary>The timeout for the node's final probe and the ordering of its departure.</summary>
+    private static readonly TimeSpan DepartureTimeout = TimeSpan.FromSeconds(5);
+
+    /// <summary>A departure can complete without a change of the resource state, so there is no event to wait for.</summary>
+    private static readonly TimeSpan DeparturePollInterval = TimeSpan.FromMilliseconds(2);
+
+    /// <summary>Announces the departure of a node that has no resources to hand over, unless systemd is restarting its daemon.</summary>
+    /// <param name="isSignal">As in <see cref="HandOverAsync"/>.</param>
+    public static async Task DepartWithoutResourcesAsync(string node, RingHost host, bool isSignal, ILogger logger)
+    {
+        if (!isSignal || await UnitJobQuery.QueryAsync(RunCommandAsync) != UnitJob.Restart) await DepartAsync(node, host, logger);
+    }
+
     /// <summary>Performs the handover and returns when the node may leave the cluster.</summary>
     /// <param name="isSignal">True for SIGTERM, which may be part of a restart. False for an explicit request to leave the cluster.</param>
     public async Task HandOverAsync(bool isSignal)
@@ -50,10 +63,31 @@ internal sealed class ShutdownHandover(
             if (await host.QueryAsync(
                 static ring => ring.Node is { HasReleasedResources: true, HoldsNoResources: false }, CancellationToken.None))
                 await TryKeepResourcesRunningAsync(null);
+            await DepartAsync(node, host, logger);
         }
         catch (RingStoppedException)
         {
             // The ring thread has stopped, so no handover is possible. The keeper stops the resources when the lease expires.
+        }
+    }
+
+    /// <summary>Tells the other members that this node stops for good, so that they neither wait for it nor fence it.</summary>
+    private static async Task DepartAsync(string node, RingHost host, ILogger logger)
+    {
+        using var timeout = new CancellationTokenSource(DepartureTimeout);
+        try
+        {
+            await host.InvokeAsync(static loop => loop.Node.Depart(loop.Now, loop), timeout.Token);
+            while (!await host.QueryAsync(static ring => ring.Node.IsDepartureComplete, timeout.Token))
+                await Task.Delay(DeparturePollInterval, TimeProvider.System, timeout.Token);
+        }
+        catch (OperationCanceledException)
+        {
+            KeeperSessionLog.DepartureTimedOut(logger, node, (int)DepartureTimeout.TotalSeconds);
+        }
+        catch (RingStoppedException)
+        {
+            // The other members treat the node as failed.
         }
     }
 

@@ -28,6 +28,29 @@ public sealed class ConfirmedDownStoreTests : IDisposable
     }
 
     [Fact]
+    public void Departure_is_recovered_as_a_departure_and_hidden_from_an_older_daemon()
+    {
+        Absence[] absences = [First, Third with { IsDeparture = true }];
+        using (var store = new ConfirmedDownStore(StoreFile, new byte[24])) store.Save(absences);
+
+        Assert.True(BitConverter.ToInt32(File.ReadAllBytes(StoreFile)) < 0);   // an older daemon reads this many entries
+        using var next = new ConfirmedDownStore(StoreFile, new byte[24]);
+        Assert.Equal(absences, next.RecoveredConfirmations);
+    }
+
+    [Fact]
+    public void Page_of_an_older_daemon_is_read()
+    {
+        var page = new byte[4096];
+        (page[0], page[64], page[72]) = (1, 1, 7);   // the count, the node and the absence id
+        File.WriteAllBytes(StoreFile, page);
+
+        using var store = new ConfirmedDownStore(StoreFile, new byte[24]);
+
+        Assert.Equal([First], store.RecoveredConfirmations);
+    }
+
+    [Fact]
     public void Confirmations_are_discarded_after_a_host_reboot()
     {
         using (var store = new ConfirmedDownStore(StoreFile, new byte[24])) store.Save([First]);

@@ -1,0 +1,33 @@
+using Membership.Daemon.Resources;
+using Membership.KeeperContract;
+using Microsoft.Extensions.Logging.Abstractions;
+
+namespace Membership.Daemon.Tests.Resources;
+
+/// <summary>Tests when the local keeper holds back the upgrade to protocol version 4.</summary>
+public sealed class KeeperUpgradeLimitTests
+{
+    private readonly KeeperUpgradeLimit _limit = new("n1", NullLogger.Instance);
+
+    [Fact]
+    public void Keeper_that_never_responds_holds_the_upgrade_back_only_until_it_counts_as_unresponsive()
+    {
+        Assert.Equal(3u, _limit.Highest);
+
+        _limit.OnUnresponsive();
+
+        Assert.Null(_limit.Highest);
+    }
+
+    [Fact]
+    public void Old_keeper_holds_the_upgrade_back_until_a_new_one_connects()
+    {
+        _limit.OnConnected(new KeeperEvent.Inventory([], "1"));
+        _limit.OnUnresponsive();
+        Assert.Equal(3u, _limit.Highest);
+
+        _limit.OnConnected(new KeeperEvent.Inventory([], "2", SupportsMaintenance: true, ReportsInactive: true));
+
+        Assert.Null(_limit.Highest);
+    }
+}
