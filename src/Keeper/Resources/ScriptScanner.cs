@@ -10,17 +10,37 @@ internal sealed class ScriptScanner(string directory, ChildProcesses children, K
     /// <summary>The maximum number of status actions that run at once. Each is limited by its resource's check timeout.</summary>
     private const int ConcurrentScriptsMax = 8;
 
-    /// <summary>Returns the state of each script, by resource name.</summary>
+    /// <summary>The time limit for all scripts of a scan together. The daemon gives up on a scan after two minutes.</summary>
+    private static readonly TimeSpan ScanTimeout = TimeSpan.FromSeconds(90);
+
+    /// <summary>When each script that gave no answer in its latest query was queried, by resource name.</summary>
+    private readonly Dictionary<string, long> _unansweredAt = [];
+
+    /// <summary>Returns the state of each script, by resource name. Scripts for which no time was left are omitted.</summary>
     public async Task<IReadOnlyDictionary<string, ScannedState>> ScanAsync(IReadOnlyList<(string Name, ScriptSettings Settings)> scripts)
     {
         ConcurrentDictionary<string, ScannedState> states = [];
-        await Parallel.ForAsync(
-            0, scripts.Count, new ParallelOptions { MaxDegreeOfParallelism = ConcurrentScriptsMax },
-            async (index, _) => states[scripts[index].Name] = await QueryAsync(scripts[index].Name, scripts[index].Settings, index));
+        var startedAt = TimeProvider.System.GetTimestamp();
+        // Scripts that did not answer go last, so that they cannot use up the time of the others in every scan.
+        var ordered = scripts.OrderBy(script => _unansweredAt.GetValueOrDefault(script.Name)).ToList();
+        await Parallel.ForAsync(0, ordered.Count, new ParallelOptions { MaxDegreeOfParallelism = ConcurrentScriptsMax }, async (index, _) =>
+        {
+            var (name, settings) = ordered[index];
+            var remainingMs = (ScanTimeout - TimeProvider.System.GetElapsedTime(startedAt)).TotalMilliseconds;
+            if (remainingMs <= 0) return;
+            var timeout = TimeSpan.FromMilliseconds(Math.Min(settings.CheckTimeoutMs, remainingMs));
+            states[name] = await QueryAsync(name, settings, timeout, index);
+        });
+        foreach (var (name, state) in states)
+        {
+            if (state == ScannedState.Unknown) _unansweredAt[name] = startedAt;
+            else _unansweredAt.Remove(name);
+        }
+
         return states;
     }
 
-    private async Task<ScannedState> QueryAsync(string name, ScriptSettings settings, int index)
+    private async Task<ScannedState> QueryAsync(string name, ScriptSettings settings, TimeSpan timeout, int index)
     {
         // Its status action may have side effects, or may always report a running service. As for a process, the only evidence is that the
         // keeper does not hold it.
@@ -32,7 +52,7 @@ internal sealed class ScriptScanner(string directory, ChildProcesses children, K
             var (exitStatus, text) = await outputPipe.RunAsync(
                 children,
                 new SpawnRequest(service.StatusCommand, "/", ProgramEnvironment.Build(service.Environment, SystemdService.QueryMarker)),
-                TimeSpan.FromMilliseconds(settings.CheckTimeoutMs));
+                timeout);
             // After a timeout, the script's file system may be hung, so its existence is not checked.
             if (exitStatus is not { } ended) return ScannedState.Unknown;
             return service.ParseStatus(ended, text).State switch
