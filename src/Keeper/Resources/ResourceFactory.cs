@@ -63,7 +63,8 @@ internal sealed class ResourceFactory(
             address => new AddressGuardHandle(address, _guardWorker.GetGuard(leaseMonitor.HandledExpiryCount), _guardWorker), _listenerPool,
             maintenance, logMessage);
 
-    private ServiceResource CreateService(HoldRecord record, IServiceCommands service, ServiceTimeouts timeouts, MaintenanceFlag maintenance) =>
+    private ServiceResource CreateService(
+        HoldRecord record, IServiceCommands service, ServiceTimeouts timeouts, MaintenanceFlag maintenance) =>
         new(
             service, timeouts, GetMarkerVariable(record), ControlGroup.Find(record.Group), children, maintenance,
             () => new ServiceOutput(OpenOutput(record)), text => log.WriteLine($"{record.Name}: {text}"))
