@@ -86,7 +86,7 @@ internal static class AbsenceEvidence
     public static void OnDepartureRecalled(ActivityTable table, NodeId node, ulong absenceId)
     {
         if (!table.Nodes.IsAbsentSince(node, absenceId) || table.Nodes.PossiblyActive.Contains(node)) return;
-        table.Nodes.Departures.TryAdd(node, 0);
+        table.Nodes.Departures.TryAdd(node, 0UL);
         foreach (var instance in table.Instances) instance.EndDoubt(node, DoubtCause.MayHaveActed);
     }
 

@@ -68,12 +68,14 @@ internal static class KeeperEvidence
     public static void OnInventory(ActivityTable table, NodeId node, uint session, IReadOnlyList<HeldResource> held)
     {
         table.Nodes.Members[node] = KeeperState.Answering;
-        var hasStarted = RecordIdentity(table, node, table.Nodes.Keepers[node] with { Session = session });
+
+        // A list from before this view is outdated by the member's report. Another partition may have taken over what it names.
+        if (session <= table.Nodes.Keepers[node].Session) return;
+        RecordIdentity(table, node, table.Nodes.Keepers[node] with { Session = session });
         var names = held.Select(static resource => resource.Name).ToHashSet();
         foreach (var instance in table.Instances)
         {
             EndDoubtsOfSilence(instance, node);
-            if (!hasStarted) continue;
 
             // A keeper that has lost its records no longer answers for what it was running.
             if (!names.Contains(instance.Name) && instance.FindGrant(node) is { } forgotten)

@@ -69,9 +69,8 @@ internal sealed class NodeEvidence
     public bool RunsNoResources(NodeId node) =>
         Members.TryGetValue(node, out var keeper) && keeper == KeeperState.None && !HaveHadGrants.Contains(node);
 
-    /// <summary>Returns true if the member's own table may come from a partition that was primary at the same time as this one.</summary>
-    public bool WasPrimaryApart(ViewStart view, ReportingMember member) =>
-        view.NodesQuorateAlone.Count > 0 && member.Report.Memory.ViewEra > LastSharedEras.GetValueOrDefault(member.Node);
+    /// <summary>Returns true if the member has been in a primary view that this table does not know of, alone or with the witness.</summary>
+    public bool WasPrimaryApart(ReportingMember member) => member.Report.Memory.ViewEra > LastSharedEras.GetValueOrDefault(member.Node);
 
     /// <summary>Installs the members of a new view, and discards the evidence that the view contradicts.</summary>
     public void InstallView(ViewStart view, bool isMerge)

@@ -17,7 +17,7 @@ internal enum RefusalKind : byte
     /// <summary>A node outside the view may still hold a lease.</summary>
     LeasesNotExpired,
 
-    /// <summary>The node is not a member, its keeper does not answer, or it has departed.</summary>
+    /// <summary>The node is not a member, its keeper does not answer, or its daemon is about to exit.</summary>
     NodeNotReady,
 }
 
@@ -47,9 +47,16 @@ internal static class SafetyRule
 
         if (FindPredecessor(table, instance) is { } predecessor) return new Refusal(RefusalKind.PredecessorActive, Predecessor: predecessor);
         if (!HaveLeasesExpired(table.Nodes, instance)) return new Refusal(RefusalKind.LeasesNotExpired);
-        if (!table.Nodes.IsAnswering(node) || table.Nodes.Departures.ContainsKey(node)) return new Refusal(RefusalKind.NodeNotReady, node);
-        return null;
+        return IsReady(table.Nodes, node) ? null : new Refusal(RefusalKind.NodeNotReady, node);
     }
+
+    /// <summary>
+    /// Returns true if the node can take a grant. A daemon that has announced its restart cannot, because its keeper's lease may be
+    /// extended before the other disks have that grant.
+    /// </summary>
+    public static bool IsReady(NodeEvidence nodes, NodeId node) =>
+        nodes.IsAnswering(node) && !nodes.Departures.ContainsKey(node)
+        && !(nodes.RestartLeases.TryGetValue(node, out var lease) && lease.Incarnation == nodes.Keepers[node].Incarnation);
 
     /// <summary>
     /// Returns the gravest doubt that would refuse a grant to the node after the current holder has stopped the instance, or null.

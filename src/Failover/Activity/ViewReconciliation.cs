@@ -13,7 +13,7 @@ internal sealed class ViewReconciliation
     private readonly List<ReportingMember> _fromOtherPartitions;
 
     private ViewReconciliation(ActivityTable table, ViewStart view) =>
-        (_table, _view, _fromOtherPartitions) = (table, view, [.. view.Members.Where(member => table.Nodes.WasPrimaryApart(view, member))]);
+        (_table, _view, _fromOtherPartitions) = (table, view, [.. view.Members.Where(table.Nodes.WasPrimaryApart)]);
 
     private NodeEvidence Nodes => _table.Nodes;
 
@@ -144,8 +144,8 @@ internal sealed class ViewReconciliation
         {
             if (instance.IsHeld) ProbeEvidence.RequireProbeForHold(_table, instance, node);
 
-            // The other partition may have been waiting for a probe on a node that is absent from both.
-            if (IsMerge && !Nodes.IsMember(node)) ProbeEvidence.RequireProbe(_table, instance, node);
+            // The other partition may have been waiting for a probe on any node, for example after a hold.
+            if (IsMerge) ProbeEvidence.RequireProbe(_table, instance, node);
         }
     }
 
