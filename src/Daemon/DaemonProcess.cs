@@ -25,6 +25,7 @@ using Membership.KeeperContract;
 using Membership.Links;
 using Membership.Linux;
 using Membership.Node;
+using Membership.Quorum;
 using Membership.Replication;
 using Microsoft.AspNetCore.Routing;
 using Microsoft.Extensions.Logging;
@@ -283,6 +284,8 @@ internal sealed class DaemonProcess
             TripwireRetryInterval = _currentConfiguration.Value.Timing.LinkDownTimeout,
             AllowFaultInjection = _commandLine.AllowFaultInjection,
             FaultSeed = seed,
+            // The keeper session lifts the limit.
+            ProtocolUpgradeLimit = _startupConfiguration.NeedsKeeper ? ProtocolVersions.V3 : null,
         };
         var start = new NodeStartOptions(
             _currentConfiguration.Value.CreateLinkOptions(_self.Id, keys), _currentConfiguration.Value.CreateTotemOptions(_self.Id),

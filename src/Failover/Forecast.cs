@@ -1,77 +1,84 @@
+using Membership.Failover.Lifecycle;
+using Membership.Failover.Table;
 using Membership.Links;
 using Membership.Quorum;
-using Membership.Replication;
 
 namespace Membership.Failover;
 
-/// <summary>A service that a failure would take away.</summary>
-/// <param name="Name">Of the resource.</param>
-/// <param name="NeedsOperator">It could run elsewhere, and waits until the node is back or somebody vouches for it. False: it can run nowhere else.</param>
+/// <summary>A service that a failure would take down.</summary>
+/// <param name="Name">The resource name.</param>
+/// <param name="NeedsOperator">
+/// True if it could run elsewhere but would wait for a node to return or to be confirmed down. False if no other node can run it.
+/// </param>
 public readonly record struct LostService(string Name, bool NeedsOperator)
 {
     /// <summary>The resource would fail over only if fence devices work that have not been tested yet.</summary>
     public bool NeedsUntestedFencing { get; init; }
 }
 
-/// <summary>The resources at one moment, to ask what would become of them. Made on the node's thread, where it costs what the report of a new view does; asked on any other.</summary>
+/// <summary>A snapshot of the resource table for predictions. It is created on the ring thread and may be queried on any thread.</summary>
 public sealed class Forecast
 {
-    private readonly byte[] _table;
-    private readonly uint _rules;
-    private readonly LogPosition _now;
-    private readonly KeyValuePair<NodeId, MemberFacts>[] _members;
-    private readonly Dictionary<ulong, IReadOnlyList<ResourceSpec>> _sections;
+    private readonly ResourceTable _table;
 
-    internal Forecast(LegacyResourceTable table, IReadOnlyList<FencingForecast>? fenced = null)
+    internal Forecast(ResourceTable table, IReadOnlyList<FencingForecast>? fenced = null)
     {
-        Fenced = fenced ?? [];
-        var writer = new StateWriter { ProtocolVersion = table.Rules };
-        table.Write(writer);
-        (_table, _rules, _now, _members, _sections) = (writer.ToArray(), table.Rules, table.Now, [.. table.Members], new(table.Sections));
-        Owners = [.. table.Entries.Where(static entry => entry.Owner is not null).Select(static entry => entry.Owner!.Value).Distinct().Order()];
+        (_table, Fenced) = (table.Copy(), fenced ?? []);
+        Owners = [.. table.State.Catalog.Entries.Select(static entry => entry.Holder).OfType<NodeId>().Distinct().Order()];
     }
 
-    /// <summary>Nodes that have something: the failure of another one takes no service away.</summary>
+    /// <summary>The nodes that have resources. The failure of any other node takes no service down.</summary>
     public IReadOnlyList<NodeId> Owners { get; }
 
     /// <summary>For a forecast returned by <see cref="After"/>, the fencing that leads to it; otherwise empty.</summary>
     public IReadOnlyList<FencingForecast> Fenced { get; }
 
-    /// <summary>What is served now and would not be without these nodes, when all that follows has come to its end.</summary>
-    /// <param name="nodes">Members, but not all.</param>
-    /// <param name="verdict">About the view without them; a quorate one.</param>
-    public IReadOnlyList<LostService> Without(IReadOnlyCollection<NodeId> nodes, QuorumState verdict)
+    /// <summary>Returns the services that run now and would not run once the cluster had come to rest without these nodes.</summary>
+    /// <param name="nodes">Some of the members, but not all.</param>
+    /// <param name="quorum">The quorum state of the view without them, which must be quorate.</param>
+    public IReadOnlyList<LostService> Without(IReadOnlyCollection<NodeId> nodes, QuorumState quorum)
     {
-        var table = Copy(verdict);
-        var served = table.Entries.Where(IsServed).Select(static entry => entry.Spec.Name).ToHashSet();
-        var fenced = table.Regroup([.. table.Members.Keys.Except(nodes)], verdict);
+        var (table, simulation) = Simulate(quorum);
+        var served = table.State.Catalog.Entries.Where(IsServed).Select(static entry => entry.Name).ToHashSet();
+        var fenced = simulation.Regroup([.. table.Members.Except(nodes)]);
         var untested = fenced.Where(static fencing => fencing.IsUntested).SelectMany(static fencing => fencing.Resources).ToHashSet();
         return
         [
-            .. from entry in table.Entries
-               where served.Contains(entry.Spec.Name) && (!IsServed(entry) || untested.Contains(entry.Spec.Name))
-               select new LostService(entry.Spec.Name, entry.IsHandsOff || entry.LostWith.Count > 0) { NeedsUntestedFencing = IsServed(entry) },
+            .. from entry in table.State.Catalog.Entries
+               where served.Contains(entry.Name) && (!IsServed(entry) || untested.Contains(entry.Name))
+               select new LostService(entry.Name, NeedsOperator(entry)) { NeedsUntestedFencing = IsServed(entry) },
         ];
     }
 
-    /// <summary>How the resources would be when these are the members, operators have said this, and all that follows has come to its end.</summary>
-    /// <param name="members">At least one; whoever is among them and is not here now comes with a keeper that has nothing, and the same file.</param>
-    /// <param name="verdict">About that view; a quorate one.</param>
-    /// <param name="words">Of operators, in their order.</param>
-    /// <param name="file">What all files say of resources from then on; null: as now.</param>
-    /// <returns>That, and what could be asked then.</returns>
-    public (FailoverState State, Forecast Next) After(IReadOnlyCollection<NodeId> members, QuorumState verdict, IReadOnlyList<Operation> words, IReadOnlyList<ResourceSpec>? file = null)
+    /// <summary>Returns the state at which the cluster would come to rest after some events, and a forecast from that state.</summary>
+    /// <param name="members">At least one node. A node that is not a member now joins with no resources and the active configuration.</param>
+    /// <param name="quorum">The quorum state of that view, which must be quorate.</param>
+    /// <param name="commands">Operator commands, in order.</param>
+    /// <param name="file">The resources in all configuration files from then on; null if they do not change.</param>
+    public (FailoverState State, Forecast Next) After(
+        IReadOnlyCollection<NodeId> members, QuorumState quorum, IReadOnlyList<Operation> commands, IReadOnlyList<ResourceSpec>? file = null)
     {
-        var table = Copy(verdict);
+        var (table, simulation) = Simulate(quorum);
         List<FencingForecast> fenced = [];
-        if (members.Order().SequenceEqual(table.Members.Keys)) table.WaitForOthers(verdict);
-        else fenced = table.Regroup(members, verdict);
-        if (file is not null) table.GoBy(file);
-        foreach (var word in words) table.Hear(word);
-        return (table.Describe(isLive: true, _now), new Forecast(table, fenced));
+        if (members.Order().SequenceEqual(table.Members)) simulation.ExpireLeases();
+        else fenced = simulation.Regroup(members);
+        if (file is not null) simulation.Configure(file);
+        foreach (var command in commands) simulation.Apply(command);
+        return (table.Describe(isLive: true) with { Position = _table.Position }, new Forecast(table, fenced));
     }
 
-    private LegacyResourceTable Copy(QuorumState verdict) => LegacyResourceTable.Copy(_table, _rules, _now, verdict, _members, _sections);
+    private (ResourceTable Table, TableSimulation Simulation) Simulate(QuorumState quorum)
+    {
+        var table = _table.Copy();
+        table.Quorum = quorum;
+        var simulation = new TableSimulation(table, quorum);
+        simulation.AnswerProbes();
+        return (table, simulation);
+    }
 
-    private static bool IsServed(LegacyResourceEntry entry) => entry is { LegacyPhase: LegacyPhase.Starting or LegacyPhase.Running, IsStopped: false, IsRemoved: false };
+    private static bool IsServed(InstanceEntry entry) =>
+        entry is { Activity: { ActiveGrant.IsStopping: false, IsRemoved: false }, Record.IsStopped: false };
+
+    private static bool NeedsOperator(InstanceEntry entry) =>
+        entry.Activity.IsHeld || (entry.Activity.Traits.IsExclusive && entry.Activity.Doubts.Count > 0);
 }

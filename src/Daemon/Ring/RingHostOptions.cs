@@ -30,6 +30,9 @@ internal sealed record RingHostOptions
     /// </summary>
     public bool AllowFaultInjection { get; init; }
 
+    /// <summary>The highest protocol version that the node offers for an upgrade at its start, or null if there is no limit.</summary>
+    public uint? ProtocolUpgradeLimit { get; init; }
+
     /// <summary>The random seed for injected packet loss.</summary>
     public int FaultSeed { get; init; }
 

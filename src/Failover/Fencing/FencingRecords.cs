@@ -4,125 +4,164 @@ using Membership.Replication;
 
 namespace Membership.Failover.Fencing;
 
-/// <summary>A machine that is about to be switched off. One at a time: whoever acts next has to know how the last one ended.</summary>
-/// <param name="Executor">Whose keeper does it.</param>
-/// <param name="Node">The machine.</param>
-/// <param name="AbsenceId">Names its absence; 0: it was a member.</param>
-/// <param name="DecidedAt">Where in the order this was decided; names it.</param>
-/// <param name="Milliseconds">After so long nothing of it is under way any more.</param>
-/// <param name="StaysOff">It is not switched on again by itself.</param>
-/// <param name="HasFailed">Its devices did not say "off" in the end. They may still do what they were told, so it is open until its time is over.</param>
-internal sealed record FenceOperation(NodeId Executor, NodeId Node, ulong AbsenceId, LogPosition DecidedAt, uint Milliseconds, bool StaysOff, bool HasFailed = false);
+/// <summary>A decision to power a node off. There is one at a time, because the next decision depends on how this one ends.</summary>
+/// <param name="Executor">The member whose keeper operates the fence devices.</param>
+/// <param name="Node">The target.</param>
+/// <param name="AbsenceId">The id of the target's absence; 0 if it was a member.</param>
+/// <param name="DecidedAt">The position of the decision, which identifies the operation.</param>
+/// <param name="Milliseconds">The time after which no part of the operation is still under way.</param>
+/// <param name="StaysOff">The cluster does not power the target on again.</param>
+/// <param name="HasFailed">
+/// The devices did not report "off". They may still carry out the command, so the operation stays open until its time has passed.
+/// </param>
+internal sealed record FenceOperation(
+    NodeId Executor, NodeId Node, ulong AbsenceId, LogPosition DecidedAt, uint Milliseconds, bool StaysOff, bool HasFailed = false);
 
-/// <summary>What all members know of the power of one machine.</summary>
-internal sealed class NodePowerRecord
+/// <summary>How the last fencing operation on a node ended. The values are replicated, so they are never renumbered.</summary>
+internal enum FenceOutcome : byte
 {
-    /// <summary>A machine is switched off so often within an hour, and not again: what does not come back healthy after that has to be looked at.</summary>
-    public const int AttemptsPerHourMax = 3;
+    /// <summary>There was none, or it was recorded before protocol version 4.</summary>
+    None = 0,
+    Off = 1,
+    Failed = 2,
 
-    /// <summary>A watchdog resets it so long after its last feed, in milliseconds; 0: none that is known of.</summary>
-    public uint Watchdog { get; set; }
-
-    /// <summary>It is missing, and since then no lease of it has been left: whatever it did not end in time keeps its watchdog from being fed.</summary>
-    public bool IsClear { get; set; }
-
-    /// <summary>Its daemon said that it leaves, and it is missing since then: nothing was left on it.</summary>
-    public bool HasLeftCleanly { get; set; }
-
-    /// <summary>An operator wants it off.</summary>
-    public bool IsWantedOff { get; set; }
-
-    /// <summary>It was switched off by the cluster, or may have been, and has to be switched on again.</summary>
-    public bool IsPowerOnPending { get; set; }
-
-    /// <summary>It was switched on again, and has not come back yet.</summary>
-    public bool IsBooting { get; set; }
-
-    /// <summary>Its daemon's run when one of the two last was said; 0: it was missing. Another run is the answer to both.</summary>
-    public ulong Incarnation { get; set; }
-
-    /// <summary>When it was switched off within the last hour.</summary>
-    public List<LogPosition> RecentAttempts { get; } = [];
-
-    /// <summary>How the last attempt ended, a sentence; empty: there was none.</summary>
-    public string Outcome { get; set; } = "";
-
-    public bool IsEmpty => Watchdog == 0 && !HasLeftCleanly && !IsWantedOff && !IsPowerOnPending && !IsBooting && RecentAttempts.Count == 0 && Outcome.Length == 0;
+    /// <summary>The executor did not report a result in time.</summary>
+    TimedOut = 3,
 }
 
-/// <summary>What all members know of the power of machines, in the table of resources: who is being switched off, who was, and whose watchdog is armed.</summary>
+/// <summary>What all members know about the power of one node.</summary>
+internal sealed class NodePowerRecord
+{
+    /// <summary>The limit on automatic fencing. A node that does not come back healthy after that needs an operator.</summary>
+    public const int AttemptsPerHourMax = 3;
+
+    /// <summary>The timeout of the node's watchdog in milliseconds; 0 if none is known.</summary>
+    public uint Watchdog { get; set; }
+
+    /// <summary>All leases of the absent node have expired, so whatever it failed to stop keeps its watchdog from being fed.</summary>
+    public bool IsClear { get; set; }
+
+    /// <summary>The node's daemon stopped cleanly and has not been a member since.</summary>
+    public bool HasLeftCleanly { get; set; }
+
+    /// <summary>An operator has asked for the node to be fenced.</summary>
+    public bool IsWantedOff { get; set; }
+
+    /// <summary>The cluster has powered the node off, or may have, and must power it on again.</summary>
+    public bool IsPowerOnPending { get; set; }
+
+    /// <summary>The node was powered on again and has not rejoined yet.</summary>
+    public bool IsBooting { get; set; }
+
+    /// <summary>
+    /// The node's incarnation when a power change was last requested; 0 if it was absent. Another incarnation fulfils the request.
+    /// </summary>
+    public ulong Incarnation { get; set; }
+
+    /// <summary>The fencing operations on the node within the last hour.</summary>
+    public List<LogPosition> RecentAttempts { get; } = [];
+
+    /// <summary>What the fence devices said at the end of the last operation. It is only displayed.</summary>
+    public string Outcome { get; set; } = "";
+
+    /// <summary>How the last operation ended, and which member executed it. Recorded from protocol version 4 on.</summary>
+    public (FenceOutcome Kind, NodeId Executor) LastResult { get; set; }
+
+    public bool IsEmpty =>
+        Watchdog == 0 && !HasLeftCleanly && !IsWantedOff && !IsPowerOnPending && !IsBooting && RecentAttempts.Count == 0
+        && Outcome.Length == 0 && LastResult.Kind == FenceOutcome.None;
+}
+
+/// <summary>The replicated fencing state: the operation in progress, and a record for each node. The old table uses it too.</summary>
 internal sealed class FencingRecords
 {
-    private readonly SortedDictionary<NodeId, NodePowerRecord> _machines = [];
+    private readonly SortedDictionary<NodeId, NodePowerRecord> _nodes = [];
 
-    /// <summary>Null: nobody is being switched off.</summary>
+    /// <summary>The operation in progress, or null.</summary>
     public FenceOperation? FenceOperation { get; set; }
 
-    /// <summary>Of which something is known, ascending.</summary>
-    public IEnumerable<KeyValuePair<NodeId, NodePowerRecord>> Nodes => _machines;
+    /// <summary>The records, in ascending node order.</summary>
+    public IEnumerable<KeyValuePair<NodeId, NodePowerRecord>> Nodes => _nodes;
 
-    /// <summary>Null: nothing is known.</summary>
-    public NodePowerRecord? Find(NodeId node) => _machines.GetValueOrDefault(node);
+    public NodePowerRecord? Find(NodeId node) => _nodes.GetValueOrDefault(node);
 
-    /// <summary>To be changed.</summary>
-    public NodePowerRecord GetOrAdd(NodeId node) => _machines.TryGetValue(node, out var machine) ? machine : _machines[node] = new NodePowerRecord();
+    public NodePowerRecord GetOrAdd(NodeId node) => _nodes.TryGetValue(node, out var record) ? record : _nodes[node] = new NodePowerRecord();
 
-    /// <param name="writer">By rules that know of power.</param>
-    /// <param name="isDurable">For the disk: a watchdog may be another one after a start of all nodes.</param>
+    public FencingRecords Copy()
+    {
+        var writer = new StateWriter { ProtocolVersion = ProtocolFeatures.ResourceActivity };
+        Write(writer, isDurable: false);
+        var reader = new StateReader(writer.ToArray()) { ProtocolVersion = writer.ProtocolVersion };
+        return Read(ref reader);
+    }
+
+    /// <summary>Writes the records. The disk gets no watchdog, because a node may have another one after a restart of all nodes.</summary>
     public void Write(StateWriter writer, bool isDurable)
     {
         writer.WriteBoolean(FenceOperation is not null);
-        if (FenceOperation is { } shot)
+        if (FenceOperation is { } operation)
         {
-            writer.WriteNodeId(shot.Executor);
-            writer.WriteNodeId(shot.Node);
-            writer.WriteUInt64(shot.AbsenceId);
-            Write(writer, shot.DecidedAt);
-            writer.WriteUInt32(shot.Milliseconds);
-            writer.WriteBoolean(shot.StaysOff);
-            writer.WriteBoolean(shot.HasFailed);
+            writer.WriteNodeId(operation.Executor);
+            writer.WriteNodeId(operation.Node);
+            writer.WriteUInt64(operation.AbsenceId);
+            WritePosition(writer, operation.DecidedAt);
+            writer.WriteUInt32(operation.Milliseconds);
+            writer.WriteBoolean(operation.StaysOff);
+            writer.WriteBoolean(operation.HasFailed);
         }
 
-        var known = _machines.Where(static machine => !machine.Value.IsEmpty).ToList();
+        var known = _nodes.Where(static pair => !pair.Value.IsEmpty).ToList();
         writer.WriteUInt16((ushort)known.Count);
-        foreach (var (node, machine) in known)
+        foreach (var (node, record) in known)
         {
             writer.WriteNodeId(node);
-            writer.WriteUInt32(isDurable ? 0 : machine.Watchdog);
-            writer.WriteBoolean(!isDurable && machine.IsClear);
-            writer.WriteBoolean(machine.HasLeftCleanly);
-            writer.WriteBoolean(machine.IsWantedOff);
-            writer.WriteBoolean(machine.IsPowerOnPending);
-            writer.WriteBoolean(machine.IsBooting);
-            writer.WriteUInt64(machine.Incarnation);
-            writer.WriteUInt16((ushort)machine.RecentAttempts.Count);
-            foreach (var place in machine.RecentAttempts) Write(writer, place);
-            writer.WriteString(machine.Outcome);
+            writer.WriteUInt32(isDurable ? 0 : record.Watchdog);
+            writer.WriteBoolean(!isDurable && record.IsClear);
+            writer.WriteBoolean(record.HasLeftCleanly);
+            writer.WriteBoolean(record.IsWantedOff);
+            writer.WriteBoolean(record.IsPowerOnPending);
+            writer.WriteBoolean(record.IsBooting);
+            writer.WriteUInt64(record.Incarnation);
+            writer.WriteUInt16((ushort)record.RecentAttempts.Count);
+            foreach (var position in record.RecentAttempts) WritePosition(writer, position);
+            writer.WriteString(record.Outcome);
+            if (writer.ProtocolVersion < ProtocolFeatures.ResourceActivity) continue;
+            writer.WriteByte((byte)record.LastResult.Kind);
+            writer.WriteNodeId(record.LastResult.Executor);
         }
     }
 
     public static FencingRecords Read(ref StateReader reader)
     {
-        var table = new FencingRecords();
-        if (reader.ReadBoolean()) table.FenceOperation = new FenceOperation(reader.ReadNodeId(), reader.ReadNodeId(), reader.ReadUInt64(), ReadPlace(ref reader), reader.ReadUInt32(), reader.ReadBoolean(), reader.ReadBoolean());
-        for (var left = reader.ReadCount(sizeof(ushort) + sizeof(uint)); left > 0 && !reader.HasFailed; left--)
+        var records = new FencingRecords();
+        if (reader.ReadBoolean())
         {
-            var machine = table.GetOrAdd(reader.ReadNodeId());
-            machine.Watchdog = reader.ReadUInt32();
-            (machine.IsClear, machine.HasLeftCleanly, machine.IsWantedOff, machine.IsPowerOnPending, machine.IsBooting) = (reader.ReadBoolean(), reader.ReadBoolean(), reader.ReadBoolean(), reader.ReadBoolean(), reader.ReadBoolean());
-            machine.Incarnation = reader.ReadUInt64();
-            for (var shots = reader.ReadCount(2 * sizeof(ulong)); shots > 0; shots--) machine.RecentAttempts.Add(ReadPlace(ref reader));
-            machine.Outcome = reader.ReadString();
+            records.FenceOperation = new FenceOperation(
+                reader.ReadNodeId(), reader.ReadNodeId(), reader.ReadUInt64(), ReadPosition(ref reader), reader.ReadUInt32(),
+                reader.ReadBoolean(), reader.ReadBoolean());
         }
 
-        return table;
+        for (var left = reader.ReadCount(sizeof(ushort) + sizeof(uint)); left > 0 && !reader.HasFailed; left--)
+        {
+            var record = records.GetOrAdd(reader.ReadNodeId());
+            (record.Watchdog, record.IsClear, record.HasLeftCleanly) = (reader.ReadUInt32(), reader.ReadBoolean(), reader.ReadBoolean());
+            (record.IsWantedOff, record.IsPowerOnPending, record.IsBooting) = (reader.ReadBoolean(), reader.ReadBoolean(), reader.ReadBoolean());
+            record.Incarnation = reader.ReadUInt64();
+            for (var count = reader.ReadCount(2 * sizeof(ulong)); count > 0; count--) record.RecentAttempts.Add(ReadPosition(ref reader));
+            record.Outcome = reader.ReadString();
+            if (reader.ProtocolVersion < ProtocolFeatures.ResourceActivity) continue;
+            record.LastResult = ((FenceOutcome)reader.ReadByte(), reader.ReadNodeId());
+            if (record.LastResult.Kind > FenceOutcome.TimedOut) reader.MarkFailed();
+        }
+
+        return records;
     }
 
-    private static void Write(StateWriter writer, LogPosition place)
+    private static void WritePosition(StateWriter writer, LogPosition position)
     {
-        writer.WriteUInt64(place.Era);
-        writer.WriteUInt64(place.Step);
+        writer.WriteUInt64(position.Era);
+        writer.WriteUInt64(position.Step);
     }
 
-    private static LogPosition ReadPlace(ref StateReader reader) => new(reader.ReadUInt64(), reader.ReadUInt64());
+    private static LogPosition ReadPosition(ref StateReader reader) => new(reader.ReadUInt64(), reader.ReadUInt64());
 }

@@ -212,11 +212,11 @@ internal sealed partial class LegacyResourceTable
                 break;
             case Operation.FenceDecided decided: BeginFencing(sender, decided); break;
             case Operation.FenceFinished finished
-                    when Power.FenceOperation is { } operation && operation.DecidedAt == finished.DecidedAt && operation.Executor == sender:
+                    when Power.FenceOperation is { } open && open.DecidedAt == finished.DecidedAt && open.Executor == sender:
                 EndFencing(finished);
                 break;
-            case Operation.FenceExpired expired when Power.FenceOperation is { } operation && operation.DecidedAt == expired.DecidedAt:
-                EndFencing(operation);
+            case Operation.FenceExpired expired when Power.FenceOperation is { } open && open.DecidedAt == expired.DecidedAt:
+                EndFencing(open);
                 break;
             case Operation.FenceForgotten forgotten: Power.Find(forgotten.Node)?.RecentAttempts.Remove(forgotten.DecidedAt); break;
             case Operation.NodeProvedDown { Proof: DownProof.Watchdog } reset when IsMissingSince(reset.Node, reset.AbsenceId):

@@ -163,7 +163,7 @@ internal sealed partial class LegacyResourceTable
             case Operation.Runs runs when Find(runs.Name) is { } entry && entry.Owner == sender && entry.StartNumber == runs.StartNumber:
                 entry.Runs();
                 break;
-            case Operation.OnEnded ended when Find(ended.Name) is { } entry: OnEnded(sender, entry, ended); break;
+            case Operation.Ended ended when Find(ended.Name) is { } entry: OnEnded(sender, entry, ended); break;
             case Operation.KeeperChanged keeper when Members.TryGetValue(sender, out var facts):
                 Members[sender] =
                     facts with { Keeper = keeper.IsThere ? KeeperState.Answering : KeeperState.None, IsKeeperLeaving = false };
@@ -266,7 +266,7 @@ internal sealed partial class LegacyResourceTable
         _relations = new LegacyRelations(_entries);
     }
 
-    private void OnEnded(NodeId sender, LegacyResourceEntry entry, Operation.OnEnded ended)
+    private void OnEnded(NodeId sender, LegacyResourceEntry entry, Operation.Ended ended)
     {
         // An older start ended; a node with a silent keeper may have a later one.
         if (Rules > 0 && IsAnswering(sender)) entry.LostWith.Remove(sender);

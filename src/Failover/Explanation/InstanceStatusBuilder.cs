@@ -1,0 +1,155 @@
+using Membership.Failover.Activity;
+using Membership.Failover.Fencing;
+using Membership.Failover.Lifecycle;
+using Membership.Links;
+using Membership.Quorum;
+
+namespace Membership.Failover.Explanation;
+
+/// <summary>Describes an instance for users. The state is what is known to run; the operator's intent is reported beside it.</summary>
+internal sealed class InstanceStatusBuilder(
+    InstanceCatalog catalog, QuorumState? quorum, FencingPolicy fencing, WaitSentences waits, IReadOnlyList<NodeId> leavingKeepers)
+{
+    private NodeEvidence Nodes => catalog.Activity.Nodes;
+
+    /// <summary>The state of an instance, with the node that it refers to and the reason.</summary>
+    private readonly record struct Finding(ResourceState State, NodeId? Owner, CodedSentence Reason, bool NeedsOperator = false)
+    {
+        /// <summary>The node about which proof is needed.</summary>
+        public NodeId? AwaitedNode { get; init; }
+    }
+
+    public ResourceStatus Build(InstanceEntry entry)
+    {
+        var (activity, record, wish) = (entry.Activity, entry.Record, entry.Wish);
+        var finding = activity.ActiveGrant is { } grant ? DescribeGranted(entry, grant) : DescribeUngranted(entry);
+        var unmanaged = activity.GetNodesInDoubt(DoubtCause.Unmanaged);
+        IReadOnlyList<NodeId> duplicates = finding.Owner is { } owner ? [.. unmanaged.Where(node => node != owner)] : [];
+        var mayRunOutside = entry.Holder is not null && activity.Traits.ServesBothPartitions && Nodes.IsParted && !Nodes.IsClear;
+        var reason = finding.Reason.Text;
+        if (mayRunOutside) reason += "; an unreachable node may run it too, as split: serve-both allows";
+        if (duplicates.Count > 0)
+            reason += $"; an unmanaged copy also runs on {WaitSentences.ListNodes(duplicates)}: stop it and disable its start at boot";
+
+        var restarting = record.IsStopped || activity.IsRemoved ? null : ActivitySummary.FindRestartingNode(Nodes, activity);
+        return new ResourceStatus(
+            entry.Spec, finding.State, finding.Owner, restarting ?? wish.Target, reason, entry.StartNumber, record.IsStopped,
+            activity.IsHeld, record.MovedTo, [.. record.Failures], wish.Obstacles, finding.AwaitedNode, finding.NeedsOperator)
+        {
+            Code = finding.Reason.Code,
+            UnmanagedOn = duplicates,
+            MayRunOutside = mayRunOutside,
+            IsRemoved = activity.IsRemoved,
+            AwaitedProbes = activity.IsHeld ? [] : [.. activity.GetNodesInDoubt(DoubtCause.NotProbed).Where(node => node != entry.Holder)],
+        };
+    }
+
+    private Finding DescribeGranted(InstanceEntry entry, in Grant grant)
+    {
+        var node = grant.Node;
+        if (Nodes.Members.TryGetValue(node, out var keeper) && keeper == KeeperState.None && !leavingKeepers.Contains(node))
+        {
+            var silent = $"the keeper of node {node} does not answer; the resource moves when that keeper is back";
+            return new Finding(ResourceState.Unknown, node, new(ReasonCodes.KeeperSilent, silent), NeedsOperator: true);
+        }
+
+        if (entry.Record.Trouble is { } trouble)
+            return grant.IsStopping ? Describe(node, trouble) with { State = ResourceState.Stopping, Owner = node } : Describe(node, trouble);
+        if (catalog.Activity.Disks.GetAwaitedDisks(Nodes, quorum, entry.Activity, grant) is { Count: > 0 } disks)
+            return new Finding(ResourceState.Starting, node, WaitSentences.DescribeDiskWait(disks));
+        var state = grant.IsStopping ? ResourceState.Stopping : entry.IsRunning ? ResourceState.Running : ResourceState.Starting;
+        return new Finding(state, node, DescribeDeferredChange(entry, grant) ?? PlacementSentences.Describe(entry.Instance, entry.Wish));
+    }
+
+    private static Finding Describe(NodeId node, Operation.Troubled trouble) => trouble.Trouble switch
+    {
+        Trouble.Starting =>
+            new(ResourceState.Starting, node, new(ReasonCodes.ExternalRestart, $"it is being restarted outside the cluster: {trouble.Reason}")),
+        Trouble.Stopping => new(ResourceState.Stopping, node, new(ReasonCodes.FailedAndStopping, $"it failed: {trouble.Reason}")),
+        Trouble.Stuck => new(
+            ResourceState.Stopping, node,
+            new(ReasonCodes.StopFailed, $"it failed to stop, and cannot start elsewhere until it has: {trouble.Reason}"), NeedsOperator: true),
+        Trouble.CheckFailsOnHold =>
+            new(ResourceState.Unknown, node, new(ReasonCodes.HeldCheckFails, $"it is on hold and fails its check: {trouble.Reason}")),
+        Trouble.StoppedOnHold => new(ResourceState.Stopped, null, new(ReasonCodes.HeldNotRunning, $"it is on hold and has stopped on node {node}")),
+        _ => new(ResourceState.Unknown, node, new(ReasonCodes.StatusUnknown, trouble.Reason)),
+    };
+
+    /// <summary>Describes a move or a restart that is put off because the instance or a follower could not start again.</summary>
+    private CodedSentence? DescribeDeferredChange(InstanceEntry entry, in Grant grant)
+    {
+        var target = entry.Wish.DeferredTarget;
+        if (grant.IsStopping || entry.Activity.IsHeld || (target is null && !entry.Activity.IsOutdated(grant))) return null;
+        if (StartConditions.FindDoubtAfterStop(catalog, entry, target ?? grant.Node) is not var (other, doubt)) return null;
+        var change = target is null ? "the restart with its new settings" : $"the move to node {target}";
+        var cause = waits.Describe(other.Activity, doubt, "it goes ahead").Text;
+        return new(ReasonCodes.ChangeDeferred, $"{change} is deferred, because {other.Name} could not start again: {cause}");
+    }
+
+    private Finding DescribeUngranted(InstanceEntry entry)
+    {
+        var (activity, wish) = (entry.Activity, entry.Wish);
+        if (ActivitySummary.FindRestartingNode(Nodes, activity) is { } restarting)
+            return new Finding(ResourceState.Running, restarting, waits.Describe(activity, activity.Doubts[0], ""));
+        var placed = PlacementSentences.Describe(entry.Instance, wish);
+        if (wish.HasFailed)
+        {
+            var text = $"{placed.Text}; it is retried after pauses that grow up to a minute";
+            return new Finding(ResourceState.Failed, null, placed with { Text = text }, NeedsOperator: true);
+        }
+
+        if (entry.Record.IsStopped || activity.IsRemoved || activity.IsHeld) return DescribeUnplaced(entry, placed);
+        if (wish.Target is not { } target)
+            return new Finding(ResourceState.Blocked, null, placed, NeedsOperator: true) { AwaitedNode = FindNodeNeedingProof(activity) };
+        if (StartConditions.FindWait(catalog, entry, target) is not { } wait) return new Finding(ResourceState.Blocked, null, placed);
+
+        var awaited = wait.Kind == WaitKind.Refused ? FindAwaitedNode(activity, wait.Refusal) : null;
+        var needsOperator = awaited is { } node
+            ? !Nodes.IsRestarting(node) && waits.GetOutlook(node) is not { IsEnough: true }
+            : wait.Refusal is { Kind: RefusalKind.Doubted, Cause: DoubtCause.Unmanaged };
+        return new Finding(ResourceState.Blocked, null, waits.Describe(activity, wait), needsOperator) { AwaitedNode = awaited };
+    }
+
+    /// <summary>Describes an instance that the cluster does not try to run. It counts as stopped only if nothing says otherwise.</summary>
+    private Finding DescribeUnplaced(InstanceEntry entry, CodedSentence placed)
+    {
+        var activity = entry.Activity;
+        if (activity.GetNodesInDoubt(DoubtCause.Unmanaged).Where(Nodes.IsAnswering).ToList() is [var copy, ..])
+            return new Finding(ResourceState.Running, copy, new(ReasonCodes.Unmanaged, $"{placed.Text}; it runs unmanaged on node {copy}"));
+
+        foreach (var doubt in activity.Doubts)
+        {
+            // Nothing suggests that a stopped instance runs on a node that was merely not probed. During a hold, anything may.
+            var isSuspect = doubt.Cause <= DoubtCause.Unmanaged || activity.IsHeld || activity.IsRemoved;
+            if (!isSuspect || Nodes.IsAnswering(doubt.Node)) continue;
+            var cause = waits.Describe(activity, doubt, activity.IsRemoved ? "it is dropped" : "its state is known again");
+            var awaited = FencingPolicy.NeedsProof(Nodes, activity, doubt) ? doubt.Node : (NodeId?)null;
+            return new Finding(ResourceState.Unknown, null, cause with { Text = $"{placed.Text}; {cause.Text}" }) { AwaitedNode = awaited };
+        }
+
+        var isDown = activity is { IsHeld: true, IsRemoved: false } && !entry.Record.IsStopped;
+        var reason = isDown ? new(ReasonCodes.HeldNotRunning, "it is on hold and is not active on any node") : placed;
+        return new Finding(ResourceState.Stopped, null, reason);
+    }
+
+    /// <summary>Returns the absent or silent node about which a refused instance needs proof, or null if time alone will help.</summary>
+    private NodeId? FindAwaitedNode(InstanceActivity activity, in Refusal refusal)
+    {
+        if (FindNodeNeedingProof(refusal.Predecessor ?? activity) is { } node) return node;
+        var awaitsLeases = refusal is { Kind: RefusalKind.LeasesNotExpired } or { Kind: RefusalKind.Doubted, Cause: DoubtCause.LostGrant };
+        return awaitsLeases && !activity.Traits.ServesBothPartitions ? fencing.Unaccounted.Cast<NodeId?>().FirstOrDefault() : null;
+    }
+
+    private NodeId? FindNodeNeedingProof(InstanceActivity activity)
+    {
+        foreach (var doubt in activity.Doubts)
+        {
+            // A keeper that is just starting will answer for a node that has no lost grant.
+            var isComing = Nodes.Members.TryGetValue(doubt.Node, out var keeper)
+                && (keeper == KeeperState.Answering || (keeper == KeeperState.Starting && doubt.Cause != DoubtCause.LostGrant));
+            if (!isComing && FencingPolicy.NeedsProof(Nodes, activity, doubt)) return doubt.Node;
+        }
+
+        return null;
+    }
+}

@@ -1,0 +1,59 @@
+using System.Diagnostics;
+using Membership.Failover.Placement;
+
+namespace Membership.Failover.Explanation;
+
+/// <summary>A sentence for people, with its stable code. Nodes appear as <c>node 3</c>; the daemon puts in their names.</summary>
+internal readonly record struct CodedSentence(string Code, string Text);
+
+/// <summary>Turns placement decisions into sentences.</summary>
+internal static class PlacementSentences
+{
+    public static CodedSentence Describe(Instance instance, Wish wish)
+    {
+        var (node, leader) = (wish.Target, instance.Spec.With);
+        return wish.Cause switch
+        {
+            PlacementCause.AlreadyRunning => new(ReasonCodes.AlreadyRunning, $"node {node} already had it, so it stays there"),
+            PlacementCause.Moved => new(ReasonCodes.Moved, $"an operator moved it to node {node}"),
+            PlacementCause.Preferred => new(ReasonCodes.Preferred, $"node {node} is the first preferred node that can run it"),
+            PlacementCause.OnlyCandidate => new(ReasonCodes.OnlyCandidate, $"node {node} is the only one that can run it"),
+            PlacementCause.LeastLoaded => new(ReasonCodes.LeastLoaded, $"node {node} has the fewest resources"),
+            PlacementCause.Colocated => new(ReasonCodes.Colocated, $"it runs with {leader}"),
+            PlacementCause.Adopted => new(ReasonCodes.Adopted, $"it or its group was already active on node {node}, and is adopted there"),
+            PlacementCause.DaemonRestarting => new(ReasonCodes.DaemonRestarting, $"it stays on node {node} while the daemon restarts"),
+            PlacementCause.NotDecided => new(ReasonCodes.NotDecided, "this node has not been in a quorate view yet"),
+            PlacementCause.Removed => new(ReasonCodes.Removed, "it was removed from the configuration"),
+            PlacementCause.Held => new(ReasonCodes.Held, "it is on hold: the cluster does not start, stop or move it"),
+            PlacementCause.Stopped => new(ReasonCodes.StoppedByOperator, "an operator stopped it"),
+            PlacementCause.NoEligibleNode => new(ReasonCodes.NoEligibleNode, $"no node can run it: {DescribeAll(wish.Obstacles)}"),
+            PlacementCause.LeaderNotPlaced => new(ReasonCodes.LeaderNotPlaced, $"it runs with {leader}, which is not placed on any node"),
+            PlacementCause.CannotFollow =>
+                new(ReasonCodes.CannotFollow, $"it runs with {leader}, but cannot run on that node: {Describe(wish.Obstacles[0])}"),
+            _ => throw new UnreachableException($"placement cause {wish.Cause}"),
+        };
+    }
+
+    public static string Describe(in Obstacle obstacle)
+    {
+        var (node, resource) = (obstacle.Node, obstacle.Resource);
+        return obstacle.Kind switch
+        {
+            ObstacleKind.NotAmongItsNodes => $"node {node} is not in the only: list of {resource}",
+            ObstacleKind.Standby => $"node {node} is in standby",
+            ObstacleKind.Leaving => $"node {node} is leaving the cluster",
+            ObstacleKind.NoKeeper => $"no keeper answers on node {node}",
+            ObstacleKind.KeeperStarts => $"the keeper of node {node} has not answered yet",
+            ObstacleKind.Failed when obstacle.Detail is ResourceFailure failure =>
+                $"{resource} failed {failure.Count} {(failure.Count == 1 ? "time" : "times")} on node {node} ({failure.Reason})",
+            ObstacleKind.Apart => $"{obstacle.Detail} is on node {node}, and {resource} has to be apart from it",
+            ObstacleKind.WorseConnected =>
+                $"more probes fail on node {node} ({obstacle.FailedProbes}) than elsewhere ({obstacle.FewestFailedProbes})",
+            ObstacleKind.Going => $"node {node} is about to be fenced",
+            _ => throw new UnreachableException($"obstacle kind {obstacle.Kind}"),
+        };
+    }
+
+    private static string DescribeAll(IReadOnlyList<Obstacle> obstacles) =>
+        obstacles.Count == 0 ? "the view has no members" : string.Join("; ", obstacles.Select(static obstacle => Describe(obstacle)));
+}

@@ -1,0 +1,91 @@
+using Membership.Failover.Activity;
+using Membership.Failover.Fencing;
+using Membership.Failover.Lifecycle;
+using Membership.Links;
+using Membership.Quorum;
+
+namespace Membership.Failover.Explanation;
+
+/// <summary>Describes the instances, absences and fencing for users. No decision reads the result.</summary>
+internal sealed class StatusBuilder(InstanceCatalog catalog, FencingPolicy fencing, QuorumState? quorum)
+{
+    private readonly WaitSentences _waits = new(catalog.Activity.Nodes, fencing);
+
+    /// <summary>The node is in a primary view. Otherwise the table is what the node last knew.</summary>
+    public bool IsLive { get; init; }
+
+    /// <summary>The members whose keepers take no more starts but still stop what they have.</summary>
+    public IReadOnlyList<NodeId> LeavingKeepers { get; init; } = [];
+
+    private NodeEvidence Nodes => catalog.Activity.Nodes;
+
+    /// <summary>Returns the state, without the standby nodes and the members' configurations.</summary>
+    public FailoverState Build()
+    {
+        var instances = new InstanceStatusBuilder(catalog, quorum, fencing, _waits, LeavingKeepers);
+        return FailoverState.Unknown with
+        {
+            IsPrimary = IsLive,
+            IsClear = IsLive && Nodes.IsClear,
+            Position = catalog.Activity.Position,
+            Resources = [.. catalog.Entries.Select(instances.Build)],
+            ConfirmedDown = [.. Nodes.ConfirmedDown],
+            WithoutKeeper = [.. Nodes.Members.Keys.Where(node => !Nodes.IsAnswering(node))],
+            Fencing = [.. fencing.KnownNodes.Select(DescribeFencing)],
+            Confirmed = [.. Nodes.ConfirmedDown.Select(GetAbsence), .. FindDepartures()],
+            PermanentlyDown = [.. Nodes.PermanentlyDown],
+            Awaited = [.. FindAwaitedNodes().Select(GetAbsence)],
+            LeftCleanly = [.. from pair in fencing.Records.Nodes where pair.Value.HasLeftCleanly && !Nodes.IsMember(pair.Key) select pair.Key],
+        };
+    }
+
+    private Absence GetAbsence(NodeId node) => new(node, Nodes.Absences.Of(node));
+
+    private IEnumerable<Absence> FindDepartures() =>
+        from node in Nodes.Departures.Keys
+        where !Nodes.IsMember(node) && !Nodes.ConfirmedDown.Contains(node)
+        select GetAbsence(node) with { IsDeparture = true };
+
+    private SortedSet<NodeId> FindAwaitedNodes()
+    {
+        SortedSet<NodeId> awaited = [.. fencing.Unaccounted];
+        foreach (var instance in catalog.Activity.Instances)
+        {
+            foreach (var doubt in instance.Doubts)
+            {
+                if (!Nodes.IsMember(doubt.Node) && FencingPolicy.NeedsProof(Nodes, instance, doubt)) awaited.Add(doubt.Node);
+            }
+        }
+
+        return awaited;
+    }
+
+    private NodeFencingState DescribeFencing(NodeId node)
+    {
+        var record = fencing.Records.Find(node) ?? new NodePowerRecord();
+        var operation = fencing.Records.FenceOperation is { HasFailed: false } open && open.Node == node ? open : null;
+        var isAwaited = IsLive && !Nodes.IsMember(node) && fencing.GetNeed(node) is FencingNeed.Off or FencingNeed.Status;
+        var (outcome, executor) = record.LastResult;
+        var executors = fencing.GetExecutors(node).Select(static each => KeyValuePair.Create(each.Member, each.Capability));
+        return new NodeFencingState(node, [.. executors])
+        {
+            Watchdog = TimeSpan.FromMilliseconds(record.Watchdog),
+            Executor = operation?.Executor,
+            DecidedAt = operation?.DecidedAt ?? default,
+            IsWantedOff = record.IsWantedOff,
+            IsPowerOnPending = record.IsPowerOnPending && !Nodes.IsMember(node),
+            IsBooting = record.IsBooting,
+            RecentAttempts = [.. record.RecentAttempts],
+            Outcome = outcome == FenceOutcome.TimedOut ? $"node {executor} did not report the result in time" : record.Outcome,
+            OutcomeCode = outcome switch
+            {
+                FenceOutcome.Off => "off",
+                FenceOutcome.Failed => "failed",
+                FenceOutcome.TimedOut => "timed-out",
+                _ => "",
+            },
+            IsAwaited = isAwaited,
+            NeedsOperator = isAwaited && _waits.GetOutlook(node) is not { IsEnough: true },
+        };
+    }
+}

@@ -1,0 +1,118 @@
+using System.Diagnostics;
+using Membership.Failover.Activity;
+using Membership.Failover.Fencing;
+using Membership.Failover.Lifecycle;
+using Membership.Links;
+
+namespace Membership.Failover.Explanation;
+
+/// <summary>Turns what an instance is waiting for into sentences that name the node and the ways out.</summary>
+internal sealed class WaitSentences(NodeEvidence nodes, FencingPolicy fencing)
+{
+    private readonly Dictionary<NodeId, FencingOutlook?> _outlooks = [];
+
+    /// <summary>Returns the fencing outlook for a node. It depends on all instances, so it is computed once per node.</summary>
+    public FencingOutlook? GetOutlook(NodeId node) =>
+        _outlooks.TryGetValue(node, out var outlook) ? outlook : _outlooks[node] = fencing.GetOutlook(node);
+
+    public CodedSentence Describe(InstanceActivity instance, in StartWait wait) => wait.Kind switch
+    {
+        WaitKind.Refused => Describe(instance, wait.Refusal),
+        WaitKind.KeeperStarting =>
+            new(ReasonCodes.KeeperStarting, $"the keeper of node {wait.Node} is starting; the first placement waits for all keepers"),
+        WaitKind.Leader => new(ReasonCodes.AwaitsLeader, $"it starts after {wait.Other}, which does not run on node {wait.Node} yet"),
+        WaitKind.Dependency => new(ReasonCodes.AwaitsDependency, $"it starts after {wait.Other}, which does not run yet"),
+        WaitKind.Separation =>
+            new(ReasonCodes.AwaitsSeparation, $"it has to be apart from {wait.Other}, which has not left node {wait.Node} yet"),
+        _ => throw new UnreachableException($"wait kind {wait.Kind}"),
+    };
+
+    /// <summary>Describes a doubt and how it ends.</summary>
+    /// <param name="instance">The instance in doubt.</param>
+    /// <param name="doubt">The doubt.</param>
+    /// <param name="then">What happens when the doubt ends, such as "it starts".</param>
+    public CodedSentence Describe(InstanceActivity instance, in Doubt doubt, string then)
+    {
+        var node = doubt.Node;
+        return doubt.Cause switch
+        {
+            DoubtCause.LostGrant when nodes.IsRestarting(node) =>
+                new(ReasonCodes.DaemonRestarting, $"it stays on node {node} while the daemon restarts"),
+            DoubtCause.LostGrant when !FencingPolicy.NeedsProof(nodes, instance, doubt) => DescribeLeaseWait(instance, then),
+            DoubtCause.LostGrant when nodes.IsMember(node) => new(
+                ReasonCodes.LostGrant,
+                $"it was on node {node}, whose keeper does not answer, so it may still be active there; {then} when that keeper answers, "
+                + "or when that node is powered off and an operator confirms that it is down"),
+            DoubtCause.LostGrant =>
+                new(ReasonCodes.LostGrant, $"it was on node {node}, which is absent and may still run it; {DescribeWaysOut(node, then)}"),
+            DoubtCause.Unmanaged when nodes.IsMember(node) => new(
+                ReasonCodes.Unmanaged,
+                $"an unmanaged copy is active on {ListNodes(instance.GetNodesInDoubt(DoubtCause.Unmanaged))}, and it must not run twice; "
+                + $"{then} when that copy is stopped"),
+            DoubtCause.Unmanaged =>
+                new(ReasonCodes.Unmanaged, $"an unmanaged copy was active on node {node}, which is absent; {DescribeWaysOut(node, then)}"),
+            DoubtCause.MayHaveActed when nodes.IsMember(node) => new(
+                ReasonCodes.MayHaveActed, $"node {node} may have started it while it was absent; {then} when that node's keeper answers"),
+            DoubtCause.MayHaveActed =>
+                new(ReasonCodes.MayHaveActed, $"node {node} can act alone and may have it; {DescribeWaysOut(node, then)}"),
+            _ => DescribeMissingProbe(instance.Name, node, then),
+        };
+    }
+
+    public static CodedSentence DescribeDiskWait(IReadOnlyList<NodeId> disks) => new(
+        ReasonCodes.AwaitsDisks,
+        $"it starts when node {string.Join(" or node ", disks)} has written its placement to disk; "
+        + "if that disk hangs, stop the daemon there");
+
+    public static string ListNodes(IReadOnlyList<NodeId> list) => $"node {string.Join(" and node ", list)}";
+
+    private CodedSentence Describe(InstanceActivity instance, in Refusal refusal) => refusal switch
+    {
+        { Kind: RefusalKind.Granted } => new(ReasonCodes.StillActive, $"it has not stopped on node {refusal.Node} yet"),
+        { Kind: RefusalKind.Doubted } when instance.FindDoubt(refusal.Node, refusal.Cause) is { } doubt =>
+            Describe(instance, doubt, "it starts"),
+        { Predecessor: { } removed } => new(
+            ReasonCodes.PredecessorActive,
+            $"the removed resource {removed.Name} may be the same service under another name: {DescribeRemains(removed, instance.Name)}"),
+        { Kind: RefusalKind.LeasesNotExpired } => DescribeLeaseWait(instance, "it starts"),
+        _ => new(ReasonCodes.KeeperStarting, $"the keeper of node {refusal.Node} has not answered yet"),
+    };
+
+    private string DescribeRemains(InstanceActivity removed, string successor) => removed.CurrentGrant is { } grant
+        ? $"it has not stopped on node {grant.Node} yet"
+        : Describe(removed, removed.Doubts[0], $"{successor} starts").Text;
+
+    private CodedSentence DescribeLeaseWait(InstanceActivity instance, string then) =>
+        !instance.Traits.ServesBothPartitions && fencing.Unaccounted.ToList() is { Count: > 0 } alone
+            ? new(ReasonCodes.MayHaveActed, $"{ListNodes(alone)} can act alone and may have it; {DescribeWaysOut(alone[0], then)}")
+            : new(ReasonCodes.LeasesNotExpired, "waiting for the leases of absent nodes to expire");
+
+    private CodedSentence DescribeMissingProbe(string name, NodeId node, string then)
+    {
+        var skip = $"if it is not active there, use mbr resource start {name} --without NODE";
+        var text = !nodes.IsMember(node) ? $"node {node} is absent and has not been probed for it; {DescribeWaysOut(node, then)}; {skip}"
+            : nodes.IsAnswering(node) ? $"waiting for the probe on node {node}; repair that probe if it hangs, or, {skip}"
+            : $"node {node} has not been probed for it, because its keeper does not answer; {then} when that keeper answers; {skip}";
+        return new CodedSentence(ReasonCodes.NotProbed, text);
+    }
+
+    private string DescribeWaysOut(NodeId node, string then) => GetOutlook(node) switch
+    {
+        { IsEnough: true } outlook => $"{Describe(outlook)}, and {then} when that node is known to be off",
+        { } outlook => $"{then} when that node is back, or when an operator confirms that it is down; {Describe(outlook)}",
+        null => $"{then} when that node is back, or when an operator confirms that it is down",
+    };
+
+    private static string Describe(FencingOutlook outlook) => outlook.Kind switch
+    {
+        FencingOutlookKind.InProgress => $"node {outlook.Member} is fencing that node",
+        FencingOutlookKind.Watchdog => $"its watchdog resets that node within {outlook.WatchdogWait.TotalSeconds:F0} s of lease expiry",
+        FencingOutlookKind.WillFence => $"node {outlook.Member} will fence that node unless it returns",
+        FencingOutlookKind.Querying => $"node {outlook.Member} is querying that node's fence devices",
+        FencingOutlookKind.TooManyAttempts =>
+            $"fencing was attempted {NodePowerRecord.AttemptsPerHourMax} times within an hour and is not tried again: inspect that node",
+        FencingOutlookKind.DevicesSilent =>
+            $"its fence devices do not answer node {outlook.Member} ({outlook.DeviceOutput}): check whether the node is off",
+        _ => $"its fence devices report to node {outlook.Member}: {outlook.DeviceOutput}",
+    };
+}

@@ -1,0 +1,20 @@
+using Membership.Failover.Activity;
+using Membership.Links;
+
+namespace Membership.Failover.Fencing;
+
+/// <summary>What fencing needs to know about the instances' wishes. It knows nothing of the relations between them.</summary>
+internal interface IFencingDemand
+{
+    /// <summary>The instances that should run, have a target, are not on hold, and that no member has.</summary>
+    IEnumerable<InstanceActivity> Waiting { get; }
+
+    /// <summary>The instances that are neither stopped, on hold nor removed.</summary>
+    IEnumerable<InstanceActivity> Managed { get; }
+
+    /// <summary>Returns true if a member other than this one could run the instance.</summary>
+    bool CanRunElsewhere(InstanceActivity instance, NodeId node);
+
+    /// <summary>Returns true if everything that can leave this member has left it.</summary>
+    bool HasReleasedAllItCan(NodeId node);
+}

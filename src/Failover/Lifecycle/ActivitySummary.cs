@@ -1,0 +1,50 @@
+using Membership.Failover.Activity;
+using Membership.Failover.Placement;
+using Membership.Links;
+
+namespace Membership.Failover.Lifecycle;
+
+/// <summary>Reduces an instance's intent and activity to the facts that placement needs.</summary>
+internal static class ActivitySummary
+{
+    public static PlacementFacts Summarize(InstanceCatalog catalog, InstanceEntry entry)
+    {
+        var (activity, record) = (entry.Activity, entry.Record);
+        var grant = activity.ActiveGrant is { IsSuperseded: false } current ? current : (Grant?)null;
+        var doubt = grant is { IsStopping: false, Node: var holder } ? SafetyRule.FindDoubtAfterStop(activity, holder) : null;
+        var adoptableOn = grant is null ? FindAdoptableCopy(entry) : null;
+        return new PlacementFacts
+        {
+            IsRemoved = activity.IsRemoved,
+            IsHeld = activity.IsHeld,
+            IsStopped = record.IsStopped,
+            MovedTo = record.MovedTo,
+            IsFailbackDue = record.IsFailbackDue,
+            Failures = record.Failures.Count > 0 ? record.Failures : null,
+            Holder = grant?.Node,
+            HolderCause = record.PlacedNumber == grant?.Number ? record.PlacedBy : PlacementCause.AlreadyRunning,
+            IsPinned = doubt is not null,
+            OnlyMovableTo = doubt is { Node: var node } && SafetyRule.FindDoubtAfterStop(activity, node) is null ? node : null,
+            AdoptableOn = adoptableOn,
+            RestartingOn = FindRestartingNode(catalog.Activity.Nodes, activity),
+            IsBlocked = grant is null && IsBlocked(catalog, entry, adoptableOn),
+        };
+    }
+
+    /// <summary>Returns the node whose keeper runs the instance while its daemon restarts, or null.</summary>
+    public static NodeId? FindRestartingNode(NodeEvidence nodes, InstanceActivity activity) =>
+        nodes.RestartLeases.Count > 0 && activity.ActiveGrant is null && activity.GetNodesInDoubt(DoubtCause.LostGrant) is [var node]
+        && nodes.IsRestarting(node)
+            ? node
+            : null;
+
+    private static NodeId? FindAdoptableCopy(InstanceEntry entry) =>
+        entry.Spec.Capabilities.CanAdopt && entry.Activity.GetNodesInDoubt(DoubtCause.Unmanaged) is [var only] ? only : null;
+
+    private static bool IsBlocked(InstanceCatalog catalog, InstanceEntry entry, NodeId? adoptableOn)
+    {
+        var node = entry.Activity.CurrentGrant?.Node ?? adoptableOn ?? default;
+        return SafetyRule.Check(catalog.Activity, entry.Activity, node) is { Kind: not RefusalKind.NodeNotReady }
+            || entry.Instance.Dependencies.Exists(dependency => catalog[dependency].Holder is null);
+    }
+}

@@ -1,0 +1,108 @@
+using Membership.Failover.Activity;
+using Membership.Failover.Placement;
+using Membership.Links;
+
+namespace Membership.Failover.Lifecycle;
+
+/// <summary>One instance in the table: its configuration, its activity, its record and its latest wish.</summary>
+internal sealed class InstanceEntry(Instance instance, InstanceActivity activity, InstanceRecord record)
+{
+    public Instance Instance => instance;
+
+    public InstanceActivity Activity => activity;
+
+    public InstanceRecord Record => record;
+
+    public Wish Wish { get; set; } = Wish.NotDecided;
+
+    public string Name => instance.Name;
+
+    public ResourceSpec Spec => instance.Spec;
+
+    /// <summary>The member that is starting, running or stopping the instance.</summary>
+    public NodeId? Holder => activity.ActiveGrant?.Node;
+
+    /// <summary>The number of the holder's grant, or else of the latest grant.</summary>
+    public ulong StartNumber => activity.ActiveGrant?.Number ?? activity.LastGrantNumber;
+
+    public bool IsRunning => activity.CurrentGrant is { Phase: GrantPhase.Running };
+
+    /// <summary>The instance should run, and no member has it.</summary>
+    public bool IsWaiting => activity.ActiveGrant is null && !activity.IsHeld && Wish.Target is not null;
+
+    public bool HasFailedOn(NodeId node) => record.Failures.TryGetValue(node, out var failure) && failure.Count > Spec.Restarts;
+}
+
+/// <summary>The instances of the active configuration, followed by the removed ones that may still be running.</summary>
+internal sealed class InstanceCatalog(ActivityTable activity)
+{
+    private InstanceEntry[] _entries = [];
+    private Dictionary<string, int> _indexes = [];
+
+    public ActivityTable Activity => activity;
+
+    public IReadOnlyList<InstanceEntry> Entries => _entries;
+
+    public InstanceEntry this[Instance instance] => _entries[instance.Index];
+
+    /// <summary>Translates a resource's configuration into what the Activity part needs to know.</summary>
+    public static InstanceTraits GetTraits(ResourceSpec spec) => new()
+    {
+        IsExclusive = spec.Exclusive,
+        ServesBothPartitions = spec.ServesBothPartitions,
+        CanProbe = spec.Capabilities.CanProbe,
+        IsRunByKeeper = !spec.Capabilities.RunsInClient,
+        RenameKey = spec.Capabilities.RunsInClient ? null : spec.Type,
+        Only = spec.Only,
+    };
+
+    public InstanceEntry? Find(string name) => _indexes.TryGetValue(name, out var index) ? _entries[index] : null;
+
+    /// <summary>Activates a configuration. An instance that it lacks stays in the table until it is inactive everywhere.</summary>
+    public void Configure(IReadOnlyList<ResourceSpec> resources)
+    {
+        List<(ResourceSpec, InstanceRecord)> next = [];
+        foreach (var spec in resources)
+        {
+            var before = Find(spec.Name);
+            var isRedefined = before is not null && (before.Spec.Type != spec.Type || before.Spec.Settings != spec.Settings);
+            activity.Define(spec.Name, GetTraits(spec), isRedefined);
+            next.Add((spec, before?.Record ?? new InstanceRecord()));
+        }
+
+        var names = resources.Select(static spec => spec.Name).ToHashSet();
+        foreach (var entry in _entries.Where(entry => !names.Contains(entry.Name)))
+        {
+            activity.MarkRemoved(entry.Activity);
+            next.Add((entry.Spec, entry.Record));
+        }
+
+        Load(next);
+    }
+
+    public void DropInactiveRemovedInstances()
+    {
+        if (activity.DropInactiveRemovedInstances())
+            Load([.. _entries.Where(entry => activity.Find(entry.Name) is not null).Select(static entry => (entry.Spec, entry.Record))]);
+    }
+
+    /// <summary>Replaces the entries. The activity must already have an instance for each.</summary>
+    public void Load(IReadOnlyList<(ResourceSpec Spec, InstanceRecord Record)> resources)
+    {
+        var instances = ResourceRelations.Build(resources.Select(static resource => resource.Spec));
+
+        // Not null: see the summary.
+        _entries = Array.ConvertAll(instances, each => new InstanceEntry(each, activity.Find(each.Name)!, resources[each.Index].Record));
+        _indexes = instances.ToDictionary(static instance => instance.Name, static instance => instance.Index);
+    }
+
+    public InstanceCatalog Copy()
+    {
+        var copy = new InstanceCatalog(activity.Copy()) { _indexes = _indexes };
+
+        // Not null: the copy has the same instances.
+        copy._entries = Array.ConvertAll(
+            _entries, each => new InstanceEntry(each.Instance, copy.Activity.Find(each.Name)!, each.Record.Copy()) { Wish = each.Wish });
+        return copy;
+    }
+}

@@ -1,0 +1,101 @@
+using Membership.Failover.Activity;
+using Membership.Links;
+
+namespace Membership.Failover.Lifecycle;
+
+/// <summary>Applies operator commands, keeper reports and timers to one instance, and keeps its failure counts.</summary>
+internal static class InstanceEvents
+{
+    public static void OnCommand(InstanceCatalog catalog, InstanceEntry entry, Operation.ResourceCommand command)
+    {
+        var record = entry.Record;
+        switch (command.Action)
+        {
+            case ResourceAction.Move:
+                record.MovedTo = command.Node == default ? null : command.Node;
+                record.Failures.Remove(command.Node);
+                break;
+            case ResourceAction.Start: record.IsStopped = false; break;
+            case ResourceAction.Stop: record.IsStopped = true; break;
+            case ResourceAction.Hold: ProbeEvidence.SetHeld(catalog.Activity, entry.Activity, isHeld: true); break;
+            case ResourceAction.Release: ProbeEvidence.SetHeld(catalog.Activity, entry.Activity, isHeld: false); break;
+            case ResourceAction.Clear when command.Node == default: record.Failures.Clear(); break;
+            case ResourceAction.Clear: record.Failures.Remove(command.Node); break;
+            default: break;   // an action of a later release
+        }
+    }
+
+    /// <summary>The operator's confirmation covers the resource and all that run with it.</summary>
+    public static void OnSkipProbe(InstanceCatalog catalog, InstanceEntry entry, NodeId node)
+    {
+        foreach (var instance in entry.Instance.CollectGroup()) ProbeEvidence.SkipProbe(catalog[instance].Activity, node);
+    }
+
+    public static void OnRunning(InstanceEntry entry, NodeId node, ulong number)
+    {
+        KeeperEvidence.OnRunning(entry.Activity, node, number);
+        if (IsCurrent(entry, node, number)) entry.Record.Trouble = null;
+    }
+
+    public static void OnTroubled(InstanceEntry entry, NodeId node, Operation.Troubled troubled)
+    {
+        if (IsCurrent(entry, node, troubled.StartNumber)) entry.Record.Trouble = troubled;
+        if (troubled.Trouble == Trouble.Stuck)
+            KeeperEvidence.OnStopFailed(entry.Activity, node, troubled.StartNumber, requestsFencing: false);
+    }
+
+    public static void OnEnded(InstanceCatalog catalog, InstanceEntry entry, NodeId node, Operation.Ended ended)
+    {
+        var record = entry.Record;
+        var wasSuperseded = entry.Activity.FindGrant(node) is { IsSuperseded: true };
+
+        // A service that an operator stopped by hand during a hold has not failed.
+        var wasStoppedByHand = record.Trouble is { Trouble: Trouble.StoppedOnHold } trouble && trouble.StartNumber == ended.StartNumber;
+        if (!KeeperEvidence.OnEnded(catalog.Activity, entry.Activity, node, ended.StartNumber, ended.LeaseEnded)) return;
+        if (record.Trouble?.StartNumber == ended.StartNumber) record.Trouble = null;
+        if (!ended.HasFailed || ended.LeaseEnded || wasSuperseded || wasStoppedByHand) return;
+        var count = record.Failures.TryGetValue(node, out var before) ? before.Count : 0;
+        record.Failures[node] = new ResourceFailure(catalog.Activity.Nodes.Keepers[node].Incarnation, count + 1, ended.Reason);
+        if (!entry.HasFailedOn(node)) return;
+
+        // The whole group leaves that node.
+        ForgetMove(entry, node);
+        ForgetMove(catalog[entry.Instance.FindHead()], node);
+    }
+
+    /// <summary>Forgets old failures. A waiting follower is tried again beside its group, and does not take the group elsewhere.</summary>
+    public static void OnResetFailures(InstanceCatalog catalog, InstanceEntry entry)
+    {
+        if (entry is { Holder: null, Instance.Leader: not null } && catalog[entry.Instance.FindHead()].Holder is { } node)
+            entry.Record.Failures.Remove(node);
+        else entry.Record.Failures.Clear();
+    }
+
+    /// <summary>Forgets troubles, moves to nodes that are gone, and failures under daemons that have since restarted.</summary>
+    public static void OnViewBegan(NodeEvidence nodes, InstanceEntry entry)
+    {
+        var record = entry.Record;
+        record.Trouble = null;
+        if (record.MovedTo is { } moved && !nodes.IsMember(moved) && !nodes.IsRestarting(moved)) record.MovedTo = null;
+        foreach (var (node, failure) in record.Failures.ToArray())
+        {
+            if (nodes.IsMember(node) && nodes.Keepers[node].Incarnation != failure.Incarnation) record.Failures.Remove(node);
+        }
+    }
+
+    public static void ForgetMove(InstanceEntry entry, NodeId node)
+    {
+        if (entry.Record.MovedTo == node) entry.Record.MovedTo = null;
+    }
+
+    /// <summary>Returns true if a node that the instance prefers to its holder could run it once the failback delay has passed.</summary>
+    public static bool MayFailBack(NodeEvidence nodes, InstanceEntry entry)
+    {
+        if (entry.Spec.Failback != Failback.After || entry.Record.MovedTo is not null || entry.Record.IsFailbackDue) return false;
+        return entry.Spec.Prefer.TakeWhile(node => node != entry.Holder)
+            .Any(node => nodes.IsMember(node) && entry.Wish.Obstacles.All(obstacle => obstacle.Node != node));
+    }
+
+    private static bool IsCurrent(InstanceEntry entry, NodeId node, ulong number) =>
+        entry.Activity.CurrentGrant is { } grant && grant.Node == node && grant.Number == number;
+}

@@ -1,0 +1,65 @@
+using Membership.Failover.Activity;
+using Membership.Links;
+
+namespace Membership.Failover.Lifecycle;
+
+/// <summary>What keeps an instance from starting on its target.</summary>
+internal enum WaitKind : byte
+{
+    /// <summary>The safety rule refuses the grant.</summary>
+    Refused,
+
+    /// <summary>The instance has never started, and the keeper of a member that may be the best place has not answered yet.</summary>
+    KeeperStarting,
+
+    /// <summary>The instance that it runs with is not running there.</summary>
+    Leader,
+
+    /// <summary>An instance that it starts after is not running.</summary>
+    Dependency,
+
+    /// <summary>An instance that it must be apart from is still there.</summary>
+    Separation,
+}
+
+/// <summary>What an instance is waiting for, with the node or instance concerned.</summary>
+internal readonly record struct StartWait(WaitKind Kind, Refusal Refusal = default, NodeId Node = default, string Other = "");
+
+/// <summary>The conditions for starting an instance: the safety rule first, then the ordering constraints.</summary>
+internal static class StartConditions
+{
+    /// <summary>Returns what the instance is waiting for, or null if it can start on the node now.</summary>
+    public static StartWait? FindWait(InstanceCatalog catalog, InstanceEntry entry, NodeId target)
+    {
+        if (SafetyRule.Check(catalog.Activity, entry.Activity, target) is { } refusal) return new StartWait(WaitKind.Refused, refusal);
+        if (entry.Activity.LastGrantNumber == 0)
+        {
+            foreach (var (node, keeper) in catalog.Activity.Nodes.Members)
+            {
+                if (keeper == KeeperState.Starting) return new StartWait(WaitKind.KeeperStarting, Node: node);
+            }
+        }
+
+        if (entry.Instance.Leader is { } leader && (!catalog[leader].IsRunning || catalog[leader].Holder != target))
+            return new StartWait(WaitKind.Leader, Node: target, Other: leader.Name);
+        if (entry.Instance.Dependencies.Find(other => !catalog[other].IsRunning) is { } dependency)
+            return new StartWait(WaitKind.Dependency, Other: dependency.Name);
+        var apart = entry.Instance.ApartFrom.Find(other => catalog[other].Activity.FindGrant(target) is { Phase: not GrantPhase.Reserved });
+        return apart is null ? null : new StartWait(WaitKind.Separation, Node: target, Other: apart.Name);
+    }
+
+    /// <summary>
+    /// Returns a doubt that would keep the instance or a running follower from starting again on the node if it were stopped now, with
+    /// the instance that it concerns. Returns null if there is none.
+    /// </summary>
+    public static (InstanceEntry Entry, Doubt Doubt)? FindDoubtAfterStop(InstanceCatalog catalog, InstanceEntry entry, NodeId target)
+    {
+        foreach (var member in entry.Instance.CollectGroup().Select(instance => catalog[instance]))
+        {
+            if (member.Activity.ActiveGrant is not { IsStopping: false } || member.Record.IsStopped || member.Activity.IsRemoved) continue;
+            if (SafetyRule.FindDoubtAfterStop(member.Activity, target) is { } doubt) return (member, doubt);
+        }
+
+        return null;
+    }
+}

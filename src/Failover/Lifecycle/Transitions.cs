@@ -1,0 +1,114 @@
+using Membership.Failover.Activity;
+using Membership.Failover.Placement;
+using Membership.Links;
+
+namespace Membership.Failover.Lifecycle;
+
+/// <summary>Takes every start and stop that the wishes call for and that is possible now. Each instance takes at most one step.</summary>
+internal sealed class Transitions
+{
+    private readonly InstanceCatalog _catalog;
+    private readonly bool?[] _mustStop;   // by instance, so that a long chain of followers is walked only once
+
+    private Transitions(InstanceCatalog catalog) => (_catalog, _mustStop) = (catalog, new bool?[catalog.Entries.Count]);
+
+    /// <summary>Places all instances, without acting on the result. Returns the number of steps that it took.</summary>
+    public static long Plan(InstanceCatalog catalog, Candidate[] members)
+    {
+        var entries = catalog.Entries;
+        PlacementFacts[] facts = [.. entries.Select(entry => ActivitySummary.Summarize(catalog, entry))];
+        var (wishes, steps) = PlacementPlanner.Place([.. entries.Select(static entry => entry.Instance)], facts, members);
+        for (var i = 0; i < wishes.Length; i++) entries[i].Wish = wishes[i];
+        return steps;
+    }
+
+    /// <summary>Places all instances and acts on the result. Returns the number of placement steps.</summary>
+    public static long Advance(InstanceCatalog catalog, Candidate[] members)
+    {
+        catalog.DropInactiveRemovedInstances();
+        ChooseSurvivors(catalog);
+        var steps = Plan(catalog, members);
+        var transitions = new Transitions(catalog);
+        foreach (var entry in catalog.Entries) transitions.WithdrawStaleReservation(entry);
+        foreach (var entry in catalog.Entries) transitions.Step(entry);
+        return steps;
+    }
+
+    /// <summary>
+    /// After both partitions have served an instance, one node keeps it: the one that the head of its group prefers, or else the one that
+    /// had that head first. So a whole group stays on one node.
+    /// </summary>
+    private static void ChooseSurvivors(InstanceCatalog catalog)
+    {
+        foreach (var entry in catalog.Entries)
+        {
+            if (entry.Activity.Grants.Count < 2) continue;
+            var rivals = entry.Activity.Grants.Where(static grant => !grant.IsSuperseded).ToList();
+            if (rivals.Count < 2) continue;
+            var head = catalog[entry.Instance.FindHead()];
+            var ranking = head.Activity.Grants
+                .OrderBy(static grant => (grant.IsSuperseded, grant.Phase != GrantPhase.Running))
+                .ThenBy(grant => head.Spec.Prefer.TakeWhile(node => node != grant.Node).Count())
+                .ThenBy(static grant => grant.Number)
+                .Concat(rivals.OrderByDescending(static grant => grant.Number));
+            ActivityTable.KeepOnly(entry.Activity, ranking.First(grant => rivals.Exists(rival => rival.Node == grant.Node)).Node);
+        }
+    }
+
+    private void WithdrawStaleReservation(InstanceEntry entry)
+    {
+        if (entry.Activity.CurrentGrant is not { Phase: GrantPhase.Reserved, Node: var node }) return;
+        var head = _catalog[entry.Instance.FindHead()];
+        if (entry.Wish.Target != node || head.Activity.ActiveGrant is not { IsStopping: false } leading || leading.Node != node)
+            ActivityTable.Revoke(entry.Activity, node);
+    }
+
+    private void Step(InstanceEntry entry)
+    {
+        if (entry.Activity.IsHeld) return;
+        if (entry.Activity.ActiveGrant is { } grant)
+        {
+            if (!grant.IsStopping && MustStop(entry) && !HasActiveFollowers(entry)) ActivityTable.Revoke(entry.Activity, grant.Node);
+        }
+        else if (entry.Wish.Target is { } target && StartConditions.FindWait(_catalog, entry, target) is null)
+        {
+            Start(entry, target);
+        }
+    }
+
+    private void Start(InstanceEntry entry, NodeId target)
+    {
+        if (!_catalog.Activity.TryGrant(entry.Activity, target, GrantPhase.Starting)) return;
+        var record = entry.Record;
+        (record.PlacedBy, record.PlacedNumber, record.IsFailbackDue, record.Trouble) = (entry.Wish.Cause, entry.StartNumber, false, null);
+        ReserveFollowers(entry, target);
+
+        // Followers that were to stop only because this instance ran nowhere may stay.
+        if (HasActiveFollowers(entry)) Array.Clear(_mustStop);
+    }
+
+    /// <summary>Reserves the followers in their leader's step, so that a group waits for the disks only once.</summary>
+    private void ReserveFollowers(InstanceEntry leader, NodeId node)
+    {
+        foreach (var follower in leader.Instance.Followers.Select(instance => _catalog[instance]))
+        {
+            if (follower.Activity.Grants.Count > 0 || follower.Activity.IsHeld || follower.Wish.Target != node) continue;
+            if (_catalog.Activity.TryGrant(follower.Activity, node, GrantPhase.Reserved)) ReserveFollowers(follower, node);
+        }
+    }
+
+    /// <summary>Returns true if the instance is on the wrong node, must restart for new settings, or is losing its leader.</summary>
+    private bool MustStop(InstanceEntry entry) =>
+        _mustStop[entry.Instance.Index] ??= entry.Wish.Target != entry.Holder || MustRestart(entry) || IsLosingLeader(entry);
+
+    private bool MustRestart(InstanceEntry entry) =>
+        entry.Activity.ActiveGrant is { } grant && entry.Activity.IsOutdated(grant)
+        && (grant.Phase == GrantPhase.Starting || StartConditions.FindDoubtAfterStop(_catalog, entry, grant.Node) is null);
+
+    private bool IsLosingLeader(InstanceEntry entry) =>
+        entry.Instance.Leader is { } instance && _catalog[instance] is { Activity.IsHeld: false } leader
+        && (leader.Holder != entry.Holder || leader.Activity.ActiveGrant is { IsStopping: true } || MustStop(leader));
+
+    private bool HasActiveFollowers(InstanceEntry entry) =>
+        entry.Instance.Followers.Exists(follower => _catalog[follower] is { Holder: not null, Activity.IsHeld: false });
+}

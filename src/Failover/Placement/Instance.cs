@@ -1,0 +1,47 @@
+using Membership.Links;
+
+namespace Membership.Failover.Placement;
+
+/// <summary>The unit that is placed and granted, with its relations to others. Each resource has one instance, of the same name.</summary>
+/// <remarks><see cref="ResourceRelations.Build"/> creates all instances together. They do not change afterwards.</remarks>
+internal sealed class Instance(int index, string name, ResourceSpec spec)
+{
+    private readonly NodeId[] _only = [.. spec.Only.Order()];
+
+    /// <summary>The position in the table. Instances are placed in this order.</summary>
+    public int Index => index;
+
+    public string Name => name;
+
+    public ResourceSpec Spec => spec;
+
+    /// <summary>The instance that this one runs <c>with</c>.</summary>
+    public Instance? Leader { get; set; }
+
+    /// <summary>The instances that run directly <c>with</c> this one, in table order.</summary>
+    public List<Instance> Followers { get; } = [];
+
+    /// <summary>The instances that must not share a node with this one, whichever of the two says so.</summary>
+    public List<Instance> ApartFrom { get; } = [];
+
+    /// <summary>The instances that this one starts <c>after</c>.</summary>
+    public List<Instance> Dependencies { get; } = [];
+
+    public bool MayRunOn(NodeId node) => _only.Length == 0 || Array.BinarySearch(_only, node) >= 0;
+
+    /// <summary>Returns the instance at the head of this one's <c>with</c> chain.</summary>
+    public Instance FindHead()
+    {
+        var head = this;
+        while (head.Leader is { } leader) head = leader;
+        return head;
+    }
+
+    /// <summary>Returns this instance and all that follow it, leaders before their followers.</summary>
+    public List<Instance> CollectGroup()
+    {
+        List<Instance> group = [this];
+        for (var i = 0; i < group.Count; i++) group.AddRange(group[i].Followers);
+        return group;
+    }
+}

@@ -1,0 +1,48 @@
+using Membership.Links;
+
+namespace Membership.Failover.Placement;
+
+/// <summary>A member of the view, as placement sees it.</summary>
+/// <param name="Node">The member.</param>
+/// <param name="Obstacle">What keeps every instance off this member; null if nothing does.</param>
+/// <param name="FailedProbes">The connectivity probes that fail there.</param>
+internal readonly record struct Candidate(NodeId Node, ObstacleKind? Obstacle, IReadOnlyList<string> FailedProbes);
+
+/// <summary>The operator's intent for an instance and a summary of its activity. Placement does not see the evidence behind it.</summary>
+internal sealed record PlacementFacts
+{
+    public bool IsRemoved { get; init; }
+
+    public bool IsHeld { get; init; }
+
+    public bool IsStopped { get; init; }
+
+    public NodeId? MovedTo { get; init; }
+
+    public bool IsFailbackDue { get; init; }
+
+    /// <summary>The failures by node; null if there are none.</summary>
+    public IReadOnlyDictionary<NodeId, ResourceFailure>? Failures { get; init; }
+
+    /// <summary>The member that has the instance now.</summary>
+    public NodeId? Holder { get; init; }
+
+    /// <summary>Why that member was chosen.</summary>
+    public PlacementCause HolderCause { get; init; }
+
+    /// <summary>The one node on which a copy runs that can be taken over.</summary>
+    public NodeId? AdoptableOn { get; init; }
+
+    /// <summary>The node on which the instance keeps running while its daemon restarts.</summary>
+    public NodeId? RestartingOn { get; init; }
+
+    /// <summary>The instance has no holder and cannot be started anywhere yet.</summary>
+    public bool IsBlocked { get; init; }
+
+    /// <summary>The instance is running, and if it stopped now it could start only on <see cref="OnlyMovableTo"/>, or nowhere.</summary>
+    public bool IsPinned { get; init; }
+
+    public NodeId? OnlyMovableTo { get; init; }
+
+    public bool IsWanted => !IsStopped && !IsRemoved;
+}

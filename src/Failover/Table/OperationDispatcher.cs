@@ -1,0 +1,132 @@
+using Membership.Failover.Activity;
+using Membership.Failover.Fencing;
+using Membership.Failover.Lifecycle;
+using Membership.Links;
+
+namespace Membership.Failover.Table;
+
+/// <summary>Passes an ordered operation from a member to the part of the table that it concerns.</summary>
+/// <remarks>An operation that refers to something that has changed since it was sent has no effect.</remarks>
+internal readonly struct OperationDispatcher(TableState state)
+{
+    private InstanceCatalog Catalog => state.Catalog;
+
+    private ActivityTable Activity => state.Activity;
+
+    private FencingSteps Fencing => new(state.Fencing, Activity, state);
+
+    public void Apply(NodeId sender, Operation operation)
+    {
+        if (!ApplyToInstance(sender, operation) && !ApplyToNode(sender, operation)) Fencing.Apply(sender, operation);
+
+        // An operator's command is acknowledged only once enough disks have it.
+        if (operation is Operation.ResourceCommand or Operation.Standby or Operation.ConfirmAbsence or Operation.SkipProbe
+            or Operation.DepartureRecalled)
+            Activity.Disks.Await(Activity.Position);
+    }
+
+    /// <summary>Applies an operation about one instance. Returns false if it is of another kind or the instance is unknown.</summary>
+    private bool ApplyToInstance(NodeId sender, Operation operation)
+    {
+        switch (operation)
+        {
+            case Operation.Runs runs when Catalog.Find(runs.Name) is { } entry:
+                InstanceEvents.OnRunning(entry, sender, runs.StartNumber);
+                break;
+            case Operation.Ended ended when Catalog.Find(ended.Name) is { } entry:
+                InstanceEvents.OnEnded(Catalog, entry, sender, ended);
+                break;
+            case Operation.Troubled trouble when Catalog.Find(trouble.Name) is { } entry:
+                InstanceEvents.OnTroubled(entry, sender, trouble);
+                break;
+            case Operation.StopFailed failed when Activity.Find(failed.Name) is { } instance:
+                KeeperEvidence.OnStopFailed(instance, sender, failed.StartNumber, requestsFencing: true);
+                break;
+            case Operation.ExclusivityConfirmed confirmed when Activity.Find(confirmed.Name) is { } instance:
+                KeeperEvidence.OnExclusivityConfirmed(instance, sender, confirmed.StartNumber, confirmed.IsExclusive);
+                break;
+            case Operation.StartNumberUsed used when Activity.Find(used.Name) is { } instance:
+                KeeperEvidence.OnNumberRefused(Activity, instance, sender, used.StartNumber, used.Highest);
+                break;
+            case Operation.FailbackDue due when Catalog.Find(due.Name) is { } entry && entry.StartNumber == due.StartNumber:
+                entry.Record.IsFailbackDue = true;
+                break;
+            case Operation.ResetFailures reset when Catalog.Find(reset.Name) is { } entry && entry.StartNumber == reset.StartNumber:
+                InstanceEvents.OnResetFailures(Catalog, entry);
+                break;
+            case Operation.ResourceCommand command when Catalog.Find(command.Name) is { } entry:
+                InstanceEvents.OnCommand(Catalog, entry, command);
+                break;
+            case Operation.SkipProbe skip when Catalog.Find(skip.Name) is { } entry:
+                InstanceEvents.OnSkipProbe(Catalog, entry, skip.Node);
+                break;
+            default: return false;
+        }
+
+        return true;
+    }
+
+    /// <summary>Applies an operation about a node, its keeper or its disk. Returns false if it is of another kind.</summary>
+    private bool ApplyToNode(NodeId sender, Operation operation)
+    {
+        var member = state.Members[sender];
+        switch (operation)
+        {
+            case Operation.KeeperInventory inventory: ApplyInventory(sender, inventory); break;
+            case Operation.KeeperChanged { IsThere: false } or Operation.KeeperLeaving:
+                state.Members[sender] = member with { IsKeeperLeaving = operation is Operation.KeeperLeaving };
+                KeeperEvidence.OnKeeperMissing(Activity, sender);
+                break;
+            case Operation.ProbeReport report: ProbeEvidence.OnProbe(Activity, sender, report); break;
+            case Operation.Stored stored: Activity.Disks.OnStored(sender, stored.Position); break;
+            case Operation.RestartAnnounced restart: AbsenceEvidence.OnRestartAnnounced(Activity, sender, restart.Milliseconds); break;
+            case Operation.RestartLeaseEnded ended: EndRestartLease(ended); break;
+            case Operation.Leaving:
+                state.Members[sender] = member with { IsLeaving = true };
+                Fencing.OnLeaving(sender);
+                break;
+            case Operation.Departure departure:
+                AbsenceEvidence.OnDeparture(Activity, sender, departure);
+                Fencing.OnDeparture(sender);
+                break;
+            case Operation.DepartureRecalled recalled:
+                AbsenceEvidence.OnDepartureRecalled(Activity, recalled.Node, recalled.AbsenceId);
+                break;
+            case Operation.ConfirmAbsence down:
+                AbsenceEvidence.OnConfirmedDown(Activity, down.Node, down.AbsenceId, down.IsPermanent);
+                break;
+            case Operation.Standby { IsOn: true } standby: state.Standby.Add(standby.Node); break;
+            case Operation.Standby online: state.Standby.Remove(online.Node); break;
+            case Operation.ConfigurationRead read: state.Members[sender] = member with { Digest = read.Digest }; break;
+            case Operation.ConnectivityReport report:
+                state.Members[sender] = member with { ReportedFailedProbes = report.Failed };
+                (state.ConnectivityReports, state.HasPendingConnectivity) = (state.ConnectivityReports + 1, true);
+                break;
+            case Operation.ApplyConnectivity apply when apply.ReportCount == state.ConnectivityReports: ApplyConnectivity(); break;
+            default: return false;
+        }
+
+        return true;
+    }
+
+    private void ApplyInventory(NodeId sender, Operation.KeeperInventory inventory)
+    {
+        state.Members[sender] = state.Members[sender] with { IsKeeperLeaving = false };
+        KeeperEvidence.OnInventory(Activity, sender, inventory.Session, inventory.Held);
+    }
+
+    private void EndRestartLease(Operation.RestartLeaseEnded ended)
+    {
+        if (!AbsenceEvidence.OnRestartLeaseEnded(Activity, ended.Node, ended.Incarnation)) return;
+        Fencing.OnLeasesExpired();
+        if (state.Nodes.IsMember(ended.Node)) return;
+        foreach (var entry in Catalog.Entries) InstanceEvents.ForgetMove(entry, ended.Node);
+    }
+
+    private void ApplyConnectivity()
+    {
+        foreach (var (node, member) in state.Members.ToArray())
+            state.Members[node] = member with { FailedProbes = member.ReportedFailedProbes };
+        state.HasPendingConnectivity = false;
+    }
+}

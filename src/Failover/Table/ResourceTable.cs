@@ -1,0 +1,214 @@
+using Membership.Failover.Activity;
+using Membership.Failover.Explanation;
+using Membership.Failover.Fencing;
+using Membership.Failover.Lifecycle;
+using Membership.Links;
+using Membership.Quorum;
+using Membership.Replication;
+
+namespace Membership.Failover.Table;
+
+/// <summary>
+/// The resource table of protocol version 4. It passes each view and operation to the part that it concerns, and then lets placement and
+/// the lifecycle take whatever steps have become possible.
+/// </summary>
+/// <param name="state">The initial state.</param>
+/// <param name="configurations">The resources that this node's file has had, by digest.</param>
+internal sealed class ResourceTable(TableState state, Dictionary<ulong, IReadOnlyList<ResourceSpec>> configurations) : IResourceTable
+{
+    public ResourceTable()
+        : this(new TableState(), [])
+    {
+    }
+
+    public TableState State => state;
+
+    /// <summary>The number of steps that the last placement took. All members wait for it while the token is held.</summary>
+    public long PlacementSteps { get; private set; }
+
+    public LogPosition Position
+    {
+        get => Activity.Position;
+        set => Activity.Position = value;
+    }
+
+    public QuorumState? Quorum { get; set; }
+
+    public bool IsUnused => Catalog.Entries.Count == 0 && state.Standby.Count == 0;
+
+    public IReadOnlyCollection<NodeId> Members => state.Members.Keys;
+
+    public IReadOnlyCollection<NodeId> AccountedFor => Nodes.Departures.Count == 0
+        ? Nodes.ConfirmedDown
+        : [.. Nodes.ConfirmedDown.Union(Nodes.Departures.Keys.Where(Nodes.IsAccountedFor))];
+
+    public IReadOnlyCollection<NodeId> PermanentlyDown => Nodes.PermanentlyDown;
+
+    public IFencingTable Fencing => state.CreateFencingPolicy(Quorum);
+
+    public LogPosition LastAwaitedPosition => Activity.Disks.LastAwaited;
+
+    public bool CanAbsentNodesAct => DiskAcknowledgements.CanAbsentNodesAct(Nodes, Quorum);
+
+    public IReadOnlyDictionary<NodeId, RestartLease> RestartLeases => Nodes.RestartLeases;
+
+    public uint? PendingConnectivityReports => state.HasPendingConnectivity ? state.ConnectivityReports : null;
+
+    private InstanceCatalog Catalog => state.Catalog;
+
+    private ActivityTable Activity => state.Activity;
+
+    private NodeEvidence Nodes => state.Nodes;
+
+    private FencingSteps FencingSteps => new(state.Fencing, Activity, state);
+
+    public bool IsMember(NodeId node) => Nodes.IsMember(node);
+
+    public ulong GetAbsenceId(NodeId node) => Nodes.Absences.Of(node);
+
+    public void AddConfiguration(ulong digest, IReadOnlyList<ResourceSpec> resources) => configurations[digest] = resources;
+
+    public void BeginView(LogPosition position, IReadOnlyList<ReportingMember> members, bool earlierLeasesExpired)
+    {
+        // Whether a member may be fenced depends on the votes of this view, so the executors must report that again.
+        var present = members.Select(static member => member.Node).ToHashSet();
+        InstallView(position, [.. members.Select(WithoutFencingOfMembers)], earlierLeasesExpired);
+
+        ReportingMember WithoutFencingOfMembers(ReportingMember member)
+        {
+            var rest = member.Report.Capabilities.Select(each => present.Contains(each.Node) ? each with { MayFence = false } : each);
+            return member with { Report = member.Report with { Capabilities = [.. rest] } };
+        }
+    }
+
+    /// <summary>Starts a view with the reports exactly as they are.</summary>
+    public void InstallView(LogPosition position, IReadOnlyList<ReportingMember> members, bool isClear)
+    {
+        var reconciliation = ViewReconciliation.Install(Activity, new ViewStart(position, members, isClear)
+        {
+            ConfiguredNodes = [.. Quorum?.Members.Select(static member => member.Node) ?? []],
+            NodesQuorateAlone = Quorum?.NodesQuorateAlone ?? [],
+            PossiblyActiveAbsentNodes = Quorum?.PossiblyActiveAbsentNodes ?? [],
+        });
+        state.Members.Clear();
+        foreach (var (node, _, report) in members)
+            state.Members[node] = new MemberStatus(report.Digest, report.IsLeaving, report.FailedProbes);
+        (state.ConnectivityReports, state.HasPendingConnectivity) = (0, false);
+        ActivateAgreedConfiguration();
+        reconciliation.ApplyReports();
+        FencingSteps.BeginView(members);
+        foreach (var entry in Catalog.Entries) InstanceEvents.OnViewBegan(Nodes, entry);
+        Advance();
+    }
+
+    public void OnEarlierLeasesExpired()
+    {
+        AbsenceEvidence.OnClear(Activity);
+        FencingSteps.OnLeasesExpired();
+        Advance();
+    }
+
+    public void OnIndefinitePartition()
+    {
+        AbsenceEvidence.OnParted(Activity);
+        Advance();
+    }
+
+    public void Apply(NodeId sender, Operation operation)
+    {
+        if (!Nodes.IsMember(sender)) return;
+        new OperationDispatcher(state).Apply(sender, operation);
+        if (operation is Operation.ConfigurationRead) ActivateAgreedConfiguration();
+        Advance();
+    }
+
+    /// <summary>Takes every step that is possible now.</summary>
+    public void Advance()
+    {
+        UpdateEvacuation();
+        PlacementSteps = Transitions.Advance(Catalog, state.GetCandidates());
+    }
+
+    /// <summary>Computes the wishes without acting on them.</summary>
+    public void Plan()
+    {
+        UpdateEvacuation();
+        PlacementSteps = Transitions.Plan(Catalog, state.GetCandidates());
+    }
+
+    /// <summary>Activates the configuration that all members have in their files. Until they agree, the active one stays.</summary>
+    public void ActivateAgreedConfiguration()
+    {
+        var digest = state.Members.Values.First().Digest;
+        if (digest == state.Digest || state.Members.Values.Any(member => member.Digest != digest)) return;
+        state.Digest = digest;
+        Catalog.Configure(configurations[digest]);   // this node has reported that digest too
+    }
+
+    public IEnumerable<InstanceView> GetInstances(NodeId node) => Catalog.Entries.Select(entry => CreateView(entry, node));
+
+    public InstanceView? FindInstance(string name, NodeId node) => Catalog.Find(name) is { } entry ? CreateView(entry, node) : null;
+
+    public bool IsDurable(NodeId node, LogPosition position) => Activity.Disks.GetAwaitedDisks(Nodes, Quorum, node, position).Count == 0;
+
+    public bool IsRestartAcknowledged(NodeId node) => Activity.Disks.IsRestartLeaseStored(Nodes, Quorum, node);
+
+    public ulong? FindRestartLeaseToEnd(NodeId node) =>
+        Nodes.RestartLeases.TryGetValue(node, out var lease) && Nodes.IsMember(node) && Nodes.Keepers[node].Incarnation != lease.Incarnation
+            ? lease.Incarnation
+            : null;
+
+    public IReadOnlyList<string> GetExclusiveResourcesOn(NodeId node) => TableMemories.GetGrantedTo(Activity, node);
+
+    public TableMemory GetMemory() => TableMemories.Collect(Activity);
+
+    public FailoverState Describe(bool isLive) => new StatusBuilder(Catalog, state.CreateFencingPolicy(Quorum), Quorum)
+    {
+        IsLive = isLive,
+        LeavingKeepers = [.. state.Members.Where(static member => member.Value.IsKeeperLeaving).Select(static member => member.Key)],
+    }.Build() with
+    {
+        ConfigurationDigest = state.Digest,
+        Standby = [.. state.Standby],
+        NodesWithOtherConfiguration = [.. state.Members.Keys.Where(node => state.Members[node].Digest != state.Digest)],
+    };
+
+    public Forecast? CreateForecast() => Catalog.Entries.Count > 0 ? new Forecast(this) : null;
+
+    public void Write(StateWriter writer) => TableCodec.Write(writer, state, isDurable: false);
+
+    public void WriteDurable(StateWriter writer) => TableCodec.Write(writer, state, isDurable: true);
+
+    public ResourceTable Copy() => new(state.Copy(), new(configurations)) { Quorum = Quorum };
+
+    private void UpdateEvacuation()
+    {
+        state.Fencing.Evacuating.Clear();
+        state.Fencing.Evacuating.UnionWith(state.CreateFencingPolicy(quorum: null).FindMembersToEvacuate());
+    }
+
+    private InstanceView CreateView(InstanceEntry entry, NodeId node)
+    {
+        var activity = entry.Activity;
+        return new InstanceView(entry.Name, entry.Spec, entry.StartNumber)
+        {
+            Grant = activity.FindGrant(node) is { Phase: not GrantPhase.Reserved } grant
+                ? new LocalGrant(grant.Number, grant.Phase, MustNotStartYet(activity, grant), grant.IsExclusiveInKeeper)
+                : null,
+            IsHeld = activity.IsHeld,
+            IsRemoved = activity.IsRemoved,
+            IsRunning = entry.IsRunning,
+            HasFailures = entry.Record.Failures.Count > 0,
+            HasFailedHere = entry.HasFailedOn(node),
+            HasFailedEverywhere = entry.Wish.HasFailed,
+            MayFailBack = entry.IsRunning && entry.Holder == node && InstanceEvents.MayFailBack(Nodes, entry),
+            IsUnmanagedHere = activity.HasDoubt(node, DoubtCause.Unmanaged),
+            ProbeWantedFrom = ProbeEvidence.GetProbeWantedFrom(Activity, activity, node),
+        };
+    }
+
+    /// <summary>A grant is carried out only once enough disks have it, and only for the definition that the safety rule saw.</summary>
+    private bool MustNotStartYet(InstanceActivity activity, in Grant grant) =>
+        grant.Phase == GrantPhase.Starting
+        && (activity.IsRemoved || activity.IsOutdated(grant) || Activity.Disks.GetAwaitedDisks(Nodes, Quorum, activity, grant).Count > 0);
+}

@@ -1,0 +1,180 @@
+using Membership.Failover.Activity;
+using Membership.Failover.Fencing;
+using Membership.Failover.Lifecycle;
+using Membership.Links;
+using Membership.Quorum;
+using Membership.Replication;
+
+namespace Membership.Failover.Table;
+
+/// <summary>
+/// Plays an event through on a private copy of the resource table, by the real rules. Every start, stop and probe on a member succeeds.
+/// </summary>
+internal sealed class TableSimulation(ResourceTable table, QuorumState quorum)
+{
+    /// <summary>A group starts in one round per link of its <c>with</c> chain. A chain longer than this counts as not started.</summary>
+    private const int RoundsMax = 16;
+
+    private TableState State => table.State;
+
+    private NodeEvidence Nodes => table.State.Nodes;
+
+    /// <summary>Forms a view of these members and lets everything come to rest. Returns the fencing that this assumes.</summary>
+    public List<FencingForecast> Regroup(IReadOnlyCollection<NodeId> members)
+    {
+        NodeId[] lost = [.. State.Members.Keys.Except(members)];
+        table.InstallView(new LogPosition(table.Position.Era + 1, 0), [.. members.Order().Select(CreateReport)], isClear: false);
+        AnswerProbes();
+        ExpireLeases();
+        List<FencingForecast> fenced = [];
+        foreach (var node in lost)
+        {
+            if (PredictFencing(node) is not { } fencing) continue;
+            fenced.Add(fencing);
+            if (fencing.Executor is null) AbsenceEvidence.OnWatchdogExpired(State.Activity, node, table.GetAbsenceId(node));
+            else AbsenceEvidence.OnConfirmedDown(State.Activity, node, table.GetAbsenceId(node), isPermanent: false);
+        }
+
+        if (fenced.Count > 0) ExpireLeases();
+        ComeToRest();
+        return fenced;
+    }
+
+    /// <summary>Lets the leases of absent nodes expire.</summary>
+    public void ExpireLeases()
+    {
+        if (quorum.NodesQuorateAlone.All(node => Nodes.IsMember(node) || Nodes.IsAccountedFor(node))) table.OnEarlierLeasesExpired();
+        else table.OnIndefinitePartition();
+    }
+
+    /// <summary>Lets all members read a configuration, and everything come to rest.</summary>
+    public void Configure(IReadOnlyList<ResourceSpec> resources)
+    {
+        var digest = ResourceSpecCodec.Digest(resources);
+        table.AddConfiguration(digest, resources);
+        foreach (var (node, member) in State.Members.ToArray()) State.Members[node] = member with { Digest = digest };
+        table.ActivateAgreedConfiguration();
+        table.Advance();
+        ComeToRest();
+    }
+
+    /// <summary>Applies an operator command, and lets everything come to rest.</summary>
+    public void Apply(Operation command)
+    {
+        table.Apply(State.Members.Keys.First(), command);
+        ComeToRest();
+    }
+
+    /// <summary>Ends the doubts that only wait for a probe on a member, as if those probes had found nothing new.</summary>
+    public bool AnswerProbes()
+    {
+        var hasAnswered = false;
+        foreach (var instance in State.Activity.Instances.Where(static instance => !instance.IsHeld))
+        {
+            foreach (var node in instance.GetNodesInDoubt(DoubtCause.NotProbed).Where(Nodes.IsAnswering))
+            {
+                ProbeEvidence.SkipProbe(instance, node);
+                hasAnswered = true;
+            }
+        }
+
+        return hasAnswered;
+    }
+
+    /// <summary>A node that is not a member yet joins with a keeper that holds nothing, and with the active configuration.</summary>
+    private ReportingMember CreateReport(NodeId node)
+    {
+        if (!State.Members.TryGetValue(node, out var status))
+            return new ReportingMember(node, ulong.MaxValue, new MemberReport(KeeperState.Answering, false, State.Digest, []));
+        var held =
+            from entry in State.Catalog.Entries
+            from grant in entry.Activity.Grants
+            where grant.Node == node && grant.Phase != GrantPhase.Reserved
+            select new HeldResource(node, entry.Name, grant.Number, grant.Phase == GrantPhase.Running);
+        var report = new MemberReport(Nodes.Members[node], status.IsLeaving, status.Digest, [.. held])
+        {
+            FailedProbes = status.ReportedFailedProbes,
+            Capabilities = State.Fencing.Capabilities.GetValueOrDefault(node, []),
+            Watchdog = State.Fencing.Records.Find(node)?.Watchdog ?? 0,
+            LocksWait = State.Fencing.LockWaiters.Contains(node),
+            KeeperSession = Nodes.Keepers[node].Session,
+        };
+        return new ReportingMember(node, Nodes.Keepers[node].Incarnation, report);
+    }
+
+    /// <summary>Completes everything that is under way, including failbacks that are only waiting for their delay.</summary>
+    private void ComeToRest()
+    {
+        CompleteTransitions();
+        var failbacks = State.Catalog.Entries.Where(entry => entry.IsRunning && InstanceEvents.MayFailBack(Nodes, entry)).ToList();
+        if (failbacks.Count == 0) return;
+        foreach (var entry in failbacks) entry.Record.IsFailbackDue = true;
+        table.Advance();
+        CompleteTransitions();
+    }
+
+    private void CompleteTransitions()
+    {
+        for (var round = 0; round < RoundsMax && (AnswerProbes() | CompleteOneRound()); round++) table.Advance();
+    }
+
+    private bool CompleteOneRound()
+    {
+        var hasChanged = false;
+        foreach (var instance in State.Activity.Instances)
+        {
+            foreach (var grant in instance.Grants.Where(static grant => grant.Phase == GrantPhase.Starting || grant.IsStopping).ToList())
+            {
+                if (grant.IsStopping) KeeperEvidence.OnEnded(State.Activity, instance, grant.Node, grant.Number, hasLeaseEnded: false);
+                else KeeperEvidence.OnRunning(instance, grant.Node, grant.Number);
+                hasChanged = true;
+            }
+        }
+
+        return hasChanged;
+    }
+
+    /// <summary>Returns how the cluster would fence a lost node, or null if it would need an operator or no fencing.</summary>
+    private FencingForecast? PredictFencing(NodeId node)
+    {
+        var policy = State.CreateFencingPolicy(quorum);
+        if (policy.GetOutlook(node) is not { IsEnough: true } outlook) return null;
+        var executor = outlook.Kind == FencingOutlookKind.InProgress ? (outlook.Member, true) : FindExecutor(policy, node);
+        var watchdog = policy.GetWatchdogWait(node);
+        if (executor is null && watchdog is null) return null;
+        return new FencingForecast(node, FindInstancesWaitingFor(policy, node))
+        {
+            Executor = executor?.Member,
+            IsUntested = watchdog is null && executor is { IsTested: false },
+            Turn = executor is { Member: var member } && quorum.NodesQuorateAlone.Contains(node) ? policy.GetTurnOfPair(member, node) : 0,
+            WatchdogWait = watchdog,
+        };
+    }
+
+    /// <summary>A member that has not queried the devices yet counts only as long as no other member has found them failing.</summary>
+    private static (NodeId Member, bool IsTested)? FindExecutor(FencingPolicy policy, NodeId node)
+    {
+        if (policy.GetNeed(node) != FencingNeed.Off) return null;
+        var members = policy.GetExecutors(node).ToList();
+        var able = members.FindAll(static member => member.Capability is { MayFence: true, DevicesRespond: true });
+        if (able.FindIndex(static member => member.Capability.WasQueried) is >= 0 and var tested) return (able[tested].Member, true);
+        return able.Count > 0 && members.TrueForAll(static member => member.Capability.DevicesRespond) ? (able[0].Member, false) : null;
+    }
+
+    /// <summary>Returns the instances that wait for the node, and those that start with or after them.</summary>
+    private List<string> FindInstancesWaitingFor(FencingPolicy policy, NodeId node)
+    {
+        var waiting = State.Catalog.Entries.Where(entry => entry.IsWaiting && policy.IsWaitingFor(entry.Activity, node)).ToList();
+        var others = State.Catalog.Entries.Where(static entry => entry.Holder is null).Except(waiting).ToList();
+        for (var next = 0; next < waiting.Count; next++)
+        {
+            var first = waiting[next].Instance;
+            waiting.AddRange(others.Where(Follows));
+            others.RemoveAll(Follows);
+
+            bool Follows(InstanceEntry entry) => entry.Instance.Leader == first || entry.Instance.Dependencies.Contains(first);
+        }
+
+        return waiting.ConvertAll(static entry => entry.Name);
+    }
+}

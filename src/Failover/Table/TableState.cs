@@ -1,0 +1,97 @@
+using Membership.Failover.Activity;
+using Membership.Failover.Fencing;
+using Membership.Failover.Lifecycle;
+using Membership.Failover.Placement;
+using Membership.Links;
+using Membership.Quorum;
+
+namespace Membership.Failover.Table;
+
+/// <summary>What a member has reported in this view that concerns placement.</summary>
+/// <param name="Digest">The digest of the resources in its file.</param>
+/// <param name="IsLeaving">The member is releasing all its resources in order to stop.</param>
+/// <param name="FailedProbes">The connectivity probes that fail there, as far as they count for placement.</param>
+internal sealed record MemberStatus(ulong Digest, bool IsLeaving, IReadOnlyList<string> FailedProbes)
+{
+    /// <summary>The member's latest report, which counts once it has been stable for a while.</summary>
+    public IReadOnlyList<string> ReportedFailedProbes { get; init; } = FailedProbes;
+
+    /// <summary>The keeper takes no more starts, but still stops what it has.</summary>
+    public bool IsKeeperLeaving { get; init; }
+}
+
+/// <summary>The complete state of the resource table under protocol version 4, made of the states of its parts.</summary>
+internal sealed class TableState(InstanceCatalog catalog, FencingState fencing) : IFencingDemand
+{
+    public TableState()
+        : this(new InstanceCatalog(new ActivityTable()), new FencingState(new FencingRecords()))
+    {
+    }
+
+    public InstanceCatalog Catalog => catalog;
+
+    public ActivityTable Activity => catalog.Activity;
+
+    public NodeEvidence Nodes => catalog.Activity.Nodes;
+
+    public FencingState Fencing => fencing;
+
+    /// <summary>The digest of the active configuration; 0 if there is none yet.</summary>
+    public ulong Digest { get; set; }
+
+    /// <summary>The nodes that an operator keeps free of resources.</summary>
+    public SortedSet<NodeId> Standby { get; private init; } = [];
+
+    public SortedDictionary<NodeId, MemberStatus> Members { get; private init; } = [];
+
+    /// <summary>The number of connectivity reports in this view.</summary>
+    public uint ConnectivityReports { get; set; }
+
+    public bool HasPendingConnectivity { get; set; }
+
+    IEnumerable<InstanceActivity> IFencingDemand.Waiting =>
+        catalog.Entries.Where(static entry => entry.IsWaiting).Select(static entry => entry.Activity);
+
+    IEnumerable<InstanceActivity> IFencingDemand.Managed => catalog.Entries
+        .Where(static entry => entry is { Record.IsStopped: false, Activity: { IsHeld: false, IsRemoved: false } })
+        .Select(static entry => entry.Activity);
+
+    public FencingPolicy CreateFencingPolicy(QuorumState? quorum) => new(fencing, Activity, this, quorum);
+
+    /// <summary>Returns the members as placement sees them.</summary>
+    public Candidate[] GetCandidates()
+    {
+        var isAnyKeeperAnswering = Nodes.Members.ContainsValue(KeeperState.Answering);
+        return [.. Members.Select(member => new Candidate(member.Key, FindObstacle(member.Key, member.Value), member.Value.FailedProbes))];
+
+        ObstacleKind? FindObstacle(NodeId node, MemberStatus status)
+        {
+            if (Standby.Contains(node)) return ObstacleKind.Standby;
+            if (status.IsLeaving || Nodes.Departures.ContainsKey(node)) return ObstacleKind.Leaving;
+            if (fencing.Evacuating.Contains(node)) return ObstacleKind.Going;
+            if (Nodes.Members[node] == KeeperState.None) return ObstacleKind.NoKeeper;
+            return Nodes.Members[node] == KeeperState.Starting && isAnyKeeperAnswering ? ObstacleKind.KeeperStarts : null;
+        }
+    }
+
+    public TableState Copy() => new(catalog.Copy(), fencing.Copy())
+    {
+        Digest = Digest,
+        Standby = [.. Standby],
+        Members = new(Members),
+        ConnectivityReports = ConnectivityReports,
+        HasPendingConnectivity = HasPendingConnectivity,
+    };
+
+    bool IFencingDemand.CanRunElsewhere(InstanceActivity instance, NodeId node) =>
+        catalog.Find(instance.Name) is { } entry
+        && Members.Any(member => member.Key != node && !member.Value.IsLeaving && Nodes.IsAnswering(member.Key)
+            && !Standby.Contains(member.Key) && entry.Instance.MayRunOn(member.Key) && !entry.HasFailedOn(member.Key));
+
+    bool IFencingDemand.HasReleasedAllItCan(NodeId node) =>
+        catalog.Entries.All(entry => entry.Holder != node || entry.Activity.IsHeld || CannotLeave(entry, node));
+
+    /// <summary>An instance stops only after its followers, so one follower that does not stop keeps it on the node.</summary>
+    private bool CannotLeave(InstanceEntry entry, NodeId node) =>
+        entry.Instance.CollectGroup().Exists(instance => catalog[instance].Activity.FindGrant(node) is { RequestsFencing: true });
+}
