@@ -1,5 +1,6 @@
+using Membership.Failover.Placement;
+using Membership.Failover.Table;
 using Membership.Links;
-using Membership.Replication;
 
 namespace Membership.Failover.Tests;
 
@@ -29,7 +30,7 @@ public sealed class CostTests
     {
         var table = CreateRunningTable(ResourceCount, options);
 
-        Assert.True(CountSteps(table) <= LegacyResourceTable.StepsMax, $"{shape}: {CountSteps(table)} steps");
+        Assert.True(CountSteps(table) <= PlacementPlanner.StepsMax, $"{shape}: {CountSteps(table)} steps");
     }
 
     [Fact]
@@ -40,29 +41,20 @@ public sealed class CostTests
         {
             var table = CreateRunningTable(ResourceCount, i =>
                 i == 0 ? "" : $"{relation}={string.Join(',', Enumerable.Range(0, i).Select(static other => $"r{other}"))}");
-            Assert.InRange(CountSteps(table), 0, LegacyResourceTable.StepsMax + (6 * names));
+            Assert.InRange(CountSteps(table), 0, PlacementPlanner.StepsMax + (6 * names));
         }
     }
 
-    private static long CountSteps(LegacyResourceTable table)
+    private static long CountSteps(ResourceTable table)
     {
-        var before = table.Steps;
         table.Apply(new NodeId(1), new Operation.Standby(new NodeId(99), true));
-        return table.Steps - before;
+        return table.PlacementSteps;
     }
 
-    /// <summary>Creates a table in which every resource that can run is running.</summary>
-    private static LegacyResourceTable CreateRunningTable(int count, Func<int, string> options)
+    /// <summary>Creates a table in which every resource is running.</summary>
+    private static ResourceTable CreateRunningTable(int count, Func<int, string> options)
     {
         var specs = ResourceSpecParser.Parse(string.Join(';', Enumerable.Range(0, count).Select(i => $"r{i} {options(i)}".TrimEnd())));
-        SortedDictionary<NodeId, MemberFacts> members = [];
-        for (ushort id = 1; id <= MemberCount; id++)
-            members[new NodeId(id)] = new MemberFacts(id, KeeperState.Answering, false, ResourceSpecCodec.Digest(specs));
-        var table = new LegacyResourceTable();
-        table.Know(ResourceSpecCodec.Digest(specs), specs);
-        table.BeginView(new LogPosition(1, 0), members, [], isClear: true);
-        List<HeldResource> held = [.. specs.Select(static (spec, i) => new HeldResource(new NodeId(1), spec.Name, (ulong)i + 1, true))];
-        table.BeginView(new LogPosition(2, 0), members, held, isClear: true);
-        return table;
+        return TestTable.Create(MemberCount, specs, runsOnFirstNode: true);
     }
 }

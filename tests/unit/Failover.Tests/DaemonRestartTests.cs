@@ -20,7 +20,7 @@ public sealed class DaemonRestartTests
 
         cluster.RunForSeconds(8);
         Assert.Equal("db@2 running", cluster.ResourceStatesText);
-        Assert.Equal("it goes on on node 2, whose daemon is being started anew", cluster[1].Failover.State.Resources[0].Reason);
+        Assert.Equal("it stays on node 2 while the daemon restarts", cluster[1].Failover.State.Resources[0].Reason);
         Assert.False(cluster[1].Failover.State.Resources[0].NeedsOperator);
         cluster.FormViews([1, 2, 3]);
         cluster.RunForSeconds(1);
@@ -35,7 +35,7 @@ public sealed class DaemonRestartTests
     [InlineData("", "db@1 running")]
     [InlineData(
         " exclusive",
-        "db blocked: it was on node 2, which is gone and must not run it at the same time; it starts when that node is back, "
+        "db blocked: it was on node 2, which is absent and may still run it; it starts when that node is back, "
         + "or when an operator confirms that it is down")]
     public void Cluster_waits_for_a_restarting_daemon_until_its_grace_period_ends(string options, string expected)
     {
@@ -127,7 +127,7 @@ public sealed class DaemonRestartTests
         Assert.Equal(["2 stops web", "1 starts web"], cluster.KeeperActionLog);
 
         cluster.ActOnResource("db", ResourceAction.Release);
-        Assert.StartsWith("db blocked: it was on node 2, which is gone", cluster.ResourceStatesText, StringComparison.Ordinal);
+        Assert.StartsWith("db blocked: it was on node 2, which is absent", cluster.ResourceStatesText, StringComparison.Ordinal);
         cluster.FormViews([1, 2, 3]);
         cluster[2].SendKeeperReport();
         cluster.RunForSeconds(2);

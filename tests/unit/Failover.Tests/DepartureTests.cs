@@ -18,7 +18,7 @@ public sealed class DepartureTests
         var survivor = 3 - leaver;
 
         cluster[leaver].Depart();
-        Assert.True(cluster[leaver].Failover.IsDepartureComplete);
+        Assert.True(cluster[leaver].Failover.HasDeparted);
         cluster.FormViews([survivor]);
         cluster.RunForSeconds(120);
 
@@ -149,24 +149,10 @@ public sealed class DepartureTests
         cluster.ActOnResource("db", ResourceAction.Hold);
 
         cluster[1].Depart();
-        Assert.False(cluster[1].Failover.IsDepartureComplete);
+        Assert.False(cluster[1].Failover.HasDeparted);
         cluster.RunForSeconds(2.01);
 
-        Assert.True(cluster[1].Failover.IsDepartureComplete);
-    }
-
-    [Fact]
-    public void Departure_is_complete_immediately_without_quorum_or_under_an_older_protocol_version()
-    {
-        var older = FailoverTestCluster.CreateFormed(3, "db exclusive", protocolVersion: 3);
-        var partitioned = FailoverTestCluster.CreateFormed(3, "db exclusive");
-        partitioned.FormViews([1], [2, 3]);
-
-        foreach (var cluster in new[] { older, partitioned })
-        {
-            cluster[1].Depart();
-            Assert.True(cluster[1].Failover.IsDepartureComplete);
-        }
+        Assert.True(cluster[1].Failover.HasDeparted);
     }
 
     private static FailoverTestCluster CreatePair(string resources, bool hasFenceDevices = true)

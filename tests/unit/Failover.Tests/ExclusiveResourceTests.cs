@@ -6,7 +6,7 @@ namespace Membership.Failover.Tests;
 public sealed class ExclusiveResourceTests
 {
     private const string OwnerLostReason =
-        "it was on node 3, which is gone and must not run it at the same time; it starts when that node is back, "
+        "it was on node 3, which is absent and may still run it; it starts when that node is back, "
         + "or when an operator confirms that it is down";
 
     [Fact]
@@ -17,7 +17,7 @@ public sealed class ExclusiveResourceTests
         cluster.FormViews([1, 2]);
         cluster.RunForSeconds(1.07);
         Assert.Equal(
-            $"db blocked: {OwnerLostReason}; web blocked: a node that is gone may still hold it for a moment", cluster.ResourceStatesText);
+            $"db blocked: {OwnerLostReason}; web blocked: waiting for the leases of absent nodes to expire", cluster.ResourceStatesText);
         cluster.RunForSeconds(0.01);
 
         Assert.Equal($"db blocked: {OwnerLostReason}; web@2 running", cluster.ResourceStatesText);   // node 1 is reserved for db
@@ -44,7 +44,7 @@ public sealed class ExclusiveResourceTests
 
         cluster.SubmitOperatorCommand(new Operation.ConfirmDown(new NodeId(3)));
 
-        Assert.Equal("db blocked: a node that is gone may still hold it for a moment", cluster.ResourceStatesText);
+        Assert.Equal("db blocked: waiting for the leases of absent nodes to expire", cluster.ResourceStatesText);
     }
 
     [Fact]
@@ -69,7 +69,7 @@ public sealed class ExclusiveResourceTests
 
         cluster.FormViews([1, 2]);
         cluster.ActOnResource("web", ResourceAction.Start);
-        Assert.Equal("web blocked: a node that is gone may still hold it for a moment", cluster.ResourceStatesText);
+        Assert.Equal("web blocked: waiting for the leases of absent nodes to expire", cluster.ResourceStatesText);
         cluster.RunForSeconds(1.08);
 
         Assert.Equal("web@1 running", cluster.ResourceStatesText);

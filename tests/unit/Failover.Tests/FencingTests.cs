@@ -302,7 +302,7 @@ public sealed class FencingTests
         cluster.FormViews([1, 2, 3]);
         cluster.RunForSeconds(10);
         Assert.Contains(
-            "own blocked: it can run nowhere: node 1 is about to be switched off", cluster.ResourceStatesText, StringComparison.Ordinal);
+            "own blocked: no node can run it: node 1 is about to be switched off", cluster.ResourceStatesText, StringComparison.Ordinal);
 
         cluster.RunForSeconds(15);
         Assert.Contains("own@1 running", cluster.ResourceStatesText, StringComparison.Ordinal);

@@ -1,3 +1,4 @@
+using Membership.Failover.Local;
 using Membership.Links;
 
 namespace Membership.Failover.Tests;

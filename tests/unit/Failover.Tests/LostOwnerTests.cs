@@ -17,7 +17,7 @@ public sealed class LostOwnerTests
         cluster.RunForSeconds(5);
 
         Assert.True(cluster[3].HasProcess("db"));
-        Assert.StartsWith("db blocked: it was on node 3, which is gone", cluster.ResourceStatesText, StringComparison.Ordinal);
+        Assert.StartsWith("db blocked: it was on node 3, which is absent", cluster.ResourceStatesText, StringComparison.Ordinal);
     }
 
     [Fact]

@@ -112,7 +112,7 @@ public sealed class MutualExclusionTests
         cluster[2].Start();
         cluster.FormViews([1, 3]);
         cluster.RunForSeconds(2);
-        Assert.StartsWith("db blocked: it was on node 2, which is gone", cluster.ResourceStatesText, StringComparison.Ordinal);
+        Assert.StartsWith("db blocked: it was on node 2, which is absent", cluster.ResourceStatesText, StringComparison.Ordinal);
 
         cluster.ConfirmDown(2);
         cluster.RunForSeconds(0.1);
@@ -260,7 +260,7 @@ public sealed class MutualExclusionTests
 
         Assert.True(cluster[1].HasProcess("db"));
         Assert.StartsWith(
-            isConfirmedDown ? "node 1 can act alone and may have it; it starts when" : "it was on node 1, which is gone",
+            isConfirmedDown ? "node 1 can act alone and may have it; it starts when" : "it was on node 1, which is absent",
             cluster[2].Failover.State.Resources[0].Reason, StringComparison.Ordinal);
         Assert.Equal(
             (new NodeId(1), true), (cluster[2].Failover.State.Resources[0].LostWith, cluster[2].Failover.State.Resources[0].NeedsOperator));
@@ -280,7 +280,7 @@ public sealed class MutualExclusionTests
         cluster.RunForSeconds(5);
         ReloadResources(cluster, "web", 1, 2);
         Assert.Contains(
-            "db stopped: the configuration does not have it any more; it was on node 3, which is gone", cluster.ResourceStatesText,
+            "db stopped: it was removed from the configuration; it was on node 3, which is absent", cluster.ResourceStatesText,
             StringComparison.Ordinal);
         foreach (var id in new[] { 1, 2 }) cluster[id].Start();   // the wait must also survive a restart from disk
         cluster.FormViews([1, 2]);
@@ -289,7 +289,7 @@ public sealed class MutualExclusionTests
         ReloadResources(cluster, "db prefer=3 exclusive; web", 1, 2);
         cluster.RunForSeconds(2);
 
-        Assert.StartsWith("db blocked: it was on node 3, which is gone", cluster.ResourceStatesText, StringComparison.Ordinal);
+        Assert.StartsWith("db blocked: it was on node 3, which is absent", cluster.ResourceStatesText, StringComparison.Ordinal);
         cluster[3].Start();
         cluster.ConfirmDown(3);
         Assert.StartsWith("db@1 running", cluster.ResourceStatesText, StringComparison.Ordinal);
@@ -324,7 +324,7 @@ public sealed class MutualExclusionTests
         cluster.RunForSeconds(2);
         Assert.Contains(
             "data blocked: db, which the configuration does not have any more, may be the same under another name: "
-            + "it was on node 1, which is gone",
+            + "it was on node 1, which is absent",
             cluster.ResourceStatesText, StringComparison.Ordinal);
 
         cluster[1].Start();
@@ -379,7 +379,7 @@ public sealed class MutualExclusionTests
         cluster.FormViews([1, 2]);
         cluster.RunForSeconds(2);
 
-        Assert.StartsWith("db blocked: it was on node 3, which is gone", cluster.ResourceStatesText, StringComparison.Ordinal);
+        Assert.StartsWith("db blocked: it was on node 3, which is absent", cluster.ResourceStatesText, StringComparison.Ordinal);
         Assert.All(cluster[1].Failover.State.Resources.Skip(1), static resource => Assert.Equal(ResourceState.Running, resource.State));
         cluster.ConfirmDown(3);
         Assert.StartsWith("db@1 running", cluster.ResourceStatesText, StringComparison.Ordinal);
@@ -414,7 +414,7 @@ public sealed class MutualExclusionTests
         cluster[1].RestartDaemon();   // its keeper keeps db for one lease and has not reported yet
         cluster.FormViews([1, 2]);
         cluster.RunForSeconds(0.3);
-        Assert.Equal("db blocked: a node that is gone may still hold it for a moment", cluster.ResourceStatesText);
+        Assert.Equal("db blocked: waiting for the leases of absent nodes to expire", cluster.ResourceStatesText);
 
         cluster.RunForSeconds(0.8);
         Assert.Equal("db@2 running", cluster.ResourceStatesText);
@@ -438,7 +438,7 @@ public sealed class MutualExclusionTests
         cluster.DeliverQuorumState();
         cluster.RunForSeconds(0.3);
 
-        Assert.Equal("db blocked: a node that is gone may still hold it for a moment", cluster.ResourceStatesText);
+        Assert.Equal("db blocked: waiting for the leases of absent nodes to expire", cluster.ResourceStatesText);
     }
 
     [Theory]

@@ -91,7 +91,7 @@ public sealed class PersistenceTests
         foreach (var id in new[] { 1, 2 }) cluster[id].Start();
         cluster.FormViews([1, 2], [3]);
         cluster.RunForSeconds(2);
-        Assert.Contains("db blocked: it was on node 3, which is gone", cluster.ResourceStatesText, StringComparison.Ordinal);
+        Assert.Contains("db blocked: it was on node 3, which is absent", cluster.ResourceStatesText, StringComparison.Ordinal);
 
         cluster.SubmitOperatorCommand(new Operation.ConfirmDown(new NodeId(3)));
         Assert.Contains("db@1 running", cluster.ResourceStatesText, StringComparison.Ordinal);

@@ -97,7 +97,7 @@ public sealed class PlacementTests
         cluster.RunForSeconds(2);
 
         Assert.Equal(
-            "web blocked: it can run nowhere: node 1 is not among those where web may run; node 2 is not among those where web may run",
+            "web blocked: no node can run it: node 1 is not in the only: list of web; node 2 is not in the only: list of web",
             cluster.ResourceStatesText);
     }
 
@@ -132,8 +132,8 @@ public sealed class PlacementTests
         cluster.ActOnResource("web", ResourceAction.Start);
 
         Assert.Equal(
-            "ip@2 running; web failed: it runs with ip, and cannot run there: web failed 1 times on node 2 (exit status 1); "
-            + "it is tried again after pauses that grow up to a minute",
+            "ip@2 running; web failed: it runs with ip, but cannot run on that node: web failed 1 time on node 2 (exit status 1); "
+            + "it is retried after pauses that grow up to a minute",
             cluster.ResourceStatesText);
     }
 
@@ -161,8 +161,8 @@ public sealed class PlacementTests
         cluster.SetStandby(2);
 
         Assert.Equal(
-            "a@1 running; b blocked: it can run nowhere: a is on node 1, and b has to be apart from it; node 2 is in standby; "
-            + "node 3 is not among those where b may run",
+            "a@1 running; b blocked: no node can run it: a is on node 1, and b has to be apart from it; node 2 is in standby; "
+            + "node 3 is not in the only: list of b",
             cluster.ResourceStatesText);
     }
 
@@ -228,8 +228,8 @@ public sealed class PlacementTests
         cluster.FormViews([1, 2]);
         cluster.RunForSeconds(2);
         Assert.Equal(
-            "web failed: it can run nowhere: web failed 1 times on node 1 (exit status 1); web failed 1 times on node 2 (exit status 1); "
-            + "it is tried again after pauses that grow up to a minute",
+            "web failed: no node can run it: web failed 1 time on node 1 (exit status 1); web failed 1 time on node 2 (exit status 1); "
+            + "it is retried after pauses that grow up to a minute",
             cluster.ResourceStatesText);
 
         cluster[2].FailingResources.Clear();
@@ -297,7 +297,7 @@ public sealed class PlacementTests
         cluster.SetStandby(1);
         cluster.SetStandby(2);
 
-        Assert.Equal("web blocked: it can run nowhere: node 1 is in standby; node 2 is in standby", cluster.ResourceStatesText);
+        Assert.Equal("web blocked: no node can run it: node 1 is in standby; node 2 is in standby", cluster.ResourceStatesText);
     }
 
     [Fact]

@@ -1,3 +1,5 @@
+using Membership.Failover.Fencing;
+using Membership.Failover.Local;
 using Membership.Links;
 
 namespace Membership.Failover.Tests;
@@ -27,14 +29,15 @@ public sealed class RetryTests
     [Fact]
     public void Retry_delay_stays_at_one_minute_for_a_year_of_retries()
     {
-        var (table, schedule, now) = (CreateFailedTable(), new RetrySchedule(), new Instant(0));
+        var failed = new InstanceView("app", ResourceSpecParser.Parse("app")[0], 1) { HasFailures = true, HasFailedEverywhere = true };
+        var (schedule, now) = (new RetrySchedule(), new Instant(0));
         var last = now;
 
         for (var round = 0; round < 366 * 24 * 60; round++)
         {
-            schedule.Observe(now, table);
+            schedule.Observe(now, [failed]);
             (last, now) = (now, schedule.Next);
-            schedule.Apply(schedule.Take(now)[0], table);
+            schedule.Apply(schedule.Take(now)[0], failed);
         }
 
         Assert.Equal(ResourceSpec.RetryAfterMax, now - last);
@@ -129,7 +132,7 @@ public sealed class RetryTests
         var last = fenceTask.Next;
 
         for (var round = 0; round < 366 * 24 * 60; round++)
-            fenceTask.Take(PowerStatus.Unknown, last = fenceTask.Next, TimeSpan.FromHours(1));
+            fenceTask.CompleteOrder(PowerStatus.Unknown, last = fenceTask.Next, TimeSpan.FromHours(1));
 
         Assert.Equal(TimeSpan.FromMinutes(1), fenceTask.Next - last);
     }
@@ -155,14 +158,5 @@ public sealed class RetryTests
         return delays;
 
         ulong Starts() => cluster[1].Failover.State.Resources.Single(resource => resource.Spec.Name == name).StartNumber;
-    }
-
-    private static LegacyResourceTable CreateFailedTable()
-    {
-        var (table, node) = (new LegacyResourceTable(), new NodeId(1));
-        table.Know(1, ResourceSpecParser.Parse("app restarts=0"));
-        table.BeginView(default, new() { [node] = new MemberFacts(1, KeeperState.Answering, false, 1) }, [], isClear: true);
-        table.Apply(node, new Operation.Ended("app", table.Entries[0].StartNumber, true, false, "exit status 1"));
-        return table;
     }
 }

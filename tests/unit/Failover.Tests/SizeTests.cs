@@ -1,6 +1,5 @@
 using System.Diagnostics;
 using Membership.Links;
-using Membership.Replication;
 using Xunit.Abstractions;
 
 namespace Membership.Failover.Tests;
@@ -19,18 +18,17 @@ public sealed class SizeTests(ITestOutputHelper output)
             _ => $"r{i}",
         }));
         var specs = ResourceSpecParser.Parse(line);
-        SortedDictionary<NodeId, MemberFacts> members = [];
-        for (ushort id = 1; id <= 16; id++) members[new NodeId(id)] = new MemberFacts(id, KeeperState.Answering, false, ResourceSpecCodec.Digest(specs));
-
-        var table = new LegacyResourceTable();
-        table.Know(ResourceSpecCodec.Digest(specs), specs);
 
         var start = Stopwatch.GetTimestamp();
-        table.BeginView(new LogPosition(1, 0), members, [], isClear: true);
+        var table = TestTable.Create(16, specs);
         output.WriteLine($"view change: {Stopwatch.GetElapsedTime(start).TotalMilliseconds:F1} ms");
 
-        Assert.All(table.Entries, entry => Assert.NotNull(table.Placements[entry.Spec.Name].Target));
-        Assert.All(table.Entries, entry => Assert.Equal(entry.Spec.With is null ? LegacyPhase.Starting : LegacyPhase.Idle, entry.LegacyPhase));
+        Assert.Equal(specs.Length, table.State.Catalog.Entries.Count);
+        Assert.All(table.State.Catalog.Entries, entry =>
+        {
+            var grant = Assert.Single(entry.Activity.Grants);
+            Assert.Equal((entry.Wish.Target, entry.Spec.With is null ? GrantPhase.Starting : GrantPhase.Reserved), (grant.Node, grant.Phase));
+        });
         start = Stopwatch.GetTimestamp();
         table.Apply(new NodeId(1), new Operation.Standby(new NodeId(99), true));
         output.WriteLine($"one operation: {Stopwatch.GetElapsedTime(start).TotalMilliseconds:F1} ms");

@@ -21,7 +21,6 @@ internal sealed class TestNode : IReplicationEffects, IFailoverEffects
     private readonly Dictionary<string, Trouble> _troublesOnHold = [];   // what the keeper acts on after the release
     private readonly HashSet<string> _handStartedCopies = [];
     private ActivityProbeResult? _delayedProbeResult;
-    private bool _hasStoppedRenewing;
     private PersistedTableState? _disk;
     private Instant _keeperLeaseExpiry;      // the lease expiry that the keeper last read
     private bool _isRenewingLease;      // true while the daemon renews the keeper's lease
@@ -102,7 +101,7 @@ internal sealed class TestNode : IReplicationEffects, IFailoverEffects
     public void RestartDaemon()
     {
         (_keeperLeaseExpiry, _isRenewingLease) = (LeaseEnd, false);
-        (_delayedProbeResult, _hasStoppedRenewing) = (null, false);
+        _delayedProbeResult = null;
         Incarnation++;
         (Notes, Failover, View) = (new NoteTable(), new FailoverNode(Id, Resources), null);
         Replication = new ReplicationNode(new ReplicationOptions { Self = Id }, Incarnation, [Failover, Notes], _disk);
@@ -268,8 +267,7 @@ internal sealed class TestNode : IReplicationEffects, IFailoverEffects
     public void OnTokenReturned(Instant since)
     {
         _lastTokenTime = _cluster.Now;
-        if (View is not null && !_hasStoppedRenewing)
-            Replication.OnRingConfirmed(View.Id.Ring, since + FailoverTestCluster.LeaseDuration, this);
+        if (View is not null) Replication.OnRingConfirmed(View.Id.Ring, since + FailoverTestCluster.LeaseDuration, this);
     }
 
     public void Tick()
@@ -415,7 +413,7 @@ internal sealed class TestNode : IReplicationEffects, IFailoverEffects
         else ReportProbeResult(result);
     });
 
-    public void StopRenewingLeases() => _hasStoppedRenewing = true;
+    public void StopRenewingLeases() => Replication.StopRenewingLease();
 
     public void SubmitOperation(ReadOnlySpan<byte> operation) => Replication.Submit(0, operation, this);
 

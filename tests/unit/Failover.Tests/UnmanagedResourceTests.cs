@@ -33,8 +33,8 @@ public sealed class UnmanagedResourceTests
         cluster.FormViews([1, 2, 3]);
         cluster.RunForSeconds(2);
         Assert.Equal(
-            "db blocked: it runs already on node 2 and node 3, where the cluster has not started it, and must not run twice; "
-            + "it starts when somebody stops it there",
+            "db blocked: an unmanaged copy is active on node 2 and node 3, and it must not run twice; "
+            + "it starts when that copy is stopped",
             cluster.ResourceStatesText);
 
         cluster[2].StopByHand("db");
@@ -51,7 +51,7 @@ public sealed class UnmanagedResourceTests
         cluster.RunForSeconds(11);
         Assert.Equal("db@1 running", cluster.ResourceStatesText);
         Assert.EndsWith(
-            "it also runs on node 2, where the cluster has not started it: stop it there, and keep the machine from starting it",
+            "an unmanaged copy also runs on node 2: stop it and disable its start at boot",
             cluster[3].Failover.State.Resources[0].Reason, StringComparison.Ordinal);
 
         cluster[2].StopByHand("db");

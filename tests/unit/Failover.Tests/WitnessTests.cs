@@ -3,7 +3,7 @@ namespace Membership.Failover.Tests;
 /// <summary>Tests the lease wait in a two-node cluster in which the witness lets one node continue alone.</summary>
 public sealed class WitnessTests
 {
-    private const string WaitingForLeases = "web blocked: a node that is gone may still hold it for a moment";
+    private const string WaitingForLeases = "web blocked: waiting for the leases of absent nodes to expire";
 
     [Fact]
     public void Lease_wait_counts_from_the_last_token_if_the_node_gets_the_next_witness_grant()
