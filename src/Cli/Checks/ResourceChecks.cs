@@ -87,10 +87,11 @@ internal static class ResourceChecks
 
     /// <summary>
     /// Returns whether only the daemon's problems decide if a resource is down: the daemon knows whether a wait for the probes of members
-    /// has lasted too long, and reports a held resource as a warning.
+    /// has lasted too long, and reports a held or stopped resource as a warning.
     /// </summary>
     private static bool IsLeftToProblemList(ResourceStatus resource, ProblemList problems) =>
         resource is { NeedsOperator: false, Code: "not-probed" or "awaits-leader" }
+            or { Stopped: true, State: ResourceState.Unknown, Owner: 0 }
         || HasProblem(problems, resource, "resource-held-faulty");
 
     private static bool HasProblem(ProblemList problems, ResourceStatus resource, string kind) =>

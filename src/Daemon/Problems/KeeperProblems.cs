@@ -9,8 +9,8 @@ internal static class KeeperProblems
     private const string RestartCommand = "systemctl restart membership-keeper";
 
     /// <summary>
-    /// The silence after which a keeper counts as frozen. By then it has missed three responses to the periodic scan (see
-    /// <see cref="Resources.UnmanagedResourceScanScheduler"/>).
+    /// The silence after which a keeper counts as frozen. By then it has missed the response to at least one periodic scan (see
+    /// <see cref="Resources.KeeperScanClient"/>).
     /// </summary>
     public static readonly TimeSpan FrozenAfter = TimeSpan.FromSeconds(32);
 

@@ -1,4 +1,5 @@
 using System.Text.Json.Nodes;
+using Membership.Daemon.Resources;
 using Membership.Links;
 using Membership.V1;
 using ReasonCodes = Membership.Failover.ReasonCodes;
@@ -122,8 +123,14 @@ internal static class ResourceProblems
                 SuggestedCommand = $"mbr why {name}",
                 ListedAfter = ProbeWaitListedAfter,
             };
-        if (resource.Code == ReasonCodes.NotProbed && FindAbsentUnprobedNodes(facts, resource) is [_, ..] unprobed)
-            return problem with { NextStep = DescribeWaysPastProbes(name, unprobed), SuggestedCommand = $"mbr why {name}" };
+        if (resource.Code == ReasonCodes.NotProbed)
+            return problem with
+            {
+                NextStep = FindAbsentUnprobedNodes(facts, resource) is [_, ..] unprobed
+                    ? DescribeWaysPastProbes(name, unprobed)
+                    : "Start or restart membership-keeper on that node.",
+                SuggestedCommand = $"mbr why {name}",
+            };
         if (resource.LostWith is not { } lost || !resource.NeedsOperator) return problem;
         var node = facts.NameOf(lost);
         // Not null: the resource came from this state.
@@ -161,7 +168,7 @@ internal static class ResourceProblems
     private static Problem? DetectBlockedFailover(ProblemFacts facts, ResourceStatus resource)
     {
         if (resource is not { State: ResourceState.Running, Spec.Exclusive: true, IsHeld: false, IsStopped: false }
-            || FindAbsentUnprobedNodes(facts, resource, except: resource.Owner) is not [_, ..] unprobed)
+            || FindAbsentUnprobedNodes(facts, resource) is not [_, ..] unprobed)
             return null;
         var name = resource.Spec.Name;
         return new Problem(
@@ -171,10 +178,10 @@ internal static class ResourceProblems
         { SuggestedCommand = $"mbr why {name}" };
     }
 
-    private static List<string> FindAbsentUnprobedNodes(ProblemFacts facts, ResourceStatus resource, NodeId? except = null) =>
+    private static List<string> FindAbsentUnprobedNodes(ProblemFacts facts, ResourceStatus resource) =>
     [
         .. resource.AwaitedProbes
-            .Where(node => node != except && facts.Quorum?.View?.Members.Any(member => member.Node == node) != true)
+            .Where(node => facts.Quorum?.View?.Members.Any(member => member.Node == node) != true)
             .Select(facts.NameOf),
     ];
 
@@ -209,9 +216,10 @@ internal static class ResourceProblems
     /// <summary>Reports a copy that the cluster did not start. An operator may start the only copy of a held resource by hand.</summary>
     private static Problem? DetectUnmanagedInstance(ProblemFacts facts, ResourceStatus resource)
     {
-        if (resource.UnmanagedOn.Where(each => !resource.IsHeld || each != resource.Owner).ToList() is not [var found, ..]) return null;
+        var copies = UnmanagedCopies.FindNodes(resource);
+        if (copies.Where(each => !resource.IsHeld || each != resource.Owner).ToList() is not [var found, ..]) return null;
         var (name, node) = (resource.Spec.Name, facts.NameOf(found));
-        var isSecondCopy = resource.UnmanagedOn.Count > 1 || (resource.Owner is { } owner && owner != found);
+        var isSecondCopy = copies.Count > 1 || (resource.Owner is { } owner && owner != found);
         return new Problem(
             ProblemKind.UnmanagedInstance, name,
             $"{name} is {(isSecondCopy ? "also " : "")}running on {node}, where the cluster did not start it.",

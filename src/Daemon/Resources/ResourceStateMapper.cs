@@ -51,7 +51,7 @@ internal sealed class ResourceStateMapper(CurrentConfiguration configuration, Qu
                 Code = ReasonCodes.Synchronizing,
             };
         // The end of the lease does not stop a copy that the cluster did not start.
-        return resource.Owner is { } owner && owner == state.Self && !resource.UnmanagedOn.Contains(owner)
+        return resource.Owner is { } owner && owner == state.Self && !UnmanagedCopies.FindNodes(resource).Contains(owner)
             ? resource with
             {
                 State = ResourceState.Stopped,
@@ -113,7 +113,7 @@ internal sealed class ResourceStateMapper(CurrentConfiguration configuration, Qu
         Prefer = { resource.Spec.Prefer.Select(node => (uint)node.Value) },
         With = resource.Spec.With ?? "",
         Code = resource.Code,
-        UnmanagedOn = { resource.UnmanagedOn.Select(static node => (uint)node.Value) },
+        UnmanagedOn = { UnmanagedCopies.FindNodes(resource).Select(static node => (uint)node.Value) },
         AwaitedProbes = { resource.AwaitedProbes.Select(static node => (uint)node.Value) },
     };
 
@@ -210,12 +210,11 @@ internal sealed class ResourceStateMapper(CurrentConfiguration configuration, Qu
             yield return $"the manual move to node {moved} is cancelled as soon as that node can no longer run it";
         if (resource.Failures.Any(failure => failure.Value.Count > resource.Spec.Restarts))
             yield return $"`mbr resource clear {name}` clears its failures and retries it";
-        if (resource.LostWith is { } lost && (resource.IsHeld || !resource.AwaitedProbes.Contains(lost)))
+        if (resource.LostWith is { } lost && !resource.AwaitedProbes.Contains(lost))
             yield return $"if the host of node {lost} has been powered off or rebooted{FormatMissingSince(known, lost)}, "
                 + $"`mbr node confirm-down` for that node lets {name} start elsewhere";
 
-        // A hold keeps its probes pending until the release.
-        if (state.IsPrimary && !resource.IsHeld)
+        if (state.IsPrimary)
         {
             foreach (var change in resource.AwaitedProbes.SelectMany(node => ListWaysPastProbe(known, name, node))) yield return change;
         }

@@ -143,7 +143,7 @@ public sealed class CheckTests : IDisposable
     public async Task Resource_check_state_depends_on_down_resources_and_failover_readiness(string scenario, int exitCode, string expected)
     {
         var web = new ResourceStatus { Name = "web", State = ResourceState.Running, Owner = 1, Wanted = 1 };
-        var db = new ResourceStatus { Name = "db", State = ResourceState.Stopped, Stopped = true, Reason = "so it is" };
+        var db = new ResourceStatus { Name = "db", State = ResourceState.Stopped, Reason = "so it is" };
         var table = new ResourceTable
         {
             Resources = { web, db },
@@ -162,7 +162,7 @@ public sealed class CheckTests : IDisposable
                 break;
             case "probing": (db.State, db.Wanted, db.Code) = (ResourceState.Blocked, 2, "not-probed"); break;
             case "held":
-                (db.Stopped, db.Held) = (false, true);
+                db.Held = true;
                 status.Problems.Add(new Problem { Id = "resource-held-faulty:db", About = "db", Level = ProblemLevel.Warning });
                 break;
             case "unprobed":

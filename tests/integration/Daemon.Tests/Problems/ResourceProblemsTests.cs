@@ -9,7 +9,6 @@ namespace Membership.Daemon.Tests.Problems;
 /// <summary>Tests the problems of resources that are held, stopped by an operator, or waiting for probes.</summary>
 public sealed class ResourceProblemsTests
 {
-    private static readonly NodeId N1 = new(1);
     private static readonly NodeId N2 = new(2);
     private static readonly NodeId N3 = new(3);
 
@@ -17,7 +16,7 @@ public sealed class ResourceProblemsTests
     [InlineData(ResourceState.Stopped, ReasonCodes.HeldNotRunning)]
     [InlineData(ResourceState.Stopped, ReasonCodes.Unspecified)]
     [InlineData(ResourceState.Unknown, ReasonCodes.Unspecified)]
-    [InlineData(ResourceState.Running, ReasonCodes.HeldCheckFails)]
+    [InlineData(ResourceState.Unknown, ReasonCodes.HeldCheckFails)]
     public void Held_resource_that_is_not_working_is_a_warning(ResourceState state, string code)
     {
         var problems = Detect(CreateResourceStatus(state) with { IsHeld = true, Code = code });
@@ -30,17 +29,17 @@ public sealed class ResourceProblemsTests
     [Fact]
     public void Held_resource_may_be_started_by_hand_on_one_node_but_not_on_a_second()
     {
-        var held = CreateResourceStatus(ResourceState.Running) with { IsHeld = true, UnmanagedOn = [N1] };
+        var held = CreateResourceStatus(ResourceState.Running) with { IsHeld = true, Code = ReasonCodes.Unmanaged };
 
         Assert.Equal("resource-held:web", Assert.Single(Detect(held)).Id);
         Assert.Equal(
-            "web is also running on n2, where the cluster did not start it.", Detect(held with { UnmanagedOn = [N1, N2] })[^1].Text);
+            "web is also running on n2, where the cluster did not start it.", Detect(held with { UnmanagedOn = [N2] })[^1].Text);
     }
 
     [Fact]
     public void Stopped_resource_that_was_started_by_hand_is_a_warning()
     {
-        var problem = Detect(CreateResourceStatus(ResourceState.Running) with { IsStopped = true, UnmanagedOn = [N1] })[^1];
+        var problem = Detect(CreateResourceStatus(ResourceState.Running) with { IsStopped = true, Code = ReasonCodes.Unmanaged })[^1];
 
         Assert.Equal(("web is running on n1, where the cluster did not start it.", ProblemLevel.Warning), (problem.Text, problem.Level));
     }

@@ -82,12 +82,12 @@ public sealed class ResourceStateMapperTests
     }
 
     [Theory]
-    [InlineData(false, V1.ResourceState.Stopped)]
-    [InlineData(true, V1.ResourceState.Unknown)]
-    public void Loss_of_quorum_stops_a_local_resource_only_if_the_cluster_started_it(bool isUnmanaged, V1.ResourceState expected)
+    [InlineData(ReasonCodes.Held, V1.ResourceState.Stopped)]
+    [InlineData(ReasonCodes.Unmanaged, V1.ResourceState.Unknown)]
+    public void Loss_of_quorum_stops_a_local_resource_only_if_the_cluster_started_it(string code, V1.ResourceState expected)
     {
         var self = new NodeId(1);
-        var db = CreateStatus(ResourceState.Running) with { Owner = self, IsHeld = true, UnmanagedOn = isUnmanaged ? [self] : [] };
+        var db = CreateStatus(ResourceState.Running) with { Owner = self, IsHeld = true, Code = code };
 
         var table = CreateMapper().ToProto(new ResourceSnapshot(FailoverState.Unknown with { Self = self, Resources = [db] }, 1, 0));
 
