@@ -37,7 +37,7 @@ internal sealed class InstanceStatusBuilder(
             activity.IsHeld, record.MovedTo, [.. record.Failures], wish.Obstacles, finding.AwaitedNode, finding.NeedsOperator)
         {
             Code = finding.Reason.Code,
-            UnmanagedOn = duplicates,
+            UnmanagedOn = finding is { Owner: null, Reason.Code: ReasonCodes.Unmanaged } ? unmanaged : duplicates,
             MayRunOutside = mayRunOutside,
             IsRemoved = activity.IsRemoved,
             AwaitedProbes = activity.IsHeld ? [] : [.. activity.GetNodesInDoubt(DoubtCause.NotProbed).Where(node => node != entry.Holder)],
@@ -105,7 +105,7 @@ internal sealed class InstanceStatusBuilder(
 
         var awaited = wait.Kind == WaitKind.Refused ? FindAwaitedNode(activity, wait.Refusal) : null;
         var needsOperator = awaited is { } node
-            ? !Nodes.IsRestarting(node) && waits.GetOutlook(node) is not { IsEnough: true }
+            ? NeedsOperator(node)
             : wait.Refusal is { Kind: RefusalKind.Doubted, Cause: DoubtCause.Unmanaged };
         return new Finding(ResourceState.Blocked, null, waits.Describe(activity, wait), needsOperator) { AwaitedNode = awaited };
     }
@@ -124,13 +124,17 @@ internal sealed class InstanceStatusBuilder(
             if (!isSuspect || Nodes.IsAnswering(doubt.Node)) continue;
             var cause = waits.Describe(activity, doubt, activity.IsRemoved ? "it is dropped" : "its state is known again");
             var awaited = FencingPolicy.NeedsProof(Nodes, activity, doubt) ? doubt.Node : (NodeId?)null;
-            return new Finding(ResourceState.Unknown, null, cause with { Text = $"{placed.Text}; {cause.Text}" }) { AwaitedNode = awaited };
+            var unknown = cause with { Text = $"{placed.Text}; {cause.Text}" };
+            return new Finding(ResourceState.Unknown, null, unknown, awaited is { } node && NeedsOperator(node)) { AwaitedNode = awaited };
         }
 
         var isDown = activity is { IsHeld: true, IsRemoved: false } && !entry.Record.IsStopped;
         var reason = isDown ? new(ReasonCodes.HeldNotRunning, "it is on hold and is not active on any node") : placed;
         return new Finding(ResourceState.Stopped, null, reason);
     }
+
+    /// <summary>Returns true if the cluster will get no proof about an awaited node by itself.</summary>
+    private bool NeedsOperator(NodeId node) => !Nodes.IsRestarting(node) && waits.GetOutlook(node) is not { IsEnough: true };
 
     /// <summary>Returns the absent or silent node about which a refused instance needs proof, or null if time alone will help.</summary>
     private NodeId? FindAwaitedNode(InstanceActivity activity, in Refusal refusal)
