@@ -53,7 +53,8 @@ internal static class ActivityOperationCodec
     /// <summary>Reads an operation, or returns null if the kind is unknown.</summary>
     public static Operation? Read(byte kind, ref StateReader reader) => kind switch
     {
-        60 => new Operation.KeeperInventory(reader.ReadUInt32(), HeldResource.ReadExclusivity(ref reader, HeldResource.ReadAll(ref reader))),
+        60 =>
+            new Operation.KeeperInventory(reader.ReadUInt32(), HeldResource.ReadExclusivity(ref reader, HeldResource.ReadAll(ref reader))),
         61 => new Operation.ExclusivityConfirmed(reader.ReadString(), reader.ReadUInt64(), reader.ReadBoolean()),
         62 => ReadProbe(ref reader),
         63 => new Operation.Departure(reader.ReadStrings(), ReadProbe(ref reader)),

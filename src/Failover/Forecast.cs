@@ -51,12 +51,17 @@ public sealed class Forecast
     }
 
     /// <summary>Returns the state at which the cluster would come to rest after some events, and a forecast from that state.</summary>
-    /// <param name="members">At least one node. A node that is not a member now joins with no resources and the active configuration.</param>
+    /// <param name="members">
+    /// At least one node. A node that is not a member now joins with no resources and the active configuration.
+    /// </param>
     /// <param name="quorum">The quorum state of that view, which must be quorate.</param>
     /// <param name="commands">Operator commands, in order.</param>
     /// <param name="file">The resources in all configuration files from then on; null if they do not change.</param>
     public (FailoverState State, Forecast Next) After(
-        IReadOnlyCollection<NodeId> members, QuorumState quorum, IReadOnlyList<Operation> commands, IReadOnlyList<ResourceSpec>? file = null)
+        IReadOnlyCollection<NodeId> members,
+        QuorumState quorum,
+        IReadOnlyList<Operation> commands,
+        IReadOnlyList<ResourceSpec>? file = null)
     {
         var (table, simulation) = Simulate(quorum);
         List<FencingForecast> fenced = [];

@@ -5,13 +5,17 @@ using Membership.Replication;
 
 namespace Membership.Failover;
 
-/// <summary>The replicated resource table, as <see cref="FailoverNode"/> uses it. Each implementation serves its own protocol versions.</summary>
+/// <summary>
+/// The replicated resource table, as <see cref="FailoverNode"/> uses it. Each implementation serves its own protocol versions.
+/// </summary>
 internal interface IResourceTable
 {
     /// <summary>The current log position. Set before each operation and event.</summary>
     LogPosition Position { get; set; }
 
-    /// <summary>The quorum state. A change within a view reaches the members at different positions, so no decision may read it then.</summary>
+    /// <summary>
+    /// The quorum state. A change within a view reaches the members at different positions, so no decision may read it then.
+    /// </summary>
     QuorumState? Quorum { get; set; }
 
     /// <summary>True if the table has neither resources nor standby nodes.</summary>

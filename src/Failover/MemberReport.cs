@@ -136,7 +136,8 @@ internal sealed record MemberReport(KeeperState Keeper, bool IsLeaving, ulong Di
     {
         var era = reader.ReadUInt64();
         var claims = new ActivityClaim[reader.ReadCount(3 * sizeof(ushort))];
-        for (var i = 0; i < claims.Length; i++) claims[i] = new ActivityClaim(reader.ReadNodeId(), reader.ReadStrings(), reader.ReadStrings());
+        for (var i = 0; i < claims.Length; i++)
+            claims[i] = new ActivityClaim(reader.ReadNodeId(), reader.ReadStrings(), reader.ReadStrings());
         return new TableMemory(era, claims);
     }
 }

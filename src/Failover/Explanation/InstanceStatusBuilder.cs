@@ -54,7 +54,9 @@ internal sealed class InstanceStatusBuilder(
         }
 
         if (entry.Record.Trouble is { } trouble)
-            return grant.IsStopping ? Describe(node, trouble) with { State = ResourceState.Stopping, Owner = node } : Describe(node, trouble);
+            return grant.IsStopping
+                ? Describe(node, trouble) with { State = ResourceState.Stopping, Owner = node }
+                : Describe(node, trouble);
         if (catalog.Activity.Disks.GetAwaitedDisks(Nodes, quorum, entry.Activity, grant) is { Count: > 0 } disks)
             return new Finding(ResourceState.Starting, node, WaitSentences.DescribeDiskWait(disks));
         var state = grant.IsStopping ? ResourceState.Stopping : entry.IsRunning ? ResourceState.Running : ResourceState.Starting;
@@ -64,14 +66,18 @@ internal sealed class InstanceStatusBuilder(
     private static Finding Describe(NodeId node, Operation.Troubled trouble) => trouble.Trouble switch
     {
         Trouble.Starting =>
-            new(ResourceState.Starting, node, new(ReasonCodes.ExternalRestart, $"it is being restarted outside the cluster: {trouble.Reason}")),
+            new(
+                ResourceState.Starting, node,
+                new(ReasonCodes.ExternalRestart, $"it is being restarted outside the cluster: {trouble.Reason}")),
         Trouble.Stopping => new(ResourceState.Stopping, node, new(ReasonCodes.FailedAndStopping, $"it failed: {trouble.Reason}")),
         Trouble.Stuck => new(
             ResourceState.Stopping, node,
-            new(ReasonCodes.StopFailed, $"it failed to stop, and cannot start elsewhere until it has: {trouble.Reason}"), NeedsOperator: true),
+            new(ReasonCodes.StopFailed, $"it failed to stop, and cannot start elsewhere until it has: {trouble.Reason}"),
+            NeedsOperator: true),
         Trouble.CheckFailsOnHold =>
             new(ResourceState.Unknown, node, new(ReasonCodes.HeldCheckFails, $"it is on hold and fails its check: {trouble.Reason}")),
-        Trouble.StoppedOnHold => new(ResourceState.Stopped, null, new(ReasonCodes.HeldNotRunning, $"it is on hold and has stopped on node {node}")),
+        Trouble.StoppedOnHold =>
+            new(ResourceState.Stopped, null, new(ReasonCodes.HeldNotRunning, $"it is on hold and has stopped on node {node}")),
         _ => new(ResourceState.Unknown, node, new(ReasonCodes.StatusUnknown, trouble.Reason)),
     };
 

@@ -35,7 +35,8 @@ internal sealed class StatusBuilder(InstanceCatalog catalog, FencingPolicy fenci
             Confirmed = [.. Nodes.ConfirmedDown.Select(GetAbsence), .. FindDepartures()],
             PermanentlyDown = [.. Nodes.PermanentlyDown],
             Awaited = [.. FindAwaitedNodes().Select(GetAbsence)],
-            LeftCleanly = [.. from pair in fencing.Records.Nodes where pair.Value.HasLeftCleanly && !Nodes.IsMember(pair.Key) select pair.Key],
+            LeftCleanly =
+                [.. from pair in fencing.Records.Nodes where pair.Value.HasLeftCleanly && !Nodes.IsMember(pair.Key) select pair.Key],
         };
     }
 

@@ -28,7 +28,9 @@ internal sealed class FencingPolicy(FencingState state, ActivityTable activity, 
 
     private NodeEvidence Nodes => activity.Nodes;
 
-    /// <summary>Returns true if the doubt stands until there is proof about its node. The end of the lease is enough for the others.</summary>
+    /// <summary>
+    /// Returns true if the doubt stands until there is proof about its node. The end of the lease is enough for the others.
+    /// </summary>
     public static bool NeedsProof(NodeEvidence nodes, InstanceActivity instance, in Doubt doubt) =>
         instance.Traits.IsExclusive
         || (doubt.Cause == DoubtCause.LostGrant && (doubt.IsExclusiveInKeeper || nodes.RestartLeases.ContainsKey(doubt.Node)));
@@ -60,12 +62,16 @@ internal sealed class FencingPolicy(FencingState state, ActivityTable activity, 
             if (IsAwaited(node)) return FencingNeed.Status;
         }
 
-        return record is { IsPowerOnPending: true, IsWantedOff: false } && Records.FenceOperation is null ? FencingNeed.On : FencingNeed.Nothing;
+        return record is { IsPowerOnPending: true, IsWantedOff: false } && Records.FenceOperation is null
+            ? FencingNeed.On
+            : FencingNeed.Nothing;
     }
 
     public bool IsAwaited(NodeId node) => AreLocksWaiting(node) || demand.Waiting.Any(instance => IsWaitingFor(instance, node));
 
-    /// <summary>An absent node is fenced only once its lease has expired: it may be about to return, and nothing could start earlier.</summary>
+    /// <summary>
+    /// An absent node is fenced only once its lease has expired: it may be about to return, and nothing could start earlier.
+    /// </summary>
     public bool CanFence(NodeId node) =>
         Records.FenceOperation is null && (Nodes.IsClear || Nodes.IsParted || Nodes.IsMember(node)) && GetNeed(node) == FencingNeed.Off;
 
@@ -75,7 +81,9 @@ internal sealed class FencingPolicy(FencingState state, ActivityTable activity, 
             ? activity.Instances.Any(instance => !instance.IsHeld && instance.FindGrant(operation.Node) is { RequestsFencing: true })
             : !Nodes.ConfirmedDown.Contains(operation.Node) && IsFencingJustified(operation.Node));
 
-    /// <summary>The higher node waits one turn. The lower node goes first if it had at least as many exclusive instances, else last.</summary>
+    /// <summary>
+    /// The higher node waits one turn. The lower node goes first if it had at least as many exclusive instances, else last.
+    /// </summary>
     public int GetTurnOfPair(NodeId self, NodeId other) => self > other ? 1 : CountGrants(self) >= CountGrants(other) ? 0 : 2;
 
     public TimeSpan? GetWatchdogWait(NodeId node)
@@ -128,7 +136,8 @@ internal sealed class FencingPolicy(FencingState state, ActivityTable activity, 
         {
             for (var i = 0; i < instance.Grants.Count && !instance.IsHeld; i++)
             {
-                if (instance.Grants[i] is { RequestsFencing: true, IsSuperseded: false, Node: var node } && HasAttemptsLeft(Records.Find(node))
+                if (instance.Grants[i] is { RequestsFencing: true, IsSuperseded: false, Node: var node }
+                    && HasAttemptsLeft(Records.Find(node))
                     && demand.CanRunElsewhere(instance, node) && GetExecutors(node).Any(static executor => executor.Capability.MayFence))
                     yield return node;
             }
@@ -141,7 +150,8 @@ internal sealed class FencingPolicy(FencingState state, ActivityTable activity, 
         if (AreLocksWaiting(node)) return true;
 
         // In a partitioned pair the owner fences its peer although nothing is waiting there, or every partition would cost the owner.
-        if (Unaccounted.Contains(node) && demand.Managed.Any(instance => instance.Traits.IsExclusive && CanConflict(instance, node))) return true;
+        if (Unaccounted.Contains(node) && demand.Managed.Any(instance => instance.Traits.IsExclusive && CanConflict(instance, node)))
+            return true;
         return demand.Waiting.Where(static instance => instance.Traits.IsExclusive)
             .SelectMany(WithPredecessor)
             .Any(instance => !instance.IsHeld && instance.Doubts.Any(doubt => doubt.Node == node && doubt.Cause != DoubtCause.NotProbed));

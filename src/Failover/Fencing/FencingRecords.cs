@@ -85,7 +85,8 @@ internal sealed class FencingRecords
 
     public NodePowerRecord? Find(NodeId node) => _nodes.GetValueOrDefault(node);
 
-    public NodePowerRecord GetOrAdd(NodeId node) => _nodes.TryGetValue(node, out var record) ? record : _nodes[node] = new NodePowerRecord();
+    public NodePowerRecord GetOrAdd(NodeId node) =>
+        _nodes.TryGetValue(node, out var record) ? record : _nodes[node] = new NodePowerRecord();
 
     public FencingRecords Copy()
     {
@@ -145,7 +146,8 @@ internal sealed class FencingRecords
         {
             var record = records.GetOrAdd(reader.ReadNodeId());
             (record.Watchdog, record.IsClear, record.HasLeftCleanly) = (reader.ReadUInt32(), reader.ReadBoolean(), reader.ReadBoolean());
-            (record.IsWantedOff, record.IsPowerOnPending, record.IsBooting) = (reader.ReadBoolean(), reader.ReadBoolean(), reader.ReadBoolean());
+            (record.IsWantedOff, record.IsPowerOnPending, record.IsBooting) =
+                (reader.ReadBoolean(), reader.ReadBoolean(), reader.ReadBoolean());
             record.Incarnation = reader.ReadUInt64();
             for (var count = reader.ReadCount(2 * sizeof(ulong)); count > 0; count--) record.RecentAttempts.Add(ReadPosition(ref reader));
             record.Outcome = reader.ReadString();

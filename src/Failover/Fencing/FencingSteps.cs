@@ -80,9 +80,12 @@ internal readonly struct FencingSteps(FencingState state, ActivityTable activity
 
     /// <summary>A member has departed. It may still be fenced if it has failed to stop an exclusive instance.</summary>
     public void OnDeparture(NodeId node) => Records.GetOrAdd(node).HasLeftCleanly =
-        !activity.Instances.Any(instance => instance is { Traits.IsExclusive: true, IsHeld: false } && instance.FindGrant(node) is not null);
+        !activity.Instances.Any(
+            instance => instance is { Traits.IsExclusive: true, IsHeld: false } && instance.FindGrant(node) is not null);
 
-    /// <summary>The sender has judged the need from its quorum state, which may already differ here, so only the timing is checked.</summary>
+    /// <summary>
+    /// The sender has judged the need from its quorum state, which may already differ here, so only the timing is checked.
+    /// </summary>
     private void Decide(NodeId sender, Operation.FenceDecided decided)
     {
         if (Records.FenceOperation is not null) return;
@@ -92,7 +95,8 @@ internal readonly struct FencingSteps(FencingState state, ActivityTable activity
             ? state.Evacuating.Contains(node) && demand.HasReleasedAllItCan(node)
             : (Nodes.IsClear || Nodes.IsParted) && Nodes.IsAbsentSince(node, decided.AbsenceId) && !Nodes.ConfirmedDown.Contains(node);
         if (!(isAllowed && isInTime) && !decided.HasBegun) return;
-        Records.FenceOperation = new FenceOperation(sender, node, decided.AbsenceId, activity.Position, decided.Milliseconds, decided.StaysOff);
+        Records.FenceOperation =
+            new FenceOperation(sender, node, decided.AbsenceId, activity.Position, decided.Milliseconds, decided.StaysOff);
         activity.Disks.Await(activity.Position);
     }
 
@@ -125,7 +129,9 @@ internal readonly struct FencingSteps(FencingState state, ActivityTable activity
         if (outcome != FenceOutcome.Off) record.IsWantedOff = false;
     }
 
-    /// <summary>An operator wants a node off or on. It may have been powered on since it was confirmed down, so its devices are asked again.</summary>
+    /// <summary>
+    /// An operator wants a node off or on. It may have been powered on since it was confirmed down, so its devices are asked again.
+    /// </summary>
     private void ApplyCommand(Operation.PowerCommand command)
     {
         var record = Records.GetOrAdd(command.Node);

@@ -39,6 +39,8 @@ internal interface IFencingTable
     /// <summary>Returns which of the three fencing turns of a partitioned pair belongs to <paramref name="self"/>.</summary>
     int GetTurnOfPair(NodeId self, NodeId other);
 
-    /// <summary>Returns the time after which an absent node's watchdog has reset it, or null if that is no proof or is not needed.</summary>
+    /// <summary>
+    /// Returns the time after which an absent node's watchdog has reset it, or null if that is no proof or is not needed.
+    /// </summary>
     TimeSpan? GetWatchdogWait(NodeId node);
 }

@@ -26,7 +26,8 @@ internal static class LegacyConversion
 
         // The old table recorded the beginning of an orderly stop, whether or not everything then stopped.
         foreach (var (node, record) in state.Fencing.Records.Nodes)
-            record.HasLeftCleanly &= !state.Nodes.IsMember(node) && !old.Entries.Any(entry => entry.Holder == node || entry.LostWith.Contains(node));
+            record.HasLeftCleanly &= !state.Nodes.IsMember(node)
+                && !old.Entries.Any(entry => entry.Holder == node || entry.LostWith.Contains(node));
 
         var table = new ResourceTable(state, []) { Quorum = old.Verdict };
         if (!isLive) return table;
@@ -35,7 +36,9 @@ internal static class LegacyConversion
         return table;
     }
 
-    /// <summary>Returns an old table with the operator's settings, in which everything that may be running somewhere counts as lost.</summary>
+    /// <summary>
+    /// Returns an old table with the operator's settings, in which everything that may be running somewhere counts as lost.
+    /// </summary>
     public static LegacyTableAdapter Revert(TableState state)
     {
         List<LegacyResourceEntry> entries = [];
@@ -84,11 +87,12 @@ internal static class LegacyConversion
             nodes.AllNodes.Add(node);
             nodes.Keepers.Add(node, new KeeperIdentity(facts.Incarnation, 0));
             nodes.LastSharedEras.Add(node, nodes.ViewBeganAt.Era);
-            state.Members.Add(node, new MemberStatus(facts.Digest, facts.IsLeaving, [.. old.AppliedFailedProbes[node].Order(StringComparer.Ordinal)])
-            {
-                ReportedFailedProbes = facts.FailedProbes,
-                IsKeeperLeaving = facts.IsKeeperLeaving,
-            });
+            state.Members.Add(
+                node, new MemberStatus(facts.Digest, facts.IsLeaving, [.. old.AppliedFailedProbes[node].Order(StringComparer.Ordinal)])
+                {
+                    ReportedFailedProbes = facts.FailedProbes,
+                    IsKeeperLeaving = facts.IsKeeperLeaving,
+                });
             state.Fencing.Capabilities.Add(node, facts.Capabilities);
             if (facts.LocksWait) state.Fencing.LockWaiters.Add(node);
         }

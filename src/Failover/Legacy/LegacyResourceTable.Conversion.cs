@@ -20,7 +20,8 @@ internal sealed partial class LegacyResourceTable
     public IReadOnlyDictionary<NodeId, HashSet<string>> AppliedFailedProbes => _failedProbes;
 
     /// <summary>Fills a new table with the state that survives a restart of all nodes.</summary>
-    public void Restore(ulong digest, IEnumerable<NodeId> standby, NodeEvidence nodes, FencingRecords power, List<LegacyResourceEntry> entries)
+    public void Restore(
+        ulong digest, IEnumerable<NodeId> standby, NodeEvidence nodes, FencingRecords power, List<LegacyResourceEntry> entries)
     {
         (Digest, Power, _absences) = (digest, power, nodes.Absences);
         _standby.UnionWith(standby);
