@@ -98,6 +98,8 @@ internal sealed class ActivityTable(NodeEvidence nodes)
             if (becameExclusive && !traits.CanProbe) ProbeEvidence.RequireInventory(this, instance, node);
         }
 
+        if (traits.IsExclusive && !earlier.IsExclusive) AwaitDisksAgain(instance);
+        if (traits.IsExclusive && (before is null || !earlier.IsExclusive) && instance.Grants.Count == 0) DoubtPossiblyActiveNodes(instance);
         ProbeEvidence.DropNeedlessDoubts(this, instance);
         AbsenceEvidence.ExpireLeases(this, instance);
         return instance;
@@ -138,6 +140,21 @@ internal sealed class ActivityTable(NodeEvidence nodes)
         var copy = new ActivityTable(nodes.Copy()) { Disks = Disks.Copy(), Position = Position, GrantsInView = GrantsInView };
         foreach (var instance in Instances) copy.Add(instance.Copy());
         return copy;
+    }
+
+    /// <summary>The disks did not get the grants of an instance that was not exclusive, so those not yet carried out wait anew.</summary>
+    private void AwaitDisksAgain(InstanceActivity instance)
+    {
+        foreach (var grant in instance.Grants.Where(static grant => grant.GrantedAt is not null).ToList())
+            instance.SetGrant(grant with { GrantedAt = Position });
+        Disks.Await(Position);
+    }
+
+    /// <summary>A node that may have had the witness's votes may have had this instance in its configuration before this view did.</summary>
+    private void DoubtPossiblyActiveNodes(InstanceActivity instance)
+    {
+        foreach (var node in nodes.PossiblyActive.Where(node => !nodes.IsAccountedFor(node) && instance.Traits.MayRunOn(node)))
+            instance.SetDoubt(new Doubt(node, DoubtCause.MayHaveActed, Position));
     }
 
     private void ListAsRemoved(InstanceActivity instance) =>

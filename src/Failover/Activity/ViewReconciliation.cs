@@ -83,14 +83,23 @@ internal sealed class ViewReconciliation
     {
         foreach (var member in _view.Members.Where(static member => !HasKeeperAnswered(member)))
         {
-            foreach (var instance in Find(member.Report.MayHave)) LoseGrant(instance, member.Node, isExclusiveInKeeper: true);
+            foreach (var instance in Find(member.Report.MayHave)) AddClaimedGrant(instance, member.Node);
         }
 
         foreach (var claim in _fromOtherPartitions.SelectMany(static member => member.Report.Memory.Claims))
         {
-            foreach (var instance in Find(claim.Granted)) LoseGrant(instance, claim.Node, isExclusiveInKeeper: true);
+            foreach (var instance in Find(claim.Granted)) AddClaimedGrant(instance, claim.Node);
             foreach (var instance in Find(claim.Unmanaged)) ProbeEvidence.RecordUnmanaged(_table, instance, claim.Node);
         }
+    }
+
+    /// <summary>
+    /// A claim does not say whether the keeper knew that the instance is exclusive, so the watchdog does not cover it. If this table has
+    /// the instance as not exclusive, the flag is set all the same, to keep the doubt from ending with the lease.
+    /// </summary>
+    private void AddClaimedGrant(InstanceActivity instance, NodeId node)
+    {
+        if (instance.FindGrant(node) is null || !instance.Traits.IsExclusive) LoseGrant(instance, node, !instance.Traits.IsExclusive);
     }
 
     private void ReconcileGrants(InstanceActivity instance, List<HeldResource> held, HashSet<NodeId> complete, List<NodeId> started)

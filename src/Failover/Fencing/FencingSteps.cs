@@ -78,10 +78,10 @@ internal readonly struct FencingSteps(FencingState state, ActivityTable activity
         if (Records.Find(node) is { } record) record.IsPowerOnPending = false;
     }
 
-    /// <summary>A member has departed. It may still be fenced if it has failed to stop an exclusive instance.</summary>
-    public void OnDeparture(NodeId node) => Records.GetOrAdd(node).HasLeftCleanly =
-        !activity.Instances.Any(
-            instance => instance is { Traits.IsExclusive: true, IsHeld: false } && instance.FindGrant(node) is not null);
+    /// <summary>A member has departed. It may still be fenced if its keeper has not stopped an exclusive instance.</summary>
+    public void OnDeparture(NodeId node) => Records.GetOrAdd(node).HasLeftCleanly = !activity.Instances.Any(
+        instance => instance is { Traits.IsExclusive: true, IsHeld: false }
+            && (instance.FindGrant(node) is not null || instance.HasDoubt(node, DoubtCause.LostGrant)));
 
     /// <summary>
     /// The sender has judged the need from its quorum state, which may already differ here, so only the timing is checked.

@@ -70,21 +70,7 @@ internal sealed class ResourceTable(TableState state, Dictionary<ulong, IReadOnl
 
     public void BeginView(LogPosition position, IReadOnlyList<ReportingMember> members, bool earlierLeasesExpired)
     {
-        // Whether a member may be fenced depends on the votes of this view, so the executors must report that again.
-        var present = members.Select(static member => member.Node).ToHashSet();
-        InstallView(position, [.. members.Select(WithoutFencingOfMembers)], earlierLeasesExpired);
-
-        ReportingMember WithoutFencingOfMembers(ReportingMember member)
-        {
-            var rest = member.Report.Capabilities.Select(each => present.Contains(each.Node) ? each with { MayFence = false } : each);
-            return member with { Report = member.Report with { Capabilities = [.. rest] } };
-        }
-    }
-
-    /// <summary>Starts a view with the reports exactly as they are.</summary>
-    public void InstallView(LogPosition position, IReadOnlyList<ReportingMember> members, bool isClear)
-    {
-        var reconciliation = ViewReconciliation.Install(Activity, new ViewStart(position, members, isClear)
+        var reconciliation = ViewReconciliation.Install(Activity, new ViewStart(position, members, earlierLeasesExpired)
         {
             ConfiguredNodes = [.. Quorum?.Members.Select(static member => member.Node) ?? []],
             NodesQuorateAlone = Quorum?.NodesQuorateAlone ?? [],

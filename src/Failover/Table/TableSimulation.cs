@@ -23,7 +23,8 @@ internal sealed class TableSimulation(ResourceTable table, QuorumState quorum)
     public List<FencingForecast> Regroup(IReadOnlyCollection<NodeId> members)
     {
         NodeId[] lost = [.. State.Members.Keys.Except(members)];
-        table.InstallView(new LogPosition(table.Position.Era + 1, 0), [.. members.Order().Select(CreateReport)], isClear: false);
+        ReportingMember[] reports = [.. members.Order().Select(CreateReport)];
+        table.BeginView(new LogPosition(table.Position.Era + 1, 0), reports, earlierLeasesExpired: false);
         AnswerProbes();
         ExpireLeases();
         List<FencingForecast> fenced = [];
