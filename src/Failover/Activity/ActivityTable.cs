@@ -99,7 +99,8 @@ internal sealed class ActivityTable(NodeEvidence nodes)
         }
 
         if (traits.IsExclusive && !earlier.IsExclusive) AwaitDisksAgain(instance);
-        if (traits.IsExclusive && (before is null || !earlier.IsExclusive) && instance.Grants.Count == 0) DoubtPossiblyActiveNodes(instance);
+        if (traits.IsExclusive && (before is null || !earlier.IsExclusive) && instance.Grants.Count == 0)
+            DoubtPossiblyActiveNodes(instance);
         ProbeEvidence.DropNeedlessDoubts(this, instance);
         AbsenceEvidence.ExpireLeases(this, instance);
         return instance;
@@ -150,7 +151,7 @@ internal sealed class ActivityTable(NodeEvidence nodes)
         Disks.Await(Position);
     }
 
-    /// <summary>A node that may have had the witness's votes may have had this instance in its configuration before this view did.</summary>
+    /// <summary>A node that may have had the witness's votes may have added this instance before this view did.</summary>
     private void DoubtPossiblyActiveNodes(InstanceActivity instance)
     {
         foreach (var node in nodes.PossiblyActive.Where(node => !nodes.IsAccountedFor(node) && instance.Traits.MayRunOn(node)))
