@@ -13,13 +13,13 @@ public partial class FormatTests
 
     private static IEnumerable<string> Files => Folders.SelectMany(folder => Repository.Files(folder, ".cs"));
 
-    // src/Failover is not checked yet. The programs under Data are unchanged copies from an earlier release.
+    // The programs under Data are unchanged copies from an earlier release.
     [Fact]
     public void Lines_fit_in_140_columns_apart_from_string_literals()
     {
         var tooWide =
             from path in Files
-            where !path.StartsWith("src/Failover/", StringComparison.Ordinal) && !path.Contains("/Data/", StringComparison.Ordinal)
+            where !path.Contains("/Data/", StringComparison.Ordinal)
             from line in FindWideLines(Repository.Read(path))
             select $"{path}:{line}";
 

@@ -4,12 +4,18 @@ using Xunit;
 namespace Membership.Repo.Tests;
 
 /// <summary>
-/// Checks the layering of the modules (one folder per feature) in the daemon and <c>mbr</c>. Each project's README lists its modules in a
-/// table, and a module may use only the modules listed below it.
+/// Checks the layering of the modules (one folder per feature) in the daemon, <c>mbr</c> and the failover core. Each project's README lists
+/// its modules in a table, and a module may use only the modules listed below it.
 /// </summary>
 public partial class ModuleLayeringTests
 {
-    private static readonly string[] Projects = ["Daemon", "Cli"];
+    /// <summary>The files in the root of these projects are above all modules. The root of a core holds its public types instead.</summary>
+    private static readonly string[] Programs = ["Daemon", "Cli"];
+
+    private static readonly string[] Projects = [.. Programs, "Failover"];
+
+    /// <summary>This file chooses between the current table and the legacy table, whose conversion builds the current one.</summary>
+    private const string ExemptFile = "src/Failover/Table/VersionedResourceTable.cs";
 
     public static TheoryData<string> Modules =>
         [.. Projects.SelectMany(static project => ReadModuleList(project).Select(module => $"{project}/{module}"))];
@@ -23,13 +29,14 @@ public partial class ModuleLayeringTests
         var higherModules = modules.Take(modules.IndexOf(module)).ToHashSet();
         // Program.cs declares no type.
         var rootTypes = Repository.Files($"src/{project}", ".cs")
-            .Where(path => path.Count(static letter => letter == '/') == 2)
+            .Where(path => Programs.Contains(project) && path.Count(static letter => letter == '/') == 2)
             .Select(Path.GetFileNameWithoutExtension)
             .Where(static name => name != "Program")
             .ToList();
 
         var violations =
             from file in Repository.Files($"src/{project}/{module}", ".cs")
+            where file != ExemptFile
             let text = Repository.Read(file)
             from used in CreateModuleUsingPattern(project)
                 .Matches(text)
@@ -60,7 +67,7 @@ public partial class ModuleLayeringTests
     public void Namespace_of_each_file_matches_its_folder()
     {
         var violations =
-            from file in Projects.SelectMany(static project => Repository.Files($"src/{project}", ".cs"))
+            from file in Programs.SelectMany(static project => Repository.Files($"src/{project}", ".cs"))
             let declaration = NamespaceDeclaration().Match(Repository.Read(file))
             where declaration.Success && declaration.Groups[1].Value != $"Membership.{string.Join('.', file.Split('/')[1..^1])}"
             select $"{file} declares the namespace {declaration.Groups[1].Value}, which does not match its folder";
