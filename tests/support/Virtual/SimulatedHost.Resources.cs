@@ -20,7 +20,12 @@ public sealed partial class SimulatedHost
     /// </summary>
     private const long RestartAnnouncementTimeout = 3_000_000_000;
 
+    /// <summary>How long the daemon holds back a keeper's report, in nanoseconds, to wait for the result of the first probe.</summary>
+    private const long FirstProbeTimeout = 1_000_000_000;
+
     private int _keeperSession;
+    private int _connectedKeeperSession;       // the last session in which the keeper accepted the connection
+    private bool _isProbeInFlight;
     private int _respondedKeeperSession;       // the last session in which the keeper responded
     private bool _hasKeeperReported;    // the keeper has reported its resources; until then the previous daemon's lease is not renewed
     private long _leaseExpiry;
@@ -284,14 +289,25 @@ public sealed partial class SimulatedHost
         DeliverToNode(generation, node =>
         {
             if (session != _keeperSession) return;
-            if (_world.KeeperTiming is not null) foreach (var ended in Keeper.LastEndReports) node.OnResourceEnded(LocalTime, ended, this);
-            _respondedKeeperSession = session;
-            ArmAndReportWatchdog(node);
-            node.OnKeeper(LocalTime, Keeper.HeldResources, this);
-            Keeper.ReportHungStops();
-            Keeper.ReportStoppedOnHold();
-            RecallConfirmations(node);
+            (_connectedKeeperSession, _isProbeInFlight) = (session, false);
+            if (_world.KeeperTiming is not null) node.OnKeeperConnected(LocalTime, this);
+            if (!_isProbeInFlight) PassOnKeeperReport(node, session);
+            else
+                _world.ScheduleAt(
+                    _world.Now + FirstProbeTimeout, () => DeliverToNode(generation, later => PassOnKeeperReport(later, session)));
         });
+    }
+
+    private void PassOnKeeperReport(MembershipNode node, int session)
+    {
+        if (session != _keeperSession || _respondedKeeperSession == session) return;
+        if (_world.KeeperTiming is not null) foreach (var ended in Keeper.LastEndReports) node.OnResourceEnded(LocalTime, ended, this);
+        _respondedKeeperSession = session;
+        ArmAndReportWatchdog(node);
+        node.OnKeeper(LocalTime, Keeper.HeldResources, this);
+        Keeper.ReportHungStops();
+        Keeper.ReportStoppedOnHold();
+        RecallConfirmations(node);
     }
 
     /// <summary>Repeats what the previous daemon run knew of absent nodes, provided that its lease is still valid.</summary>
@@ -310,12 +326,12 @@ public sealed partial class SimulatedHost
 
     private void OnKeeperTimeout(int generation, int session)
     {
-        if (session != _keeperSession || _respondedKeeperSession == session) return;
+        if (session != _keeperSession || _connectedKeeperSession == session) return;
         _world.WriteTraceLine(this, "timed out waiting for its keeper");
         DeliverToNode(generation, node =>
         {
             // A daemon that was frozen may have received the response first.
-            if (_respondedKeeperSession != session) node.OnKeeper(LocalTime, null, this);
+            if (_connectedKeeperSession != session) node.OnKeeper(LocalTime, null, this);
         });
     }
 
@@ -361,9 +377,12 @@ public sealed partial class SimulatedHost
     void INodeObserver.RunActivityProbe(ActivityProbe probe)
     {
         var (generation, session) = (DaemonGeneration, _keeperSession);
+        _isProbeInFlight = true;
         Keeper.HandleProbeCommand(probe, result => DeliverToNode(generation, node =>
         {
-            if (session == _keeperSession) node.OnActivityProbeResult(LocalTime, result, this);
+            if (session != _keeperSession) return;
+            node.OnActivityProbeResult(LocalTime, result, this);
+            PassOnKeeperReport(node, session);
         }));
     }
 
