@@ -10,10 +10,11 @@ system_parts=(cluster fencing diagnosis migration browser owners upgrade package
 
 # A part selects the tests whose full name contains one of these strings.
 declare -A system_filters=(
-    [fencing]='EndToEnd.Fencing EndToEnd.Watchdog'
+    [fencing]='EndToEnd.Fencing EndToEnd.Watchdog EndToEnd.MaintenanceTests'
     [diagnosis]='EndToEnd.Diagnosis.'
     [migration]='EndToEnd.MovingTests'
     [browser]='EndToEnd.Browser.'
+    [upgrade]='EndToEnd.RollingUpgradeTests'
     [package]='Packages.Tests.Debian.'
 )
 
@@ -37,7 +38,7 @@ stage_cluster() {
     run_system_tests "${filter#&}" "^tests/($projects)/"
 }
 
-# Fence devices that fail, are slow or report a false result, and watchdogs.
+# Fence devices that fail, are slow or report a false result, watchdogs, and maintenance that must fence nobody.
 stage_fencing() { run_system_part fencing '^tests/system/EndToEnd/'; }
 
 # Breaks a running cluster in many ways, and checks that mbr status names the fault and that its advice repairs it.
@@ -82,6 +83,9 @@ stage_upgrade() {
         logs+=(".build/upgrade-$release.log")
         tests/system/Upgrade/run.sh "$release" | tee "${logs[-1]}" || code=1
     done
+    # These tests use the build of cafea3b that run.sh has just made.
+    logs+=(.build/upgrade-systemd.log)
+    run_system_part upgrade '^tests/system/EndToEnd/' | tee "${logs[-1]}" || code=1
     add_up "${logs[@]}"
     return "$code"
 }

@@ -27,7 +27,7 @@ public sealed class RestartTests(ITestOutputHelper output) : ClusterTest(output)
         await Eventually.HoldsAsync("the daemon on n1 exits", WaitTimeout, () => !Node(1).Daemon.IsRunning);
         await Eventually.HoldsAsync(
             "the other nodes wait for the restart", WaitTimeout,
-            () => ExplainDb(2).Contains("whose daemon is being started anew", StringComparison.Ordinal), () => ExplainDb(2));
+            () => ExplainDb(2).Contains("while the daemon restarts", StringComparison.Ordinal), () => ExplainDb(2));
         Node(1).Start();
         await Cluster.WaitForViewAsync(WaitTimeout);
         await Eventually.HoldsAsync(

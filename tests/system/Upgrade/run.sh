@@ -69,14 +69,18 @@ check "three nodes of $from have quorum and run the resource" once
 check "three nodes of $from are healthy" state 1 '"state":"healthy"'
 is_older=$([[ $(protocol 1) == "$newest" ]] || echo yes)
 for node in 1 2 3; do
+    # Without systemd the keeper is a child of the daemon and outlives it. An old keeper holds back the protocol version.
+    keeper=$(pgrep -P "${pids[$node]}")
     stop "$node"
+    kill -TERM "$keeper"
+    check "n$node: the old keeper has exited" test ! -e "/proc/$keeper/exe"
     start "$new" "$node"
     check "n$node upgraded: it has rejoined" state "$node" '"state":"healthy"'
     check "n$node upgraded: exactly one instance of the resource is running" once
     check "n$node upgraded: its clients can acquire locks" locks "$node"
     if [[ $is_older ]] && ((node < 3)); then check "n$node upgraded: the protocol version is still that of $from, and n3 is reported as blocking the upgrade" state "$node" '"upgrade_waits":"[^"]*n3'; fi
 done
-for node in 1 2 3; do check "n$node uses the newer protocol version" says quorum "$node" '"rules":[1-9][0-9]*,"rules_await":\[\]'; done
+for node in 1 2 3; do check "n$node uses the newer protocol version" says quorum "$node" "\"rules\":$newest,"'"rules_await":\[\]'; done
 
 stop 3
 start "$old" 3

@@ -15,7 +15,9 @@ namespace Membership.EndToEnd.Diagnosis;
 internal sealed record ClusterTopology(
     IReadOnlyList<string> HostNames, int LinkCount, string Quorum, string ExtraResources = "", string ExtraServiceKeys = "")
 {
-    private const string WitnessHostName = "witness";
+    /// <summary>The name of the host that runs the witness.</summary>
+    public const string WitnessHostName = "witness";
+
     private const UnixFileMode SecretFileMode = UnixFileMode.UserRead | UnixFileMode.UserWrite;
 
     private const string WebServerScript = """
@@ -70,7 +72,8 @@ internal sealed record ClusterTopology(
     /// <summary>Returns additional YAML keys for a host's entry in <c>nodes</c>.</summary>
     public Func<string, string> ExtraNodeKeys { get; init; } = static _ => "";
 
-    private IEnumerable<string> Nodes => HostNames.Where(static name => name != WitnessHostName);
+    /// <summary>The names of the hosts that are cluster nodes.</summary>
+    public IEnumerable<string> Nodes => HostNames.Where(static name => name != WitnessHostName);
 
     /// <summary>Writes the configuration, keys and service files to the hosts' disks. Call this before they boot.</summary>
     public void WriteHostFiles(SystemdHosts hosts)

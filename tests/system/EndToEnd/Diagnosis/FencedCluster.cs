@@ -1,4 +1,5 @@
 using System.Globalization;
+using System.Text.Json;
 using Membership.Namespaces;
 using Xunit;
 
@@ -78,7 +79,8 @@ internal sealed class FencedCluster : IAsyncDisposable
         """;
 
     /// <summary>
-    /// The init script of the disk resource. While /run/busy exists, its stop fails like the unmount of a busy file system.
+    /// The init script of the disk resource. While /run/busy exists, its stop fails like the unmount of a busy file system. Its status
+    /// fails while /run/disk.fails exists, and hangs while /run/disk.hangs exists.
     /// </summary>
     private const string DiskInitScript = """
         #!/bin/sh
@@ -87,7 +89,7 @@ internal sealed class FencedCluster : IAsyncDisposable
         stop)
             if [ -e /run/busy ]; then echo 'umount: /srv/data: target is busy.' >&2; exit 1; fi
             if [ -e /run/disk ]; then kill "$(cat /run/disk)"; rm /run/disk; fi ;;
-        status) test -e /run/disk ;;
+        status) while [ -e /run/disk.hangs ]; do sleep 0.2; done; test -e /run/disk && ! test -e /run/disk.fails ;;
         esac
 
         """;
@@ -154,6 +156,32 @@ internal sealed class FencedCluster : IAsyncDisposable
         return screen.FindDisplayedProblem(keywords)!;   // Not null, because the wait succeeded.
     }
 
+    /// <summary>Asserts that no host was ever powered off through its fence device.</summary>
+    public void AssertNobodyFenced() =>
+        Assert.DoesNotContain(FenceDevices.GetRequests(PduAddress), static line => line.StartsWith("off", StringComparison.Ordinal));
+
+    /// <summary>Runs an <c>mbr</c> command with <c>--json</c> on a host until its output satisfies a condition.</summary>
+    public async Task WaitForJsonAsync(string machine, string command, string description, Func<JsonElement, bool> condition)
+    {
+        var (output, error) = ("", "");
+        await Eventually.HoldsAsync($"{description}, as seen on {machine}", WaitTimeout, async () =>
+        {
+            (_, output, error) = Hosts.Execute(machine, $"{command} --json");
+            if (output.Length > 0 && JsonElement.Parse(output) is var json && !json.TryGetProperty("error", out _) && condition(json))
+                return true;
+            await Task.Delay(PollInterval);
+            return false;
+        }, () => $"{output}{error}\n{DescribeAllHosts()}");
+    }
+
+    /// <summary>Waits until a resource or node in <c>mbr resource list --json</c> has all the given fields.</summary>
+    /// <param name="fields">JSON fields without their quotes, such as <c>owner:n1</c> or <c>unmanaged_on:[n2]</c>.</param>
+    public Task WaitForFieldsAsync(string machine, string name, params string[] fields) =>
+        WaitForJsonAsync(machine, "mbr resource list", $"{name} with {string.Join(", ", fields)}", table =>
+            table.GetProperty("resources").EnumerateArray().Concat(table.GetProperty("nodes").EnumerateArray())
+                .Where(item => item.GetProperty("name").ValueEquals(name))
+                .Any(item => !fields.Except(item.EnumerateObject().Select(FormatField)).Any()));
+
     /// <summary>Waits until the cluster reports that it is healthy.</summary>
     public async Task WaitUntilHealthyAsync()
     {
@@ -183,10 +211,16 @@ internal sealed class FencedCluster : IAsyncDisposable
             .SelectMany(static file => File.ReadLines(file).Select(line => $"{Path.GetFileName(file)} {line}")),
     ];
 
+    private static string FormatField(JsonProperty field) =>
+        $"{field.Name}:{field.Value.GetRawText().Replace("\"", "", StringComparison.Ordinal)}";
+
     private static Outlet[] OutletsOf(string machine) =>
-        machine == "n3"
-            ? [new Outlet(PduAddress, 3), new Outlet(SecondPduAddress, 3)]
-            : [new Outlet(PduAddress, int.Parse(machine[1..], null))];
+        machine switch
+        {
+            "n3" => [new Outlet(PduAddress, 3), new Outlet(SecondPduAddress, 3)],
+            ClusterTopology.WitnessHostName => [new Outlet(PduAddress, 3)],
+            _ => [new Outlet(PduAddress, int.Parse(machine[1..], null))],
+        };
 
     /// <summary>Returns a node's <c>fence</c> setting, in the form that the manual uses.</summary>
     private static string FormatFenceSetting(string machine, string more = "") =>

@@ -52,6 +52,12 @@ internal sealed class SystemdHosts : IAsyncDisposable
     /// <summary>The virtual network that connects the hosts.</summary>
     public VirtualNetwork Network { get; }
 
+    /// <summary>The earlier build whose daemon and keeper the hosts boot with; null for the current build.</summary>
+    public string? EarlierBuild { get; set; }
+
+    /// <summary>The directory that holds a subdirectory for each program under test.</summary>
+    private static string CurrentBuild => Path.GetDirectoryName(Path.GetDirectoryName(ExecutablesUnderTest.DaemonPath))!;
+
     /// <summary>Returns true if the host is powered on.</summary>
     public bool IsPoweredOn(string hostName) => _runningHosts.ContainsKey(hostName);
 
@@ -60,14 +66,11 @@ internal sealed class SystemdHosts : IAsyncDisposable
     {
         var host = GetHostNumber(hostName);
         Network.SetAllLinksPlugged(host, plugged: true);
-        var keeper = Path.Combine(
-            Path.GetDirectoryName(Path.GetDirectoryName(ExecutablesUnderTest.DaemonPath))!, "membership-keeper/membership-keeper");
+        var daemon = EarlierBuild is null ? ExecutablesUnderTest.DaemonPath : Path.Combine(EarlierBuild, "membershipd/membershipd");
+        var keeper = Path.Combine(EarlierBuild ?? CurrentBuild, "membership-keeper/membership-keeper");
         var start = new ProcessStartInfo(
             Path.Combine(ExecutablesUnderTest.RepositoryRoot, "tests/system/EndToEnd/Diagnosis/boot.sh"),
-            [
-                hostName, Network.GetNamespaceName(host), GetDiskDirectory(hostName), ExecutablesUnderTest.CliPath,
-                ExecutablesUnderTest.DaemonPath, keeper,
-            ]);
+            [hostName, Network.GetNamespaceName(host), GetDiskDirectory(hostName), ExecutablesUnderTest.CliPath, daemon, keeper]);
         start.Environment["DOTNET_ROOT"] = ExecutablesUnderTest.DotnetRoot;
         var boot = Process.Start(start)!;
         _runningHosts[hostName] = boot;
@@ -79,6 +82,16 @@ internal sealed class SystemdHosts : IAsyncDisposable
                 ? throw new CommandFailedException($"{hostName} failed to boot: {ReadConsole(hostName)}")
                 : File.Exists($"/proc/{boot.Id}/root/run/systemd/private");
         });
+    }
+
+    /// <summary>Installs the current daemon and keeper on a running host, until its next boot. Restarts nothing.</summary>
+    public void InstallCurrentBuild(string hostName)
+    {
+        foreach (var program in (string[])["membershipd", "membership-keeper"])
+            RunOrFail(
+                hostName,
+                $"cd /usr/sbin && mkdir .new-{program} && mount --bind '{CurrentBuild}/{program}' .new-{program} "
+                + $"&& ln -sfn .new-{program}/{program} {program}");
     }
 
     /// <summary>Simulates a power loss. The content of the host's disk is preserved.</summary>

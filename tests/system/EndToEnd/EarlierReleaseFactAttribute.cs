@@ -1,0 +1,21 @@
+using Membership.Namespaces;
+using Xunit;
+
+namespace Membership.EndToEnd;
+
+/// <summary>Marks a test that needs a build of the last release. If that is missing, the test is skipped with a reason.</summary>
+public sealed class EarlierReleaseFactAttribute : FactAttribute
+{
+    private const int TestTimeoutMilliseconds = 600_000;
+
+    /// <summary>Decides during test discovery whether to skip the test.</summary>
+    public EarlierReleaseFactAttribute()
+    {
+        if (NamespaceTestRequirements.DescribeMissing(FencingTests.RequiredTools.Split(' ')) is { } reason) Skip = reason;
+        else if (!Directory.Exists(BuildDirectory)) Skip = $"{BuildDirectory} does not exist. ./test.sh system upgrade builds it.";
+        Timeout = TestTimeoutMilliseconds;
+    }
+
+    /// <summary>The programs of commit cafea3b, as <c>tests/system/Upgrade/run.sh</c> builds them.</summary>
+    internal static string BuildDirectory => Path.Combine(ExecutablesUnderTest.RepositoryRoot, ".build/earlier/cafea3b/.build/current");
+}

@@ -1,0 +1,92 @@
+using Membership.EndToEnd.Diagnosis;
+using Membership.Namespaces;
+using Xunit;
+using Xunit.Abstractions;
+
+namespace Membership.EndToEnd;
+
+/// <summary>Upgrades the daemons and keepers of commit cafea3b under systemd, one host at a time, while their resources run.</summary>
+[Trait("Depth", "system")]
+public sealed class RollingUpgradeTests(ITestOutputHelper output)
+{
+    private const int EarlierProtocolVersion = 3;
+    private const int CurrentProtocolVersion = 4;
+    private const string AddressLog = "/run/address-changes";
+
+    private static readonly ClusterTopology ThreeNodes = FencedCluster.ThreeNodes with
+    {
+        ExtraResources = FencedCluster.ThreeNodes.ExtraResources + """
+              - { name: moved, type: process, command: [/usr/sbin/run-once, moved], prefer: n2, failback: always }
+              - { name: stopped, type: process, command: [/usr/sbin/run-once, stopped] }
+
+            """,
+    };
+
+    private static readonly string[] Services = ["db", "disk", "moved", "stopped"];
+
+    [EarlierReleaseFact]
+    public Task Three_nodes_upgrade_without_restarting_a_resource_or_losing_a_setting() => TestUpgradeAsync(ThreeNodes);
+
+    [EarlierReleaseFact]
+    public Task Pair_with_a_witness_upgrades_without_restarting_a_resource_or_losing_a_setting() => TestUpgradeAsync(
+        ThreeNodes with { HostNames = ClusterTopology.PairWithWitness.HostNames, Quorum = ClusterTopology.PairWithWitness.Quorum });
+
+    private async Task TestUpgradeAsync(ClusterTopology topology)
+    {
+        await using var cluster = await FencedCluster.StartAsync(
+            topology, output.WriteLine, static hosts => hosts.EarlierBuild = EarlierReleaseFactAttribute.BuildDirectory);
+        var (hosts, nodes, last) = (cluster.Hosts, topology.Nodes.ToList(), topology.Nodes.Last());
+        hosts.RunOrFail(
+            "n1",
+            "set -e; mbr resource move db n1; mbr resource move disk n2; mbr resource move moved n1; mbr resource stop stopped; "
+            + $"mbr resource hold disk; mbr node standby {last} --wait 0");
+        await WaitUntilSettledAsync(cluster, nodes, "n1", EarlierProtocolVersion);
+        var startCounts = Array.ConvertAll(Services, cluster.CountStarts);
+        foreach (var node in nodes) hosts.RunOrFail(node, $"setsid ip -oneline monitor address </dev/null >{AddressLog} 2>&1 &");
+
+        foreach (var host in hosts.Names) hosts.InstallCurrentBuild(host);
+        foreach (var witness in hosts.Names.Except(nodes)) hosts.RunOrFail(witness, "systemctl restart membership-witness");
+        foreach (var node in nodes.SkipLast(1))
+        {
+            await WaitUntilSettledAsync(cluster, nodes, node, EarlierProtocolVersion);
+            // The order of the package's postinst script.
+            hosts.RunOrFail(node, "systemctl restart membership-keeper && systemctl restart membershipd");
+            await WaitUntilSettledAsync(cluster, nodes, node, EarlierProtocolVersion);
+        }
+
+        // The last node restarts its daemon first, so that only its keeper holds back the new protocol version.
+        hosts.RunOrFail(last, "systemctl restart membershipd");
+        await Eventually.HoldsAsync($"{last} reports its old keeper", FencedCluster.WaitTimeout, () =>
+            hosts.Execute(last, "grep 'keeper is too old' /var/console").Code == 0);
+        foreach (var node in nodes) await WaitUntilSettledAsync(cluster, nodes, node, EarlierProtocolVersion);
+        hosts.RunOrFail(last, "systemctl restart membership-keeper");
+        foreach (var node in nodes) await WaitUntilSettledAsync(cluster, nodes, node, CurrentProtocolVersion);
+
+        Assert.Equal(startCounts, Array.ConvertAll(Services, cluster.CountStarts));
+        Assert.Equal("", hosts.Execute("n1", $"grep 'Deleted.* 10.98.0.100/' {AddressLog}").Output);
+        Assert.All(nodes.Skip(1), node => Assert.Equal("", hosts.Execute(node, $"grep ' 10.98.0.100/' {AddressLog}").Output));
+
+        // The converted table can stop what the old one started, and grant it again.
+        hosts.RunOrFail("n1", $"set -e; mbr node online {last}; mbr resource release disk; mbr resource move disk n1");
+        await cluster.WaitForFieldsAsync("n2", "disk", "state:running", "owner:n1");
+        cluster.AssertNoSecondOwner();
+        cluster.AssertNobodyFenced();
+    }
+
+    /// <summary>Waits until a node sees all nodes, the protocol version, the operator's settings and each resource on its node.</summary>
+    private static async Task WaitUntilSettledAsync(FencedCluster cluster, List<string> nodes, string observer, int protocolVersion)
+    {
+        foreach (var node in nodes)
+            await cluster.WaitForFieldsAsync(
+                observer, node, "present:true", "keeper_missing:false", node == nodes[^1] ? "standby:true" : "standby:false");
+        await cluster.WaitForFieldsAsync(observer, "web-ip", "state:running", "owner:n1");
+        await cluster.WaitForFieldsAsync(observer, "db", "state:running", "owner:n1");
+        await cluster.WaitForFieldsAsync(observer, "disk", "state:running", "owner:n2", "held:true");
+        await cluster.WaitForFieldsAsync(observer, "moved", "state:running", "owner:n1", "moved_to:n1");
+        await cluster.WaitForFieldsAsync(observer, "stopped", "state:stopped", "stopped:true");
+        await cluster.WaitForJsonAsync(
+            observer, "mbr quorum status", $"all votes under protocol version {protocolVersion}",
+            quorum => quorum.GetProperty("rules").GetInt32() == protocolVersion
+                && quorum.GetProperty("votes").GetInt32() == cluster.Hosts.Names.Count);
+    }
+}
