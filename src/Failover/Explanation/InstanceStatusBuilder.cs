@@ -53,6 +53,9 @@ internal sealed class InstanceStatusBuilder(
             return new Finding(ResourceState.Unknown, node, new(ReasonCodes.KeeperSilent, silent), NeedsOperator: true);
         }
 
+        // An operator may have moved a held instance by hand. Its grant stays until the hold is released.
+        if (entry.Record.Trouble is { Trouble: Trouble.StoppedOnHold } && FindUnmanagedCopy(entry.Activity, "it is on hold") is { } copy)
+            return copy;
         if (entry.Record.Trouble is { } trouble)
             return grant.IsStopping
                 ? Describe(node, trouble) with { State = ResourceState.Stopping, Owner = node }
@@ -120,8 +123,7 @@ internal sealed class InstanceStatusBuilder(
     private Finding DescribeUnplaced(InstanceEntry entry, CodedSentence placed)
     {
         var activity = entry.Activity;
-        if (activity.GetNodesInDoubt(DoubtCause.Unmanaged).Where(Nodes.IsAnswering).ToList() is [var copy, ..])
-            return new Finding(ResourceState.Running, copy, new(ReasonCodes.Unmanaged, $"{placed.Text}; it runs unmanaged on node {copy}"));
+        if (FindUnmanagedCopy(activity, placed.Text) is { } copy) return copy;
 
         foreach (var doubt in activity.Doubts)
         {
@@ -138,6 +140,12 @@ internal sealed class InstanceStatusBuilder(
         var reason = isDown ? new(ReasonCodes.HeldNotRunning, "it is on hold and is not active on any node") : placed;
         return new Finding(ResourceState.Stopped, null, reason);
     }
+
+    /// <summary>Describes an instance as running on the first member on which a probe has found it. Null if there is none.</summary>
+    private Finding? FindUnmanagedCopy(InstanceActivity activity, string intent) =>
+        activity.GetNodesInDoubt(DoubtCause.Unmanaged).Where(Nodes.IsAnswering).ToList() is [var node, ..]
+            ? new Finding(ResourceState.Running, node, new(ReasonCodes.Unmanaged, $"{intent}; it runs unmanaged on node {node}"))
+            : null;
 
     /// <summary>Returns true if the cluster will get no proof about an awaited node by itself.</summary>
     private bool NeedsOperator(NodeId node) => !Nodes.IsRestarting(node) && waits.GetOutlook(node) is not { IsEnough: true };
