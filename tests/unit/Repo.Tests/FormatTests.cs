@@ -23,7 +23,9 @@ public partial class FormatTests
             from line in FindWideLines(Repository.Read(path))
             select $"{path}:{line}";
 
-        Assert.Equal("", string.Join('\n', tooWide));
+        // Assert.Empty would show only the first few.
+        var lines = string.Join('\n', tooWide);
+        Assert.True(lines.Length == 0, lines);
     }
 
     [Theory]
