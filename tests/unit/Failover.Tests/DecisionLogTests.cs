@@ -14,12 +14,17 @@ public sealed class DecisionLogTests : IFailoverEffects
     private ulong _era;
 
     public DecisionLogTests()
+        : this(ProtocolVersions.Newest)
+    {
+    }
+
+    private DecisionLogTests(uint version)
     {
         var resources = ResourceSpecParser.Parse("web; db prefer=1");
         _node = new FailoverNode(Self, resources);
         _table = new RecordedTable(_node, _log);
         _log.RecordConfiguration(resources);
-        BeginView();
+        BeginView(version);
     }
 
     [Fact]
@@ -73,14 +78,28 @@ public sealed class DecisionLogTests : IFailoverEffects
         Assert.Null(DecisionReplay.Run(Self, _log.Steps));
     }
 
-    private void BeginView()
+    [Fact]
+    public void Log_that_spans_a_protocol_upgrade_replays_before_and_after_anonymization()
     {
-        _table.SetProtocolVersion(ProtocolVersions.Newest);
+        var older = new DecisionLogTests(ProtocolVersions.V3);
+        older.Apply(new Operation.ResourceCommand("web", ResourceAction.Hold, default));
+
+        older._table.SetProtocolVersion(ProtocolVersions.V4);
+        older.Apply(new Operation.ResourceCommand("db", ResourceAction.Stop, default));
+        older.Apply(new Operation.SkipProbe("db", Self));
+        older.BeginView();
+
+        Assert.Null(DecisionReplay.Run(Self, older._log.Steps));
+        Assert.Null(DecisionReplay.Run(Self, DecisionLogAnonymizer.Anonymize(older._log.Steps)));
+    }
+
+    private void BeginView(uint version = ProtocolVersions.Newest)
+    {
+        _table.SetProtocolVersion(version);
         _table.OnQuorumState(new QuorumState(null, true, 1, 1, 1, "", [new QuorumMember(Self, 1, true)], 1, false, false, []));
-        var local = new StateWriter { ProtocolVersion = ProtocolVersions.Newest };
+        var local = new StateWriter { ProtocolVersion = version };
         _table.WriteLocal(local);
-        _table.BeginView(
-            new LogPosition(++_era, 0), [new ReplicaMember(Self, 1, local.ToArray(), ProtocolVersions.Newest)], earlierLeasesExpired: true);
+        _table.BeginView(new LogPosition(++_era, 0), [new ReplicaMember(Self, 1, local.ToArray(), version)], earlierLeasesExpired: true);
         Settle();
     }
 

@@ -7,7 +7,7 @@ using Membership.Links;
 
 namespace Membership.Failover.Tests;
 
-/// <summary>Tests the states, codes and sentences that users see, on a table in which nodes 1 and 2 are members and node 3 is absent.</summary>
+/// <summary>Tests the states, codes and sentences that users see. Nodes 1 and 2 are members, and node 3 is absent.</summary>
 public sealed class ExplanationTests
 {
     private readonly InstanceCatalog _catalog = TestTable.CreateCatalog("db type=script exclusive");

@@ -57,7 +57,8 @@ internal sealed class FakeFenceDevices(FailoverTestCluster cluster)
         if (order.Action == FenceAction.PowerOff && !NodesWithFalseSuccess.Contains(target) && PoweredOffNodes.Add(target))
             cluster[target].PartitionMembers = [];
         if (order.Action == FenceAction.PowerOn && PoweredOffNodes.Remove(target)) cluster[target].Start();
-        if (order.Action == FenceAction.QueryStatus && NodesWithEarlyOnReport.Contains(target)) return (PowerStatus.On, "the second level is on");
+        if (order.Action == FenceAction.QueryStatus && NodesWithEarlyOnReport.Contains(target))
+            return (PowerStatus.On, "the second level is on");
         if (order.Action == FenceAction.PowerOn && NodesWithDeadFencingLevel.Contains(target))
             return (PowerStatus.Unknown, "the second level is dead");
         return PoweredOffNodes.Contains(target) ? (PowerStatus.Off, "it is off") : (PowerStatus.On, "it is on");

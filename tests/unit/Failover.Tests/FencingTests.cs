@@ -118,7 +118,7 @@ public sealed class FencingTests
 
         Assert.StartsWith("db blocked", cluster.ResourceStatesText, StringComparison.Ordinal);
         Assert.Equal(3, cluster.FenceDevices.PowerCommands.Count(static each => each.EndsWith("off", StringComparison.Ordinal)));
-        Assert.Contains("switched off, or should have been, 3 times within an hour", cluster.ResourceStatesText, StringComparison.Ordinal);
+        Assert.Contains("fencing was attempted 3 times within an hour", cluster.ResourceStatesText, StringComparison.Ordinal);
         Assert.True(cluster[2].Failover.State.Resources[0].NeedsOperator);
     }
 
@@ -130,7 +130,7 @@ public sealed class FencingTests
         cluster.FormViews([2, 3]);
         cluster.RunForSeconds(60);
 
-        Assert.Contains("its power devices do not answer node", cluster.ResourceStatesText, StringComparison.Ordinal);
+        Assert.Contains("its fence devices do not answer node", cluster.ResourceStatesText, StringComparison.Ordinal);
         Assert.Contains("an operator confirms that it is down", cluster.ResourceStatesText, StringComparison.Ordinal);
         cluster.ConfirmDown(1);
         cluster.RunForSeconds(1);
@@ -302,7 +302,7 @@ public sealed class FencingTests
         cluster.FormViews([1, 2, 3]);
         cluster.RunForSeconds(10);
         Assert.Contains(
-            "own blocked: no node can run it: node 1 is about to be switched off", cluster.ResourceStatesText, StringComparison.Ordinal);
+            "own blocked: no node can run it: node 1 is about to be fenced", cluster.ResourceStatesText, StringComparison.Ordinal);
 
         cluster.RunForSeconds(15);
         Assert.Contains("own@1 running", cluster.ResourceStatesText, StringComparison.Ordinal);
@@ -319,7 +319,7 @@ public sealed class FencingTests
         cluster.SetQuorumState(2, isQuorate: true);   // node 2's table becomes the newer one
         cluster.FormViews([1, 2]);
         cluster.RunForSeconds(1);
-        Assert.Contains("node 2 is about to be switched off", cluster.ResourceStatesText, StringComparison.Ordinal);
+        Assert.Contains("node 2 is about to be fenced", cluster.ResourceStatesText, StringComparison.Ordinal);
 
         cluster.FormViews([1]);
         cluster.FenceDevices.PoweredOffNodes.Add(2);

@@ -147,6 +147,7 @@ public sealed class LifecycleTests
     private static void ReportEnded(InstanceCatalog catalog, string name, bool hasFailed = false, bool hasLeaseEnded = false)
     {
         var entry = catalog.Find(name)!;
-        InstanceEvents.OnEnded(catalog, entry, entry.Holder!.Value, new Operation.Ended(name, entry.StartNumber, hasFailed, hasLeaseEnded, ""));
+        InstanceEvents.OnEnded(catalog, entry, entry.Holder!.Value,
+            new Operation.Ended(name, entry.StartNumber, hasFailed, hasLeaseEnded, ""));
     }
 }

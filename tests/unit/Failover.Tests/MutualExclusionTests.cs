@@ -89,8 +89,8 @@ public sealed class MutualExclusionTests
         cluster[2].TimeOutKeeper();
         cluster.RunForSeconds(5);
         Assert.Equal(
-            "db blocked: it was on node 2, whose keeper does not answer, so nobody knows whether it still runs there; "
-            + "it starts when that keeper answers, or when that machine is switched off and an operator confirms that it is down",
+            "db blocked: it was on node 2, whose keeper does not answer, so it may still be active there; "
+            + "it starts when that keeper answers, or when that node is powered off and an operator confirms that it is down",
             cluster.ResourceStatesText);
 
         cluster.ConfirmDown(2);   // has no effect, because node 2 is a member
@@ -176,7 +176,7 @@ public sealed class MutualExclusionTests
 
         Assert.Equal("db@2 starting; web blocked: it starts after db, which does not run on node 2 yet", cluster.ResourceStatesText);
         Assert.Equal(
-            "it starts when the disk of node 1 or node 3 has noted where it runs; if that disk does not answer, stop the daemon there",
+            "it starts when node 1 or node 3 has written its placement to disk; if that disk hangs, stop the daemon there",
             cluster[1].Failover.State.Resources[0].Reason);
         cluster.FormViews([2, 3]);   // the daemon of node 1 is stopped
         cluster[3].HasHungDisk = false;
@@ -280,7 +280,7 @@ public sealed class MutualExclusionTests
         cluster.RunForSeconds(5);
         ReloadResources(cluster, "web", 1, 2);
         Assert.Contains(
-            "db stopped: it was removed from the configuration; it was on node 3, which is absent", cluster.ResourceStatesText,
+            "db unknown: it was removed from the configuration; it was on node 3, which is absent", cluster.ResourceStatesText,
             StringComparison.Ordinal);
         foreach (var id in new[] { 1, 2 }) cluster[id].Start();   // the wait must also survive a restart from disk
         cluster.FormViews([1, 2]);
@@ -315,15 +315,15 @@ public sealed class MutualExclusionTests
         cluster[1].ResourcesThatIgnoreStop.Add("db");
         ReloadResources(cluster, "data prefer=2 exclusive; web", 1, 2, 3);
         Assert.Contains(
-            "data blocked: db, which the configuration does not have any more, may be the same under another name: "
-            + "it has not ended on node 1 yet",
+            "data blocked: the removed resource db may be the same service under another name: "
+            + "it has not stopped on node 1 yet",
             cluster.ResourceStatesText, StringComparison.Ordinal);
 
         cluster[1].HasFrozenKeeper = true;
         cluster.FormViews([2, 3]);
         cluster.RunForSeconds(2);
         Assert.Contains(
-            "data blocked: db, which the configuration does not have any more, may be the same under another name: "
+            "data blocked: the removed resource db may be the same service under another name: "
             + "it was on node 1, which is absent",
             cluster.ResourceStatesText, StringComparison.Ordinal);
 
@@ -379,7 +379,8 @@ public sealed class MutualExclusionTests
         cluster.FormViews([1, 2]);
         cluster.RunForSeconds(2);
 
-        Assert.StartsWith("db blocked: it was on node 3, which is absent", cluster.ResourceStatesText, StringComparison.Ordinal);
+        cluster.AssertBlocked("db", ReasonCodes.MayHaveActed);
+        Assert.Equal(new NodeId(3), cluster.StatusOf("db").LostWith);
         Assert.All(cluster[1].Failover.State.Resources.Skip(1), static resource => Assert.Equal(ResourceState.Running, resource.State));
         cluster.ConfirmDown(3);
         Assert.StartsWith("db@1 running", cluster.ResourceStatesText, StringComparison.Ordinal);

@@ -18,7 +18,8 @@ public sealed class PersistenceTests
         RestartAll(cluster);
 
         Assert.Equal(
-            "web stopped: an operator stopped it; db@3 running; log stopped: an operator holds it: nothing is done to it; mail@3 running",
+            "web stopped: an operator stopped it; db@3 running; "
+            + "log stopped: it is on hold: the cluster does not start, stop or move it; mail@3 running",
             cluster.ResourceStatesText);
         Assert.Equal([new NodeId(1)], cluster[2].Failover.State.Standby);
     }

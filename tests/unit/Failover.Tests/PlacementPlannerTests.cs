@@ -38,7 +38,8 @@ public sealed class PlacementPlannerTests
     [InlineData(" failback=10s", false, 2)]
     [InlineData(" failback=10s", true, 1)]
     public void Running_instance_returns_to_a_preferred_node_only_by_failback(string option, bool isDue, ushort target) =>
-        Assert.Equal(new NodeId(target), Place($"a prefer=1{option}", new PlacementFacts { Holder = Two, IsFailbackDue = isDue })[0].Target);
+        Assert.Equal(new NodeId(target),
+            Place($"a prefer=1{option}", new PlacementFacts { Holder = Two, IsFailbackDue = isDue })[0].Target);
 
     [Fact]
     public void Pinned_follower_defers_the_move_of_its_group()
@@ -52,7 +53,8 @@ public sealed class PlacementPlannerTests
 
     [Fact]
     public void Pinned_instance_moves_to_the_one_node_on_which_it_could_start() =>
-        Assert.Equal("2 Moved", Format(Place("a", new PlacementFacts { Holder = One, MovedTo = Two, IsPinned = true, OnlyMovableTo = Two })));
+        Assert.Equal("2 Moved",
+            Format(Place("a", new PlacementFacts { Holder = One, MovedTo = Two, IsPinned = true, OnlyMovableTo = Two })));
 
     [Fact]
     public void Pinned_instance_still_leaves_a_node_in_standby()
@@ -74,7 +76,8 @@ public sealed class PlacementPlannerTests
 
     [Fact]
     public void Held_instance_keeps_its_node_against_an_earlier_one() =>
-        Assert.Equal("2 LeastLoaded; 1 Held", Format(Place("a prefer=1 apart=b; b", Idle, new PlacementFacts { IsHeld = true, Holder = One })));
+        Assert.Equal("2 LeastLoaded; 1 Held",
+            Format(Place("a prefer=1 apart=b; b", Idle, new PlacementFacts { IsHeld = true, Holder = One })));
 
     [Fact]
     public void Each_excluded_member_has_an_obstacle_with_a_code()
@@ -103,6 +106,7 @@ public sealed class PlacementPlannerTests
     private Wish[] Place(string resources, params PlacementFacts[] facts)
     {
         var instances = ResourceRelations.Build(ResourceSpecParser.Parse(resources));
-        return PlacementPlanner.Place(instances, [.. instances.Select(each => facts.ElementAtOrDefault(each.Index) ?? Idle)], _members).Wishes;
+        return PlacementPlanner.Place(instances, [.. instances.Select(each => facts.ElementAtOrDefault(each.Index) ?? Idle)], _members)
+            .Wishes;
     }
 }

@@ -4,12 +4,10 @@ namespace Membership.Failover.Tests;
 public sealed class ResourceProblemTests
 {
     [Theory]
-    [InlineData(Trouble.Unknown, "unknown", "its status hangs", false)]
-    [InlineData(Trouble.Starting, "starting", "somebody else stops or starts it: its status hangs", false)]
-    [InlineData(Trouble.Stopping, "stopping", "it failed: its status hangs", false)]
-    [InlineData(Trouble.Stuck, "stopping", "it does not end, and starts nowhere else meanwhile: its status hangs", true)]
-    public void Resource_problem_is_reported_in_every_view_until_the_resource_recovers(
-        Trouble trouble, string state, string reason, bool needsOperator)
+    [InlineData(Trouble.Unknown, "unknown", "its status hangs")]
+    [InlineData(Trouble.Starting, "starting", "it is being restarted outside the cluster: its status hangs")]
+    [InlineData(Trouble.Stopping, "stopping", "it failed: its status hangs")]
+    public void Resource_problem_is_reported_in_every_view_until_the_resource_recovers(Trouble trouble, string state, string reason)
     {
         var cluster = FailoverTestCluster.CreateFormed(3, "db prefer=1");
 
@@ -20,11 +18,31 @@ public sealed class ResourceProblemTests
         cluster.RunForSeconds(0.1);
 
         var status = cluster[3].Failover.State.Resources[0];
-        Assert.Equal(($"db@1 {state}", reason, needsOperator), (cluster.ResourceStatesText, status.Reason, status.NeedsOperator));
+        Assert.Equal(($"db@1 {state}", reason, false), (cluster.ResourceStatesText, status.Reason, status.NeedsOperator));
         cluster[1].ReportResourceRecovered("db");
         cluster.RunForSeconds(0.1);
         Assert.Equal("db@1 running", cluster.ResourceStatesText);
         Assert.Empty(cluster.KeeperActionLog);   // no resource was started or stopped
+    }
+
+    [Fact]
+    public void Failed_stop_is_reported_in_every_view_until_the_resource_has_ended()
+    {
+        var cluster = FailoverTestCluster.CreateFormed(3, "db prefer=1");
+        cluster[1].ResourcesThatIgnoreStop.Add("db");
+
+        cluster[1].ReportTrouble("db", Trouble.Stuck, "its status hangs");
+        cluster.RunForSeconds(0.1);
+        Assert.Equal("db@1 stopping", cluster.ResourceStatesText);
+        cluster.FormViews([1, 2, 3]);
+        cluster.RunForSeconds(0.1);
+
+        var status = cluster[3].Failover.State.Resources[0];
+        Assert.Equal(("db@1 stopping", true), (cluster.ResourceStatesText, status.NeedsOperator));
+        Assert.Equal("it failed to stop, and cannot start elsewhere until it has: its status hangs", status.Reason);
+        cluster[1].StopByHand("db");
+        cluster.RunForSeconds(2);
+        Assert.Equal("db@1 running", cluster.ResourceStatesText);
     }
 
     [Fact]

@@ -27,7 +27,8 @@ public sealed class SizeTests(ITestOutputHelper output)
         Assert.All(table.State.Catalog.Entries, entry =>
         {
             var grant = Assert.Single(entry.Activity.Grants);
-            Assert.Equal((entry.Wish.Target, entry.Spec.With is null ? GrantPhase.Starting : GrantPhase.Reserved), (grant.Node, grant.Phase));
+            Assert.Equal((entry.Wish.Target, entry.Spec.With is null ? GrantPhase.Starting : GrantPhase.Reserved),
+                (grant.Node, grant.Phase));
         });
         start = Stopwatch.GetTimestamp();
         table.Apply(new NodeId(1), new Operation.Standby(new NodeId(99), true));

@@ -372,8 +372,8 @@ internal sealed class TestNode : IReplicationEffects, IFailoverEffects
         if (spec.Exclusive && _cluster.Nodes.Find(other => other != this && other.HasProcess(spec.Name)) is { } owner)
             throw new InvalidOperationException(
                 $"node {Id} starts the exclusive resource {spec.Name} while node {owner.Id} still has a process of it");
-        if (_cluster.Nodes.Find(other =>
-            other != this && other.HoldsResource(spec.Name) && (!spec.ServesBothPartitions || PartitionMembers.Contains(other))) is { } holder)
+        if (_cluster.Nodes.Find(other => other != this && other.HoldsResource(spec.Name)
+            && (!spec.ServesBothPartitions || PartitionMembers.Contains(other))) is { } holder)
             throw new InvalidOperationException($"node {Id} starts {spec.Name} while node {holder.Id} holds it");
         _handStartedCopies.Remove(spec.Name);   // the keeper adopts it
         _heldResources[spec.Name] = (hold, false);
