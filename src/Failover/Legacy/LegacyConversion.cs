@@ -97,6 +97,13 @@ internal static class LegacyConversion
             if (facts.LocksWait) state.Fencing.LockWaiters.Add(node);
         }
 
+        // A new cluster switches straight from version 0, which tracks no absences and whose confirmations name none.
+        if (nodes.Absences.AreUnknown)
+        {
+            nodes.ConfirmedDown.IntersectWith(nodes.PermanentlyDown);
+            nodes.Absences.Begin(nodes.ViewBeganAt.Era, nodes.Members.Keys);
+        }
+
         foreach (var (node, position) in old.StoredPositions) activity.Disks.OnStored(node, position);
         foreach (var (node, position) in old.RestartAnnouncements) activity.Disks.AwaitRestartLease(node, position);
         activity.Disks.Await(old.LastAwaited);
