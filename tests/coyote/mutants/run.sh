@@ -137,7 +137,7 @@ explore() {
 ask() {
     what=""
     case "$1" in
-        simulator | simulator:*) simulate "${2:-tests/Simulation}" "$1" ;;
+        simulator | simulator:*) simulate "${2:-tests/tools/Simulation}" "$1" ;;
         unit:*) unit "$1" ;;
         explorer:*) explore "$1" ;;
     esac
