@@ -119,7 +119,7 @@ public sealed class FenceTests
         var run = await Run(CreateDaemon(), "fence", "list", "--json");
 
         Assert.Equal(
-            """{"id":1,"name":"n1","state":"on","text":"","devices":[],"reach":[],"answered_ms_ago":null,"watchdog_ms":10000,"switched_off_by":null,"times_off":0,"wanted_off":false,"needs_operator":false,"outcome":""}""",
+            """{"id":1,"name":"n1","state":"on","text":"","devices":[],"reach":[],"answered_ms_ago":null,"watchdog_ms":10000,"switched_off_by":null,"times_off":0,"wanted_off":false,"needs_operator":false,"outcome":"","outcome_code":"","left_cleanly":false}""",
             run.Json.GetProperty("machines")[0].GetRawText());
         Assert.Equal(
             """[{"node":"n1","may_switch_off":true,"asked":true,"answers":true,"reason":"it is on"},{"node":"n3","may_switch_off":false,"asked":false,"answers":false,"reason":""}]""",

@@ -506,7 +506,7 @@ public sealed class ResourceTests
         string[] SplitWords(string output) => output.Split([' ', '│', '\n'], StringSplitOptions.RemoveEmptyEntries);
         Assert.Equal(SplitWords(run.Output), SplitWords(narrow.Output));
         Assert.EndsWith(
-            ""","decision":"it runs on n1, the first node it prefers","nodes":[{"id":1,"name":"n1","chosen":true,"possible":true,"reason":"the first it prefers"},{"id":2,"name":"n2","chosen":false,"possible":false,"reason":"in standby"},{"id":3,"name":"n3","chosen":false,"possible":true,"reason":"after n1 by number"}],"changes":["mbr resource move web-ip n3 moves it"],"problems":[]}"""
+            ""","decision":"it runs on n1, the first node it prefers","decision_code":"unspecified","nodes":[{"id":1,"name":"n1","chosen":true,"possible":true,"reason":"the first it prefers","code":"unspecified"},{"id":2,"name":"n2","chosen":false,"possible":false,"reason":"in standby","code":"unspecified"},{"id":3,"name":"n3","chosen":false,"possible":true,"reason":"after n1 by number","code":"unspecified"}],"changes":["mbr resource move web-ip n3 moves it"],"problems":[]}"""
             + "\n",
             json.Output, StringComparison.Ordinal);
     }
