@@ -1,0 +1,39 @@
+using Membership.Daemon.Resources;
+using Membership.Daemon.Ring;
+using Membership.Node;
+using Membership.Quorum;
+using Microsoft.Extensions.Logging.Abstractions;
+
+namespace Membership.Daemon.Tests.Resources;
+
+/// <summary>Tests that the departure of a daemon that stops for good reaches the other members before it leaves the ring.</summary>
+public sealed class DepartureTests
+{
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task Other_members_know_that_the_node_left_cleanly(bool usesHandover)
+    {
+        // Without resources, a departure is announced only if a node can act alone.
+        await using var cluster = await InProcessCluster.StartAsync(2, quorum: "{ mode: two-node }");
+        var (staying, leaving) = (cluster[0].Host, cluster[1].Host);
+        await WaitUntilAsync(
+            leaving, static node => node is { Resources.IsPrimary: true, Quorum.ProtocolVersion: >= ProtocolFeatures.ResourceActivity });
+        using var feed = new ResourceOutputRouter(null);
+
+        await (usesHandover
+            ? new ShutdownHandover("n2", leaving, feed, TimeSpan.Zero, hasWitness: false, NullLogger.Instance)
+                .HandOverAsync(isSignal: false)
+            : ShutdownHandover.DepartWithoutResourcesAsync("n2", leaving, isSignal: false, NullLogger.Instance));
+        await cluster[1].LeaveAsync();
+
+        await WaitUntilAsync(staying, static node => node.Resources.LeftCleanly is [{ Value: 2 }]);
+    }
+
+    private static async Task WaitUntilAsync(RingHost host, Func<MembershipNode, bool> condition)
+    {
+        using var limit = new CancellationTokenSource(InProcessCluster.WaitTimeout);
+        using var poll = new PeriodicTimer(TimeSpan.FromMilliseconds(10));
+        while (!await host.QueryAsync(ring => condition(ring.Node), limit.Token)) await poll.WaitForNextTickAsync(limit.Token);
+    }
+}
