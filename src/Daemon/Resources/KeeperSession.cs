@@ -57,7 +57,6 @@ internal sealed class KeeperSession(
         try
         {
             _connectionLostAt = time.GetTimestamp();
-            await ApplyUpgradeLimitAsync(cancellationToken);
             while (true)
             {
                 if (await RunConnectionAsync(cancellationToken))

@@ -18,7 +18,7 @@ public sealed class DepartureTests
         await using var cluster = await InProcessCluster.StartAsync(2, quorum: "{ mode: two-node }");
         var (staying, leaving) = (cluster[0].Host, cluster[1].Host);
         await WaitUntilAsync(
-            leaving, static node => node is { Resources.IsPrimary: true, Quorum.ProtocolVersion: >= ProtocolFeatures.ResourceActivity });
+            leaving, static node => node.Quorum is { IsQuorate: true, ProtocolVersion: >= ProtocolFeatures.ResourceActivity });
         using var feed = new ResourceOutputRouter(null);
 
         await (usesHandover
