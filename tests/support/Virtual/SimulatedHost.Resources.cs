@@ -253,7 +253,8 @@ public sealed partial class SimulatedHost
         if (!state.IsPrimary || !state.IsClear)
             throw new InvariantViolationException(
                 "I42",
-                $"at rest, node {Id} {(state.IsPrimary ? "has not confirmed that all earlier leases have expired" : "has no resource table")}");
+                $"at rest, node {Id} "
+                + $"{(state.IsPrimary ? "has not confirmed that all earlier leases have expired" : "has no resource table")}");
         foreach (var resource in state.Resources)
         {
             var owner = _world.Hosts.FirstOrDefault(host => host.HoldsResource(resource.Spec.Name))?.Id;

@@ -103,7 +103,8 @@ internal sealed class AvailabilityCheck(SimulatedCluster world, RandomizedRunSet
     {
         if (swarm.ClusterOptions.Fencing is not { } power || survivor.Quorum.ProtocolVersion < 2) return null;
         var fencingAttempts = survivor.Resources.Fencing.FirstOrDefault(machine => machine.Node == lost.Id)?.RecentAttempts.Count ?? 0;
-        if (lost.PowerStatus == PowerStatus.Off || (lost.PowerStatus == PowerStatus.On && fencingAttempts < NodeFencingState.AttemptsPerHourMax))
+        if (lost.PowerStatus == PowerStatus.Off
+            || (lost.PowerStatus == PowerStatus.On && fencingAttempts < NodeFencingState.AttemptsPerHourMax))
             return (world.Hosts.Count * 6 * Second)
                 + (long)((4 * power.PowerOffTimeout) + (3 * power.TwoNodeFencingDelay)).TotalNanoseconds;
         var mayActAlone = survivor.Quorum.NodesQuorateAlone.Contains(lost.Id)

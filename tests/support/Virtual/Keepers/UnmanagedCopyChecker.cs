@@ -8,13 +8,17 @@ namespace Membership.Virtual;
 /// <remarks>
 /// A copy counts once the rules require a probe that must find it: it was running when the resource was added, when its host's daemon
 /// joined, or during a hold. It also counts once a probe has found it. Any other copy was started after the last required probe, and is
-/// outside the guarantee. So is a copy on a node that was confirmed down, or that was started after the node's departure.
+/// outside the guarantee. So is a copy on a node that was confirmed down or removed from the configuration, and a copy that was started
+/// after its node's departure.
 /// </remarks>
 internal sealed class UnmanagedCopyChecker(SimulatedCluster world)
 {
     /// <summary>The protocol version under which each resource first became exclusive.</summary>
     private readonly Dictionary<string, uint> _exclusiveSince = [];
     private readonly HashSet<(string Name, NodeId Node)> _skippedProbes = [];
+
+    /// <summary>The nodes that were missing from a primary view's configuration, and have not been a member of one since.</summary>
+    private readonly HashSet<NodeId> _unconfiguredNodes = [];
 
     public UnmanagedCopy CreateCopy(SimulatedHost host, string name)
     {
@@ -36,6 +40,8 @@ internal sealed class UnmanagedCopyChecker(SimulatedCluster world)
 
         foreach (var host in world.Hosts)
         {
+            if (observer.Node?.Quorum.Members.Any(member => member.Node == host.Id) != true) _unconfiguredNodes.Add(host.Id);
+            else if (host == observer) _unconfiguredNodes.Remove(host.Id);
             foreach (var copy in host.Unmanaged.All) Update(host, copy);
         }
     }
@@ -44,7 +50,8 @@ internal sealed class UnmanagedCopyChecker(SimulatedCluster world)
     {
         foreach (var host in world.Hosts)
         {
-            if (host == starter || host.Unmanaged.Find(spec.Name) is not { } copy || _skippedProbes.Contains((spec.Name, host.Id))) continue;
+            if (host == starter || _skippedProbes.Contains((spec.Name, host.Id))) continue;
+            if (host.Unmanaged.Find(spec.Name) is not { } copy) continue;
             if (copy.RequiredBy.TryGetValue((starter.NodeIndex, starter.DaemonGeneration), out var required)
                 && startNumber > required.LastStartNumber)
                 throw new InvariantViolationException(
@@ -62,7 +69,7 @@ internal sealed class UnmanagedCopyChecker(SimulatedCluster world)
                 || observer.ActiveProtocolVersion < ProtocolFeatures.ResourceActivity
                 || FindResource(state, copy.Name) is not { Spec.Exclusive: true } resource)
                 continue;
-            if (IsCoveredByEvidence(host, copy, state, resource))
+            if (_unconfiguredNodes.Contains(host.Id) || IsCoveredByEvidence(host, copy, state, resource))
             {
                 copy.PrecedesResource = false;
                 copy.RequiredBy.Clear();
