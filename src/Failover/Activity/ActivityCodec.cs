@@ -65,10 +65,15 @@ internal static class ActivityCodec
         writer.WriteBoolean(instance.IsRemoved);
         writer.WriteBoolean(instance.IsNew && (!isDurable || instance.Traits.IsExclusive));
         writer.WriteUInt64(instance.OutdatedThrough);
-        var lost = isDurable ? GetDurableGrants(nodes, instance) : instance.Doubts.Where(static doubt => doubt.Cause == DoubtCause.LostGrant);
+        var lost = isDurable
+            ? GetDurableGrants(nodes, instance)
+            : instance.Doubts.Where(static doubt => doubt.Cause == DoubtCause.LostGrant);
         WriteLostGrants(writer, [.. lost]);
         foreach (var cause in OtherCauses)
-            writer.WriteNodeIds(isDurable && cause == DoubtCause.Unmanaged && !instance.Traits.IsExclusive ? [] : instance.GetNodesInDoubt(cause));
+        {
+            var isLeftOut = isDurable && cause == DoubtCause.Unmanaged && !instance.Traits.IsExclusive;
+            writer.WriteNodeIds(isLeftOut ? [] : instance.GetNodesInDoubt(cause));
+        }
 
         // The disk has no grant numbers and phases, so that starting what was reserved needs no further write.
         if (isDurable) return;
@@ -113,7 +118,8 @@ internal static class ActivityCodec
         return instance;
     }
 
-    private static Doubt AsLost(Grant grant) => new(grant.Node, DoubtCause.LostGrant, default) { IsExclusiveInKeeper = grant.IsExclusiveInKeeper };
+    private static Doubt AsLost(Grant grant) =>
+        new(grant.Node, DoubtCause.LostGrant, default) { IsExclusiveInKeeper = grant.IsExclusiveInKeeper };
 
     private static void WriteLostGrants(StateWriter writer, List<Doubt> lost)
     {
@@ -144,6 +150,7 @@ internal static class ActivityCodec
 
     private static void ReadNumbers(ref StateReader reader, SortedDictionary<NodeId, ulong> numbers)
     {
-        for (var left = reader.ReadCount(sizeof(ushort) + sizeof(ulong)); left > 0; left--) numbers[reader.ReadNodeId()] = reader.ReadUInt64();
+        for (var left = reader.ReadCount(sizeof(ushort) + sizeof(ulong)); left > 0; left--)
+            numbers[reader.ReadNodeId()] = reader.ReadUInt64();
     }
 }

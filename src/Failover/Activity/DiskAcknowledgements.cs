@@ -20,7 +20,8 @@ internal sealed class DiskAcknowledgements
 
     /// <summary>Returns true if absent nodes could be quorate without any member, alone or with the witness's votes.</summary>
     public static bool CanAbsentNodesAct(NodeEvidence nodes, QuorumState? quorum) =>
-        quorum is not null && (quorum.NodesQuorateAlone.Any(node => !nodes.IsMember(node)) || IsQuorumWithout([.. nodes.Members.Keys], quorum));
+        quorum is not null
+        && (quorum.NodesQuorateAlone.Any(node => !nodes.IsMember(node)) || IsQuorumWithout([.. nodes.Members.Keys], quorum));
 
     /// <summary>Asks the members to report when their disks have this position.</summary>
     public void Await(LogPosition position) => LastAwaited = position;

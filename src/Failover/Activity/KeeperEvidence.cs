@@ -2,7 +2,9 @@ using Membership.Links;
 
 namespace Membership.Failover.Activity;
 
-/// <summary>Applies what a member's keeper reports. While its node is a member, only the keeper ends a grant that may have reached it.</summary>
+/// <summary>
+/// Applies what a member's keeper reports. While its node is a member, only the keeper ends a grant that may have reached it.
+/// </summary>
 internal static class KeeperEvidence
 {
     /// <summary>The keeper runs the instance under this grant, and has thereby taken over any copy that was running there.</summary>
@@ -41,7 +43,8 @@ internal static class KeeperEvidence
 
     public static void OnExclusivityConfirmed(InstanceActivity instance, NodeId node, ulong number, bool isExclusive)
     {
-        if (instance.FindGrant(node) is { } grant && grant.Number == number) instance.SetGrant(grant with { IsExclusiveInKeeper = isExclusive });
+        if (instance.FindGrant(node) is { } grant && grant.Number == number)
+            instance.SetGrant(grant with { IsExclusiveInKeeper = isExclusive });
     }
 
     /// <summary>
@@ -54,7 +57,7 @@ internal static class KeeperEvidence
             instance.LastGrantNumber = Math.Max(instance.LastGrantNumber, highest);
     }
 
-    /// <summary>A member's keeper has stopped answering, or takes no more starts. Its grants and doubts stay: silence proves nothing.</summary>
+    /// <summary>A member's keeper is silent, or takes no more starts. Its grants and doubts stay: silence proves nothing.</summary>
     public static void OnKeeperMissing(ActivityTable table, NodeId node)
     {
         table.Nodes.Members[node] = KeeperState.None;
@@ -67,11 +70,16 @@ internal static class KeeperEvidence
     /// </summary>
     public static void OnInventory(ActivityTable table, NodeId node, uint session, IReadOnlyList<HeldResource> held)
     {
+        var (known, wasExempt) = (table.Nodes.Keepers[node], table.Nodes.RunsNoResources(node));
         table.Nodes.Members[node] = KeeperState.Answering;
+        if (wasExempt)
+        {
+            foreach (var instance in table.Instances) ProbeEvidence.RequireProbe(table, instance, node);
+        }
 
         // A list from before this view is outdated by the member's report. Another partition may have taken over what it names.
-        if (session <= table.Nodes.Keepers[node].Session) return;
-        RecordIdentity(table, node, table.Nodes.Keepers[node] with { Session = session });
+        if (session <= known.Session) return;
+        RecordIdentity(table, node, known with { Session = session });
         var names = held.Select(static resource => resource.Name).ToHashSet();
         foreach (var instance in table.Instances)
         {
@@ -114,11 +122,12 @@ internal static class KeeperEvidence
         var (node, number) = (held.Node, held.StartNumber);
         if (instance.FindGrant(node) is not { } known || known.Number < number)
         {
-            var hasRival = instance.Grants.Any(grant => grant.Node != node && !grant.IsSuperseded);
+            var hasRival = instance.Grants.Any(other => other.Node != node && !other.IsSuperseded);
             var isOvertaken = number < instance.LastGrantNumber && instance.Doubts.Any(static doubt => doubt.Cause == DoubtCause.LostGrant);
             var isSuperseded = !instance.Traits.ServesBothPartitions && (hasRival || isOvertaken);
             var phase = isSuperseded ? GrantPhase.Stopping : GrantPhase.Starting;
-            instance.SetGrant(new Grant(node, number, phase, held.IsExclusive ?? instance.Traits.IsExclusive) { IsSuperseded = isSuperseded });
+            var grant = new Grant(node, number, phase, held.IsExclusive ?? instance.Traits.IsExclusive);
+            instance.SetGrant(grant with { IsSuperseded = isSuperseded });
             (instance.LastGrantNumber, instance.IsNew) = (Math.Max(instance.LastGrantNumber, number), false);
             table.Nodes.HaveHadGrants.Add(node);
         }

@@ -3,10 +3,10 @@ using Membership.Replication;
 
 namespace Membership.Failover.Activity;
 
-/// <summary>One run of a daemon, and one connection to its keeper within that run. Session 0 means that no keeper has answered yet.</summary>
+/// <summary>One run of a daemon, and one connection to its keeper within that run. Session 0: no keeper has answered yet.</summary>
 internal readonly record struct KeeperIdentity(ulong Incarnation, uint Session);
 
-/// <summary>What the table knows about each node, apart from any one instance: who is present, and what is proved about the absent.</summary>
+/// <summary>What the table knows about the nodes themselves: who is present, and what is proved about the absent.</summary>
 internal sealed class NodeEvidence
 {
     /// <summary>The position at which the view began.</summary>
@@ -69,7 +69,7 @@ internal sealed class NodeEvidence
     public bool RunsNoResources(NodeId node) =>
         Members.TryGetValue(node, out var keeper) && keeper == KeeperState.None && !HaveHadGrants.Contains(node);
 
-    /// <summary>Returns true if the member has been in a primary view that this table does not know of, alone or with the witness.</summary>
+    /// <summary>Returns true if the member has been in a primary view that this table does not know of.</summary>
     public bool WasPrimaryApart(ReportingMember member) => member.Report.Memory.ViewEra > LastSharedEras.GetValueOrDefault(member.Node);
 
     /// <summary>Installs the members of a new view, and discards the evidence that the view contradicts.</summary>

@@ -35,7 +35,7 @@ internal static class ProbeEvidence
         instance.SetDoubt(new Doubt(node, DoubtCause.Unmanaged, table.Position));
     }
 
-    /// <summary>Starts or ends a hold. After the release, only a probe that begins later shows what the operator has left running.</summary>
+    /// <summary>Starts or ends a hold. After the release, only a probe that begins later shows what is left running.</summary>
     public static void SetHeld(ActivityTable table, InstanceActivity instance, bool isHeld)
     {
         if (instance.IsHeld == isHeld) return;

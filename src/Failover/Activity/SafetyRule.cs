@@ -45,7 +45,8 @@ internal static class SafetyRule
             if (Blocks(doubt, instance, node)) return new Refusal(RefusalKind.Doubted, doubt.Node, doubt.Cause);
         }
 
-        if (FindPredecessor(table, instance) is { } predecessor) return new Refusal(RefusalKind.PredecessorActive, Predecessor: predecessor);
+        if (FindPredecessor(table, instance) is { } predecessor)
+            return new Refusal(RefusalKind.PredecessorActive, Predecessor: predecessor);
         if (!HaveLeasesExpired(table.Nodes, instance)) return new Refusal(RefusalKind.LeasesNotExpired);
         return IsReady(table.Nodes, node) ? null : new Refusal(RefusalKind.NodeNotReady, node);
     }
