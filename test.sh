@@ -215,6 +215,8 @@ explore() {
 
 # Whoever should find the planted bugs must; between deep runs they are kept fit to be planted.
 stage_mutants() {
+    local activity=tests/tools/ActivitySearch/mutants/run.sh
+    if [[ $depth == deep ]]; then "$activity"; else "$activity" --check; fi || return
     if [[ $depth == deep ]]; then tests/coyote/mutants/run.sh --cpu 60; else tests/coyote/mutants/run.sh --check; fi
 }
 
