@@ -358,6 +358,9 @@ public sealed class FailoverNode : IInlineReplicatedTable
             Self = _context.Self,
             LocalResources = [.. _keeper.Entries.Keys],
         };
+
+        // If both nodes of a pair stop together, their next daemons must not each recall the other's departure.
+        if (_context.IsDeparting) State = State with { Confirmed = [.. State.Confirmed.Where(static absence => !absence.IsDeparture)] };
         effects.ResourcesChanged(State);
     }
 

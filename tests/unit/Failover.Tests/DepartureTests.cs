@@ -28,6 +28,17 @@ public sealed class DepartureTests
     }
 
     [Fact]
+    public void Nodes_that_depart_together_leave_no_departure_for_their_next_daemons_to_recall()
+    {
+        var cluster = CreatePair(Group);
+        foreach (var node in cluster.Nodes) node.Depart();
+
+        cluster.FormViews([1], [2]);
+
+        Assert.All(cluster.Nodes, static node => Assert.Empty(node.Failover.State.Confirmed));
+    }
+
+    [Fact]
     public void Follower_starts_after_the_departure_if_its_leader_was_still_starting()
     {
         var cluster = CreatePair(Group);
