@@ -178,7 +178,8 @@ internal sealed class DaemonModules
     private Task<DecisionLogFile> ReadDecisionLogAsync(CancellationToken cancellationToken) =>
         RingHost.QueryAsync(
             ring => DecisionLogFile.Create(
-                Self.Id, _parts.DecisionLog.Steps, _parts.DecisionLog.IsTruncated, ring.Now, TimeProvider.System.GetUtcNow()), cancellationToken);
+                Self.Id, _parts.DecisionLog.Steps, _parts.DecisionLog.IsTruncated, ring.Now, TimeProvider.System.GetUtcNow()),
+            cancellationToken);
 
     private ProcessMetricsSnapshot SampleProcess()
     {

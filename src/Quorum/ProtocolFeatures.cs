@@ -18,8 +18,8 @@ public static class ProtocolVersions
 /// </summary>
 /// <remarks>
 /// All members must make the same decisions from the same messages, also during a rolling upgrade. Any change to a replicated decision or
-/// to a message therefore needs a new version and an entry here, and the old behavior must stay for lower versions. Only the frozen table in
-/// <c>src/Failover/Legacy</c> compares version numbers directly.
+/// to a message therefore needs a new version and an entry here, and the old behavior must stay for lower versions. Only the frozen table
+/// in <c>src/Failover/Legacy</c> compares version numbers directly.
 /// </remarks>
 public static class ProtocolFeatures
 {

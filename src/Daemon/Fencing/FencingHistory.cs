@@ -80,14 +80,17 @@ internal sealed class FencingHistory(
         Save();
     }
 
-    private FencingRecord CreateRecord(NodeFencingState machine, LogPosition position, string executorName, string reason, string outcome) =>
+    private FencingRecord CreateRecord(
+        NodeFencingState machine, LogPosition position, string executorName, string reason, string outcome) =>
         new(time.GetUtcNow(), nameOf(machine.Node), executorName, reason, outcome, position.Era, position.Step);
 
     /// <summary>
     /// Returns the outcome of a fencing operation. The replicated state has an outcome only for each node's latest operation.
     /// </summary>
     private string DescribeOutcome(NodeFencingState machine, LogPosition position) =>
-        machine.RecentAttempts[^1] == position && machine.Outcome.Length > 0 ? withNames(machine.Outcome) : "this node did not receive the result";
+        machine.RecentAttempts[^1] == position && machine.Outcome.Length > 0
+            ? withNames(machine.Outcome)
+            : "this node did not receive the result";
 
     private string DescribeOutcome(FailoverState state, FencingRecord pending)
     {

@@ -130,7 +130,8 @@ internal sealed class HistoryEntryBuilder
         _hasFencingBaseline = true;
         if (_recordedFencingOperations.Count < FencingOperationsMax) yield break;
         _recordedFencingOperations.IntersectWith(
-            state.Fencing.SelectMany(static machine => machine.RecentAttempts.Select(operation => (machine.Node, operation.Era, operation.Step))));
+            state.Fencing.SelectMany(
+                static machine => machine.RecentAttempts.Select(operation => (machine.Node, operation.Era, operation.Step))));
     }
 
     /// <summary>

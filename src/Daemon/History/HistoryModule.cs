@@ -43,7 +43,8 @@ internal sealed class HistoryModule(
         return await Task.Run(
             () => new GetDecisionsResponse
             {
-                File = ByteString.CopyFrom((request.WithoutText ? log with { Steps = DecisionLogAnonymizer.Anonymize(log.Steps) } : log).ToBytes()),
+                File = ByteString.CopyFrom(
+                    (request.WithoutText ? log with { Steps = DecisionLogAnonymizer.Anonymize(log.Steps) } : log).ToBytes()),
             },
             context.CancellationToken);
     }

@@ -63,7 +63,8 @@ internal sealed class ResourceHistoryEntryBuilder(
         if (state.ConfigurationDigest == _sectionDigest) return null;
         var (isFirst, before) = (_sectionDigest == 0, _specs);
         (_sectionDigest, _specs) =
-            (state.ConfigurationDigest, [.. state.Resources.Where(static resource => !resource.IsRemoved).Select(static resource => resource.Spec)]);
+            (state.ConfigurationDigest,
+                [.. state.Resources.Where(static resource => !resource.IsRemoved).Select(static resource => resource.Spec)]);
         return isFirst
             ? null
             : ConfigurationChangeEntry.Create(

@@ -90,7 +90,9 @@ internal static class FenceProblems
         }
 
         if (!state.ConfirmedDown.Contains(machine.Node) || state.PermanentlyDown.Contains(machine.Node) || machine.IsBooting) return null;
-        var initiator = machine.IsWantedOff ? "an operator" : machine is { RecentAttempts.Count: > 0, IsPowerOnPending: false } ? "the cluster" : null;
+        var initiator = machine.IsWantedOff ? "an operator"
+            : machine is { RecentAttempts.Count: > 0, IsPowerOnPending: false } ? "the cluster"
+            : null;
         return initiator is null
             ? null
             : new Problem(
@@ -115,7 +117,8 @@ internal static class FenceProblems
             .Where(node =>
                 exclusive.Exists(spec => MayRunOnNode(spec, node)) && !IsMissing(facts, node.Id) && !state.WithoutKeeper.Contains(node.Id))
             .Where(node =>
-                !state.Fencing.Any(machine => machine.Node == node.Id && (machine.Capabilities.Count > 0 || machine.Watchdog > TimeSpan.Zero)))
+                !state.Fencing.Any(
+                    machine => machine.Node == node.Id && (machine.Capabilities.Count > 0 || machine.Watchdog > TimeSpan.Zero)))
             .Where(node => node.FencingLevels.Count == 0 || !IsAlone(facts, node.Id))   // only other members report a node's devices
             .Select(static node => node.Name).ToList();
         if (unprotectedNodes.Count == 0) return null;

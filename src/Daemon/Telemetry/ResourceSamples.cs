@@ -42,7 +42,9 @@ internal static class ResourceSamples
 
     /// <summary>Returns whether the resources section of this node's configuration file differs from the active one.</summary>
     public static Sample[] ConfigurationDiffersSamples(TelemetrySnapshot s) =>
-        s.Ring.Resources.State is { IsPrimary: true } state ? [Sample.Create(state.NodesWithOtherConfiguration.Contains(s.Identity.Self.Id) ? 1 : 0)] : [];
+        s.Ring.Resources.State is { IsPrimary: true } state
+            ? [Sample.Create(state.NodesWithOtherConfiguration.Contains(s.Identity.Self.Id) ? 1 : 0)]
+            : [];
 
     /// <summary>Returns whether the local keeper responds.</summary>
     public static Sample[] KeeperSamples(TelemetrySnapshot s) =>

@@ -152,7 +152,8 @@ internal sealed class ConsumerResourceRunner : IConsumerEffects
     void IConsumerEffects.OnOffered(string name)
     {
         _lastLoggedFailures.Remove(name);
-        _pendingNotifications.Add(loop => loop.Node.Operate(loop.Now, new Operation.ResourceCommand(name, ResourceAction.Clear, _self.Id), loop));
+        _pendingNotifications.Add(
+            loop => loop.Node.Operate(loop.Now, new Operation.ResourceCommand(name, ResourceAction.Clear, _self.Id), loop));
     }
 
     private LeaseClockReading ReadTime()

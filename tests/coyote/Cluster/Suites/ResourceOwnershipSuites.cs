@@ -239,7 +239,8 @@ internal static class ResourceOwnershipSuites
         run.Explore(12);
         run.OfferAction(forgetful.NodeIndex, () => forgetful.Start(hasDisk: true), run.ExploredStepCount, () => !forgetful.IsRunning);
         run.OfferAction(
-            absent.NodeIndex, () => absent.SubmitOperatorCommand(new Operation.ResourceCommand(FailoverResource, ResourceAction.Start, default)),
+            absent.NodeIndex,
+            () => absent.SubmitOperatorCommand(new Operation.ResourceCommand(FailoverResource, ResourceAction.Start, default)),
             run.ExploredStepCount);
         run.Explore(20);
         run.AdvanceByChosenTime();
@@ -315,7 +316,8 @@ internal static class ResourceOwnershipSuites
     private static void StopResourceDuringPartitions(ClusterIteration run)
     {
         var owner = StartResourceOnChosenNode(run);
-        run.RunNow(() => owner.SubmitOperatorCommand(new Operation.ResourceCommand(OperatorStoppedResource, ResourceAction.Start, default)));
+        run.RunNow(
+            () => owner.SubmitOperatorCommand(new Operation.ResourceCommand(OperatorStoppedResource, ResourceAction.Start, default)));
         run.AdvanceTime(StartTimeout, () => run.Hosts.Any(host => host.HoldsResource(OperatorStoppedResource)));
         var newest = default((LogPosition, bool));
         run.AfterEachStep = () =>
@@ -337,7 +339,8 @@ internal static class ResourceOwnershipSuites
         {
             var (target, isolated) = (run.ChooseHost(), run.ChooseHost());
             run.OfferAction(
-                target.NodeIndex, () => target.SubmitOperatorCommand(new Operation.ResourceCommand(FailoverResource, ResourceAction.Move, target.Id)),
+                target.NodeIndex,
+                () => target.SubmitOperatorCommand(new Operation.ResourceCommand(FailoverResource, ResourceAction.Move, target.Id)),
                 run.ExploredStepCount);
             run.OfferAction(run.Hosts.Count, () => run.Isolate(isolated), run.ExploredStepCount);
             run.Explore(15);
@@ -378,7 +381,8 @@ internal static class ResourceOwnershipSuites
         };
         foreach (var host in run.Hosts)
             run.OfferAction(
-                host.NodeIndex, () => host.SubmitOperatorCommand(new Operation.ResourceCommand(FailoverResource, ResourceAction.Move, host.Id)),
+                host.NodeIndex,
+                () => host.SubmitOperatorCommand(new Operation.ResourceCommand(FailoverResource, ResourceAction.Move, host.Id)),
                 run.ExploredStepCount + run.Choose(10));
         var partitions = run.ShufflePartitions(0, 0, 1, 1);
         var lost = run.Choose(4);

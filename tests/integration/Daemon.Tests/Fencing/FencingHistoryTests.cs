@@ -60,7 +60,8 @@ public sealed class FencingHistoryTests : IDisposable
         var stuck = Db with { State = ResourceState.Stopping, Owner = new NodeId(2), LostWith = null };
 
         history.Update(State(MissingNode() with { Executor = new NodeId(1), DecidedAt = SampleLogPosition, IsWantedOff = true }));
-        history.Update(State(MissingNode() with { Executor = new NodeId(1), DecidedAt = new LogPosition(4, 18) }) with { Resources = [stuck] });
+        history.Update(
+            State(MissingNode() with { Executor = new NodeId(1), DecidedAt = new LogPosition(4, 18) }) with { Resources = [stuck] });
 
         Assert.Equal(
             ["requested by an operator", "db failed to stop on the node"], history.Records.Select(static operation => operation.Why));
@@ -86,7 +87,8 @@ public sealed class FencingHistoryTests : IDisposable
     {
         var file = Path.Combine(_directory.FullName, FencingHistory.FileName);
         for (ulong step = 1; step <= FencingHistory.RecordsMax + 3; step++)
-            CreateHistory(load: true).Update(State(MissingNode() with { RecentAttempts = [new LogPosition(4, step)], Outcome = "it is off" }));
+            CreateHistory(load: true)
+                .Update(State(MissingNode() with { RecentAttempts = [new LogPosition(4, step)], Outcome = "it is off" }));
         File.AppendAllText(file, "{}\n{\"at\":\n\0\n");
 
         var history = CreateHistory(load: true);

@@ -48,7 +48,8 @@ public sealed class DecisionFileTests : IDisposable
     public void Dispose() => File.Delete(_file);
 
     private void Write(DecisionLog log) =>
-        File.WriteAllBytes(_file, DecisionLogFile.Create(new NodeId(1), log.Steps, log.IsTruncated, new Instant(10_000_000_000), Now).ToBytes());
+        File.WriteAllBytes(
+            _file, DecisionLogFile.Create(new NodeId(1), log.Steps, log.IsTruncated, new Instant(10_000_000_000), Now).ToBytes());
 
     private (int Code, string Output) Replay(int prefixLength)
     {

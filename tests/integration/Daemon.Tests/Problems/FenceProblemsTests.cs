@@ -142,7 +142,8 @@ public sealed class FenceProblemsTests
     [Fact]
     public void Fencing_limit_is_reported_after_three_operations_within_an_hour()
     {
-        var machine = Machine(2, Capability(1)) with { RecentAttempts = [new LogPosition(1, 1), new LogPosition(1, 2), new LogPosition(1, 3)] };
+        var machine =
+            Machine(2, Capability(1)) with { RecentAttempts = [new LogPosition(1, 1), new LogPosition(1, 2), new LogPosition(1, 3)] };
 
         Assert.Equal("fence-limit:n2", Assert.Single(Detect(ProblemFactsBuilder.CreateFailoverState() with { Fencing = [machine] })).Id);
         // The limit does not apply to fencing requested by an operator.

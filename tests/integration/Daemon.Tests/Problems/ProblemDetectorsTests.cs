@@ -220,7 +220,11 @@ public sealed class ProblemDetectorsTests
                 new ProblemFactsBuilder(3)
                 {
                     Resources =
-                        ProblemFactsBuilder.CreateFailoverState() with { NodesWithOtherConfiguration = [ProblemFactsBuilder.NodeIdAt(1)], ConfigurationDigest = section },
+                        ProblemFactsBuilder.CreateFailoverState() with
+                        {
+                            NodesWithOtherConfiguration = [ProblemFactsBuilder.NodeIdAt(1)],
+                            ConfigurationDigest = section,
+                        },
                 }.DetectProblems()).Level;
 
         Assert.Equal((ProblemLevel.Note, ProblemLevel.Critical), (Detect(7), Detect(0)));
@@ -271,7 +275,7 @@ public sealed class ProblemDetectorsTests
             [
                 "web is also running on n2, where the cluster did not start it.",
                 "Possible split brain: web may be running on both n1 and n2. They cannot reach each other, and split: "
-                + "serve-both allows both to run it."
+                + "serve-both allows both to run it.",
             ],
             problems.Select(static problem => problem.Text));
     }

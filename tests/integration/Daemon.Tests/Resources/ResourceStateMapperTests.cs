@@ -11,7 +11,12 @@ namespace Membership.Daemon.Tests.Resources;
 public sealed class ResourceStateMapperTests
 {
     private static readonly FailoverState PrimaryState =
-        FailoverState.Unknown with { IsPrimary = true, NodesWithOtherConfiguration = [new NodeId(1)], WithoutKeeper = [new NodeId(1), new NodeId(2)] };
+        FailoverState.Unknown with
+        {
+            IsPrimary = true,
+            NodesWithOtherConfiguration = [new NodeId(1)],
+            WithoutKeeper = [new NodeId(1), new NodeId(2)],
+        };
 
     [Fact]
     public void Nodes_with_a_different_resources_section_or_without_a_keeper_are_flagged()

@@ -39,7 +39,8 @@ public sealed class WhatIfScenarioTests
             new Proto.Supposition { Act = new Proto.ActOnResourceRequest { Name = "web", Action = Proto.ResourceAction.Stop } });
 
         Assert.Equal(
-            [new Operation.Standby(new NodeId(1), true), new Operation.ResourceCommand("web", ResourceAction.Stop, default)], scenario.Operations);
+            [new Operation.Standby(new NodeId(1), true), new Operation.ResourceCommand("web", ResourceAction.Stop, default)],
+            scenario.Operations);
     }
 
     private static WhatIfScenario ParseScenario(string workingLinks, params Proto.Supposition[] suppositions) =>
