@@ -1,8 +1,8 @@
 using Membership.Daemon.Configuration;
-using Membership.Daemon.Problems;
 using Membership.Failover;
 using Membership.Links;
 using Membership.Quorum;
+using Membership.Text;
 
 namespace Membership.Daemon.Reconfiguration;
 

@@ -53,6 +53,8 @@ internal sealed class WaitSentences(NodeEvidence nodes, FencingPolicy fencing)
                 new(ReasonCodes.Unmanaged, $"an unmanaged copy was active on node {node}, which is absent; {DescribeWaysOut(node, then)}"),
             DoubtCause.MayHaveActed when nodes.IsMember(node) => new(
                 ReasonCodes.MayHaveActed, $"node {node} may have started it while it was absent; {then} when that node's keeper answers"),
+            DoubtCause.MayHaveActed when nodes.PossiblyActive.Contains(node) => new(
+                ReasonCodes.MayHaveActed, $"node {node} may have been quorate last and may have it; {DescribeWaysOut(node, then)}"),
             DoubtCause.MayHaveActed =>
                 new(ReasonCodes.MayHaveActed, $"node {node} can act alone and may have it; {DescribeWaysOut(node, then)}"),
             _ => DescribeMissingProbe(instance.Name, node, then),
