@@ -2,7 +2,6 @@ using Membership.Daemon.Configuration;
 using Membership.Failover;
 using Membership.Links;
 using Membership.Quorum;
-using Membership.Text;
 
 namespace Membership.Daemon.Reconfiguration;
 
