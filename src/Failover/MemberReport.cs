@@ -22,6 +22,9 @@ internal enum KeeperState : byte
 internal sealed record TableMemory(ulong ViewEra, IReadOnlyList<ActivityClaim> Claims)
 {
     public static TableMemory None { get; } = new(0, []);
+
+    /// <summary>The nodes that have ever had a grant, according to that table.</summary>
+    public IReadOnlyList<NodeId> HaveHadGrants { get; init; } = [];
 }
 
 /// <summary>The exclusive instances that a node may be running, with or without a grant.</summary>
@@ -101,6 +104,8 @@ internal sealed record MemberReport(KeeperState Keeper, bool IsLeaving, ulong Di
             writer.WriteStrings(claim.Granted);
             writer.WriteStrings(claim.Unmanaged);
         }
+
+        writer.WriteNodeIds(Memory.HaveHadGrants);
     }
 
     /// <summary>Reads a report in the reader's protocol version.</summary>
@@ -138,7 +143,7 @@ internal sealed record MemberReport(KeeperState Keeper, bool IsLeaving, ulong Di
         var claims = new ActivityClaim[reader.ReadCount(3 * sizeof(ushort))];
         for (var i = 0; i < claims.Length; i++)
             claims[i] = new ActivityClaim(reader.ReadNodeId(), reader.ReadStrings(), reader.ReadStrings());
-        return new TableMemory(era, claims);
+        return new TableMemory(era, claims) { HaveHadGrants = reader.ReadNodeIds() };
     }
 }
 

@@ -81,6 +81,7 @@ internal sealed class NodeEvidence
         {
             Members.Add(member.Node, member.Report.Keeper);
             LastSharedEras[member.Node] = view.Position.Era;
+            HaveHadGrants.UnionWith(member.Report.Memory.HaveHadGrants);
             PermanentlyDown.Remove(member.Node);
             ConfirmedDown.Remove(member.Node);
             if (Departures.GetValueOrDefault(member.Node) != member.Incarnation) Departures.Remove(member.Node);

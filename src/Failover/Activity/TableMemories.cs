@@ -26,7 +26,10 @@ internal static class TableMemories
 
         return new TableMemory(
             table.Nodes.LastSharedEras.Values.DefaultIfEmpty().Max(),
-            [.. claims.Select(static pair => new ActivityClaim(pair.Key, pair.Value.Granted, pair.Value.Unmanaged))]);
+            [.. claims.Select(static pair => new ActivityClaim(pair.Key, pair.Value.Granted, pair.Value.Unmanaged))])
+        {
+            HaveHadGrants = [.. table.Nodes.HaveHadGrants],
+        };
 
         (List<string> Granted, List<string> Unmanaged) ClaimsOf(NodeId node) =>
             claims.TryGetValue(node, out var lists) ? lists : claims[node] = ([], []);
