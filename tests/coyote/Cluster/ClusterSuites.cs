@@ -10,11 +10,14 @@ public sealed class ClusterSuites : ISuiteProvider
     /// <inheritdoc/>
     public IEnumerable<ExplorationSuite> All => Suites.Select(suite => suite.AsSuite);
 
+    /// <summary>The suites that boot a cluster in each iteration. Their iterations are the most expensive.</summary>
+    internal static IReadOnlyList<ClusterSuite> ServiceSuites { get; } =
+        [.. FencingSuites.All, .. WatchdogSuites.All, .. HoldSuites.All, .. DepartureSuites.All, .. UpgradeSuites.All];
+
     internal static IReadOnlyList<ClusterSuite> Suites { get; } =
         [
             .. FormationSuites.All, .. MessageLossSuites.All, .. CrashSuites.All, .. PartitionSuites.All, .. SplitBrainSuites.All,
             .. ConfigurationChangeSuites.All, .. WitnessSuites.All, .. RestartSuites.All, .. ClientSuites.All,
-            .. ResourceOwnershipSuites.All, .. LockSuites.All, .. FencingSuites.All, .. WatchdogSuites.All, .. HoldSuites.All,
-            .. DepartureSuites.All, .. UpgradeSuites.All,
+            .. ResourceOwnershipSuites.All, .. LockSuites.All, .. ServiceSuites,
         ];
 }

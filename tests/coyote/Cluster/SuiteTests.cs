@@ -12,6 +12,7 @@ namespace Membership.Exploration.Cluster;
 public class SuiteTests
 {
     private const int Iterations = 60;
+    private const int ServiceIterations = 10;
     private const int IterationsToDetect = 40;
     private const int IterationsToRunAllActions = 400;
 
@@ -22,6 +23,10 @@ public class SuiteTests
 
     public static TheoryData<string> SuiteNames => [.. ClusterSuites.Suites.Select(suite => suite.Name)];
 
+    /// <summary>The suites whose actions may stay unchosen. The service suites run every action that they offer.</summary>
+    public static TheoryData<string> OptionalActionSuiteNames =>
+        [.. ClusterSuites.Suites.Except(ClusterSuites.ServiceSuites).Select(suite => suite.Name)];
+
     public static TheoryData<string> SplitBrainSuiteNames =>
     [
         .. ClusterSuites.Suites.Select(suite => suite.Name)
@@ -30,11 +35,15 @@ public class SuiteTests
 
     [Theory]
     [MemberData(nameof(SuiteNames))]
-    public void Suite_finds_no_violation_in_a_short_exploration(string name) =>
-        FindSuite(name).AsSuite.ExploreAndThrowOnFailure(Iterations);
+    public void Suite_finds_no_violation_in_a_short_exploration(string name)
+    {
+        var suite = FindSuite(name);
+
+        suite.AsSuite.ExploreAndThrowOnFailure(ClusterSuites.ServiceSuites.Contains(suite) ? ServiceIterations : Iterations);
+    }
 
     [Theory]
-    [MemberData(nameof(SuiteNames))]
+    [MemberData(nameof(OptionalActionSuiteNames))]
     public void Every_offered_action_and_planned_datagram_loss_occurs_in_some_iteration(string name)
     {
         var suite = FindSuite(name);

@@ -21,6 +21,7 @@ internal sealed class ServiceScenario(ClusterIteration run)
     /// <summary>Covers a witness decision, a turn of a pair, a repeated fencing attempt and a periodic probe.</summary>
     private const long Timeout = 60 * Second;
 
+    private const long FormationTimeout = 5 * Second;
     private const long PollInterval = Second / 50;
     private const int StepsPerAction = 12;
 
@@ -43,7 +44,8 @@ internal sealed class ServiceScenario(ClusterIteration run)
         }
 
         foreach (var host in run.Hosts) run.RunNow(() => host.Start(hasDisk: true));
-        Expect("I14: the cluster does not form", () => run.Hosts.All(host => host.LastRegularView?.Members.Count == run.Hosts.Count));
+        var isFormed = TryAwait(FormationTimeout, () => run.Hosts.All(host => host.LastRegularView?.Members.Count == run.Hosts.Count));
+        run.Assert(isFormed, "I14: the cluster does not form");
         Expect("I60: the resources do not start", IsSettled);
         var owner = run.ChooseHost();
         run.RunNow(() => owner.SubmitOperatorCommand(new Operation.ResourceCommand(Database, ResourceAction.Move, owner.Id)));
@@ -105,14 +107,14 @@ internal sealed class ServiceScenario(ClusterIteration run)
     /// <summary>Advances time until the condition holds. Returns false if it still does not after the timeout.</summary>
     public bool TryAwait(long timeout, Func<bool> condition)
     {
-        var nextPoll = 0L;
+        var (nextPoll, isMet) = (0L, false);
         run.AdvanceTime(timeout, () =>
         {
             if (run.World.Now < nextPoll) return false;
             nextPoll = run.World.Now + PollInterval;
-            return condition();
+            return isMet = condition();
         });
-        return condition();
+        return isMet || condition();
     }
 
     /// <summary>Waits until both resources run on nodes other than the given one, and the status shows that.</summary>
@@ -145,6 +147,8 @@ internal sealed class ServiceScenario(ClusterIteration run)
     public void RepairAndAwaitRecovery()
     {
         run.RunNow(Repair);
+        // A watchdog that has missed its feeds may still reset its host.
+        if (run.Hosts[0].HasWatchdog) run.AdvanceTime(ServiceSetup.WatchdogTimeout);
         Expect("I52, I56: the cluster does not recover after the faults have ended", () =>
         {
             foreach (var host in run.Hosts.Where(static host => !host.IsRunning)) run.RunNow(() => StartHost(host));

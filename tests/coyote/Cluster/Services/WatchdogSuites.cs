@@ -64,7 +64,8 @@ internal static class WatchdogSuites
             return;
         }
 
-        // The keeper freezes just before the restart lease ends, so only the watchdog ends the service.
+        // If the keeper freezes during the restart lease, only the watchdog ends the service.
+        run.RunNow(() => run.Isolate(owner));
         run.AdvanceTime(Second);
         if (run.Choose()) scenario.Interleave(owner, () => owner.FreezeKeeper(20 * Second));
         scenario.ExpectTakeoverFrom(owner, "I52");
