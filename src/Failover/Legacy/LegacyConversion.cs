@@ -104,6 +104,9 @@ internal static class LegacyConversion
             nodes.Absences.Begin(nodes.ViewBeganAt.Era, nodes.Members.Keys);
         }
 
+        // The old table did not record past owners, so any member with a keeper may have been one.
+        if (old.Entries.Any(static entry => entry.StartNumber > 0))
+            nodes.HaveHadGrants.UnionWith(old.Members.Keys.Where(nodes.IsAnswering));
         foreach (var (node, position) in old.StoredPositions) activity.Disks.OnStored(node, position);
         foreach (var (node, position) in old.RestartAnnouncements) activity.Disks.AwaitRestartLease(node, position);
         activity.Disks.Await(old.LastAwaited);

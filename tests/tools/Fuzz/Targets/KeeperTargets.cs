@@ -80,7 +80,7 @@ internal sealed class KeeperCommandTarget : KeeperLineTarget
         new KeeperCommand.Scan(1), new KeeperCommand.Announce(), new KeeperCommand.Probe(1, ["/bin/true", "a"], 1000),
         new KeeperCommand.Fence(1, "n2", PowerAction.Off,
             [[new FenceDeviceSpec("fence_apc", new Dictionary<string, string> { ["plug"] = "1" }, null, 1000)]], 5),
-        new KeeperCommand.ConfigureWatchdog("device", true),
+        new KeeperCommand.ConfigureWatchdog("device", true), new KeeperCommand.SetMaintenance("db", 1, true),
     }.Select(KeeperJson.SerializeLine);
 
     protected override byte[]? Reencode(ReadOnlySpan<byte> line) =>
