@@ -76,7 +76,7 @@ internal static class FencingOperationCodec
     {
         45 => new Operation.FenceCapabilities(ReadCapabilities(ref reader)),
         46 => new Operation.FenceDecided(reader.ReadNodeId(), reader.ReadUInt64(), reader.ReadUInt32(), reader.ReadBoolean())
-            { HasBegun = reader.ReadBoolean() },
+        { HasBegun = reader.ReadBoolean() },
         47 => new Operation.FenceFinished(ReadPosition(ref reader), reader.ReadBoolean(), ReadPowerStatus(ref reader),
             reader.ReadBoolean(), reader.ReadString()),
         48 => new Operation.FenceExpired(ReadPosition(ref reader)),

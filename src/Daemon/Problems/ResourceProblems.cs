@@ -1,6 +1,5 @@
 using System.Text.Json.Nodes;
 using Membership.Daemon.Resources;
-using Membership.Links;
 using Membership.V1;
 using ReasonCodes = Membership.Failover.ReasonCodes;
 using ResourceState = Membership.Failover.ResourceState;

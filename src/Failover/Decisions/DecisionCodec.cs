@@ -42,7 +42,7 @@ internal static class DecisionCodec
         for (var i = 0; i < members.Length; i++)
             members[i] = new QuorumMember(reader.ReadNodeId(), reader.ReadUInt64(), reader.ReadBoolean());
         return new QuorumState(null, true, votes, needed, 0, "", members, 0, false, false, isTwoNode ? [TwoNode] : [])
-            { NodesQuorateAlone = alone, PossiblyActiveAbsentNodes = possiblyActive };
+        { NodesQuorateAlone = alone, PossiblyActiveAbsentNodes = possiblyActive };
     }
 
     public static void Write(StateWriter writer, ulong digest, IReadOnlyList<ResourceSpec> resources)

@@ -70,7 +70,7 @@ internal sealed class LegacyPlacementRule(LegacyResourceTable table)
 
         var why = obstacles.Count == 0 ? "no node is there" : string.Join("; ", obstacles.Select(static obstacle => obstacle.Reason));
         return new LegacyPlacement(null, $"it can run nowhere: {why}", obstacles)
-            { HasFailed = obstacles.Exists(static obstacle => obstacle.IsFailure) };
+        { HasFailed = obstacles.Exists(static obstacle => obstacle.IsFailure) };
     }
 
     private static LegacyPlacement? PlaceByOperator(LegacyResourceEntry entry)
@@ -91,7 +91,7 @@ internal sealed class LegacyPlacementRule(LegacyResourceTable table)
             if (obstacle.Node == target)
             {
                 return new LegacyPlacement(null, $"it runs with {with}, and cannot run there: {obstacle.Reason}", obstacles)
-                    { HasFailed = entry.IsFailedOn(target) };
+                { HasFailed = entry.IsFailedOn(target) };
             }
         }
 

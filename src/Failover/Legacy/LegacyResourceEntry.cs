@@ -191,7 +191,7 @@ internal sealed class LegacyResourceEntry(ResourceSpec spec)
     public static LegacyResourceEntry ReadDurable(ref StateReader reader)
     {
         var entry = new LegacyResourceEntry(ResourceSpecCodec.Read(ref reader))
-            { IsStopped = reader.ReadBoolean(), IsHandsOff = reader.ReadBoolean(), MovedTo = ReadOptionalNode(ref reader) };
+        { IsStopped = reader.ReadBoolean(), IsHandsOff = reader.ReadBoolean(), MovedTo = ReadOptionalNode(ref reader) };
         if (reader.ProtocolVersion > 0) (entry.IsRemoved, entry.IsNew) = (reader.ReadBoolean(), reader.ReadBoolean());
         entry.LostWith.UnionWith(
             reader.ProtocolVersion > 0 ? reader.ReadNodeIds() : ReadOptionalNode(ref reader) is { } lost ? [lost] : []);
