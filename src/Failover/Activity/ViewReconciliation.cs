@@ -24,6 +24,7 @@ internal sealed class ViewReconciliation
     {
         var reconciliation = new ViewReconciliation(table, view);
         (table.Position, table.GrantsInView) = (view.Position, 0);
+        reconciliation.OutdateGrantsOfOtherPartitions();
         table.Nodes.InstallView(view, reconciliation.IsMerge);
         table.Disks.Reset();
         foreach (var member in view.Members)
@@ -74,6 +75,20 @@ internal sealed class ViewReconciliation
     /// </summary>
     private static bool HasKeeperAnswered(ReportingMember member) =>
         member.Report.KeeperSession > 0 || member.Report.Keeper == KeeperState.Answering;
+
+    /// <summary>
+    /// If this table has redefined an instance since the partitions separated, the other partition's grant may be for the earlier
+    /// definition although its number is higher.
+    /// </summary>
+    private void OutdateGrantsOfOtherPartitions()
+    {
+        foreach (var held in _fromOtherPartitions.SelectMany(static member => member.Report.Held))
+        {
+            var sharedEra = Nodes.LastSharedEras.GetValueOrDefault(held.Node);
+            if (_table.Find(held.Name) is { } instance && instance.OutdatedThrough >> 32 > sharedEra)
+                instance.OutdatedThrough = Math.Max(instance.OutdatedThrough, held.StartNumber);
+        }
+    }
 
     /// <summary>
     /// Adds what the members' own tables knew and the adopted table may not. A member always knows best about itself. Its claims about
@@ -137,7 +152,7 @@ internal sealed class ViewReconciliation
     /// <summary>An absent node may have been primary without this view, unless a member's keeper has held the instance all along.</summary>
     private void DoubtNodesThatMayHaveActed(InstanceActivity instance)
     {
-        if (instance is not { Traits.IsExclusive: true, IsRemoved: false } || instance.CurrentGrant is { IsSuperseded: false }) return;
+        if (!instance.Traits.IsExclusive || instance.CurrentGrant is { IsSuperseded: false }) return;
         foreach (var node in _view.NodesQuorateAlone.Concat(Nodes.PossiblyActive))
         {
             if (!Nodes.IsMember(node) && !Nodes.IsAccountedFor(node) && instance.Traits.MayRunOn(node))
