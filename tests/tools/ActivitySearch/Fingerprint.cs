@@ -109,6 +109,7 @@ internal sealed class Fingerprint
                 peer.Evidence is { } evidence && replica.Summary.Nodes[evidence.Node].AbsenceId == evidence.AbsenceId);
             if (hasNextView && node != other)
             {
+                hash.Add(replica.Summary.Numbers[1] >> 32 > known.SharedEra);
                 hash.Add(
                     peer.Replica.Summary.ViewEra > known.SharedEra, _disks[other].Summary.ViewEra > known.SharedEra,
                     replica.IsNewerThan(peer.Replica), replica.IsNewerThan(_disks[other]));

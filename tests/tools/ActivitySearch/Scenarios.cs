@@ -61,6 +61,17 @@ public static class Scenarios
         },
         new("stored-doubts", Majority, Budget.Of(2)) { Prefix = "n1 Hold; n3 StartByHand service1; n1 Release; n1 Crash; n2 Crash" },
         new("merged-hold", Witness, Budget.Of(2)) { Prefix = "n1 FormView n1; n1 Hold; n1 StartByHand service1" },
+        new("redefined-apart", TwoNode, Budget.Of(1, handStarts: 1))
+        {
+            Change = Redefine,
+            Prefix = "n1 Grant a; n1 Start a; n2 FormView n2; n1 FormView n1; n1 Stop a; n1 Grant a; n1 Start a",
+        },
+        new("renamed-apart", Witness, Budget.Of(2))
+        {
+            Change = Rename,
+            CanProbe = false,
+            Prefix = "n1 FormView n1; n1 Clear; n1 Grant a; n1 Start a",
+        },
         new("departure-on-hold", TwoNode, Budget.Of(2, crashes: 1))
         {
             Kind = NonExclusive,
