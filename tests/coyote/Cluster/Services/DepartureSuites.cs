@@ -26,6 +26,8 @@ internal static class DepartureSuites
         Setup.CreateSuite(
             "departure-and-locks", "I44, I60: a lock of a departing node is granted again, but only after its lease has expired",
             DepartWithLock),
+        Setup.CreateSuite(
+            "departure-without-exit", "I44: a daemon that has departed renews no lease, even if it never exits", DepartWithoutExit),
         Setup.CreateSuite("departure-on-hold", Safety + " and leaves a held service running, for which it is not fenced", DepartOnHold),
     ];
 
@@ -95,6 +97,28 @@ internal static class DepartureSuites
         scenario.Expect("I60: the daemon does not stop", () => !leaver.IsRunning);
         if (!QuorumSetups.IsEssential(leaver))
             scenario.Expect("I60: the remaining client does not get the lock", () => remote.GetHeldMode(LockName) is not null);
+        run.RunNow(local.Stop);
+        run.RunNow(remote.Stop);
+    }
+
+    private static void DepartWithoutExit(ServiceScenario scenario)
+    {
+        var run = scenario.Run;
+        var leaver = BootAndChooseLeaver(scenario);
+        var store = new FencingTokenStore();
+        var local = new ModelLockClient(run.World, leaver, store);
+        var remote = new ModelLockClient(run.World, scenario.ChooseOther(leaver), store);
+        run.RunNow(() => local.RequestLock(LockName));
+        scenario.Expect("L1: the lock is not granted", () => local.GetHeldMode(LockName) is not null);
+        run.RunNow(() => remote.RequestLock(LockName));
+        run.RunNow(() => leaver.DeliverToNode(leaver.DaemonGeneration, node => node.ReleaseResources(leaver.LocalTime, leaver)));
+        scenario.Expect("I60: the resources do not stop", () => leaver.Node is { HasReleasedResources: true });
+        scenario.Interleave(leaver, () => leaver.DeliverToNode(leaver.DaemonGeneration, node => node.Depart(leaver.LocalTime, leaver)));
+        scenario.Expect("I60: the departure is not ordered", () => leaver.Node is { IsDepartureComplete: true });
+        scenario.Interleave(leaver, () => run.Isolate(leaver));
+        run.AdvanceTime(4 * Second);
+        run.Assert(local.GetHeldMode(LockName) is null, $"I44: a client on node {leaver.Id} still holds a lock after the departure");
+        run.RunNow(leaver.Crash);
         run.RunNow(local.Stop);
         run.RunNow(remote.Stop);
     }
