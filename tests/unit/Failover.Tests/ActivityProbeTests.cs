@@ -121,6 +121,24 @@ public sealed class ActivityProbeTests
     }
 
     [Fact]
+    public void Probe_result_from_before_a_start_and_stop_is_ignored()
+    {
+        var cluster = FailoverTestCluster.CreateFormed(3, "db type=systemd exclusive prefer=1");
+        cluster.ActOnResource("db", ResourceAction.Stop);
+        cluster.RunForSeconds(1);
+        cluster[1].StartByHand("db");
+        cluster[1].DelaysProbeResults = true;
+        cluster.RunForSeconds(11);
+        cluster.ActOnResource("db", ResourceAction.Start);
+        cluster.ActOnResource("db", ResourceAction.Stop);
+
+        cluster[1].FinishProbe();
+        cluster.Settle();
+
+        Assert.Equal(ResourceState.Stopped, cluster.StatusOf("db").State);
+    }
+
+    [Fact]
     public void Failed_probe_does_not_clear_a_copy_that_an_earlier_probe_found()
     {
         var cluster = FailoverTestCluster.CreateFormed(3, "db type=systemd exclusive prefer=1");
