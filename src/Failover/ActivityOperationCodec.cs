@@ -65,12 +65,11 @@ internal static class ActivityOperationCodec
 
     private static void WriteProbe(StateWriter writer, Operation.ProbeReport report)
     {
-        writer.WriteUInt64(report.BeganAt.Era);
-        writer.WriteUInt64(report.BeganAt.Step);
+        writer.WritePosition(report.BeganAt);
         writer.WriteStrings(report.Inactive);
         writer.WriteStrings(report.Active);
     }
 
     private static Operation.ProbeReport ReadProbe(ref StateReader reader) =>
-        new(new LogPosition(reader.ReadUInt64(), reader.ReadUInt64()), reader.ReadStrings(), reader.ReadStrings());
+        new(reader.ReadPosition(), reader.ReadStrings(), reader.ReadStrings());
 }

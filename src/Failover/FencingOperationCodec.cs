@@ -77,10 +77,10 @@ internal static class FencingOperationCodec
         45 => new Operation.FenceCapabilities(ReadCapabilities(ref reader)),
         46 => new Operation.FenceDecided(reader.ReadNodeId(), reader.ReadUInt64(), reader.ReadUInt32(), reader.ReadBoolean())
         { HasBegun = reader.ReadBoolean() },
-        47 => new Operation.FenceFinished(ReadPosition(ref reader), reader.ReadBoolean(), ReadPowerStatus(ref reader),
+        47 => new Operation.FenceFinished(reader.ReadPosition(), reader.ReadBoolean(), ReadPowerStatus(ref reader),
             reader.ReadBoolean(), reader.ReadString()),
-        48 => new Operation.FenceExpired(ReadPosition(ref reader)),
-        49 => ReadPosition(ref reader) is var decidedAt ? new Operation.FenceForgotten(reader.ReadNodeId(), decidedAt) : null,
+        48 => new Operation.FenceExpired(reader.ReadPosition()),
+        49 => reader.ReadPosition() is var decidedAt ? new Operation.FenceForgotten(reader.ReadNodeId(), decidedAt) : null,
         50 => new Operation.NodeProvedDown(reader.ReadNodeId(), reader.ReadUInt64(), (DownProof)reader.ReadByte(), reader.ReadBoolean()),
         51 => new Operation.PoweredOn(reader.ReadNodeId()),
         52 => new Operation.PowerCommand(reader.ReadNodeId(), reader.ReadBoolean()),
@@ -113,11 +113,8 @@ internal static class FencingOperationCodec
     private static void WriteHeader(StateWriter writer, byte kind, LogPosition position)
     {
         writer.WriteByte(kind);
-        writer.WriteUInt64(position.Era);
-        writer.WriteUInt64(position.Step);
+        writer.WritePosition(position);
     }
-
-    private static LogPosition ReadPosition(ref StateReader reader) => new(reader.ReadUInt64(), reader.ReadUInt64());
 
     private static uint ReadWatchdogTimeout(ref StateReader reader)
     {

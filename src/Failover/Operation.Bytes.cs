@@ -104,8 +104,7 @@ public abstract partial record Operation
                 break;
             case Stored stored:
                 writer.WriteByte(15);
-                writer.WriteUInt64(stored.Position.Era);
-                writer.WriteUInt64(stored.Position.Step);
+                writer.WritePosition(stored.Position);
                 break;
             case RestartAnnounced restart:
                 writer.WriteByte(40);
@@ -145,7 +144,7 @@ public abstract partial record Operation
             12 => new ApplyConnectivity(reader.ReadUInt32()),
             13 => new KeeperAnswers(HeldResource.ReadAll(ref reader)),
             14 => new ConfirmAbsence(reader.ReadNodeId(), reader.ReadUInt64(), reader.ReadBoolean()),
-            15 => new Stored(new LogPosition(reader.ReadUInt64(), reader.ReadUInt64())),
+            15 => new Stored(reader.ReadPosition()),
             16 => new StartNumberUsed(reader.ReadString(), reader.ReadUInt64(), reader.ReadUInt64()),
             40 => new RestartAnnounced(reader.ReadUInt32()),
             41 => new RestartLeaseEnded(reader.ReadNodeId(), reader.ReadUInt64()),

@@ -62,6 +62,9 @@ public sealed record ResourceSpec(string Name, string Type, string Settings)
     /// <summary>The capabilities of <see cref="Type"/>.</summary>
     public ResourceType Capabilities => ResourceType.Named(Type);
 
+    /// <summary>Returns true if <see cref="Only"/> admits the node.</summary>
+    public bool MayRunOn(NodeId node) => Only.Count == 0 || Only.Contains(node);
+
     public const int RestartsDefault = 3;
 
     /// <summary>

@@ -16,8 +16,7 @@ public sealed record PersistedTableState(LogPosition Position, IReadOnlyList<byt
     public byte[] Encode()
     {
         var writer = new StateWriter();
-        writer.WriteUInt64(Position.Era);
-        writer.WriteUInt64(Position.Step);
+        writer.WritePosition(Position);
         writer.WriteBlobs(Tables);
         if (ProtocolVersion >= ProtocolFeatures.VersionedTables) writer.WriteUInt32(ProtocolVersion);
         return writer.ToArray();
@@ -27,7 +26,7 @@ public sealed record PersistedTableState(LogPosition Position, IReadOnlyList<byt
     public static PersistedTableState? Decode(ReadOnlySpan<byte> bytes)
     {
         var reader = new StateReader(bytes);
-        var record = new PersistedTableState(new LogPosition(reader.ReadUInt64(), reader.ReadUInt64()), reader.ReadBlobs());
+        var record = new PersistedTableState(reader.ReadPosition(), reader.ReadBlobs());
         if (reader.IsComplete) return record;
         record = record with { ProtocolVersion = reader.ReadUInt32() };
         return reader.IsComplete && record.ProtocolVersion >= ProtocolFeatures.VersionedTables ? record : null;

@@ -58,8 +58,7 @@ internal sealed record ReplicationReport(
     public void Write(StateWriter writer)
     {
         writer.WriteUInt64(HighestEra);
-        writer.WriteUInt64(Position.Era);
-        writer.WriteUInt64(Position.Step);
+        writer.WritePosition(Position);
         writer.WriteBoolean(IsFromRecord);
         writer.WriteRingId(PreviousRing);
         writer.WriteUInt16((ushort)PreviousMemberCount);
@@ -69,15 +68,14 @@ internal sealed record ReplicationReport(
         writer.WriteBlob(State);
         writer.WriteBlobs(Local);
         if (ProtocolVersion < ProtocolFeatures.VersionedTables) return;
-        writer.WriteUInt64(AnnouncedPosition.Era);
-        writer.WriteUInt64(AnnouncedPosition.Step);
+        writer.WritePosition(AnnouncedPosition);
         writer.WriteBoolean(IsProvisional);
     }
 
     public static ReplicationReport? Read(ref StateReader reader, int tables)
     {
         var highest = reader.ReadUInt64();
-        var position = new LogPosition(reader.ReadUInt64(), reader.ReadUInt64());
+        var position = reader.ReadPosition();
         var isFromRecord = reader.ReadBoolean();
         var (from, count, earlierLeasesExpired, mustConfirmExpiry) =
             (reader.ReadRingId(), reader.ReadUInt16(), reader.ReadBoolean(), reader.ReadBoolean());
@@ -85,7 +83,7 @@ internal sealed record ReplicationReport(
         var state = reader.ReadBlob().ToArray();
         var local = reader.ReadBlobs();
         var (announced, isProvisional) = reader.ProtocolVersion >= ProtocolFeatures.VersionedTables
-            ? (new LogPosition(reader.ReadUInt64(), reader.ReadUInt64()), reader.ReadBoolean())
+            ? (reader.ReadPosition(), reader.ReadBoolean())
             : default;
         return reader.IsComplete && local.Length == tables
             ? new ReplicationReport(

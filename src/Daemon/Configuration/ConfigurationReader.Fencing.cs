@@ -244,7 +244,7 @@ internal sealed partial class ConfigurationReader
         [
             .. nodes
                 .Where(node =>
-                    (resource.Only.Count == 0 || resource.Only.Contains(node.Id)) && node.FencingLevels.Count == 0
+                    resource.MayRunOn(node.Id) && node.FencingLevels.Count == 0
                     && !(node.Watchdog is not null && IsSelfFencingEffective(nodes, quorum)))
                 .Select(static node => node.Id),
         ];

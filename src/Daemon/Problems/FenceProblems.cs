@@ -132,7 +132,7 @@ internal static class FenceProblems
     }
 
     private static bool MayRunOnNode(ResourceSpec spec, NodeConfiguration node) =>
-        !node.IsNonVotingMember && (spec.Only.Count == 0 || spec.Only.Contains(node.Id));
+        !node.IsNonVotingMember && spec.MayRunOn(node.Id);
 
     private static bool IsAlone(ProblemFacts facts, NodeId node) =>
         facts.Quorum?.Members.All(member => member.Node == node || !member.IsPresent) ?? false;

@@ -21,9 +21,9 @@ internal static class ProbeImpact
     {
         if (protocolVersion < ProtocolFeatures.ResourceActivity || !state.IsPrimary) return "";
         var absent = file.Nodes.Where(node => !running.Contains(node.Id) && !state.ConfirmedDown.Contains(node.Id)).ToList();
-        var waiting = file.Resources.Where(spec => NeedsNewProbe(spec, state) && absent.Exists(node => MayRunOn(spec, node))).ToList();
+        var waiting = file.Resources.Where(spec => NeedsNewProbe(spec, state) && absent.Exists(node => spec.MayRunOn(node.Id))).ToList();
         if (waiting.Count == 0) return "";
-        var awaited = absent.Where(node => waiting.Exists(spec => MayRunOn(spec, node))).Select(static node => node.Name).ToList();
+        var awaited = absent.Where(node => waiting.Exists(spec => spec.MayRunOn(node.Id))).Select(static node => node.Name).ToList();
         var nodes = NameListFormatter.Join(awaited);
         var resource = waiting is [var onlyResource] ? onlyResource.Name : "RESOURCE";
         var (node, be) = awaited is [var onlyNode] ? (onlyNode, "is") : ("NODE", "are");
@@ -39,6 +39,4 @@ internal static class ProbeImpact
         && !state.Resources.Any(active =>
             active is { IsRemoved: false, Spec.Exclusive: true }
             && (active.Spec.Name, active.Spec.Type, active.Spec.Settings) == (spec.Name, spec.Type, spec.Settings));
-
-    private static bool MayRunOn(ResourceSpec spec, NodeConfiguration node) => spec.Only.Count == 0 || spec.Only.Contains(node.Id);
 }

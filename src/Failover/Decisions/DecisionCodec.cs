@@ -9,14 +9,6 @@ internal static class DecisionCodec
 {
     private const string TwoNode = "two-node";
 
-    public static void Write(StateWriter writer, LogPosition position)
-    {
-        writer.WriteUInt64(position.Era);
-        writer.WriteUInt64(position.Step);
-    }
-
-    public static LogPosition ReadPosition(ref StateReader reader) => new(reader.ReadUInt64(), reader.ReadUInt64());
-
     /// <summary>Writes the parts of a quorum state on which the recorded decisions depend.</summary>
     public static void Write(StateWriter writer, QuorumState quorum)
     {

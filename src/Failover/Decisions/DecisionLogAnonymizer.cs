@@ -1,5 +1,6 @@
 using System.Globalization;
 using Membership.Quorum;
+using Membership.Replication;
 
 namespace Membership.Failover;
 
@@ -66,7 +67,7 @@ public static class DecisionLogAnonymizer
                 DecisionCodec.Write(writer, digest, resources);
                 return writer.ToArray();
             case DecisionInput.Operation:
-                DecisionCodec.Write(writer, DecisionCodec.ReadPosition(ref reader));
+                writer.WritePosition(reader.ReadPosition());
                 writer.WriteNodeId(reader.ReadNodeId());
                 writer.WriteBlob(Operation.Read(reader.ReadBlob())?.ToBytes(mapText));   // a malformed operation has no effect
                 return writer.ToArray();

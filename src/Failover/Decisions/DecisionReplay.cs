@@ -88,15 +88,15 @@ public sealed class DecisionReplay : IFailoverEffects
         {
             case DecisionInput.Rules: table.SetProtocolVersion(reader.ReadUInt32()); break;
             case DecisionInput.Verdict: table.OnQuorumState(DecisionCodec.ReadQuorum(ref reader)); break;
-            case DecisionInput.Cleared: table.OnEarlierLeasesExpired(DecisionCodec.ReadPosition(ref reader)); break;
-            case DecisionInput.Parted: table.OnIndefinitePartition(DecisionCodec.ReadPosition(ref reader)); break;
+            case DecisionInput.Cleared: table.OnEarlierLeasesExpired(reader.ReadPosition()); break;
+            case DecisionInput.Parted: table.OnIndefinitePartition(reader.ReadPosition()); break;
             case DecisionInput.EndOfView: table.EndView(); break;
             case DecisionInput.File:
                 var (digest, resources) = DecisionCodec.ReadConfiguration(ref reader);
                 _node!.AddConfiguration(digest, resources);   // set by the first view
                 break;
             case DecisionInput.Operation:
-                var (at, sender) = (DecisionCodec.ReadPosition(ref reader), reader.ReadNodeId());
+                var (at, sender) = (reader.ReadPosition(), reader.ReadNodeId());
                 var operation = reader.ReadBlob();
                 _lastInput = $"node {sender} said {Operation.Read(operation)?.ToString() ?? "something unknown"}";
                 table.Apply(at, sender, operation);

@@ -42,7 +42,7 @@ public sealed class RecordedTable(FailoverNode table, DecisionLog log) : IInline
     public void Apply(LogPosition position, NodeId sender, ReadOnlySpan<byte> operation)
     {
         var writer = new StateWriter();
-        DecisionCodec.Write(writer, position);
+        writer.WritePosition(position);
         writer.WriteNodeId(sender);
         writer.WriteBlob(operation);
         log.RecordInput(DecisionInput.Operation, writer.ToArray());
@@ -63,14 +63,14 @@ public sealed class RecordedTable(FailoverNode table, DecisionLog log) : IInline
     /// <inheritdoc/>
     public void OnEarlierLeasesExpired(LogPosition position)
     {
-        Record(DecisionInput.Cleared, writer => DecisionCodec.Write(writer, position));
+        Record(DecisionInput.Cleared, writer => writer.WritePosition(position));
         _table.OnEarlierLeasesExpired(position);
     }
 
     /// <inheritdoc/>
     public void OnIndefinitePartition(LogPosition position)
     {
-        Record(DecisionInput.Parted, writer => DecisionCodec.Write(writer, position));
+        Record(DecisionInput.Parted, writer => writer.WritePosition(position));
         _table.OnIndefinitePartition(position);
     }
 

@@ -23,7 +23,7 @@ internal sealed record RecordedView(uint ProtocolVersion, IReadOnlyDictionary<ul
         foreach (var (digest, resources) in Configurations) DecisionCodec.Write(writer, digest, resources);
         writer.WriteBlob(mapText is null ? State : Anonymize(State, mapText));
         DecisionCodec.Write(writer, Quorum);
-        DecisionCodec.Write(writer, Position);
+        writer.WritePosition(Position);
         writer.WriteBoolean(EarlierLeasesExpired);
         writer.WriteUInt16((ushort)Members.Count);
         foreach (var member in Members)
@@ -51,7 +51,7 @@ internal sealed record RecordedView(uint ProtocolVersion, IReadOnlyDictionary<ul
 
 
         var (state, quorum, position, leasesExpired) =
-            (reader.ReadBlob().ToArray(), DecisionCodec.ReadQuorum(ref reader), DecisionCodec.ReadPosition(ref reader),
+            (reader.ReadBlob().ToArray(), DecisionCodec.ReadQuorum(ref reader), reader.ReadPosition(),
             reader.ReadBoolean());
         var members = new ReplicaMember[reader.ReadCount(sizeof(ushort) + sizeof(ulong))];
         for (var i = 0; i < members.Length; i++)

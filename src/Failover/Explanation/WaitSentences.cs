@@ -77,6 +77,7 @@ internal sealed class WaitSentences(NodeEvidence nodes, FencingPolicy fencing)
             ReasonCodes.PredecessorActive,
             $"the removed resource {removed.Name} may be the same service under another name: {DescribeRemains(removed, instance.Name)}"),
         { Kind: RefusalKind.LeasesNotExpired } => DescribeLeaseWait(instance, "it starts"),
+        _ when nodes.IsAnswering(refusal.Node) => new(ReasonCodes.DaemonRestarting, $"the daemon of node {refusal.Node} is restarting"),
         _ => new(ReasonCodes.KeeperStarting, $"the keeper of node {refusal.Node} has not answered yet"),
     };
 

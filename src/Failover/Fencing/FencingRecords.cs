@@ -105,7 +105,7 @@ internal sealed class FencingRecords
             writer.WriteNodeId(operation.Executor);
             writer.WriteNodeId(operation.Node);
             writer.WriteUInt64(operation.AbsenceId);
-            WritePosition(writer, operation.DecidedAt);
+            writer.WritePosition(operation.DecidedAt);
             writer.WriteUInt32(operation.Milliseconds);
             writer.WriteBoolean(operation.StaysOff);
             writer.WriteBoolean(operation.HasFailed);
@@ -124,7 +124,7 @@ internal sealed class FencingRecords
             writer.WriteBoolean(record.IsBooting);
             writer.WriteUInt64(record.Incarnation);
             writer.WriteUInt16((ushort)record.RecentAttempts.Count);
-            foreach (var position in record.RecentAttempts) WritePosition(writer, position);
+            foreach (var position in record.RecentAttempts) writer.WritePosition(position);
             writer.WriteString(record.Outcome);
             if (writer.ProtocolVersion < ProtocolFeatures.ResourceActivity) continue;
             writer.WriteByte((byte)record.LastResult.Kind);
@@ -138,7 +138,7 @@ internal sealed class FencingRecords
         if (reader.ReadBoolean())
         {
             records.FenceOperation = new FenceOperation(
-                reader.ReadNodeId(), reader.ReadNodeId(), reader.ReadUInt64(), ReadPosition(ref reader), reader.ReadUInt32(),
+                reader.ReadNodeId(), reader.ReadNodeId(), reader.ReadUInt64(), reader.ReadPosition(), reader.ReadUInt32(),
                 reader.ReadBoolean(), reader.ReadBoolean());
         }
 
@@ -149,7 +149,7 @@ internal sealed class FencingRecords
             (record.IsWantedOff, record.IsPowerOnPending, record.IsBooting) =
                 (reader.ReadBoolean(), reader.ReadBoolean(), reader.ReadBoolean());
             record.Incarnation = reader.ReadUInt64();
-            for (var count = reader.ReadCount(2 * sizeof(ulong)); count > 0; count--) record.RecentAttempts.Add(ReadPosition(ref reader));
+            for (var count = reader.ReadCount(2 * sizeof(ulong)); count > 0; count--) record.RecentAttempts.Add(reader.ReadPosition());
             record.Outcome = reader.ReadString();
             if (reader.ProtocolVersion < ProtocolFeatures.ResourceActivity) continue;
             record.LastResult = ((FenceOutcome)reader.ReadByte(), reader.ReadNodeId());
@@ -158,12 +158,4 @@ internal sealed class FencingRecords
 
         return records;
     }
-
-    private static void WritePosition(StateWriter writer, LogPosition position)
-    {
-        writer.WriteUInt64(position.Era);
-        writer.WriteUInt64(position.Step);
-    }
-
-    private static LogPosition ReadPosition(ref StateReader reader) => new(reader.ReadUInt64(), reader.ReadUInt64());
 }

@@ -12,7 +12,7 @@ internal static class ActivitySummary
         var (activity, record) = (entry.Activity, entry.Record);
         var grant = activity.ActiveGrant is { IsSuperseded: false } current ? current : (Grant?)null;
         var doubt = grant is { IsStopping: false, Node: var holder } ? SafetyRule.FindDoubtAfterStop(activity, holder) : null;
-        var adoptableOn = grant is null ? FindAdoptableCopy(entry) : null;
+        var adoptableOn = FindAdoptableCopy(entry);
         return new PlacementFacts
         {
             IsRemoved = activity.IsRemoved,

@@ -3,7 +3,7 @@ using Membership.Links;
 
 namespace Membership.Failover.Lifecycle;
 
-/// <summary>What keeps an instance from starting on its target.</summary>
+/// <summary>The condition that keeps an instance from starting on its target.</summary>
 internal enum WaitKind : byte
 {
     /// <summary>The safety rule refuses the grant.</summary>
@@ -22,7 +22,7 @@ internal enum WaitKind : byte
     Separation,
 }
 
-/// <summary>What an instance is waiting for, with the node or instance concerned.</summary>
+/// <summary>The condition that an instance is waiting for, with the node or instance concerned.</summary>
 internal readonly record struct StartWait(WaitKind Kind, Refusal Refusal = default, NodeId Node = default, string Other = "");
 
 /// <summary>The conditions for starting an instance: the safety rule first, then the ordering constraints.</summary>

@@ -102,12 +102,13 @@ internal sealed class ActivityProber(ReplicaContext context, KeeperTracker keepe
         {
             if (instance.IsRemoved) continue;
             inTable.Add(instance.Name);
-            if (MayRunHere(instance.Spec) || instance.ProbeWantedFrom is not null) Update(instance.Name, instance.Spec, instance, current);
+            if (instance.Spec.MayRunOn(context.Self) || instance.ProbeWantedFrom is not null)
+                Update(instance.Name, instance.Spec, instance, current);
         }
 
         foreach (var spec in context.OwnResources)
         {
-            if (!inTable.Contains(spec.Name) && MayRunHere(spec)) Update(spec.Name, spec, null, current);
+            if (!inTable.Contains(spec.Name) && spec.MayRunOn(context.Self)) Update(spec.Name, spec, null, current);
         }
 
         if (current.Count == _candidates.Count) return;
@@ -177,8 +178,6 @@ internal sealed class ActivityProber(ReplicaContext context, KeeperTracker keepe
         _pending = new PendingProbe(++_lastNumber, position ?? default, NextDeadline, context.IsDeparting);
         effects.RunActivityProbe(new ActivityProbe(_lastNumber, included.ConvertAll(static candidate => candidate.Spec)));
     }
-
-    private bool MayRunHere(ResourceSpec spec) => spec.Only.Count == 0 || spec.Only.Contains(context.Self);
 
     private void Update(string name, ResourceSpec spec, InstanceView? instance, HashSet<string> current)
     {

@@ -154,9 +154,12 @@ internal sealed class PlacementPlanner(IReadOnlyList<PlacementFacts> facts, Cand
     {
         var own = facts[head.Index];
         if (own.MovedTo is { } moved && IsEligible(moved)) return (moved, PlacementCause.Moved);
-        foreach (var instance in own.Holder is null ? group : [])
+
+        // A group stays until its copies are adopted. If it failed back earlier, the same copies would draw it here again, endlessly.
+        foreach (var instance in group)
         {
-            if (facts[instance.Index].AdoptableOn is { } running && IsEligible(running)) return (running, PlacementCause.Adopted);
+            if (facts[instance.Index].AdoptableOn is { } running && (own.Holder ?? running) == running && IsEligible(running))
+                return (running, own.Holder is null ? PlacementCause.Adopted : own.HolderCause);
         }
 
         var staying = (own.Holder.GetValueOrDefault(), own.HolderCause);

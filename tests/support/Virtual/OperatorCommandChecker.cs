@@ -17,6 +17,9 @@ internal sealed class OperatorCommandChecker(SimulatedCluster world)
     /// <summary>An operator command to stop or start a resource.</summary>
     private sealed record Command(SimulatedHost Host, int Generation, ulong Number, string Resource, bool IsStopped, long SubmittedAt)
     {
+        /// <summary>The node's table had the resource. Otherwise the daemon refuses the command, so it need not take effect.</summary>
+        public required bool IsResourceKnown { get; init; }
+
         public long SettledAt { get; set; } = long.MaxValue;
 
         /// <summary>The era of the primary view in which the command was acknowledged, or 0 if it never was.</summary>
@@ -25,15 +28,18 @@ internal sealed class OperatorCommandChecker(SimulatedCluster world)
 
     public void OnSubmitted(SimulatedHost host, Operation operation, ulong number)
     {
-        if (operation is Operation.ResourceCommand { Action: ResourceAction.Stop or ResourceAction.Start } act)
-            _commands.Add(new Command(host, host.DaemonGeneration, number, act.Name, act.Action == ResourceAction.Stop, world.Now));
+        if (operation is not Operation.ResourceCommand { Action: ResourceAction.Stop or ResourceAction.Start } act) return;
+        _commands.Add(new Command(host, host.DaemonGeneration, number, act.Name, act.Action == ResourceAction.Stop, world.Now)
+        {
+            IsResourceKnown = host.ReportedResources?.Resources.Any(resource => resource.Spec.Name == act.Name) == true,
+        });
     }
 
     public void OnAcknowledged(SimulatedHost host, ulong number, LogPosition position)
     {
         if (_commands.Find(command => command.Host == host && command.Generation == host.DaemonGeneration && command.Number == number)
             is { } done)
-            (done.SettledAt, done.Era) = (world.Now, position.Era);
+            (done.SettledAt, done.Era) = (world.Now, done.IsResourceKnown ? position.Era : 0);
     }
 
     /// <summary>Records that a daemon has ended, so the outcome of its pending commands will never be reported.</summary>

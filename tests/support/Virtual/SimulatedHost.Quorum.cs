@@ -34,6 +34,9 @@ public sealed partial class SimulatedHost
     /// </summary>
     public bool HasNoQuorumRecord { get; private set; }
 
+    /// <summary>True if this node has never stored a quorum record, so that a file with only this node would found a new cluster.</summary>
+    public bool HasNeverJoined => _quorumOnDisk is null;
+
     /// <summary>
     /// The last time at which this node's quorum state used protocol version 0. It stays set after the daemon ends, because clients keep
     /// using what that version granted.

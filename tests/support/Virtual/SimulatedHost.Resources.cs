@@ -34,6 +34,7 @@ public sealed partial class SimulatedHost
     private readonly Dictionary<NodeId, long> _absentSince = [];
     private Dictionary<Absence, long> _awaitedSince = [];   // as the daemon reports it to operators
     private ulong _lastSeenEra;
+    private int _startCountAtDiskLoss;
     private OrderlyStop? _orderlyStop;
     private IReadOnlyList<Absence> _storedConfirmations = [];   // survive a daemon restart, but not a reboot
     private IReadOnlyList<Absence> _recalledConfirmations = [];   // stored by the previous daemon run, and not yet repeated
@@ -58,6 +59,9 @@ public sealed partial class SimulatedHost
 
     /// <summary>The number of resource starts on this host since the run began.</summary>
     public int ResourceStartCount => Keeper.ResourceStartCount;
+
+    /// <summary>True if a resource has started on this host since its disk was last replaced.</summary>
+    internal bool HasStartedResourcesWithThisDisk => ResourceStartCount > _startCountAtDiskLoss;
 
     /// <summary>
     /// Returns true if this host's keeper currently holds the resource under a valid lease, whatever the state of the daemon.

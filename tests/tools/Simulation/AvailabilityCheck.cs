@@ -36,11 +36,9 @@ internal sealed class AvailabilityCheck(SimulatedCluster world, RandomizedRunSet
     /// <summary>The time for which other nodes leave a keeper's resources in place while its daemon restarts gracefully.</summary>
     private long RestartGraceDuration => swarm.FaultKinds.Contains(StepKind.OrderlyRestart) ? 12 * Second : 0;
 
-    /// <summary>
-    /// Whether a node is about to be fenced. That node is assigned no resources until the fencing operation ends, whatever its outcome.
-    /// </summary>
-    private bool IsFencingInProgress =>
-        world.Hosts.Any(static host => host.Node is { } node && node.Resources.Fencing.Any(static machine => machine.Executor is not null));
+    /// <summary>Whether all tables know that every start is complete. Until then, they may also suspect an unmanaged copy.</summary>
+    private bool AreStartsReported =>
+        world.Hosts.All(static host => host.Node?.Resources.Resources.All(static each => each.State != ResourceState.Starting) != false);
 
     /// <summary>An upper bound on the duration of a fencing operation, measured by any clock.</summary>
     private long MaxFencingDuration => (long)((swarm.ClusterOptions.Fencing?.PowerOffTimeout ?? TimeSpan.Zero) * 3).TotalNanoseconds;
@@ -67,7 +65,8 @@ internal sealed class AvailabilityCheck(SimulatedCluster world, RandomizedRunSet
             + (swarm.ServiceFaults is null ? 0 : ServiceFaults.ProbeAllowance),
             "all nodes joined", static _ => true);
         if (world.Hosts.Count < 2 || world.History.Violations.Count > 0) return;
-        if (MaxFencingDuration > 0) world.RunTo(world.Now + MaxFencingDuration, () => !IsFencingInProgress);
+        if (MaxFencingDuration > 0) world.RunTo(world.Now + MaxFencingDuration, () => !world.IsFencingInProgress);
+        if (swarm.ServiceFaults is not null) world.RunTo(world.Now + ExtraTimeAllowance, () => AreStartsReported);
         var lost = world.Hosts.FirstOrDefault(static host => host.HoldsResource("database")) ?? world.Hosts[0];
         lost.LosePower();
         var survivor = world.Hosts[(lost.NodeIndex + 1 + _random.Next(world.Hosts.Count - 1)) % world.Hosts.Count];

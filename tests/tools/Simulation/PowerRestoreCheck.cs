@@ -28,7 +28,10 @@ internal sealed class PowerRestoreCheck(SimulatedCluster world)
     {
         if (world.MaxBootTime == 0) return;
         world.RunTo(world.Hosts.Max(static host => host.Outlets?.LateSwitchesEndAt ?? 0));
-        var (timeWithActor, timeWithoutActor, stableTime) = (0L, 0L, world.WasAnyFencingRequested ? 0 : OperatorCommandTime);
+
+        // A partition that has just ended can still get a node fenced.
+        var mayLosePower = world.WasAnyFencingRequested || world.IsFencingInProgress || world.FencingOptions is { StaysOff: true };
+        var (timeWithActor, timeWithoutActor, stableTime) = (0L, 0L, mayLosePower ? 0 : OperatorCommandTime);
         while ((stableTime < OperatorCommandTime || world.Hosts.Any(static host => host.IsPoweredOffByFencing))
             && world.History.Violations.Count == 0)
         {
@@ -37,7 +40,8 @@ internal sealed class PowerRestoreCheck(SimulatedCluster world)
             world.RunTo(world.Now + Second);
             if (actor is null) timeWithoutActor += Second;
             else timeWithActor += Second;
-            stableTime = actor is null || world.Hosts.Any(static host => host.IsPoweredOffByFencing) ? 0 : stableTime + Second;
+            var isStable = actor is not null && !world.IsFencingInProgress && !world.Hosts.Any(static host => host.IsPoweredOffByFencing);
+            stableTime = isStable ? stableTime + Second : 0;
             foreach (var host in world.Hosts.Where(static host => host.IsPoweredOffByFencing))
             {
                 // The cluster cannot know of a command that a device executes long after its timeout.

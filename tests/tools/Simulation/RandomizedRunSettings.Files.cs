@@ -48,12 +48,16 @@ public sealed partial record RandomizedRunSettings
                 var isReloaded = isAtOnce || random.Chance(0.5);
                 var when = (long)at + (isAtOnce ? 0 : (long)(random.NextDouble() * CopyDelayMax.TotalNanoseconds));
                 if (when >= FaultPhaseDuration.TotalNanoseconds) continue;
-                if (isReloaded) world.ScheduleAt(when, () => { if (!host.HasNoQuorumRecord) host.ReloadConfiguration(file); });
+                if (isReloaded) world.ScheduleAt(when, () => { if (MayInstall(host, file)) host.ReloadConfiguration(file); });
                 else if (random.Chance(0.5))
-                    world.ScheduleAt(when, () => { if (!host.HasNoQuorumRecord) host.ReplaceConfigurationFile(file); });
+                    world.ScheduleAt(when, () => { if (MayInstall(host, file)) host.ReplaceConfigurationFile(file); });
             }
         }
     }
+
+    /// <summary>Returns false if the file would let a node without a quorum record found a second cluster.</summary>
+    private static bool MayInstall(SimulatedHost host, QuorumOptions file) =>
+        !host.HasNoQuorumRecord && !(host.HasNeverJoined && file.Voters is [var only] && only.Node == host.Id);
 
     /// <summary>Restores the initial configuration file on all nodes.</summary>
     internal void RestoreInitialConfiguration(SimulatedCluster world)

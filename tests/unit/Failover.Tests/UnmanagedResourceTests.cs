@@ -24,6 +24,22 @@ public sealed class UnmanagedResourceTests
         Assert.Equal(["2 starts db"], cluster.KeeperActionLog);
     }
 
+    [Theory]
+    [InlineData("db")]
+    [InlineData("app")]
+    public void Failback_waits_until_the_unmanaged_copy_in_its_group_has_been_adopted(string unmanaged)
+    {
+        var cluster = new FailoverTestCluster(
+            3, "db type=systemd prefer=1 failback=always exclusive; app type=systemd with=db exclusive");
+        cluster[2].StartByHand(unmanaged);
+
+        cluster.FormViews([1, 2, 3]);
+        cluster.RunForSeconds(3);
+
+        Assert.Equal("db@1 running; app@1 running", cluster.ResourceStatesText);
+        Assert.Single(cluster.KeeperActionLog, $"2 starts {unmanaged}");
+    }
+
     [Fact]
     public void Exclusive_resource_is_blocked_while_unmanaged_instances_run_on_two_nodes()
     {

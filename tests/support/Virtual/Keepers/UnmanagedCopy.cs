@@ -9,6 +9,9 @@ internal sealed record UnmanagedCopy(string Name, long StartedAt, int DaemonGene
     /// <summary>The copy was running before the resource first became exclusive, and no confirmation has covered it since.</summary>
     public bool PrecedesResource { get; set; }
 
+    /// <summary>A probe has reported this copy. Otherwise a table that knows of a copy on the host knows of an earlier one.</summary>
+    public bool WasFound { get; set; }
+
     /// <summary>
     /// The daemon runs whose resource table must account for this copy, each with the last start number that it had issued until then.
     /// </summary>

@@ -26,12 +26,13 @@ internal sealed class VirtualProber(SimulatedCluster world, SimulatedHost host, 
         var delay = world.KeeperTiming is null ? MinDelay : (long)random.NextLogUniform(MinDelay, MaxDelay);
         if (world.Now < _slowdown.Until) delay = Math.Max(delay, _slowdown.Delay);
         var observations = probe.Resources.Where(spec => delay < ProbeTimeout && !keeper.Holds(spec.Name))
-            .Select(spec => (spec.Name, IsActive: host.RunsUnmanagedCopy(spec.Name), Starts: keeper.CountStartCommands(spec.Name)))
+            .Select(spec => (spec.Name, Copy: host.Unmanaged.Find(spec.Name), Starts: keeper.CountStartCommands(spec.Name)))
             .ToList();
         keeper.RunWhenAwake(Math.Min(delay, ProbeTimeout), () =>
         {
-            var covered = observations.Where(each => each.Starts == keeper.CountStartCommands(each.Name))
-                .ToLookup(static each => each.IsActive, static each => each.Name);
+            observations.RemoveAll(each => each.Starts != keeper.CountStartCommands(each.Name));
+            foreach (var observation in observations) observation.Copy?.WasFound = true;
+            var covered = observations.ToLookup(static each => each.Copy is not null, static each => each.Name);
             world.WriteTraceLine(
                 host, $"probed: inactive [{string.Join(' ', covered[false])}], active [{string.Join(' ', covered[true])}]");
             onResult(new ActivityProbeResult(probe.Number, [.. covered[false]], [.. covered[true]]));

@@ -22,6 +22,12 @@ public sealed partial class SimulatedCluster
     /// <summary>The maximum time in nanoseconds from power-on until a host's daemon starts.</summary>
     public long MaxBootTime => FencingOptions?.MaxBootTime ?? 0;
 
+    /// <summary>
+    /// Whether a node is about to be fenced. That node is assigned no resources until the fencing operation ends, whatever its outcome.
+    /// </summary>
+    public bool IsFencingInProgress =>
+        Hosts.Any(static host => host.Node is { } node && node.Resources.Fencing.Any(static machine => machine.Executor is not null));
+
     /// <summary>True once fence devices work reliably and resource stops no longer hang.</summary>
     internal bool AreFencingFaultsOver { get; private set; }
 
