@@ -89,7 +89,7 @@ internal sealed class ActivityTable(NodeEvidence nodes)
         _removed.Remove(instance);
         if (isRedefined) instance.OutdatedThrough = Math.Max(instance.LastGrantNumber, LastNumberInView);
 
-        foreach (var node in nodes.AllNodes)
+        foreach (var node in traits.IsExclusive ? nodes.AllNodes : [])
         {
             var becameExclusive = traits.IsExclusive && !earlier.IsExclusive;
             if (isUnknown || becameExclusive || !earlier.MayRunOn(node)) ProbeEvidence.RequireProbe(this, instance, node);
@@ -101,7 +101,7 @@ internal sealed class ActivityTable(NodeEvidence nodes)
         if (traits.IsExclusive && !earlier.IsExclusive) AwaitDisksAgain(instance);
         if (traits.IsExclusive && (before is null || !earlier.IsExclusive) && instance.Grants.Count == 0)
             DoubtPossiblyActiveNodes(instance);
-        ProbeEvidence.DropNeedlessDoubts(this, instance);
+        if (before is not null) ProbeEvidence.DropNeedlessDoubts(this, instance);
         AbsenceEvidence.ExpireLeases(this, instance);
         return instance;
     }

@@ -64,8 +64,16 @@ internal sealed class InstanceActivity(string name, InstanceTraits traits)
     public bool HasDoubt(NodeId node, DoubtCause cause) => IndexOfDoubt(node, cause) >= 0;
 
     /// <summary>Returns the nodes with a doubt of this cause, in ascending order.</summary>
-    public IReadOnlyList<NodeId> GetNodesInDoubt(DoubtCause cause) =>
-        _doubts.Count == 0 ? [] : [.. _doubts.Where(doubt => doubt.Cause == cause).Select(static doubt => doubt.Node)];
+    public IReadOnlyList<NodeId> GetNodesInDoubt(DoubtCause cause)
+    {
+        List<NodeId>? nodes = null;
+        for (var i = 0; i < _doubts.Count && _doubts[i].Cause <= cause; i++)
+        {
+            if (_doubts[i].Cause == cause) (nodes ??= []).Add(_doubts[i].Node);
+        }
+
+        return nodes is null ? Array.Empty<NodeId>() : nodes;
+    }
 
     /// <summary>Adds a grant, or replaces the grant of the same node.</summary>
     public void SetGrant(in Grant grant)

@@ -89,6 +89,7 @@ internal static class ProbeEvidence
 
     private static void RaiseNotProbed(ActivityTable table, InstanceActivity instance, NodeId node)
     {
+        if (!instance.Traits.IsExclusive || instance.FindDoubt(node, DoubtCause.NotProbed)?.Since == table.Position) return;
         if (NeedsProbes(table.Nodes, instance, node) && !table.Nodes.ConfirmedDown.Contains(node))
             instance.SetDoubt(new Doubt(node, DoubtCause.NotProbed, table.Position));
     }

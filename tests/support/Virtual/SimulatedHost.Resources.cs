@@ -34,7 +34,6 @@ public sealed partial class SimulatedHost
     private readonly Dictionary<NodeId, long> _absentSince = [];
     private Dictionary<Absence, long> _awaitedSince = [];   // as the daemon reports it to operators
     private ulong _lastSeenEra;
-    private int _startCountAtDiskLoss;
     private OrderlyStop? _orderlyStop;
     private IReadOnlyList<Absence> _storedConfirmations = [];   // survive a daemon restart, but not a reboot
     private IReadOnlyList<Absence> _recalledConfirmations = [];   // stored by the previous daemon run, and not yet repeated
@@ -60,8 +59,8 @@ public sealed partial class SimulatedHost
     /// <summary>The number of resource starts on this host since the run began.</summary>
     public int ResourceStartCount => Keeper.ResourceStartCount;
 
-    /// <summary>True if a resource has started on this host since its disk was last replaced.</summary>
-    internal bool HasStartedResourcesWithThisDisk => ResourceStartCount > _startCountAtDiskLoss;
+    /// <summary>True if this host has carried out a grant of protocol version 4 since its disk was last replaced.</summary>
+    internal bool HasHadGrant { get; set; }
 
     /// <summary>
     /// Returns true if this host's keeper currently holds the resource under a valid lease, whatever the state of the daemon.

@@ -135,7 +135,7 @@ public sealed partial class SimulatedHost : INodeEffects, INodeObserver
         {
             Disk.ReplaceWithEmptyDisk();
             Keeper.ClearStateAndProcesses();
-            (_isWithoutPower, _startCountAtDiskLoss) = (true, ResourceStartCount);
+            (_isWithoutPower, HasHadGrant) = (true, false);
             // A new disk means replaced hardware, so operators may confirm the old host as down.
             if (_world.KeeperTiming is not null) foreach (var program in LockClients) program.LosePower();
         }

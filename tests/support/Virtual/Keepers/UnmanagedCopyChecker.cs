@@ -84,8 +84,8 @@ internal sealed class UnmanagedCopyChecker(SimulatedCluster world)
 
     private static bool IsCoveredByEvidence(SimulatedHost host, UnmanagedCopy copy, FailoverState state, ResourceStatus resource)
     {
-        // A member that has no keeper and never had a grant is not waited for. Only its own disk is certain to know of a grant.
-        if (state.WithoutKeeper.Contains(host.Id) && !host.HasStartedResourcesWithThisDisk && !resource.UnmanagedOn.Contains(host.Id)) return true;
+        // A member that has no keeper and never had a grant is not waited for.
+        if (state.WithoutKeeper.Contains(host.Id) && !host.HasHadGrant && !resource.UnmanagedOn.Contains(host.Id)) return true;
         if (state.PermanentlyDown.Contains(host.Id)) return true;
         return state.Confirmed.Any(absence => absence.Node == host.Id && absence.IsDeparture)
             ? copy.StartedAt >= host.LastDepartureAt && !copy.PrecedesResource

@@ -1,4 +1,5 @@
 using Membership.Failover;
+using Membership.Quorum;
 
 namespace Membership.Virtual;
 
@@ -360,6 +361,7 @@ internal sealed partial class VirtualKeeper(SimulatedCluster world, SimulatedHos
         next.IsWaitingForEarlierRun = false;
         Processes.Add(new ResourceProcesses.ResourceProcess(next.Spec, next.StartNumber, next.ProtocolVersion));
         ResourceStartCount++;
+        host.HasHadGrant |= next.ProtocolVersion >= ProtocolFeatures.ResourceActivity;
         var isAdopted = host.Unmanaged.Remove(next.Spec.Name);
         world.WriteTraceLine(host, $"{(isAdopted ? "adopts" : "starts")} {next.Spec.Name} ({next.StartNumber:x})");
         if (!FailsToStart(next)) ScheduleStartCompletion(next);
