@@ -152,7 +152,10 @@ internal sealed class DaemonModules
         var launcher = _parts.ServiceManager.IsStartedBySystemd ? null : new KeeperLauncher(_parts.KeeperDirectory, Self.Name, Logger);
         return new KeeperSession(
             _parts.KeeperDirectory, Self.Name, Self.Id, ViewProtoMapper.FormatIncarnationId(Incarnation), RingHost, _parts.ResourceFeed,
-            () => CurrentConfiguration.Value.FindNode(Self.Id)?.Watchdog, launcher, Logger, TimeProvider.System);
+            () => CurrentConfiguration.Value.FindNode(Self.Id)?.Watchdog, launcher, Logger, TimeProvider.System)
+        {
+            StartupResources = StartupConfiguration.Resources,
+        };
     }
 
     private TelemetrySource CreateTelemetrySource(ProblemMonitor problems)

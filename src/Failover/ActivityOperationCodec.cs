@@ -46,6 +46,10 @@ internal static class ActivityOperationCodec
                 writer.WriteString(skip.Name);
                 writer.WriteNodeId(skip.Node);
                 return true;
+            case Operation.ReadinessReport readiness:
+                writer.WriteByte(66);
+                NotReadyResource.WriteAll(writer, readiness.NotReady);
+                return true;
             default: return false;
         }
     }
@@ -60,6 +64,7 @@ internal static class ActivityOperationCodec
         63 => new Operation.Departure(reader.ReadStrings(), ReadProbe(ref reader)),
         64 => new Operation.DepartureRecalled(reader.ReadNodeId(), reader.ReadUInt64()),
         65 => new Operation.SkipProbe(reader.ReadString(), reader.ReadNodeId()),
+        66 => new Operation.ReadinessReport(NotReadyResource.ReadAll(ref reader)),
         _ => null,
     };
 

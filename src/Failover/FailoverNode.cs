@@ -14,12 +14,14 @@ public sealed class FailoverNode : IInlineReplicatedTable
     private readonly KeeperReconciler _reconciler;
     private readonly ActivityProber _prober;
     private readonly TroubleReporter _troubles;
+    private readonly ReadinessReporter _readiness;
     private readonly FencingReporter _fencingReporter;
     private readonly FencingCoordinator _fencing;
     private readonly ShutdownCoordinator _shutdown;
     private readonly CommandAcknowledgements _commands;
     private readonly Reminders _reminders = new();
     private readonly RetrySchedule _retries = new();
+    private readonly List<AppliedOperation> _applied = [];   // since the last state was published
     private Instant _nextRetry = Instant.Never;   // only the first member of a live view retries
     private ulong _digest;
     private IReadOnlyList<string> _failedProbes = [];
@@ -37,6 +39,7 @@ public sealed class FailoverNode : IInlineReplicatedTable
         _reconciler = new KeeperReconciler(_context, _keeper, _fencingReporter);
         _prober = new ActivityProber(_context, _keeper);
         _troubles = new TroubleReporter(_context);
+        _readiness = new ReadinessReporter(_context);
         _shutdown = new ShutdownCoordinator(_context, _keeper, _prober);
         _commands = new CommandAcknowledgements(_context);
         _digest = ResourceSpecCodec.Digest(resources);
@@ -148,8 +151,11 @@ public sealed class FailoverNode : IInlineReplicatedTable
         if (_keeper.Entries.GetValueOrDefault(troubled.Name)?.StartNumber == troubled.StartNumber) _troubles.OnTroubled(troubled);
     }
 
-    /// <summary>Reports that a resource's missing prerequisite is back. If it has failed everywhere, it is retried here at once.</summary>
+    /// <summary>Reports that a resource's missing prerequisite is back. Its failures on this node are then cleared.</summary>
     public void OnPrerequisitesRestored(string name) => _troubles.OnPrerequisitesRestored(name);
+
+    /// <summary>Reports all resources that the keeper could not start now.</summary>
+    public void OnReadiness(IReadOnlyList<NotReadyResource> notReady) => _readiness.OnFindings(notReady);
 
     /// <summary>Reports the result of <see cref="IFailoverEffects.RunActivityProbe"/>.</summary>
     public void OnActivityProbeResult(Instant now, ActivityProbeResult result, IFailoverEffects effects) =>
@@ -271,7 +277,9 @@ public sealed class FailoverNode : IInlineReplicatedTable
         var ownedFenceOperation = _fencing.OwnsCurrentOperation;
         Table.Apply(sender, decoded);
         _fencing.OnApplied(sender, decoded, ownedFenceOperation);
+        if (IsForHistory(decoded)) _applied.Add(new AppliedOperation(sender, decoded));
         if (sender != _context.Self) return;
+        _readiness.OnOwnOperation(decoded);
         _shutdown.OnOwnOperation(decoded);
         if (!_context.IsSuspended) _keeper.OnOwnOperation(decoded);
     }
@@ -284,6 +292,7 @@ public sealed class FailoverNode : IInlineReplicatedTable
         (_context.IsLive, _context.IsSuspended, _reportedStored) = (true, false, default);
         var ownReport = reports.First(member => member.Node == _context.Self).Report;
         _keeper.OnView(ownReport);
+        _readiness.OnView(ownReport);
         _fencingReporter.OnView(ownReport);
         _fencing.OnView();
         _troubles.ReportAgain();
@@ -319,6 +328,7 @@ public sealed class FailoverNode : IInlineReplicatedTable
             MayHave = _keeper.State == KeeperState.Answering ? [] : Table.GetExclusiveResourcesOn(_context.Self),
             KeeperSession = _keeper.Session,
             Memory = Table.GetMemory(),
+            NotReady = _readiness.NotReady,
         }.Write(writer);
 
     void IInlineReplicatedTable.Write(StateWriter writer) => Table.Write(writer);
@@ -347,6 +357,7 @@ public sealed class FailoverNode : IInlineReplicatedTable
         ReportConnectivity(effects);
         _prober.UpdateCandidates(instances);
         _prober.ReportUnmanaged(effects);
+        _readiness.Settle(effects);
         _troubles.Settle(effects);
         _fencing.Settle(now, effects);
         _reminders.Set(now, _context.IsLive ? _shutdown.GetTimers().Concat(_fencing.GetTimers()).Concat(GetTimers(instances)) : []);
@@ -357,7 +368,9 @@ public sealed class FailoverNode : IInlineReplicatedTable
             Position = _context.Position,
             Self = _context.Self,
             LocalResources = [.. _keeper.Entries.Keys],
+            Applied = [.. _applied],
         };
+        _applied.Clear();
 
         // If both nodes of a pair stop together, their next daemons must not each recall the other's departure.
         if (_context.IsDeparting) State = State with { Confirmed = [.. State.Confirmed.Where(static absence => !absence.IsDeparture)] };
@@ -407,6 +420,10 @@ public sealed class FailoverNode : IInlineReplicatedTable
             capability => capability with { MayFence = capability.MayFence && members.All(other => other.Node != capability.Node) });
         return new ReportingMember(member.Node, member.Incarnation, report with { Capabilities = [.. capabilities] });
     }
+
+    private static bool IsForHistory(Operation operation) =>
+        operation is Operation.Ended or Operation.Leaving or Operation.Departure or Operation.RestartAnnounced or Operation.FenceFinished
+            or Operation.FenceExpired or Operation.NodeProvedDown or Operation.ConfirmAbsence or Operation.PoweredOn;
 
     private static Instant Min(Instant left, Instant right) => left < right ? left : right;
 }

@@ -65,7 +65,13 @@ public sealed record ResourceStatus(
 
     /// <summary>The nodes whose probe the resource is waiting for before it can start or move, in ascending order.</summary>
     public IReadOnlyList<NodeId> AwaitedProbes { get; init; } = [];
+
+    /// <summary>The members that could not start the resource now, in ascending order. The owner is never among them.</summary>
+    public IReadOnlyList<NotReadyNode> NotReady { get; init; } = [];
 }
+
+/// <summary>An ordered operation, and the member that sent it.</summary>
+public readonly record struct AppliedOperation(NodeId Sender, Operation Operation);
 
 /// <summary>One period during which a node is missing from the primary view.</summary>
 /// <param name="Node">The absent node.</param>
@@ -126,6 +132,12 @@ public sealed record FailoverState(
 
     /// <summary>The absent nodes that stopped cleanly and are not fenced automatically, in ascending order.</summary>
     public IReadOnlyList<NodeId> LeftCleanly { get; init; } = [];
+
+    /// <summary>
+    /// The operations since the previous state that tell why a resource ended, why a node left, or how a fencing operation ended. They are
+    /// for the history; the table itself keeps only their effects.
+    /// </summary>
+    public IReadOnlyList<AppliedOperation> Applied { get; init; } = [];
 
     /// <summary>The state of a node that has not been in a primary view yet.</summary>
     public static FailoverState Unknown { get; } = new(false, false, default, [], [], [], [], []);

@@ -57,17 +57,21 @@ public sealed class Forecast
     /// <param name="quorum">The quorum state of that view, which must be quorate.</param>
     /// <param name="commands">Operator commands, in order.</param>
     /// <param name="file">The resources in all configuration files from then on; null if they do not change.</param>
+    /// <param name="withoutCarrier">For each member, the addresses whose interface loses its carrier there.</param>
     public (FailoverState State, Forecast Next) After(
         IReadOnlyCollection<NodeId> members,
         QuorumState quorum,
         IReadOnlyList<Operation> commands,
-        IReadOnlyList<ResourceSpec>? file = null)
+        IReadOnlyList<ResourceSpec>? file = null,
+        ILookup<NodeId, string>? withoutCarrier = null)
     {
         var (table, simulation) = Simulate(quorum);
         List<FencingForecast> fenced = [];
         if (members.Order().SequenceEqual(table.Members)) simulation.ExpireLeases();
         else fenced = simulation.Regroup(members);
         if (file is not null) simulation.Configure(file);
+        foreach (var addresses in withoutCarrier ?? Enumerable.Empty<IGrouping<NodeId, string>>())
+            simulation.LoseCarrier(addresses.Key, [.. addresses]);
         foreach (var command in commands) simulation.Apply(command);
         return (table.Describe(isLive: true) with { Position = _table.Position }, new Forecast(table, fenced));
     }
@@ -75,7 +79,7 @@ public sealed class Forecast
     private (ResourceTable Table, TableSimulation Simulation) Simulate(QuorumState quorum)
     {
         var table = _table.Copy();
-        table.Quorum = quorum;
+        (table.Quorum, table.State.IsReadinessCertain) = (quorum, true);
         var simulation = new TableSimulation(table, quorum);
         simulation.AnswerProbes();
         return (table, simulation);

@@ -112,6 +112,9 @@ internal readonly record struct InstanceView(string Name, ResourceSpec Spec, ulo
     /// <summary>Failures are on record for any node.</summary>
     public bool HasFailures { get; init; }
 
+    /// <summary>Failures are on record for this node. Always false before protocol version 4.</summary>
+    public bool HasFailuresHere { get; init; }
+
     /// <summary>The instance has used up its restarts on this node.</summary>
     public bool HasFailedHere { get; init; }
 

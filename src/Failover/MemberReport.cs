@@ -69,6 +69,9 @@ internal sealed record MemberReport(KeeperState Keeper, bool IsLeaving, ulong Di
     /// <summary>What the member's own table knew. Empty before protocol version 4.</summary>
     public TableMemory Memory { get; init; } = TableMemory.None;
 
+    /// <summary>The resources that the member's keeper could not start now. Empty before protocol version 4.</summary>
+    public IReadOnlyList<NotReadyResource> NotReady { get; init; } = [];
+
     /// <summary>Writes the report in the writer's protocol version.</summary>
     public void Write(StateWriter writer)
     {
@@ -106,6 +109,7 @@ internal sealed record MemberReport(KeeperState Keeper, bool IsLeaving, ulong Di
         }
 
         writer.WriteNodeIds(Memory.HaveHadGrants);
+        NotReadyResource.WriteAll(writer, NotReady);
     }
 
     /// <summary>Reads a report in the reader's protocol version.</summary>
@@ -134,6 +138,7 @@ internal sealed record MemberReport(KeeperState Keeper, bool IsLeaving, ulong Di
             Held = HeldResource.ReadExclusivity(ref reader, held),
             KeeperSession = reader.ReadUInt32(),
             Memory = ReadMemory(ref reader),
+            NotReady = NotReadyResource.ReadAll(ref reader),
         };
     }
 

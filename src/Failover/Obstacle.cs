@@ -16,6 +16,7 @@ internal enum ObstacleKind : byte
     Apart,
     WorseConnected,
     Going,
+    NotReady,
 }
 
 /// <summary>A member that cannot run a resource, and why.</summary>
@@ -43,6 +44,7 @@ public readonly record struct Obstacle
         ObstacleKind.Apart => ReasonCodes.Apart,
         ObstacleKind.WorseConnected => ReasonCodes.WorseConnected,
         ObstacleKind.Going => ReasonCodes.BeingFenced,
+        ObstacleKind.NotReady => ReasonCodes.NotReady,
         _ => throw new UnreachableException($"obstacle kind {Kind}"),
     };
 
@@ -50,7 +52,10 @@ public readonly record struct Obstacle
 
     internal string Resource { get; }
 
-    /// <summary>The <see cref="ResourceFailure"/> on the member, or the name of the resource that this one must be apart from.</summary>
+    /// <summary>
+    /// The <see cref="ResourceFailure"/> or <see cref="NotReadyCause"/> on the member, or the name of the resource that this one must be
+    /// apart from.
+    /// </summary>
     internal object? Detail { get; }
 
     internal int FailedProbes { get; }

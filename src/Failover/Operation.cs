@@ -203,6 +203,9 @@ public abstract partial record Operation
 
     /// <summary>An operator confirms that a resource is not running on a node that cannot be probed.</summary>
     public sealed record SkipProbe(string Name, NodeId Node) : Operation;
+
+    /// <summary>The complete list of the resources that the sender's keeper could not start now.</summary>
+    public sealed record ReadinessReport(IReadOnlyList<NotReadyResource> NotReady) : Operation;
 }
 
 /// <summary>The operator commands for a resource.</summary>
@@ -225,4 +228,7 @@ public enum ResourceAction : byte
 
     /// <summary>Clears the resource's failures on a node, or on all nodes for node 0.</summary>
     Clear = 6,
+
+    /// <summary>Stops the resource and its followers, and starts them again on the same node. Needs protocol version 4.</summary>
+    Restart = 7,
 }

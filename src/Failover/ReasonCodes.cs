@@ -58,6 +58,15 @@ public static class ReasonCodes
     public const string Apart = "apart";
     public const string WorseConnected = "worse-connected";
     public const string BeingFenced = "being-fenced";
+    public const string NotReady = "not-ready";
+
+    // Why a node is not ready for an instance.
+    public const string UnitMissing = "unit-missing";
+    public const string UnitMasked = "unit-masked";
+    public const string ScriptMissing = "script-missing";
+    public const string ProgramMissing = "program-missing";
+    public const string InterfaceMissing = "interface-missing";
+    public const string NoCarrier = "no-carrier";
 
     // Why this node cannot report on an instance, or another node cannot run it. The daemon sets these.
     public const string NoQuorum = "no-quorum";

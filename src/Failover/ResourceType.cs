@@ -10,6 +10,9 @@ public sealed record ResourceType
     private static readonly ResourceType Consumer = new() { RunsInClient = true };
     private static readonly ResourceType Process = new();
 
+    /// <summary>The names of the types that this release runs.</summary>
+    public static IReadOnlyList<string> Names { get; } = ["systemd", "script", "process", "ip", "hook", "consumer"];
+
     /// <summary>The keeper can find a copy that it did not start. Otherwise its list of what it holds is the only evidence.</summary>
     public bool CanProbe { get; private init; }
 

@@ -1,13 +1,14 @@
 using System.Net.Sockets;
 using System.Threading.Channels;
 using Membership.Keeper.Fencing;
+using Membership.Keeper.Readiness;
 using Membership.KeeperContract;
 
 namespace Membership.Keeper;
 
 /// <summary>Accepts connections from the daemon and dispatches its commands. Resources keep running when the daemon disconnects.</summary>
 internal sealed class DaemonCommandServer(
-    Socket listener, HeldResources resources, ProbeRunner probes, FenceExecutor fencing, KeeperLog log)
+    Socket listener, HeldResources resources, ProbeRunner probes, FenceExecutor fencing, PrerequisiteChecker prerequisites, KeeperLog log)
 {
     /// <summary>The maximum number of events queued for a daemon that is not reading. On overflow its connection is closed.</summary>
     private const int QueuedEventsMax = 4096;
@@ -79,6 +80,7 @@ internal sealed class DaemonCommandServer(
 
     private async Task ReadCommandsAsync(LineReader lines, ChannelWriter<KeeperEvent> events, CancellationToken cancellationToken)
     {
+        await using var readiness = new ReadinessMonitor(prerequisites, events);
         while (await lines.ReadAsync(cancellationToken) is { } line)
         {
             if (!KeeperJson.TryRead(line.Span, out KeeperCommand? command, out var error)) events.TryWrite(new KeeperEvent.Rejected(error));
@@ -86,6 +88,8 @@ internal sealed class DaemonCommandServer(
             else if (command is KeeperCommand.Probe probe) probes.HandleAsync(probe, events).LogOnFailure("a probe");
             else if (command is KeeperCommand.Fence fenceCommand && resources.IsActiveDaemon(events))
                 fencing.HandleAsync(fenceCommand, events).LogOnFailure("a fencing operation");
+            else if (command is KeeperCommand.AddReadinessTarget target) readiness.AddTarget(target);
+            else if (command is KeeperCommand.WatchReadiness) await readiness.WatchAddedTargetsAsync();
             else resources.HandleCommand(command, events);
         }
     }

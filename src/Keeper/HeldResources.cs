@@ -81,6 +81,7 @@ internal sealed partial class HeldResources(
             else if (command is KeeperCommand.Stop stop) HandleStopCommand(stop);
             else if (command is KeeperCommand.SetMaintenance maintenance)
                 SetMaintenance(_supervisors.Where(each => each.Record.Hold == maintenance.Hold), maintenance.InMaintenance);
+            else if (command is KeeperCommand.Ping) SendEvent(new KeeperEvent.Pong());
             else if (command is KeeperCommand.Leave) _handoverDone?.TrySetResult();
             else if (command is KeeperCommand.AddScanTarget seek && _scanTargets.Count < KeeperDirectory.ResourcesMax)
                 _scanTargets.Add(seek);
@@ -136,7 +137,7 @@ internal sealed partial class HeldResources(
                 supervisor.WasStoppedByLeaseExpiry, GetCurrentRecord(supervisor).Exclusive, supervisor.Maintenance.IsSet));
         SendEvent(new KeeperEvent.Inventory(
             [.. held, .. _finalStatusByName.Values], KeeperVersion.Text, watchdog.ReliableTimeoutMs, Fences: true,
-            SupportsMaintenance: true, ReportsInactive: true));
+            SupportsMaintenance: true, ReportsInactive: true, ReportsReadiness: true));
         foreach (var supervisor in _supervisors) ReportProblem(supervisor);
         if (_handoverDone is not null) SendEvent(new KeeperEvent.Leaving());
     }

@@ -6,6 +6,7 @@ using Membership.Keeper.Addresses;
 using Membership.Keeper.Commands;
 using Membership.Keeper.Fencing;
 using Membership.Keeper.Processes;
+using Membership.Keeper.Readiness;
 using Membership.Keeper.Resources;
 using Membership.Keeper.Watchdog;
 using Membership.KeeperContract;
@@ -104,9 +105,10 @@ internal static class KeeperProcess
         var watchdog = new WatchdogController(
             watchdogs, new SystemdDescriptorStore(manager, hostQueries.CountStoredDescriptorsAsync), hostQueries.DetectHypervisorAsync,
             Path.Combine(options.RuntimeDirectory, WatchdogFileName), log);
+        var scanner = new UnmanagedResourceScanner(options.RuntimeDirectory, interfaces, children, log);
         var resources = new HeldResources(
             stateFile, lease, new ResourceFactory(options.RuntimeDirectory, page, lease, interfaces, children, log),
-            new UnmanagedResourceScanner(options.RuntimeDirectory, interfaces, children, log), watchdog, log);
+            scanner, watchdog, log);
         // With an unlimited lease an operator has pinned the resources here. No other node takes them over, so no reset is needed.
         watchdog.Start(SystemdDescriptorStore.GetInheritedDescriptor(), () => !lease.IsExpired, () =>
             !resources.HasExclusiveResource || lease.IsUnlimited);
@@ -120,7 +122,8 @@ internal static class KeeperProcess
         if (TryListenForLockCommands(KeeperDirectory.GetLockCommandSocketPath(options.RuntimeDirectory), log) is { } commands)
             new LockCommandServer(commands, log).Start();
         log.WriteLine($"listening in {options.RuntimeDirectory}");
-        var server = new DaemonCommandServer(listener, resources, new ProbeRunner(children), fencing, log);
+        var server = new DaemonCommandServer(
+            listener, resources, new ProbeRunner(children), fencing, new PrerequisiteChecker(interfaces, scanner.GetUnitLoadState), log);
         var serving = server.RunAsync(shutdown.Token);
         var idle = options.ExitWhenIdle
             ? WaitUntilIdleAsync(() => resources.IsEmpty && !fencing.DependsOnLease && !server.IsConnected, shutdown.Token)

@@ -14,6 +14,9 @@ namespace Membership.KeeperContract;
 [JsonDerivedType(typeof(Leave), "leave")]
 [JsonDerivedType(typeof(AddScanTarget), "seek")]
 [JsonDerivedType(typeof(Scan), "look")]
+[JsonDerivedType(typeof(AddReadinessTarget), "readiness-target")]
+[JsonDerivedType(typeof(WatchReadiness), "watch-readiness")]
+[JsonDerivedType(typeof(Ping), "ping")]
 [JsonDerivedType(typeof(Announce), "announce")]
 [JsonDerivedType(typeof(Probe), "probe")]
 [JsonDerivedType(typeof(Fence), "power")]
@@ -105,6 +108,28 @@ public abstract record KeeperCommand
     /// </summary>
     /// <param name="Number">The request ID, which the response repeats.</param>
     public sealed record Scan(ulong Number) : KeeperCommand;
+
+    /// <summary>Adds a resource to the list that the next <see cref="WatchReadiness"/> activates.</summary>
+    /// <param name="Name">The resource name. The name, type and settings are as in <see cref="Start"/>.</param>
+    /// <param name="StartsAfterOthers">
+    /// Another resource starts first and may mount this one's program or create its interface, so their absence proves nothing.
+    /// </param>
+    public sealed record AddReadinessTarget(
+        string Name, string Type, [property: JsonConverter(typeof(JsonTextConverter))] string Settings, bool StartsAfterOthers = false)
+        : KeeperCommand;
+
+    /// <summary>
+    /// Replaces the watched resources with those added since the last such command. The keeper sends
+    /// <see cref="KeeperEvent.Readiness"/> in response and after each change. Sent only to a keeper that reports
+    /// <see cref="KeeperEvent.Inventory.ReportsReadiness"/>.
+    /// </summary>
+    public sealed record WatchReadiness : KeeperCommand;
+
+    /// <summary>
+    /// Asks for <see cref="KeeperEvent.Pong"/>, which shows that the keeper is not frozen. Sent only to a keeper that reports
+    /// <see cref="KeeperEvent.Inventory.ReportsReadiness"/>.
+    /// </summary>
+    public sealed record Ping : KeeperCommand;
 
     /// <summary>
     /// Announces this node's virtual IPs again, because a node that may have had them has joined or left the view. Sent only to a keeper

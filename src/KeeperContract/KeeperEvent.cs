@@ -12,6 +12,8 @@ namespace Membership.KeeperContract;
 [JsonDerivedType(typeof(Rejected), "rejected")]
 [JsonDerivedType(typeof(Leaving), "leaving")]
 [JsonDerivedType(typeof(ScanResult), "seen")]
+[JsonDerivedType(typeof(Readiness), "readiness")]
+[JsonDerivedType(typeof(Pong), "pong")]
 [JsonDerivedType(typeof(Troubled), "troubled")]
 [JsonDerivedType(typeof(PrerequisitesRestored), "possible")]
 [JsonDerivedType(typeof(ProbeResult), "probed")]
@@ -36,13 +38,23 @@ public abstract record KeeperEvent
     /// </param>
     /// <param name="SupportsMaintenance">Whether the keeper supports <see cref="KeeperCommand.SetMaintenance"/>.</param>
     /// <param name="ReportsInactive">Whether the keeper responds to every scan, and sets <see cref="ScanResult.Inactive"/>.</param>
+    /// <param name="ReportsReadiness">
+    /// Whether the keeper supports <see cref="KeeperCommand.WatchReadiness"/> and <see cref="KeeperCommand.Ping"/>.
+    /// </param>
     public sealed record Inventory(
         IReadOnlyList<HeldResourceStatus> Resources,
         string? Version = null,
         long WatchdogMs = 0,
         bool Fences = false,
         bool SupportsMaintenance = false,
-        bool ReportsInactive = false) : KeeperEvent;
+        bool ReportsInactive = false,
+        bool ReportsReadiness = false) : KeeperEvent;
+
+    /// <summary>The complete list of the watched resources that could not start on this node now.</summary>
+    public sealed record Readiness(IReadOnlyList<MissingPrerequisite> NotReady) : KeeperEvent;
+
+    /// <summary>The response to <see cref="KeeperCommand.Ping"/>.</summary>
+    public sealed record Pong : KeeperEvent;
 
     /// <summary>Reports that the resource is running and that its health check, if it has one, has succeeded.</summary>
     public sealed record Running(string Name, ulong Hold) : KeeperEvent;

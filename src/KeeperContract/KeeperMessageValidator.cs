@@ -10,6 +10,7 @@ internal static class KeeperMessageValidator
     {
         KeeperCommand.Fence power => Enum.IsDefined(power.Action) && power.Levels.SelectMany(static level => level).All(IsValid),
         KeeperEvent.Inventory holding => holding.Resources.All(static resource => Enum.IsDefined(resource.State)),
+        KeeperEvent.Readiness readiness => readiness.NotReady.All(static each => Enum.IsDefined(each.Fault)),
         KeeperEvent.Troubled troubled => Enum.IsDefined(troubled.Trouble),
         KeeperEvent.FenceResult powered => Enum.IsDefined(powered.State),
         _ => true,

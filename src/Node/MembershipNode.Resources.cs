@@ -173,6 +173,14 @@ public sealed partial class MembershipNode
         EndInput();
     }
 
+    /// <summary>Reports all resources that this node's keeper could not start now.</summary>
+    public void OnReadiness(Instant now, IReadOnlyList<NotReadyResource> notReady, INodeEffects effects)
+    {
+        BeginInput(now, effects);
+        _resources.Failover.OnReadiness(notReady);
+        EndInput();
+    }
+
     /// <summary>Reports that a resource has stopped completely on this node.</summary>
     public void OnResourceEnded(Instant now, Operation.Ended ended, INodeEffects effects)
     {

@@ -9,8 +9,8 @@ internal static class KeeperProblems
     private const string RestartCommand = "systemctl restart membership-keeper";
 
     /// <summary>
-    /// The silence after which a keeper counts as frozen. By then it has missed the response to at least one periodic scan (see
-    /// <see cref="Resources.KeeperScanClient"/>).
+    /// The silence after which a keeper that is too old to be pinged counts as frozen. By then it has missed the response to at least one
+    /// periodic scan (see <see cref="Resources.KeeperScanClient"/>).
     /// </summary>
     public static readonly TimeSpan FrozenAfter = TimeSpan.FromSeconds(32);
 
@@ -45,7 +45,7 @@ internal static class KeeperProblems
                 NodeToRunCommandOn = self,
                 IsObservedLocally = true,
             };
-        if (facts.Keeper is { Version: not null, TimeSinceLastMessage: { } silence } && silence > FrozenAfter)
+        if (facts.Keeper is { Version: not null } keeper && (keeper.IsFrozen || keeper.TimeSinceLastMessage > FrozenAfter))
             yield return new Problem(
                 ProblemKind.KeeperMissing, self, ProblemLevel.Critical,
                 $"The keeper on {self} is frozen: it is connected but not responding, and its virtual IPs are unreachable.",

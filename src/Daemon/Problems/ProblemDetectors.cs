@@ -10,6 +10,7 @@ internal static class ProblemDetectors
         ConnectivityProblems.Detect,
         LinkProblems.Detect,
         ResourceProblems.Detect,
+        ReadinessProblems.Detect,
         KeeperProblems.Detect,
         FenceProblems.Detect,
         FenceSetupProblems.Detect,

@@ -65,6 +65,9 @@ internal sealed record ProblemFacts(
 /// <param name="Version">The version that the keeper reported. Null for older keepers, which report none.</param>
 internal sealed record KeeperFacts(bool IsResponding, string? Version)
 {
+    /// <summary>The keeper is connected but does not answer pings.</summary>
+    public bool IsFrozen { get; init; }
+
     /// <summary>The time since the keeper's last message, or null if it is not connected.</summary>
     public TimeSpan? TimeSinceLastMessage { get; init; }
 

@@ -38,7 +38,8 @@ internal sealed class ProblemFactsCollector(
     /// </remarks>
     public int GetLocalStateHash() =>
         HashCode.Combine(
-            hostInspector.FreeSpaceLevel, resources.IsKeeperResponding, resources.TimeSinceKeeperMessage > KeeperProblems.FrozenAfter,
+            hostInspector.FreeSpaceLevel, resources.IsKeeperResponding,
+            resources.IsKeeperFrozen || resources.TimeSinceKeeperMessage > KeeperProblems.FrozenAfter,
             hostInspector.ConfigurationWriteTime, hostInspector.CompletedAgentQueries, reload.ReloadCount,
             resources.ScanWarnings.Aggregate(0, static (hash, remark) => HashCode.Combine(hash, remark.Name, remark.Kind)));
 
@@ -58,6 +59,7 @@ internal sealed class ProblemFactsCollector(
             Keeper = resources.IsKeeperResponding is { } answers
                 ? new KeeperFacts(answers, resources.KeeperVersion)
                 {
+                    IsFrozen = resources.IsKeeperFrozen,
                     TimeSinceLastMessage = resources.TimeSinceKeeperMessage,
                     ScanWarnings = resources.ScanWarnings,
                     Watchdog = resources.WatchdogStatus,

@@ -51,6 +51,9 @@ internal sealed class KeeperSession(
     private long _connectionLostAt;
     private bool _isUnresponsive;   // initially false, because the node expects a keeper from startup
 
+    /// <summary>The resources in the configuration file with which the daemon started.</summary>
+    public IReadOnlyList<ResourceSpec> StartupResources { get; init; } = [];
+
     /// <summary>Connects to the keeper, and reconnects after each loss, until cancelled.</summary>
     public async Task RunAsync(CancellationToken cancellationToken)
     {
@@ -115,6 +118,7 @@ internal sealed class KeeperSession(
             var sending = ForwardCommandsAsync(link, commands, ended.Token);
             var firstProbe = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
             var watchdogController = new KeeperWatchdogClient(node, link, host, feed, watchdog, logger, time);
+            var monitor = new KeeperMonitor(link, feed, self, StartupResources, time);
             var handshakeCompleted = false;
             List<Task> work = [StopDaemonOnFailure(sending)];
             await using var events = link.ReadAsync(cancellationToken).GetAsyncEnumerator(cancellationToken);
@@ -123,6 +127,7 @@ internal sealed class KeeperSession(
             for (; await next; next = events.MoveNextAsync().AsTask())
             {
                 feed.RecordKeeperMessage();
+                monitor.OnMessage();
                 handshakeCompleted |= events.Current is KeeperEvent.Inventory;
                 if (events.Current is KeeperEvent.Inventory first)
                 {
@@ -132,6 +137,7 @@ internal sealed class KeeperSession(
                     await ApplyUpgradeLimitAsync(cancellationToken);
                     await host.InvokeAsync(loop => BeginProbing(loop, first, firstProbe), cancellationToken);
                     work.Add(StopDaemonOnFailure(TickScanClientAsync(ended.Token)));
+                    if (first.ReportsReadiness) work.Add(StopDaemonOnFailure(monitor.RunAsync(ended.Token)));
                 }
 
                 // Not awaited, so that keeper events are still processed meanwhile.
@@ -165,6 +171,7 @@ internal sealed class KeeperSession(
     private void BeginProbing(RingLoop loop, KeeperEvent.Inventory keeper, TaskCompletionSource firstProbe)
     {
         var scans = feed.OnKeeperConnected(keeper);
+        if (!keeper.ReportsReadiness) loop.Node.OnReadiness(loop.Now, [], loop);
         loop.Node.OnKeeperConnected(loop.Now, loop);
         if (scans.IsProbeInFlight) return;
         firstProbe.SetResult();
@@ -323,6 +330,11 @@ internal sealed class KeeperSession(
                     cancellationToken);
             case KeeperEvent.PrerequisitesRestored possible:
                 return host.InvokeAsync(loop => loop.Node.OnResourcePossible(loop.Now, possible.Name, loop), cancellationToken);
+            case KeeperEvent.Readiness readiness:
+                return host.InvokeAsync(
+                    loop => loop.Node.OnReadiness(loop.Now, KeeperReadiness.Convert(readiness), loop), cancellationToken);
+            case KeeperEvent.Pong:
+                return Task.CompletedTask;
             case KeeperEvent.Rejected rejected:
                 KeeperSessionLog.CommandRejected(logger, node, rejected.Reason);
                 return Task.CompletedTask;

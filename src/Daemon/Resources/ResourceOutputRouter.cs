@@ -92,10 +92,17 @@ internal sealed class ResourceOutputRouter : IDisposable
 
     /// <summary>
     /// The time since the keeper's last message, or null if it is not connected. A scan is requested at least every 20 seconds, so a longer
-    /// silence reveals a frozen keeper.
+    /// silence reveals a frozen keeper that is too old to be pinged.
     /// </summary>
     public TimeSpan? TimeSinceKeeperMessage =>
         Volatile.Read(ref _isKeeperResponding) ? TimeProvider.System.GetElapsedTime(Volatile.Read(ref _lastKeeperMessageAt)) : null;
+
+    /// <summary>The keeper is connected but does not answer pings (see <see cref="KeeperHeartbeat"/>).</summary>
+    public bool IsKeeperFrozen
+    {
+        get => Volatile.Read(ref field);
+        set => Volatile.Write(ref field, value);
+    }
 
     /// <summary>Records that a message from the keeper has just arrived.</summary>
     public void RecordKeeperMessage() => Volatile.Write(ref _lastKeeperMessageAt, TimeProvider.System.GetTimestamp());

@@ -115,6 +115,11 @@ internal sealed class ResourceStateMapper(CurrentConfiguration configuration, Qu
         Code = resource.Code,
         UnmanagedOn = { UnmanagedCopies.FindNodes(resource).Select(static node => (uint)node.Value) },
         AwaitedProbes = { resource.AwaitedProbes.Select(static node => (uint)node.Value) },
+        NotReady =
+        {
+            resource.NotReady.Select(static each =>
+                new Proto.NotReadyNode { Node = each.Node.Value, Code = each.Code, Reason = each.Reason }),
+        },
     };
 
     /// <summary>Explains a resource's placement, using the reason that the placement decision recorded for each node.</summary>

@@ -9,6 +9,7 @@ using Membership.Grpc.Errors;
 using Membership.Grpc.Server;
 using Membership.Links;
 using Membership.Quorum;
+using Membership.Settings;
 using Microsoft.AspNetCore.Routing;
 using Proto = Membership.V1;
 
@@ -133,7 +134,10 @@ internal sealed class WhatIfApi(DaemonContext node, ResourceOutputRouter feed) :
             return response;
         }
 
-        var prediction = forecast?.After(members, state, scenario.Operations, file?.Configuration.Resources);
+        var withoutCarrier = FindAddressesWithoutCarrier(known.State, scenario);
+        response.Notes.Add(withoutCarrier.Select(names =>
+            $"{NameListFormatter.Join([.. names])} cannot run on {NameOf(names.Key)} without that cable."));
+        var prediction = forecast?.After(members, state, scenario.Operations, file?.Configuration.Resources, withoutCarrier);
         response.NextFailure = NextFailureForecaster.ComputeForecastText(
             state, simulatedInput, prediction?.Next, nodeId => file?.Configuration.FindNode(nodeId)?.Name ?? NameOf(nodeId),
             simulatedInput.IsWitnessGranted, []);
@@ -147,6 +151,22 @@ internal sealed class WhatIfApi(DaemonContext node, ResourceOutputRouter feed) :
         response.Notes.Add(fenced.Select(static wait => wait.Note));
         response.Changes.Add(ListPlacementChanges(known.State, after, scenario, fenced));
         return response;
+    }
+
+    private ILookup<NodeId, string> FindAddressesWithoutCarrier(FailoverState state, WhatIfScenario scenario)
+    {
+        var configuration = node.CurrentConfiguration.Value;
+        var local = scenario.PulledCables.Count == 0 ? [] : LinkSubnetChecker.GetLocalAddresses();
+        var found =
+            from cable in scenario.PulledCables
+            let link = cable.Link[0] - 'A'   // GetRemainingLinks has checked the name
+            let linkAddress = configuration.FindNode(cable.Node)?.Links[link].Address
+            let ownAddress = configuration.FindNode(node.LocalNodeId)?.Links[link].Address
+            where linkAddress is not null && ownAddress is not null
+            from name in CableAddresses.Find(
+                state.Resources.Select(static each => each.Spec).Where(spec => spec.MayRunOn(cable.Node)), linkAddress, ownAddress, local)
+            select (cable.Node, Name: name);
+        return found.Distinct().ToLookup(static each => each.Node, static each => each.Name);
     }
 
     /// <summary>

@@ -23,6 +23,9 @@ internal sealed record WhatIfScenario(
     /// <summary>The lost nodes that lose power. The others are only partitioned.</summary>
     public IReadOnlySet<NodeId> NodesWithoutPower { get; private init; } = new SortedSet<NodeId>();
 
+    /// <summary>The cables that are pulled from nodes that stay in the cluster.</summary>
+    public IReadOnlyList<(NodeId Node, string Link)> PulledCables { get; private init; } = [];
+
     /// <summary>Builds a scenario from the events in a what-if request.</summary>
     /// <param name="suppositions">The hypothetical events.</param>
     /// <param name="findNode">Resolves a node id, and throws if the node does not exist.</param>
@@ -80,6 +83,7 @@ internal sealed record WhatIfScenario(
         {
             ProposedFile = file,
             NodesWithoutPower = withoutPower,
+            PulledCables = [.. failedLinks.Distinct().Where(cable => !lost.Contains(cable.Node))],
         };
     }
 }

@@ -17,7 +17,9 @@ public static class DecisionLogAnonymizer
         SortedSet<string> names =
             new(steps.Where(static step => step.Input == DecisionInput.Settled).SelectMany(static step => step.Decided)
             .Select(static decided => decided.Key), StringComparer.Ordinal);
-        HashSet<string> types = [];
+
+        // The table may still have a resource of a type that no recorded configuration uses.
+        HashSet<string> types = [.. ResourceType.Names];
         foreach (var spec in steps.SelectMany(Configurations).SelectMany(static resources => resources))
         {
             names.Add(spec.Name);

@@ -88,9 +88,11 @@ internal sealed class InstanceStatusBuilder(
     private CodedSentence? DescribeDeferredChange(InstanceEntry entry, in Grant grant)
     {
         var target = entry.Wish.DeferredTarget;
-        if (grant.IsStopping || entry.Activity.IsHeld || (target is null && !entry.Activity.IsOutdated(grant))) return null;
+        if (grant.IsStopping || entry.Activity.IsHeld || (target is null && !entry.IsRestartDue(grant))) return null;
         if (StartConditions.FindDoubtAfterStop(catalog, entry, target ?? grant.Node) is not var (other, doubt)) return null;
-        var change = target is null ? "the restart with its new settings" : $"the move to node {target}";
+        var change = target is not null ? $"the move to node {target}"
+            : entry.Activity.IsOutdated(grant) ? "the restart with its new settings"
+            : "the restart";
         var cause = waits.Describe(other.Activity, doubt, "it goes ahead").Text;
         return new(ReasonCodes.ChangeDeferred, $"{change} is deferred, because {other.Name} could not start again: {cause}");
     }

@@ -49,6 +49,8 @@ internal static class PlacementSentences
             ObstacleKind.Apart => $"{obstacle.Detail} is on node {node}, and {resource} has to be apart from it",
             ObstacleKind.WorseConnected =>
                 $"more probes fail on node {node} ({obstacle.FailedProbes}) than elsewhere ({obstacle.FewestFailedProbes})",
+            ObstacleKind.NotReady when obstacle.Detail is NotReadyCause cause =>
+                $"{resource} is not ready on node {node}: {new NotReadyNode(node, cause).Reason}",
             ObstacleKind.Going => $"node {node} is about to be fenced",
             _ => throw new UnreachableException($"obstacle kind {obstacle.Kind}"),
         };

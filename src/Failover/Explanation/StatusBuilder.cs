@@ -1,6 +1,7 @@
 using Membership.Failover.Activity;
 using Membership.Failover.Fencing;
 using Membership.Failover.Lifecycle;
+using Membership.Failover.Placement;
 using Membership.Links;
 using Membership.Quorum;
 
@@ -17,6 +18,9 @@ internal sealed class StatusBuilder(InstanceCatalog catalog, FencingPolicy fenci
     /// <summary>The members whose keepers take no more starts but still stop what they have.</summary>
     public IReadOnlyList<NodeId> LeavingKeepers { get; init; } = [];
 
+    /// <summary>The members, with the instances that each is not ready for.</summary>
+    public IReadOnlyList<Candidate> Members { get; init; } = [];
+
     private NodeEvidence Nodes => catalog.Activity.Nodes;
 
     /// <summary>Returns the state, without the standby nodes and the members' configurations.</summary>
@@ -28,7 +32,7 @@ internal sealed class StatusBuilder(InstanceCatalog catalog, FencingPolicy fenci
             IsPrimary = IsLive,
             IsClear = IsLive && Nodes.IsClear,
             Position = catalog.Activity.Position,
-            Resources = [.. catalog.Entries.Select(instances.Build)],
+            Resources = [.. catalog.Entries.Select(instances.Build).Select(AddReadiness)],
             ConfirmedDown = [.. Nodes.ConfirmedDown],
             WithoutKeeper = [.. Nodes.Members.Keys.Where(node => !Nodes.IsAnswering(node))],
             Fencing = [.. fencing.KnownNodes.Select(DescribeFencing)],
@@ -38,6 +42,18 @@ internal sealed class StatusBuilder(InstanceCatalog catalog, FencingPolicy fenci
             LeftCleanly =
                 [.. from pair in fencing.Records.Nodes where pair.Value.HasLeftCleanly && !Nodes.IsMember(pair.Key) select pair.Key],
         };
+    }
+
+    private ResourceStatus AddReadiness(ResourceStatus resource)
+    {
+        List<NotReadyNode>? notReady = null;
+        foreach (var member in IsLive ? Members : [])
+        {
+            if (member.NotReady is { } causes && causes.TryGetValue(resource.Spec.Name, out var cause) && member.Node != resource.Owner)
+                (notReady ??= []).Add(new NotReadyNode(member.Node, cause));
+        }
+
+        return notReady is null ? resource : resource with { NotReady = notReady };
     }
 
     private Absence GetAbsence(NodeId node) => new(node, Nodes.Absences.Of(node));

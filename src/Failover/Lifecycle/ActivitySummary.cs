@@ -26,6 +26,7 @@ internal static class ActivitySummary
             IsPinned = doubt is not null,
             OnlyMovableTo = doubt is { Node: var node } && SafetyRule.FindDoubtAfterStop(activity, node) is null ? node : null,
             AdoptableOn = adoptableOn,
+            ReturnsTo = record.Restart?.Node,
             RestartingOn = FindRestartingNode(catalog.Activity.Nodes, activity),
             IsBlocked = grant is null && IsBlocked(catalog, entry, adoptableOn),
         };

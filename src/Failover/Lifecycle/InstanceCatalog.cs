@@ -30,6 +30,9 @@ internal sealed class InstanceEntry(Instance instance, InstanceActivity activity
     /// <summary>The instance should run, and no member has it.</summary>
     public bool IsWaiting => activity.ActiveGrant is null && !activity.IsHeld && Wish.Target is not null;
 
+    /// <summary>Returns true if the grant must be replaced by a new one, for new settings or because an operator has asked.</summary>
+    public bool IsRestartDue(in Grant grant) => activity.IsOutdated(grant) || record.Restart == (grant.Node, grant.Number);
+
     public bool HasFailedOn(NodeId node) => record.Failures.TryGetValue(node, out var failure) && failure.Count > Spec.Restarts;
 }
 

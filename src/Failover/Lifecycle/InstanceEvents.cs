@@ -13,15 +13,18 @@ internal static class InstanceEvents
         {
             case ResourceAction.Move:
                 record.MovedTo = command.Node == default ? null : command.Node;
-                record.Failures.Remove(command.Node);
+                foreach (var instance in entry.Instance.CollectGroup()) catalog[instance].Record.Failures.Remove(command.Node);
+                break;
+            case ResourceAction.Restart when entry.Activity is { IsHeld: false, ActiveGrant: { IsStopping: false } grant }:
+                record.Restart = (grant.Node, grant.Number);
                 break;
             case ResourceAction.Start: record.IsStopped = false; break;
-            case ResourceAction.Stop: record.IsStopped = true; break;
+            case ResourceAction.Stop: (record.IsStopped, record.Restart) = (true, null); break;
             case ResourceAction.Hold: ProbeEvidence.SetHeld(catalog.Activity, entry.Activity, isHeld: true); break;
             case ResourceAction.Release: ProbeEvidence.SetHeld(catalog.Activity, entry.Activity, isHeld: false); break;
             case ResourceAction.Clear when command.Node == default: record.Failures.Clear(); break;
             case ResourceAction.Clear: record.Failures.Remove(command.Node); break;
-            default: break;   // an action of a later release
+            default: break;   // an action of a later release, or a restart of an instance that is not running
         }
     }
 

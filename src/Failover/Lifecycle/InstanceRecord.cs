@@ -13,6 +13,9 @@ internal sealed class InstanceRecord
     /// <summary>The node to which an operator has moved the instance. Forgotten when that node leaves or cannot run it.</summary>
     public NodeId? MovedTo { get; set; }
 
+    /// <summary>The grant that an operator has asked to restart. Forgotten at the next start.</summary>
+    public (NodeId Node, ulong Number)? Restart { get; set; }
+
     /// <summary>A preferred node has been available for the failback delay.</summary>
     public bool IsFailbackDue { get; set; }
 
@@ -30,6 +33,7 @@ internal sealed class InstanceRecord
     {
         IsStopped = IsStopped,
         MovedTo = MovedTo,
+        Restart = Restart,
         IsFailbackDue = IsFailbackDue,
         PlacedBy = PlacedBy,
         PlacedNumber = PlacedNumber,
@@ -43,6 +47,8 @@ internal sealed class InstanceRecord
         writer.WriteBoolean(IsStopped);
         writer.WriteNodeId(MovedTo ?? default);
         if (isDurable) return;
+        writer.WriteNodeId(Restart?.Node ?? default);
+        if (Restart is { } restart) writer.WriteUInt64(restart.Number);
         writer.WriteBoolean(IsFailbackDue);
         writer.WriteByte((byte)PlacedBy);
         writer.WriteUInt64(PlacedNumber);
@@ -61,6 +67,7 @@ internal sealed class InstanceRecord
         var record = new InstanceRecord { IsStopped = reader.ReadBoolean() };
         if (reader.ReadNodeId() is { Value: > 0 } node) record.MovedTo = node;
         if (isDurable) return record;
+        if (reader.ReadNodeId() is { Value: > 0 } restarting) record.Restart = (restarting, reader.ReadUInt64());
         record.IsFailbackDue = reader.ReadBoolean();
         (record.PlacedBy, record.PlacedNumber) = ((PlacementCause)reader.ReadByte(), reader.ReadUInt64());
         if (record.PlacedBy > PlacementCause.DaemonRestarting) reader.MarkFailed();

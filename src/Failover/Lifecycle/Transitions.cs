@@ -81,6 +81,7 @@ internal sealed class Transitions
         if (!_catalog.Activity.TryGrant(entry.Activity, target, GrantPhase.Starting)) return;
         var record = entry.Record;
         (record.PlacedBy, record.PlacedNumber, record.IsFailbackDue, record.Trouble) = (entry.Wish.Cause, entry.StartNumber, false, null);
+        record.Restart = null;
         ReserveFollowers(entry, target);
 
         // Followers that were to stop only because this instance ran nowhere may stay.
@@ -97,12 +98,12 @@ internal sealed class Transitions
         }
     }
 
-    /// <summary>Returns true if the instance is on the wrong node, must restart for new settings, or is losing its leader.</summary>
+    /// <summary>Returns true if the instance is on the wrong node, must restart, or is losing its leader.</summary>
     private bool MustStop(InstanceEntry entry) =>
         _mustStop[entry.Instance.Index] ??= entry.Wish.Target != entry.Holder || MustRestart(entry) || IsLosingLeader(entry);
 
     private bool MustRestart(InstanceEntry entry) =>
-        entry.Activity.ActiveGrant is { } grant && entry.Activity.IsOutdated(grant)
+        entry.Activity.ActiveGrant is { } grant && entry.IsRestartDue(grant)
         && (grant.Phase == GrantPhase.Starting || StartConditions.FindDoubtAfterStop(_catalog, entry, grant.Node) is null);
 
     private bool IsLosingLeader(InstanceEntry entry) =>

@@ -61,8 +61,9 @@ internal sealed class TroubleReporter(ReplicaContext context)
     {
         foreach (var name in _restored.ToArray())
         {
-            // A resource that runs elsewhere stays in the set, because it may need this node later.
-            if (context.FindInstance(name) is not { HasFailedHere: true, HasFailedEverywhere: true }) continue;
+            // The name stays in the set until the table has the failure. The old table clears it only if no other node is left.
+            if (context.FindInstance(name) is not ({ HasFailuresHere: true } or { HasFailedHere: true, HasFailedEverywhere: true }))
+                continue;
             _restored.Remove(name);
             effects.Submit(new Operation.ResourceCommand(name, ResourceAction.Clear, context.Self));
         }

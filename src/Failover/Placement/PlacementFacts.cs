@@ -6,7 +6,17 @@ namespace Membership.Failover.Placement;
 /// <param name="Node">The member.</param>
 /// <param name="Obstacle">What keeps every instance off this member; null if nothing does.</param>
 /// <param name="FailedProbes">The connectivity probes that fail there.</param>
-internal readonly record struct Candidate(NodeId Node, ObstacleKind? Obstacle, IReadOnlyList<string> FailedProbes);
+internal readonly record struct Candidate(NodeId Node, ObstacleKind? Obstacle, IReadOnlyList<string> FailedProbes)
+{
+    /// <summary>The instances that the member could not start now; null if there are none.</summary>
+    public IReadOnlyDictionary<string, NotReadyCause>? NotReady { get; init; }
+
+    /// <summary>
+    /// A start here is known to fail if the member is not ready. Otherwise it is still tried as a last resort, because a wrong report must
+    /// not keep a service down.
+    /// </summary>
+    public bool IsReadinessCertain { get; init; }
+}
 
 /// <summary>The operator's intent for an instance and a summary of its activity. Placement does not see the evidence behind it.</summary>
 internal sealed record PlacementFacts
@@ -32,6 +42,9 @@ internal sealed record PlacementFacts
 
     /// <summary>The one node on which a copy runs that can be taken over.</summary>
     public NodeId? AdoptableOn { get; init; }
+
+    /// <summary>The node on which an operator has asked for the instance to be restarted.</summary>
+    public NodeId? ReturnsTo { get; init; }
 
     /// <summary>The node on which the instance keeps running while its daemon restarts.</summary>
     public NodeId? RestartingOn { get; init; }

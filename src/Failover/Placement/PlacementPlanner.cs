@@ -53,8 +53,8 @@ internal sealed class PlacementPlanner(IReadOnlyList<PlacementFacts> facts, Cand
         var own = facts[head.Index];
         if (FindFixedWish(own) is { } wish) return wish;
         if (own.RestartingOn is { } restarting) return new Wish(restarting, PlacementCause.DaemonRestarting, []);
-        var (eligible, obstacles) = FindEligible(group);
-        if (eligible.Count == 0 && group.Count > 1) (eligible, obstacles) = FindEligible([head]);
+        var (eligible, obstacles) = FindEligiblePreferringReady(group);
+        if (eligible.Count == 0 && group.Count > 1) (eligible, obstacles) = FindEligiblePreferringReady([head]);
         if (eligible.Count == 0)
             return new Wish(null, PlacementCause.NoEligibleNode, obstacles) { HasFailed = obstacles.Exists(static each => each.IsFailure) };
 
@@ -82,15 +82,22 @@ internal sealed class PlacementPlanner(IReadOnlyList<PlacementFacts> facts, Cand
 
         // Not null: a follower has a leader, which is placed before it.
         if (_wishes[follower.Leader!.Index]!.Target is not { } target) return new Wish(null, PlacementCause.LeaderNotPlaced, []);
-        var (_, obstacles) = FindEligible([follower]);
+        var (_, obstacles) = FindEligible([follower], mustBeReady: false);
         var index = obstacles.FindIndex(obstacle => obstacle.Node == target);
         if (index < 0) return new Wish(target, PlacementCause.Colocated, obstacles);
         (obstacles[0], obstacles[index]) = (obstacles[index], obstacles[0]);
         return new Wish(null, PlacementCause.CannotFollow, obstacles) { HasFailed = FindFinalFailure(follower, target) is not null };
     }
 
+    private (List<int> Eligible, List<Obstacle> Obstacles) FindEligiblePreferringReady(List<Instance> group)
+    {
+        var ready = FindEligible(group, mustBeReady: true);
+        var needsLastResort = ready.Eligible.Count == 0 && ready.Obstacles.Exists(static each => each.Kind == ObstacleKind.NotReady);
+        return needsLastResort ? FindEligible(group, mustBeReady: false) : ready;
+    }
+
     /// <summary>Returns the indexes of the members that can run all these instances, and the first obstacle on each other member.</summary>
-    private (List<int> Eligible, List<Obstacle> Obstacles) FindEligible(List<Instance> group)
+    private (List<int> Eligible, List<Obstacle> Obstacles) FindEligible(List<Instance> group, bool mustBeReady)
     {
         List<int> eligible = new(members.Length);
         List<Obstacle> obstacles = [];
@@ -99,6 +106,7 @@ internal sealed class PlacementPlanner(IReadOnlyList<PlacementFacts> facts, Cand
         {
             Obstacle? obstacle = null;
             for (var i = 0; i < group.Count && obstacle is null; i++) obstacle = FindObstacle(group[i], members[member], taken[i]);
+            if (obstacle is null && (mustBeReady || members[member].IsReadinessCertain)) obstacle = FindNotReady(group, members[member]);
             if (obstacle is { } found) obstacles.Add(found);
             else eligible.Add(member);
         }
@@ -114,6 +122,20 @@ internal sealed class PlacementPlanner(IReadOnlyList<PlacementFacts> facts, Cand
         if (member.Obstacle is { } kind) return new Obstacle(node, kind, name);
         if (FindFinalFailure(instance, node) is { } failure) return new Obstacle(node, ObstacleKind.Failed, name, failure);
         return taken?.GetValueOrDefault(node) is { } other ? new Obstacle(node, ObstacleKind.Apart, name, other) : null;
+    }
+
+    /// <summary>A running instance stays where it is, even if its program is being replaced at the moment.</summary>
+    private Obstacle? FindNotReady(List<Instance> group, in Candidate member)
+    {
+        if (member.NotReady is not { } causes) return null;
+        foreach (var instance in group)
+        {
+            _steps++;
+            if (facts[instance.Index].Holder != member.Node && causes.TryGetValue(instance.Name, out var cause))
+                return new Obstacle(member.Node, ObstacleKind.NotReady, instance.Name, cause);
+        }
+
+        return null;
     }
 
     /// <summary>Returns the instance's failure record on a node if it has used up its restarts there, or null.</summary>
@@ -162,6 +184,7 @@ internal sealed class PlacementPlanner(IReadOnlyList<PlacementFacts> facts, Cand
                 return (running, own.Holder is null ? PlacementCause.Adopted : own.HolderCause);
         }
 
+        if (own is { Holder: null, ReturnsTo: { } earlier } && IsEligible(earlier)) return (earlier, PlacementCause.AlreadyRunning);
         var staying = (own.Holder.GetValueOrDefault(), own.HolderCause);
         var canStay = own.Holder is { } holder && IsEligible(holder);
         if (canStay && head.Spec.Failback != Failback.Always && !own.IsFailbackDue) return staying;

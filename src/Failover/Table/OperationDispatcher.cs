@@ -98,6 +98,7 @@ internal readonly struct OperationDispatcher(TableState state)
             case Operation.Standby { IsOn: true } standby: state.Standby.Add(standby.Node); break;
             case Operation.Standby online: state.Standby.Remove(online.Node); break;
             case Operation.ConfigurationRead read: state.Members[sender] = member with { Digest = read.Digest }; break;
+            case Operation.ReadinessReport readiness: state.Members[sender] = member.WithNotReady(readiness.NotReady); break;
             case Operation.ConnectivityReport report:
                 state.Members[sender] = member with { ReportedFailedProbes = report.Failed };
                 (state.ConnectivityReports, state.HasPendingConnectivity) = (state.ConnectivityReports + 1, true);

@@ -78,7 +78,7 @@ internal sealed class ResourceTable(TableState state, Dictionary<ulong, IReadOnl
         });
         state.Members.Clear();
         foreach (var (node, _, report) in members)
-            state.Members[node] = new MemberStatus(report.Digest, report.IsLeaving, report.FailedProbes);
+            state.Members[node] = new MemberStatus(report.Digest, report.IsLeaving, report.FailedProbes).WithNotReady(report.NotReady);
         (state.ConnectivityReports, state.HasPendingConnectivity) = (0, false);
         ActivateAgreedConfiguration();
         reconciliation.ApplyReports();
@@ -152,6 +152,7 @@ internal sealed class ResourceTable(TableState state, Dictionary<ulong, IReadOnl
     {
         IsLive = isLive,
         LeavingKeepers = [.. state.Members.Where(static member => member.Value.IsKeeperLeaving).Select(static member => member.Key)],
+        Members = state.GetCandidates(),
     }.Build() with
     {
         ConfigurationDigest = state.Digest,
@@ -185,6 +186,7 @@ internal sealed class ResourceTable(TableState state, Dictionary<ulong, IReadOnl
             IsRemoved = activity.IsRemoved,
             IsRunning = entry.IsRunning,
             HasFailures = entry.Record.Failures.Count > 0,
+            HasFailuresHere = entry.Record.Failures.ContainsKey(node),
             HasFailedHere = entry.HasFailedOn(node),
             HasFailedEverywhere = entry.Wish.HasFailed,
             MayFailBack = entry.IsRunning && entry.Holder == node && InstanceEvents.MayFailBack(Nodes, entry),

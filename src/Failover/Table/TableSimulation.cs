@@ -8,7 +8,8 @@ using Membership.Replication;
 namespace Membership.Failover.Table;
 
 /// <summary>
-/// Plays an event through on a private copy of the resource table, by the real rules. Every start, stop and probe on a member succeeds.
+/// Plays an event through on a private copy of the resource table, by the real rules. Every start, stop and probe on a member succeeds,
+/// except for a start on a member that is not ready for it.
 /// </summary>
 internal sealed class TableSimulation(ResourceTable table, QuorumState quorum)
 {
@@ -59,6 +60,22 @@ internal sealed class TableSimulation(ResourceTable table, QuorumState quorum)
         ComeToRest();
     }
 
+    /// <summary>Lets the interfaces of some addresses lose their carrier on a member, and everything come to rest.</summary>
+    public void LoseCarrier(NodeId node, IReadOnlyList<string> addresses)
+    {
+        if (!State.Members.TryGetValue(node, out var member)) return;
+        State.Members[node] = member.WithNotReady(
+            [.. member.ListNotReady(), .. addresses.Select(static name => new NotReadyResource(name, NotReadyCause.NoCarrier))]);
+        foreach (var instance in addresses.Select(State.Activity.Find).OfType<InstanceActivity>())
+        {
+            if (!instance.IsHeld && instance.FindGrant(node) is { } grant)
+                KeeperEvidence.OnEnded(State.Activity, instance, node, grant.Number, hasLeaseEnded: false);
+        }
+
+        table.Advance();
+        ComeToRest();
+    }
+
     /// <summary>Applies an operator command, and lets everything come to rest.</summary>
     public void Apply(Operation command)
     {
@@ -99,6 +116,7 @@ internal sealed class TableSimulation(ResourceTable table, QuorumState quorum)
             Watchdog = State.Fencing.Records.Find(node)?.Watchdog ?? 0,
             LocksWait = State.Fencing.LockWaiters.Contains(node),
             KeeperSession = Nodes.Keepers[node].Session,
+            NotReady = status.ListNotReady(),
         };
         return new ReportingMember(node, Nodes.Keepers[node].Incarnation, report);
     }

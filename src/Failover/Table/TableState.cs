@@ -18,6 +18,18 @@ internal sealed record MemberStatus(ulong Digest, bool IsLeaving, IReadOnlyList<
 
     /// <summary>The keeper takes no more starts, but still stops what it has.</summary>
     public bool IsKeeperLeaving { get; init; }
+
+    /// <summary>The resources that the keeper could not start now, by name; null if there are none.</summary>
+    public IReadOnlyDictionary<string, NotReadyCause>? NotReady { get; private init; }
+
+    public MemberStatus WithNotReady(IReadOnlyList<NotReadyResource> resources) => this with
+    {
+        NotReady = resources.Count == 0
+            ? null
+            : resources.DistinctBy(static each => each.Name).ToDictionary(static each => each.Name, static each => each.Cause),
+    };
+
+    public NotReadyResource[] ListNotReady() => [.. NotReady?.Select(static each => new NotReadyResource(each.Key, each.Value)) ?? []];
 }
 
 /// <summary>The complete state of the resource table under protocol version 4, made of the states of its parts.</summary>
@@ -49,8 +61,14 @@ internal sealed class TableState(InstanceCatalog catalog, FencingState fencing) 
 
     public bool HasPendingConnectivity { get; set; }
 
+    /// <summary>See <see cref="Candidate.IsReadinessCertain"/>. Set only in the copy that a forecast uses.</summary>
+    public bool IsReadinessCertain { get; set; }
+
+    // An instance that keeps running while its daemon restarts has no grant, but waits for no other node.
     IEnumerable<InstanceActivity> IFencingDemand.Waiting =>
-        catalog.Entries.Where(static entry => entry.IsWaiting).Select(static entry => entry.Activity);
+        catalog.Entries
+            .Where(entry => entry.IsWaiting && ActivitySummary.FindRestartingNode(Nodes, entry.Activity) is null)
+            .Select(static entry => entry.Activity);
 
     IEnumerable<InstanceActivity> IFencingDemand.Managed => catalog.Entries
         .Where(static entry => entry is { Record.IsStopped: false, Activity: { IsHeld: false, IsRemoved: false } })
@@ -62,7 +80,14 @@ internal sealed class TableState(InstanceCatalog catalog, FencingState fencing) 
     public Candidate[] GetCandidates()
     {
         var isAnyKeeperAnswering = Nodes.Members.ContainsValue(KeeperState.Answering);
-        return [.. Members.Select(member => new Candidate(member.Key, FindObstacle(member.Key, member.Value), member.Value.FailedProbes))];
+        return
+        [
+            .. Members.Select(member => new Candidate(member.Key, FindObstacle(member.Key, member.Value), member.Value.FailedProbes)
+            {
+                NotReady = member.Value.NotReady,
+                IsReadinessCertain = IsReadinessCertain,
+            }),
+        ];
 
         ObstacleKind? FindObstacle(NodeId node, MemberStatus status)
         {

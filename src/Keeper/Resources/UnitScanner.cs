@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using Membership.Keeper.Processes;
 using Membership.KeeperContract;
 using UnitValues = System.Collections.Generic.IReadOnlyDictionary<string, string>;
@@ -13,6 +14,7 @@ internal sealed class UnitScanner(string directory, ChildProcesses children, Kee
 
     private const string AutoStartKind = "starts-by-itself";
 
+    private readonly ConcurrentDictionary<string, string> _loadStates = [];
     private List<ScanWarning> _warnings = [];
     private HashSet<string> _previousNames = [];
 
@@ -24,6 +26,9 @@ internal sealed class UnitScanner(string directory, ChildProcesses children, Kee
         "inactive" or "failed" => unit.GetValueOrDefault("Job", "") is "" or "0" ? ScannedState.Inactive : ScannedState.Unknown,
         var state => SystemdService.IsRunningOrStarting(state) ? ScannedState.Active : ScannedState.Unknown,
     };
+
+    /// <summary>Returns a unit's LoadState as of the last scan that covered it, or null if there was none. Thread-safe.</summary>
+    public string? GetLoadState(string unit) => _loadStates.GetValueOrDefault(unit);
 
     /// <summary>
     /// Queries all units with one systemctl call, because a node may have hundreds. A second call covers the sockets, timers and path units
@@ -40,6 +45,8 @@ internal sealed class UnitScanner(string directory, ChildProcesses children, Kee
         foreach (var ((name, unit), report) in units.Zip(reports))
         {
             states[name] = GetState(report);
+            if (report.GetValueOrDefault("LoadState", SystemdService.IsHostBooted ? "" : "not-found") is not "" and var loadState)
+                _loadStates[unit] = loadState;
             var isAnswered = report.ContainsKey("ActiveState") && GetTriggers(report).All(each => triggers[each] != ScannedState.Unknown);
             warnings.AddRange(isAnswered ? GetWarnings(name, unit, report, triggers) : _warnings.Where(warning => warning.Name == name));
         }

@@ -30,6 +30,9 @@ internal sealed class UnmanagedResourceScanner(string directory, InterfaceMonito
         return new ScanFindings(states.DistinctBy(static each => each.Key).ToDictionary(), (await units).Warnings);
     }
 
+    /// <inheritdoc cref="UnitScanner.GetLoadState"/>
+    public string? GetUnitLoadState(string unit) => _units.GetLoadState(unit);
+
     /// <summary>Updates the systemd drop-ins for the cluster's units, meaning those configured for this node or running on it.</summary>
     public Task UpdateDropInsAsync(IEnumerable<KeeperCommand.AddScanTarget> resources) =>
         _dropIns.UpdateAsync(GetUnits(resources).Select(static each => each.Unit));

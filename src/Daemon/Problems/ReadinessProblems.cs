@@ -1,0 +1,50 @@
+using Membership.Failover;
+using Membership.Links;
+using Membership.V1;
+using NotReadyNode = Membership.Failover.NotReadyNode;
+using ResourceStatus = Membership.Failover.ResourceStatus;
+
+namespace Membership.Daemon.Problems;
+
+/// <summary>Detects standby nodes that could not take over a resource, because they lack its unit, program or interface.</summary>
+internal static class ReadinessProblems
+{
+    public static IEnumerable<Problem> Detect(ProblemFacts facts)
+    {
+        if (facts is not { Resources.State: { IsPrimary: true } state, Quorum.View: { } view }) yield break;
+        foreach (var resource in state.Resources)
+        {
+            if (resource is not { NotReady.Count: > 0, Owner: { } owner, IsStopped: false, IsRemoved: false }) continue;
+            var head = FindHead(state, resource);
+            var notReady = resource.NotReady.Where(each => !IsExcludedAnyway(head, each.Node)).ToList();
+            if (notReady.Count == 0) continue;
+
+            // The head's obstacles cover its whole group: a standby must be ready for all of it.
+            var hasReadyStandby = view.Members.Any(member =>
+                member.Node != owner
+                && head.Obstacles.All(obstacle => obstacle.Node != member.Node || obstacle.Code == ReasonCodes.WorseConnected)
+                && notReady.TrueForAll(each => each.Node != member.Node));
+            yield return CreateProblem(facts, resource.Spec.Name, notReady, hasReadyStandby);
+        }
+    }
+
+    private static Problem CreateProblem(ProblemFacts facts, string name, List<NotReadyNode> notReady, bool hasReadyStandby)
+    {
+        string Join(IEnumerable<NotReadyNode> nodes) => NameListFormatter.Join([.. nodes.Select(each => facts.NameOf(each.Node))]);
+        var causes = string.Join("; ", notReady.GroupBy(static each => each.Reason).Select(same => $"on {Join(same)}, {same.Key}"));
+        var isNetwork = notReady.TrueForAll(static each => each.Cause is NotReadyCause.InterfaceMissing or NotReadyCause.NoCarrier);
+        return new Problem(
+            ProblemKind.ResourceNotReady, name, hasReadyStandby ? ProblemLevel.Note : ProblemLevel.Warning,
+            hasReadyStandby ? $"{name} could not fail over to every node: {causes}." : $"{name} has no ready standby: {causes}.",
+            $"{(isNetwork ? "Check the cable and the interface" : "Install the service")} on {Join(notReady)}, "
+            + "or list the nodes that may run it under only:.")
+        { SuggestedCommand = $"mbr why {name}" };
+    }
+
+    private static bool IsExcludedAnyway(ResourceStatus head, NodeId node) =>
+        head.Obstacles.Any(obstacle => obstacle.Node == node && obstacle.Code == ReasonCodes.NotAllowed);
+
+    /// <summary>Returns the resource at the head of the <c>with</c> chain, which has no cycles.</summary>
+    private static ResourceStatus FindHead(FailoverState state, ResourceStatus resource) =>
+        state.Resources.FirstOrDefault(leader => leader.Spec.Name == resource.Spec.With) is { } leader ? FindHead(state, leader) : resource;
+}

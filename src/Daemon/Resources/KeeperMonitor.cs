@@ -1,0 +1,51 @@
+using Membership.Failover;
+using Membership.KeeperContract;
+using Membership.Links;
+
+namespace Membership.Daemon.Resources;
+
+/// <summary>The periodic work on one keeper connection: it pings the keeper, and keeps its list of readiness checks up to date.</summary>
+/// <param name="link">The connection to the keeper.</param>
+/// <param name="feed">Provides the active resources, and stores whether the keeper is frozen.</param>
+/// <param name="startupResources">The resources to watch until a configuration is active, so that the first placement can use it.</param>
+internal sealed class KeeperMonitor(
+    KeeperConnection link, ResourceOutputRouter feed, NodeId self, IReadOnlyList<ResourceSpec> startupResources, TimeProvider time)
+{
+    private readonly KeeperHeartbeat _heartbeat = new(
+        command => link.SendAsync(command, CancellationToken.None).AsTask(), isFrozen => feed.IsKeeperFrozen = isFrozen);
+
+    public void OnMessage() => _heartbeat.OnMessage();
+
+    /// <summary>Runs until the connection ends. The keeper must report <see cref="KeeperEvent.Inventory.ReportsReadiness"/>.</summary>
+    public async Task RunAsync(CancellationToken cancellationToken)
+    {
+        using var timer = new PeriodicTimer(KeeperHeartbeat.TickInterval, time);
+        ulong? watchedDigest = null;
+        var sending = Task.CompletedTask;
+        try
+        {
+            do
+            {
+                _heartbeat.OnTick();
+                var state = feed.StateHistory.Current?.State ?? FailoverState.Unknown;
+                if (state.ConfigurationDigest == watchedDigest || !sending.IsCompleted) continue;
+                await sending;
+                watchedDigest = state.ConfigurationDigest;
+                sending = SendTargetsAsync(watchedDigest == 0 ? startupResources : [.. state.Resources.Select(static each => each.Spec)]);
+            }
+            while (await timer.WaitForNextTickAsync(cancellationToken));
+        }
+        catch (OperationCanceledException)
+        {
+            feed.IsKeeperFrozen = false;   // the connection has ended, which is reported by itself
+        }
+    }
+
+    private async Task SendTargetsAsync(IReadOnlyList<ResourceSpec> resources)
+    {
+        foreach (var command in KeeperReadiness.CreateCommands(resources, self))
+        {
+            if (!await link.SendAsync(command, CancellationToken.None)) return;
+        }
+    }
+}

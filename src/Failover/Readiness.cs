@@ -1,0 +1,63 @@
+using System.Diagnostics;
+using Membership.Links;
+using Membership.Quorum;
+
+namespace Membership.Failover;
+
+/// <summary>Why a node could not start a resource now. The values are replicated, so they are never renumbered.</summary>
+public enum NotReadyCause : byte
+{
+    UnitMissing = 0,
+    UnitMasked = 1,
+    ScriptMissing = 2,
+    ProgramMissing = 3,
+    InterfaceMissing = 4,
+    NoCarrier = 5,
+}
+
+/// <summary>A resource that one node's keeper could not start now.</summary>
+public readonly record struct NotReadyResource(string Name, NotReadyCause Cause)
+{
+    internal static void WriteAll(StateWriter writer, IReadOnlyList<NotReadyResource> resources)
+    {
+        writer.WriteUInt16((ushort)resources.Count);
+        foreach (var (name, cause) in resources)
+        {
+            writer.WriteString(name);
+            writer.WriteByte((byte)cause);
+        }
+    }
+
+    internal static NotReadyResource[] ReadAll(ref StateReader reader)
+    {
+        var resources = new NotReadyResource[reader.ReadCount(sizeof(uint) + 1)];
+        for (var i = 0; i < resources.Length; i++)
+        {
+            resources[i] = new NotReadyResource(reader.ReadString(), (NotReadyCause)reader.ReadByte());
+            if (resources[i].Cause > NotReadyCause.NoCarrier) reader.MarkFailed();
+        }
+
+        return resources;
+    }
+}
+
+/// <summary>A member that could not start a resource now.</summary>
+public readonly record struct NotReadyNode(NodeId Node, NotReadyCause Cause)
+{
+    /// <summary>The cause as a clause about the resource, such as "its script is missing or not executable".</summary>
+    public string Reason => Describe().Reason;
+
+    /// <summary>The stable code of <see cref="Reason"/>, from <see cref="ReasonCodes"/>.</summary>
+    public string Code => Describe().Code;
+
+    private (string Code, string Reason) Describe() => Cause switch
+    {
+        NotReadyCause.UnitMissing => (ReasonCodes.UnitMissing, "its systemd unit is not installed"),
+        NotReadyCause.UnitMasked => (ReasonCodes.UnitMasked, "its systemd unit is masked"),
+        NotReadyCause.ScriptMissing => (ReasonCodes.ScriptMissing, "its script is missing or not executable"),
+        NotReadyCause.ProgramMissing => (ReasonCodes.ProgramMissing, "its program is missing or not executable"),
+        NotReadyCause.InterfaceMissing => (ReasonCodes.InterfaceMissing, "there is no network interface for it"),
+        NotReadyCause.NoCarrier => (ReasonCodes.NoCarrier, "its network interface is down or has no carrier"),
+        _ => throw new UnreachableException($"cause {Cause}"),
+    };
+}

@@ -1,0 +1,69 @@
+using System.Threading.Channels;
+using Membership.KeeperContract;
+
+namespace Membership.Keeper.Readiness;
+
+/// <summary>Tells the daemon which of its resources could not start on this node. An instance lasts for one daemon connection.</summary>
+/// <param name="events">The connection's event queue.</param>
+internal sealed class ReadinessMonitor(PrerequisiteChecker checker, ChannelWriter<KeeperEvent> events) : IAsyncDisposable
+{
+    private static readonly TimeSpan Interval = TimeSpan.FromSeconds(2);
+
+    /// <summary>How long a round waits for the file systems. After that, it reports the previous findings about files.</summary>
+    private static readonly TimeSpan FileTimeout = TimeSpan.FromMilliseconds(200);
+
+    private List<PrerequisiteCheck> _added = [];
+    private CancellationTokenSource? _stop;
+    private Task _watching = Task.CompletedTask;
+
+    public void AddTarget(KeeperCommand.AddReadinessTarget target)
+    {
+        if (_added.Count < KeeperDirectory.ResourcesMax && checker.CreateCheck(target) is { } check) _added.Add(check);
+    }
+
+    /// <summary>Replaces the watched resources with those that were added since the last call.</summary>
+    public async Task WatchAddedTargetsAsync()
+    {
+        await DisposeAsync();
+        (var checks, _added, _stop) = (_added, [], new CancellationTokenSource());
+        var stopped = _stop.Token;
+        _watching = Task.Run(() => WatchAsync(checks, stopped), CancellationToken.None);
+        _watching.LogOnFailure("checking whether resources could start");
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        if (_stop is null) return;
+        await _stop.CancelAsync();
+        await _watching.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);   // LogOnFailure has reported any error
+        _stop.Dispose();
+        _stop = null;
+    }
+
+    private static MissingPrerequisite[] Run(List<PrerequisiteCheck> checks, bool readingFiles) =>
+    [
+        .. from check in checks
+           where check.ReadsFiles == readingFiles
+           let fault = check.FindFault()
+           where fault is not null
+           select new MissingPrerequisite(check.Name, fault.Value),
+    ];
+
+    private async Task WatchAsync(List<PrerequisiteCheck> checks, CancellationToken stopped)
+    {
+        MissingPrerequisite[]? reported = null;
+        MissingPrerequisite[] files = [];
+        Task<MissingPrerequisite[]>? reading = null;
+        while (!stopped.IsCancellationRequested)
+        {
+            // At most one thread waits for a hung file system.
+            reading ??= Task.Run(() => Run(checks, readingFiles: true), CancellationToken.None);
+            await ((Task)reading.WaitAsync(FileTimeout, stopped)).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            if (reading.IsCompleted) (files, reading) = (await reading, null);
+
+            MissingPrerequisite[] current = [.. files, .. Run(checks, readingFiles: false)];
+            if (reported?.SequenceEqual(current) != true && events.TryWrite(new KeeperEvent.Readiness(current))) reported = current;
+            await Task.Delay(Interval, stopped).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+    }
+}

@@ -1,0 +1,29 @@
+using System.Text.Json.Serialization;
+
+namespace Membership.KeeperContract;
+
+/// <summary>A resource that could not start on this node now, and what it lacks.</summary>
+public sealed record MissingPrerequisite(string Name, PrerequisiteFault Fault);
+
+/// <summary>What keeps a resource from starting on a node.</summary>
+[JsonConverter(typeof(JsonStringEnumConverter<PrerequisiteFault>))]
+public enum PrerequisiteFault
+{
+    [JsonStringEnumMemberName("unit-missing")]
+    UnitMissing,
+
+    [JsonStringEnumMemberName("unit-masked")]
+    UnitMasked,
+
+    [JsonStringEnumMemberName("script-missing")]
+    ScriptMissing,
+
+    [JsonStringEnumMemberName("program-missing")]
+    ProgramMissing,
+
+    [JsonStringEnumMemberName("interface-missing")]
+    InterfaceMissing,
+
+    [JsonStringEnumMemberName("no-carrier")]
+    NoCarrier,
+}

@@ -1,0 +1,132 @@
+using Membership.Links;
+using Membership.Quorum;
+
+namespace Membership.Failover.Tests;
+
+/// <summary>Tests how placement, the status and forecasts use the members' reports of what they could not start.</summary>
+public sealed class ReadinessTests
+{
+    private const string Group = "ip type=ip prefer=1,2,3; web type=systemd with=ip";
+
+    [Fact]
+    public void Group_fails_over_to_a_node_that_is_ready_for_all_of_it()
+    {
+        var cluster = FailoverTestCluster.CreateFormed(3, Group);
+        SetNotReady(cluster, 2, "web");
+
+        cluster.FormViews([2, 3]);
+        cluster.RunForSeconds(5);
+
+        Assert.Equal("ip@3 running; web@3 running", cluster.ResourceStatesText);
+        Assert.Equal([new NotReadyNode(new NodeId(2), NotReadyCause.UnitMissing)], cluster.StatusOf("web").NotReady);
+        Assert.Equal(
+            "web is not ready on node 2: its systemd unit is not installed", Assert.Single(cluster.StatusOf("ip").Obstacles).Reason);
+    }
+
+    [Fact]
+    public void Node_that_is_not_ready_is_tried_as_a_last_resort()
+    {
+        var cluster = FailoverTestCluster.CreateFormed(3, Group);
+        SetNotReady(cluster, 2, "web");
+        SetNotReady(cluster, 3, "web");
+
+        cluster.FormViews([2, 3]);
+        cluster.RunForSeconds(5);
+
+        Assert.Equal("ip@2 running; web@2 running", cluster.ResourceStatesText);
+    }
+
+    [Fact]
+    public void Running_resource_stays_when_its_own_node_stops_being_ready()
+    {
+        var cluster = FailoverTestCluster.CreateFormed(3, Group);
+        cluster.KeeperActionLog.Clear();
+
+        SetNotReady(cluster, 1, "web");
+
+        Assert.Empty(cluster.KeeperActionLog);
+        Assert.Empty(cluster.StatusOf("web").NotReady);
+    }
+
+    [Fact]
+    public void Failback_waits_until_the_preferred_node_is_ready()
+    {
+        var cluster = FailoverTestCluster.CreateFormed(2, "web type=systemd prefer=1 failback=always");
+        cluster.SetStandby(1);
+        SetNotReady(cluster, 1, "web");
+        cluster.SetStandby(1, isOn: false);
+        cluster.RunForSeconds(1);
+        Assert.Equal("web@2 running", cluster.ResourceStatesText);
+
+        SetNotReady(cluster, 1);
+
+        Assert.Equal("web@1 running", cluster.ResourceStatesText);
+    }
+
+    [Fact]
+    public void Findings_from_before_the_upgrade_and_from_a_partition_reach_the_table()
+    {
+        var cluster = FailoverTestCluster.CreateFormed(3, Group, ProtocolVersions.V3);
+        SetNotReady(cluster, 3, "web");
+        Assert.Empty(cluster.StatusOf("web").NotReady);
+
+        cluster.UpgradeTo(ProtocolFeatures.ResourceActivity);
+        cluster.RunForSeconds(1);
+        Assert.Single(cluster.StatusOf("web").NotReady);
+
+        cluster.FormViews([1, 2], [3]);
+        SetNotReady(cluster, 3, "ip");
+        cluster.FormViews([1, 2, 3]);
+        cluster.RunForSeconds(1);
+        Assert.Equal((1, 0), (cluster.StatusOf("ip").NotReady.Count, cluster.StatusOf("web").NotReady.Count));
+    }
+
+    [Fact]
+    public void Forecast_counts_a_node_that_is_not_ready_as_unable()
+    {
+        var cluster = FailoverTestCluster.CreateFormed(3, Group);
+        var quorum = cluster.CreateQuorumState(cluster[1], cluster[1].View);
+        SetNotReady(cluster, 2, "web");
+        Assert.Empty(cluster[1].Failover.Forecast!.Without([new NodeId(1)], quorum));
+
+        SetNotReady(cluster, 3, "web");
+
+        Assert.Equal([new LostService("web", NeedsOperator: false)], cluster[1].Failover.Forecast!.Without([new NodeId(1)], quorum));
+    }
+
+    [Fact]
+    public void Forecast_moves_the_group_of_an_address_that_loses_its_carrier()
+    {
+        var cluster = FailoverTestCluster.CreateFormed(3, $"{Group}; mail prefer=1");
+        SetNotReady(cluster, 2, "web");
+        NodeId[] members = [new(1), new(2), new(3)];
+
+        var (state, _) = cluster[1].Failover.Forecast!.After(
+            members, cluster.CreateQuorumState(cluster[1], cluster[1].View), [],
+            withoutCarrier: members.Take(1).ToLookup(node => node, _ => "ip"));
+
+        Assert.Equal([members[2], members[2], members[0]], state.Resources.Select(resource => resource.Owner));
+    }
+
+    [Fact]
+    public void Failures_are_cleared_when_the_missing_prerequisite_is_back_although_the_resource_runs_elsewhere()
+    {
+        var cluster = FailoverTestCluster.CreateFormed(2, "ip type=ip prefer=1");
+        cluster[1].FailingResources.Add("ip");
+        cluster[1].FailResource("ip");
+        cluster.RunForSeconds(1);
+        Assert.NotEmpty(cluster.StatusOf("ip").Failures);
+
+        cluster[1].RepairResource("ip");
+        cluster.RunForSeconds(1);
+
+        Assert.Empty(cluster.StatusOf("ip").Failures);
+        Assert.Equal("ip@2 running", cluster.ResourceStatesText);
+    }
+
+    private static void SetNotReady(FailoverTestCluster cluster, int node, params string[] names)
+    {
+        cluster[node].Failover.OnReadiness([.. names.Select(name => new NotReadyResource(name, NotReadyCause.UnitMissing))]);
+        cluster.RunForSeconds(1);
+    }
+}

@@ -1,0 +1,47 @@
+namespace Membership.Failover.Tests;
+
+/// <summary>Tests the operator's restart of a resource.</summary>
+public sealed class RestartCommandTests
+{
+    [Fact]
+    public void Restart_stops_the_followers_first_and_starts_all_again_on_the_same_node()
+    {
+        var cluster = FailoverTestCluster.CreateFormed(3, "db prefer=1 exclusive; web with=db");
+        cluster.SetStandby(1);
+        cluster.SetStandby(1, isOn: false);
+        cluster.RunForSeconds(1);
+        cluster.KeeperActionLog.Clear();
+
+        cluster.ActOnResource("db", ResourceAction.Restart);
+        cluster.RunForSeconds(1);
+
+        Assert.Equal(["2 stops web", "2 stops db", "2 starts db", "2 starts web"], cluster.KeeperActionLog);
+        Assert.Empty(cluster.StatusOf("db").Failures);
+    }
+
+    [Fact]
+    public void Restart_of_a_follower_leaves_its_leader_running()
+    {
+        var cluster = FailoverTestCluster.CreateFormed(2, "ip prefer=1; web with=ip");
+        cluster.KeeperActionLog.Clear();
+
+        cluster.ActOnResource("web", ResourceAction.Restart);
+        cluster.RunForSeconds(1);
+
+        Assert.Equal(["1 stops web", "1 starts web"], cluster.KeeperActionLog);
+    }
+
+    [Fact]
+    public void Restart_during_a_hold_has_no_effect_even_after_the_release()
+    {
+        var cluster = FailoverTestCluster.CreateFormed(2, "web prefer=1");
+        cluster.KeeperActionLog.Clear();
+
+        cluster.ActOnResource("web", ResourceAction.Hold);
+        cluster.ActOnResource("web", ResourceAction.Restart);
+        cluster.ActOnResource("web", ResourceAction.Release);
+        cluster.RunForSeconds(1);
+
+        Assert.Empty(cluster.KeeperActionLog);
+    }
+}
