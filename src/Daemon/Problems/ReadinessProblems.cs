@@ -11,7 +11,7 @@ internal static class ReadinessProblems
 {
     public static IEnumerable<Problem> Detect(ProblemFacts facts)
     {
-        if (facts is not { Resources.State: { IsPrimary: true } state, Quorum.View: { } view }) yield break;
+        if (facts is not { Resources.State: { IsPrimary: true } state, Quorum.Members: { } nodes }) yield break;
         foreach (var resource in state.Resources)
         {
             if (resource is not { NotReady.Count: > 0, Owner: { } owner, IsStopped: false, IsRemoved: false }) continue;
@@ -20,8 +20,8 @@ internal static class ReadinessProblems
             if (notReady.Count == 0) continue;
 
             // The head's obstacles cover its whole group: a standby must be ready for all of it.
-            var hasReadyStandby = view.Members.Any(member =>
-                member.Node != owner
+            var hasReadyStandby = nodes.Any(member =>
+                member.IsPresent && member.Node != owner
                 && head.Obstacles.All(obstacle => obstacle.Node != member.Node || obstacle.Code == ReasonCodes.WorseConnected)
                 && notReady.TrueForAll(each => each.Node != member.Node));
             yield return CreateProblem(facts, resource.Spec.Name, notReady, hasReadyStandby);

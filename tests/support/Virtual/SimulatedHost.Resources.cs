@@ -191,6 +191,13 @@ public sealed partial class SimulatedHost
     /// <summary>Makes exactly the given probes fail on this host from now on.</summary>
     public void FailProbes(IReadOnlyList<string> failed) => DeliverToNode(DaemonGeneration, node => node.OnProbes(LocalTime, failed, this));
 
+    /// <summary>Makes the keeper report that it could not start the given resources. Their starts still succeed.</summary>
+    public void ReportNotReady(IReadOnlyList<NotReadyResource> notReady)
+    {
+        _world.WriteTraceLine(this, $"is not ready for [{string.Join(' ', notReady.Select(static each => each.Name))}]");
+        DeliverToNode(DaemonGeneration, node => node.OnReadiness(LocalTime, notReady, this));
+    }
+
     /// <summary>Freezes this host's keeper for the given time in nanoseconds.</summary>
     public void FreezeKeeper(long duration) => Keeper.Freeze(duration);
 

@@ -56,4 +56,11 @@ public abstract class ClusterTest(ITestOutputHelper output) : IAsyncLifetime
         Output.WriteLine(_cluster.FormatAllLogs());
         await _cluster.DisposeAsync();
     }
+
+    /// <summary>Returns the id of the only process with this executable name on a node, or 0 if there is none.</summary>
+    protected int FindProcessId(int node, string program) =>
+        ExternalCommand.Run("ip", "netns", "pids", Cluster.Network.GetNamespaceName(node))
+            .Split('\n', StringSplitOptions.RemoveEmptyEntries)
+            .Select(int.Parse).SingleOrDefault(
+                id => new FileInfo($"/proc/{id}/exe").LinkTarget?.EndsWith($"/{program}", StringComparison.Ordinal) == true);
 }

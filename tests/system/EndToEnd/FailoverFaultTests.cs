@@ -84,11 +84,4 @@ public class FailoverFaultTests(ITestOutputHelper output) : ClusterTest(output)
     private bool HasNftablesGuard(int node) =>
         ExternalCommand.Run("ip", "netns", "exec", Cluster.Network.GetNamespaceName(node), "nft", "list", "ruleset")
             .Contains("expires", StringComparison.Ordinal);
-
-    /// <summary>Returns the id of the only process with this executable name on a node, or 0 if there is none.</summary>
-    private int FindProcessId(int node, string program) =>
-        ExternalCommand.Run("ip", "netns", "pids", Cluster.Network.GetNamespaceName(node))
-            .Split('\n', StringSplitOptions.RemoveEmptyEntries)
-            .Select(int.Parse).SingleOrDefault(
-                id => new FileInfo($"/proc/{id}/exe").LinkTarget?.EndsWith($"/{program}", StringComparison.Ordinal) == true);
 }

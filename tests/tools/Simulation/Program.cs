@@ -16,7 +16,10 @@ internal static class CommandLine
         "trace-from",
     ];
     private static readonly string[] FlagOptions =
-        ["trace", "table", "speed", "contention", "no-contention", "owners", "no-owners", "fencing", "no-fencing", "services", "no-services"];
+    [
+        "trace", "table", "speed", "contention", "no-contention", "owners", "no-owners", "fencing", "no-fencing", "services", "no-services",
+        "readiness", "no-readiness",
+    ];
 
     private const string Help = """
         --seeds N [--first S] [--base B] [--jobs J] [--minutes M] [--cpu SECONDS] [--failures F] [--skip 1,2,3] [--nodes K]
@@ -27,6 +30,7 @@ internal static class CommandLine
         --owners, --no-owners                                                    in all runs or in none: keepers and services are slow, freeze and die; some resources are exclusive
         --fencing, --no-fencing                                                  in all runs or in none: as --owners, and fence devices and watchdogs power off or reset hosts
         --services, --no-services                                                in all runs with --owners or in none: starts by hand, holds, clean stops, slow probes, late fence devices
+        --readiness, --no-readiness                                              in all runs with --owners or in none: wrong readiness reports, restarts by an operator
         --soak TIME [--seeds N] [--first S] [--base B] [--jobs J] [--budget MILLIONS]
                                                                                  soak runs of TIME (30m, 6h, 7d) with persistent faults and settings from their whole range;
                                                                                  node count, link count and speed are reduced until a run fits its event budget
@@ -55,7 +59,7 @@ internal static class CommandLine
         }
         var runOptions = new SimulationRunOptions(
             options.GetInt32("nodes", 5, min: 1, NodeTable.NodesMax), ParseToggle(options, "contention"), ParseToggle(options, "owners"),
-            ParseToggle(options, "fencing"), ParseToggle(options, "services"));
+            ParseToggle(options, "fencing"), ParseToggle(options, "services"), ParseToggle(options, "readiness"));
         if (options.Has("shrink")) return Shrink(options.GetUInt64("shrink", 0), runOptions);
         return options.Has("seed") ? RunSingleSeed(options, runOptions) : RunCampaign(options, runOptions);
     }

@@ -50,6 +50,9 @@ public sealed partial record RandomizedRunSettings
     /// <summary>Whether the run uses real AES-GCM instead of the keyed hash.</summary>
     public required bool HasRealCipher { get; init; }
 
+    /// <summary>The readiness reports and restarts, or null if the run has none.</summary>
+    public ReadinessFaults? ReadinessFaults { get; init; }
+
     /// <summary>The faults that concern services outside the cluster's control, or null if the run has none.</summary>
     public ServiceFaults? ServiceFaults { get; init; }
 
@@ -102,7 +105,7 @@ public sealed partial record RandomizedRunSettings
             options.KeeperFaults, isNeeded: options.Fencing == true),
             seed, options.Fencing),
             seed), seed), seed);
-        return ServiceFaults.AddTo(swarm, seed, options.Services);
+        return ReadinessFaults.AddTo(ServiceFaults.AddTo(swarm, seed, options.Services), seed, options.Readiness);
     }
 
     private static List<StepKind> PickFaultKinds(SeededRandom random)

@@ -10,13 +10,19 @@ namespace Membership.Simulation;
 /// Whether the run has keeper faults and also fence devices and watchdogs that power off or reset hosts. If null, the seed decides.
 /// </param>
 /// <param name="Services">Whether a run with keeper faults also has <see cref="ServiceFaults"/>. If null, the seed decides.</param>
+/// <param name="Readiness">Whether a run with keeper faults also has <see cref="ReadinessFaults"/>. If null, the seed decides.</param>
 public sealed record SimulationRunOptions(
-    int Nodes = 5, bool? LockContention = null, bool? KeeperFaults = null, bool? Fencing = null, bool? Services = null)
+    int Nodes = 5,
+    bool? LockContention = null,
+    bool? KeeperFaults = null,
+    bool? Fencing = null,
+    bool? Services = null,
+    bool? Readiness = null)
 {
     /// <summary>These settings as command-line arguments.</summary>
     public string CommandLineArguments =>
         (Nodes == 5 ? "" : $" --nodes {Nodes}") + FormatToggle(LockContention, "contention") + FormatToggle(KeeperFaults, "owners")
-        + FormatToggle(Fencing, "fencing") + FormatToggle(Services, "services");
+        + FormatToggle(Fencing, "fencing") + FormatToggle(Services, "services") + FormatToggle(Readiness, "readiness");
 
     private static string FormatToggle(bool? isEnabled, string name) =>
         isEnabled switch { true => $" --{name}", false => $" --no-{name}", null => "" };

@@ -31,7 +31,7 @@ public class SimulationTests(ITestOutputHelper output)
                 seed,
                 new SimulationRunOptions(
                     nodes, fields.Contains("contention"), fields.Contains("owners") ? true : fields.Contains("fencing") ? null : false,
-                    fields.Contains("fencing"), fields.Contains("services")), keep);
+                    fields.Contains("fencing"), fields.Contains("services"), fields.Contains("readiness")), keep);
 
             Assert.True(result.Outcome != RunOutcome.Failed, $"seed {seed}: {string.Join('\n', result.Violations)}");
         }

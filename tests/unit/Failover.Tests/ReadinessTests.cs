@@ -108,22 +108,6 @@ public sealed class ReadinessTests
         Assert.Equal([members[2], members[2], members[0]], state.Resources.Select(resource => resource.Owner));
     }
 
-    [Fact]
-    public void Failures_are_cleared_when_the_missing_prerequisite_is_back_although_the_resource_runs_elsewhere()
-    {
-        var cluster = FailoverTestCluster.CreateFormed(2, "ip type=ip prefer=1");
-        cluster[1].FailingResources.Add("ip");
-        cluster[1].FailResource("ip");
-        cluster.RunForSeconds(1);
-        Assert.NotEmpty(cluster.StatusOf("ip").Failures);
-
-        cluster[1].RepairResource("ip");
-        cluster.RunForSeconds(1);
-
-        Assert.Empty(cluster.StatusOf("ip").Failures);
-        Assert.Equal("ip@2 running", cluster.ResourceStatesText);
-    }
-
     private static void SetNotReady(FailoverTestCluster cluster, int node, params string[] names)
     {
         cluster[node].Failover.OnReadiness([.. names.Select(name => new NotReadyResource(name, NotReadyCause.UnitMissing))]);

@@ -95,19 +95,21 @@ public sealed class ResourceProblemTests
         Assert.Equal("ip@1 running", cluster.ResourceStatesText);
     }
 
-    [Fact]
-    public void Repaired_node_is_used_only_when_the_resource_fails_on_its_current_node()
+    [Theory]
+    [InlineData("", "ip@2 running")]
+    [InlineData(" failback=always", "ip@1 running")]
+    public void Failures_are_cleared_when_the_missing_prerequisite_is_back_and_failback_decides_the_rest(string failback, string expected)
     {
-        var cluster = FailoverTestCluster.CreateFormed(2, "ip restarts=0 prefer=1 failback=always");
+        var cluster = FailoverTestCluster.CreateFormed(2, $"ip restarts=0 prefer=1{failback}");
         cluster[1].FailResource("ip");
-        cluster[1].RepairResource("ip");
         cluster.RunForSeconds(1);
         Assert.Equal("ip@2 running", cluster.ResourceStatesText);
 
-        cluster[2].FailResource("ip");
-        cluster.RunForSeconds(0.1);
+        cluster[1].RepairResource("ip");
+        cluster.RunForSeconds(1);
 
-        Assert.Equal("ip@1 running", cluster.ResourceStatesText);
+        Assert.Empty(cluster.StatusOf("ip").Failures);
+        Assert.Equal(expected, cluster.ResourceStatesText);
     }
 
     [Fact]

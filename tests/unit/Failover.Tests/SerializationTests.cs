@@ -51,6 +51,7 @@ public sealed class SerializationTests
         new Operation.Departure(["ip"], new Operation.ProbeReport(new LogPosition(1, 2), ["web"], ["db"])),
         new Operation.DepartureRecalled(new NodeId(2), 7),
         new Operation.SkipProbe("db", new NodeId(2)),
+        new Operation.ReadinessReport([new NotReadyResource("db", NotReadyCause.NoCarrier)]),
     ];
 
     [Fact]

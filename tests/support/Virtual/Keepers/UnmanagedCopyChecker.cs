@@ -87,7 +87,7 @@ internal sealed class UnmanagedCopyChecker(SimulatedCluster world)
         // A member that has no keeper and never had a grant is not waited for.
         if (state.WithoutKeeper.Contains(host.Id) && !host.HasHadGrant && !resource.UnmanagedOn.Contains(host.Id)) return true;
         if (state.PermanentlyDown.Contains(host.Id)) return true;
-        return state.Confirmed.Any(absence => absence.Node == host.Id && absence.IsDeparture)
+        return HasDeparted(host, state)
             ? copy.StartedAt >= host.LastDepartureAt && !copy.PrecedesResource
             : state.ConfirmedDown.Contains(host.Id);
     }
@@ -100,10 +100,16 @@ internal sealed class UnmanagedCopyChecker(SimulatedCluster world)
         if (copy.DaemonGeneration < host.DaemonGeneration && host.ReportedResources is { IsPrimary: true } own
             && own.Position.Era == state.Position.Era)
             return "before that node's daemon started and joined";
+
+        // A hold does not wait for the probe of a node that has already departed.
+        if (HasDeparted(host, state)) return null;
         var isHeldEverywhere = resource.IsHeld && world.Hosts.All(each =>
             each.ReportedResources is not { IsPrimary: true } other || FindResource(other, copy.Name) is { IsHeld: true });
         return isHeldEverywhere ? "before a hold was released" : null;
     }
+
+    private static bool HasDeparted(SimulatedHost host, FailoverState state) =>
+        state.Confirmed.Any(absence => absence.Node == host.Id && absence.IsDeparture);
 
     private static ResourceStatus? FindResource(FailoverState state, string name) =>
         state.Resources.FirstOrDefault(resource => resource.Spec.Name == name);

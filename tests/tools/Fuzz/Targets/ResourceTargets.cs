@@ -53,6 +53,7 @@ internal sealed class ResourceTableHarness : IFailoverEffects
         new Operation.KeeperInventory(2, [new HeldResource(Two, "db", 9, true) { IsExclusive = false }]),
         new Operation.ExclusivityConfirmed("db", 9, true), new Operation.ProbeReport(new LogPosition(1, 34), ["job"], ["ip"]),
         new Operation.SkipProbe("ip", Three), new Operation.DepartureRecalled(Three, 1),
+        new Operation.ReadinessReport([new NotReadyResource("ip", NotReadyCause.NoCarrier)]),
         new Operation.Departure(["db"], new Operation.ProbeReport(new LogPosition(1, 37), ["ip"], [])),
     ];
 
