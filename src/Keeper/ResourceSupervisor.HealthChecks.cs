@@ -39,7 +39,7 @@ internal sealed partial class ResourceSupervisor
             if (result.Health is Health.Exited or Health.CannotCheck) return result;
             if (TimeProvider.System.GetElapsedTime(started) > _resource.StartTimeout)
                 return result with { Message = $"did not become healthy within {_resource.StartTimeout.TotalSeconds} s: {result.Message}" };
-            await Task.Delay(interval < FirstCheckInterval ? interval : FirstCheckInterval, cancellationToken);
+            await _resource.WaitForNextCheckAsync(interval < FirstCheckInterval ? interval : FirstCheckInterval, cancellationToken);
         }
 
         return null;

@@ -107,10 +107,11 @@ internal sealed partial class ResourceSupervisor
         await Task.WhenAny(predecessors, _stopRequested.Task);
         var cause = _stopRequested.Task.IsCompleted && !isAdopted ? await _stopRequested.Task : await RunAsync(isAdopted);
         SetState(HeldState.Stopping, cause.Reason);
+        var details = cause is { Failed: true, LeaseEnded: false } ? Task.Run(_resource.ReadFailureDetailsAsync) : Task.FromResult("");
         await StopAsync(cause);
         WasStoppedByLeaseExpiry = cause.LeaseEnded;
         LackedPrerequisites = cause is { Failed: true, LeaseEnded: false } && await IsPrerequisiteMissingAsync();
-        SetState(cause.Failed ? HeldState.Failed : HeldState.Stopped, cause.Reason);
+        SetState(cause.Failed ? HeldState.Failed : HeldState.Stopped, cause.Reason + await details);
         if (ControlGroup.Find(Record.Group) is { } group) await group.RemoveAsync();
     }
 

@@ -31,11 +31,11 @@ public static class Printable
 
     /// <summary>
     /// Escapes text like <see cref="Escape"/>, and quotes it if it is empty or contains spaces or separators, so that a message shows where
-    /// the value ends.
+    /// the value ends. Credentials in URLs are hidden.
     /// </summary>
     public static string Quote(string text)
     {
-        var safe = Escape(text);
+        var safe = Escape(UrlRedactor.Redact(text));
         return safe.Length == 0 || safe.AsSpan().ContainsAny(CharactersNeedingQuotes) ? $"\"{safe}\"" : safe;
     }
 }

@@ -1,4 +1,5 @@
 using System.CommandLine;
+using Membership.Text;
 
 namespace Membership.Cli.Configuration;
 
@@ -71,7 +72,8 @@ internal static class ConfigCommands
         {
             var lines = await System.IO.File.ReadAllLinesAsync(file, cancellationToken);
             return string.Concat(
-                lines.Select(static line => Escape.ForTerminal(line.Replace("\t", "  ", StringComparison.Ordinal)) + "\n"));
+                lines.Select(UrlRedactor.Redact)
+                    .Select(static line => Escape.ForTerminal(line.Replace("\t", "  ", StringComparison.Ordinal)) + "\n"));
         }
         catch (Exception error) when (error is IOException or UnauthorizedAccessException)
         {

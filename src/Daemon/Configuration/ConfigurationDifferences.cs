@@ -48,7 +48,8 @@ internal static class ConfigurationDifferences
         foreach (var key in oldValues.Keys.Union(newValues.Keys))
         {
             var (old, other) = (oldValues.GetValueOrDefault(key, "none"), newValues.GetValueOrDefault(key, "none"));
-            if (old == other) continue;
+            if (old == other && DigestOf(before, key) == DigestOf(after, key)) continue;
+            if (old == other) other += " (a hidden part has changed)";
             onlyOrderDiffers = false;
             yield return new Proto.ConfigurationDifference { What = $"resources.{key}", Running = old, File = other };
         }
@@ -60,6 +61,9 @@ internal static class ConfigurationDifferences
                 Running = "active order",
                 File = "same resources in a different order",
             };
+
+        static ulong DigestOf(IReadOnlyList<ResourceSpec> resources, string name) =>
+            ResourceSpecCodec.Digest([.. resources.Where(resource => resource.Name == name)]);
 
         Dictionary<string, string> Values(IReadOnlyList<ResourceSpec> resources) =>
             resources.ToDictionary(

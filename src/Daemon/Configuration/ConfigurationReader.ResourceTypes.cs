@@ -18,6 +18,8 @@ internal sealed partial class ConfigurationReader
     /// <summary>The maximum length of a unit name that systemd accepts.</summary>
     private const int UnitNameLengthMax = 255;
 
+    private const string CheckCommandExample = "[/usr/bin/curl, -f, \"http://127.0.0.1/\"]";
+
     private static readonly TimeSpan DefaultCheckInterval = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan DefaultStartTimeout = TimeSpan.FromSeconds(60);
 
@@ -29,13 +31,15 @@ internal sealed partial class ConfigurationReader
 
     private static readonly JsonSerializerOptions CompactJson = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
 
+    private static readonly string[] CheckKeys = ["health", "check", "check_command", "check_timeout", "start_timeout"];
+
     private static readonly (string Type, string[] Words)[] KeysByResourceType =
     [
-        ("systemd", ["unit", "check", "check_timeout", "start_timeout"]),
-        ("script", ["script", "arguments", "status", "monitor", "environment", "check", "check_timeout", "start_timeout"]),
-        ("process", ["command", "directory", "environment", "check", "check_command", "check_timeout", "start_timeout"]),
-        ("ip", ["address", "interface"]),
-        ("hook", ["started", "stopped", "environment"]),
+        ("systemd", ["unit", .. CheckKeys]),
+        ("script", ["script", "arguments", "status", "monitor", "environment", "user", "group", .. CheckKeys]),
+        ("process", ["command", "directory", "environment", "user", "group", .. CheckKeys]),
+        ("ip", ["address", "interface", "health", "start_timeout"]),
+        ("hook", ["started", "stopped", "environment", "user", "group", .. CheckKeys]),
         (ResourceTypeNames.Consumer, []),
     ];
 
@@ -56,7 +60,15 @@ internal sealed partial class ConfigurationReader
             .Where(key => !typeKeys.Contains(key) && map.Find(key) is not null))
         {
             var others = YamlMapBinder.JoinWithOr(KeysByResourceType.Where(each => each.Words.Contains(key)).Select(each => each.Type));
-            map.AddError(key, $"is valid only for type {others}, not for {type}. Delete it, or set type: {others}.");
+            var remedy = (type, key) switch
+            {
+                ("systemd", "user" or "group") => "Set User= and Group= in the unit instead.",
+                (ResourceTypeNames.Consumer, "health") =>
+                    "A consumer runs inside your application, so the keeper cannot check it. Delete it.",
+                ("ip", "check" or "check_command" or "check_timeout") => "Use health instead.",
+                _ => $"Delete it, or set type: {others}.",
+            };
+            map.AddError(key, $"is valid only for type {others}, not for {type}. {remedy}");
         }
         var settings = type switch
         {
@@ -67,7 +79,53 @@ internal sealed partial class ConfigurationReader
             ResourceTypeNames.Consumer => [],
             _ => ReadProcessSettings(map),
         };
+        if (typeKeys.Contains("user")) AccountSettingsReader.Read(map, settings);
+        if (typeKeys.Contains("health")) ReadHealthCheck(map, type, settings);
         return (type, settings.ToJsonString(CompactJson));
+    }
+
+    /// <summary>Parses <c>health</c>, and <c>check_command</c> for the types that have no check command of their own.</summary>
+    private void ReadHealthCheck(YamlMapBinder map, string type, JsonObject settings)
+    {
+        var (hasHealth, hasCommand) = (map.Find("health") is not null, type != "ip" && map.Find("check_command") is not null);
+        if (type is "process" or "hook" or "ip")
+        {
+            if (hasHealth || hasCommand) ReadStartTimeout(map, settings);
+            else if (map.Find("start_timeout") is not null)
+                map.AddError(
+                    "start_timeout",
+                    "requires health; without a health check, the resource counts as started as soon as it runs. "
+                    + "Add health, or delete this line.");
+        }
+        // These types have no status query. Without either kind of check, a process has always accepted check.
+        if (type is "process" or "hook" && !hasCommand)
+        {
+            if (map.Find("check_timeout") is not null)
+                map.AddError(
+                    "check_timeout", "requires check_command, the command that it limits. Add check_command, or delete this line.");
+            if (map.Find("check") is not null && (hasHealth || type == "hook"))
+                map.AddError("check", "requires check_command. The interval of health is set by its key every. Delete this line.");
+        }
+
+        var startTimeout = settings["start_timeout_ms"] is { } set ? TimeSpan.FromMilliseconds((long)set) : DefaultStartTimeout;
+        if (hasHealth && hasCommand) map.AddError("check_command", "conflicts with health: a resource has one health check. Delete one.");
+        else if (hasHealth) settings["health"] = new HealthSettingsReader(_errors, ReadCommand).Read(map, startTimeout);
+        else if (hasCommand && type != "process" && ReadCommand(map, "check_command", CheckCommandExample) is { } command)
+        {
+            var (interval, timeout) = type == "hook"
+                ? ReadCheckTimes(map)
+                : (GetDuration("check_interval_ms"), GetDuration("check_timeout_ms"));
+            settings["health"] = HealthSettingsReader.FromCheckCommand(command, interval, timeout);
+        }
+
+        // Not null: ReadServiceTimeouts has set both keys.
+        TimeSpan GetDuration(string key) => TimeSpan.FromMilliseconds((long)settings[key]!);
+    }
+
+    private static (TimeSpan Interval, TimeSpan Timeout) ReadCheckTimes(YamlMapBinder map)
+    {
+        var interval = map.ReadDuration("check", TimeSpan.FromSeconds(1), TimeSpan.FromHours(1), DefaultCheckInterval);
+        return (interval, map.ReadDuration("check_timeout", TimeSpan.FromMilliseconds(100), TimeSpan.FromHours(1), interval));
     }
 
     private static JsonObject ReadSystemdSettings(YamlMapBinder map)
@@ -107,7 +165,7 @@ internal sealed partial class ConfigurationReader
         {
             settings["monitor"] = false;
             if (map.Find("exclusive") is not (null or YamlScalar { Text: "false" })) settings["confirms_stop"] = true;
-            if (map.Find("check") is not null)
+            if (map.Find("check") is not null && map.Find("check_command") is null)
                 map.AddError("check", "has no effect with monitor: false, which disables the periodic status check. Delete one of them.");
         }
         ReadServiceTimeouts(map, settings);
@@ -133,8 +191,7 @@ internal sealed partial class ConfigurationReader
     /// </summary>
     private static void ReadServiceTimeouts(YamlMapBinder map, JsonObject settings)
     {
-        var interval = map.ReadDuration("check", TimeSpan.FromSeconds(1), TimeSpan.FromHours(1), DefaultCheckInterval);
-        var timeout = map.ReadDuration("check_timeout", TimeSpan.FromMilliseconds(100), TimeSpan.FromHours(1), interval);
+        var (interval, timeout) = ReadCheckTimes(map);
         settings["check_interval_ms"] = (long)interval.TotalMilliseconds;
         settings["check_timeout_ms"] = (long)timeout.TotalMilliseconds;
         ReadStartTimeout(map, settings);
@@ -168,20 +225,11 @@ internal sealed partial class ConfigurationReader
         if (ReadCommand(map, "command", "[/usr/bin/report, --serve]") is { } command) settings["command"] = command;
         if (ReadDirectory(map) is { } directory) settings["directory"] = directory;
         if (ReadEnvironment(map) is { Count: > 0 } environment) settings["environment"] = environment;
-        var check = ReadCommand(map, "check_command", "[/usr/bin/curl, -f, \"http://127.0.0.1/\"]");
-        var interval = map.ReadDuration("check", TimeSpan.FromSeconds(1), TimeSpan.FromHours(1), DefaultCheckInterval);
-        var timeout = map.ReadDuration("check_timeout", TimeSpan.FromMilliseconds(100), TimeSpan.FromHours(1), interval);
+        var check = ReadCommand(map, "check_command", CheckCommandExample);
+        var (interval, timeout) = ReadCheckTimes(map);
         if (check is not null) settings["check"] = check;
         if (check is not null || map.Find("check") is not null) settings["check_interval_ms"] = (long)interval.TotalMilliseconds;
         if (check is not null) settings["check_timeout_ms"] = (long)timeout.TotalMilliseconds;
-        else if (map.Find("check_timeout") is not null && map.Find("check_command") is null)
-            map.AddError("check_timeout", "requires check_command, the command that it limits. Add check_command, or delete this line.");
-        if (check is not null) ReadStartTimeout(map, settings);
-        else if (map.Find("start_timeout") is not null && map.Find("check_command") is null)
-            map.AddError(
-                "start_timeout",
-                "requires check_command; without one, a process counts as started as soon as it runs. "
-                + "Add check_command, or delete this line.");
         return settings;
     }
 

@@ -18,7 +18,7 @@ internal sealed partial class ConfigurationReader
     private static readonly string[] ResourceKeys =
     [
         "name", "type", "unit", "script", "arguments", "status", "monitor", "command", "directory", "environment", "check", "check_command",
-        "check_timeout", "start_timeout", "address", "interface", "started", "stopped",
+        "check_timeout", "start_timeout", "address", "interface", "started", "stopped", "health", "user", "group",
         "prefer", "only", "with", "after", "apart_from", "failback", "restarts", "stop_timeout", "probes", "exclusive", "split",
         "on_stop_failure",
     ];

@@ -6,7 +6,7 @@ using Membership.Links;
 
 namespace Membership.Daemon.Configuration;
 
-/// <summary>Formats the effective settings of a resource, with node names instead of ids.</summary>
+/// <summary>Formats the effective settings of a resource, with node names instead of ids and without URL credentials.</summary>
 internal static class ResourceSettingsFormatter
 {
     /// <summary>
@@ -15,6 +15,7 @@ internal static class ResourceSettingsFormatter
     /// </summary>
     public static string Format(ClusterConfiguration configuration, ResourceSpec resource)
     {
+        resource = Redact(resource);
         var text = new StringBuilder(resource.Type);
         if (resource.With is { } with) Append("with", [with]);
         Append("after", resource.After);
@@ -46,7 +47,7 @@ internal static class ResourceSettingsFormatter
     {
         ["name"] = resource.Name,
         ["type"] = resource.Type,
-        ["settings"] = JsonNode.Parse(resource.Settings),
+        ["settings"] = JsonNode.Parse(Redact(resource).Settings),
         ["with"] = resource.With,
         ["after"] = ToJsonArray(resource.After),
         ["apart_from"] = ToJsonArray(resource.ApartFrom),
@@ -55,11 +56,14 @@ internal static class ResourceSettingsFormatter
         ["failback"] = FormatFailback(resource),
         ["restarts"] = resource.Restarts,
         ["stop_timeout_ms"] = resource.StopTimeout.TotalMilliseconds,
-        ["probes"] = ToJsonArray(resource.Probes),
+        ["probes"] = ToJsonArray(Redact(resource).Probes),
         ["exclusive"] = resource.Exclusive,
         ["split"] = resource.ServesBothPartitions ? "serve-both" : null,
         ["on_stop_failure"] = FormatStopFailurePolicy(resource),
     };
+
+    private static ResourceSpec Redact(ResourceSpec resource) =>
+        resource with { Settings = UrlRedactor.Redact(resource.Settings), Probes = [.. resource.Probes.Select(UrlRedactor.Redact)] };
 
     private static string FormatStopFailurePolicy(ResourceSpec resource) => resource.FencesOnStopFailure ? "fence" : "block";
 

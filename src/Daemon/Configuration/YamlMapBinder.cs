@@ -47,7 +47,7 @@ internal sealed class YamlMapBinder
     public string Path { get; }
 
     /// <summary>Returns the full path of a key in this map.</summary>
-    public string PathOf(string key) => Path.Length == 0 ? Printable.Escape(key) : $"{Path}.{Printable.Escape(key)}";
+    public string PathOf(string key) => (Path.Length == 0 ? "" : $"{Path}.") + Printable.Escape(UrlRedactor.Redact(key));
 
     /// <summary>Returns the value of a key, or null if the key is absent.</summary>
     public YamlNode? Find(string key) => _values.GetValueOrDefault(key);

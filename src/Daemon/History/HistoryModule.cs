@@ -41,10 +41,10 @@ internal sealed class HistoryModule(
     {
         var log = await getDecisionLog(context.CancellationToken).WithStoppedAsRpcError();
         return await Task.Run(
-            () => new GetDecisionsResponse
+            () =>
             {
-                File = ByteString.CopyFrom(
-                    (request.WithoutText ? log with { Steps = DecisionLogAnonymizer.Anonymize(log.Steps) } : log).ToBytes()),
+                var steps = request.WithoutText ? DecisionLogAnonymizer.Anonymize(log.Steps) : DecisionLogRedactor.Redact(log.Steps);
+                return new GetDecisionsResponse { File = ByteString.CopyFrom((log with { Steps = steps }).ToBytes()) };
             },
             context.CancellationToken);
     }

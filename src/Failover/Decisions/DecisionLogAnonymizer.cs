@@ -48,6 +48,11 @@ public static class DecisionLogAnonymizer
         }
     }
 
+    /// <summary>Returns the steps with every text replaced. Equal texts must stay equal, and different ones different.</summary>
+    /// <exception cref="InvalidDataException">A step is malformed.</exception>
+    public static IReadOnlyList<DecisionStep> ReplaceTexts(IReadOnlyList<DecisionStep> steps, Func<string, string> mapText) =>
+        [.. steps.Select(step => step with { Bytes = Rewrite(step, mapText) })];
+
     private static IEnumerable<IReadOnlyList<ResourceSpec>> Configurations(DecisionStep step)
     {
         if (step.Input == DecisionInput.View) return Read(step).Configurations.Values;

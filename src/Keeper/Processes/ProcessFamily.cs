@@ -52,7 +52,12 @@ internal sealed class ProcessFamily(string marker, ProcessKey? leader, ControlGr
         var interval = InitialPollInterval;
         var remaining = ListRunning();
         var hadProcesses = remaining.Count > 0;
-        if (sendSigterm) Signal(remaining, ProcessCalls.SignalTerminate);
+        if (sendSigterm)
+        {
+            Signal(remaining, ProcessCalls.SignalTerminate);
+            Signal(remaining, ProcessCalls.SignalContinue);   // A stopped process handles no signal until it is continued.
+        }
+
         while (remaining.Count > 0)
         {
             if (shouldKill()) Signal(remaining, ProcessCalls.SignalKill);

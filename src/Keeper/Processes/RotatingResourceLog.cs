@@ -1,7 +1,6 @@
 using System.Buffers;
 using System.Globalization;
 using System.Text;
-using Membership.KeeperContract;
 
 namespace Membership.Keeper.Processes;
 
@@ -41,8 +40,7 @@ internal sealed class RotatingResourceLog(string path, TimeProvider time) : IDis
         get
         {
             WriteSuppressedTail();
-            return SingleLineText.Sanitize(
-                Encoding.UTF8.GetString(_lastLine.AsSpan(0, _lastLineLength)).Trim(), SingleLineText.QuotedOutputLengthMax);
+            return ProgramOutput.Quote(Encoding.UTF8.GetString(_lastLine.AsSpan(0, _lastLineLength)).Trim());
         }
     }
 

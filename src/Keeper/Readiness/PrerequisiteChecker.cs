@@ -19,7 +19,7 @@ internal sealed class PrerequisiteChecker(InterfaceMonitor interfaces, Func<stri
     {
         try
         {
-            return target.Type switch
+            var check = target.Type switch
             {
                 "systemd" when SystemdSettings.Parse(target.Settings).Unit is var unit => new(target.Name, false, () => CheckUnit(unit)),
                 "ip" when IpSettings.Parse(target.Settings) is var (address, prefixLength, name) =>
@@ -30,6 +30,11 @@ internal sealed class PrerequisiteChecker(InterfaceMonitor interfaces, Func<stri
                     CreateFileCheck(target, PrerequisiteFault.ProgramMissing, [program]),
                 _ => null,
             };
+            // The link check of an address must not depend on a file system.
+            return target.Type != "ip" && ResourceCommonSettings.Parse(target.Settings).Health?.Command is [var command, ..]
+                && CreateFileCheck(target, PrerequisiteFault.ProgramMissing, [command]) is { } health
+                ? health with { FindFault = () => check?.FindFault() ?? health.FindFault() }
+                : check;
         }
         catch (ResourceException)
         {

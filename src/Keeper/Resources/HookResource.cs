@@ -1,3 +1,4 @@
+using Membership.Keeper.HealthChecks;
 using Membership.Keeper.Processes;
 using Membership.Linux;
 
@@ -7,8 +8,15 @@ namespace Membership.Keeper.Resources;
 /// <param name="Started">The command to run when this node has acquired the resources that the hook belongs to, or null for none.</param>
 /// <param name="Stopped">The command to run when this node releases those resources, or null for none.</param>
 /// <param name="Environment">Environment variables in addition to those inherited from the keeper.</param>
+/// <param name="Health">See <see cref="ResourceCommonSettings"/>, also for the user, the group and the start timeout.</param>
 internal sealed record HookSettings(
-    IReadOnlyList<string>? Started = null, IReadOnlyList<string>? Stopped = null, IReadOnlyDictionary<string, string>? Environment = null)
+    IReadOnlyList<string>? Started = null,
+    IReadOnlyList<string>? Stopped = null,
+    IReadOnlyDictionary<string, string>? Environment = null,
+    HealthSettings? Health = null,
+    string? User = null,
+    string? Group = null,
+    int? StartTimeoutMs = null)
 {
     private static readonly SettingsReader Reader = new("hook");
 
@@ -55,6 +63,7 @@ internal sealed class HookResource(
     private static readonly TimeSpan StoppedCommandTimeoutMin = TimeSpan.FromSeconds(10);
 
     private readonly TaskCompletionSource<string> _ended = new();
+    private readonly ProgramAccount _account = new(settings.User, settings.Group, settings.Environment);
     private bool _isStarted;
     private bool _isInterrupted;
 
@@ -112,7 +121,7 @@ internal sealed class HookResource(
         {
             using var output = openOutput();
             var (process, exited) = children.Start(
-                new SpawnRequest(command, "/", ProgramEnvironment.Build(settings.Environment, marker), output.Path));
+                new SpawnRequest(_account.Wrap(command), "/", ProgramEnvironment.Build(settings.Environment, marker), output.Path));
             try
             {
                 var exitStatus = await PipeDrainer.WaitAsync(exited, output.Drain, timeout, cancellationToken);

@@ -62,6 +62,17 @@ internal interface IResource
     bool HasPrerequisites { get; }
 
     /// <summary>
+    /// Returns a suffix for the reason of a failure, with details that take time to collect. Runs concurrently with <see cref="StopAsync"/>
+    /// and does not throw.
+    /// </summary>
+    Task<string> ReadFailureDetailsAsync() => Task.FromResult("");
+
+    /// <summary>Continues processes that a signal has stopped, because a stop command would wait for them in vain.</summary>
+    void Resume()
+    {
+    }
+
+    /// <summary>
     /// Stops the resource completely, also after a failed start. Anything still running after the timeout is killed. If it throws, it is
     /// called again.
     /// </summary>

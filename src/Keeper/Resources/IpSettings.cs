@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Net;
+using Membership.Keeper.HealthChecks;
 
 namespace Membership.Keeper.Resources;
 
@@ -8,7 +9,8 @@ namespace Membership.Keeper.Resources;
 /// The address with a prefix length, such as 10.0.0.100/24. Without one, the prefix length of the interface's subnet is used.
 /// </param>
 /// <param name="Interface">The interface name, or null for the interface through which this host routes to the address.</param>
-internal sealed record IpSettings(string Address, string? Interface = null)
+/// <param name="Health">See <see cref="ResourceCommonSettings"/>, also for the start timeout.</param>
+internal sealed record IpSettings(string Address, string? Interface = null, HealthSettings? Health = null, int? StartTimeoutMs = null)
 {
     /// <summary>Parses and validates the settings from JSON. A prefix length of 0 in the result means that none was given.</summary>
     /// <exception cref="ResourceException">The settings are invalid. The message describes the error.</exception>

@@ -11,6 +11,7 @@ internal sealed class ProcessResource : IResource
     private readonly ChildProcesses _children;
     private readonly Func<ResourceOutputPipe> _openOutput;
     private readonly string _marker;
+    private readonly ProgramAccount _account;
     private readonly TaskCompletionSource<string> _ended = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private ResourceOutputPipe? _output;   // Opened before any process can print or exit.
     private volatile ProcessFamily _family;
@@ -24,6 +25,7 @@ internal sealed class ProcessResource : IResource
     {
         (_settings, _marker, _cgroup, _children, _openOutput) = (settings, marker, group, children, openOutput);
         _family = new ProcessFamily(marker, leader: null, group);
+        _account = new ProgramAccount(settings.User, settings.Group, settings.Environment);
     }
 
     public TimeSpan? HealthCheckInterval => _settings.Check is null ? null : TimeSpan.FromMilliseconds(_settings.CheckIntervalMs);
@@ -62,7 +64,7 @@ internal sealed class ProcessResource : IResource
         else _ended.TrySetResult("was still starting when the keeper exited");
     }
 
-    public bool HasPrerequisites => File.Exists(_settings.Command[0]) && Directory.Exists(_settings.Directory);
+    public bool HasPrerequisites => File.Exists(_settings.Command[0]) && Directory.Exists(_settings.Directory) && _account.FindError() is null;
 
     public async Task<HealthCheckResult> CheckHealthAsync(CancellationToken cancellationToken)
     {
@@ -106,8 +108,8 @@ internal sealed class ProcessResource : IResource
 
     private (ProcessKey Process, Task<ExitStatus> Ended) SpawnCommand(IReadOnlyList<string> command)
     {
-        var program =
-            new SpawnRequest(command, _settings.Directory, ProgramEnvironment.Build(_settings.Environment, _marker), Output.Path, _cgroup);
+        var program = new SpawnRequest(
+            _account.Wrap(command), _settings.Directory, ProgramEnvironment.Build(_settings.Environment, _marker), Output.Path, _cgroup);
         return _isForceStopped
             ? throw new ResourceException("the lease expired before the process could be started")
             : _children.Start(program);

@@ -1,4 +1,5 @@
 using System.Text.Json.Serialization;
+using Membership.Keeper.HealthChecks;
 
 namespace Membership.Keeper.Resources;
 
@@ -10,6 +11,7 @@ namespace Membership.Keeper.Resources;
 /// <param name="CheckIntervalMs">The interval between health checks in milliseconds.</param>
 /// <param name="CheckTimeoutMs">The time in milliseconds after which a health check counts as failed.</param>
 /// <param name="StartTimeoutMs">The time in milliseconds within which a health check must succeed, or the start has failed.</param>
+/// <param name="Health">See <see cref="ResourceCommonSettings"/>, also for the user and the group.</param>
 internal sealed record ProcessSettings(
     IReadOnlyList<string> Command,
     string Directory = "/",
@@ -17,7 +19,10 @@ internal sealed record ProcessSettings(
     IReadOnlyList<string>? Check = null,
     int CheckIntervalMs = 10_000,
     int CheckTimeoutMs = 10_000,
-    int StartTimeoutMs = 60_000)
+    int StartTimeoutMs = 60_000,
+    HealthSettings? Health = null,
+    string? User = null,
+    string? Group = null)
 {
     private static readonly SettingsReader Reader = new("process");
 
@@ -47,4 +52,5 @@ internal sealed record ProcessSettings(
 [JsonSerializable(typeof(SystemdSettings))]
 [JsonSerializable(typeof(ScriptSettings))]
 [JsonSerializable(typeof(HookSettings))]
+[JsonSerializable(typeof(ResourceCommonSettings))]
 internal sealed partial class SettingsJsonContext : JsonSerializerContext;

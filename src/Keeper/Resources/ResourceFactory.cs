@@ -1,5 +1,6 @@
 using System.Net;
 using Membership.Keeper.Addresses;
+using Membership.Keeper.HealthChecks;
 using Membership.Keeper.Processes;
 using Membership.KeeperContract;
 using Membership.Linux;
@@ -19,7 +20,17 @@ internal sealed class ResourceFactory(
 
     /// <summary>Creates the resource object for a hold, without changing anything on the node.</summary>
     /// <exception cref="ResourceException">The resource type is unknown or its settings are invalid.</exception>
-    public IResource Create(HoldRecord record, MaintenanceFlag maintenance) => record.Type switch
+    public IResource Create(HoldRecord record, MaintenanceFlag maintenance)
+    {
+        var resource = CreateByType(record, maintenance);
+        return ResourceCommonSettings.Parse(record.Settings) is { Health: { } health } settings
+            ? new HealthCheckedResource(
+                resource, CreateCheck(record, settings, health), health, TimeSpan.FromMilliseconds(settings.StartTimeoutMs),
+                record.State is HeldState.Starting, maintenance, text => log.WriteLine($"{record.Name}: {text}"))
+            : resource;
+    }
+
+    private IResource CreateByType(HoldRecord record, MaintenanceFlag maintenance) => record.Type switch
     {
         "process" => new ProcessResource(
             ProcessSettings.Parse(record.Settings), GetMarkerVariable(record), ControlGroup.Find(record.Group), children,
@@ -29,7 +40,8 @@ internal sealed class ResourceFactory(
             CreateService(record, new SystemdService(settings), settings, maintenance),
         "script" when ScriptSettings.Parse(record.Settings) is { Monitor: false } settings =>
             new UnmonitoredResource(
-                CreateService(record, new ScriptService(settings), settings, maintenance), record.State is HeldState.Starting),
+                CreateService(record, new ScriptService(settings), settings, maintenance),
+                record.State is HeldState.Starting && settings.Health is null),
         "script" when ScriptSettings.Parse(record.Settings) is var settings =>
             CreateService(record, new ScriptService(settings), settings, maintenance),
         "hook" => new HookResource(
@@ -57,6 +69,20 @@ internal sealed class ResourceFactory(
         }
     }
 
+    private IHealthCheck CreateCheck(HoldRecord record, ResourceCommonSettings settings, HealthSettings health) =>
+        health.Command is { } command
+            ? new CommandCheck(
+                command, settings, $"MEMBERSHIP_CHECK={record.Hold}@{directory}", children, () => OpenCommandOutput(record, "check"))
+            : CreateNetworkCheck(health);
+
+    /// <summary>Creates an HTTP, HTTPS or TCP check.</summary>
+    internal static IHealthCheck CreateNetworkCheck(HealthSettings health)
+    {
+        var url = health.GetUrl();
+        if (health.Tcp is not null) return new TcpCheck(url);
+        return new HttpCheck(url, health, health.Https is null ? null : new(health.Host ?? url.IdnHost, health.CaFile, health.Verify));
+    }
+
     private IpResource CreateIpResource(HoldRecord record, MaintenanceFlag maintenance, Action<string> logMessage) =>
         new(
             IpSettings.Parse(record.Settings), interfaces,
@@ -70,6 +96,11 @@ internal sealed class ResourceFactory(
             () => new ServiceOutput(OpenOutput(record)), text => log.WriteLine($"{record.Name}: {text}"))
         {
             RanBeforeStart = record.RanBeforeStart,
+            Journal = service is SystemdService { Unit: var unit }
+                ? new UnitJournal(
+                    unit, record.State is HeldState.Starting ? TimeProvider.System.GetUtcNow() : null, children,
+                    () => OpenCommandOutput(record, "journal"))
+                : null,
         };
 
     /// <summary>
@@ -78,6 +109,20 @@ internal sealed class ResourceFactory(
     private string GetMarkerVariable(HoldRecord record) => $"MEMBERSHIP_HOLD={record.Hold}@{directory}";
 
     private ResourceOutputPipe OpenOutput(HoldRecord record)
+    {
+        CreateOutputDirectories();
+        return new ResourceOutputPipe(
+            Path.Combine(_pipeDirectory, $"{record.Hold}"),
+            new RotatingResourceLog(Path.Combine(_logDirectory, $"{record.Name}.log"), TimeProvider.System));
+    }
+
+    private CommandOutputPipe OpenCommandOutput(HoldRecord record, string purpose)
+    {
+        CreateOutputDirectories();
+        return new CommandOutputPipe(Path.Combine(_pipeDirectory, $"{record.Hold}.{purpose}"));
+    }
+
+    private void CreateOutputDirectories()
     {
         try
         {
@@ -88,9 +133,5 @@ internal sealed class ResourceFactory(
         {
             throw new ResourceException($"cannot capture the resource's output: {e.Message}");
         }
-
-        return new ResourceOutputPipe(
-            Path.Combine(_pipeDirectory, $"{record.Hold}"),
-            new RotatingResourceLog(Path.Combine(_logDirectory, $"{record.Name}.log"), TimeProvider.System));
     }
 }

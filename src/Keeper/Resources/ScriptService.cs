@@ -1,6 +1,5 @@
 using System.Text.RegularExpressions;
 using Membership.Keeper.Processes;
-using Membership.KeeperContract;
 
 namespace Membership.Keeper.Resources;
 
@@ -36,6 +35,7 @@ internal sealed partial class ScriptService(ScriptSettings settings, SystemdServ
     public static readonly IReadOnlyList<string> SearchPaths =
         ["/etc/membership/resource.d", "/etc/ha.d/resource.d", "/etc/init.d", "/etc/ha.d", "/etc/ha.d/rc.d", "/etc/rc.d/init.d"];
 
+    private readonly ProgramAccount _account = new(settings.User, settings.Group, settings.Environment);
     private int _failedStopCount;
     private bool _statusReportedStopped;   // The last status explicitly reported "stopped", rather than just omitting "running".
 
@@ -75,7 +75,7 @@ internal sealed partial class ScriptService(ScriptSettings settings, SystemdServ
     public ServiceStatus ParseStatus(ExitStatus exitStatus, string text)
     {
         var line = text.Split('\n', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries).LastOrDefault() is { } last
-            ? SingleLineText.Sanitize(last, SingleLineText.QuotedOutputLengthMax)
+            ? ProgramOutput.Quote(last)
             : null;
         var state = settings.StatusIsText ? StateFromOutput(exitStatus, text) : StateFromExitCode(exitStatus);
         _statusReportedStopped = exitStatus.ExitCode is 3 or 7 || NotRunningPattern().IsMatch(text)
@@ -135,9 +135,9 @@ internal sealed partial class ScriptService(ScriptSettings settings, SystemdServ
         !NotRunningPattern().IsMatch(text)
         && (text.Contains("running", StringComparison.OrdinalIgnoreCase) || text.Contains("OK", StringComparison.Ordinal));
 
-    /// <exception cref="ResourceException">The script was not found.</exception>
-    private List<string> BuildCommand(string action) =>
-        [.. settings.Monitor ? [] : ShellWrapper, FindScript(), .. settings.Arguments ?? [], action];
+    /// <exception cref="ResourceException">The script or its account was not found.</exception>
+    private IReadOnlyList<string> BuildCommand(string action) =>
+        _account.Wrap([.. settings.Monitor ? [] : ShellWrapper, FindScript(), .. settings.Arguments ?? [], action]);
 
     /// <summary>Resolves the script's path. It is not cached, because scripts may be added or removed while the keeper runs.</summary>
     private string FindScript() => settings.Script[0] == '/'

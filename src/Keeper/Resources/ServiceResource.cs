@@ -81,6 +81,9 @@ internal sealed class ServiceResource : IResource
 
     public bool RanBeforeStart { get; set; }
 
+    /// <summary>The journal of the service's unit, or null if the service is a script.</summary>
+    public UnitJournal? Journal { get; init; }
+
     private bool MayHaveBeenRestartedByHand => _maintenance.IsSet || _maintenanceChange.IsCompleted;
 
     private ServiceOutput Output => _output ?? throw new InvalidOperationException("the output pipe has not been opened yet");
@@ -109,11 +112,9 @@ internal sealed class ServiceResource : IResource
             var exitStatus = await ended.WaitAsync(StartTimeout, cancellationToken);
             // systemctl fails if systemd re-executes itself during the call, but the start job still completes. So check the status before
             // failing.
-            if (!exitStatus.IsSuccess
-                && !(_service.HasReliableStatus
-                    && await QueryStatusWithRetryAsync(cancellationToken) is { State: ServiceState.Running or ServiceState.Transitioning }))
-                throw new ResourceException(
-                    $"{_service.Name} failed to start: the start command {exitStatus}{Output.LogPipe.LastOutputSuffix}");
+            var after = !exitStatus.IsSuccess && _service.HasReliableStatus ? await QueryStatusWithRetryAsync(cancellationToken) : null;
+            if (!exitStatus.IsSuccess && after is not { State: ServiceState.Running or ServiceState.Transitioning })
+                throw new ResourceException($"{_service.Name} failed to start: {DescribeFailedStart(exitStatus, after)}");
             await FindUnitOnceAsync(cancellationToken);
         }
         catch (TimeoutException)
@@ -123,6 +124,15 @@ internal sealed class ServiceResource : IResource
                 $"{_service.Name} failed to start: the start command timed out after {StartTimeout.TotalSeconds} "
                 + $"s{Output.LogPipe.LastOutputSuffix}");
         }
+    }
+
+    /// <param name="unitStatus">The unit's status after the start, or null if the service is a script.</param>
+    private string DescribeFailedStart(ExitStatus exitStatus, ServiceStatus? unitStatus)
+    {
+        var suffix = Output.LogPipe.LastOutputSuffix;
+        return unitStatus is not null && SystemdService.RemoveJournalHint(Output.LogPipe.LastLine) is { } message
+            ? message.Length > 0 ? message : $"it {unitStatus.Description}"
+            : $"the start command {exitStatus}{suffix}";
     }
 
     public void Adopt(ProcessKey? mainProcess)
@@ -194,6 +204,14 @@ internal sealed class ServiceResource : IResource
             _hadProcesses |= hasProcesses;
             return hasProcesses;
         }
+    }
+
+    public Task<string> ReadFailureDetailsAsync() => _isStarted && Journal is not null ? Journal.ReadSuffixAsync() : Task.FromResult("");
+
+    public void Resume()
+    {
+        ProcessFamily.Signal(_family.ListRunning(), ProcessCalls.SignalContinue);
+        _unitStopper.Resume(_forceStop.Token);
     }
 
     public async Task StopAsync(TimeSpan timeout)

@@ -1,3 +1,5 @@
+using Membership.Keeper.HealthChecks;
+
 namespace Membership.Keeper.Resources;
 
 /// <summary>The health check interval and the timeouts of a service, in milliseconds.</summary>
@@ -27,7 +29,8 @@ internal abstract record ServiceTimeouts
 
 /// <summary>The settings of a <c>systemd</c> resource.</summary>
 /// <param name="Unit">The unit name with its suffix, such as nginx.service.</param>
-internal sealed record SystemdSettings(string Unit) : ServiceTimeouts
+/// <param name="Health">See <see cref="ResourceCommonSettings"/>.</param>
+internal sealed record SystemdSettings(string Unit, HealthSettings? Health = null) : ServiceTimeouts
 {
     /// <summary>Parses and validates the settings from JSON.</summary>
     /// <exception cref="ResourceException">The settings are invalid. The message describes the first error.</exception>
@@ -52,13 +55,17 @@ internal sealed record SystemdSettings(string Unit) : ServiceTimeouts
 /// <param name="ConfirmsStop">
 /// Applies when <paramref name="Monitor"/> is false. If true, the resource is exclusive, so an unconfirmed stop counts as failed.
 /// </param>
+/// <param name="Health">See <see cref="ResourceCommonSettings"/>, also for the user and the group.</param>
 internal sealed record ScriptSettings(
     string Script,
     IReadOnlyList<string>? Arguments = null,
     IReadOnlyDictionary<string, string>? Environment = null,
     bool StatusIsText = false,
     bool Monitor = true,
-    bool ConfirmsStop = false) : ServiceTimeouts
+    bool ConfirmsStop = false,
+    HealthSettings? Health = null,
+    string? User = null,
+    string? Group = null) : ServiceTimeouts
 {
     /// <summary>Parses and validates the settings from JSON.</summary>
     /// <exception cref="ResourceException">The settings are invalid. The message describes the first error.</exception>

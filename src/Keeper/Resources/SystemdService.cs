@@ -67,6 +67,13 @@ internal sealed class SystemdService(SystemdSettings settings) : IServiceCommand
     /// <summary>Returns whether an ActiveState value means that the unit is running or starting.</summary>
     public static bool IsRunningOrStarting(string activeState) => activeState is "active" or "reloading" or "refreshing" or "activating";
 
+    /// <summary>Returns a line of systemctl without its closing advice to run journalctl, or null if the line has no such advice.</summary>
+    public static string? RemoveJournalHint(string line) =>
+        line.IndexOf("See ", StringComparison.Ordinal) is >= 0 and var hint
+        && line.AsSpan(hint).Contains("journalctl", StringComparison.Ordinal)
+            ? line[..hint].TrimEnd(' ', '.')
+            : null;
+
     public IServiceCommands AsSystemdUnit(IReadOnlyList<string> parts) =>
         parts.Count == 0 ? this : new SystemdService(settings) { PartOfUnits = parts };
 

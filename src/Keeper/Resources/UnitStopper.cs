@@ -69,6 +69,17 @@ internal sealed class UnitStopper(Func<IReadOnlyList<string>, CancellationToken,
         }
     }
 
+    /// <summary>Continues the units' stopped processes, unless the token shows that they may have been paused for a forced stop.</summary>
+    public void Resume(CancellationToken forceStop)
+    {
+        lock (_gate)
+        {
+            if (forceStop.IsCancellationRequested) return;
+            foreach (var group in _snapshotsByUnit.Values.Select(FindCgroup).OfType<ControlGroup>())
+                ProcessFamily.Signal(group.ListProcessKeys(), ProcessCalls.SignalContinue);
+        }
+    }
+
     /// <summary>
     /// Kills the processes that can safely be killed now, and resumes running stop commands. Called repeatedly until the units are down.
     /// </summary>

@@ -35,6 +35,8 @@ internal sealed class UnmonitoredResource(IResource service, bool isStartUnfinis
 
     public Task<HealthCheckResult> CheckHealthAsync(CancellationToken cancellationToken) => Task.FromResult(HealthCheckResult.Healthy);
 
+    public void Resume() => service.Resume();
+
     public Task StopAsync(TimeSpan timeout) => service.StopAsync(timeout);
 
     public void ForceStop() => service.ForceStop();

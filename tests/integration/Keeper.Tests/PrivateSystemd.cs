@@ -17,6 +17,13 @@ internal sealed class PrivateSystemd : IDisposable
         umount --lazy /sys/fs/cgroup && mount -t cgroup2 cgroup2 /sys/fs/cgroup && echo $$ >"/sys/fs/cgroup/$0/cgroup.procs" || exit
         mount -t tmpfs tmpfs /etc/init.d && mount -t tmpfs tmpfs /run && mkdir -p /run/manager/systemd/user /run/systemd/system && chmod 700 /run/manager
         ln -s /run/manager/systemd/private /run/systemd/private
+        if [ "$1" = journal ]; then
+            mount -t tmpfs tmpfs /var/log && mkdir /run/systemd/journald.conf.d || exit
+            printf '[Journal]\nStorage=volatile\nReadKMsg=no\nAudit=\nForwardToWall=no\n' >/run/systemd/journald.conf.d/test.conf
+            # journald derives a unit's name from its cgroup path, which must therefore start at this instance.
+            unshare --cgroup --net /lib/systemd/systemd-journald &
+            until [ -S /run/systemd/journal/io.systemd.journal ]; do kill -0 $! || exit; sleep 0.01; done
+        fi
         XDG_RUNTIME_DIR=/run/manager HOME=/run/manager exec /lib/systemd/systemd --user
         """;
 
@@ -26,15 +33,17 @@ internal sealed class PrivateSystemd : IDisposable
         ?? throw new InvalidOperationException("systemd needs a cgroup (v2), but none can be created on this host");
     private readonly Process _manager;
 
-    private PrivateSystemd() => _manager = Process.Start("unshare", ["--mount", "sh", "-c", StartScript, _group.RelativePath]);
+    private PrivateSystemd(bool withJournal) =>
+        _manager = Process.Start("unshare", ["--mount", "sh", "-c", StartScript, _group.RelativePath, withJournal ? "journal" : ""]);
 
     /// <summary>A wrapper command that execs another command in this systemd's mount namespace.</summary>
     public string[] WrapperCommand => ["nsenter", $"--mount=/proc/{_manager.Id}/ns/mnt"];
 
     /// <summary>Starts systemd, waits until it responds and installs one unit.</summary>
-    public static async Task<PrivateSystemd> StartAsync(string unit, string text)
+    /// <param name="withJournal">True to also run a journald that only this instance uses.</param>
+    public static async Task<PrivateSystemd> StartAsync(string unit, string text, bool withJournal = false)
     {
-        var systemd = new PrivateSystemd();
+        var systemd = new PrivateSystemd(withJournal);
         await Eventually.HoldsAsync("systemd respond", Deadline, () => systemd.Systemctl("list-units").Code == 0);
         systemd.AddUnit(unit, text);
         return systemd;

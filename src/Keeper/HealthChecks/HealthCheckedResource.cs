@@ -1,0 +1,156 @@
+using Membership.Keeper.Resources;
+using Membership.Linux;
+
+namespace Membership.Keeper.HealthChecks;
+
+/// <summary>
+/// Adds a health check to a resource of any type. The resource keeps its own status checks, at their own interval, and is healthy only if
+/// both agree.
+/// </summary>
+/// <param name="isStarting">Whether no keeper has seen the start complete.</param>
+/// <param name="log">Writes a message to the keeper's log.</param>
+internal sealed class HealthCheckedResource(
+    IResource resource,
+    IHealthCheck check,
+    HealthSettings settings,
+    TimeSpan startTimeout,
+    bool isStarting,
+    MaintenanceFlag maintenance,
+    Action<string> log) : IResource
+{
+    /// <summary>How long a failed health check waits for the resource's own status, which may know a better reason but may also hang.</summary>
+    private static readonly TimeSpan StatusWait = TimeSpan.FromMilliseconds(200);
+
+    private readonly HealthMonitor _monitor = new(check, settings, TimeProvider.System, log);
+    private Task _verdictChange = Task.CompletedTask;   // Completes when the verdict differs from the one last reported.
+    private Task _maintenanceChange = maintenance.NextChange;
+    private bool _isStarting = isStarting;
+    private bool _hasFailed;   // A failure was reported, and the resource is about to be stopped for it.
+    private bool _isHung;
+
+    public TimeSpan? HealthCheckInterval => resource.HealthCheckInterval ?? TimeSpan.FromMilliseconds(settings.EveryMs);
+
+    public TimeSpan StartTimeout => startTimeout;
+
+    public Task<string> Ended => resource.Ended;
+
+    public ProcessKey? MainProcess => resource.MainProcess;
+
+    public bool RanBeforeStart => resource.RanBeforeStart;
+
+    public string? AddressConflict => resource.AddressConflict;
+
+    public bool HasPrerequisites => resource.HasPrerequisites && check.HasPrerequisites;
+
+    public async Task StartAsync(CancellationToken cancellationToken)
+    {
+        await resource.StartAsync(cancellationToken);
+        StartMonitor(isPassing: false);
+    }
+
+    public void Adopt(ProcessKey? mainProcess)
+    {
+        resource.Adopt(mainProcess);
+        StartMonitor(isPassing: !_isStarting);
+    }
+
+    public async Task<HealthCheckResult> CheckHealthAsync(CancellationToken cancellationToken)
+    {
+        (_hasFailed, _isHung, _verdictChange) = (false, false, _monitor.NextChange);
+        var status = await QueryStatusAsync(cancellationToken);
+        if (status.Health == Health.Transitioning && !_isStarting)
+        {
+            // Checks that fail during a restart by hand do not count.
+            await _monitor.StopAsync();
+            StartMonitor(isPassing: true);
+        }
+
+        var verdict = await GetVerdictAsync(cancellationToken);
+        if (verdict.IsPassing) _isStarting &= status.Health != Health.Healthy;
+        if (verdict.IsPassing || status.Health is not (Health.Healthy or Health.NoResponse)) return status;
+        _hasFailed = !maintenance.IsSet;
+        _isHung = _hasFailed && !_isStarting && verdict.LastFailure is { IsTimeout: true };
+        return new HealthCheckResult(
+            verdict is { Failures: > 0, LastFailure.CannotRun: true } ? Health.CannotCheck : Health.Unhealthy,
+            verdict.Describe(check.Target, settings));
+    }
+
+    public Task WaitForNextCheckAsync(TimeSpan interval, CancellationToken cancellationToken) =>
+        RunUntilAsync(
+            token => _isStarting
+                ? Task.Delay(interval, token)
+                : resource.WaitForNextCheckAsync(resource.HealthCheckInterval ?? Timeout.InfiniteTimeSpan, token),
+            _verdictChange, cancellationToken);
+
+    public void OnAddressConflict(Action callback) => resource.OnAddressConflict(callback);
+
+    public void AnnounceAddress() => resource.AnnounceAddress();
+
+    public Task<string> ReadFailureDetailsAsync() => resource.ReadFailureDetailsAsync();
+
+    public async Task StopAsync(TimeSpan timeout)
+    {
+        await _monitor.StopAsync();
+        await check.CleanUpAsync();
+        if (_hasFailed) resource.Resume();
+        _hasFailed = false;
+        await resource.StopAsync(
+            _isHung && settings.KillAfterMs is { } limit && limit < timeout.TotalMilliseconds ? TimeSpan.FromMilliseconds(limit) : timeout);
+    }
+
+    public void ForceStop() => resource.ForceStop();
+
+    /// <summary>Runs an operation, and cancels it if the interruption completes first.</summary>
+    private static async Task RunUntilAsync(Func<CancellationToken, Task> operation, Task interruption, CancellationToken cancellationToken)
+    {
+        using var cancellation = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+        var running = operation(cancellation.Token);
+        if (await Task.WhenAny(running, interruption) != running) await cancellation.CancelAsync();
+        try
+        {
+            await running;
+        }
+        catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
+        {
+            // The operation was interrupted.
+        }
+    }
+
+    private void StartMonitor(bool isPassing)
+    {
+        _verdictChange = _monitor.NextChange;
+        _monitor.Start(isPassing);
+    }
+
+    /// <summary>Runs the resource's own status check. If the health check fails meanwhile, a slow status counts as unanswered.</summary>
+    private async Task<HealthCheckResult> QueryStatusAsync(CancellationToken cancellationToken)
+    {
+        var change = _monitor.NextChange;
+        using var cancellation = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+        var status = resource.CheckHealthAsync(cancellation.Token);
+        if (_isStarting || maintenance.IsSet) return await status;
+        if (_monitor.Verdict.IsPassing) await Task.WhenAny(status, change);
+        cancellation.CancelAfter(StatusWait);
+        try
+        {
+            return await status;
+        }
+        catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
+        {
+            return new HealthCheckResult(Health.NoResponse, "the status query was interrupted by a failed health check");
+        }
+    }
+
+    /// <summary>Returns the current verdict. A failure from before the end of maintenance counts only if a new check confirms it.</summary>
+    private async Task<HealthVerdict> GetVerdictAsync(CancellationToken cancellationToken)
+    {
+        var hasMaintenanceChanged = _maintenanceChange.IsCompleted;
+        (_maintenanceChange, _verdictChange) = (maintenance.NextChange, _monitor.NextChange);
+        var verdict = _monitor.Verdict;
+        if (verdict.IsPassing || !hasMaintenanceChanged || maintenance.IsSet) return verdict;
+        await _monitor.StopAsync();
+        var failure = await _monitor.CheckOnceAsync(cancellationToken);
+        StartMonitor(isPassing: failure is null);
+        return failure is null ? new HealthVerdict(IsPassing: true) : verdict.After(failure, settings);
+    }
+}

@@ -1,0 +1,31 @@
+namespace Membership.Keeper.HealthChecks;
+
+/// <summary>Turns the results of single checks into a verdict, by the rules of <c>fall</c> and <c>rise</c>. Immutable.</summary>
+/// <param name="IsPassing">The verdict.</param>
+/// <param name="Passes">The number of consecutive passed checks.</param>
+/// <param name="Failures">The number of consecutive failed checks.</param>
+/// <param name="LastFailure">The result of the last failed check, or null if none has failed.</param>
+internal sealed record HealthVerdict(bool IsPassing, long Passes = 0, long Failures = 0, CheckFailure? LastFailure = null)
+{
+    /// <summary>Returns the verdict after one more check.</summary>
+    /// <param name="failure">The result of the check, or null if it passed.</param>
+    public HealthVerdict After(CheckFailure? failure, HealthSettings settings) =>
+        failure is null
+            ? new(IsPassing || Passes + 1 >= settings.Rise, Passes + 1, 0, LastFailure)
+            : new(IsPassing && Failures + 1 < settings.Fall, 0, Failures + 1, failure);
+
+    /// <summary>Explains a verdict that is not passing.</summary>
+    public string Describe(string target, HealthSettings settings) => this switch
+    {
+        { Passes: > 0 } => $"health check {target} has passed only {Passes} of {settings.Rise} times in a row",
+        { LastFailure: null } => $"health check {target} has not answered yet",
+        { Failures: 1 } => $"health check {target} failed: {LastFailure.Result}",
+        _ => $"health check {target} failed {Failures} times in a row: {LastFailure.Result}",
+    };
+}
+
+/// <summary>The result of one failed check.</summary>
+/// <param name="Result">The description for the operator.</param>
+/// <param name="IsTimeout">The check did not finish within its timeout, so the service probably hangs.</param>
+/// <param name="CannotRun">The check itself cannot be run on this node.</param>
+internal sealed record CheckFailure(string Result, bool IsTimeout = false, bool CannotRun = false);

@@ -1,0 +1,55 @@
+using System.Net.Sockets;
+using System.Text;
+
+namespace Membership.Keeper.HealthChecks;
+
+/// <summary>Sends one GET request on a new connection, and passes if the status code is an accepted one.</summary>
+/// <remarks>
+/// This is not an <c>HttpClient</c>, because a check must use no proxy, follow no redirect and reuse no connection, and because the keeper
+/// stays smaller without it. No text from the server is ever quoted: a server can echo the credentials.
+/// </remarks>
+/// <param name="tls">Secures the connection, or null for plain HTTP, which then loads no TLS code.</param>
+internal sealed class HttpCheck(Uri url, HealthSettings settings, HealthCheckTls? tls) : IHealthCheck
+{
+    private readonly byte[] _request = BuildRequest(url, settings.Host);
+
+    public string Target { get; } = $"{url.Scheme}://{url.Authority}{url.AbsolutePath}";
+
+    public bool HasPrerequisites => settings.CaFile is null || File.Exists(settings.CaFile);
+
+    public async Task<string?> RunAsync(CancellationToken cancellationToken)
+    {
+        try
+        {
+            await using var connection = new NetworkStream(await TcpCheck.ConnectAsync(url, cancellationToken), ownsSocket: true);
+            await using var stream = tls is null ? connection : await tls.AuthenticateAsync(connection, cancellationToken);
+            await stream.WriteAsync(_request, cancellationToken);
+            var status = await HttpResponseReader.ReadStatusAsync(stream, cancellationToken);
+            return settings.AcceptsStatus(status)
+                ? null
+                : $"status {status}, expected {string.Join(" or ", settings.Status ?? ["2xx"])}"
+                    + (status / 100 == 3 ? " (redirects are not followed)" : "");
+        }
+        catch (SocketException e)
+        {
+            return TcpCheck.Describe(e);
+        }
+        catch (IOException e)
+        {
+            return e.InnerException is SocketException cause ? TcpCheck.Describe(cause) : e.Message;
+        }
+    }
+
+    private static byte[] BuildRequest(Uri url, string? host)
+    {
+        var request = new StringBuilder($"GET {url.PathAndQuery} HTTP/1.1\r\nHost: {host ?? url.Authority}\r\n");
+        if (url.UserInfo.Length > 0)
+        {
+            var credentials = Uri.UnescapeDataString(url.UserInfo.Contains(':') ? url.UserInfo : $"{url.UserInfo}:");
+            request.Append("Authorization: Basic ").Append(Convert.ToBase64String(Encoding.UTF8.GetBytes(credentials))).Append("\r\n");
+        }
+
+        request.Append("User-Agent: membership-keeper\r\nAccept: */*\r\nConnection: close\r\n\r\n");
+        return Encoding.ASCII.GetBytes(request.ToString());
+    }
+}

@@ -1,0 +1,74 @@
+using Membership.Namespaces;
+
+namespace Membership.Keeper.Tests;
+
+/// <summary>Tests the settings <c>user</c> and <c>group</c>, with a keeper that sees the test's own account files.</summary>
+public sealed class ProgramAccountTests : IDisposable
+{
+    private const string Identity = "echo $(id -u) $(id -G) $HOME $USER";
+
+    private readonly string _directory = Directory.CreateTempSubdirectory("accounts").FullName;
+
+    [NetworkFact]
+    public async Task Programs_of_every_type_run_under_the_account_and_an_unknown_account_is_named()
+    {
+        await using var keeper = await StartKeeperAsync();
+        await using var daemon = await keeper.ConnectDaemonAsync();
+        var script = Path.Combine(_directory, "script");
+        await File.WriteAllTextAsync(script, $"#!/bin/sh\n{Identity}\nexit 3\n");
+        ExternalCommand.Run("chmod", "755", script, _directory);
+        var command = $"""["{script}"]""";
+        (string Type, string Settings, string Expected)[] cases =
+        [
+            ("process", $""" "command":{command},"user":"web" """, "4001 4002 4003 /srv/web web"),
+            ("process", $""" "command":{command},"user":"4001","group":"logs" """, "4001 4003 4002 /srv/web web"),
+            ("process", $$""" "command":{{command}},"user":"web","environment":{"HOME":"/x"} """, "4001 4002 4003 /x web"),
+            ("process", $""" "command":{command},"group":"4999" """, "last output: 0 4999"),
+            ("script", $""" "script":"{script}","user":"web" """, "4001 4002 4003 /srv/web web"),
+            ("hook", $$""" "started":{{command}},"user":"web","start_timeout_ms":300,"health":{"command":{{command}} } """, "4001 4002"),
+            ("process", $""" "command":{command},"user":"wbe" """, "user wbe does not exist on this node"),
+            ("script", $""" "script":"{script}","group":"wbe" """, "group wbe does not exist on this node"),
+        ];
+
+        foreach (var (index, (type, settings, _)) in cases.Index())
+            await daemon.StartResourceAsync($"r{index}", (ulong)index + 1, "{" + settings + "}", type: type);
+
+        foreach (var (index, (_, _, expected)) in cases.Index())
+            Assert.Contains(expected, (await daemon.WaitForStoppedAsync((ulong)index + 1)).Reason, StringComparison.Ordinal);
+        await Eventually.HoldsAsync(
+            "the hook's output", TimeSpan.FromSeconds(20),
+            () => keeper.Log.Contains($"r5: {script} exited with code 3; last output: 4001 4002", StringComparison.Ordinal));
+    }
+
+    [NetworkFact]
+    public async Task Restarted_keeper_kills_all_processes_of_another_user_when_the_lease_expires()
+    {
+        await using var keeper = await StartKeeperAsync();
+        await using (var first = await keeper.ConnectDaemonAsync())
+        {
+            await first.StartShellProcessAsync("web", 1, "trap '' TERM; (setsid sleep 1000 &); exec sleep 1000", ""","user":"web" """);
+            await first.WaitForRunningAsync(1);
+        }
+
+        await Eventually.HoldsAsync("both processes start", TimeSpan.FromSeconds(20), () => keeper.ListResourceProcesses().Count >= 2);
+        await keeper.KillKeeperAsync();
+        await keeper.StartKeeperAsync();
+        await using var daemon = await keeper.ConnectDaemonAsync();
+        Assert.NotEmpty(keeper.ListResourceProcesses());
+
+        keeper.Lease.WriteDeadline(0);
+
+        Assert.True((await daemon.WaitForStoppedAsync(1)).LeaseEnded);
+        Assert.Empty(keeper.ListResourceProcesses());
+    }
+
+    public void Dispose() => Directory.Delete(_directory, recursive: true);
+
+    private async Task<KeeperHarness> StartKeeperAsync()
+    {
+        await File.WriteAllTextAsync(Path.Combine(_directory, "passwd"), "root:x:0:0::/:/bin/sh\nweb:x:4001:4002::/srv/web:/bin/false\n");
+        await File.WriteAllTextAsync(Path.Combine(_directory, "group"), "root:x:0:\nweb:x:4002:\nlogs:x:4003:web\n");
+        const string Mount = "mount --bind $0/passwd /etc/passwd && mount --bind $0/group /etc/group && exec \"$@\"";
+        return await KeeperHarness.StartAsync(wrapperCommand: ["unshare", "--mount", "sh", "-c", Mount, _directory]);
+    }
+}
