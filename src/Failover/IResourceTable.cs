@@ -134,7 +134,7 @@ internal readonly record struct InstanceView(string Name, ResourceSpec Spec, ulo
     public LogPosition? ProbeWantedFrom { get; init; }
 }
 
-/// <summary>What the table wants from a node's keeper for one instance.</summary>
+/// <summary>A node's grant for one instance, as its keeper must carry it out.</summary>
 /// <param name="StartNumber">The number of the grant.</param>
 /// <param name="Phase">The phase; never <see cref="GrantPhase.Reserved"/>.</param>
 /// <param name="AwaitsDisks">The grant must not be carried out now: too few disks have it, or its definition has changed.</param>

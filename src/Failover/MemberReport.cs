@@ -16,7 +16,7 @@ internal enum KeeperState : byte
     Answering,
 }
 
-/// <summary>What a member's own table knew before a view, in case the view adopts a table that does not know it.</summary>
+/// <summary>An extract of a member's own table from before a view, in case the view adopts a table that lacks these facts.</summary>
 /// <param name="ViewEra">The era of the last primary view of that table; 0 if it is not known.</param>
 /// <param name="Claims">The exclusive instances that may be running on each node, according to that table.</param>
 internal sealed record TableMemory(ulong ViewEra, IReadOnlyList<ActivityClaim> Claims)
@@ -30,7 +30,7 @@ internal sealed record TableMemory(ulong ViewEra, IReadOnlyList<ActivityClaim> C
 /// <summary>The exclusive instances that a node may be running, with or without a grant.</summary>
 internal sealed record ActivityClaim(NodeId Node, IReadOnlyList<string> Granted, IReadOnlyList<string> Unmanaged);
 
-/// <summary>What a member reports about itself at the start of a view.</summary>
+/// <summary>A member's report about itself at the start of a view.</summary>
 /// <param name="Keeper">Whether its keeper answers.</param>
 /// <param name="IsLeaving">The member is releasing all its resources in order to stop.</param>
 /// <param name="Digest">The digest of the resources in its configuration file.</param>
@@ -66,7 +66,7 @@ internal sealed record MemberReport(KeeperState Keeper, bool IsLeaving, ulong Di
     /// </summary>
     public uint KeeperSession { get; init; }
 
-    /// <summary>What the member's own table knew. Empty before protocol version 4.</summary>
+    /// <summary>An extract of the member's own table. Empty before protocol version 4.</summary>
     public TableMemory Memory { get; init; } = TableMemory.None;
 
     /// <summary>The resources that the member's keeper could not start now. Empty before protocol version 4.</summary>

@@ -1,6 +1,6 @@
 namespace Membership.Failover;
 
-/// <summary>What a resource type can do. The resource table decides by these capabilities, never by the name of a type.</summary>
+/// <summary>The capabilities of a resource type. The resource table decides by them, never by the name of a type.</summary>
 /// <remarks>All members must agree on them, so changing the capabilities of a type needs a new protocol version.</remarks>
 public sealed record ResourceType
 {

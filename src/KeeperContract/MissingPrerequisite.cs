@@ -5,7 +5,7 @@ namespace Membership.KeeperContract;
 /// <summary>A resource that could not start on this node now, and what it lacks.</summary>
 public sealed record MissingPrerequisite(string Name, PrerequisiteFault Fault);
 
-/// <summary>What keeps a resource from starting on a node.</summary>
+/// <summary>The reason why a resource could not start on a node.</summary>
 [JsonConverter(typeof(JsonStringEnumConverter<PrerequisiteFault>))]
 public enum PrerequisiteFault
 {

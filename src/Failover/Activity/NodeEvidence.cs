@@ -6,7 +6,7 @@ namespace Membership.Failover.Activity;
 /// <summary>One run of a daemon, and one connection to its keeper within that run. Session 0: no keeper has answered yet.</summary>
 internal readonly record struct KeeperIdentity(ulong Incarnation, uint Session);
 
-/// <summary>What the table knows about the nodes themselves: who is present, and what is proved about the absent.</summary>
+/// <summary>The members of the view, and the evidence about absent nodes.</summary>
 internal sealed class NodeEvidence
 {
     /// <summary>The position at which the view began.</summary>

@@ -2,7 +2,7 @@ using Membership.Links;
 
 namespace Membership.Failover.Fencing;
 
-/// <summary>What the cluster is doing by itself to prove that an absent node is down.</summary>
+/// <summary>The ways in which the cluster may prove by itself that an absent node is down.</summary>
 internal enum FencingOutlookKind : byte
 {
     InProgress,
@@ -24,12 +24,12 @@ internal enum FencingOutlookKind : byte
     StatusOnly,
 }
 
-/// <summary>What the cluster is doing about an absent node, and which member does it.</summary>
+/// <summary>The expected way to prove that an absent node is down, and the member that acts.</summary>
 internal sealed record FencingOutlook(FencingOutlookKind Kind, NodeId Member = default)
 {
     public TimeSpan WatchdogWait { get; init; }
 
-    /// <summary>What the fence devices said when they were last queried.</summary>
+    /// <summary>The output of the last query of the fence devices.</summary>
     public string DeviceOutput { get; init; } = "";
 
     /// <summary>The wait is expected to end without an operator.</summary>

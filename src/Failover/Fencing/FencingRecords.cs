@@ -29,7 +29,7 @@ internal enum FenceOutcome : byte
     TimedOut = 3,
 }
 
-/// <summary>What all members know about the power of one node.</summary>
+/// <summary>The replicated power state of one node.</summary>
 internal sealed class NodePowerRecord
 {
     /// <summary>The limit on automatic fencing. A node that does not come back healthy after that needs an operator.</summary>
@@ -61,7 +61,7 @@ internal sealed class NodePowerRecord
     /// <summary>The fencing operations on the node within the last hour.</summary>
     public List<LogPosition> RecentAttempts { get; } = [];
 
-    /// <summary>What the fence devices said at the end of the last operation. It is only displayed.</summary>
+    /// <summary>The output of the fence devices at the end of the last operation. It is only displayed.</summary>
     public string Outcome { get; set; } = "";
 
     /// <summary>How the last operation ended, and which member executed it. Recorded from protocol version 4 on.</summary>

@@ -3,7 +3,7 @@ using Membership.Links;
 
 namespace Membership.Failover.Fencing;
 
-/// <summary>What fencing needs to know about the instances' wishes. It knows nothing of the relations between them.</summary>
+/// <summary>The instances' wishes, as far as fencing needs them. Fencing does not see the relations between instances.</summary>
 internal interface IFencingDemand
 {
     /// <summary>The instances that should run, have a target, are not on hold, and that no member has.</summary>

@@ -2,7 +2,7 @@ using Membership.Links;
 
 namespace Membership.Failover.Fencing;
 
-/// <summary>What the cluster needs from a node's fence devices.</summary>
+/// <summary>The action that the cluster needs from a node's fence devices.</summary>
 internal enum FencingNeed : byte
 {
     Nothing,

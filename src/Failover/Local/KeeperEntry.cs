@@ -1,6 +1,6 @@
 namespace Membership.Failover.Local;
 
-/// <summary>What the keeper has been told about one start of a resource, and what it has reported.</summary>
+/// <summary>The commands sent to the keeper for one start of a resource, and the keeper's reports about it.</summary>
 /// <param name="startNumber">The number of the start.</param>
 /// <param name="isExclusive">The exclusivity stated by the first start command or by an inventory; null if there is none.</param>
 internal sealed class KeeperEntry(ulong startNumber, bool? isExclusive)

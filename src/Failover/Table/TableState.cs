@@ -7,7 +7,7 @@ using Membership.Quorum;
 
 namespace Membership.Failover.Table;
 
-/// <summary>What a member has reported in this view that concerns placement.</summary>
+/// <summary>A member's reports in this view that concern placement.</summary>
 /// <param name="Digest">The digest of the resources in its file.</param>
 /// <param name="IsLeaving">The member is releasing all its resources in order to stop.</param>
 /// <param name="FailedProbes">The connectivity probes that fail there, as far as they count for placement.</param>

@@ -2,7 +2,7 @@ using Membership.KeeperContract;
 
 namespace Membership.Keeper.Resources;
 
-/// <summary>What a scan found out about one resource.</summary>
+/// <summary>The result of a scan for one resource.</summary>
 internal enum ScannedState
 {
     /// <summary>The query failed, timed out or gave no definite answer.</summary>

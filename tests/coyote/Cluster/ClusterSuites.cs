@@ -12,7 +12,10 @@ public sealed class ClusterSuites : ISuiteProvider
 
     /// <summary>The suites that boot a cluster in each iteration. Their iterations are the most expensive.</summary>
     internal static IReadOnlyList<ClusterSuite> ServiceSuites { get; } =
-        [.. FencingSuites.All, .. WatchdogSuites.All, .. HoldSuites.All, .. DepartureSuites.All, .. UpgradeSuites.All];
+    [
+        .. FencingSuites.All, .. WatchdogSuites.All, .. HoldSuites.All, .. DepartureSuites.All, .. UpgradeSuites.All,
+        .. ReadinessSuites.All,
+    ];
 
     internal static IReadOnlyList<ClusterSuite> Suites { get; } =
         [
