@@ -70,6 +70,9 @@ public sealed class FailoverNode : IInlineReplicatedTable
     /// <summary>True if every node that could start this node's resources knows of its restart. Holds until the view changes.</summary>
     public bool IsRestartAcknowledged => _context.CanDecide && Table.IsRestartAcknowledged(_context.Self);
 
+    /// <summary>True while <see cref="AnnounceRestart"/> fails only because the keeper's inventory is expected at any moment.</summary>
+    public bool IsAwaitingKeeper => _context.IsLive && _keeper.State != KeeperState.None && (!_keeper.IsKnown || _keeper.IsDisconnected);
+
     /// <summary>True once the departure that <see cref="Depart"/> began has been ordered.</summary>
     public bool HasDeparted => _shutdown.HasDeparted;
 

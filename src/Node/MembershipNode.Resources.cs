@@ -114,6 +114,9 @@ public sealed partial class MembershipNode
     /// <summary>True once the other nodes know of the restart and will not start this node's resources.</summary>
     public bool IsRestartAcknowledged => _resources.Failover.IsRestartAcknowledged;
 
+    /// <inheritdoc cref="FailoverNode.IsAwaitingKeeper"/>
+    public bool IsAwaitingKeeper => _resources.Failover.IsAwaitingKeeper;
+
     /// <summary>
     /// Announces that this daemon stops for good, so that the other nodes need not wait for it or fence it. No lease is renewed afterwards.
     /// Call this after <see cref="ReleaseResources"/> and never for a restart, then call <see cref="Leave"/> once

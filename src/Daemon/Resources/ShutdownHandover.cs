@@ -33,14 +33,17 @@ internal sealed class ShutdownHandover(
     /// <summary>The timeout for the other members to learn of the handover and write it to disk.</summary>
     private static readonly TimeSpan AcknowledgementTimeout = TimeSpan.FromSeconds(3);
 
+    /// <summary>The timeout for a keeper that was restarted just before this daemon to reconnect.</summary>
+    private static readonly TimeSpan KeeperTimeout = TimeSpan.FromSeconds(3);
+
     /// <summary>Extra time for the ring to deliver the message that the last resource has stopped.</summary>
     private static readonly TimeSpan ReleaseMargin = TimeSpan.FromSeconds(5);
 
     /// <summary>The timeout for the node's final probe and the ordering of its departure.</summary>
     private static readonly TimeSpan DepartureTimeout = TimeSpan.FromSeconds(5);
 
-    /// <summary>A departure can complete without a change of the resource state, so there is no event to wait for.</summary>
-    private static readonly TimeSpan DeparturePollInterval = TimeSpan.FromMilliseconds(2);
+    /// <summary>A departure or a reconnection can complete without a change of the resource state, so there is no event.</summary>
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(2);
 
     /// <summary>Announces the departure of a node that has no resources to hand over, unless systemd is restarting its daemon.</summary>
     /// <param name="isSignal">As in <see cref="HandOverAsync"/>.</param>
@@ -79,7 +82,7 @@ internal sealed class ShutdownHandover(
         {
             await host.InvokeAsync(static loop => loop.Node.Depart(loop.Now, loop), timeout.Token);
             while (!await host.QueryAsync(static ring => ring.Node.IsDepartureComplete, timeout.Token))
-                await Task.Delay(DeparturePollInterval, TimeProvider.System, timeout.Token);
+                await Task.Delay(PollInterval, TimeProvider.System, timeout.Token);
         }
         catch (OperationCanceledException)
         {
@@ -130,6 +133,7 @@ internal sealed class ShutdownHandover(
     /// <returns>False if that is unsafe, because other nodes might start the same resources meanwhile.</returns>
     private async Task<bool> TryKeepResourcesRunningAsync(TimeSpan? gracePeriod)
     {
+        await WaitForKeeperAsync();
         var until = gracePeriod is { } limited ? LeasePage.MonotonicNowNs + (long)limited.TotalNanoseconds : LeasePage.UnlimitedDeadline;
         using var timeout = new CancellationTokenSource(AcknowledgementTimeout);
         try
@@ -152,6 +156,14 @@ internal sealed class ShutdownHandover(
         if (gracePeriod is { } limit) KeeperSessionLog.ResourcesKeptRunning(logger, node, (int)limit.TotalSeconds);
         else KeeperSessionLog.HeldResourcesKeptRunning(logger, node);
         return true;
+    }
+
+    private async Task WaitForKeeperAsync()
+    {
+        var since = TimeProvider.System.GetTimestamp();
+        while (TimeProvider.System.GetElapsedTime(since) < KeeperTimeout
+            && await host.QueryAsync(static ring => ring.Node.IsAwaitingKeeper, CancellationToken.None))
+            await Task.Delay(PollInterval, TimeProvider.System);
     }
 
     private bool TryExtendLease(RingLoop loop, long until)

@@ -1,6 +1,5 @@
 using Membership.Failover.Placement;
 using Membership.Quorum;
-using Membership.Replication;
 
 namespace Membership.Failover;
 

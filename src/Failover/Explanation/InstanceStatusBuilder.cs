@@ -79,8 +79,9 @@ internal sealed class InstanceStatusBuilder(
             NeedsOperator: true),
         Trouble.CheckFailsOnHold =>
             new(ResourceState.Unknown, node, new(ReasonCodes.HeldCheckFails, $"it is on hold and fails its check: {trouble.Reason}")),
-        Trouble.StoppedOnHold =>
-            new(ResourceState.Stopped, null, new(ReasonCodes.HeldNotRunning, $"it is on hold and has stopped on node {node}")),
+        Trouble.StoppedOnHold => new(
+            ResourceState.Stopped, null,
+            new(ReasonCodes.HeldNotRunning, $"it is on hold and has stopped on node {node}: {trouble.Reason}")),
         _ => new(ResourceState.Unknown, node, new(ReasonCodes.StatusUnknown, trouble.Reason)),
     };
 

@@ -50,17 +50,21 @@ public sealed class RollingUpgradeTests(ITestOutputHelper output)
         {
             await WaitUntilSettledAsync(cluster, nodes, node, EarlierProtocolVersion);
             // The order of the package's postinst script.
-            hosts.RunOrFail(node, "systemctl restart membership-keeper && systemctl restart membershipd");
+            hosts.RunOrFail(node, "systemctl restart membershipd && systemctl restart membership-keeper");
             await WaitUntilSettledAsync(cluster, nodes, node, EarlierProtocolVersion);
         }
 
-        // The last node restarts its daemon first, so that only its keeper holds back the new protocol version.
+        // Only the keeper of the last node still holds back the new protocol version.
         hosts.RunOrFail(last, "systemctl restart membershipd");
         await Eventually.HoldsAsync($"{last} reports its old keeper", FencedCluster.WaitTimeout, () =>
             hosts.Execute(last, "grep 'keeper is too old' /var/console").Code == 0);
         foreach (var node in nodes) await WaitUntilSettledAsync(cluster, nodes, node, EarlierProtocolVersion);
         hosts.RunOrFail(last, "systemctl restart membership-keeper");
         foreach (var node in nodes) await WaitUntilSettledAsync(cluster, nodes, node, CurrentProtocolVersion);
+
+        // The current daemon waits for a keeper that is just restarting, so the other order is safe too.
+        hosts.RunOrFail("n1", "systemctl restart membership-keeper && systemctl restart membershipd");
+        await WaitUntilSettledAsync(cluster, nodes, "n1", CurrentProtocolVersion);
 
         Assert.Equal(startCounts, Array.ConvertAll(Services, cluster.CountStarts));
         Assert.Equal("", hosts.Execute("n1", $"grep 'Deleted.* 10.98.0.100/' {AddressLog}").Output);
