@@ -219,7 +219,7 @@ public sealed partial class LinkLayer : IDisposable
             peer.Node, peer.Session?.Incarnation ?? default, peer.ProductVersion, peer.State, peer.ReportedReachableNodes ?? NodeSet.Empty,
             [.. peer.Links.Select(link => new LinkStatus(
                 link.Id, link.State, link.IsReceiving, link.IsPeerReceiving, link.Rtt, link.Loss.LossRate, link.MtuSearch.ConfirmedMtuBytes,
-                link.LastReceivedAt is { } heard ? now - heard : null, link.RttHistogram.TakeSnapshot()))])
+                link.LastReceivedAt is { } heard ? now - heard : null, link.RttHistogram.TakeSnapshot(), link.MtuSearch.IsSettled))])
         {
             WireVersion = peer.WireVersion,
             ConfigurationDigest = peer.ConfigurationDigest,
@@ -315,7 +315,8 @@ public sealed record PeerStatus(
 
 /// <summary>
 /// The status of one link to one peer. <c>Rtt</c> is the smoothed round-trip time, and <c>RoundTrips</c> is the histogram of all samples.
-/// <c>Loss</c> is the loss rate (0 to 1) over the last minute. Values are null until measured.
+/// <c>Loss</c> is the loss rate (0 to 1) over the last minute. Values are null until measured. <c>PathMtuBytes</c> is only a lower bound
+/// until <c>IsPathMtuSettled</c> is true.
 /// </summary>
 public sealed record LinkStatus(
     LinkId Link,
@@ -326,4 +327,5 @@ public sealed record LinkStatus(
     double? LossRate,
     int PathMtuBytes,
     TimeSpan? TimeSinceLastReceive,
-    DurationHistogramSnapshot RttHistogram);
+    DurationHistogramSnapshot RttHistogram,
+    bool IsPathMtuSettled = true);

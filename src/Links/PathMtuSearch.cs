@@ -48,6 +48,12 @@ internal sealed class PathMtuSearch
     /// <summary>The largest UDP payload, in bytes, that is known to reach the peer.</summary>
     public int ConfirmedMtuBytes { get; private set; }
 
+    /// <summary>
+    /// True if a search has finished since the link came up or the path shrank. Until then <see cref="ConfirmedMtuBytes"/> is only a lower
+    /// bound.
+    /// </summary>
+    public bool IsSettled { get; private set; }
+
     /// <summary>The time at which <see cref="TakeDueProbeSize"/> must next be called.</summary>
     public Instant NextDeadline => _probeSize != 0 ? _retryAt : _verifyAt < _searchAt ? _verifyAt : _searchAt;
 
@@ -56,6 +62,7 @@ internal sealed class PathMtuSearch
     {
         _smallestFailedBytes = _maxBytes + 1;
         _searchAt = Instant.Never;
+        IsSettled = false;
         if (ConfirmedMtuBytes > _minBytes) BeginProbing(ConfirmedMtuBytes, now);
         else ChooseNextSize(now);
     }
@@ -130,6 +137,7 @@ internal sealed class PathMtuSearch
         {
             ConfirmedMtuBytes = _minBytes;
             _hasShrunk = true;
+            IsSettled = false;
         }
         ChooseNextSize(now);
         return shrinks;
@@ -147,6 +155,7 @@ internal sealed class PathMtuSearch
         _probeSize = 0;
         _searchAt = now + (_hasShrunk ? SearchIntervalAfterShrink : SearchInterval);
         _hasShrunk = false;
+        IsSettled = true;
     }
 
     private int GetNextCandidateSize()

@@ -19,7 +19,7 @@ internal static class LinkProblems
             foreach (var link in peer.Links)
             {
                 if (link.State != LinkState.Up) yield return CreateLinkDownProblem(facts.Self.Name, facts.NameOf(peer.Node), link);
-                else if (link.PathMtuBytes is > 0 and < HealthyDatagramBytesMin)
+                else if (link is { IsPathMtuSettled: true, PathMtuBytes: > 0 and < HealthyDatagramBytesMin })
                     yield return CreateLowMtuProblem(facts.Self.Name, facts.NameOf(peer.Node), link);
             }
         }
