@@ -122,7 +122,8 @@ public sealed partial class QuorumNode
         return DescribeQuorumLoss(next) is null ? next : null;
     }
 
-    private NodeId[] FindNodesBlockingUpgrade(View? view) => view is null || Record.Voting.ProtocolVersion >= _supportedProtocolVersion
+    private NodeId[] FindNodesBlockingUpgrade(View? view) =>
+        view is null || Record.Epoch == 0 || Record.Voting.ProtocolVersion >= _supportedProtocolVersion
         ? []
         :
         [

@@ -349,6 +349,8 @@ public sealed partial class QuorumNode
             && _presentNodes.Exists(
                 node => node is { IsOutdated: true, WasQuorate: true } && !_memberProtocolVersions.ContainsKey(node.Node)),
         NodesBlockingUpgrade = isSynchronizing ? [] : FindNodesBlockingUpgrade(view),
+        HasOlderDaemon = !isSynchronizing
+            && _presentNodes.Exists(node => _memberProtocolVersions.GetValueOrDefault(node.Node) < _supportedProtocolVersion),
         NodesQuorateAlone = NodesQuorateAlone,
         PossiblyActiveAbsentNodes = decision.IsQuorate ? Record.UnaccountedNodes : [],
     };

@@ -190,7 +190,13 @@ public static class QuorumRule
     private static List<NodeText> BuildReason(
         QuorumInput input, QuorumOptions options, VotingConfiguration voting, bool isWitnessGranted, string votes, bool ignoresFresh)
     {
+        // Nobody's votes count at the first start, so the number of nodes is more telling than "0 of 3 votes".
+        var presentVoters = options.Voters.Count(voter => TryFindPresentNode(input.Present, voter.Node, out _));
+        var isFirstStart = ignoresFresh && input.Record.Epoch == 0 && input.Present.All(static node => node.IsFresh)
+            && presentVoters < options.Voters.Count;
         List<NodeText> text = [votes];
+        if (isFirstStart)
+            text[0] = $"first start (no saved cluster state): waiting for all nodes, {presentVoters} of {options.Voters.Count} present";
         Append(
             text,
             options.Voters.Where(voter => voting.GetEffectiveVotes(voter) > 0 && !TryFindPresentNode(input.Present, voter.Node, out _)),
@@ -203,7 +209,7 @@ public static class QuorumRule
             text,
             options.Voters.Where(voter => voting.Excluded.Contains(voter.Node) && TryFindPresentNode(input.Present, voter.Node, out _)),
             "present but not counted until a quorate partition readmits it");
-        if (ignoresFresh)
+        if (ignoresFresh && !isFirstStart)
         {
             var fresh = input.Present.Where(node => node.IsFresh).Select(node => new Voter(node.Node, 0));
             Append(text, fresh, "present but not counted (no saved cluster state)");

@@ -36,6 +36,9 @@ public sealed record QuorumState(
     /// <summary><see cref="Explanation"/> with numeric node ids, for logs and traces.</summary>
     public string Reason => Explanation.ToString();
 
+    /// <summary>True if no member has ever been in a quorate view. Such a cluster waits for all of its nodes.</summary>
+    public bool IsFirstStart => Epoch == 0 && !IsQuorate;
+
     /// <summary>
     /// The interval in which this view may act exclusively, renewed while it has quorum. Null without quorum, or if the view can never be
     /// exclusive (a single node in two-node mode).
@@ -87,9 +90,12 @@ public sealed record QuorumState(
 
     /// <summary>
     /// The nodes that block an upgrade to this node's highest protocol version, because they run an older release, have a lower upgrade
-    /// limit or are absent. Empty if that version is already active.
+    /// limit or are absent. Empty if that version is already active, and during the first start.
     /// </summary>
     public IReadOnlyCollection<NodeId> NodesBlockingUpgrade { get; init; } = [];
+
+    /// <summary>True if a member's daemon does not support this node's highest protocol version, whatever its upgrade limit.</summary>
+    public bool HasOlderDaemon { get; init; }
 
     /// <summary>
     /// Absent nodes that may have been in a primary view unknown to all members, and so may be running exclusive resources. Determined when

@@ -1,11 +1,18 @@
 using Membership.Totem;
 using Membership.V1;
+using QuorumState = Membership.Quorum.QuorumState;
 
 namespace Membership.Daemon.Problems;
 
 /// <summary>Detects loss of quorum and the conditions that put quorum at risk.</summary>
 internal static class QuorumProblems
 {
+    /// <summary>
+    /// How long an upgrade that no older daemon blocks must wait before it is listed. A daemon holds back the newest protocol version until
+    /// its keeper has connected, so every new cluster waits for a moment.
+    /// </summary>
+    private static readonly TimeSpan UpgradeListedAfter = TimeSpan.FromSeconds(10);
+
     /// <summary>Returns the ring, quorum, upgrade and witness problems.</summary>
     public static IEnumerable<Problem> Detect(ProblemFacts facts)
     {
@@ -25,24 +32,48 @@ internal static class QuorumProblems
                 ProblemKind.RingForming, facts.Configuration.ClusterName,
                 "The members are synchronizing their resource state. No service is started or moved until they finish.",
                 "This normally takes less than a second. If it persists, read the daemon's log.");
-        if (!quorum.IsQuorate) yield return CreateNoQuorumProblem(facts, facts.Formatter.FormatReason(quorum));
-        if (facts.Formatter.DescribePendingUpgrade(quorum) is { Length: > 0 } upgradeStatus)
-            yield return new Problem(
-                ProblemKind.UpgradeIncomplete, facts.Configuration.ClusterName,
-                quorum.OutdatedMembers.Count > 0 ? ProblemLevel.Warning : ProblemLevel.Note, $"Upgrade: {upgradeStatus}.",
-                "Upgrade all nodes to the same version.");
+        if (!quorum.IsQuorate) yield return CreateNoQuorumProblem(facts, quorum);
+        if (DetectPendingUpgrade(facts, quorum) is { } upgrade) yield return upgrade;
         foreach (var problem in DetectWitnessProblems(facts, quorum)) yield return problem;
     }
 
-    private static Problem CreateNoQuorumProblem(ProblemFacts facts, string reason)
+    private static Problem CreateNoQuorumProblem(ProblemFacts facts, QuorumState quorum)
     {
+        var cluster = facts.Configuration.ClusterName;
+        var present = quorum.Members.Count(static member => member.IsPresent);
+        if (quorum is { IsFirstStart: true, View: not null } && present < quorum.Members.Count)
+            return new Problem(
+                ProblemKind.NoQuorum, cluster,
+                $"First start: the cluster waits for all nodes, and has no quorum until then "
+                + $"({present} of {quorum.Members.Count} present).",
+                "Start the missing nodes. Only if you are certain that they are down, run `mbr quorum cancel-wait-for-all`.");
         var consequence = facts.Configuration.Resources.Count > 0 ? "runs no services" : "is inactive";
         return new Problem(
-            ProblemKind.NoQuorum, facts.Configuration.ClusterName, $"This partition has no quorum and {consequence}: {reason}.",
+            ProblemKind.NoQuorum, cluster, $"This partition has no quorum and {consequence}: {facts.Formatter.FormatReason(quorum)}.",
             "The cluster recovers automatically as soon as enough nodes rejoin.");
     }
 
-    private static IEnumerable<Problem> DetectWitnessProblems(ProblemFacts facts, Membership.Quorum.QuorumState quorum)
+    private static Problem? DetectPendingUpgrade(ProblemFacts facts, QuorumState quorum)
+    {
+        if (facts.Formatter.DescribePendingUpgrade(quorum) is not { Length: > 0 } status) return null;
+        var problem = new Problem(
+            ProblemKind.UpgradeIncomplete, facts.Configuration.ClusterName, $"Upgrade: {status}.",
+            "Upgrade all nodes to the same version.");
+        if (quorum.OutdatedMembers.Count > 0) return problem with { Level = ProblemLevel.Warning };
+        if (quorum.HasOlderDaemon || quorum.NodesBlockingUpgrade.Count == 0) return problem;
+        problem = problem with { ListedAfter = UpgradeListedAfter };
+        if (quorum.Members.Any(member => member.IsPresent && quorum.NodesBlockingUpgrade.Contains(member.Node))) return problem;
+
+        // Nothing is known about the versions of absent nodes. This may be a new cluster that an operator started without them.
+        var absent = NameListFormatter.Join([.. quorum.NodesBlockingUpgrade.Select(facts.NameOf)]);
+        return problem with
+        {
+            Text = $"The cluster enables its newest protocol version when all nodes are present. It is waiting for {absent}.",
+            NextStep = $"Start {absent} with the same version as the other nodes.",
+        };
+    }
+
+    private static IEnumerable<Problem> DetectWitnessProblems(ProblemFacts facts, QuorumState quorum)
     {
         if (facts.Configuration.Quorum.Witness is not { } witness
             || facts.Formatter.DescribeWitnessProblem(quorum, facts.Self.Name) is not { Length: > 0 } trouble)
