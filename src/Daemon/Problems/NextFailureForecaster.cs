@@ -89,6 +89,7 @@ internal sealed class NextFailureForecaster(RingHost host, TimeProvider time)
         bool hasWitness,
         IReadOnlyCollection<NodeId> failingNodes)
     {
+        if (quorum.IsFirstStart) return "Nothing runs until all nodes have joined for the first time.";
         if (!quorum.IsQuorate) return "This partition is already inactive, so another failure would change nothing.";
         if (quorumInput.Present is [var only]) return $"{nameOf(only.Node)} is the only member. If it fails, all services stop.";
         List<(string Who, string What)> losses =
@@ -100,11 +101,22 @@ internal sealed class NextFailureForecaster(RingHost host, TimeProvider time)
             losses.Add(("the witness", QuorumRule.Decide(quorumInput with { IsWitnessGranted = false }).IsQuorate ? "" : "quorum is lost"));
         var impacts = losses.Where(static loss => loss.What.Length > 0).GroupBy(static loss => loss.What, static loss => loss.Who).ToList();
         if (impacts.Count == 0)
-            return hasWitness
-                ? "The cluster tolerates the failure of any one node or the witness."
-                : "The cluster tolerates the failure of any one node.";
+        {
+            var tolerance = FailureTolerance.Measure(
+                quorum, quorumInput, forecast?.Owners ?? [], failingNodes,
+                lost => DescribeImpact(quorum, quorumInput, forecast, lost).Length == 0);
+            return DescribeTolerance(tolerance, hasWitness);
+        }
+
         var text = string.Join("; ", impacts.Select(static loss => $"if {NameListFormatter.Join([.. loss], "or")} fails, {loss.Key}"));
         return $"{char.ToUpperInvariant(text[0])}{text[1..]}.";
+    }
+
+    private static string DescribeTolerance(FailureTolerance tolerance, bool hasWitness)
+    {
+        var nodes = tolerance.ForServices == 1 ? "one node" : $"{tolerance.ForServices} nodes";
+        var quorum = tolerance.ForQuorum > tolerance.ForServices ? $", and keeps quorum if any {tolerance.ForQuorum} nodes fail" : "";
+        return $"The cluster tolerates the failure of any {nodes}{(hasWitness ? " or the witness" : "")}{quorum}.";
     }
 
     private static string DescribeImpact(QuorumState quorum, QuorumInput quorumInput, Forecast? forecast, IReadOnlyCollection<NodeId> lost)

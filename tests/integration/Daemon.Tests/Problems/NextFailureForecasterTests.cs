@@ -12,6 +12,12 @@ public sealed class NextFailureForecasterTests
     [Theory]
     [InlineData(3, "1 2 3", WitnessAlgorithm.None, "The cluster tolerates the failure of any one node.")]
     [InlineData(3, "1 2 3", WitnessAlgorithm.None, "If n1 or n3 fails, quorum is lost.", 2)]
+    [InlineData(5, "1 2 3 4 5", WitnessAlgorithm.None, "The cluster tolerates the failure of any 2 nodes.")]
+    [InlineData(5, "1 2 3 4 5", WitnessAlgorithm.None, "The cluster tolerates the failure of any one node.", 2)]
+    [InlineData(5, "1 2 3 4", WitnessAlgorithm.None, "The cluster tolerates the failure of any one node.")]
+    [InlineData(4, "1 2 3 4", WitnessAlgorithm.FiftyFiftySplit, "The cluster tolerates the failure of any 2 nodes or the witness.")]
+    [InlineData(
+        4, "1 2 3 4", WitnessAlgorithm.FiftyFiftySplit, "The cluster tolerates the failure of any one node or the witness.", 0, "3 4")]
     [InlineData(3, "1 2", WitnessAlgorithm.None, "If n1 or n2 fails, quorum is lost.")]
     [InlineData(3, "1", WitnessAlgorithm.None, "This partition is already inactive, so another failure would change nothing.")]
     [InlineData(2, "1 2", WitnessAlgorithm.FiftyFiftySplit, "The cluster tolerates the failure of any one node or the witness.")]
