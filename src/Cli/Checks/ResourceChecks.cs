@@ -37,12 +37,13 @@ internal static class ResourceChecks
             .Except(heldFaulty)
             .ToList();
         var withoutFailover = table.Resources.Where(resource => HasProblem(problems, resource, "resource-no-failover")).ToList();
+        var withoutStandby = table.Resources.Where(resource => HasProblem(problems, resource, "resource-not-ready")).ToList();
         var failed = table.Resources.Where(static resource => resource.Failures.Count > 0).ToList();
         var differing = table.Nodes.Where(static node => node.SectionDiffers).ToList();
         var withoutKeeper = table.Nodes.Where(static node => node.KeeperMissing).ToList();
         var running = table.Resources.Count(static resource => resource.State is ResourceState.Running);
         var warningCount = inTransition.Count + failed.Count + differing.Count + withoutKeeper.Count
-            + heldFaulty.Count + withoutFailover.Count;
+            + heldFaulty.Count + withoutFailover.Count + withoutStandby.Count;
         var hasResources = table.Resources.Count + differing.Count > 0;
         var state = (hasResources && !table.Quorate) || (down.Count >= critical && down.Count > 0) ? CheckState.Critical
             : warningCount >= warning && warningCount > 0 ? CheckState.Warning
@@ -57,6 +58,7 @@ internal static class ResourceChecks
             FormatNames("in transition", inTransition.Select(static resource => resource.Name)) +
             FormatNames("held and not working", heldFaulty.Select(static resource => resource.Name)) +
             FormatNames("cannot fail over", withoutFailover.Select(static resource => resource.Name)) +
+            FormatNames("no ready standby", withoutStandby.Select(static resource => resource.Name)) +
             FormatNames("failed earlier", failed.Except(down).Select(static resource => resource.Name)) +
             FormatNames("different resources section", differing.Select(static node => node.Name)) +
             FormatNames("no keeper", withoutKeeper.Select(static node => node.Name));
@@ -95,7 +97,8 @@ internal static class ResourceChecks
         || HasProblem(problems, resource, "resource-held-faulty");
 
     private static bool HasProblem(ProblemList problems, ResourceStatus resource, string kind) =>
-        problems.ForResource(resource.Name).Visible.Any(problem => ProblemList.GetKind(problem) == kind);
+        problems.ForResource(resource.Name).Visible
+            .Any(problem => ProblemList.GetKind(problem) == kind && problem.Level != ProblemLevel.Note);
 
     private static Problem? FindCriticalProblem(ProblemList problems, ResourceStatus resource) =>
         problems.ForResource(resource.Name).Visible.FirstOrDefault(static problem => problem.Level == ProblemLevel.Critical);

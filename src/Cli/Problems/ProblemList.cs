@@ -32,8 +32,8 @@ internal sealed class ProblemList
         new(
         [
             .. All.Where(problem =>
-                problem.About == name && GetKind(problem) is var kind
-                && (kind.StartsWith("resource-", StringComparison.Ordinal) || kind == "starts-by-itself")),
+                GetKind(problem) is var kind && (kind.StartsWith("resource-", StringComparison.Ordinal) || kind == "starts-by-itself")
+                && problem.About.Split(':')[0] == name),
         ]);
 
     /// <summary>Returns the list without the problems of the given kind.</summary>

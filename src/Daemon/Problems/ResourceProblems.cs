@@ -54,7 +54,8 @@ internal static class ResourceProblems
         var reason = facts.Formatter.ReplaceNodeIdsWithNames(resource.Reason).TrimEnd('.');
         var text = resource switch
         {
-            { Code: ReasonCodes.HeldCheckFails } => $"{name} is on hold and fails its health check: {reason}.",
+            { Code: ReasonCodes.HeldCheckFails or ReasonCodes.HeldNotRunning } when reason.StartsWith("it ", StringComparison.Ordinal) =>
+                $"{name} {reason["it ".Length..]}. The cluster does not recover it during the hold.",
             { State: ResourceState.Stopped } => $"{name} is on hold and is not running. The cluster does not start it during the hold.",
             { State: ResourceState.Unknown } => $"{name} is on hold and may not be running: {reason}.",
             _ => null,
@@ -189,16 +190,19 @@ internal static class ResourceProblems
         + $"`mbr resource start {name}{string.Concat(nodes.Select(static node => $" --without {node}"))}`.";
 
     /// <summary>
-    /// Reports a resource's earlier failures. A resource no longer starts on a node where it has exceeded its restart limit.
+    /// Reports a resource's earlier failures. A resource no longer starts on a node where it has exceeded its restart limit. A failed
+    /// health check is a warning even below that limit: a service that hangs leaves no other trace that monitoring could see.
     /// </summary>
     private static Problem CreatePastFailuresProblem(ProblemFacts facts, ResourceStatus resource)
     {
         var name = resource.Spec.Name;
         var isOverRestartLimit = resource.Failures.Any(failure => failure.Value.Count > resource.Spec.Restarts);
+        var hasFailedCheck =
+            resource.Failures.Any(static failure => failure.Value.Reason.Contains("health check", StringComparison.Ordinal));
+        var consequence = isOverRestartLimit ? " It will not start again on a node where it has exceeded its restart limit." : "";
         return WithRetryCommand(facts, resource, new Problem(
-            ProblemKind.ResourceFailures, name, isOverRestartLimit ? ProblemLevel.Warning : ProblemLevel.Note,
-            $"{name} {DescribeFailures(facts, resource)}{(isOverRestartLimit ? ". It will not start again on a node where it has exceeded its restart limit" : "")}.",
-            $"{GetFailureAdvice(facts, resource)} Then clear the failures."));
+            ProblemKind.ResourceFailures, name, isOverRestartLimit || hasFailedCheck ? ProblemLevel.Warning : ProblemLevel.Note,
+            $"{name} {DescribeFailures(facts, resource)}.{consequence}", $"{GetFailureAdvice(facts, resource)} Then clear the failures."));
     }
 
     /// <summary>
@@ -216,16 +220,17 @@ internal static class ResourceProblems
     private static Problem? DetectUnmanagedInstance(ProblemFacts facts, ResourceStatus resource)
     {
         var copies = UnmanagedCopies.FindNodes(resource);
-        if (copies.Where(each => !resource.IsHeld || each != resource.Owner).ToList() is not [var found, ..]) return null;
-        var (name, node) = (resource.Spec.Name, facts.NameOf(found));
-        var isSecondCopy = copies.Count > 1 || (resource.Owner is { } owner && owner != found);
+        var unwanted = copies.Where(each => !resource.IsHeld || each != resource.Owner).ToList();
+        if (unwanted.Count == 0) return null;
+        var (name, nodes) = (resource.Spec.Name, NameListFormatter.Join([.. unwanted.Select(facts.NameOf)]));
+        var runsElsewhereToo = resource.Owner is { } owner && !unwanted.Contains(owner);
         return new Problem(
             ProblemKind.UnmanagedInstance, name,
-            $"{name} is {(isSecondCopy ? "also " : "")}running on {node}, where the cluster did not start it.",
-            $"Stop it on {node} and disable its automatic start there.")
+            $"{name} is {(runsElsewhereToo ? "also " : "")}running on {nodes}, where the cluster did not start it.",
+            $"Stop it on {nodes} and disable its automatic start there.")
         {
             SuggestedCommand = FindSystemdUnit(resource) is { } unit ? $"systemctl disable --now {unit}" : "",
-            NodeToRunCommandOn = node,
+            NodeToRunCommandOn = facts.NameOf(unwanted[0]),
         };
     }
 

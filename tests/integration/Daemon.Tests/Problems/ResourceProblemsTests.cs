@@ -6,7 +6,7 @@ using ProblemLevel = Membership.V1.ProblemLevel;
 
 namespace Membership.Daemon.Tests.Problems;
 
-/// <summary>Tests the problems of resources that are held, stopped by an operator, or waiting for probes.</summary>
+/// <summary>Tests the problems of resources that are held, stopped by an operator, failing their checks, or waiting for probes.</summary>
 public sealed class ResourceProblemsTests
 {
     private static readonly NodeId N2 = new(2);
@@ -25,6 +25,33 @@ public sealed class ResourceProblemsTests
             [("resource-held:web", ProblemLevel.Note), ("resource-held-faulty:web", ProblemLevel.Warning)],
             problems.Select(static problem => (problem.Id, problem.Level)));
     }
+
+    [Theory]
+    [InlineData(ResourceState.Stopped, ReasonCodes.HeldNotRunning, "is on hold and has stopped on node 1", "has stopped on node n1")]
+    [InlineData(ResourceState.Unknown, ReasonCodes.HeldCheckFails, "is on hold and fails its check: timeout", "fails its check: timeout")]
+    public void Warning_about_a_held_resource_names_the_cause(ResourceState state, string code, string reason, string cause) =>
+        Assert.Equal(
+            $"web is on hold and {cause}. The cluster does not recover it during the hold.",
+            Detect(CreateResourceStatus(state, reason: $"it {reason}") with { IsHeld = true, Code = code })[^1].Text);
+
+    [Theory]
+    [InlineData(ResourceState.Running, 1, 1, ProblemLevel.Warning)]   // restarted in place
+    [InlineData(ResourceState.Running, 2, 4, ProblemLevel.Warning)]   // moved
+    [InlineData(ResourceState.Failed, null, 4, ProblemLevel.Critical)]
+    public void Failed_health_check_is_at_least_a_warning_that_names_the_cause(
+        ResourceState state, int? owner, int failures, ProblemLevel level)
+    {
+        var problem = Assert.Single(Detect(CreateResourceStatus(state, owner, "", (1, failures, "health check /bin/ok timed out"))));
+
+        Assert.Equal(level, problem.Level);
+        Assert.Contains("failed on n1: health check /bin/ok timed out.", problem.Text, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void All_nodes_with_an_unmanaged_copy_are_named() =>
+        Assert.Equal(
+            "web is also running on n2 and n3, where the cluster did not start it.",
+            Assert.Single(Detect(CreateResourceStatus(ResourceState.Running) with { UnmanagedOn = [N2, N3] })).Text);
 
     [Fact]
     public void Held_resource_may_be_started_by_hand_on_one_node_but_not_on_a_second()
