@@ -163,7 +163,7 @@ groups:
           description: "Run `mbr status` on any node to see the problem and how to fix it. Run `mbr explain {{ $labels.kind }}` for details."
           runbook_url: docs/operating/monitoring.md#membershipproblemcritical
       - alert: MembershipProblemWarning
-        expr: max by (about, kind) (membership_problems{level="warning",kind!~"node-lost|link-down|witness|disk-.*|keeper-missing|certificate|ring-forming|fence-device|resource-moving|resource-failures"}) > 0
+        expr: max by (about, kind) (membership_problems{level="warning",kind!~"node-lost|partition|link-down|witness|disk-.*|keeper-missing|certificate|ring-forming|fence-device|resource-moving|resource-failures"}) > 0
         for: 2m
         labels: { severity: warning }
         annotations:

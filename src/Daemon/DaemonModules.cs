@@ -165,8 +165,7 @@ internal sealed class DaemonModules
             cancel => RingHost.QueryAsync(
                 loop => RingTelemetrySnapshot.Capture(loop, states, CurrentConfiguration.Value, _parts.RingMetrics, groups), cancel),
             TimeProvider.System);
-        return new TelemetrySource(
-            _parts.DaemonContext.Identity, ring, SampleProcess, async cancel => (await problems.GetStatusAsync(cancel)).Problems);
+        return new TelemetrySource(_parts.DaemonContext.Identity, ring, SampleProcess, problems.GetUnmergedProblemsAsync);
     }
 
     private Func<HttpContext, Task<bool>>? CreateWebPage(WhatIfApi whatIf, HistoryModule history, CancellationToken leaving)

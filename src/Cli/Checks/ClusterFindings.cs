@@ -49,7 +49,7 @@ internal static class ClusterFindings
     // Scripts depend on the doctor's check names, so map these problem kinds to them.
     private static string GetCheckName(Problem problem) => ProblemList.GetKind(problem) switch
     {
-        "node-lost" or "node-frozen" or "node-deaf" or "node-unheard" or "node-held-out" => "nodes",
+        "node-lost" or "node-frozen" or "node-deaf" or "node-unheard" or "node-held-out" or "partition" => "nodes",
         "node-twins" => "twins",
         "link-down" => "links",
         "link-narrow" => "mtu",
@@ -76,7 +76,7 @@ internal static class ClusterFindings
             "mtu",
             links.Count == 0
                 ? "no link to another node is up"
-                : $"every link carries UDP packets of {links.Min(static link => link.DatagramBytes)} bytes");
+                : $"every link carries UDP packets of at least {links.Min(static link => link.DatagramBytes)} bytes");
         yield return DoctorFinding.Ok(
             "versions", $"{versions.Count} of {status.Nodes.Count} nodes are known to run {string.Join(", ", versions.Distinct())}");
         yield return DoctorFinding.Ok(

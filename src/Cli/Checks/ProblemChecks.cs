@@ -32,10 +32,10 @@ internal static class ProblemChecks
             [("problems", counted.Count), ("critical", criticalCount), ("hidden", hiddenCount)],
             [
                 new CheckMetric("problems", "Number of cluster problems, excluding notes and hidden problems.", counted.Count),
-                .. problems.All.Select(static problem =>
+                .. problems.All.SelectMany(static problem => problem.MergedIds.DefaultIfEmpty(problem.Id).Select(id =>
                     new CheckMetric(
-                        "problem", "1 for each current problem, 0 while it is hidden.", problem.HiddenMs > 0 ? 0 : 1, ("id", problem.Id),
-                        ("level", Run.KebabCaseEnumNames.Format(problem.Level)))),
+                        "problem", "1 for each current problem, 0 while it is hidden.", problem.HiddenMs > 0 ? 0 : 1, ("id", id),
+                        ("level", Run.KebabCaseEnumNames.Format(problem.Level))))),
             ]);
     }
 }

@@ -54,6 +54,7 @@ internal sealed class ProblemFormatter(DateTimeOffset now)
         json.WriteString("on", problem.On);
         json.WriteNumber("hidden_ms", problem.HiddenMs);
         json.WriteArray("told_by", problem.ToldBy, json.WriteNumberValue);
+        json.WriteArray("merged_ids", problem.MergedIds, json.WriteStringValue);
     }
 
     private static void AddProblem(Screen screen, Problem problem, bool showIds)

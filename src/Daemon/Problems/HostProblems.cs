@@ -85,7 +85,7 @@ internal static class HostProblems
         return new Problem(
             ProblemKind.CertificateExpiring, subject, remaining <= ExpiryWarningThreshold ? ProblemLevel.Warning : ProblemLevel.Note,
             $"The certificate of {self} {purpose} {expiry}.",
-            $"Issue a new certificate on the host that has your CA (mbr ca issue {self}) and install it on {self}.");
+            $"Issue a new certificate on the host that has your CA (mbr ca issue NODE) and install it on {self}.");
     }
 
     /// <summary>

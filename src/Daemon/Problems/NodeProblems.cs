@@ -4,18 +4,12 @@ using Membership.Links;
 namespace Membership.Daemon.Problems;
 
 /// <summary>
-/// Detects missing nodes and the likely cause. A node that receives from no peer does not blame its peers, and a node that other members
-/// can still reach is not reported as lost.
+/// Detects missing nodes and the cause. A node that other members can still reach is not reported as lost.
+/// <see cref="SilentNodeProblems"/> infers the cause where it is unknown.
 /// </summary>
 internal static class NodeProblems
 {
     private static readonly TimeSpan WrongKeyWindow = TimeSpan.FromSeconds(30);
-
-    /// <summary>
-    /// The time after which an unreachable node with an intact tripwire (idle TCP connection) counts as frozen. A dead host's tripwire has
-    /// broken by then.
-    /// </summary>
-    private static readonly TimeSpan FrozenAfter = TimeSpan.FromSeconds(8);
 
     /// <summary>Returns the problems with nodes that are missing or excluded from the membership.</summary>
     public static IEnumerable<Problem> Detect(ProblemFacts facts)
@@ -30,11 +24,10 @@ internal static class NodeProblems
             yield break;
         }
 
-        var unreachable = Enumerable.Range(0, nodes.Count)
+        var silent = Enumerable.Range(0, nodes.Count)
             .Where(position => IsUnreachableWithoutCause(ring, connectivity, wrongKeyNodes, position))
             .ToList();
-        var isIsolated = others > 1 && unreachable.Count == others;
-        if (isIsolated) yield return CreateIsolatedProblem(facts.Self.Name, [.. unreachable.Select(position => nodes[position].Name)]);
+        foreach (var problem in SilentNodeProblems.Detect(facts, ring, silent)) yield return problem;
         for (var position = 0; position < nodes.Count; position++)
         {
             var (standing, since) = ring.NodeStates[position];
@@ -44,8 +37,8 @@ internal static class NodeProblems
             // Otherwise the disconnected pairs are reported instead.
             else if (standing == NodeMembershipState.HeldOut && connectivity.DisconnectedPairs.Count == 0)
                 problem = CreateNotAdmittedProblem(nodes[position].Name);
-            else if (standing == NodeMembershipState.Unreachable && !connectivity.RunningNodes.Contains(position) && !isIsolated)
-                problem = CreateNodeLostProblem(ring, position, unreachable.Count);
+            else if (standing == NodeMembershipState.Unreachable && !connectivity.RunningNodes.Contains(position))
+                problem = DescribeKnownAbsence(nodes[position].Name, ring.AbsenceReasons[position]);
             if (problem is not null) yield return problem with { Duration = ring.Now - since };
         }
     }
@@ -63,12 +56,6 @@ internal static class NodeProblems
                 .Where(peer => peer.TimeSinceKeyMismatch < WrongKeyWindow && peer.State is not (PeerState.Reachable or PeerState.OneWay))
                 .Select(static peer => peer.Node),
         ];
-
-    private static Problem CreateIsolatedProblem(string self, IReadOnlyList<string> others) => new(
-        ProblemKind.NodeReceivesNothing, self,
-        $"{self} cannot reach any other node ({NameListFormatter.Join(others)}). Either its own cable, switch or firewall is at fault, "
-        + $"or those nodes are down.",
-        $"Check the network of {self} first.");
 
     private static Problem CreateDuplicateNodeProblem(string node) => new(
         ProblemKind.DuplicateNodeId, node, $"Two hosts are alternately identifying themselves as {node}.",
@@ -90,51 +77,29 @@ internal static class NodeProblems
             Text = $"{facts.Self.Name} uses a different cluster key from the other nodes, so it cannot decrypt their packets.",
         };
 
-    private static Problem CreateNodeLostProblem(RingSnapshot ring, int position, int unreachableCount)
+    /// <summary>Returns the problem of a node whose reason for being absent is known, or null if the reason is unknown.</summary>
+    private static Problem? DescribeKnownAbsence(string node, string reason) => reason switch
     {
-        var node = ring.Configuration.Nodes[position].Name;
-        switch (ring.AbsenceReasons[position])
+        "left" => new Problem(ProblemKind.NodeLost, node, $"{node} was stopped and left the cluster.", $"Start membershipd on {node}.")
         {
-            case "left":
-                return new Problem(
-                    ProblemKind.NodeLost, node, $"{node} was stopped and left the cluster.",
-                    $"Start membershipd on {node}.")
-                { SuggestedCommand = "systemctl start membershipd", NodeToRunCommandOn = node };
-            case "ended":
-                return new Problem(
-                    ProblemKind.NodeLost, node, $"The daemon on {node} is not running: it was killed or has crashed.",
-                    $"Read the daemon's log on {node}, then start it.")
-                {
-                    SuggestedCommand = "systemctl start membershipd",
-                    NodeToRunCommandOn = node,
-                };
-            case "configuration":
-                return new Problem(
-                    ProblemKind.NodeLost, node,
-                    $"{node} is running but cannot join: its configuration differs in settings that must match on all nodes.",
-                    $"Copy the configuration file from another node to {node}, then restart its daemon.")
-                {
-                    SuggestedCommand = "mbr doctor",
-                    NodeToRunCommandOn = node,
-                };
-            default:
-                if (ring.ConnectedTripwires.Contains(position) && ring.Now - ring.NodeStates[position].Since > FrozenAfter)
-                    return CreateFrozenProblem(node);
-                return new Problem(
-                    ProblemKind.NodeLost, node, $"{node} is unreachable: {DescribeLikelyCause(ring, unreachableCount)}.",
-                    $"Check the power of {node}, then its network cables. If the host is up, restart membershipd on it.");
-        }
-    }
-
-    private static Problem CreateFrozenProblem(string node) => new(
-        ProblemKind.NodeFrozen, node,
-        $"The host of {node} responds, but its daemon does not. The daemon is frozen, or a firewall is blocking its UDP packets.",
-        $"Restart membershipd on {node}.")
-    { SuggestedCommand = "systemctl restart membershipd", NodeToRunCommandOn = node, IsObservedLocally = true };
-
-    /// <summary>Returns the likely cause of an unreachable node, based on how many nodes are missing.</summary>
-    private static string DescribeLikelyCause(RingSnapshot ring, int unreachableCount) =>
-        ring.NodeStates.Count == 2 ? "its daemon or host is down, or the link between the two nodes has failed"
-            : unreachableCount > 1 ? "probably a network partition, or the missing nodes are down"
-            : "probably the host is down or disconnected from the network";
+            SuggestedCommand = "systemctl start membershipd",
+            NodeToRunCommandOn = node,
+        },
+        "ended" => new Problem(
+            ProblemKind.NodeLost, node, $"The daemon on {node} is not running: it was killed or has crashed.",
+            $"Read the daemon's log on {node}, then start it.")
+        {
+            SuggestedCommand = "systemctl start membershipd",
+            NodeToRunCommandOn = node,
+        },
+        "configuration" => new Problem(
+            ProblemKind.NodeLost, node,
+            $"{node} is running but cannot join: its configuration differs in settings that must match on all nodes.",
+            $"Copy the configuration file from another node to {node}, then restart its daemon.")
+        {
+            SuggestedCommand = "mbr doctor",
+            NodeToRunCommandOn = node,
+        },
+        _ => null,
+    };
 }

@@ -17,7 +17,7 @@ internal sealed record Problem(ProblemKind Kind, string Subject, ProblemLevel Le
     }
 
     /// <summary>The problem's id. It stays the same while the problem lasts, even if numbers in the message change.</summary>
-    public string Id => $"{Kind.Name}:{Subject}";
+    public string Id => Kind.FormatId(Subject);
 
     /// <summary>A ready-to-run shell command for the next step, or empty if no command helps.</summary>
     public string SuggestedCommand { get; init; } = "";
@@ -33,6 +33,12 @@ internal sealed record Problem(ProblemKind Kind, string Subject, ProblemLevel Le
 
     /// <summary>How long the condition must last before it is listed. For conditions that are normal as long as they are brief.</summary>
     public TimeSpan ListedAfter { get; init; }
+
+    /// <summary>The ids of other members' problems that give another cause for the same symptom. They are not listed.</summary>
+    public IReadOnlyList<string> Supersedes { get; init; } = [];
+
+    /// <summary>The id of a more precise diagnosis that replaces this problem if another member reports it, or null.</summary>
+    public string? SupersededBy { get; init; }
 
     /// <summary>
     /// True if this node observes the problem directly. It then reports the problem to the other members, and its text takes precedence

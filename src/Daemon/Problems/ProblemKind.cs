@@ -43,6 +43,7 @@ internal sealed record ProblemKind(string Name, params ProblemLevel[] Levels)
     public static readonly ProblemKind WatchdogUnusable = new("watchdog", Warning);
     public static readonly ProblemKind NodeLost = new("node-lost", Warning);
     public static readonly ProblemKind NodeFrozen = new("node-frozen", Warning);
+    public static readonly ProblemKind Partition = new("partition", Warning);
     public static readonly ProblemKind NodeReceivesNothing = new("node-deaf", Warning);
     public static readonly ProblemKind NodePairDisconnected = new("node-unheard", Warning);
     public static readonly ProblemKind NodeNotAdmitted = new("node-held-out", Warning);
@@ -73,6 +74,9 @@ internal sealed record ProblemKind(string Name, params ProblemLevel[] Levels)
     public static readonly ProblemKind FaultInjection = new("fault-injection", Note);
     public static readonly ProblemKind ReportUnreadable = new("report-unreadable", Warning);
 
+    /// <summary>Returns the id of this kind's problem about a subject.</summary>
+    public string FormatId(string subject) => $"{Name}:{subject}";
+
     /// <summary>Returns true if the problem is of this kind.</summary>
     public bool Matches(V1.Problem problem) => GetKindName(problem) == Name;
 
@@ -89,7 +93,7 @@ internal sealed record ProblemKind(string Name, params ProblemLevel[] Levels)
         FenceSecretExposed, FenceAfter,
         NodeFencedAndOff, WatchdogUnusable,
         NodeLost, NodeFrozen, NodeReceivesNothing, NodePairDisconnected, NodeNotAdmitted, DuplicateNodeId, WrongKey, Standby, KeeperMissing,
-        KeeperVersion, NftToolMissing, LinkDown, LinkLowMtu, Witness,
+        Partition, KeeperVersion, NftToolMissing, LinkDown, LinkLowMtu, Witness,
         DiskFull, DiskLow, DiskFailing, ConfigurationFileError, ConfigurationNotApplied, RestartNeeded, ResourcesSectionMismatch,
         CertificateExpiring, ClockSkew, UpgradeIncomplete, MixedVersions, RingThreadStalls, ClientSlow, FaultInjection, ReportUnreadable,
     ];

@@ -42,9 +42,14 @@ internal sealed class ProblemMonitor(
         var facts = await collectFacts(cancellationToken);
         var problems = registry.RebuildProblemList(ProblemDetectors.DetectAll(facts));
         return new StatusInputs(
-            facts.Ring, facts.IsFresh, problems,
+            facts.Ring, facts.IsFresh, NoteMerger.Merge(problems),
             await _forecaster.GetForecastAsync(facts, GetDiskFullNodes(problems), mayTakeLong: false, cancellationToken));
     }
+
+    /// <summary>Returns the current problems with a separate note for each node, as metrics and health checks need them.</summary>
+    /// <exception cref="RingStoppedException">The ring thread has ended.</exception>
+    public async Task<IReadOnlyList<V1.Problem>> GetUnmergedProblemsAsync(CancellationToken cancellationToken) =>
+        registry.RebuildProblemList(ProblemDetectors.DetectAll(await collectFacts(cancellationToken)));
 
     void IDaemonModule.MapServices(IEndpointRouteBuilder services) => services.MapGrpcService(new ProblemApi(registry));
 

@@ -98,18 +98,23 @@ internal sealed class ProblemRegistry(NodeId self, TimeProvider time)
     }
 
     /// <summary>
-    /// Hides a problem for the given duration; a duration of zero shows it again. Returns null if there is no such problem.
+    /// Hides a problem for the given duration; a duration of zero shows it again. The id of a merged note stands for all of its
+    /// notes. Returns null if there is no such problem.
     /// </summary>
     public V1.Problem? Hide(string id, TimeSpan duration)
     {
         lock (_gate)
         {
-            if (_problems.FirstOrDefault(each => each.Id == id)?.Clone() is not { } found) return null;
-            _hidden.Hide(id, duration, time.GetUtcNow());
+            var listed = NoteMerger.Merge(_problems).Concat(_problems).FirstOrDefault(each => each.Id == id);
+            if (listed?.Clone() is not { } found) return null;
+            HashSet<string> ids = [id, .. found.MergedIds];
+            foreach (var each in ids) _hidden.Hide(each, duration, time.GetUtcNow());
             Volatile.Write(ref _mustReport, true);
             NotifyChanged();
             found.HiddenMs = (long)duration.TotalMilliseconds;
-            Volatile.Write(ref _problems, [.. _problems.Select(each => each.Id == id ? found : each)]);
+            Volatile.Write(
+                ref _problems,
+                [.. _problems.Select(each => ids.Contains(each.Id) ? new V1.Problem(each) { HiddenMs = found.HiddenMs } : each)]);
             return found;
         }
     }
@@ -131,6 +136,7 @@ internal sealed class ProblemRegistry(NodeId self, TimeProvider time)
 
             foreach (var resolved in _firstSeenAtById.Keys.Where(id => !all.ContainsKey(id)).ToList()) _firstSeenAtById.Remove(resolved);
             RemoveBriefProblems(all, detected);
+            RemoveSupersededProblems(all, detected);
             _hidden.RemoveExpired(now);
             foreach (var (id, candidate) in all) candidate.Problem.HiddenMs = (long)_hidden.GetRemainingTime(id, now).TotalMilliseconds;
             Volatile.Write(ref _problems, [.. all.Values.Select(static candidate => candidate.Problem)
@@ -192,6 +198,19 @@ internal sealed class ProblemRegistry(NodeId self, TimeProvider time)
             if (TimeSpan.FromMilliseconds(all[problem.Id].Problem.SinceMs) >= problem.ListedAfter) continue;
             all.Remove(problem.Id);
             Volatile.Write(ref _hasChanged, true);
+        }
+    }
+
+    /// <summary>Leaves one diagnosis for each symptom.</summary>
+    private void RemoveSupersededProblems(Dictionary<string, ProblemCandidate> all, IEnumerable<Problem> detected)
+    {
+        foreach (var problem in detected)
+        {
+            foreach (var id in problem.Supersedes) all.Remove(id);
+            if (problem.SupersededBy is null || !all.TryGetValue(problem.SupersededBy, out var better)) continue;
+            all.Remove(problem.Id);
+            // The health endpoint counts only the problems that this node detects.
+            better.Problem.ToldBy.Add(self.Value);
         }
     }
 

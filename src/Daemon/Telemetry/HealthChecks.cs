@@ -50,7 +50,7 @@ internal static class HealthChecks
         (HealthNames.Links, "all nodes are reachable on all links",
             [
                 ProblemKind.LinkDown, ProblemKind.NodeLost, ProblemKind.NodeFrozen, ProblemKind.NodeReceivesNothing,
-                ProblemKind.NodePairDisconnected, ProblemKind.DuplicateNodeId, ProblemKind.WrongKey,
+                ProblemKind.NodePairDisconnected, ProblemKind.DuplicateNodeId, ProblemKind.WrongKey, ProblemKind.Partition,
             ]),
         (HealthNames.Disk, "the state directory has enough free space",
             [ProblemKind.DiskFull, ProblemKind.DiskLow, ProblemKind.DiskFailing]),

@@ -135,6 +135,8 @@ public sealed class CheckTests : IDisposable
     [InlineData("probing", 7, "RESOURCES WARNING - 1 of 2 resources running; in transition: db | ")]
     [InlineData("held", 7, "RESOURCES WARNING - 1 of 2 resources running; held and not working: db | ")]
     [InlineData("unprobed", 7, "; cannot fail over: web | ")]
+    [InlineData("no-standby", 7, "; no ready standby: web | ")]
+    [InlineData("some-standby", 0, "RESOURCES OK")]
     [InlineData("failures", 7, "; failed earlier: web | ")]
     [InlineData("failures --warn 2", 0, "RESOURCES OK")]
     [InlineData("section", 7, "; different resources section: n1 | ")]
@@ -167,6 +169,10 @@ public sealed class CheckTests : IDisposable
                 break;
             case "unprobed":
                 status.Problems.Add(new Problem { Id = "resource-no-failover:web", About = "web", Level = ProblemLevel.Warning });
+                break;
+            case "no-standby" or "some-standby":
+                var level = words[0] == "no-standby" ? ProblemLevel.Warning : ProblemLevel.Note;
+                status.Problems.Add(new Problem { Id = "resource-not-ready:web", About = "web", Level = level });
                 break;
             case "failures": web.Failures.Add(new ResourceFailures { Node = 2, Count = 3 }); break;
             case "section": table.Nodes[0].SectionDiffers = true; break;
@@ -405,6 +411,7 @@ public sealed class CheckTests : IDisposable
 
     [Theory]
     [InlineData("node-deaf:n1", "nodes")]
+    [InlineData("partition:web", "nodes")]
     [InlineData("link-narrow:A:n1-n2", "mtu")]
     [InlineData("wrong-key:n3", "keys")]
     [InlineData("versions:web", "versions")]

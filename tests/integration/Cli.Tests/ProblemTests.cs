@@ -47,7 +47,7 @@ public sealed class ProblemTests
         var status = await Run(SampleClusterStatuses.Degraded(), "status", "--json");
 
         Assert.Equal(
-            """{"id":"node-lost:n3","since_ms":14000,"level":"warning","about":"n3","text":"n3 was stopped and left the cluster.","next":"Start it.","command":"systemctl start membershipd","on":"n3","hidden_ms":0,"told_by":[1,2]}""",
+            """{"id":"node-lost:n3","since_ms":14000,"level":"warning","about":"n3","text":"n3 was stopped and left the cluster.","next":"Start it.","command":"systemctl start membershipd","on":"n3","hidden_ms":0,"told_by":[1,2],"merged_ids":[]}""",
             list.Json.GetProperty("problems")[0].GetRawText());
         Assert.Equal(list.Json.GetProperty("problems").GetRawText(), status.Json.GetProperty("problems").GetRawText());
         Assert.Equal("Any one node can fail, and everything goes on.", list.Json.GetProperty("next_failure").GetString());
@@ -204,6 +204,17 @@ public sealed class ProblemTests
 
         Assert.Equal(exitCode, run.ExitCode);
         Assert.StartsWith(expected.Replace(" / ", " | ", StringComparison.Ordinal), run.Output, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task Check_problems_exports_a_metric_for_each_of_the_merged_notes()
+    {
+        var status = SampleClusterStatuses.Healthy();
+        status.Problems.Add(new Problem { Id = "stalls:n1", Level = ProblemLevel.Note, MergedIds = { "stalls:n1", "stalls:n2" } });
+
+        var run = await Run(status, "check", "problems", "--format", "prometheus");
+
+        Assert.Equal(2, run.Output.Split('\n').Count(static line => line.Contains("id=\"stalls:n", StringComparison.Ordinal)));
     }
 
     [Fact]

@@ -19,6 +19,8 @@ namespace Membership.Daemon.Tests.Problems;
 /// </summary>
 internal sealed class ProblemFactsBuilder
 {
+    private static readonly Instant Now = new(3_600_000_000_000);
+
     private readonly ClusterConfiguration _configuration;
     private readonly CurrentConfiguration _current;
     private readonly int _self;
@@ -59,6 +61,9 @@ internal sealed class ProblemFactsBuilder
 
     public FailoverState? Resources { get; set; }
 
+    /// <summary>The quorum state. It does not follow changes to the nodes.</summary>
+    public QuorumState Quorum { get; set; } = new(null, true, 3, 2, 3, "", [], 1, false, false, []) { ProtocolVersion = 1 };
+
     public ProblemFacts Facts => new(
         _configuration, _configuration.Nodes[_self], Ring, IsFresh: true, Quorum,
         Resources is null ? null : new ResourceSnapshot(Resources, 1, 0),
@@ -66,11 +71,9 @@ internal sealed class ProblemFactsBuilder
         new QuorumProtoMapper(_current, new ViewProtoMapper(_current)));
 
     private RingSnapshot Ring => new(
-        _configuration, new Instant(3_600_000_000_000), TotemState.Operational, null, Quorum, "", ReachableNodes, [.. _peers.Values],
+        _configuration, Now, TotemState.Operational, null, Quorum, "", ReachableNodes, [.. _peers.Values],
         NodeStates, AbsenceReasons, [], new Dictionary<string, long>(), new Dictionary<string, long>())
     { ConnectedTripwires = ConnectedTripwires };
-
-    private QuorumState Quorum => new(null, true, 3, 2, 3, "", [], 1, false, false, []) { ProtocolVersion = 1 };
 
     public static LinkStatus CreateLinkStatus(bool hears, bool heardByPeer) => new(
         new LinkId(0),
@@ -85,6 +88,18 @@ internal sealed class ProblemFactsBuilder
         ReachableNodes = ReachableNodes.Without(position);
         ChangePeerStatus(node, peer => peer with { State = PeerState.Dead, Links = [CreateLinkStatus(false, false)] });
         foreach (var other in _peers.Keys.ToList()) _peers[other] = _peers[other] with { Hears = _peers[other].Hears.Without(position) };
+        return this;
+    }
+
+    /// <summary>Makes nodes that were members unreachable, without a known cause, some time ago.</summary>
+    public ProblemFactsBuilder Silence(int seconds, params int[] nodes)
+    {
+        foreach (var node in nodes)
+        {
+            MakeNodeUnreachable(node);
+            NodeStates[node - 1].Since = new Instant(Now.Nanoseconds - (seconds * 1_000_000_000L));
+        }
+
         return this;
     }
 

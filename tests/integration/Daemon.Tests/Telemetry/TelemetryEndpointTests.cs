@@ -51,7 +51,7 @@ public sealed class TelemetryEndpointTests
         Assert.Equal(HttpStatusCode.ServiceUnavailable, status);
         var names = verbose.Split('\n', StringSplitOptions.RemoveEmptyEntries).SkipLast(1).Select(line => line.Split(' ', ':')[1]);
         Assert.Equal(["ring", "quorum", "witness", "links", "disk", "clock_stall", "keys_expiring", "clients_slow", "services"], names);
-        Assert.Contains("[-] links: n2 is unreachable: ", verbose, StringComparison.Ordinal);
+        Assert.Contains("[-] links: n2 has not joined the cluster yet.", verbose, StringComparison.Ordinal);
         Assert.Contains("[-] witness: The witness 127.0.0.9:5403 needs attention.", verbose, StringComparison.Ordinal);
         Assert.Contains("[+] ring: ", verbose, StringComparison.Ordinal);
         Assert.Equal("unhealthy\n", (await node.GetAsync("healthz")).Text);

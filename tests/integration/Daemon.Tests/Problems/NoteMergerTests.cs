@@ -1,0 +1,63 @@
+using Membership.Daemon.Problems;
+using Membership.Links;
+
+namespace Membership.Daemon.Tests.Problems;
+
+/// <summary>Tests that equal notes of several nodes are shown as one.</summary>
+public sealed class NoteMergerTests
+{
+    private readonly ProblemRegistry _registry = new(new NodeId(1), TimeProvider.System);
+
+    [Fact]
+    public void Equal_notes_of_several_members_become_one_note_that_names_them_all()
+    {
+        foreach (var node in (ushort[])[10, 2])
+            _registry.ReceiveReport(new(node), new ProblemRegistry(new(node), TimeProvider.System).BuildReport(Detect(node))!);
+
+        var note = Assert.Single(NoteMerger.Merge(_registry.RebuildProblemList(Detect(1))));
+
+        Assert.Equal(
+            ("stalls:n1", "The daemon on each of n1, n2 and n10 stalled within the last minute because it got no CPU time.",
+                "Check for high load, swapping or a paused virtual machine on each of these nodes."),
+            (note.Id, note.Text, note.Next));
+        Assert.Equal(["stalls:n1", "stalls:n2", "stalls:n10"], note.MergedIds);
+        Assert.Equal([1u, 2u, 10u], note.ToldBy);
+    }
+
+    [Fact]
+    public void Warnings_and_notes_that_differ_in_more_than_the_node_stay_separate()
+    {
+        var problems = _registry.RebuildProblemList(
+        [
+            new Problem(ProblemKind.DiskFull, "n1", "The disk of n1 is full.", ""),
+            new Problem(ProblemKind.DiskFull, "n2", "The disk of n2 is full.", ""),
+            new Problem(ProblemKind.KeeperVersion, "n1", "The keeper on n1 runs version 1.", ""),
+            new Problem(ProblemKind.KeeperVersion, "n2", "The keeper on n2 runs version 2.", ""),
+            new Problem(ProblemKind.RestartNeeded, "n1", "The file of n1 has changed.", "") { SuggestedCommand = "one" },
+            new Problem(ProblemKind.RestartNeeded, "n2", "The file of n2 has changed.", "") { SuggestedCommand = "another" },
+        ]);
+
+        Assert.Equal(problems, NoteMerger.Merge(problems));
+    }
+
+    [Theory]
+    [InlineData("stalls:n1", "stalls:n1 stalls:n2 stalls:n3")]
+    [InlineData("stalls:n2", "stalls:n2")]
+    public void Hiding_a_merged_note_hides_all_its_notes_and_each_can_still_be_hidden_alone(string id, string hidden)
+    {
+        Problem[] notes = [.. Detect(1), .. Detect(2), .. Detect(3)];
+        IEnumerable<string> ListHidden() =>
+            _registry.RebuildProblemList(notes).Where(static note => note.HiddenMs > 0).Select(static note => note.Id).Order();
+        Assert.Empty(ListHidden());
+
+        _registry.Hide(id, TimeSpan.FromHours(1));
+        Assert.Equal(hidden.Split(' '), ListHidden());
+
+        _registry.Hide(id, TimeSpan.Zero);
+        Assert.Empty(ListHidden());
+    }
+
+    private static IReadOnlyList<Problem> Detect(int node) =>
+        new ProblemFactsBuilder(10, self: node)
+            .DetectProblems(static facts => facts with { Ring = facts.Ring! with { TimeSinceLastStall = TimeSpan.Zero } });
+}
