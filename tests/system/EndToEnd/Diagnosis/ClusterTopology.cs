@@ -56,6 +56,9 @@ internal sealed record ClusterTopology(
         ["n1", "n2", "n3"], 2, "{ mode: majority }",
         "  - { name: db, type: script, script: /usr/sbin/db, prefer: n1, failback: always, check: 1s, check_timeout: 1s }\n");
 
+    /// <summary>Five nodes with one link each.</summary>
+    public static ClusterTopology FiveNodes { get; } = new(["n1", "n2", "n3", "n4", "n5"], 1, "{ mode: majority }");
+
     /// <summary>Two nodes and a witness on a third host.</summary>
     public static ClusterTopology PairWithWitness { get; } = new(
         ["n1", "n2", WitnessHostName], 1,

@@ -1,3 +1,4 @@
+using Membership.Namespaces;
 using Xunit;
 using Xunit.Abstractions;
 
@@ -22,6 +23,39 @@ public sealed class FaultDiagnosisTests(ITestOutputHelper output)
     [RootFact(RequiredTools, Timeout = 30 * MillisecondsPerMinute)]
     public Task Status_reports_service_faults_and_its_advice_repairs_them() =>
         FaultScenarioRunner.RunAllAsync(ClusterTopology.ThreeNodes, ExtendedThreeNodeFaultScenarios.ServiceFaults, output.WriteLine);
+
+    [Trait("Depth", "system")]
+    [RootFact(RequiredTools, Timeout = 30 * MillisecondsPerMinute)]
+    public Task Checks_and_predictions_show_a_service_that_does_not_work_or_could_not_fail_over() =>
+        FaultScenarioRunner.RunAllAsync(ClusterTopology.ThreeNodes, ReadinessScenarios.All, output.WriteLine);
+
+    [Trait("Depth", "system")]
+    [RootFact(RequiredTools, Timeout = 30 * MillisecondsPerMinute)]
+    public Task Both_sides_report_a_partition_once_and_advise_no_restart() =>
+        FaultScenarioRunner.RunAllAsync(ClusterTopology.FiveNodes, PartitionScenarios.All, output.WriteLine);
+
+    [Trait("Depth", "system")]
+    [RootFact(RequiredTools, Timeout = 4 * MillisecondsPerMinute)]
+    public async Task New_cluster_waits_for_all_nodes_and_never_mentions_an_upgrade_or_the_packet_size()
+    {
+        var topology = ClusterTopology.ThreeNodes;
+        await using var hosts = new SystemdHosts(topology.HostNames, topology.LinkCount, output.WriteLine);
+        topology.WriteHostFiles(hosts);
+        Task WaitForStatusAsync(string expected) => Eventually.HoldsAsync(expected, TimeSpan.FromMinutes(1), () =>
+        {
+            var screen = hosts.Execute("n1", "mbr status").Output;
+            Assert.DoesNotMatch("(?i)upgrade|UDP packets", screen);
+            return screen.Contains(expected, StringComparison.Ordinal);
+        });
+
+        await Task.WhenAll(hosts.BootAsync("n1"), hosts.BootAsync("n2"));
+        await WaitForStatusAsync("waits for all nodes, and has no quorum until then (2 of 3 present)");
+        output.WriteLine(hosts.Execute("n1", "mbr status").Output);
+        Assert.Contains("waiting for all nodes", hosts.Execute("n1", "mbr quorum status").Output, StringComparison.Ordinal);
+
+        await hosts.BootAsync("n3");
+        await WaitForStatusAsync("HEALTHY");
+    }
 
     [Trait("Depth", "system")]
     [RootFact(RequiredTools, Timeout = 30 * MillisecondsPerMinute)]

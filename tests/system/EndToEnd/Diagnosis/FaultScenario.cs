@@ -19,6 +19,9 @@ internal sealed record FaultScenario(string Name, Func<SystemdHosts, Task> Injec
     /// </summary>
     public Func<SystemdHosts, Task>? ManualRepair { get; init; }
 
+    /// <summary>Checks the output of further commands while the problem is reported, or null.</summary>
+    public Action<SystemdHosts>? CheckWhileReported { get; init; }
+
     /// <summary>True if the suggested command must also run after the manual repair.</summary>
     public bool NeedsSuggestedCommand { get; init; }
 

@@ -99,6 +99,7 @@ internal sealed class FaultScenarioRunner : IAsyncDisposable
         var (problem, screen) = await WaitForProblemAsync(scenario);
         var timeToReport = Stopwatch.GetElapsedTime(started);
         _output($"{scenario.ObserverNodeName}# mbr status\n{screen.Text}");
+        scenario.CheckWhileReported?.Invoke(_hosts);
         await Eventually.HoldsAsync(scenario.ExpectsOutage ? "a service outage" : "a response from the service", WaitTimeout, () =>
             _client.RespondingHost is null == scenario.ExpectsOutage);
 
