@@ -62,13 +62,14 @@ internal static class Mbr
         root.Subcommands.Add(CreateCommandGroup(
             "node", "List and manage the configured nodes.", NodeListCommand.Create(host), NodeChangeCommands.CreateAddCommand(host),
             NodeChangeCommands.CreateRemoveCommand(host), NodeStopCommand.Create(host),
-            NodeResourceCommands.CreateStandbyCommand(host), NodeResourceCommands.CreateOnlineCommand(host),
+            NodeResourceCommands.CreateStandbyCommand(host), WithAlias(NodeResourceCommands.CreateOnlineCommand(host), "unstandby"),
             NodeResourceCommands.CreateConfirmDownCommand(host)));
         root.Subcommands.Add(CreateCommandGroup(
             "resource", "List and manage resources: services and virtual IPs that run on exactly one node.",
             ResourceCommands.CreateListCommand(host), ResourceCommands.CreateShowCommand(host), ResourceCommands.CreateMoveCommand(host),
-            ResourceCommands.CreateStartCommand(host), ResourceCommands.CreateStopCommand(host), ResourceCommands.CreateHoldCommand(host),
-            ResourceCommands.CreateReleaseCommand(host), ResourceCommands.CreateClearCommand(host)));
+            WithAlias(ResourceCommands.CreateStartCommand(host), "enable"), WithAlias(ResourceCommands.CreateStopCommand(host), "disable"),
+            ResourceCommands.CreateRestartCommand(host), ResourceCommands.CreateHoldCommand(host),
+            ResourceCommands.CreateReleaseCommand(host), WithAlias(ResourceCommands.CreateClearCommand(host), "cleanup")));
         root.Subcommands.Add(ExplainPlacementCommand.Create(host));
         root.Subcommands.Add(WhatIfCommand.Create(host));
         root.Subcommands.Add(HistoryCommand.Create(host));
@@ -131,6 +132,13 @@ internal static class Mbr
         foreach (var subcommand in subcommands)
             commandGroup.Subcommands.Add(subcommand);
         return commandGroup;
+    }
+
+    // The aliases are the words that Pacemaker administrators know from pcs.
+    private static Command WithAlias(Command command, string alias)
+    {
+        command.Aliases.Add(alias);
+        return command;
     }
 
     private static async Task<int> ParseAndInvokeAsync(

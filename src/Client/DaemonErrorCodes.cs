@@ -20,6 +20,9 @@ internal static class DaemonErrorCodes
     /// <summary>Waiting for the lock would deadlock.</summary>
     public const string LockDeadlock = "LOCK_DEADLOCK";
 
+    /// <summary>The daemon does not know the requested action on a resource. The SDK always sends one, so the daemon is older.</summary>
+    public const string UnknownResourceAction = "RESOURCE_ACTION";
+
     /// <summary>
     /// The metadata key, sent with <see cref="PositionNoLongerRetained"/>, for the position after which a subscription can resume.
     /// </summary>
@@ -30,6 +33,7 @@ internal static class DaemonErrorCodes
     {
         "SESSION_CUT" or WatchDisconnected or PositionNoLongerRetained or PositionAhead => MembershipReason.CutOff,
         "NODE_LEAVING" or "DAEMON_STOPPED" => MembershipReason.Unavailable,
+        UnknownResourceAction => MembershipReason.Unsupported,
         "GROUP_NAME" => MembershipReason.Invalid,
         "MESSAGE_TOO_LARGE" or "GROUPS_LIMIT" or "MEMBERSHIPS_LIMIT" or "STREAMS_LIMIT" => MembershipReason.LimitReached,
         _ => null,

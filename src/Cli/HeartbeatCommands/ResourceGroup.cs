@@ -1,3 +1,4 @@
+using Membership.Cli.Resources;
 using Membership.Client;
 using Membership.V1;
 
@@ -9,18 +10,11 @@ namespace Membership.Cli.HeartbeatCommands;
 internal sealed record ResourceGroup(ResourceStatus Root, IReadOnlyList<ResourceStatus> Members)
 {
     /// <summary>Groups the cluster's resources by colocation, in configuration order.</summary>
-    public static IReadOnlyList<ResourceGroup> FromTable(ResourceTable table)
-    {
-        var byName = table.Resources.ToDictionary(static resource => resource.Name);
-        return [.. table.Resources.GroupBy(FindRoot).Select(static group => new ResourceGroup(group.Key, [.. group]))];
-
-        ResourceStatus FindRoot(ResourceStatus resource)
-        {
-            while (byName.TryGetValue(resource.With, out var with))
-                resource = with;
-            return resource;
-        }
-    }
+    public static IReadOnlyList<ResourceGroup> FromTable(ResourceTable table) =>
+    [
+        .. table.Resources.GroupBy(resource => ResourceTableReader.FindGroupHead(table, resource))
+            .Select(static group => new ResourceGroup(group.Key, [.. group])),
+    ];
 
     /// <summary>Returns whether the node is the group's first preference. A group without a preference is foreign on every node.</summary>
     public bool IsFirstPreference(uint node) => Root.Prefer.FirstOrDefault() == node;

@@ -37,6 +37,12 @@ internal sealed record CommandDescriptor(
     /// <summary>The command's own name, which is the last word of its path.</summary>
     public string Name => Path[(Path.LastIndexOf(' ') + 1)..];
 
+    /// <summary>Other names under which the command can be typed.</summary>
+    public IReadOnlyList<string> Aliases { get; init; } = [];
+
+    /// <summary>The command's path, followed by the same path with each alias as its last word.</summary>
+    public IEnumerable<string> AllPaths => Aliases.Select(alias => Path[..^Name.Length] + alias).Prepend(Path);
+
     /// <summary>Builds descriptors for the whole command tree.</summary>
     public static CommandDescriptor From(RootCommand root) => From(root, "");
 
@@ -53,7 +59,10 @@ internal sealed record CommandDescriptor(
         [
             .. command.Subcommands.Where(static child => !child.Hidden)
                 .Select(child => From(child, path.Length == 0 ? child.Name : $"{path} {child.Name}")),
-        ]);
+        ])
+    {
+        Aliases = [.. command.Aliases.Order(StringComparer.Ordinal)],
+    };
 
     private static OptionDescriptor From(Option option)
     {

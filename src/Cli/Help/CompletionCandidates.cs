@@ -15,11 +15,14 @@ internal sealed record CompletionCandidates(
 {
     private static readonly OptionDescriptor Help = new("--help", ["-h"], "Show help.", null, [], false);
 
-    /// <summary>Returns the completion candidates for every command in the tree.</summary>
+    /// <summary>Returns the completion candidates for every command in the tree, under its name and under each alias.</summary>
     public static IReadOnlyList<CompletionCandidates> ForAllCommands(CommandDescriptor root) =>
-        [.. root.SelfAndDescendants().Select(static command => new CompletionCandidates(
-            ToCommandPath(command.Path),
-            [.. command.Subcommands.Select(static child => (child.Name, FirstSentence(child.Description)))],
+        [.. root.SelfAndDescendants().SelectMany(static command => command.AllPaths, static (command, path) => new CompletionCandidates(
+            ToCommandPath(path),
+            [
+                .. command.Subcommands.SelectMany(
+                    static child => child.Aliases.Prepend(child.Name), static (child, word) => (word, FirstSentence(child.Description))),
+            ],
             [.. command.Arguments.SelectMany(static argument => argument.Choices)],
             command.Arguments.Any(static argument => argument.TakesFile && argument.Choices.Count == 0),
             [.. command.Options.Where(static option => option.Name != Help.Name), Help]))];

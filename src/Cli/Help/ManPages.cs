@@ -51,7 +51,7 @@ internal static class ManPages
                 "Without a command it runs mbr status. Options must follow the command.");
         page.AddSection("COMMANDS");
         foreach (var command in root.SelfAndDescendants().Where(static command => command is { HasAction: true, Path.Length: > 0 }))
-            page.AddTerm($"mbr {command.Path}", FormatArguments(command), command.Description);
+            page.AddTerm($"mbr {command.Path}", FormatArguments(command), DescribeWithAliases(command));
         page.AddSection("DAEMON CONNECTION OPTIONS");
         foreach (var option in root.Options.Where(
             static option => option.Name is "--json" or "--socket" or "--timeout" or "--tls-ca" or "--tls-cert" or "--tls-key"))
@@ -79,7 +79,7 @@ internal static class ManPages
         foreach (var subcommand in subcommands)
         {
             if (subcommand != topLevelCommand)
-                page.AddSubsection($"mbr {subcommand.Path}").AddText(subcommand.Description);
+                page.AddSubsection($"mbr {subcommand.Path}").AddText(DescribeWithAliases(subcommand));
             foreach (var argument in subcommand.Arguments)
                 page.AddTerm(argument.Name, "", DescribeWithChoices(argument));
             foreach (var option in subcommand.Options)
@@ -116,6 +116,9 @@ internal static class ManPages
         page.AddTerm(
             string.Join(", ", option.Aliases.Where(static alias => alias != "-?" && !alias.StartsWith('/')).Prepend(option.Name)),
             option.ValueName ?? "", DescribeWithChoices(option));
+
+    private static string DescribeWithAliases(CommandDescriptor command) =>
+        command.Description + string.Concat(command.AllPaths.Skip(1).Select(static path => $" Alias: mbr {path}."));
 
     private static string DescribeWithChoices(OptionDescriptor option) =>
         option.Choices.Count is > 0 and < 12 ? $"{option.Description} One of {string.Join(", ", option.Choices)}." : option.Description;

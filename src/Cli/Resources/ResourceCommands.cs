@@ -58,7 +58,7 @@ internal static class ResourceCommands
             Arity = ArgumentArity.ZeroOrOne,
         };
         return CreateChangeCommand(
-            host, "move", "Move a resource to a node, and wait until it runs there.", [node],
+            host, "move", "Move a resource and its whole colocation group to a node, and wait until they run there.", [node],
             async (resources, table, name, parse, token) =>
             {
                 var target = parse.GetValue(node) is { } nameOrId ? ResourceTableReader.FindNode(table, nameOrId).Node : 0;
@@ -96,6 +96,23 @@ internal static class ResourceCommands
     public static Command CreateStopCommand(CliHost host) => CreateChangeCommand(
         host, "stop", "Stop a resource, and wait until it has stopped. It stays stopped until you start it.", [],
         async (resources, _, name, _, token) => (await resources.StopAsync(name, token), ResourceWaitCondition.Stopped));
+
+    /// <summary>Builds <c>resource restart</c>.</summary>
+    public static Command CreateRestartCommand(CliHost host) => CreateChangeCommand(
+        host, "restart", "Restart a resource and those that run with it on the same node, and wait until they are running again.", [],
+        async (resources, _, name, _, token) =>
+        {
+            try
+            {
+                return (await resources.RestartAsync(name, token), ResourceWaitCondition.Running);
+            }
+            catch (MembershipException tooOld) when (tooOld.Reason is MembershipReason.Unsupported)
+            {
+                throw new CliException(
+                    ErrorCatalogue.Unsupported, tooOld,
+                    ("detail", $"restarting a resource; until it is upgraded, run mbr resource stop {name} and mbr resource start {name}"));
+            }
+        });
 
     /// <summary>Builds <c>resource hold</c>.</summary>
     public static Command CreateHoldCommand(CliHost host)
@@ -169,9 +186,9 @@ internal static class ResourceCommands
             var resource = ResourceTableReader.FindResource(table, parse.GetRequiredValue(name)).Name;
             var (changed, goal) = await context.WithinTimeoutAsync(
                 "changing the resource", token => change(daemon.Resources, table, resource, parse, token), cancellationToken);
-            var finalStatus = await new ResourceWaiter(context, daemon, timeout).WaitAsync(table, changed, goal, cancellationToken);
-            var text = new ResourceFormatter(table);
-            context.WriteResult(json => text.WriteFields(json, finalStatus), $"{resource} is {text.FormatState(finalStatus)}");
+            var settled = await new ResourceWaiter(context, daemon, timeout).WaitAsync(table, changed, goal, cancellationToken);
+            var result = new ResourceChangeFormatter(new ResourceFormatter(table), settled);
+            context.WriteResult(result.WriteFields, result.FormatLine());
             return ExitCode.Ok;
         });
     }

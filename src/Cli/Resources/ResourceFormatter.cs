@@ -66,6 +66,7 @@ internal sealed class ResourceFormatter(ResourceTable table)
             screen.AddLine(new StyledSpan(
                 $" {TerminalSymbols.ForTerminal(terminal).Bar} this partition has no quorum; showing the last known state.",
                 TextStyle.Warning));
+        AddNodeFindings(screen);
         AddNotes(screen);
         return screen;
     }
@@ -87,6 +88,8 @@ internal sealed class ResourceFormatter(ResourceTable table)
                 $" {bar} running on {FormatNodes(resource.UnmanagedOn)}, where the cluster did not start it.", TextStyle.Warning));
         if (resource.AwaitedProbes.Count > 0)
             screen.AddLine(new StyledSpan($" {bar} not yet probed on {FormatNodes(resource.AwaitedProbes)}."));
+        foreach (var finding in DescribeNotReady(resource.NotReady))
+            screen.AddLine(new StyledSpan($" {bar} {finding}.", TextStyle.Warning));
         foreach (var failure in resource.Failures)
             screen.AddLine(new StyledSpan(
                 $" {bar} {FormatFailureCount(failure)} on {GetNodeName(failure.Node)}, last error: {failure.Reason.TrimEnd('.')}.",
@@ -102,6 +105,11 @@ internal sealed class ResourceFormatter(ResourceTable table)
         var screen = new Screen(terminal);
         AddHeadline(screen, explanation.Resource);
         screen.AddLine(new StyledSpan($" {symbols.Bar} {explanation.Decision.TrimEnd('.')}."));
+        // The list below has one reason for each node, and another obstacle, such as standby, may come first.
+        var unmentioned = explanation.Resource.NotReady.Where(notReady => !explanation.Nodes.Any(node =>
+            node.Node == notReady.Node && node.Reason.Contains(notReady.Reason, StringComparison.Ordinal)));
+        foreach (var finding in DescribeNotReady(unmentioned))
+            screen.AddLine(new StyledSpan($" {symbols.Bar} {finding}.", TextStyle.Warning));
         screen.AddLine();
         var nameWidth = explanation.Nodes.Select(static node => new StyledSpan(node.Name).Width).DefaultIfEmpty().Max();
         foreach (var node in explanation.Nodes) // Not a Table: a narrow terminal would drop the last column, which holds the reason.
@@ -146,6 +154,12 @@ internal sealed class ResourceFormatter(ResourceTable table)
         json.WriteBoolean("needs_operator", resource.NeedsOperator);
         json.WriteArray("unmanaged_on", resource.UnmanagedOn, node => json.WriteStringValue(GetNodeName(node)));
         json.WriteArray("awaited_probes", resource.AwaitedProbes, node => json.WriteStringValue(GetNodeName(node)));
+        json.WriteObjects("not_ready", resource.NotReady, notReady =>
+        {
+            json.WriteString("node", GetNodeName(notReady.Node));
+            json.WriteString("code", notReady.Code);
+            json.WriteString("reason", notReady.Reason);
+        });
         json.WriteObjects("failures", resource.Failures, failure =>
         {
             json.WriteString("node", GetNodeName(failure.Node));
@@ -246,6 +260,28 @@ internal sealed class ResourceFormatter(ResourceTable table)
         : new StyledSpan(
             string.Join(", ", resource.Failures.Select(failure => $"{GetNodeName(failure.Node)}: {FormatNumber(failure.Count)}")),
             TextStyle.Warning);
+
+    // Nodes that lack the same thing share a line.
+    private IEnumerable<string> DescribeNotReady(IEnumerable<NotReadyNode> nodes) =>
+        nodes.GroupBy(static notReady => notReady.Reason, static notReady => notReady.Node)
+            .Select(same => $"not ready on {FormatNodes(same)}: {same.Key}");
+
+    // Describes what the nodes report about each resource: unmanaged copies, and what they lack to start it.
+    private void AddNodeFindings(Screen screen)
+    {
+        var bar = TerminalSymbols.ForTerminal(screen.Terminal).Bar;
+        foreach (var resource in table.Resources.Where(static resource => resource.UnmanagedOn.Count > 0))
+            screen.AddLine(new StyledSpan(
+                $" {bar} {resource.Name} is running on {FormatNodes(resource.UnmanagedOn)}, where the cluster did not start it.",
+                TextStyle.Warning));
+        var affected = table.Resources.Where(static resource => resource.NotReady.Count > 0).ToList();
+        foreach (var resource in affected.Take(DescribedResourcesMax))
+            foreach (var finding in DescribeNotReady(resource.NotReady))
+                screen.AddLine(new StyledSpan($" {bar} {resource.Name} is {finding}.", TextStyle.Warning));
+        if (affected.Count > DescribedResourcesMax)
+            screen.AddLine(new StyledSpan(
+                $" {bar} {affected.Count - DescribedResourcesMax} more are not ready on some nodes; --json lists all.", TextStyle.Warning));
+    }
 
     // Describes resources that are down, nodes in standby, and nodes with a different resources section or no keeper.
     private void AddNotes(Screen screen)

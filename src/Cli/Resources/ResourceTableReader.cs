@@ -47,6 +47,14 @@ internal static class ResourceTableReader
             ErrorCatalogue.NoSuchResource, ("resource", name),
             ("names", FormatNames(table.Resources.Select(static resource => resource.Name))));
 
+    /// <summary>Follows <c>with</c> from a resource to the head of its group, whose node all members share.</summary>
+    public static ResourceStatus FindGroupHead(ResourceTable table, ResourceStatus resource)
+    {
+        while (table.Resources.FirstOrDefault(leader => leader.Name == resource.With) is { } leader)
+            resource = leader;
+        return resource;
+    }
+
     /// <summary>Finds a node by name or ID. Throws MB1013 if there is no such node.</summary>
     public static ResourceNode FindNode(ResourceTable table, string nameOrId) =>
         table.Nodes.FirstOrDefault(node => node.Name == nameOrId)

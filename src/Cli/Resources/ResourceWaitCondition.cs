@@ -20,4 +20,9 @@ internal sealed record ResourceWaitCondition(Func<ResourceStatus, bool> IsReache
     /// <summary>Creates the goal that the resource is running on the given node.</summary>
     public static ResourceWaitCondition RunningOn(uint node) =>
         new(resource => resource.State is ResourceState.Running && resource.Owner == node, node);
+
+    /// <summary>Creates the goal that each resource that a change restarts is running again. Other resources always meet it.</summary>
+    public static ResourceWaitCondition RestartedBy(ActOnResourceResponse change) =>
+        new(resource => !change.HoldsBeforeRestart.ContainsKey(resource.Name)
+            || (resource.State is ResourceState.Running && !ResourceConvergence.IsRestartDue(change, resource)));
 }

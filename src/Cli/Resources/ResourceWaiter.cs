@@ -26,62 +26,71 @@ internal sealed class ResourceWaiter(CommandContext context, MembershipClient da
     public static TimeSpan ReadTimeout(ParseResult parse, Option<string> option) =>
         OptionValues.ParseDuration(parse, option, TimeSpan.Zero, TimeoutMax);
 
-    /// <summary>Waits until one resource has settled after a change.</summary>
-    /// <param name="before">The resource table before the change, used for node names.</param>
+    /// <summary>Waits until one resource, and those that move or restart with it, have settled after a change.</summary>
+    /// <param name="before">The resource table before the change.</param>
     /// <param name="change">The daemon's response to the change.</param>
-    /// <param name="goal">The target state. If the resource settles in another state, the error gives the reason.</param>
+    /// <param name="goal">The target state of the named resource. If it settles in another state, the error gives the reason.</param>
     /// <param name="cancellationToken">Cancels the wait.</param>
-    public async Task<ResourceStatus> WaitAsync(
+    /// <returns>The named resource, followed by its companions.</returns>
+    public async Task<IReadOnlyList<ResourceStatus>> WaitAsync(
         ResourceTable before, ActOnResourceResponse change, ResourceWaitCondition goal, CancellationToken cancellationToken)
     {
-        var after = new ResourceTable
+        List<ResourceStatus> changed = [change.Resource, .. change.Companions];
+        var table = new ResourceTable
         {
             Quorate = true,
             Era = change.Era,
             Place = change.Place,
-            Resources = { change.Resource },
+            Resources = { changed.UnionBy(before.Resources, static resource => resource.Name) },
             Nodes = { before.Nodes },
         };
-        return (await WaitAsync(after, [change.Resource.Name], goal, cancellationToken))[0];
+        if (timeout == TimeSpan.Zero) return changed;
+
+        var names = changed.ConvertAll(static resource => resource.Name);
+        table = await WaitUntilSettledAsync(
+            table, names, resource => ResourceConvergence.IsSettledAfter(change, resource), cancellationToken);
+        var resources = FindResources(table, names);
+        if (goal.Node != 0 && !goal.IsReached(resources[0]))
+            throw CreateNotReachedError(
+                resources[0],
+                await new RefusedMoveExplainer(context, daemon).ExplainAsync(table, resources[0], goal.Node, cancellationToken));
+        RequireGoal(table, resources.Take(1), goal);
+        RequireGoal(table, resources, ResourceWaitCondition.RestartedBy(change));
+        return resources;
     }
 
     /// <summary>Waits until all resources affected by a node change, such as standby, have settled.</summary>
     /// <returns>The resources whose state, owner or target node the change altered.</returns>
-    public Task<IReadOnlyList<ResourceStatus>> WaitAsync(ResourceTable before, ResourceTable after, CancellationToken cancellationToken)
+    public async Task<IReadOnlyList<ResourceStatus>> WaitAsync(
+        ResourceTable before, ResourceTable after, CancellationToken cancellationToken)
     {
         var earlier = before.Resources.ToDictionary(static resource => resource.Name, GetPlacement);
-        var moved = after.Resources.Where(resource => earlier.GetValueOrDefault(resource.Name) != GetPlacement(resource))
-            .Select(static resource => resource.Name);
-        return WaitAsync(after, [.. moved], ResourceWaitCondition.AsPlacedByCluster, cancellationToken);
+        var moved = after.Resources.Where(resource => earlier.GetValueOrDefault(resource.Name) != GetPlacement(resource)).ToList();
+        if (timeout == TimeSpan.Zero || moved.Count == 0) return moved;
+
+        var names = moved.ConvertAll(static resource => resource.Name);
+        var table = await WaitUntilSettledAsync(after, names, ResourceConvergence.IsSettled, cancellationToken);
+        var resources = FindResources(table, names);
+        RequireGoal(table, resources, ResourceWaitCondition.AsPlacedByCluster);
+        return resources;
 
         static (ResourceState, uint, uint) GetPlacement(ResourceStatus resource) => (resource.State, resource.Owner, resource.Wanted);
     }
 
-    private async Task<IReadOnlyList<ResourceStatus>> WaitAsync(
-        ResourceTable table, IReadOnlyList<string> names, ResourceWaitCondition goal, CancellationToken cancellationToken)
+    private static List<ResourceStatus> FindResources(ResourceTable table, List<string> names) =>
+        names.ConvertAll(name => ResourceTableReader.FindResource(table, name));
+
+    private static void RequireGoal(ResourceTable table, IEnumerable<ResourceStatus> resources, ResourceWaitCondition goal)
     {
-        if (timeout > TimeSpan.Zero && names.Count > 0)
-            table = await WaitUntilSettledAsync(table, names, cancellationToken);
-        var resources = names.Select(name => ResourceTableReader.FindResource(table, name)).ToList();
-        if (timeout > TimeSpan.Zero && resources.Find(resource => !goal.IsReached(resource)) is { } misplaced)
-        {
-            var obstacle = goal.Node == 0 ? null : await FindPlacementBlockerAsync(misplaced.Name, goal.Node, cancellationToken);
-            var detail = new ResourceFormatter(table).Describe(misplaced) + (obstacle is null ? "" : $"; {obstacle}");
-            throw new CliException(ErrorCatalogue.ResourceTargetNotReached, ("resource", misplaced.Name), ("detail", detail));
-        }
-        return resources;
+        if (resources.FirstOrDefault(resource => !goal.IsReached(resource)) is { } misplaced)
+            throw CreateNotReachedError(misplaced, new ResourceFormatter(table).Describe(misplaced));
     }
 
-    // Asks the daemon why the resource cannot run on the requested node, because its current status does not explain that.
-    private async Task<string?> FindPlacementBlockerAsync(string resource, uint node, CancellationToken cancellationToken)
-    {
-        var obstacle = await context.WithinTimeoutAsync(
-            "reading the placement decision", token => daemon.Resources.ExplainAsync(resource, token), cancellationToken);
-        return obstacle.Nodes.FirstOrDefault(choice => choice.Node == node && !choice.Possible)?.Reason.TrimEnd('.');
-    }
+    private static CliException CreateNotReachedError(ResourceStatus resource, string detail) =>
+        new(ErrorCatalogue.ResourceTargetNotReached, ("resource", resource.Name), ("detail", detail));
 
     private async Task<ResourceTable> WaitUntilSettledAsync(
-        ResourceTable changed, IReadOnlyList<string> names, CancellationToken cancellationToken)
+        ResourceTable changed, List<string> names, Func<ResourceStatus, bool> isSettled, CancellationToken cancellationToken)
     {
         var table = changed;
         using var timeoutSource = new CancellationTokenSource(timeout, context.Host.Time);
@@ -90,7 +99,7 @@ internal sealed class ResourceWaiter(CommandContext context, MembershipClient da
         {
             await using var tables = new WatchStream<ResourceTable>(
                 context, "waiting for the current resource state", daemon.Resources.WatchAsync, linkedSource.Token);
-            while (!ReportProgress(table, names))
+            while (!ReportProgress(table, names, isSettled))
             {
                 var next = await tables.NextAsync();
                 if (ResourceConvergence.IncludesChange(next, changed.Era, changed.Place)) // Ignore tables older than the change.
@@ -101,9 +110,7 @@ internal sealed class ResourceWaiter(CommandContext context, MembershipClient da
         catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
         {
             // Without quorum, all of them may have settled.
-            var unsettled = names.Select(name => ResourceTableReader.FindResource(table, name))
-                .OrderBy(ResourceConvergence.IsSettled)
-                .First();
+            var unsettled = FindResources(table, names).OrderBy(isSettled).ThenBy(ResourceConvergence.IsSettled).First();
             var detail = table.Quorate ? new ResourceFormatter(table).Describe(unsettled) : "this partition has no quorum";
             throw new CliException(
                 ErrorCatalogue.ResourceWaitTimedOut, ("resource", unsettled.Name), ("limit", DurationAndSizeText.FormatDuration(timeout)),
@@ -112,10 +119,10 @@ internal sealed class ResourceWaiter(CommandContext context, MembershipClient da
     }
 
     // Prints the progress of unsettled resources. Returns true once the partition has quorum and all resources have settled.
-    private bool ReportProgress(ResourceTable table, IReadOnlyList<string> names)
+    private bool ReportProgress(ResourceTable table, List<string> names, Func<ResourceStatus, bool> isSettled)
     {
         var text = new ResourceFormatter(table);
-        var resources = names.Select(name => ResourceTableReader.FindResource(table, name)).ToList();
+        var resources = FindResources(table, names);
         foreach (var resource in resources.Where(static resource => !ResourceConvergence.IsSettled(resource)))
         {
             var progress = text.Describe(resource);
@@ -123,6 +130,6 @@ internal sealed class ResourceWaiter(CommandContext context, MembershipClient da
                 context.Host.Out.WriteLine(Escape.ForTerminal(progress));
             _lastProgress[resource.Name] = progress;
         }
-        return table.Quorate && resources.TrueForAll(ResourceConvergence.IsSettled);
+        return table.Quorate && resources.All(isSettled);
     }
 }

@@ -219,7 +219,7 @@ internal static partial class ErrorCatalogue
 
     public static readonly ErrorEntry ResourceTargetNotReached = new("MB1310", ExitCode.Failed,
         "{resource} did not reach its target state: {detail}",
-        "the change was committed, but the resource failed on the target node or is not allowed to run there now",
+        "the change was committed, but the cluster could not carry it out, for the reason above",
         "see mbr why {resource}");
 
     public static readonly ErrorEntry ResourcesUnsupported = new("MB1311", ExitCode.Failed,

@@ -13,10 +13,11 @@ internal static class UsageErrors
     {
         if (parse.Errors.Count == 0) return FindMisplacedOption(parse);
         var (command, path) = (parse.CommandResult.Command, GetCommandPath(parse.CommandResult));
-        var commands = command.Subcommands.Where(static each => !each.Hidden).Select(static each => each.Name).ToList();
+        var subcommands = command.Subcommands.Where(static each => !each.Hidden).ToList();
+        var commands = subcommands.ConvertAll(static each => each.Name);
         var unmatched = parse.UnmatchedTokens;
         if (commands.Count > 0 && unmatched.FirstOrDefault(static word => !word.StartsWith('-')) is { } name)
-            return $"{path} has no command {name}. {Suggest(name, commands)}";
+            return $"{path} has no command {name}. {Suggest(name, [.. commands, .. subcommands.SelectMany(static each => each.Aliases)])}";
         if (commands.Count > 0 && command.Action is null) return $"{path} requires a subcommand: {string.Join(", ", commands)}";
         if (unmatched.FirstOrDefault(static word => word.StartsWith('-')) is { } option)
             return $"{path} has no option {option}. "

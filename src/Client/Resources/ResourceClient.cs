@@ -60,6 +60,10 @@ public sealed class ResourceClient
     }
 
     /// <summary>Moves a resource to a node and makes that node its preferred location.</summary>
+    /// <remarks>
+    /// Resources that are tied by <c>with</c> move as a group, whichever member is named. The response lists the other members in
+    /// <see cref="ActOnResourceResponse.Companions"/>.
+    /// </remarks>
     /// <param name="name">The name of the resource.</param>
     /// <param name="node">The target node's id, or 0 to clear earlier moves and let the cluster choose the best node.</param>
     /// <param name="cancellationToken">Cancels the wait, but not the change.</param>
@@ -95,6 +99,15 @@ public sealed class ResourceClient
     /// <summary>Stops a resource on all nodes until <see cref="StartAsync"/> is called.</summary>
     public Task<ActOnResourceResponse> StopAsync(string name, CancellationToken cancellationToken = default) =>
         ActAsync("Stopping", name, ResourceAction.Stop, 0, cancellationToken);
+
+    /// <summary>Stops a running resource and those that run with it, and starts them again on the same node.</summary>
+    /// <remarks>
+    /// <see cref="WaitAsync"/> waits for the new start. Fails with <see cref="MembershipReason.NotPossibleNow"/> if the resource is
+    /// stopped, held or otherwise not running, and until every node supports protocol version 4. Fails with
+    /// <see cref="MembershipReason.Unsupported"/> if the connected daemon is too old.
+    /// </remarks>
+    public Task<ActOnResourceResponse> RestartAsync(string name, CancellationToken cancellationToken = default) =>
+        ActAsync("Restarting", name, ResourceAction.Restart, 0, cancellationToken);
 
     /// <summary>
     /// Makes a resource unmanaged: the cluster leaves it as it is, running or not, until <see cref="ReleaseAsync"/> is called.
@@ -165,7 +178,7 @@ public sealed class ResourceClient
             if (!ResourceConvergence.IncludesChange(table, change.Era, change.Place)) continue;
             var resource = table.Resources.FirstOrDefault(each => each.Name == name)
                 ?? throw new MembershipException(MembershipReason.NotFound, $"Waiting for {name}: it is no longer in the configuration.");
-            if (table.Quorate && ResourceConvergence.IsSettled(resource)) return resource;
+            if (table.Quorate && ResourceConvergence.IsSettledAfter(change, resource)) return resource;
         }
         throw new MembershipException(MembershipReason.Internal, $"Waiting for {name}: the watch ended without an error.");
     }

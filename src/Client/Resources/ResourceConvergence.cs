@@ -17,6 +17,15 @@ internal static class ResourceConvergence
         resource.Held || resource.NeedsOperator || resource.State is ResourceState.Failed || HasReachedTarget(resource)
         || (resource is { Stopped: true, State: ResourceState.Running } && resource.UnmanagedOn.Contains(resource.Owner));
 
+    /// <summary>Like <see cref="IsSettled"/>, but a resource has not settled while the restart that the change asks for is due.</summary>
+    public static bool IsSettledAfter(ActOnResourceResponse change, ResourceStatus resource) =>
+        IsSettled(resource) && (!IsRestartDue(change, resource) || resource.Held || resource.NeedsOperator);
+
+    /// <summary>Returns whether a resource is still running as before a restart. It does so until its followers have stopped.</summary>
+    public static bool IsRestartDue(ActOnResourceResponse change, ResourceStatus resource) =>
+        resource.State is ResourceState.Running && change.HoldsBeforeRestart.TryGetValue(resource.Name, out var before)
+        && resource.Hold <= before;
+
     /// <summary>Returns whether a resource is running on its target node, or is stopped as intended.</summary>
     public static bool HasReachedTarget(ResourceStatus resource) => resource.State switch
     {

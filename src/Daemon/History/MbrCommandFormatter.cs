@@ -49,6 +49,7 @@ internal static class MbrCommandFormatter
             (ResourceAction.Clear, var node) => $"resource clear {name} --node {nameOf(node)}",
             (ResourceAction.Start, _) => $"resource start {name}",
             (ResourceAction.Stop, _) => $"resource stop {name}",
+            (ResourceAction.Restart, _) => $"resource restart {name}",
             (ResourceAction.Hold, _) => $"resource hold {name}",
             (ResourceAction.Release, _) => $"resource release {name}",
             _ => null,

@@ -63,11 +63,12 @@ internal sealed class ResourceApi(
             Proto.ResourceAction.Hold => ResourceAction.Hold,
             Proto.ResourceAction.Release => ResourceAction.Release,
             Proto.ResourceAction.Clear => ResourceAction.Clear,
+            Proto.ResourceAction.Restart => ResourceAction.Restart,
             _ => throw ApiErrors.InvalidArgument("RESOURCE_ACTION", "the request does not specify an action for the resource"),
         };
         var node = request.Node == 0 ? default : FindNode(request.Node);
-        FindResource(request.Name);
-        return await SubmitCommandAsync(new Operation.ResourceCommand(request.Name, action, node), context.CancellationToken);
+        var plan = PlanCommand(FindResource(request.Name), action, node);
+        return await SubmitAsync(request.Name, plan, context.CancellationToken);
     }
 
     public override async Task<Proto.StartResourceWithoutResponse> StartResourceWithout(
@@ -76,13 +77,13 @@ internal sealed class ResourceApi(
         if (request.Nodes.Count == 0) throw ApiErrors.InvalidArgument("NO_NODES", "the request does not name a node whose probe to skip");
         var awaited = FindResource(request.Name).AwaitedProbes;
         var nodes = request.Nodes.Distinct().Select(number => FindNode(number, awaited)).ToList();
-        EnsureProbesCanBeSkipped();
+        RequireProtocolVersion4("skipping a probe", "no start waits for a probe, so start the resource without this option");
         foreach (var node in nodes)
             await operations.SubmitAsync(
                 new Operation.SkipProbe(request.Name, node), "the resource might be running on that node by the time quorum returns",
                 context.CancellationToken);
-        var start = new Operation.ResourceCommand(request.Name, ResourceAction.Start, default);
-        return new Proto.StartResourceWithoutResponse { Change = await SubmitCommandAsync(start, context.CancellationToken) };
+        var start = new ResourceCommandPlan([new(request.Name, ResourceAction.Start, default)]);
+        return new Proto.StartResourceWithoutResponse { Change = await SubmitAsync(request.Name, start, context.CancellationToken) };
     }
 
     public override async Task<Proto.SetNodeStandbyResponse> SetNodeStandby(
@@ -140,19 +141,42 @@ internal sealed class ResourceApi(
         }
     }
 
-    private async Task<Proto.ActOnResourceResponse> SubmitCommandAsync(
-        Operation.ResourceCommand command, CancellationToken cancellationToken)
+    private ResourceCommandPlan PlanCommand(ResourceStatus resource, ResourceAction action, NodeId node)
     {
-        var known = await operations.SubmitAsync(command, null, cancellationToken);
+        // The planner must not refuse a request on the basis of a state that may be out of date.
+        if (!Current.State.IsPrimary) throw ResourceOperationSubmitter.CreateNotQuorateError();
+        var name = resource.Spec.Name;
+        var planner = new ResourceCommandPlanner(Current.State.Resources, quorumText.ReplaceNodeIdsWithNames);
+        switch (action)
+        {
+            case ResourceAction.Move: return planner.PlanMove(resource, node, quorumStates.Current?.State.ProtocolVersion ?? 0);
+            case ResourceAction.Restart:
+                RequireProtocolVersion4("restarting a resource", $"run `mbr resource stop {name}` and `mbr resource start {name}`");
+                return planner.PlanRestart(resource);
+            default: return new ResourceCommandPlan([new(name, action, node)]);
+        }
+    }
+
+    private async Task<Proto.ActOnResourceResponse> SubmitAsync(string name, ResourceCommandPlan plan, CancellationToken cancellationToken)
+    {
+        var known = Current;
+        foreach (var command in plan.Commands) known = await operations.SubmitAsync(command, null, cancellationToken);
         return new Proto.ActOnResourceResponse
         {
-            Resource = mapper.ToProto(FindResource(command.Name)),
+            Resource = mapper.ToProto(FindResource(name)),
             Era = known.State.Position.Era,
             Place = known.State.Position.Step,
+            Companions =
+            {
+                plan.Companions.Join(
+                    known.State.Resources, static before => before.Spec.Name, static after => after.Spec.Name,
+                    (_, after) => mapper.ToProto(after)),
+            },
+            HoldsBeforeRestart = { plan.Restarted.ToDictionary(static before => before.Spec.Name, static before => before.StartNumber) },
         };
     }
 
-    private void EnsureProbesCanBeSkipped()
+    private void RequireProtocolVersion4(string feature, string alternative)
     {
         var quorum = quorumStates.Current?.State;
         if (quorum is { ProtocolVersion: >= ProtocolFeatures.ResourceActivity }) return;
@@ -161,8 +185,7 @@ internal sealed class ResourceApi(
         throw RichError
             .Of(
                 StatusCode.FailedPrecondition, "OLDER_RULES",
-                $"skipping a probe needs protocol version {ProtocolFeatures.ResourceActivity}, but {upgrade}. "
-                + "Until then no start waits for a probe, so start the resource without this option.")
+                $"{feature} needs protocol version {ProtocolFeatures.ResourceActivity}, but {upgrade}. Until then {alternative}.")
             .ToException();
     }
 

@@ -80,6 +80,9 @@ internal sealed class FakeDaemon
     /// <summary>Applies a request to a copy of <see cref="Resources"/>. The copy then becomes the current table.</summary>
     public Action<object, ResourceTable> OnResourceChange { get; set; } = static (_, _) => { };
 
+    /// <summary>Returns the companions and earlier holds to report for a change, given the table after it.</summary>
+    public Func<ResourceTable, ActOnResourceResponse> CreateChangeDetails { get; set; } = static _ => new();
+
     /// <summary>The response to ExplainResource, which explains the placement of a resource.</summary>
     public ExplainResourceResponse ExplainResourceResult { get; set; } = new();
 
@@ -314,7 +317,7 @@ internal sealed class FakeDaemon
         private ActOnResourceResponse ApplyChange(object request, string name)
         {
             var table = ApplyChange(request);
-            return new ActOnResourceResponse
+            return new ActOnResourceResponse(daemon.CreateChangeDetails(table))
             {
                 Resource = table.Resources.Single(resource => resource.Name == name),
                 Era = table.Era,

@@ -138,6 +138,9 @@ public sealed partial class HelpTests : IDisposable
     [InlineData("mbr st", "status")]
     [InlineData("mbr node l", "list")]
     [InlineData("mbr node list --j", "--json")]
+    [InlineData("mbr node un", "unstandby")]
+    [InlineData("mbr resource cleanup web --no", "--node")]
+    [InlineData("mbr resource rest", "restart")]
     [InlineData("mbr ring send --level s", "safe")]
     [InlineData("mbr completion b", "bash")]
     [InlineData("mbr explain MB120", "MB1201 MB1202 MB1203")]
@@ -231,9 +234,9 @@ public sealed partial class HelpTests : IDisposable
         var page = (await Run("man", $"mbr-{path.Split(' ')[0]}")).Output.Replace("\\-", "-", StringComparison.Ordinal);
         var table = await File.ReadAllTextAsync(Path.Combine(SourceTree.Root, "docs/operating/cli.md"));
 
-        Assert.Contains($"mbr {path}", page, StringComparison.Ordinal);
+        Assert.All(command.AllPaths, typed => Assert.Contains($"mbr {typed}", page, StringComparison.Ordinal));
         Assert.All(command.Options, option => Assert.Contains(option.Name, page, StringComparison.Ordinal));
-        Assert.Matches($@"`{Regex.Escape(path)}[` ]", table);
+        Assert.All(command.AllPaths, typed => Assert.Matches($@"`{Regex.Escape(typed)}[` ]", table));
     }
 
     [Fact]

@@ -115,7 +115,7 @@ public sealed class ResourceTests
 
         Assert.Equal(
             """
-            {"resources":[{"name":"web-ip","type":"ip","state":"running","owner":"n1","reason":"n1 is the first node it prefers","code":"unspecified","stopped":false,"held":false,"hold":7,"wanted":"n1","moved_to":null,"needs_operator":false,"unmanaged_on":[],"awaited_probes":[],"failures":[]},{"name":"db","type":"process","state":"blocked","owner":null,"reason":"n3 is lost and may still run it","code":"unspecified","stopped":false,"held":false,"hold":4,"wanted":"n1","moved_to":"n3","needs_operator":true,"unmanaged_on":[],"awaited_probes":[],"failures":[{"node":"n1","count":2,"reason":"it ended with code 1"}]}],"nodes":[{"id":1,"name":"n1","present":true,"standby":false,"confirmed_down":false,"left_cleanly":false,"section_differs":false,"keeper_missing":false},{"id":2,"name":"n2","present":true,"standby":true,"confirmed_down":false,"left_cleanly":false,"section_differs":false,"keeper_missing":false},{"id":3,"name":"n3","present":false,"standby":false,"confirmed_down":false,"left_cleanly":false,"section_differs":false,"keeper_missing":false}],"quorate":true,"clear":true,"clear_for_ms":60000,"era":3,"place":40}
+            {"resources":[{"name":"web-ip","type":"ip","state":"running","owner":"n1","reason":"n1 is the first node it prefers","code":"unspecified","stopped":false,"held":false,"hold":7,"wanted":"n1","moved_to":null,"needs_operator":false,"unmanaged_on":[],"awaited_probes":[],"not_ready":[],"failures":[]},{"name":"db","type":"process","state":"blocked","owner":null,"reason":"n3 is lost and may still run it","code":"unspecified","stopped":false,"held":false,"hold":4,"wanted":"n1","moved_to":"n3","needs_operator":true,"unmanaged_on":[],"awaited_probes":[],"not_ready":[],"failures":[{"node":"n1","count":2,"reason":"it ended with code 1"}]}],"nodes":[{"id":1,"name":"n1","present":true,"standby":false,"confirmed_down":false,"left_cleanly":false,"section_differs":false,"keeper_missing":false},{"id":2,"name":"n2","present":true,"standby":true,"confirmed_down":false,"left_cleanly":false,"section_differs":false,"keeper_missing":false},{"id":3,"name":"n3","present":false,"standby":false,"confirmed_down":false,"left_cleanly":false,"section_differs":false,"keeper_missing":false}],"quorate":true,"clear":true,"clear_for_ms":60000,"era":3,"place":40}
 
             """, run.Output);
     }
@@ -239,6 +239,47 @@ public sealed class ResourceTests
         Assert.Equal("not-probed", json.Json.GetProperty("code").GetString());
         Assert.Equal("""["n2"]""", json.Json.GetProperty("unmanaged_on").GetRawText());
         Assert.Equal("""["n3"]""", json.Json.GetProperty("awaited_probes").GetRawText());
+    }
+
+    [Fact]
+    public async Task List_names_every_node_with_an_unmanaged_copy()
+    {
+        var daemon = CreateDaemon();
+        daemon.Resources!.Resources[0].UnmanagedOn.Add([2, 3]);
+
+        var run = await Run(daemon, "resource", "list");
+
+        Assert.Contains(" │ web-ip is running on n2 n3, where the cluster did not start it.\n", run.Output, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task List_show_and_why_name_the_nodes_that_are_not_ready()
+    {
+        const string Reason = "its interface is missing";
+        var daemon = CreateDaemon();
+        var address = daemon.Resources!.Resources[0];
+        address.NotReady.Add(new NotReadyNode { Node = 2, Code = "interface-missing", Reason = Reason });
+        address.NotReady.Add(new NotReadyNode { Node = 3, Code = "interface-missing", Reason = Reason });
+        daemon.ExplainResourceResult = new ExplainResourceResponse
+        {
+            Resource = address,
+            Nodes =
+            {
+                new NodeChoice { Node = 2, Name = "n2", Reason = "n2 is in standby" },
+                new NodeChoice { Node = 3, Name = "n3", Reason = $"n3 is not ready: {Reason}" },
+            },
+        };
+
+        var list = await Run(daemon, "resource", "list");
+        var show = await Run(daemon, "resource", "show", "web-ip");
+        var why = await Run(daemon, "why", "web-ip");
+        var json = await Run(daemon, "why", "web-ip", "--json");
+
+        Assert.Contains($" │ web-ip is not ready on n2 n3: {Reason}.\n", list.Output, StringComparison.Ordinal);
+        Assert.Contains($" │ not ready on n2 n3: {Reason}.\n", show.Output, StringComparison.Ordinal);
+        Assert.Contains($" │ not ready on n2: {Reason}.\n", why.Output, StringComparison.Ordinal);
+        Assert.Equal(
+            $$"""{"node":"n2","code":"interface-missing","reason":"{{Reason}}"}""", json.Json.GetProperty("not_ready")[0].GetRawText());
     }
 
     [Fact]
@@ -367,8 +408,8 @@ public sealed class ResourceTests
 
         Assert.Equal((1, ""), (run.ExitCode, run.Output));
         Assert.StartsWith(
-            "MB1310 web-ip did not reach its target state: web-ip is running on n1: n1 is the first node it prefers; "
-            + "web-ip failed 4 times on n2 (no such device)\n",
+            "MB1310 web-ip did not reach its target state: it cannot move to n2: web-ip failed 4 times on n2 (no such device); "
+            + "it is running on n1\n",
             run.Error, StringComparison.Ordinal);
     }
 
@@ -413,6 +454,9 @@ public sealed class ResourceTests
     [InlineData(
         "hold web-ip", ResourceAction.Hold, 0, ResourceState.Running, "web-ip stays running on n1 until mbr resource release web-ip")]
     [InlineData("release web-ip", ResourceAction.Release, 0, ResourceState.Running, "web-ip is running on n1")]
+    [InlineData("enable web-ip", ResourceAction.Start, 0, ResourceState.Running, "web-ip is running on n1")]
+    [InlineData("disable web-ip", ResourceAction.Stop, 0, ResourceState.Stopped, "web-ip is stopped")]
+    [InlineData("cleanup web-ip --node n3", ResourceAction.Clear, 3, ResourceState.Running, "web-ip is running on n1")]
     [InlineData("clear web-ip", ResourceAction.Clear, 0, ResourceState.Running, "web-ip is running on n1")]
     [InlineData("clear web-ip --node n3", ResourceAction.Clear, 3, ResourceState.Running, "web-ip is running on n1")]
     public async Task Each_subcommand_requests_its_action_and_prints_the_resulting_state(
@@ -447,8 +491,10 @@ public sealed class ResourceTests
         Assert.Equal(new SetNodeStandbyRequest { Node = 1, Standby = true }, Assert.Single(daemon.RecordedRequests));
     }
 
-    [Fact]
-    public async Task Node_online_and_confirm_down_send_their_requests_and_print_the_result()
+    [Theory]
+    [InlineData("online")]
+    [InlineData("unstandby")]
+    public async Task Node_online_and_confirm_down_send_their_requests_and_print_the_result(string onlineCommand)
     {
         var daemon = CreateDaemon();
         daemon.OnResourceChange = static (request, table) =>
@@ -457,7 +503,7 @@ public sealed class ResourceTests
             else table.Nodes[2].ConfirmedDown = true;
         };
 
-        var online = await Run(daemon, "node", "online", "n2");
+        var online = await Run(daemon, "node", onlineCommand, "n2");
         var down = await Run(daemon, "node", "confirm-down", "3", "--json");
 
         Assert.Equal("n2 is online\n", online.Output);

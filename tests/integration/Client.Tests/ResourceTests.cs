@@ -30,6 +30,7 @@ public sealed class ResourceTests
 
         await resources.StartAsync("web").WaitAsync(TestTimeout);
         await resources.StopAsync("web").WaitAsync(TestTimeout);
+        await resources.RestartAsync("web").WaitAsync(TestTimeout);
         await resources.HoldAsync("web").WaitAsync(TestTimeout);
         await resources.ReleaseAsync("web").WaitAsync(TestTimeout);
         await resources.ClearAsync("web", 2).WaitAsync(TestTimeout);
@@ -41,6 +42,7 @@ public sealed class ResourceTests
             [
                 new ActOnResourceRequest { Name = "web", Action = ResourceAction.Start },
                 new ActOnResourceRequest { Name = "web", Action = ResourceAction.Stop },
+                new ActOnResourceRequest { Name = "web", Action = ResourceAction.Restart },
                 new ActOnResourceRequest { Name = "web", Action = ResourceAction.Hold },
                 new ActOnResourceRequest { Name = "web", Action = ResourceAction.Release },
                 new ActOnResourceRequest { Name = "web", Action = ResourceAction.Clear, Node = 2 },
@@ -70,6 +72,19 @@ public sealed class ResourceTests
 
         var web = await arrival.WaitAsync(TestTimeout);
         Assert.Equal((ResourceState.Running, 2U), (web.State, web.Owner));
+    }
+
+    [Theory]
+    [InlineData(ResourceState.Running, 7UL, false)]
+    [InlineData(ResourceState.Starting, 9UL, false)]
+    [InlineData(ResourceState.Running, 9UL, true)]
+    [InlineData(ResourceState.Failed, 7UL, true)]
+    public void Wait_for_a_restart_ends_with_the_new_start_or_a_failure(ResourceState state, ulong hold, bool isSettled)
+    {
+        var restart = new ActOnResourceResponse { HoldsBeforeRestart = { ["web"] = 7 } };
+        var web = new ResourceStatus { Name = "web", State = state, Owner = 1, Wanted = 1, Hold = hold };
+
+        Assert.Equal(isSettled, ResourceConvergence.IsSettledAfter(restart, web));
     }
 
     [Fact]

@@ -14,6 +14,7 @@ public class CommandTextTests
         (new ActOnResourceRequest { Name = "web", Action = ResourceAction.Clear, Node = 2 }, "ran `mbr resource clear web --node n2`"),
         (new ActOnResourceRequest { Name = "web", Action = ResourceAction.Move, Node = 3 }, "ran `mbr resource move web n3`"),
         (new ActOnResourceRequest { Name = "web", Action = ResourceAction.Move }, "ran `mbr resource move web`"),
+        (new ActOnResourceRequest { Name = "web", Action = ResourceAction.Restart }, "ran `mbr resource restart web`"),
         (new ActOnResourceRequest { Name = "web", Action = ResourceAction.Start }, "ran `mbr resource start web`"),
         (new ActOnResourceRequest { Name = "web", Action = ResourceAction.Stop }, "ran `mbr resource stop web`"),
         (new ActOnResourceRequest { Name = "web", Action = ResourceAction.Hold }, "ran `mbr resource hold web`"),

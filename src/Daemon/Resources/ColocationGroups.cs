@@ -1,0 +1,30 @@
+using Membership.Failover;
+
+namespace Membership.Daemon.Resources;
+
+/// <summary>Follows the <c>with</c> relations between resources. A group has one head, whose node all other members follow.</summary>
+internal sealed class ColocationGroups(IReadOnlyList<ResourceStatus> resources)
+{
+    private readonly Dictionary<string, ResourceStatus> _byName = resources.ToDictionary(static resource => resource.Spec.Name);
+    private readonly ILookup<string?, ResourceStatus> _followers = resources.ToLookup(static resource => resource.Spec.With);
+
+    /// <summary>Returns the head of a resource's group, which is the resource itself if it has no <c>with</c>.</summary>
+    public ResourceStatus FindHead(ResourceStatus resource) => ListPathToHead(resource).Last();
+
+    /// <summary>Returns a resource, the one that it runs with, and so on up to the head.</summary>
+    public IEnumerable<ResourceStatus> ListPathToHead(ResourceStatus resource)
+    {
+        for (var next = resource; next is not null; next = next.Spec.With is { } leader ? _byName.GetValueOrDefault(leader) : null)
+            yield return next;
+    }
+
+    /// <summary>Returns the resources that run with a resource, directly or through others, each after its leader.</summary>
+    public IEnumerable<ResourceStatus> ListFollowers(ResourceStatus leader) => ListFollowers(leader, static _ => true);
+
+    /// <summary>Returns the followers that stop and start with a resource. One on hold does not, and neither do its own.</summary>
+    public IEnumerable<ResourceStatus> ListRunningFollowers(ResourceStatus leader) =>
+        ListFollowers(leader, static follower => follower is { State: ResourceState.Running, IsHeld: false, IsStopped: false });
+
+    private IEnumerable<ResourceStatus> ListFollowers(ResourceStatus leader, Func<ResourceStatus, bool> isIncluded) =>
+        _followers[leader.Spec.Name].Where(isIncluded).SelectMany(follower => ListFollowers(follower, isIncluded).Prepend(follower));
+}

@@ -1,0 +1,14 @@
+using Membership.Failover;
+
+namespace Membership.Daemon.Resources;
+
+/// <summary>What the daemon submits for one operator request about a resource, and which resources that affects.</summary>
+/// <param name="Commands">The commands to submit, in order. There is at least one.</param>
+internal sealed record ResourceCommandPlan(IReadOnlyList<Operation.ResourceCommand> Commands)
+{
+    /// <summary>The other running resources that move or restart together with the named one, in start order.</summary>
+    public IReadOnlyList<ResourceStatus> Companions { get; init; } = [];
+
+    /// <summary>The resources that a restart stops, in their state before it.</summary>
+    public IReadOnlyList<ResourceStatus> Restarted { get; init; } = [];
+}

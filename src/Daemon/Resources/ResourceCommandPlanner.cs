@@ -1,0 +1,83 @@
+using Grpc.Core;
+using Membership.Failover;
+using Membership.Grpc.Errors;
+using Membership.Links;
+using Membership.Quorum;
+
+namespace Membership.Daemon.Resources;
+
+/// <summary>Turns a request to move or restart a resource into commands for the resource table, or refuses it with the reason.</summary>
+/// <param name="resources">The current state of all resources.</param>
+/// <param name="replaceNodeIds">Replaces the node ids in a sentence with node names.</param>
+internal sealed class ResourceCommandPlanner(IReadOnlyList<ResourceStatus> resources, Func<string, string> replaceNodeIds)
+{
+    private readonly ColocationGroups _groups = new(resources);
+
+    /// <summary>Plans the move of a resource's whole group. Only the head of a group is placed, so the command names the head.</summary>
+    /// <param name="resource">Any member of the group.</param>
+    /// <param name="target">The node, or the default value to discard earlier moves.</param>
+    /// <param name="protocolVersion">The cluster's protocol version.</param>
+    /// <exception cref="RpcException">The rest of the group would move without the resource.</exception>
+    public ResourceCommandPlan PlanMove(ResourceStatus resource, NodeId target, uint protocolVersion)
+    {
+        var (name, head) = (resource.Spec.Name, _groups.FindHead(resource));
+        if (_groups.ListPathToHead(resource).SkipLast(1).FirstOrDefault(static member => member.IsHeld)?.Spec.Name is { } held)
+            throw Refuse(
+                "RESOURCE_HELD", held,
+                $"{name} cannot move while {(held == name ? "it" : held)} is on hold. Run `mbr resource release {held}` first, "
+                + $"or `mbr resource move {head.Spec.Name}` to move the rest of the group without it.");
+
+        List<Operation.ResourceCommand> commands = [];
+        foreach (var follower in _groups.ListFollowers(head))
+        {
+            // Older daemons record a move on a follower, where it has no effect but is still displayed.
+            if (follower.MovedTo is not null) commands.Add(new(follower.Spec.Name, ResourceAction.Move, default));
+
+            // In the older protocol versions, a move clears only the failures of the resource that it names.
+            if (protocolVersion < ProtocolFeatures.ResourceActivity && follower.Failures.Any(failure => failure.Key == target))
+                commands.Add(new(follower.Spec.Name, ResourceAction.Clear, target));
+        }
+
+        commands.Add(new(head.Spec.Name, ResourceAction.Move, target));
+        IEnumerable<ResourceStatus> running = head.State is ResourceState.Running ? _groups.ListRunningFollowers(head).Prepend(head) : [];
+        return new ResourceCommandPlan(commands) { Companions = [.. running.Where(member => member.Spec.Name != name)] };
+    }
+
+    /// <summary>Plans the restart of a running resource and of the resources that run with it.</summary>
+    /// <exception cref="RpcException">The resource table would ignore the command.</exception>
+    public ResourceCommandPlan PlanRestart(ResourceStatus resource)
+    {
+        var name = resource.Spec.Name;
+        if (resource.IsHeld)
+            throw Refuse(
+                "RESOURCE_HELD", name,
+                $"{name} is on hold, so the cluster does not restart it. Restart it by hand, or run `mbr resource release {name}` first.");
+        if (resource.IsStopped)
+            throw Refuse("RESOURCE_STOPPED", name, $"{name} was stopped by an operator. Start it with `mbr resource start {name}`.");
+        if (resource.State is not ResourceState.Running)
+        {
+            var advice = resource.State is ResourceState.Failed
+                ? $"Run `mbr resource clear {name}` to retry it now"
+                : $"See `mbr why {name}`";
+            throw Refuse(
+                "RESOURCE_NOT_RUNNING", name,
+                $"{name} cannot be restarted, because its state is {resource.State.ToString().ToLowerInvariant()}: "
+                + $"{replaceNodeIds(resource.Reason)}. {advice}.");
+        }
+
+        if (resource.Code == ReasonCodes.DaemonRestarting)
+            throw Refuse(
+                "RESOURCE_NOT_RUNNING", name,
+                replaceNodeIds($"{name} cannot be restarted while the daemon of node {resource.Owner} restarts. Retry when it is back."));
+
+        List<ResourceStatus> followers = [.. _groups.ListRunningFollowers(resource)];
+        return new ResourceCommandPlan([new(name, ResourceAction.Restart, default)])
+        {
+            Companions = followers,
+            Restarted = [resource, .. followers],
+        };
+    }
+
+    private static RpcException Refuse(string errorCode, string resource, string message) =>
+        RichError.Of(StatusCode.FailedPrecondition, errorCode, message, ("resource", resource)).ToException();
+}
