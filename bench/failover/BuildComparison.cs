@@ -24,7 +24,15 @@ internal sealed class BuildComparison(FailoverBenchmarkOptions options, BuildExe
             $"before: {baseline.Version}, now: {BuildExecutables.Current.Version}; {options.Rounds} rounds, times in seconds\n");
         foreach (var system in options.Systems)
             foreach (var rows in options.Failures.GroupBy(failure => failure.Setup))
-                if (system.ForSetup(rows.Key) is MembershipSystem measured) await CompareAsync(measured, [.. rows]);
+            {
+                if (system.ForSetup(rows.Key) is not MembershipSystem measured) continue;
+                if (measured.WebServerRole == WebServerRole.None || MembershipSystem.SupportsHealthChecks(baseline))
+                    await CompareAsync(measured, [.. rows]);
+                else
+                    foreach (var row in rows)
+                        Console.WriteLine($"skipped: {system.Name}, {row.Name}: the older build has no health checks (health:)\n");
+            }
+
         return _comparison.Write(Console.Out);
     }
 

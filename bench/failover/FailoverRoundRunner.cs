@@ -33,6 +33,7 @@ internal sealed class FailoverRoundRunner(FailoverSystem system, FailoverTestBed
     public async Task StartAsync()
     {
         foreach (var machine in bed.Machines) system.WriteConfiguration(bed, machine);
+        if (system.WebServerRole != WebServerRole.None) WebServer.Install(bed);
         foreach (var machine in bed.Machines) PowerOn(machine);
         await system.PrepareAsync(bed, cancellationToken);
         await WaitForStableOwnerAsync();
@@ -52,7 +53,7 @@ internal sealed class FailoverRoundRunner(FailoverSystem system, FailoverTestBed
     public async Task<RoundResult> MeasureDaemonKillAsync()
     {
         var owner = await WaitForStableOwnerAsync();
-        var at = SignalDaemon(system.GetDaemonProcesses(owner), LinuxSystemCalls.SignalKill);
+        var at = SignalProcesses(system.GetDaemonProcesses(owner), LinuxSystemCalls.SignalKill);
         await WaitForTakeoverAsync(owner, at);
         await WaitUntilElapsedAsync(at, FaultDuration);
         var outcome = MeasureFailoverTime(owner, at);
@@ -64,10 +65,10 @@ internal sealed class FailoverRoundRunner(FailoverSystem system, FailoverTestBed
     {
         var owner = await WaitForStableOwnerAsync();
         var daemon = system.GetDaemonProcesses(owner);
-        var at = SignalDaemon(daemon, LinuxSystemCalls.SignalStop);
+        var at = SignalProcesses(daemon, LinuxSystemCalls.SignalStop);
         await WaitForTakeoverAsync(owner, at);
         await WaitUntilElapsedAsync(at, FaultDuration);
-        SignalDaemon(daemon, LinuxSystemCalls.SignalContinue);
+        SignalProcesses(daemon, LinuxSystemCalls.SignalContinue);
         await Task.Delay(ObservationAfterRepair, cancellationToken);
         var outcome = MeasureFailoverTime(owner, at);
         Restart(owner);
@@ -99,6 +100,27 @@ internal sealed class FailoverRoundRunner(FailoverSystem system, FailoverTestBed
         var outcome = MeasureDowntime(at, at);
         system.ClearMoveConstraint(bed, owner);
         if (system.GetDaemonProcesses(owner).Count == 0) Restart(owner);   // This system moves the virtual IP by stopping its daemon.
+        return outcome;
+    }
+
+    public async Task<RoundResult> MeasureWebServerHangAsync()
+    {
+        var owner = await WaitForStableOwnerAsync();
+        var client = new WebClientProbe(bed);
+        await client.WaitForResponseAsync(TakeoverTimeout, cancellationToken);
+        var server = owner.ListProcesses(WebServer.ProcessName);
+
+        // The waits above end at a fixed time after the last repair, which also sets the phase of the health checks.
+        await Task.Delay(WebServer.CheckInterval * Random.Shared.NextDouble(), cancellationToken);
+        var at = SignalProcesses(server, LinuxSystemCalls.SignalStop);
+        var servedAt = await client.WaitForResponseAsync(TakeoverTimeout, cancellationToken);
+        await Task.Delay(ObservationAfterTakeover, cancellationToken);
+        var outcome = MeasureDowntime(at, at) with { Time = Stopwatch.GetElapsedTime(at, servedAt) };
+
+        // A system that restarts the server has already ended these processes.
+        foreach (var process in owner.ListProcesses(WebServer.ProcessName).Intersect(server))
+            LinuxSystemCalls.Signal(process, LinuxSystemCalls.SignalContinue);
+        system.ClearFailures(owner);
         return outcome;
     }
 
@@ -183,11 +205,11 @@ internal sealed class FailoverRoundRunner(FailoverSystem system, FailoverTestBed
             answers.GetLongestDowntime(downtimeFrom), answers.GetSplitBrainTime(), answers.EndsInSplitBrain(), answers.CountLostPings());
     }
 
-    private static long SignalDaemon(IReadOnlyList<int> daemon, int signal)
+    private static long SignalProcesses(IReadOnlyList<int> processes, int signal)
     {
-        if (daemon.Count == 0) throw new InvalidOperationException("cannot send the signal: the daemon is not running");
+        if (processes.Count == 0) throw new InvalidOperationException("cannot send the signal: the program is not running");
         var at = Stopwatch.GetTimestamp();
-        foreach (var process in daemon) LinuxSystemCalls.Signal(process, signal);
+        foreach (var process in processes) LinuxSystemCalls.Signal(process, signal);
         return at;
     }
 
@@ -197,5 +219,6 @@ internal sealed class FailoverRoundRunner(FailoverSystem system, FailoverTestBed
         PowerOn(machine);
     }
 
-    private void PowerOn(EmulatedMachine machine) => machine.PowerOn(system.GetBootScript(bed, machine));
+    private void PowerOn(EmulatedMachine machine) => machine.PowerOn(
+        (system.WebServerRole == WebServerRole.OnEveryMachine ? WebServer.GetBootScript(bed) : "") + system.GetBootScript(bed, machine));
 }

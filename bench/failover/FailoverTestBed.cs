@@ -8,7 +8,10 @@ namespace Membership.Bench.Failover;
 /// <summary>Emulated machines on one virtual switch, plus a client that pings the virtual IPs and a host that probes them by ARP.</summary>
 internal sealed class FailoverTestBed : IDisposable
 {
-    private const int ClientHost = 201, ArpProberHost = 202, FirstAddress = 100;
+    /// <summary>The host number of the client.</summary>
+    public const int ClientHost = 201;
+
+    private const int ArpProberHost = 202, FirstAddress = 100;
 
     private static readonly TimeSpan PingInterval = TimeSpan.FromMilliseconds(10), ManyAddressesPingInterval = TimeSpan.FromMilliseconds(1);
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(50);

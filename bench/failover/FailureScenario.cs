@@ -23,6 +23,12 @@ internal enum ClusterSetupKind
 
     /// <summary>The virtual IP is exclusive (it must never be on two machines), and each machine has a fence device.</summary>
     FenceDevices,
+
+    /// <summary>Every machine runs a web server all the time, and the virtual IP has a health check of the local server.</summary>
+    WebServerOnEveryMachine,
+
+    /// <summary>The cluster runs the web server as a resource with a health check, on the machine that has the virtual IP.</summary>
+    ManagedWebServer,
 }
 
 /// <summary>A failure to inject and the metric to measure for it: one row of the result table.</summary>
@@ -42,6 +48,7 @@ internal sealed record FailureScenario(string Name, string Title, string MetricN
 
     private const string FailoverTimeMetric = "failover time";
     private const string DowntimeMetric = "longest downtime";
+    private const string ServedAgainMetric = "time until a client is served again";
 
     /// <summary>All failures, in the order of the result table.</summary>
     public static IReadOnlyList<FailureScenario> All { get; } =
@@ -66,5 +73,9 @@ internal sealed record FailureScenario(string Name, string Title, string MetricN
         new(
             "exclusive-off", "the node with an exclusive virtual IP loses power, and its fence device confirms it", FailoverTimeMetric,
             round => round.MeasureOwnerPowerOffAsync()) { Setup = ClusterSetupKind.FenceDevices },
+        new("hung", "the active node's web server hangs (SIGSTOP), and the virtual IP moves", ServedAgainMetric, round =>
+            round.MeasureWebServerHangAsync()) { Setup = ClusterSetupKind.WebServerOnEveryMachine },
+        new("hung-managed", "a web server that the cluster runs hangs (SIGSTOP), and is restarted", ServedAgainMetric, round =>
+            round.MeasureWebServerHangAsync()) { Setup = ClusterSetupKind.ManagedWebServer },
     ];
 }

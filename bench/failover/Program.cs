@@ -28,7 +28,7 @@ if (NamespaceTestRequirements.DescribeMissing("unshare", "nsenter", "setpriv") i
     return Missing;
 }
 
-var packages = options.Systems.SelectMany(system => system.RequiredFiles)
+var packages = options.Systems.SelectMany(system => options.Failures.SelectMany(row => system.ForSetup(row.Setup)?.RequiredFiles ?? []))
     .Where(need => !File.Exists(need.File))
     .Select(need => need.Package)
     .Distinct()

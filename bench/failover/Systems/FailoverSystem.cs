@@ -30,6 +30,9 @@ internal abstract record FailoverSystem(string Name, string Title, int MachineCo
     /// <summary>The number of virtual IPs that the machines share.</summary>
     public int VirtualIpCount { get; init; } = 1;
 
+    /// <summary>Whether the machines have a web server behind the virtual IP, and who starts it.</summary>
+    public WebServerRole WebServerRole { get; init; }
+
     /// <summary>Returns this system configured for a setup, or null if it is not measured in that setup.</summary>
     public virtual FailoverSystem? ForSetup(ClusterSetupKind setup) => setup == ClusterSetupKind.Default ? this : null;
 
@@ -56,6 +59,11 @@ internal abstract record FailoverSystem(string Name, string Title, int MachineCo
 
     /// <summary>Removes any constraint that <see cref="MoveVirtualIp"/> left behind.</summary>
     public virtual void ClearMoveConstraint(FailoverTestBed bed, EmulatedMachine previousOwner)
+    {
+    }
+
+    /// <summary>Makes the system forget the failed health checks of a round, so that every round starts from the same state.</summary>
+    public virtual void ClearFailures(EmulatedMachine machine)
     {
     }
 

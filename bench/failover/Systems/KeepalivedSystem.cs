@@ -12,22 +12,47 @@ internal sealed record KeepalivedSystem(bool IsFast)
             ? "keepalived, VRRPv3, adverts every 0.1 s, two machines"
             : "keepalived, VRRPv2, adverts every second (default), two machines", MachineCount: 2)
 {
-    public override IReadOnlyList<(string File, string Package)> RequiredFiles => [("/usr/sbin/keepalived", "keepalived")];
+    private const string Curl = "/usr/bin/curl";
 
-    public override FailoverSystem ForSetup(ClusterSetupKind setup) =>
-        setup == ClusterSetupKind.ManyAddresses ? this with { VirtualIpCount = FailureScenario.ManyVirtualIpsCount } : this;
+    private static readonly (string File, string Package) Keepalived = ("/usr/sbin/keepalived", "keepalived");
+
+    public override IReadOnlyList<(string File, string Package)> RequiredFiles =>
+        HasTrackScript ? [Keepalived, WebServer.RequiredFile, (Curl, "curl")] : [Keepalived];
+
+    private bool HasTrackScript => WebServerRole != WebServerRole.None;
+
+    /// <summary>The same check as in Membership. It has no weight, so a failure makes keepalived release the address at once.</summary>
+    private static string TrackScript => $$"""
+        vrrp_script web {
+            script "{{Curl}} -fs -o /dev/null {{WebServer.LocalUrl}}"
+            interval {{WebServer.CheckInterval.TotalSeconds}}
+            timeout {{WebServer.CheckTimeout.TotalSeconds}}
+            fall {{WebServer.FailedChecksMax}}
+            user root
+        }
+        """;
+
+    public override FailoverSystem? ForSetup(ClusterSetupKind setup) => setup switch
+    {
+        ClusterSetupKind.ManyAddresses => this with { VirtualIpCount = FailureScenario.ManyVirtualIpsCount },
+        ClusterSetupKind.WebServerOnEveryMachine => this with { WebServerRole = WebServerRole.OnEveryMachine },
+        ClusterSetupKind.ManagedWebServer => null,
+        _ => this,
+    };
 
     public override void WriteConfiguration(FailoverTestBed bed, EmulatedMachine machine) => machine.WriteFile("/keepalived.conf", $$"""
         global_defs {
             router_id {{machine.Name}}
             vrrp_version {{(IsFast ? 3 : 2)}}
         }
+        {{(HasTrackScript ? TrackScript : "")}}
         vrrp_instance web {
             state {{(machine.HostNumber == 1 ? "MASTER" : "BACKUP")}}
             interface l0
             virtual_router_id 51
             priority {{(machine.HostNumber == 1 ? 150 : 100)}}
             advert_int {{(IsFast ? "0.1" : "1")}}
+            {{(HasTrackScript ? "track_script {\n        web\n    }" : "")}}
             virtual_ipaddress {
                 {{bed.VirtualIps[0]}}/24
             }

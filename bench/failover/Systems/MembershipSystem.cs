@@ -24,7 +24,11 @@ internal sealed record MembershipSystem(string Timing, ResourceGroupKind Group =
         $"membership-{Timing}{FormatNameSuffix(Group)}",
         $"Membership, profile {Timing}, majority of three machines{FormatTitleSuffix(Group)}", MachineCount: 3)
 {
-    private const string VirtualIpResourceName = "web-ip";
+    private const string VirtualIpResourceName = "web-ip", WebServerResourceName = "web";
+
+    private static readonly string HealthCheck =
+        $"health: {{ http: \"{WebServer.LocalUrl}\", every: {WebServer.CheckInterval.TotalSeconds}s, "
+        + $"timeout: {WebServer.CheckTimeout.TotalSeconds}s, fall: {WebServer.FailedChecksMax} }}";
 
     /// <summary>Whether the cluster has two nodes that both serve the virtual IP during a partition.</summary>
     public bool IsTwoNode { get; init; }
@@ -38,6 +42,9 @@ internal sealed record MembershipSystem(string Timing, ResourceGroupKind Group =
         ClusterSetupKind.ManyAddresses when Group == ResourceGroupKind.None =>
             this with { VirtualIpCount = FailureScenario.ManyVirtualIpsCount },
         ClusterSetupKind.FenceDevices when Group == ResourceGroupKind.None => this with { HasFenceDevices = true },
+        ClusterSetupKind.WebServerOnEveryMachine when Group == ResourceGroupKind.None =>
+            this with { WebServerRole = WebServerRole.OnEveryMachine },
+        ClusterSetupKind.ManagedWebServer when Group == ResourceGroupKind.None => this with { WebServerRole = WebServerRole.Managed },
         _ => base.ForSetup(setup),
     };
 
@@ -49,7 +56,8 @@ internal sealed record MembershipSystem(string Timing, ResourceGroupKind Group =
 
     private BuildExecutables EffectiveBuild => Build ?? BuildExecutables.Current;
 
-    public override IReadOnlyList<(string File, string Package)> RequiredFiles => [];
+    public override IReadOnlyList<(string File, string Package)> RequiredFiles =>
+        WebServerRole == WebServerRole.None ? [] : [WebServer.RequiredFile];
 
     /// <summary>
     /// The minimum uptime before a failure. The cluster holds down a node that repeatedly drops out within 5 s of joining (flapping), and
@@ -91,6 +99,32 @@ internal sealed record MembershipSystem(string Timing, ResourceGroupKind Group =
     public override void MoveVirtualIp(FailoverTestBed bed, EmulatedMachine owner) =>
         RunMbr(owner, $"resource move {FirstResourceName} {bed.Machines[owner.HostNumber % MachineCount].Name}");
 
+    public override void ClearFailures(EmulatedMachine machine) =>
+        RunMbr(machine, $"resource clear {(WebServerRole == WebServerRole.Managed ? WebServerResourceName : VirtualIpResourceName)}");
+
+    /// <summary>Returns whether a build knows the <c>health</c> key, which the setups with a web server need.</summary>
+    public static bool SupportsHealthChecks(BuildExecutables build)
+    {
+        var folder = Directory.CreateTempSubdirectory("membership-failover.").FullName;
+        try
+        {
+            File.WriteAllText(Path.Combine(folder, "membership.yaml"), $$"""
+                cluster: bench
+                key_file: cluster.key
+                nodes: [{ name: n1, id: 1, links: ["127.0.0.1:5405"] }]
+                resources: [{ name: web-ip, type: ip, address: 10.98.0.100/24, {{HealthCheck}} }]
+                """);
+
+            // Only an error about that key counts. The file has others, such as the missing key file.
+            var (_, output, error) = ExternalCommand.Execute(build.DaemonPath, "--check-config", Path.Combine(folder, "membership.yaml"));
+            return !(output + error).Contains("health", StringComparison.Ordinal);
+        }
+        finally
+        {
+            Directory.Delete(folder, recursive: true);
+        }
+    }
+
     private static string FormatNameSuffix(ResourceGroupKind group) =>
         group == ResourceGroupKind.None ? "" : $"-{group.ToString().ToLowerInvariant()}-group";
 
@@ -109,6 +143,10 @@ internal sealed record MembershipSystem(string Timing, ResourceGroupKind Group =
     {
         var address = $"- {{ name: {VirtualIpResourceName}, type: ip, address: {bed.VirtualIps[0]}/24";
         if (IsTwoNode) return address + ", split: serve-both }";
+        if (WebServerRole == WebServerRole.OnEveryMachine) return $"{address}, {HealthCheck}, restarts: 0 }}";
+        if (WebServerRole == WebServerRole.Managed)
+            return $"{address} }}\n  - {{ name: {WebServerResourceName}, type: process, with: {VirtualIpResourceName}, "
+                + $"command: [{string.Join(", ", WebServer.GetCommand(bed))}], {HealthCheck} }}";
         // Keep all virtual IPs on one machine. Without a preference they would be spread across the cluster.
         if (VirtualIpCount > 1)
             return string.Join(
