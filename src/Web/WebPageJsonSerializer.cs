@@ -18,7 +18,12 @@ public sealed class WebPageJsonSerializer(bool showsReasons)
     private static readonly JsonSerializerOptions SerializerOptions = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
 
     /// <summary>Serializes a snapshot of the cluster, without durations.</summary>
-    public string SerializeSnapshot(GetStatusResponse status, ResourceTable resources, V1.Quorum? quorum)
+    /// <param name="status">The status of the daemon whose view the page shows.</param>
+    /// <param name="resources">That daemon's resource table.</param>
+    /// <param name="quorum">That daemon's quorum state, if known.</param>
+    /// <param name="otherPartitions">The status of one daemon in each other partition, or null if the page reads from one daemon.</param>
+    public string SerializeSnapshot(
+        GetStatusResponse status, ResourceTable resources, V1.Quorum? quorum, IReadOnlyList<GetStatusResponse>? otherPartitions = null)
     {
         var snapshot = new JsonObject
         {
@@ -52,6 +57,9 @@ public sealed class WebPageJsonSerializer(bool showsReasons)
             };
         }
 
+        if (otherPartitions is not null) snapshot["via"] = status.Node;
+        if (otherPartitions is { Count: > 0 })
+            snapshot["partitions"] = ToJsonArray(otherPartitions.Append(status).OrderBy(static each => each.Node), ToPartitionJson);
         return snapshot.ToJsonString(SerializerOptions);
     }
 
@@ -86,6 +94,7 @@ public sealed class WebPageJsonSerializer(bool showsReasons)
             ["to"] = change.To,
             ["reason"] = showsReasons ? change.Reason : "",
             ["silent_ms"] = change.SilentMs,
+            ["silent_max_ms"] = change.SilentMaxMs,
             ["needs_operator"] = change.NeedsOperator,
         }),
     }.ToJsonString(SerializerOptions);
@@ -99,14 +108,16 @@ public sealed class WebPageJsonSerializer(bool showsReasons)
     private static JsonArray ToJsonArray<T>(IEnumerable<T> items, Func<T, JsonNode?> convert) => new([.. items.Select(convert)]);
 
     /// <summary>
-    /// Returns whether the page highlights an event as a failure: a lost or fenced node, lost quorum, or a resource that is down.
+    /// Returns whether the page highlights an event as a failure: a lost, fenced or reset node, lost quorum, or a resource that
+    /// failed or is down.
     /// </summary>
     /// <remarks>
-    /// An event's id ends with a code: "lost" or "left" for departed members, and the new state for a resource. Every release writes these
-    /// codes.
+    /// An event's id ends with a code: "lost" or "left" for departed members, the new state for a resource, and the outcome for
+    /// fencing. The codes are the same in every release.
     /// </remarks>
     private static bool IsFailure(HistoryEvent historyEvent) => (historyEvent.Kind, historyEvent.Id.Split(' ')[^1])
-        is ("no-quorum" or "machine", _) or ("view", "lost") or ("resource", "Failed" or "Blocked");
+        is ("no-quorum" or "machine" or "failure", _) or ("view", "lost") or ("resource", "Failed" or "Blocked")
+        or ("fencing", "watchdog-reset");
 
     private static JsonObject ToJson(HistoryEvent historyEvent)
     {
@@ -124,6 +135,15 @@ public sealed class WebPageJsonSerializer(bool showsReasons)
         if (historyEvent.Kind == "resource") json["service"] = historyEvent.About[0];
         return json;
     }
+
+    private static JsonObject ToPartitionJson(GetStatusResponse status) => new()
+    {
+        ["via"] = status.Node,
+        ["members"] = ToJsonArray(status.Nodes.Where(static node => node.State == NodeState.Member), static node => node.Node),
+        ["quorate"] = status.Quorate,
+        ["votes"] = status.Votes,
+        ["needed"] = status.VotesNeeded,
+    };
 
     private static JsonObject ToJson(NodeStatus node, ResourceNode? resourceNode) => new()
     {
@@ -150,6 +170,12 @@ public sealed class WebPageJsonSerializer(bool showsReasons)
         ["held"] = resource.Held,
         ["needs_operator"] = resource.NeedsOperator,
         ["reason"] = showsReasons ? resource.Reason : "",
+        ["not_ready"] = ToJsonArray(resource.NotReady, node => new JsonObject
+        {
+            ["node"] = node.Node,
+            ["code"] = node.Code,
+            ["reason"] = showsReasons ? node.Reason : "",
+        }),
     };
 
     private static JsonObject ToJson(Problem problem) => new()

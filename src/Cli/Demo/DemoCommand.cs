@@ -1,7 +1,5 @@
 using System.CommandLine;
 using System.Runtime.InteropServices;
-using Membership.Cli.Web;
-using Membership.Client;
 
 namespace Membership.Cli.Demo;
 
@@ -72,9 +70,8 @@ internal static class DemoCommand
                 Path.Combine(host.ProgramDirectory, "mbr"), service, host.GetEnvironmentVariable("DOTNET_ROOT"));
         var folder = await DemoFolder.CreateAsync(nodes, addresses, keep, resources);
         var isLive = host.Terminal.SupportsRedraw && !json && script is null;
-        // Use the last node, because users usually kill the first nodes first.
-        await using var daemon = MembershipClient.Create(folder.GetSocketPath(nodes));
-        using var page = hasPage ? LocalWebPageServer.StartListening(daemon, 0) : null;
+        await using var demoPage = hasPage ? new DemoPage(folder, nodes) : null;
+        var page = demoPage?.Server;
         using IDemoOutput output = isLive ? new DemoScreen(host.Out, host.Terminal, page?.UrlWithToken ?? folder.Path)
             : json ? new JsonOutput(host.Out)
             : new PlainOutput(host.Out);

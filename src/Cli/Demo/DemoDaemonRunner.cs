@@ -24,6 +24,7 @@ internal sealed class DemoDaemonRunner : IAsyncDisposable
     private readonly Task _work;
     private volatile MembershipClient? _daemon;
     private volatile bool _isExitExpected;
+    private bool _mayHaveFaults;
 
     private DemoDaemonRunner(int node, DemoEnvironment environment, Process process)
     {
@@ -163,7 +164,11 @@ internal sealed class DemoDaemonRunner : IAsyncDisposable
         await using var daemon = MembershipClient.Create(options);
         while (!await TryReadStatusAsync(daemon, cancellationToken))
             await Task.Delay(ConnectRetryInterval, _environment.Time, cancellationToken);
-        await daemon.Faults.SetAsync(_environment.Faults.GetRulesForNode(_node, _environment.Nodes), cancellationToken);
+        // A new daemon has no faults. Clearing them anyway would appear in its history as an operator's command.
+        var faults = _environment.Faults.GetRulesForNode(_node, _environment.Nodes);
+        var mustSetFaults = _mayHaveFaults || faults.Count > 0;
+        _mayHaveFaults = true;
+        if (mustSetFaults) await daemon.Faults.SetAsync(faults, cancellationToken);
         using var connectionLost = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
         _daemon = daemon;
         try

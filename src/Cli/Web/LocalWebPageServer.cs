@@ -19,13 +19,14 @@ internal sealed class LocalWebPageServer : IDisposable
     private const string JsonContentType = "application/json; charset=utf-8";
 
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(500);
+    private static readonly TimeSpan HeartbeatInterval = TimeSpan.FromMilliseconds(900);
 
     private readonly LoopbackHttpServer _listener;
-    private readonly MembershipClient _daemon;
+    private readonly PageDaemonSet _daemons;
     private readonly string _accessToken = Convert.ToHexStringLower(RandomNumberGenerator.GetBytes(AccessTokenBytes));
     private readonly WebPageJsonSerializer _serializer = new(showsReasons: true);
 
-    private LocalWebPageServer(LoopbackHttpServer listener, MembershipClient daemon) => (_listener, _daemon) = (listener, daemon);
+    private LocalWebPageServer(LoopbackHttpServer listener, PageDaemonSet daemons) => (_listener, _daemons) = (listener, daemons);
 
     /// <summary>The page's URL without the access token. It grants no access.</summary>
     public string Url => $"http://{_listener.HostAndPort}/";
@@ -34,11 +35,11 @@ internal sealed class LocalWebPageServer : IDisposable
     public string UrlWithToken => $"{Url}#{_accessToken}";
 
     /// <summary>Starts listening on 127.0.0.1. Port 0 selects a free port.</summary>
-    public static LocalWebPageServer StartListening(MembershipClient daemon, int port)
+    public static LocalWebPageServer StartListening(PageDaemonSet daemons, int port)
     {
         try
         {
-            return new LocalWebPageServer(new LoopbackHttpServer(port), daemon);
+            return new LocalWebPageServer(new LoopbackHttpServer(port), daemons);
         }
         catch (SocketException error)
         {
@@ -77,25 +78,31 @@ internal sealed class LocalWebPageServer : IDisposable
     private async Task HandleApiRequestAsync(WebPageRequest request, WebPageResponse response, CancellationToken cancellationToken)
     {
         var scenario = WhatIfQueryParser.Parse(request.Query);
+        // The page names the node that it shows, so that the history and the simulations match the diagram.
+        uint? via = uint.TryParse(request.GetQueryParameter("via"), NumberStyles.None, CultureInfo.InvariantCulture, out var node)
+            ? node
+            : null;
         switch (request.Method, request.Path)
         {
             case ("GET", "/live"):
-                await StreamUpdatesAsync(response, cancellationToken);
+                await StreamUpdatesAsync(response, via, cancellationToken);
                 break;
             case ("GET", "/history"):
-                var history = await _daemon.History.GetAsync(
+                var history = await (await _daemons.FindAsync(via, cancellationToken)).History.GetAsync(
                     new GetHistoryRequest { Last = WebPageFiles.HistoryEventsMax }, cancellationToken);
                 await response.SendAsync(HttpStatusCode.OK, _serializer.SerializeHistory(history), JsonContentType, cancellationToken);
                 break;
             case ("GET", "/whatif"):
-                var outcome = await _daemon.WhatIf.SimulateAsync(scenario.Suppositions, cancellationToken);
-                var command = await BuildCommandLineAsync(scenario, cancellationToken);
+                var daemon = await _daemons.FindAsync(via, cancellationToken);
+                var outcome = await daemon.WhatIf.SimulateAsync(scenario.Suppositions, cancellationToken);
+                var command = await BuildCommandLineAsync(daemon, scenario, cancellationToken);
                 await response.SendAsync(
                     HttpStatusCode.OK, _serializer.SerializeSimulation(outcome, command), JsonContentType, cancellationToken);
                 break;
             case ("POST", "/do"):
                 await ApplyActionsAsync(
-                    response, scenario, request.GetQueryParameter("era"), request.GetQueryParameter("place"), cancellationToken);
+                    await _daemons.FindAsync(via, cancellationToken), response, scenario, request.GetQueryParameter("era"),
+                    request.GetQueryParameter("place"), cancellationToken);
                 break;
             default:
                 await response.SendAsync(HttpStatusCode.NotFound, "page not found", cancellationToken);
@@ -114,30 +121,36 @@ internal sealed class LocalWebPageServer : IDisposable
     private bool HasValidAccessToken(WebPageRequest request) => CryptographicOperations.FixedTimeEquals(
         Encoding.ASCII.GetBytes(request.Headers.GetValueOrDefault("X-Membership-Secret", "")), Encoding.ASCII.GetBytes(_accessToken));
 
-    private async Task StreamUpdatesAsync(WebPageResponse response, CancellationToken cancellationToken)
+    private async Task StreamUpdatesAsync(WebPageResponse response, uint? wantedNode, CancellationToken cancellationToken)
     {
         await response.StartEventStreamAsync(cancellationToken);
+        var time = TimeProvider.System;
         var lastSnapshot = "";
-        for (var iteration = 0; ; iteration++)
+        uint? lastNode = null;
+        long? lastHeartbeat = null;
+        while (true)
         {
-            var status = await _daemon.GetStatusAsync(cancellationToken);
-            var snapshot = _serializer.SerializeSnapshot(
-                status, await _daemon.Resources.ListAsync(cancellationToken), await _daemon.GetQuorumAsync(cancellationToken));
-            var text = new StringBuilder();
-            if (snapshot != lastSnapshot) text.Append(CultureInfo.InvariantCulture, $"event: picture\ndata: {lastSnapshot = snapshot}\n\n");
-            if (iteration % 2 == 0 && status.RingState != "stalled")
-                text.Append(
-                    CultureInfo.InvariantCulture,
-                    $"event: beat\ndata: {WebPageJsonSerializer.SerializeDurations(status, TimeSpan.Zero, TimeProvider.System.GetUtcNow())}\n\n");
-            await response.WriteAsync(text.ToString(), cancellationToken);
-            await Task.Delay(PollInterval, TimeProvider.System, cancellationToken);
+            var (status, resources, quorum, otherPartitions) = await _daemons.ReadAsync(wantedNode, lastNode, cancellationToken);
+            lastNode = status.Node;
+            var snapshot = _serializer.SerializeSnapshot(status, resources, quorum, otherPartitions);
+            if (snapshot != lastSnapshot)
+                await response.WriteAsync($"event: picture\ndata: {lastSnapshot = snapshot}\n\n", cancellationToken);
+            if (!PageDaemonSet.IsStalled(status) && (lastHeartbeat is not { } sent || time.GetElapsedTime(sent) >= HeartbeatInterval))
+            {
+                lastHeartbeat = time.GetTimestamp();
+                var durations = WebPageJsonSerializer.SerializeDurations(status, TimeSpan.Zero, time.GetUtcNow());
+                await response.WriteAsync($"event: beat\ndata: {durations}\n\n", cancellationToken);
+            }
+
+            await Task.Delay(PollInterval, time, cancellationToken);
         }
     }
 
-    private async Task ApplyActionsAsync(
-        WebPageResponse response, SimulateRequest scenario, string? era, string? position, CancellationToken cancellationToken)
+    private static async Task ApplyActionsAsync(
+        MembershipClient daemon, WebPageResponse response, SimulateRequest scenario, string? era, string? position,
+        CancellationToken cancellationToken)
     {
-        var current = await _daemon.Resources.ListAsync(cancellationToken);
+        var current = await daemon.Resources.ListAsync(cancellationToken);
         if ($"{current.Era}" != era || $"{current.Place}" != position)
         {
             await response.SendAsync(
@@ -148,11 +161,11 @@ internal sealed class LocalWebPageServer : IDisposable
 
         foreach (var each in scenario.Suppositions)
         {
-            if (each.Standby is { } standby) await _daemon.Resources.SetStandbyAsync(standby.Node, standby.Standby, cancellationToken);
+            if (each.Standby is { } standby) await daemon.Resources.SetStandbyAsync(standby.Node, standby.Standby, cancellationToken);
             else if (each.Act is { Action: ResourceAction.Move } move)
-                await _daemon.Resources.MoveAsync(move.Name, move.Node, cancellationToken);
-            else if (each.Act is { Action: ResourceAction.Stop } stop) await _daemon.Resources.StopAsync(stop.Name, cancellationToken);
-            else if (each.Act is { Action: ResourceAction.Start } start) await _daemon.Resources.StartAsync(start.Name, cancellationToken);
+                await daemon.Resources.MoveAsync(move.Name, move.Node, cancellationToken);
+            else if (each.Act is { Action: ResourceAction.Stop } stop) await daemon.Resources.StopAsync(stop.Name, cancellationToken);
+            else if (each.Act is { Action: ResourceAction.Start } start) await daemon.Resources.StartAsync(start.Name, cancellationToken);
         }
 
         await response.SendAsync(HttpStatusCode.OK, "done", cancellationToken);
@@ -162,9 +175,10 @@ internal sealed class LocalWebPageServer : IDisposable
     /// Builds the <c>mbr</c> command line that applies all the what-if changes. Returns an empty string if any of them is not an operator
     /// action.
     /// </summary>
-    private async Task<string> BuildCommandLineAsync(SimulateRequest scenario, CancellationToken cancellationToken)
+    private static async Task<string> BuildCommandLineAsync(
+        MembershipClient daemon, SimulateRequest scenario, CancellationToken cancellationToken)
     {
-        var table = await _daemon.Resources.ListAsync(cancellationToken);
+        var table = await daemon.Resources.ListAsync(cancellationToken);
         var commands = scenario.Suppositions.Select(each => each switch
         {
             { Standby: { } standby } => $"mbr node {(standby.Standby ? "standby" : "online")} {GetNodeName(standby.Node)}",

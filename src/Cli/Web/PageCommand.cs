@@ -20,7 +20,8 @@ internal static class PageCommand
             .WithDaemon(host, async (context, parse, cancellationToken) =>
             {
                 await using var daemon = await context.ConnectAsync(cancellationToken);
-                using var page = LocalWebPageServer.StartListening(daemon, OptionValues.RequireInRange(parse, port, 0, 65_535));
+                using var page = LocalWebPageServer.StartListening(
+                    new PageDaemonSet([daemon]), OptionValues.RequireInRange(parse, port, 0, 65_535));
                 context.WriteResult(
                     json => json.WriteString("url", page.UrlWithToken),
                     $"Open {page.UrlWithToken}  (Ctrl-C stops the server; anyone with this URL can act with your permissions)");

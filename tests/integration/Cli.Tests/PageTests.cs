@@ -120,7 +120,7 @@ public sealed class PageTests
         {
             var daemon = await FakeConnector.ForDaemon(fake)
                 .ConnectAsync(new MembershipClientOptions { Endpoint = Run.CommonOptions.DefaultSocket }, CancellationToken.None);
-            var page = LocalWebPageServer.StartListening(daemon, 0);
+            var page = LocalWebPageServer.StartListening(new PageDaemonSet([daemon]), 0);
             var browser = new HttpClient { BaseAddress = new Uri(page.Url) };
             var open = new RunningPage(daemon, page, browser);
             if (sendToken) browser.DefaultRequestHeaders.Add("X-Membership-Secret", open.AccessToken);
