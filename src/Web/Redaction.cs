@@ -12,7 +12,7 @@ public static class Redaction
 {
     private static readonly HashSet<string> PublicProblemKinds =
     [
-        "no-quorum", "ring-stalled", "ring-forming", "link-down", "link-narrow", "wrong-key",
+        "no-quorum", "partition", "ring-stalled", "ring-forming", "link-down", "link-narrow", "wrong-key",
         "node-lost", "node-frozen", "node-deaf", "node-unheard", "node-held-out", "node-twins", "node-standby",
         "keeper-missing", "keeper-version", "resource-stopped", "resources-differ", "served-twice",
         "disk-full", "disk-low", "disk-failing", "certificate", "clock", "stalls", "client-slow",
@@ -20,7 +20,7 @@ public static class Redaction
     ];
 
     private static readonly HashSet<string> PublicEventKinds =
-        ["start", "stop", "view", "quorum", "no-quorum", "link", "resource", "machine"];
+        ["start", "stop", "view", "quorum", "no-quorum", "link", "resource", "machine", "transition", "failure", "fencing", "gap"];
 
     /// <summary>
     /// Returns the problem unchanged if its kind is public. Otherwise returns a copy that states only its kind and subject.
@@ -65,6 +65,7 @@ public static class Redaction
         "resource-failures" => $"{subject} has failed before.",
         "resource-held" => $"{subject} is held by an operator.",
         "resource-held-faulty" => $"{subject} is held by an operator and may not be working.",
+        "resource-not-ready" => $"Some nodes are not ready to run {subject}.",
         "resource-no-failover" => $"{subject} cannot fail over.",
         "fence-device" => $"A fence device of {subject} needs attention.",
         "fence-missing" => "Some nodes cannot be fenced.",

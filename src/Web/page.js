@@ -5,7 +5,12 @@ const OLD_AFTER_MS = 3000;          // without a beat of the daemon its picture 
 const MOVED_FOR_MS = 10 * 60_000;   // so long a service is marked that has moved
 const SECRET = location.hash.slice(1);   // of `mbr page`, which can also do what it shows
 const COPIED_FOR_MS = 2000;         // how long a copy button shows its result
-const NODE_WIDTH_MIN = 140;
+const NODE_WIDTH_MIN = 150;
+const NODE_WIDTH_FOR_LONG_NAMES = 230;
+const LONG_NAME_LENGTH = 12;
+const LONG_HEADLINE_LENGTH = 70;
+const LIST_LENGTH_MAX = 48;         // a longer list of names is counted instead, where space is short
+const PROBLEMS_SHOWN = 2;           // further problems are folded, so that the what-if panel stays in view
 const PAST_AFTER_MS = 1500;           // what has just happened is written down by then
 const $ = id => document.getElementById(id);
 
@@ -17,12 +22,17 @@ let game = null;                    // what somebody supposes, with its answer
 const networks = new Set();         // a daemon that hears nobody names none, and machines stay where they are
 let events = [];                    // what happened, the oldest first
 let past = null;                    // the cluster after one of them, in place of now
-let losses = [];                    // what the loss of each machine would do, as far as it was asked
+let outlook = null;                 // what the loss of each node would do or, without quorum, its return; null until simulated
+let showsAllProblems = false;
+let wantedVia = null;               // in the demo: the node from which the user chose to view a partition
+let stream = null;                  // aborts the live stream
 let copied = null;                  // the last use of a copy button: { text, at, result }
 const moved = new Map();            // service -> { from, at }: seen since this page is open
 
 // Paths are relative, so that a reverse proxy can serve the page below any path.
-const get = (path, method = 'GET') => fetch(path, { method, headers: SECRET ? { 'X-Membership-Secret': SECRET } : {} });
+const get = (path, method = 'GET', signal = null) => fetch(path, { method, headers: SECRET ? { 'X-Membership-Secret': SECRET } : {}, signal });
+// The demo reads from several nodes. Ask the one whose state is on the screen.
+const via = separator => cluster?.via ? `${separator}via=${cluster.via}` : '';
 
 // ---------- building elements
 
@@ -60,10 +70,18 @@ function icon(kind) {
 
 const list = names => names.length < 2 ? names.join('') : `${names.slice(0, -1).join(', ')} and ${names.at(-1)}`;
 const many = (count, word) => `${count} ${word}${count === 1 ? '' : 's'}`;
+const few = (names, word) => names.length > 1 && list(names).length > LIST_LENGTH_MAX ? many(names.length, word) : list(names);
+const are = names => names.length > 1 ? 'are' : 'is';
+const sentence = text => /[.!?]$/.test(text) ? text : `${text}.`;
+// Messages quote commands and keys in backticks. These become code elements, whose content is still only text.
+const QUOTED = /`([^`\n]+)`/g;
+const rich = text => text.split(QUOTED).map((part, index) => index % 2 ? h('code', {}, part) : part);
+const breakable = name => name.split(/(?<=[._])/).map((part, index) => index ? [h('wbr'), part] : part);
+const plain = text => text.replace(QUOTED, '$1');
 function span(ms) {
-  if (ms < 9950) return `${(ms / 1000).toFixed(1)} s`;
-  if (ms < 60_000) return `${Math.round(ms / 1000)} s`;
-  if (ms < 3_600_000) return `${Math.floor(ms / 60_000)} min`;
+  if (ms < 9950) return `${(ms / 1000).toFixed(1)}\u00a0s`;
+  if (ms < 60_000) return `${Math.round(ms / 1000)}\u00a0s`;
+  if (ms < 3_600_000) return `${Math.floor(ms / 60_000)}\u00a0min`;
   return ms < 86_400_000 ? `${Math.floor(ms / 3_600_000)} h ${Math.floor(ms / 60_000) % 60} min` : many(Math.floor(ms / 86_400_000), 'day');
 }
 function clock(ms) {
@@ -73,6 +91,9 @@ function clock(ms) {
   return `${at.toLocaleDateString([], { month: 'short', day: 'numeric' })} ${time}`;
 }
 const nameOf = id => cluster.nodes.find(node => node.id === id)?.name ?? `node ${id}`;
+const partitions = () => cluster.partitions ?? [];   // only the demo, which reads from all nodes, knows the other side
+const partitionOf = node => partitions().find(partition => partition.members.includes(node.id));
+const isCutOff = node => node.state !== 'member' && partitionOf(node)?.quorate === false;
 const isOld = () => performance.now() - heard > OLD_AFTER_MS;
 
 // A service is what runs with nothing else, and all that runs with it.
@@ -82,31 +103,33 @@ function services() {
     for (const part of parts) parts.push(...cluster.services.filter(each => each.with === part.name));
     const worst = parts.find(part => ['failed', 'blocked', 'unknown'].includes(part.state)) ?? parts.find(part => part.state !== 'running') ?? first;
     const intent = [parts.some(part => part.stopped && !['stopped', 'stopping'].includes(part.state)) && 'stopped', parts.some(part => part.held) && 'held'].filter(Boolean).join(', ');
-    return { name: first.name, intent: intent && ` (${intent})`, label: parts.map(part => part.name).join(' + '), owner: first.owner, state: worst.state, reason: worst.reason, needsOperator: parts.some(part => part.needs_operator), worst: worst.name };
+    const notReady = parts.flatMap(part => (part.not_ready ?? []).map(each => ({ ...each, part: part.name })));
+    return { name: first.name, notReady, intent: intent && ` (${intent})`, label: parts.map(part => part.name).join(' + '), owner: first.owner, state: worst.state, reason: worst.reason, needsOperator: parts.some(part => part.needs_operator), worst: worst.name };
   });
 }
 
 // ---------- the head: is anybody without service, and may one go on sleeping?
 
 function headline(all) {
-  const away = cluster.nodes.filter(node => node.state !== 'member').map(node => node.name);
+  const away = cluster.nodes.filter(node => node.state !== 'member' && !isCutOff(node)).map(node => node.name);
+  const cutOff = cluster.nodes.filter(isCutOff).map(node => node.name);
   const named = is => all.filter(is).map(service => service.worst);
   const lost = named(service => service.state === 'unknown');
   const sick = named(service => service.state !== 'unknown' && (service.needsOperator || service.state === 'failed'));
   const between = named(service => !service.needsOperator && ['starting', 'stopping', 'blocked'].includes(service.state));
   const stopped = named(service => service.state === 'stopped');
-  const rest = `All services are running${stopped.length ? ` except ${list(stopped)}` : ''}`;
+  const rest = `All services are running${stopped.length ? ` except ${few(stopped, 'stopped service')}` : ''}`;
   const critical = cluster.problems.find(problem => problem.level === 'critical');
   const heldFaulty = cluster.problems.find(problem => problem.id.startsWith('resource-held-faulty:'));
   if (!cluster.quorum.quorate) return ['bad', `${cluster.asked} has no quorum: no services can run on this node.`];
   const parts = [];
-  if (away.length) parts.push(`${list(away)} ${away.length > 1 ? 'are' : 'is'} missing.`);
-  if (sick.length) parts.push(`${list(sick)} ${sick.length > 1 ? 'are' : 'is'} not running.`);
-  else if (lost.length) parts.push(`The state of ${list(lost)} is unknown.`);
-  else if (between.length) parts.push(`${list(between)} ${between.length > 1 ? 'are' : 'is'} not running yet.`);
-  else if (critical) parts.push(critical.text);
-  else if (heldFaulty) parts.push(heldFaulty.text);
-  else if (away.length && all.length) parts.push(`${rest}.`);
+  if (cutOff.length) parts.push(`Network partition: ${few(cutOff, 'node')} ${are(cutOff)} cut off.`);
+  if (away.length) parts.push(`${few(away, 'node')} ${are(away)} missing.`);
+  if (sick.length) parts.push(`${few(sick, 'service')} ${are(sick)} not running.`);
+  else if (lost.length) parts.push(`The state of ${few(lost, 'service')} is unknown.`);
+  else if (between.length) parts.push(`${few(between, 'service')} ${are(between)} not running yet.`);
+  else if (critical ?? heldFaulty) parts.push(plain((critical ?? heldFaulty).text).split(/(?<=\.)\s|\n/)[0]);   // its card has the rest
+  else if (parts.length && all.length) parts.push(`${rest}.`);
   if (parts.length) return [sick.length || lost.length || critical ? 'bad' : 'warning', parts.join(' ')];
   return cluster.state === 'healthy' ? ['good', 'The cluster is healthy.'] : ['warning', all.length ? `${rest}, but redundancy is reduced.` : 'Redundancy is reduced.'];
 }
@@ -121,7 +144,8 @@ function drawHead(all) {
   }
   document.title = `${{ good: '✓', warning: '▲', bad: '✖' }[kind]} ${cluster.cluster}: ${title}`;
   if ($('head').querySelector('h1')?.textContent !== title) $('spoken').textContent = title;
-  $('head').replaceChildren(icon(kind), h('div', { class: 'summary' }, h('h1', {}, title), h('p', {}, `${cluster.quorum.reason.replace(/\.$/, '')}. ${cluster.next}`)), drawVotes());
+  $('head').replaceChildren(icon(kind), h('div', { class: 'summary' }, h('h1', { class: title.length > LONG_HEADLINE_LENGTH && 'long' }, title),
+    h('p', {}, rich(`${sentence(cluster.quorum.reason)} ${cluster.next}`))), drawVotes());
 }
 
 function drawVotes() {
@@ -133,12 +157,22 @@ function drawVotes() {
   return h('div', { class: 'votes', role: 'img', 'aria-label': cluster.quorum.reason }, boxes);
 }
 
-const isAlike = (one, other) => one.next === other.next && one.id.split(':')[0] === other.id.split(':')[0];
-
 function drawProblems() {
-  const like = problem => problem.level === 'note' ? cluster.problems.filter(other => other.level === 'note' && isAlike(other, problem)) : [problem];   // a note of each node says it once
-  $('problems').replaceChildren(...isOld() ? [] : cluster.problems.filter(problem => like(problem)[0] === problem).slice(0, 12).map(problem =>
-    h('li', { class: problem.level }, h('b', {}, problem.text), like(problem).length > 1 && h('div', { class: 'dim' }, `And ${like(problem).length - 1} similar.`), problem.next, problem.command && h('div', {}, command(problem.on ? `${problem.command}     # on ${problem.on}` : problem.command)))));
+  const problems = isOld() ? [] : cluster.problems.filter(problem => problem.level !== 'note');
+  const folded = problems.length - PROBLEMS_SHOWN;
+  const toggle = () => { showsAllProblems = !showsAllProblems; draw(); };
+  $('problems').className = showsAllProblems && folded > 0 ? 'all' : '';
+  $('problems').replaceChildren(...problems.slice(0, showsAllProblems ? problems.length : PROBLEMS_SHOWN).map(drawProblem));
+  $('fold').replaceChildren(...folded > 0
+    ? [button('fold', { class: 'act', 'aria-expanded': `${showsAllProblems}`, onclick: toggle }, showsAllProblems ? 'Show fewer problems' : `Show ${many(folded, 'more problem')}`)] : []);
+
+  const notes = isOld() ? [] : cluster.problems.filter(problem => problem.level === 'note');
+  $('notes').replaceChildren(...notes.length ? [h('h2', {}, 'Notes'), h('ul', {}, notes.map(drawProblem))] : []);
+}
+
+function drawProblem(problem) {
+  return h('li', { class: problem.level }, h('b', {}, rich(problem.text)), rich(problem.next),
+    problem.command && h('div', {}, command(problem.on ? `${problem.command}     # on ${problem.on}` : problem.command)));
 }
 
 function command(text) {
@@ -173,29 +207,49 @@ function copyBySelection(text) {
 function drawPicture(all) {
   for (const node of cluster.nodes) for (const link of Object.keys(node.links)) networks.add(link);
   const links = [...networks].sort();
-  const most = Math.max(2, Math.floor($('picture').clientWidth / NODE_WIDTH_MIN));
+  const hasLongNames = [...cluster.nodes, ...cluster.services].some(each => each.name.length > LONG_NAME_LENGTH);
+  const most = Math.max(1, Math.floor($('picture').offsetWidth / (hasLongNames ? NODE_WIDTH_FOR_LONG_NAMES : NODE_WIDTH_MIN)));
   const perRow = Math.ceil(cluster.nodes.length / Math.ceil(cluster.nodes.length / most));
   const isDense = all.length > cluster.nodes.length * 6;
   const rows = [];
   for (let at = 0; at < cluster.nodes.length; at += perRow) {
-    rows.push(h('div', { class: 'row', '--columns': perRow, '--links': links.length },
+    rows.push(h('div', { class: `row${perRow < cluster.nodes.length ? ' low' : ''}`, '--columns': perRow, '--links': links.length },
       links.map((link, index) => h('div', { class: 'rail', style: { top: `${16 + index * 10}px` } }, h('span', {}, link))),
-      cluster.nodes.slice(at, at + perRow).map(node => drawNode(node, all, links, isDense))));
+      cluster.nodes.slice(at, at + perRow).map((node, index, row) => drawNode(node, all, links, isDense, row[index - 1]))));
   }
   const nowhere = all.filter(service => ownerOf(service) === 0);
   const tray = past?.isBlind ? ['This node had no quorum, so it ran no services. The state of the other nodes at that time is unknown.']
     : past ? [nowhere.length ? 'Not running, or state unknown:' : 'All services were running.', nowhere.slice(0, 12).map(service => drawService(service)), nowhere.length > 12 && `and ${nowhere.length - 12} more`]
+    : !cluster.quorum.quorate && game?.then?.quorate ? ['With quorum, services could run here again.']
+    : !cluster.quorum.quorate && partitions().length ? []
     : !cluster.quorum.quorate ? [icon('bad'), 'This node has no quorum, so it runs no services. The state of the other nodes is unknown.']
     : nowhere.length ? [icon(nowhere.some(service => service.state !== 'stopped') ? 'bad' : 'unknown'), 'Not running:', nowhere.slice(0, 12).map(service => drawService(service)), nowhere.length > 12 && `and ${nowhere.length - 12} more`]
     : all.some(service => service.state !== 'running') && !game ? [icon('warning'), `${all.filter(service => service.state === 'running').length} of ${many(all.length, 'service')} running.`]
     : all.length ? [icon('good'), all.length === 1 ? 'The service is running.' : all.length === 2 ? 'Both services are running.' : `All ${all.length} services are running.`] : ['No services are configured.'];
   $('picture').className = `panel${game ? ' scenario' : past ? ' past' : ''}${isOld() ? ' old' : ''}`;
-  $('picture').replaceChildren(drawBar(), ...rows, h('div', { class: 'nowhere' }, tray));
+  $('picture').replaceChildren(drawBar(), ...rows,
+    h('div', { class: 'nowhere' }, tray.map(part => typeof part === 'string' ? h('span', {}, part) : part)),
+    h('ul', { class: 'partitions', 'aria-label': 'Partitions' }, !game && !past && partitions().map(drawPartition)));
+}
+
+function drawPartition(partition) {
+  const votes = `${partition.votes} of ${many(cluster.quorum.expected, 'vote')}, need ${partition.needed}`;
+  return h('li', { class: partition.quorate ? '' : 'bad' }, icon(partition.quorate ? 'good' : 'bad'),
+    h('div', {}, h('b', {}, list(partition.members.map(nameOf))),
+      h('div', {}, partition.quorate ? 'Has quorum and may run services' : 'No quorum, runs no services'), h('div', { class: 'dim' }, votes)),
+    partition.members.includes(cluster.via)
+      ? h('span', { class: 'dim' }, 'shown above')
+      : button(`via ${partition.via}`, { class: 'act', onclick: () => viewFrom(partition.via) }, `View from ${nameOf(partition.via)}`));
+}
+
+function viewFrom(node) {
+  wantedVia = node;
+  stream.abort();
 }
 
 function drawBar() {
   if (isOld()) return h('div', { class: 'bar' }, h('strong', {}, `Stale: last updated at ${clock(ages.now)}`));
-  if (game) return h('div', { class: 'bar' }, h('div', {}, h('strong', {}, `What if ${game.title}? `), game.result), button('back to now', { class: 'act', onclick: leaveGame }, 'Back to live view'));
+  if (game) return h('div', { class: 'bar' }, h('div', {}, h('strong', {}, `What if ${game.title}? `), rich(game.result)), button('back to now', { class: 'act', onclick: leaveGame }, 'Back to live view'));
   if (past) return h('div', { class: 'bar' }, h('strong', {}, `State at ${clock(past.at)}`), button('back to now', { class: 'act', onclick: leavePast }, 'Back to live view'));
   return h('div', { class: 'bar' }, h('strong', {}, 'Live'), h('span', { class: 'dim' }, `${clock(ages.now)}, as seen by ${cluster.asked}`));
 }
@@ -206,22 +260,29 @@ const changeOf = service => game?.then?.changes.find(change => change.name === s
 const idOf = name => cluster.nodes.find(node => node.name === name)?.id ?? 0;
 const ownerOf = service => past ? past.isBlind ? 0 : idOf(past.owners[service.name]) : changeOf(service) ? changeOf(service).to : service.owner;
 
-function drawNode(node, all, links, isDense) {
-  const there = isThere(node);
+function drawNode(node, all, links, isDense, neighbour) {
+  const isLive = !game && !past;
+  const cutOff = isLive && isCutOff(node);
+  const there = cutOff || isThere(node);
+  const hasQuorum = past ? true : game?.then ? game.then.quorate : cluster.quorum.quorate && !cutOff;
+  const isAfterCut = isLive && neighbour && partitionOf(node) && partitionOf(neighbour) && partitionOf(node) !== partitionOf(neighbour);
+  const unready = isLive && there && hasQuorum ? all.filter(service => service.notReady.some(each => each.node === node.id)) : [];
   const own = all.filter(service => ownerOf(service) === node.id);
   const left = all.filter(service => ownerOf(service) !== node.id && cameFrom(service) === node.name);
   const how = past ? there ? '' : 'was missing' : !there ? game ? 'would be missing' : `${{ 'held-out': 'not admitted', unreachable: { left: 'stopped', ended: 'daemon down' }[node.absence] ?? 'unreachable' }[node.state]} for ${span(ages.since_ms[node.name] ?? 0)}`
-    : node.standby ? 'standby' : !cluster.quorum.quorate ? 'no quorum' : own.length === 0 && all.length ? 'idle' : '';
-  return h('div', { class: `node${there ? past || cluster.quorum.quorate ? '' : ' silent' : ' missing'}`, 'aria-current': selected === `node/${node.id}` },
+    : !hasQuorum ? 'no quorum' : node.standby ? 'standby' : own.length === 0 && all.length ? 'idle' : '';
+  return h('div', { class: `node${there ? hasQuorum ? '' : ' silent' : ' missing'}`, 'aria-current': selected === `node/${node.id}` },
+    isAfterCut && h('span', { class: 'cut' }),
     links.map((link, index) => node.links[link] !== undefined || node.name === cluster.asked
       ? button(`cable ${node.id}/${link}`, {
-        class: `cable${!there || (node.links[link] ?? 'up') !== 'up' ? ' down' : ''}`, tabindex: -1, style: { left: `${18 + index * 16}px`, height: `${17 + (links.length - index) * 10}px` },
+        class: `cable${!there || !cutOff && (node.links[link] ?? 'up') !== 'up' ? ' down' : ''}`, tabindex: -1, style: { left: `${18 + index * 16}px`, height: `${17 + (links.length - index) * 10}px` },
         title: `What if this link fails? (link ${link} of ${node.name})`, 'aria-label': `link ${link}: ${node.links[link] ?? 'up'}`, onclick: () => suppose(`cable=${node.id}/${link}`, `link ${link} of ${node.name} fails`),
       }) : null),
     button(`node ${node.id}`, { class: 'name', onclick: () => select(`node/${node.id}`) },
-      icon(there ? past || cluster.quorum.quorate ? 'here' : 'bad' : 'warning'), h('b', {}, node.name), h('span', { class: 'of' }, many(node.votes, 'vote')), how && h('span', { class: 'how' }, how)),
+      icon(there ? hasQuorum ? 'here' : 'bad' : 'warning'), h('b', {}, breakable(node.name)), h('span', { class: 'of' }, many(node.votes, 'vote')), how && h('span', { class: 'how' }, how)),
     h('ul', { class: isDense ? 'many' : '' }, own.map(service => h('li', {}, drawService(service))),
-      !isDense && left.map(service => h('li', {}, h('span', { class: 'service left' }, h('span', {}, service.label), h('small', {}, ownerOf(service) ? `to ${nameOf(ownerOf(service))}` : 'not running'))))));
+      !isDense && left.map(service => h('li', {}, h('span', { class: 'service left' }, h('span', {}, breakable(service.label)), h('small', {}, ownerOf(service) ? `to ${nameOf(ownerOf(service))}` : 'not running'))))),
+    unready.length > 0 && h('p', { class: 'unready' }, icon('warning'), h('span', {}, breakable(`not ready for ${few(unready.map(service => service.name), 'service')}`))));
 }
 
 function cameFrom(service) {
@@ -238,18 +299,18 @@ function drawService(service) {
   const note = isBad || (service.state !== 'running' || service.intent) && !game && !past ? service.state + service.intent : from && ownerOf(service) ? `from ${from}` : null;
   return button(`service ${service.name}`, {
     class: `service${isBad ? ' bad' : service.state === 'stopped' && !past ? ' stopped' : from ? ' came' : ''}`, title: service.label, 'aria-current': selected === `service/${service.name}`, onclick: () => select(`service/${service.name}`),
-  }, isBad && icon('bad'), h('span', {}, service.label), note && h('small', {}, note));
+  }, isBad && icon('bad'), h('span', {}, breakable(service.label)), note && h('small', {}, note));
 }
 
 // ---------- details, and what if
 
 function drawSide(all) {
   if (isOld()) return $('side').replaceChildren(h('section', {}, h('h2', {}, 'What to do'), h('p', {}, `Check that membershipd is running on ${cluster.asked}, or run this on another node:`), command('mbr status')));
-  if (past) return $('side').replaceChildren(h('section', {}, h('h2', {}, new Date(past.at).toLocaleString([], { hourCycle: 'h23' })), h('h3', {}, past.text), past.reason && h('p', {}, past.reason)));
+  if (past) return $('side').replaceChildren(h('section', {}, h('h2', {}, new Date(past.at).toLocaleString([], { hourCycle: 'h23' })), h('h3', {}, rich(past.text)), past.reason && h('p', {}, rich(past.reason))));
   const [kind, name] = (selected ?? '').split('/');
   const node = kind === 'node' && cluster.nodes.find(each => each.id === Number(name));
   const service = kind === 'service' && all.find(each => each.name === name);
-  $('side').replaceChildren(...[game && drawGame(), !game && node && drawMachine(node, all), !game && service && drawReason(service), !game && !node && !service && drawLosses()].filter(Boolean));
+  $('side').replaceChildren(...[game && drawGame(), !game && node && drawMachine(node, all), !game && service && drawReason(service), !game && !node && !service && drawOutlook()].filter(Boolean));
 }
 
 function drawMachine(node, all) {
@@ -258,36 +319,52 @@ function drawMachine(node, all) {
   return h('section', {}, h('h2', {}, 'Node'), h('h3', {}, node.name),
     h('p', {}, own.length ? `Runs ${list(own.slice(0, 12).map(service => service.label))}${own.length > 12 ? ` and ${own.length - 12} more` : ''}.` : 'Runs no services.'),
     Object.entries(node.links).map(([link, state]) => h('p', { class: 'dim' }, `Link ${link}: ${state}`)),
+    all.flatMap(service => service.notReady).filter(each => each.node === node.id).map(each => drawNotReady(`Not ready for ${each.part}`, each)),
     h('h2', {}, `What if ${node.name} …`),
     h('div', { class: 'acts' }, node.state === 'member'
-      ? [ask(`power=${node.id}`, `${node.name} loses power`, 'loses power'), node.standby ? ask(`online=${node.id}`, `${node.name} leaves standby`, 'leaves standby') : ask(`standby=${node.id}`, `${node.name} enters standby`, 'enters standby for maintenance')]
+      ? [ask(`power=${node.id}`, `${node.name} loses power`, 'loses power'), node.standby ? ask(`online=${node.id}`, `${node.name} leaves standby`, 'leaves standby') : ask(`standby=${node.id}`, `${node.name} enters standby`, 'enters standby for maintenance'),
+        [...networks].sort().map(link => ask(`cable=${node.id}/${link}`, `link ${link} of ${node.name} fails`, `loses link ${link}`))]
       : ask(`back=${node.id}`, `${node.name} rejoins`, 'rejoins')));
 }
+
+const drawNotReady = (subject, { code, reason }) =>
+  h('p', { class: 'unready' }, icon('warning'), h('span', {}, h('b', {}, subject), rich(`: ${sentence(reason || code.replaceAll('-', ' '))}`)));
 
 function drawReason(service) {
   const others = cluster.nodes.filter(node => node.state === 'member' && node.id !== service.owner);
   return h('section', {}, h('h2', {}, 'Service'), h('h3', {}, service.label),
-    h('p', {}, service.owner ? `${service.state} on ${nameOf(service.owner)}` : service.state, service.intent, service.reason && `: ${service.reason.replace(/\.$/, '')}`, '.'),
+    h('p', {}, service.owner ? `${service.state} on ${nameOf(service.owner)}` : service.state, service.intent, service.reason ? rich(`: ${sentence(service.reason)}`) : '.'),
+    service.notReady.map(each => drawNotReady(`${nameOf(each.node)} is not ready for ${each.part}`, each)),
     command(`mbr why ${service.worst}`), h('h2', {}, `What if ${service.name} …`),
-    h('div', { class: 'acts' }, others.slice(0, 8).map(node => button(`move ${node.id}`, { class: 'act', onclick: () => suppose(`move=${encodeURIComponent(service.name)}/${node.id}`, `${service.name} moves to ${node.name}`) }, `moves to ${node.name}`)),
+    h('div', { class: 'acts' }, others.map(node => button(`move ${node.id}`, { class: 'act', onclick: () => suppose(`move=${encodeURIComponent(service.name)}/${node.id}`, `${service.name} moves to ${node.name}`) }, `moves to ${node.name}`)),
       service.state === 'stopped'
         ? button('start', { class: 'act', onclick: () => suppose(`start=${encodeURIComponent(service.name)}`, `${service.name} is started`) }, 'is started')
         : button('stop', { class: 'act', onclick: () => suppose(`stop=${encodeURIComponent(service.name)}`, `${service.name} is stopped`) }, 'is stopped')));
 }
 
-function drawLosses() {
-  return h('section', {}, h('h2', {}, 'What if a node loses power?'), losses.map(loss =>
-    button(loss.question, { class: `row-button${loss.isBad ? ' bad' : ''}`, onclick: () => suppose(loss.question, loss.title) }, icon(loss.isBad ? 'bad' : 'here'), h('span', {}, h('b', {}, loss.name), ` ${loss.result}`))));
+// Nodes with the same result share a row, and bad results come first.
+function drawOutlook() {
+  const results = [...new Set([...outlook ?? []].sort((one, other) => other.isBad - one.isBad).map(each => each.result))];
+  return h('section', {}, h('h2', {}, cluster.quorum.quorate ? 'What if a node loses power?' : 'What if a missing node rejoins?'),
+    !outlook ? h('p', { class: 'dim' }, 'Simulating …')
+      : !outlook.length ? h('p', {}, 'No node is missing. The problem above explains why there is no quorum.')
+      : results.map(result => {
+        const alike = outlook.filter(each => each.result === result);
+        return h('div', { class: `outcome${alike[0].isBad ? ' bad' : ''}` }, icon(alike[0].isUnknown ? 'unknown' : alike[0].isBad ? 'bad' : 'here'),
+          h('div', {}, alike.map(each => button(each.question, { class: 'act', title: `What if ${each.title}?`, onclick: () => suppose(each.question, each.title) }, each.name)),
+            h('span', {}, rich(result))));
+      }));
 }
 
 function drawGame() {
   const then = game.then;
-  return h('section', {}, h('h2', {}, 'What if'), h('h3', {}, game.title), h('p', {}, game.result),
+  return h('section', {}, h('h2', {}, 'What if'), h('h3', {}, game.title), h('p', {}, rich(game.result)),
     then && [
-      then.notes.map(note => h('p', {}, note)),
+      then.notes.map(note => h('p', {}, rich(note))),
       then.changes.length > 0 && h('table', {}, then.changes.slice(0, 20).map(change => h('tr', {},
-        h('td', {}, h('b', {}, change.name)), h('td', {}, `${change.from ? nameOf(change.from) : 'not running'} → ${change.to ? nameOf(change.to) : 'not running'}`, change.reason && h('div', { class: 'dim' }, change.reason))))),
-      h('p', {}, `Afterwards: ${then.quorum.replace(/\.$/, '')}. ${then.next}`),
+        h('td', {}, h('b', {}, breakable(change.name))), h('td', {}, `${change.from ? nameOf(change.from) : 'not running'} → ${change.to ? nameOf(change.to) : 'not running'}`, change.reason && h('div', { class: 'dim' }, rich(change.reason)))))),
+      then.changes.length > 20 && h('p', { class: 'dim' }, `And ${then.changes.length - 20} more.`),
+      h('p', {}, rich(`Afterwards: ${sentence(then.quorum)} ${then.next}`)),
       then.command
         ? [command(then.command), SECRET && button('do it', { class: 'act do', onclick: doIt }, `Apply: ${game.title}`)]
         : h('p', { class: 'dim' }, 'This is only a simulation. The cluster has not been changed.')]);
@@ -296,25 +373,34 @@ function drawGame() {
 // ---------- what if: the daemon answers
 
 function resultOf(then) {
+  if (!cluster.quorum.quorate) return then.quorate ? 'Quorum is regained.' : 'There is still no quorum.';
   if (!then.quorate) return 'Quorum is lost and all services stop.';
-  const down = then.changes.filter(change => !change.to && change.needs_operator).map(change => change.name);
+  const named = changes => few(changes.map(change => change.name), 'service');
+  const down = then.changes.filter(change => !change.to && change.needs_operator);
+  const stopped = then.changes.filter(change => !change.to && !change.needs_operator);
   const silent = then.changes.filter(change => change.to && change.silent_ms > 0);
   const parts = [];
-  if (silent.length) parts.push(`${silent.length < 4 ? list(silent.map(change => change.name)) : many(silent.length, 'service')} down for at least ${span(silent[0].silent_ms)}`);
-  if (down.length) parts.push(`${down.length < 4 ? list(down) : many(down.length, 'service')} down until an operator acts`);
-  if (!parts.length) {
-    for (const [what, is] of [['moved to another node', change => change.from && change.to], ['started', change => !change.from && change.to], ['stopped', change => !change.to]]) {
-      const count = then.changes.filter(is).length;
-      if (count) parts.push(`${many(count, 'service')} ${what}`);
+  if (silent.length) {
+    const least = Math.min(...silent.map(change => change.silent_ms));
+    const most = Math.max(...silent.map(change => Math.max(change.silent_ms, change.silent_max_ms)));
+    parts.push(`${named(silent)} down for ${span(most) === span(least) ? `at least ${span(least)}` : `${span(least)} to ${span(most)}`}`);
+  } else {
+    for (const [what, changes] of [['moved to another node', then.changes.filter(change => change.from && change.to)], ['started', then.changes.filter(change => !change.from && change.to)]]) {
+      if (changes.length) parts.push(`${named(changes)} ${what}`);
     }
   }
-  if (!parts.length) parts.push('no services move');
-  return `${parts.join(', ')}.`;
+  if (down.length) parts.push(`${named(down)} down until an operator acts`);
+  if (stopped.length) parts.push(`${named(stopped)} not running on any node`);
+  return parts.length ? `${parts.join('; ')}.` : 'No services move.';
 }
 
 async function ask(question) {
-  const answer = await get(`whatif?${question}`);
-  return answer.ok ? { then: await answer.json() } : { problem: await answer.text() };
+  try {
+    const answer = await get(`whatif?${question}${via('&')}`);
+    return answer.ok ? { then: await answer.json() } : { problem: (await answer.text()).trim() };
+  } catch {
+    return { problem: 'The daemon is not responding.' };
+  }
 }
 
 async function suppose(question, title) {
@@ -322,7 +408,7 @@ async function suppose(question, title) {
   showTime();
   game = { question, title, result: 'simulating …' };
   draw();
-  const { then, problem } = await ask(question).catch(() => ({ problem: 'The daemon is not responding.' }));
+  const { then, problem } = await ask(question);
   if (game?.question !== question) return;   // somebody asks something else by now
   game = { question, title, then, result: then ? resultOf(then) : problem };
   $('spoken').textContent = `What if ${title}: ${game.result}`;
@@ -334,22 +420,29 @@ async function doIt() {
   const { question, title, then } = game;
   game = { question, title, result: 'applying …' };
   draw();
-  const answer = await get(`do?${question}&era=${then.era}&place=${then.place}`, 'POST').catch(() => null);
+  const answer = await get(`do?${question}&era=${then.era}&place=${then.place}${via('&')}`, 'POST').catch(() => null);
   if (game?.question === question) game = answer?.ok ? null : { question, title, result: answer ? await answer.text() : 'mbr page is no longer responding.' };
   draw();
 }
 function leaveGame() { game = null; draw(); }
-function select(what) { selected = selected === what ? null : what; game = past = null; showTime(); draw(); }
+function select(what) {
+  selected = selected === what ? null : what;
+  game = past = null;
+  showTime();
+  draw();
+  if (selected) $('side').scrollIntoView({ block: 'nearest' });   // on a phone the details are below the diagram
+}
 
 // ---------- what happened, the latest first, and how the cluster was then
 
 async function readPast() {
-  const answer = await get('history').catch(() => null);
-  if (!answer?.ok) return;
-  ({ events } = await answer.json());
+  const history = await get(`history${via('?')}`).then(answer => answer.ok ? answer.json() : null).catch(() => null);
+  if (history) ({ events } = history);
+  $('no-events').textContent = events.length ? '' : history ? 'No events have been recorded yet.' : 'The history could not be read.';
+  if (!history) return;
   $('events').replaceChildren(...events.map((event, place) =>
     h('li', { class: event.failure ? 'bad' : '' }, button(`event ${event.at}`, { class: 'dim', title: new Date(event.at).toLocaleString(), 'aria-label': `show the state at ${clock(event.at)}`, onclick: () => goTo(place) }, clock(event.at)),
-      h('span', {}, event.text.split('`').map((part, index) => index % 2 ? h('code', {}, part) : part), event.silent_ms > 0 && `, downtime ${span(event.silent_ms)}`, event.reason && h('span', { class: 'dim' }, ` · ${event.reason.replace(/\.$/, '')}`)))).reverse());
+      h('span', {}, rich(event.text), event.silent_ms > 0 && `, downtime ${span(event.silent_ms)}`, event.reason && h('span', { class: 'dim' }, rich(` · ${event.reason.replace(/\.$/, '')}`))))).reverse());
   showTime();
 }
 
@@ -358,7 +451,7 @@ function showTime() {
   const slider = $('time');
   slider.max = events.length;
   slider.value = past ? events.findIndex(event => event.at === past.at && event.text === past.text) : events.length;
-  slider.setAttribute('aria-valuetext', past ? `${clock(past.at)}: ${past.text}` : 'now');
+  slider.setAttribute('aria-valuetext', past ? `${clock(past.at)}: ${plain(past.text)}` : 'now');
 }
 
 function goTo(place) {
@@ -381,16 +474,22 @@ const leavePast = () => goTo(events.length);
 $('time').addEventListener('input', () => goTo(Number($('time').value)));
 
 let asking = 0;
-async function askAboutLosses() {
+async function askAboutOutlook() {
   const turn = ++asking;
+  const missing = cluster.nodes.filter(node => node.state !== 'member');
+  const questions = cluster.quorum.quorate
+    ? cluster.nodes.filter(node => node.state === 'member').map(node => ({ question: `power=${node.id}`, name: node.name, title: `${node.name} loses power` }))
+    : missing.map(node => ({ question: `back=${node.id}`, name: node.name, title: `${node.name} rejoins` }));
+  if (!cluster.quorum.quorate && missing.length > 1) questions.push({ question: missing.map(node => `back=${node.id}`).join('&'), name: 'all', title: 'all missing nodes rejoin' });
   const found = [];
-  for (const node of cluster.quorum.quorate ? cluster.nodes.filter(each => each.state === 'member') : []) {
-    const question = `power=${node.id}`;
-    const { then } = await ask(question).catch(() => ({}));
+  for (const each of questions) {
+    const { then, problem } = await ask(each.question);
     if (turn !== asking) return;   // the cluster has changed meanwhile
-    if (then) found.push({ question, name: node.name, title: `${node.name} loses power`, result: resultOf(then), isBad: !then.quorate || then.changes.some(change => change.needs_operator) });
+    found.push(then
+      ? { ...each, result: resultOf(then), isBad: !then.quorate || then.changes.some(change => change.needs_operator || !change.to) }
+      : { ...each, result: `The simulation failed: ${problem}`, isBad: false, isUnknown: true });
   }
-  losses = found;
+  outlook = found;
   draw();
 }
 
@@ -404,18 +503,24 @@ function draw() {
   drawProblems();
   drawPicture(all);
   drawSide(all);
+  document.body.classList.toggle('inspecting', Boolean(selected || game || past));
   if (focus) [...document.querySelectorAll('[data-name]')].find(element => element.dataset.name === focus)?.focus({ preventScroll: true });
 }
 
 function takePicture(next) {
-  if (cluster) for (const service of next.services) {
+  const isSameSource = cluster?.asked === next.asked;
+  if (cluster?.quorum.quorate !== next.quorum.quorate) outlook = null;
+  // A node without quorum knows only old owners, so a change from or to its view is not a move.
+  if (isSameSource || cluster?.quorum.quorate && next.quorum.quorate) for (const service of next.services) {
     const before = cluster.services.find(each => each.name === service.name);
     if (before?.owner && before.owner !== service.owner) moved.set(service.name, { from: nameOf(before.owner), at: Date.now() });
   }
   cluster = next;
   game = null;   // its answer was for the cluster as it was
+  if (wantedVia && !partitions().length) viewFrom(null);
   draw();
-  askAboutLosses();
+  askAboutOutlook();
+  if (!isSameSource) readPast();   // each node has its own history
   setTimeout(readPast, PAST_AFTER_MS);
 }
 
@@ -429,8 +534,9 @@ function take(event) {
 // Not by EventSource, which sends no header.
 async function listen() {
   for (;;) {
+    stream = new AbortController();
     try {
-      const reader = (await get('live')).body.pipeThrough(new TextDecoderStream()).getReader();
+      const reader = (await get(wantedVia ? `live?via=${wantedVia}` : 'live', 'GET', stream.signal)).body.pipeThrough(new TextDecoderStream()).getReader();
       let text = '';
       for (let part = await reader.read(); !part.done; part = await reader.read()) {
         const events = (text + part.value).split('\n\n');
@@ -438,7 +544,7 @@ async function listen() {
         events.forEach(take);
       }
     } catch { /* the daemon is gone: the page says so, and asks again */ }
-    await new Promise(again => setTimeout(again, 1000));
+    if (!stream.signal.aborted) await new Promise(again => setTimeout(again, 1000));
   }
 }
 listen();

@@ -18,6 +18,10 @@ public class HistoryFailureTests
     [InlineData("resource", "web 1f Blocked", true)]
     [InlineData("resource", "web 1f Running", false)]
     [InlineData("resource", "Failed 1f Stopped", false)]
+    [InlineData("failure", "", true)]
+    [InlineData("transition", "web 1f Starting", false)]
+    [InlineData("fencing", "4.17 watchdog-reset", true)]
+    [InlineData("fencing", "4.17 confirmed-off", false)]
     [InlineData("operator", "", false)]
     public void Failure_follows_from_kind_and_id(string kind, string id, bool isFailure)
     {

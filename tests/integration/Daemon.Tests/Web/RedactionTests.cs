@@ -18,6 +18,7 @@ public sealed class RedactionTests
     [Theory]
     [InlineData("resource-down")]
     [InlineData("resource-failures")]
+    [InlineData("resource-not-ready")]
     [InlineData("starts-by-itself")]
     [InlineData("fence-device")]
     [InlineData("fence-running")]
@@ -44,9 +45,25 @@ public sealed class RedactionTests
         AssertShownOnlyWithReasons(json => json.SerializeSnapshot(new GetStatusResponse(), new ResourceTable(), quorum));
     }
 
+    [Fact]
+    public void Node_that_is_not_ready_is_shown_with_its_code_but_without_its_reason()
+    {
+        var notReady = new V1.NotReadyNode { Node = 2, Code = "program-missing", Reason = Secret };
+        var resources = new ResourceTable { Resources = { new ResourceStatus { Name = "db", NotReady = { notReady } } } };
+
+        AssertShownOnlyWithReasons(json => json.SerializeSnapshot(new GetStatusResponse(), resources, null));
+        Assert.Contains(
+            """not_ready":[{"node":2,"code":"program-missing","reason":""}]""",
+            new WebPageJsonSerializer(showsReasons: false).SerializeSnapshot(new GetStatusResponse(), resources, null),
+            StringComparison.Ordinal);
+    }
+
     [Theory]
     [InlineData("machine", "n1 was switched off", Secret)]
     [InlineData("resource", "db runs nowhere", Secret)]
+    [InlineData("failure", "db failed on n1", Secret)]
+    [InlineData("transition", "db is starting on n1", Secret)]
+    [InlineData("fencing", "n1 is confirmed off", Secret)]
     [InlineData("operator", Secret, "")]
     [InlineData("files", Secret, "")]
     [InlineData("lock", Secret, "")]

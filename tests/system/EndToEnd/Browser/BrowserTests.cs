@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using Membership.Namespaces;
 using Membership.V1;
 using Xunit;
@@ -7,7 +6,7 @@ namespace Membership.EndToEnd.Browser;
 
 /// <summary>
 /// Tests the web page in a real browser while daemons are killed, isolated and frozen. The headline must be correct within two seconds, and
-/// the layout must not shift.
+/// the layout must not shift. No text may be clipped and no panel may be empty, on a desktop or on a phone.
 /// </summary>
 [Trait("Depth", "system")]
 public sealed class BrowserTests
@@ -24,7 +23,6 @@ public sealed class BrowserTests
     private static readonly TimeSpan UpdateDeadline = TimeSpan.FromSeconds(2);
     // The time that a service needs to fail over before the headline can be correct.
     private static readonly TimeSpan FailoverTime = TimeSpan.FromSeconds(1.1);
-    private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(60);
 
     [BrowserFact]
     public async Task Headline_shows_the_current_cluster_state_within_two_seconds()
@@ -35,81 +33,115 @@ public sealed class BrowserTests
             ExtraArguments = node => node switch { 1 => ["--allow-fault-injection"], 2 => ["--page", $"127.0.0.1:{port}"], _ => [] },
         };
         await cluster.StartAllAsync();
-        using var browser = OpenBrowser($"http://127.0.0.1:{port}/");
-        await WaitForHeadlineAsync(browser, "The cluster is healthy.", WaitTimeout);
+        await using var browser = new BrowserPage($"http://127.0.0.1:{port}/");
+        await browser.WaitForHeadlineAsync("The cluster is healthy.");
 
-        await RunPageCheckAsync(browser, "use", "used");
-        await RunPageCheckAsync(browser, "fill", "filled");
+        await browser.CheckAsync("use");
 
         cluster.Kill(1);
-        await WaitForHeadlineAsync(browser, "n1 is missing. All services are running.", UpdateDeadline + FailoverTime);
-        await RunPageCheckAsync(browser, "look", "looked");
+        await browser.WaitForHeadlineAsync("n1 is missing. All services are running.", UpdateDeadline + FailoverTime);
+        await browser.CheckAsync("see #events is lost");
+        await browser.CheckAsync("picture");
+        await browser.CheckAsync("look three-nodes");
 
         cluster.Daemon(2).Pause();
-        await WaitForHeadlineAsync(browser, "No response from n2", TimeSpan.FromSeconds(3) + UpdateDeadline);
+        await browser.WaitForHeadlineAsync("No response from n2", TimeSpan.FromSeconds(3) + UpdateDeadline);
         cluster.Daemon(2).Resume();
-        await WaitForHeadlineAsync(browser, "n1 is missing. All services are running.", WaitTimeout);
+        await browser.WaitForHeadlineAsync("n1 is missing. All services are running.");
 
         cluster.Kill(2);
-        await WaitForHeadlineAsync(browser, "No response from n2", TimeSpan.FromSeconds(3) + UpdateDeadline);
+        await browser.WaitForHeadlineAsync("No response from n2", TimeSpan.FromSeconds(3) + UpdateDeadline);
         cluster.Start(1);
         cluster.Start(2);
-        await WaitForHeadlineAsync(browser, "The cluster is healthy.", WaitTimeout);
+        await browser.WaitForHeadlineAsync("The cluster is healthy.");
 
         foreach (var direction in new[] { Direction.Unspecified, Direction.In, Direction.Out })   // Unspecified blocks both directions.
         {
             await cluster.IsolateAsync(1, direction: direction);
-            await WaitForHeadlineAsync(browser, "n1 is missing. All services are running.", UpdateDeadline + FailoverTime);
+            await browser.WaitForHeadlineAsync("n1 is missing. All services are running.", UpdateDeadline + FailoverTime);
             await cluster.IsolateAsync(1, isIsolated: false);
-            await WaitForHeadlineAsync(browser, "The cluster is healthy.", WaitTimeout);
+            await browser.WaitForHeadlineAsync("The cluster is healthy.");
         }
 
         cluster.Kill(1);
         cluster.Kill(3);
         // The extra second is for failure detection.
-        await WaitForHeadlineAsync(
-            browser, "n2 has no quorum: no services can run on this node.", UpdateDeadline + TimeSpan.FromSeconds(1));
-        await browser.StandardInput.WriteLineAsync("end");
-        await browser.WaitForExitAsync().WaitAsync(WaitTimeout);
+        await browser.WaitForHeadlineAsync(
+            "n2 has no quorum: no services can run on this node.", UpdateDeadline + TimeSpan.FromSeconds(1));
+        await browser.CheckAsync("look no-quorum");
     }
 
-    private static async Task RunPageCheckAsync(Process browser, string check, string successLine)
+    [BrowserFact]
+    public async Task Demo_page_shows_both_sides_of_a_partition_and_survives_the_loss_of_its_node()
     {
-        await browser.StandardInput.WriteLineAsync(check);
-        for (var line = "headline"; line != successLine;)
+        await using var demo = new TerminalDemo();
+        await using var browser = new BrowserPage(await demo.GetUrlAsync());
+        await browser.WaitForHeadlineAsync("The cluster is healthy.");
+        await browser.CheckAsync("see .nowhere The service is running.");
+        await browser.CheckAsync("miss body fault-injection");
+        await browser.CheckAsync("look healthy");
+
+        await demo.PressAsync('p');
+        await browser.WaitForHeadlineAsync("Network partition: n4 and n5 are cut off. All services are running.");
+        await browser.CheckAsync("see .partitions>:not(.bad) n1, n2 and n3");
+        await browser.CheckAsync("see .partitions>.bad n4 and n5");
+        await browser.CheckAsync("look partition");
+        await browser.CheckAsync("click View from n4");
+        await browser.WaitForHeadlineAsync("n4 has no quorum");
+        await browser.CheckAsync("see #side Quorum is regained.");
+
+        // The page reads from n4 now, and must go on with the quorate side.
+        await demo.PressAsync('4');
+        await browser.WaitForHeadlineAsync("Network partition: n5 is cut off. n4 is missing.");
+        await demo.PressAsync('h');
+        await demo.PressAsync('4');
+        await browser.WaitForHeadlineAsync("The cluster is healthy.");
+
+        await browser.CheckAsync("see .bar as seen by n1");
+        await demo.PressAsync('1');
+        await browser.WaitForHeadlineAsync("n1 is missing. All services are running.");
+        await browser.CheckAsync("see #events n1 is lost");
+        await browser.CheckAsync("look node-lost");
+    }
+
+    [BrowserFact]
+    public async Task Page_of_sixteen_nodes_is_readable()
+    {
+        var port = FreePort();
+        await using var cluster = new LoopbackCluster(16, Configuration, timing: "wan")
         {
-            line = await ReadLineAsync(browser, 3 * WaitTimeout);   // A check opens many pages, so it needs a longer timeout.
-            Assert.True(line == successLine || line.StartsWith("headline", StringComparison.Ordinal), line);
-        }
-    }
-
-    private static Process OpenBrowser(string url)
-    {
-        var folder = Environment.GetEnvironmentVariable("REWRITE") == "1" ? "docs" : ".build";
-        var start = new ProcessStartInfo(
-            "node",
-            [
-                Path.Combine(AppContext.BaseDirectory, "Browser", "page.cjs"), url,
-                Path.Combine(ExecutablesUnderTest.RepositoryRoot, folder, "page.png"),
-            ])
-        { RedirectStandardInput = true, RedirectStandardOutput = true };
-        start.Environment["NODE_PATH"] = BrowserFactAttribute.Modules;
-        return Process.Start(start)!;   // The result is null only with UseShellExecute.
-    }
-
-    /// <summary>Waits until the page shows a headline that starts with the given text. Other headlines may appear first.</summary>
-    private static async Task WaitForHeadlineAsync(Process browser, string wanted, TimeSpan within)
-    {
-        var began = Stopwatch.GetTimestamp();
-        for (var line = ""; !line.StartsWith($"headline {wanted}", StringComparison.Ordinal);)
+            ExtraArguments = node => node == 1 ? ["--page", $"127.0.0.1:{port}"] : [],
+        };
+        // One at a time, because sixteen daemons that start together starve each other on a small host.
+        for (var node = 1; node <= 16; node++)
         {
-            line = await ReadLineAsync(browser, within - Stopwatch.GetElapsedTime(began));
-            Assert.DoesNotMatch("^wrong", line);
+            cluster.Start(node);
+            await Eventually.HoldsAsync(
+                $"n{node} responds", BrowserPage.WaitTimeout, async () => await cluster.GetStatusAsync(node) is not null,
+                () => cluster.Log);
         }
+
+        await using var browser = new BrowserPage($"http://127.0.0.1:{port}/");
+
+        await browser.WaitForHeadlineAsync("The cluster is healthy.");
+        await browser.CheckAsync("see .nowhere Both services are running.");
+        await browser.CheckAsync("look 16-nodes");
     }
 
-    private static async Task<string> ReadLineAsync(Process browser, TimeSpan within) =>
-        await browser.StandardOutput.ReadLineAsync().WaitAsync(within > TimeSpan.Zero ? within : TimeSpan.Zero) ?? "the browser exited";
+    [BrowserFact]
+    public async Task Long_names_many_problems_and_markup_from_programs_are_readable_text()
+    {
+        var port = FreePort();
+        await using var cluster = new LoopbackCluster(1, "api: { page_shows: reasons }\n")
+        {
+            ExtraArguments = _ => ["--page", $"127.0.0.1:{port}"],
+        };
+        await cluster.StartAllAsync();
+        await using var browser = new BrowserPage($"http://127.0.0.1:{port}/");
+
+        await browser.CheckAsync("samples");
+        await browser.CheckAsync("fill");
+    }
 
     private static int FreePort()
     {

@@ -1,21 +1,24 @@
 // Opens the page of a daemon in Debian's Chromium, says each headline that it shows, and looks at the page itself when it is told to.
-// Usage: node page.cjs URL SCREENSHOT. Lines in: "look", "use", "fill" or "end". Lines out: "headline TEXT", "looked", "used", "filled" or "wrong TEXT".
+// Usage: node page.cjs URL REPOSITORY. Lines in: the commands in main(). Lines out: "headline TEXT", and "done" or "wrong TEXT" for each command.
 const { chromium } = require('playwright-core');
 const readline = require('node:readline');
+const { findLayoutFaults, openPage } = require('./layout.cjs');
+const { samples, serveSample } = require('./samples.cjs');
 
 const SIZES = [[1440, 900], [1024, 768], [390, 844], [320, 640]];
 const say = text => process.stdout.write(`${text.replaceAll('\n', ' ')}\n`);
 
 // What a person would call broken, at each size and in both themes.
-async function look(browser, url) {
+async function look(browser, url, screenshots) {
   const wrong = [];
   for (const [width, height] of SIZES) for (const colorScheme of ['light', 'dark']) {
-    const page = await browser.newPage({ viewport: { width, height }, colorScheme });
+    const page = await openPage(browser, width, height, colorScheme);
     page.on('dialog', dialog => { wrong.push(`a dialog: ${dialog.message()}`); dialog.dismiss(); });
-    page.on('request', request => { if (!request.url().startsWith(url)) wrong.push(`a request to ${request.url()}`); });
+    page.on('request', request => { if (!request.url().startsWith(new URL(url).origin)) wrong.push(`a request to ${request.url()}`); });
     await page.goto(url);
-    await page.waitForSelector('.node');
     await page.waitForSelector('#events li');
+    wrong.push(...await findLayoutFaults(page));
+    if (width === 1440 || width === 390) await page.screenshot({ path: `${screenshots}-${width === 390 ? 'phone' : 'desktop'}-${colorScheme}.png`, fullPage: true });
     const found = await page.evaluate(() => {
       const light = colour => {
         const part = value => { value /= 255; return value <= 0.03928 ? value / 12.92 : ((value + 0.055) / 1.055) ** 2.4; };
@@ -31,17 +34,13 @@ async function look(browser, url) {
       };
       const texts = [...document.querySelectorAll('body *')].filter(element => !(element instanceof SVGElement) && [...element.childNodes].some(node => node.nodeType === 3 && node.textContent.trim()));
       return {
-        sideways: document.documentElement.scrollWidth - innerWidth,
         pale: texts.filter(element => {
           const [text, behind] = [light(getComputedStyle(element).color), light(ground(element))];
           return (Math.max(text, behind) + 0.05) / (Math.min(text, behind) + 0.05) < 4.5;
         }).map(element => element.textContent.slice(0, 30)),
-        markup: document.querySelectorAll('img, b b').length,
       };
     });
-    if (found.sideways > 0) wrong.push(`${width} px: ${found.sideways} px too wide`);
     if (found.pale.length) wrong.push(`${width} px, ${colorScheme}: contrast too low: ${found.pale.slice(0, 3).join(' | ')}`);
-    if (found.markup) wrong.push('a name was rendered as HTML');
     await page.close();
   }
   return wrong;
@@ -126,9 +125,37 @@ async function fill(browser, url) {
   return wrong;
 }
 
-async function main([url, screenshot]) {
-  const browser = await chromium.launch({ executablePath: process.env.CHROMIUM ?? '/usr/bin/chromium', args: ['--no-sandbox', '--disable-gpu'] });
-  const page = await browser.newPage({ viewport: { width: 1280, height: 560 } });
+// Each sample at each size: as it opens, with the details of a service and of a node, and with a what-if result.
+async function checkSamples(browser, url) {
+  const wrong = [];
+  for (const [name, sample] of Object.entries(samples)) for (const [width, height] of SIZES) {
+    const page = await openPage(browser, width, height);
+    page.on('pageerror', error => wrong.push(`${name}: ${error}`));
+    await serveSample(page, sample);
+    await page.goto(url);
+    const check = async step => wrong.push(...(await findLayoutFaults(page)).map(fault => `${name}, ${step}, ${fault}`));
+    await check('overview');
+    const text = await page.innerText('body');
+    wrong.push(...sample.shows.filter(words => !text.includes(words)).map(words => `${name}, ${width} px: "${words}" is missing`));
+    for (const target of ['button.service', '.name', '#side .act']) {
+      await page.locator(target).first().dispatchEvent('click');
+      await check(target);
+    }
+    await page.close();
+  }
+  return wrong;
+}
+
+// The argument is a selector without spaces, followed by the text.
+async function waitForText(page, argument, isWanted) {
+  const [, selector, words] = argument.match(/^(\S+) (.*)$/);
+  return page.waitForFunction(([where, what, wanted]) => document.querySelector(where)?.textContent.includes(what) === wanted, [selector, words, isWanted])
+    .then(() => [], async () => [`${selector} contains "${await page.textContent(selector)}"`]);
+}
+
+async function main([url, repository]) {
+  const browser = await chromium.launch({ executablePath: process.env.CHROMIUM ?? '/usr/bin/chromium', args: ['--no-sandbox', '--disable-gpu'], ignoreDefaultArgs: ['--hide-scrollbars'] });
+  const page = await browser.newPage({ viewport: { width: 1280, height: 640 } });
   page.on('pageerror', error => say(`wrong ${error}`));
   page.on('console', message => { if (message.type() === 'error' && !/Failed to load|ERR_/.test(message.text())) say(`wrong ${message.text()}`); });
   await page.goto(url);
@@ -143,16 +170,20 @@ async function main([url, screenshot]) {
     stood = now;
     say(`headline ${headline}`);
   }, 50);
+  const commands = {
+    look: name => look(browser, url, `${repository}/.build/page/${name}`),
+    use: () => use(browser, url),
+    fill: () => fill(browser, url),
+    samples: () => checkSamples(browser, url),
+    see: argument => waitForText(page, argument, true),
+    miss: argument => waitForText(page, argument, false),
+    click: label => page.click(`button:text-is("${label}")`).then(() => []),
+    picture: () => page.screenshot({ path: `${repository}/${process.env.REWRITE === '1' ? 'docs' : '.build/page'}/page.png` }).then(() => []),
+  };
   for await (const line of readline.createInterface({ input: process.stdin })) {
-    if (line === 'end') break;
-    if (line === 'look') {
-      await page.waitForFunction(() => document.querySelector('#events').textContent.includes('is lost'));   // it is read a moment later
-      await page.screenshot({ path: screenshot });
-    }
-
-    const [does, done] = { look: [look, 'looked'], use: [use, 'used'], fill: [fill, 'filled'] }[line];
-    const wrong = await does(browser, url);
-    say(wrong.length ? `wrong ${wrong.join('; ')}` : done);
+    const [, command, argument] = line.match(/^(\w+) ?(.*)$/);
+    const wrong = await commands[command](argument);
+    say(wrong.length ? `wrong ${wrong.join('; ')}` : 'done');
   }
   clearInterval(timer);
   await browser.close();
