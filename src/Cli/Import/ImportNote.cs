@@ -1,3 +1,5 @@
+using Membership.Text;
+
 namespace Membership.Cli.Import;
 
 /// <summary>A source line of an imported file.</summary>
@@ -38,8 +40,9 @@ internal sealed record ImportNote(int Line, ImportNoteSeverity Kind, string Text
     /// <summary>Whether the note is an error that prevents the configuration from being generated.</summary>
     public bool IsError => Kind == ImportNoteSeverity.Mistake;
 
-    /// <summary>Creates a note about a source line.</summary>
-    public static ImportNote At(ImportSourceLine at, ImportNoteSeverity kind, string text) => new(at.Number, kind, text) { File = at.File };
+    /// <summary>Creates a note about a source line. The text may quote a check script, so credentials in URLs are removed.</summary>
+    public static ImportNote At(ImportSourceLine at, ImportNoteSeverity kind, string text) =>
+        new(at.Number, kind, UrlRedactor.Redact(text)) { File = at.File };
 
     /// <summary>Sorts notes by severity (most urgent first), then by file and line.</summary>
     public static List<ImportNote> Sort(IEnumerable<ImportNote> notes) =>

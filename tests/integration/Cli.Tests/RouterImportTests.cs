@@ -72,7 +72,7 @@ public sealed class RouterImportTests : IDisposable
     }
 
     [Fact]
-    public async Task Keepalived_instance_imports_as_valid_virtual_IPs_with_a_probe_and_a_hook()
+    public async Task Keepalived_instance_imports_as_valid_virtual_IPs_with_a_health_check_and_a_hook()
     {
         await Import(await WriteFile("keepalived.conf", KeepalivedConf), "--out", _scratch.Folder);
         var check = await Run("check", _scratch["membership.yaml"]);
@@ -83,7 +83,7 @@ public sealed class RouterImportTests : IDisposable
             "timing: { token: 3414ms }\nquorum: { mode: two-node, wait_for_all: false, start_wait: 3414ms }\n", text,
             StringComparison.Ordinal);
         Assert.Contains("""
-              - { name: "VI_1", type: ip, address: "10.0.0.100/24", interface: "eth1", prefer: ["lb1"], failback: always, probes: ["/usr/bin/killall -0 haproxy"], split: serve-both }
+              - { name: "VI_1", type: ip, address: "10.0.0.100/24", interface: "eth1", prefer: ["lb1"], failback: always, probes: ["/usr/bin/killall -0 haproxy"], health: { command: ["/usr/bin/killall", "-0", "haproxy"], every: 2s, timeout: 2s, fall: 1, rise: 1 }, restarts: 0, start_timeout: 4s, split: serve-both }
             """, text, StringComparison.Ordinal);
         Assert.Contains("""
             , type: ip, address: "10.0.0.101/32", interface: "eth0", with: "VI_1", split: serve-both }

@@ -1,51 +1,39 @@
 namespace Membership.Cli.Import.Routers;
 
-/// <content>Translates keepalived's tracked scripts, interfaces and processes to probes (health checks that rank the nodes).</content>
+/// <content>Translates keepalived's tracked scripts, interfaces and processes to probes, which rank the nodes.</content>
 internal sealed partial class KeepalivedImport
 {
     private const double ProbeSecondsMax = 5;
     private const string Reverse = "reverse";
 
-    private static readonly string[] UnsupportedScriptOptions = ["rise", "fall", "weight", "init_fail", "user"];
-
-    // Reports vrrp_script options that probes do not support. The check interval is not reported here, because only the results matter.
-    private void ReportScriptOptions(KeepalivedLine section)
-    {
-        var unsupported = section.Children.Where(static line => UnsupportedScriptOptions.Contains(line.Key))
-            .Select(static line => line.MarkUsed().Origin.Text)
-            .ToList();
-        if (unsupported.Count > 0)
-            Report(
-                ImportNoteSeverity.Difference, section.Origin,
-                $"{section.Key} {section.Value}: {string.Join(", ", unsupported)}: all probes run as root every 2 s and have equal weight; "
-                + $"resources move once a difference between nodes has lasted 5 s");
-    }
-
     // The virtual IP's own interface needs no probe, because the address fails over automatically when that interface loses carrier.
-    private IEnumerable<string> ReadProbes(KeepalivedLine section, IEnumerable<ImportedVirtualIp> addresses)
+    private IEnumerable<string> ReadProbes(KeepalivedLine section, List<TrackedScript> scripts, IEnumerable<ImportedVirtualIp> addresses)
     {
-        List<KeepalivedLine> ReadTrackedEntries(string word)
-        {
-            var lines = section.ConsumeSectionEntries(word);
-            foreach (var line in lines.Where(static line => line.Words.Count > 1 && !line.Words.Contains(Reverse)))
-                Report(ImportNoteSeverity.Difference, line.Origin,
-                    $"{line.Origin.Text}: only the name is imported; all probes have equal weight");
-            return lines;
-        }
-
         var virtualIpInterfaces = addresses.Select(static address => address.Interface).Append(GetInterfaceName(section)).ToHashSet();
         return
         [
-            .. ReadTrackedEntries("track_script").Select(CreateScriptProbe).OfType<string>(),
-            .. ReadTrackedEntries("track_interface")
+            .. scripts.Select(static script => string.Join(' ', script.Command)),
+            .. ReadTrackedEntries(section, "track_interface")
                 .Where(line => !virtualIpInterfaces.Contains(line.Key))
                 .Select(CreateInterfaceProbe)
                 .OfType<string>(),
-            .. ReadTrackedEntries("track_process").Select(CreateProcessProbe).OfType<string>(),
+            .. ReadTrackedEntries(section, "track_process").Select(CreateProcessProbe).OfType<string>(),
         ];
     }
 
-    private string? CreateScriptProbe(KeepalivedLine tracked)
+    private List<KeepalivedLine> ReadTrackedEntries(KeepalivedLine section, string keyword)
+    {
+        var lines = section.ConsumeSectionEntries(keyword);
+        foreach (var line in lines.Where(static line => line.Words.Count > 1 && !line.Words.Contains(Reverse)))
+            Report(
+                ImportNoteSeverity.Difference, line.Origin, $"{line.Origin.Text}: only the name is imported; all probes have equal weight");
+        return lines;
+    }
+
+    private List<TrackedScript> ReadTrackedScripts(KeepalivedLine section) =>
+        [.. ReadTrackedEntries(section, "track_script").Select(ReadTrackedScript).OfType<TrackedScript>()];
+
+    private TrackedScript? ReadTrackedScript(KeepalivedLine tracked)
     {
         var section = FindTrackedSection("vrrp_script", tracked);
         if (section?.ConsumeLastChild("script") is not { } script)
@@ -70,7 +58,7 @@ internal sealed partial class KeepalivedImport
                 + $"resource's probes:");
             return null;
         }
-        return ParseCommand(script, "the resource's probes:") is { } words ? string.Join(' ', words) : null;
+        return ParseCommand(script, "the resource's probes:") is { } words ? new TrackedScript(tracked, section, words) : null;
     }
 
     private string? CreateInterfaceProbe(KeepalivedLine tracked)

@@ -15,10 +15,14 @@ internal sealed partial class KeepalivedImport
     private readonly IReadOnlyList<KeepalivedLine> _lines;
     private readonly LocalHostFacts _machine;
     private readonly List<ImportNote> _notes;
+    private readonly TrackScriptTranslator _trackScripts;
     private readonly HashSet<string> _instancesInSyncGroups = new(StringComparer.Ordinal);
 
-    private KeepalivedImport(IReadOnlyList<KeepalivedLine> lines, LocalHostFacts machine, List<ImportNote> notes) =>
+    private KeepalivedImport(IReadOnlyList<KeepalivedLine> lines, LocalHostFacts machine, List<ImportNote> notes)
+    {
         (_lines, _machine, _notes) = (lines, machine, notes);
+        _trackScripts = new TrackScriptTranslator(machine, notes, ReadNumber);
+    }
 
     /// <summary>Reads the virtual routers from one node's keepalived.conf.</summary>
     public static NodeVirtualRouters Run(
@@ -43,6 +47,8 @@ internal sealed partial class KeepalivedImport
         var routers = _lines.Where(static line => line.Key == "vrrp_instance").Select(ReadVrrpInstance).ToList();
         foreach (var group in _lines.Where(static line => line.Key == "vrrp_sync_group"))
             MergeSyncGroup(group.MarkUsed(), routers);
+        foreach (var script in _lines.Where(static line => line.Key == "vrrp_script"))
+            _trackScripts.ReportProbeOptions(script);
         KeepalivedUnusedLines.Report(_lines, _notes);
         foreach (var router in routers.Where(static router => !HasAddressOrHook(router)))
             Report(
@@ -76,12 +82,16 @@ internal sealed partial class KeepalivedImport
         routers.RemoveAll(members.Contains);
         for (var index = 1; index < members.Count; index++)
             members[index] = members[index] with { ColocatedWith = members[index - 1].Name };
+        var scripts = ReadTrackedScripts(group);
+        var withoutCheck = members.FindIndex(static member => member is { Addresses.Count: > 0, HealthSettings.Count: 0 });
+        if (_trackScripts.ChooseHealthCheck(scripts, hasAddress: withoutCheck >= 0) is [_, ..] health)
+            members[withoutCheck] = members[withoutCheck] with { HealthSettings = health };
         members[0] = members[0] with
         {
-            HealthCheckCommands = LimitProbes(
+            Probes = LimitProbes(
                 group,
-                ReadProbes(group, all.SelectMany(static router => router.Addresses))
-                    .Concat(all.SelectMany(static router => router.HealthCheckCommands))),
+                ReadProbes(group, scripts, all.SelectMany(static router => router.Addresses))
+                    .Concat(all.SelectMany(static router => router.Probes))),
         };
         members[^1] = members[^1] with { Hooks = [.. members[^1].Hooks, .. ReadHooks(group, "GROUP", 0)] };
         routers.InsertRange(insertIndex, members);
@@ -103,7 +113,7 @@ internal sealed partial class KeepalivedImport
             ReportUnsupportedKeyword(line);
         var (interval, priority, isMaster) =
             (ReadNumber(instance.ConsumeLastChild("advert_int"), 1), ReadPriority(instance), IsMaster(instance));
-        var addresses = ReadAddresses(instance);
+        var (addresses, scripts) = (ReadAddresses(instance), ReadTrackedScripts(instance));
         return new VirtualRouter(instance.Value, instance.ConsumeLastChild("virtual_router_id")?.Value ?? instance.Value, instance.Origin)
         {
             Addresses = addresses,
@@ -120,7 +130,8 @@ internal sealed partial class KeepalivedImport
                 instance.ConsumeLastChild("unicast_src_ip")?.Value ?? instance.ConsumeLastChild("mcast_src_ip")?.Value),
             PeerAddresses =
                 [.. instance.ConsumeSectionEntries("unicast_peer").Select(static line => ParseAddress(line.Key)).OfType<IPAddress>()],
-            HealthCheckCommands = LimitProbes(instance, ReadProbes(instance, addresses)),
+            Probes = LimitProbes(instance, ReadProbes(instance, scripts, addresses)),
+            HealthSettings = _trackScripts.ChooseHealthCheck(scripts, hasAddress: addresses.Count > 0),
             Hooks = [.. ReadHooks(instance, "INSTANCE", priority)],
         };
     }
@@ -220,8 +231,6 @@ internal sealed partial class KeepalivedImport
             Report(kind, line.Origin, $"{line.Origin.Text}: {reason}");
             line.IsReported = true;
         }
-        if (line.Key is "vrrp_script")
-            ReportScriptOptions(line);
         if (line.Key is "global_defs" && line.ConsumeLastChild("script_user") is { Value: not "root" } user)
             Report(ImportNoteSeverity.Difference, user.Origin, $"{user.Origin.Text}: scripts run as root");
     }

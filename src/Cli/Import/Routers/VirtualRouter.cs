@@ -38,8 +38,11 @@ internal sealed record VirtualRouter(string Name, string Id, ImportSourceLine Or
     /// <summary>The addresses of the other nodes, if the configuration lists them.</summary>
     public IReadOnlyList<IPAddress> PeerAddresses { get; init; } = [];
 
-    /// <summary>The health check commands whose success makes a node preferred.</summary>
-    public IReadOnlyList<string> HealthCheckCommands { get; init; } = [];
+    /// <summary>The probe commands whose success makes a node preferred.</summary>
+    public IReadOnlyList<string> Probes { get; init; } = [];
+
+    /// <summary>The keys and YAML values that give the first virtual IP its health check. Empty if it has none.</summary>
+    public IReadOnlyList<(string Key, string Value)> HealthSettings { get; init; } = [];
 
     /// <summary>The commands that run when the node acquires or releases the virtual IPs.</summary>
     public IReadOnlyList<VirtualIpHook> Hooks { get; init; } = [];

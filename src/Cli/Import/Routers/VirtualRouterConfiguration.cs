@@ -137,6 +137,7 @@ internal sealed record VirtualRouterConfiguration(string Name, string NewKeyReas
         VirtualRouter router, string? previousName, VirtualIpPreference preference, bool isTwoNode, List<ImportedResource> resources)
     {
         var first = previousName is null;
+        var health = router.HealthSettings;
         void AddResource(string name, string type, ImportSourceLine origin, params (string Key, string Value)[] settings)
         {
             var unique = name;
@@ -149,8 +150,9 @@ internal sealed record VirtualRouterConfiguration(string Name, string NewKeyReas
             else
                 // Every resource except the first has a predecessor.
                 resource = resource.WithSettings(("with", ImportedConfiguration.Quote(previousName!)));
+            resource = resource.WithSettings([.. health]);
             resources.Add(isTwoNode ? resource.WithSettings(("split", "serve-both")) : resource);
-            (previousName, first) = (unique, false);
+            (previousName, first, health) = (unique, false, []);
         }
         foreach (var address in router.Addresses)
             AddResource(
@@ -177,8 +179,8 @@ internal sealed record VirtualRouterConfiguration(string Name, string NewKeyReas
                     ("prefer", $"[{string.Join(", ", preference.PreferredNodes.Select(ImportedConfiguration.Quote))}]"),
                     ("failback", preference.Failback),
                 ]);
-        if (router.HealthCheckCommands.Count > 0)
-            settings.Add(("probes", $"[{string.Join(", ", router.HealthCheckCommands.Select(ImportedConfiguration.Quote))}]"));
+        if (router.Probes.Count > 0)
+            settings.Add(("probes", $"[{string.Join(", ", router.Probes.Select(ImportedConfiguration.Quote))}]"));
         return [.. settings];
     }
 
@@ -218,7 +220,7 @@ internal sealed record VirtualRouterConfiguration(string Name, string NewKeyReas
         [
             .. router.Addresses.Select(static address => (address.WithoutPrefixLength, address.Origin)),
             .. router.Hooks.Select(static hook => (hook.Origin.Text, hook.Origin)),
-            .. router.HealthCheckCommands.Select(probe => (probe, router.Origin)),
+            .. router.Probes.Select(probe => (probe, router.Origin)),
         ];
         foreach (var router in Hosts.Skip(1).SelectMany(static machine => machine.Routers))
             if (Hosts[0].FindMatchingRouter(router) is { } counterpart)
