@@ -63,7 +63,9 @@ internal sealed class StatusResponseBuilder(DaemonIdentity identity, ViewProtoMa
             Boot = ViewProtoMapper.FormatIncarnationId(identity.Incarnation.ShortId),
             TNs = monotonicNanoseconds,
             ConfigurationWaits = snapshot is null ? "" : protoQuorum.Format(snapshot.PendingConfigurationReason),
-            UpgradeWaits = quorum is null ? "" : protoQuorum.DescribePendingUpgrade(quorum),
+            UpgradeWaits = quorum is not null && problems.Any(static problem => problem.Id.StartsWith("upgrade:", StringComparison.Ordinal))
+                ? protoQuorum.DescribePendingUpgrade(quorum)
+                : "",
             WitnessTrouble = quorum is null ? "" : protoQuorum.DescribeWitnessProblem(quorum),
             Problems = { problems },
         };
