@@ -48,7 +48,7 @@ internal sealed class DaemonModules
         _groups = CreateGroupApi(slowClients, fastPath, leaving);
         var operations = new ResourceOperationSubmitter(RingHost, resources, TimeProvider.System);
         var whatIf = new WhatIfApi(node, resources);
-        var history = new HistoryModule(parts.HistoryRecorder, parts.HistoryFile, resources.StateHistory, ReadDecisionLogAsync);
+        var history = new HistoryModule(parts.HistoryRecorder, parts.HistoryFile, ReadDecisionLogAsync);
 
         TelemetrySource = CreateTelemetrySource(problems);
         WebPageRequestHandler = CreateWebPage(whatIf, history, leaving);

@@ -156,7 +156,10 @@ internal sealed class DaemonProcess
         using var keeper = AcquireKeeperDirectory();
         var resources = keeper?.Feed ?? new ResourceOutputRouter(null);
         var observer = new RingObserver(
-            _self.Id, incarnation.ShortId, _records, OnRingEvent, feed, resources, _lockEventRouter, _configurationSignals, _problems);
+            _self.Id, incarnation.ShortId, _records, OnRingEvent, feed, resources, _lockEventRouter, _configurationSignals, _problems)
+        {
+            RecordResources = _history.RecordResources,
+        };
         await using var host = StartRing(keys, incarnation, seed, state, observer);
         var witness = WitnessSetup.CreateClientSupervisor(_currentConfiguration.Value, _self, incarnation, feed, host, _logger);
         var node = new DaemonContext(

@@ -33,6 +33,9 @@ internal sealed class RingObserver(
     /// <summary>The ring metrics that this observer collects for telemetry.</summary>
     public RingMetrics Metrics { get; } = new(self, () => resources?.IsKeeperResponding);
 
+    /// <summary>Receives every resource state at once. The state history gets only the last one of each batch.</summary>
+    public Action<FailoverState>? RecordResources { get; init; }
+
     private readonly List<ulong> _completedOperations = [];   // completed operations whose callers have not been notified yet
     private readonly WakeupBatch _wakeups = new();
     private Instant _now;
@@ -117,7 +120,10 @@ internal sealed class RingObserver(
 
     public void ResourcesChanged(FailoverState state)
     {
-        _unpublishedResources = state;
+        RecordResources?.Invoke(state);
+        _unpublishedResources = _unpublishedResources is { Applied.Count: > 0 } replaced && resources is not null
+            ? state with { Applied = [.. replaced.Applied, .. state.Applied] }
+            : state;
         problems?.NotifyChanged();
         if (state.IsPrimary) resources?.ConfirmedDownStore?.Save(state.Confirmed);
         resources?.AnnounceAddressesIfNewEra(state);

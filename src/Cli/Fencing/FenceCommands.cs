@@ -1,5 +1,6 @@
 using System.CommandLine;
 using System.Globalization;
+using Membership.Cli.History;
 using Membership.Cli.Resources;
 using Membership.Client;
 using Membership.V1;
@@ -127,6 +128,15 @@ internal static class FenceCommands
                         json.WriteString("by", operation.By.Length > 0 ? operation.By : null);
                         json.WriteString("why", operation.Why);
                         json.WriteString("outcome", operation.Outcome);
+                        json.WriteString("outcome_code", operation.OutcomeCode);
+                        if (operation.EndedUnixMs == 0) json.WriteNull("ended_at");
+                        else json.WriteString("ended_at", DateTimeOffset.FromUnixTimeMilliseconds(operation.EndedUnixMs));
+                        json.WriteObjects("follow_ups", operation.FollowUps, followUp =>
+                        {
+                            json.WriteString("at", DateTimeOffset.FromUnixTimeMilliseconds(followUp.UnixMs));
+                            json.WriteString("code", followUp.Code);
+                            json.WriteString("text", followUp.Text);
+                        });
                         json.WriteNumber("era", operation.Era);
                         json.WriteNumber("place", operation.Place);
                     }),
@@ -189,16 +199,34 @@ internal static class FenceCommands
         if (events.Count == 0) screen.AddLine(new StyledSpan(" this node has no record of any fencing operation"));
         foreach (var operation in events)
         {
-            var time = TimeZoneInfo.ConvertTime(DateTimeOffset.FromUnixTimeMilliseconds(operation.UnixMs), host.Time.LocalTimeZone)
-                .ToString("yyyy-MM-dd HH:mm:ss", CultureInfo.InvariantCulture);
             var description = operation.By.Length > 0
                 ? $"{operation.Machine} by {operation.By}: {operation.Why.TrimEnd('.')}"
                 : $"{operation.Machine}, while this node was not a member";
             screen.AddLine(
-                new StyledSpan($" {time}  ", TextStyle.Dim),
-                new StyledSpan(
-                    $"{description}. {(operation.Outcome.Length > 0 ? $"Outcome: {operation.Outcome.TrimEnd('.')}." : "In progress.")}"));
+                new StyledSpan($" {FormatTime(operation.UnixMs)}  ", TextStyle.Dim),
+                new StyledSpan($"{description}. {DescribeOutcome(operation)}"));
+            foreach (var followUp in operation.FollowUps)
+                screen.AddLine(new StyledSpan($"   {FormatTime(followUp.UnixMs)}  ", TextStyle.Dim), new StyledSpan($"{followUp.Text}."));
         }
+
         return screen;
+
+        string FormatTime(long unixMs) => new HistoryFormatter(host).FormatTime(DateTimeOffset.FromUnixTimeMilliseconds(unixMs));
+    }
+
+    private static string DescribeOutcome(SwitchedOff operation)
+    {
+        if (operation.Outcome.Length == 0) return "In progress.";
+        var result = operation.OutcomeCode switch
+        {
+            "off" => "Fenced",
+            "failed" => "Failed",
+            "timed-out" => "Timed out",
+            _ => "Outcome",
+        };
+        var duration = operation.EndedUnixMs > operation.UnixMs
+            ? $" after {DurationAndSizeText.FormatAge(operation.EndedUnixMs - operation.UnixMs)}"
+            : "";
+        return $"{result}{duration}: {operation.Outcome.TrimEnd('.')}.";
     }
 }

@@ -32,11 +32,15 @@ internal static class HistoryCommand
             DefaultValueFactory = static _ => 50,
             HelpName = "N",
         };
+        var all = new Option<bool>("--all")
+        {
+            Description = "Also show each brief step of a move, in which a resource stops, waits or starts for less than 5 s.",
+        };
         var also = CreateExtraDaemonsOption();
         return new Command(
             "history",
             "Show the node's event history with times and reasons: membership, quorum, links, resources and their downtime, "
-            + "locks of lost nodes, configuration changes and operator commands.") { since, until, about, last, also }
+            + "fencing, locks of lost nodes, configuration changes and operator commands.") { since, until, about, last, all, also }
             .WithDaemon(host, async (context, parse, cancellationToken) =>
             {
                 var limit = OptionValues.RequireInRange(parse, last, 1, 10_000);
@@ -46,6 +50,7 @@ internal static class HistoryCommand
                     FromUnixMs = from,
                     ToUnixMs = TimeArgument.Parse(host, "--until", parse.GetValue(until), start: from),
                     About = parse.GetValue(about) ?? "",
+                    AllTransitions = parse.GetValue(all),
                     Last = (uint)limit + 1,   // Request one extra event to detect whether there are more.
                 };
                 var reader = new HistoryReader(context, parse.GetRequiredValue(also));

@@ -20,16 +20,19 @@ internal sealed class HistoryFormatter(CliHost host)
                 screen.AddLine(new StyledSpan($" {day = date}, recorded by {string.Join(", ", history.Nodes)}", TextStyle.Dim));
             screen.AddLine(
                 15, new StyledSpan($" {at.ToString("HH:mm:ss.fff", CultureInfo.InvariantCulture)}  ", TextStyle.Dim),
-                new StyledSpan(FormatEvent(entry)),
+                new StyledSpan($"{FormatEvent(entry)}{(entry.Event.LearnedLate ? " (learned on joining)" : "")}"),
                 new StyledSpan(entry.Event.Reason.Length > 0 ? $": {entry.Event.Reason.TrimEnd('.')}" : "", TextStyle.Dim));
         }
     }
 
     /// <summary>Formats an event's text, followed by the downtime if there was any.</summary>
     public static string FormatEvent(MergedHistory.MergedEvent entry) =>
-        entry.Event.SilentMs > 0
-            ? $"{entry.Event.Text} (downtime {DurationAndSizeText.FormatDuration(TimeSpan.FromMilliseconds(entry.Event.SilentMs))})"
-            : entry.Event.Text;
+        entry.Event.SilentMs > 0 ? $"{entry.Event.Text} (downtime {FormatLength(entry.Event.SilentMs)})" : entry.Event.Text;
+
+    /// <summary>Formats the length of an outage, such as <c>1.08s</c> or <c>5m10s</c>.</summary>
+    public static string FormatLength(long milliseconds) => milliseconds < 60_000
+        ? DurationAndSizeText.FormatDuration(TimeSpan.FromMilliseconds(milliseconds))
+        : DurationAndSizeText.FormatAge(milliseconds);
 
     /// <summary>Formats a date and time in the user's time zone.</summary>
     public string FormatTime(DateTimeOffset at) => ToLocalTime(at).ToString("yyyy-MM-dd HH:mm:ss", CultureInfo.InvariantCulture);
@@ -47,6 +50,10 @@ internal sealed class HistoryFormatter(CliHost host)
         json.WriteNumber("silent_ms", entry.Event.SilentMs);
         json.WriteString("id", entry.Event.Id);
         json.WriteString("owner", entry.Event.Owner);
+        json.WriteString("state", entry.Event.State);
+        json.WriteString("cause", entry.Event.Cause);
+        json.WriteNumber("down_ms", entry.Event.DownMs);
+        json.WriteBoolean("learned_late", entry.Event.LearnedLate);
         json.WriteArray("members", entry.Event.Members, json.WriteStringValue);
         json.WriteArray("seen_by", entry.SeenBy, json.WriteStringValue);
     });

@@ -30,7 +30,7 @@ internal sealed class MergedHistory
 
     /// <summary>An event in the merged history.</summary>
     /// <param name="At">The time of the event on the first node's clock.</param>
-    /// <param name="Event">The event as reported by the node that recorded it first.</param>
+    /// <param name="Event">The event as reported by the best informed node, or else by the first.</param>
     /// <param name="SeenBy">The names of the nodes that recorded the event.</param>
     internal sealed record MergedEvent(DateTimeOffset At, HistoryEvent Event, IReadOnlyList<string> SeenBy);
 
@@ -52,18 +52,20 @@ internal sealed class MergedHistory
         }
 
         List<MergedEvent> events = [];
-        Dictionary<string, int> latest = [];   // The list index of the latest event with each id.
+        Dictionary<string, List<int>> occurrences = [];   // The list indexes of the events with each key.
         foreach (var (at, node, historyEvent) in all.OrderBy(static one => one.At))
         {
             var seen = new MergedEvent(DateTimeOffset.FromUnixTimeMilliseconds(at), historyEvent, [node]);
-            if (historyEvent.Id.Length > 0 && latest.TryGetValue(historyEvent.Id, out var index) && events[index] is var existing
-                && !existing.SeenBy.Contains(node) && seen.At - existing.At < DuplicateWindow)
+            var key = GetKey(historyEvent);
+            if (!occurrences.TryGetValue(key, out var indexes)) indexes = occurrences[key] = [];
+            if (FindDuplicate(events, indexes, seen) is { } index)
             {
-                events[index] = existing with { SeenBy = [.. existing.SeenBy, node] };
+                var existing = events[index];
+                events[index] = existing with { Event = Combine(existing.Event, historyEvent), SeenBy = [.. existing.SeenBy, node] };
                 continue;
             }
 
-            latest[historyEvent.Id] = events.Count;
+            if (key.Length > 0) indexes.Add(events.Count);
             events.Add(seen);
         }
 
@@ -77,20 +79,52 @@ internal sealed class MergedHistory
     public MergedHistory Where(Func<MergedEvent, bool> predicate) => new(Nodes, [.. Events.Where(predicate)], ClockWarnings);
 
     /// <summary>
+    /// Returns what is the same in all records of an event. An earlier release may record a node as lost that the others saw leave.
+    /// </summary>
+    private static string GetKey(HistoryEvent historyEvent) => (historyEvent.Kind, historyEvent.Id.Split(' ')) switch
+    {
+        ("view", [var view, "left" or "lost"]) => $"{view} without {string.Join(' ', historyEvent.About)}",
+        _ => historyEvent.Id,
+    };
+
+    /// <summary>Returns the index of another node's record of the same occurrence, or null if there is none.</summary>
+    private static int? FindDuplicate(List<MergedEvent> events, List<int> indexes, MergedEvent seen)
+    {
+        // A node that was absent learns of an event when it returns, however much later that is.
+        var candidates = indexes.FindAll(index =>
+            !events[index].SeenBy.Contains(seen.SeenBy[0]) && (seen.Event.LearnedLate || seen.At - events[index].At < DuplicateWindow));
+        return candidates.Count == 0 ? null : seen.Event.LearnedLate ? candidates[^1] : candidates[0];
+    }
+
+    /// <summary>Returns the better informed of two records of one event.</summary>
+    private static HistoryEvent Combine(HistoryEvent first, HistoryEvent second)
+    {
+        return Rank(second) > Rank(first) ? second : first;
+
+        static int Rank(HistoryEvent record) =>
+            (record.LearnedLate ? 0 : 1) + (record.Kind == "view" && record.Id.EndsWith(" left", StringComparison.Ordinal) ? 1 : 0)
+            + (record.SilentMs + record.DownMs > 0 ? 1 : 0) + (record.Cause.Length > 0 ? 1 : 0);
+    }
+
+    /// <summary>
     /// Estimates how many milliseconds the other node's clock is ahead of the first node's, as the median over the events that both
-    /// recorded.
+    /// recorded once, as they happened.
     /// </summary>
     private static long EstimateClockOffsetMs(GetHistoryResponse first, GetHistoryResponse other)
     {
-        var seen = first.Events.Where(static entry => entry.Id.Length > 0)
-            .DistinctBy(static entry => entry.Id)
-            .ToDictionary(static entry => entry.Id, static entry => entry.UnixMs);
-        var differences = other.Events.Where(entry => seen.ContainsKey(entry.Id))
-            .Select(entry => entry.UnixMs - seen[entry.Id])
+        var seen = GetTimes(first);
+        var differences = GetTimes(other).Where(entry => seen.ContainsKey(entry.Key))
+            .Select(entry => entry.Value - seen[entry.Key])
             .Order()
             .ToList();
         return differences.Count > 0 && differences[differences.Count / 2] is var median && Math.Abs(median) >= ClockToleranceMs
             ? median
             : 0;
+
+        static Dictionary<string, long> GetTimes(GetHistoryResponse response) =>
+            response.Events.Where(static entry => entry is { Id.Length: > 0, LearnedLate: false })
+                .GroupBy(static entry => entry.Id)
+                .Where(static records => records.Count() == 1)
+                .ToDictionary(static records => records.Key, static records => records.First().UnixMs);
     }
 }

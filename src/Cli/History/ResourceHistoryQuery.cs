@@ -1,4 +1,5 @@
 using System.Globalization;
+using System.Text.Json;
 using Membership.V1;
 
 namespace Membership.Cli.History;
@@ -15,36 +16,64 @@ internal sealed class ResourceHistoryQuery(CommandContext context, HistoryReader
 
     private const uint EventsMax = 10_000;
 
+    /// <summary>The number of preceding events on the screen. The JSON output has all of them.</summary>
+    private const int ShownEventsMax = 30;
+
     /// <summary>Prints the resource's state at the given time. Returns false if no queried node has a record of it for that time.</summary>
     public async Task<bool> PrintStateAtAsync(string name, long atUnixMs, CancellationToken cancellationToken)
     {
-        var all = await reader.ReadAsync(new GetHistoryRequest { Last = EventsMax }, cancellationToken);
+        var all = await reader.ReadAsync(new GetHistoryRequest { Last = EventsMax, TransitionsOf = name }, cancellationToken);
         var at = DateTimeOffset.FromUnixTimeMilliseconds(atUnixMs);
-        var changes = all.Events.Where(entry => entry.Event.Kind == "resource" && entry.Event.About.Contains(name)).ToList();
-        var (current, next) = (changes.LastOrDefault(change => change.At <= at), changes.FirstOrDefault(change => change.At > at));
+        var past = PastResourceState.Find(all, name, at);
         var blindSpots = all.Nodes.Select(node => ExplainMissingState(all, node, at)).ToList();
         var unknown = blindSpots.Contains(null) ? "" : string.Join("; ", blindSpots);
-        var causes = current is null
-            ? null
-            : all.Where(entry =>
-                entry != current && entry.At <= current.At && entry.At >= current.At - CauseWindow
-                && (entry.Event.Kind is "quorum" or "no-quorum" or "files" || entry.Event.About.Intersect(current.Event.About).Any()));
+        var causes = past.Current is { } current ? FindPrecedingEvents(all, current, past.Outage, at) : null;
         context.WriteResult(
             json =>
             {
                 json.WriteString("name", name);
-                json.WriteString("at", at.ToString("O", CultureInfo.InvariantCulture));
-                json.WriteString("since", current?.At.ToString("O", CultureInfo.InvariantCulture));
-                json.WriteString("until", next?.At.ToString("O", CultureInfo.InvariantCulture));
-                json.WriteString("text", current?.Event.Text);
-                json.WriteString("reason", current?.Event.Reason);
+                json.WriteString("at", FormatIso(at));
+                WriteState(json, name, past);
                 json.WriteString("unknown", unknown);
                 if (causes is not null) HistoryFormatter.WriteEvents(json, causes);
                 json.WriteArray("notes", reader.Warnings, json.WriteStringValue);
             },
-            () => Draw(name, at, (current, next), unknown, causes, string.Join(", ", all.Nodes)));
-        return current is not null;
+            () => Draw(name, at, past, unknown, causes, string.Join(", ", all.Nodes)));
+        return past.Current is not null;
     }
+
+    /// <summary>Returns the events that concern the resource or its nodes, from before the latest outage up to the given state.</summary>
+    private static MergedHistory FindPrecedingEvents(
+        MergedHistory all, MergedHistory.MergedEvent current, PastResourceState.OutagePeriod? outage, DateTimeOffset at)
+    {
+        var from = (outage?.Since ?? current.At.AddMilliseconds(-current.Event.SilentMs)) - CauseWindow;
+        var window = all.Where(entry => entry != current && entry.At >= from && entry.At <= (outage is null ? current.At : at));
+        var name = current.Event.About[0];
+        var related = window.Events.Append(current)
+            .Where(entry => PastResourceState.IsChangeOf(entry.Event, name))
+            .SelectMany(static entry => entry.Event.About)
+            .ToHashSet();
+        return window.Where(entry => entry.Event.Kind is "quorum" or "no-quorum" or "files" || related.Overlaps(entry.Event.About));
+    }
+
+    private static void WriteState(Utf8JsonWriter json, string name, PastResourceState past)
+    {
+        var described = past.IsDownUnnoticed ? past.Next : past.Current;
+        json.WriteString("since", FormatIso(past.IsDownUnnoticed ? past.Outage?.Since : past.Current?.At));
+        json.WriteString("until", FormatIso(past.Next?.At));
+        json.WriteString("text", past.IsDownUnnoticed ? $"{name} is down" : described?.Event.Text);
+        json.WriteString("reason", described?.Event.Reason);
+        json.WriteString("state", past.State);
+        json.WriteString("owner", past is { IsDownUnnoticed: false, Current.Event.Owner: { Length: > 0 } owner } ? owner : null);
+        json.WriteObject("outage", past.Outage, outage =>
+        {
+            json.WriteString("since", FormatIso(outage.Since));
+            json.WriteString("until", FormatIso(outage.Until));
+            json.WriteString("cause", outage.Cause);
+        });
+    }
+
+    private static string? FormatIso(DateTimeOffset? time) => time?.ToString("O", CultureInfo.InvariantCulture);
 
     /// <summary>Explains why a node did not know the resource states at the given time. Returns null if it did know them.</summary>
     private string? ExplainMissingState(MergedHistory all, string node, DateTimeOffset at)
@@ -60,15 +89,8 @@ internal sealed class ResourceHistoryQuery(CommandContext context, HistoryReader
             entry.Event.Kind is "start" or "stop" or "quorum" or "no-quorum" && entry.Event.About.Contains(node);
     }
 
-    private Screen Draw(
-        string name,
-        DateTimeOffset at,
-        (MergedHistory.MergedEvent? Then, MergedHistory.MergedEvent? Next) change,
-        string unknown,
-        MergedHistory? causes,
-        string nodes)
+    private Screen Draw(string name, DateTimeOffset at, PastResourceState past, string unknown, MergedHistory? causes, string nodes)
     {
-        var (current, next) = change;
         var (screen, text, symbols) =
             (new Screen(context.Host.Terminal), new HistoryFormatter(context.Host), TerminalSymbols.ForTerminal(context.Host.Terminal));
         screen.AddLine(new StyledSpan($" {name} at {text.FormatTime(at)}"));
@@ -78,31 +100,40 @@ internal sealed class ResourceHistoryQuery(CommandContext context, HistoryReader
                 new StyledSpan(
                     $" {symbols.Triangle} None of the queried nodes knew the resource's state at that time: {unknown}.",
                     TextStyle.Warning));
-        if (current is null)
+        if (past.Current is not { } current)
             screen.AddLine(new StyledSpan(
                 $" {symbols.Bar} No record for that time: the history of {nodes} starts later, or the resource was not configured."));
         else
         {
-            screen.AddLine(
-                3,
-                new StyledSpan(
-                    $" {symbols.Bar} {(unknown.Length > 0 ? "Last known state: " : "")}{HistoryFormatter.FormatEvent(current)}, "
-                    + $"since {text.FormatTime(current.At)}{(current.Event.Reason.Length > 0 ? $": {current.Event.Reason.TrimEnd('.')}" : "")}."));
-            screen.AddLine(
-                3,
-                new StyledSpan(
-                    $" {symbols.Bar} {(next is null ? "No change has been recorded since then." : $"Next change at {text.FormatTime(next.At)}: {next.Event.Text}.")}",
-                    TextStyle.Dim));
+            var state = past is { IsDownUnnoticed: true, Next: { } noticed }
+                ? $"{name} is down, which the cluster noticed at {text.FormatTime(noticed.At)}{FormatReason(noticed)}."
+                : $"{HistoryFormatter.FormatEvent(current)}, since {text.FormatTime(current.At)}"
+                    + $"{(current.Event.LearnedLate ? " or earlier" : "")}{FormatReason(current)}.";
+            screen.AddLine(3, new StyledSpan($" {symbols.Bar} {(unknown.Length > 0 ? "Last known state: " : "")}{state}"));
+            if (past.Outage is { } outage) screen.AddLine(3, new StyledSpan($" {symbols.Bar} {DescribeOutage(outage, text)}"));
+            var next = past.Next is { } change
+                ? $"Next change at {text.FormatTime(change.At)}: {change.Event.Text}."
+                : "No change has been recorded since then.";
+            screen.AddLine(3, new StyledSpan($" {symbols.Bar} {next}", TextStyle.Dim));
         }
 
         if (causes is { Events.Count: > 0 })
         {
             screen.AddLine();
-            screen.AddLine(new StyledSpan(" preceding events:"));
-            text.AddTo(screen, causes);
+            screen.AddLine(new StyledSpan(
+                causes.Events.Count > ShownEventsMax ? $" the last {ShownEventsMax} preceding events:" : " preceding events:"));
+            text.AddTo(screen, causes.Latest(ShownEventsMax));
         }
 
         foreach (var warning in reader.Warnings) screen.AddLine(3, new StyledSpan($" {symbols.Triangle} {warning}", TextStyle.Warning));
         return screen;
     }
+
+    private static string DescribeOutage(PastResourceState.OutagePeriod outage, HistoryFormatter text) => outage.Until is { } until
+        ? $"The outage lasted {HistoryFormatter.FormatLength((long)(until - outage.Since).TotalMilliseconds)}, "
+            + $"from {text.FormatTime(outage.Since)} to {text.FormatTime(until)}."
+        : $"The outage began at {text.FormatTime(outage.Since)}, and no end is recorded.";
+
+    private static string FormatReason(MergedHistory.MergedEvent change) =>
+        change.Event.Reason.Length > 0 ? $": {change.Event.Reason.TrimEnd('.')}" : "";
 }

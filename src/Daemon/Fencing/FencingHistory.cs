@@ -6,7 +6,7 @@ using Membership.Replication;
 
 namespace Membership.Daemon.Fencing;
 
-/// <summary>Records in the state directory which nodes were fenced, by which node and why.</summary>
+/// <summary>Records in the state directory which nodes were fenced, by which node, why, and how each operation ended.</summary>
 /// <remarks>
 /// The records derive from the replicated state, so all nodes have the same history. A node that was absent has only what it learned when
 /// it rejoined.
@@ -31,6 +31,9 @@ internal sealed class FencingHistory(
     /// <summary>How long the replicated state retains a fencing operation.</summary>
     private static readonly TimeSpan ReplicatedStateRetention = TimeSpan.FromHours(1);
 
+    private readonly FencingEventDetector _detector = new(nameOf, withNames);
+    private readonly Dictionary<LogPosition, ulong> _nextEras = [];   // for each record, the first later era that this daemon saw
+    private ulong _era;
     private List<FencingRecord> _records = [];   // copy-on-write: a published list is never modified
 
     /// <summary>The recorded fencing operations, oldest first.</summary>
@@ -55,77 +58,83 @@ internal sealed class FencingHistory(
     /// <summary>Updates the history from each new resource state until cancelled.</summary>
     public Task RunAsync(ResourceHistory states, CancellationToken cancellationToken) => states.FollowAsync(Update, cancellationToken);
 
-    /// <summary>Records fencing operations that have started, and the outcomes of those that have finished.</summary>
+    /// <summary>Records fencing operations that have started, the results of those that have ended, and what followed them.</summary>
     public void Update(FailoverState state)
     {
-        if (!state.IsPrimary) return;
-        var events = Records.ToList();
-        foreach (var machine in state.Fencing)
+        var events = _detector.Detect(state);
+        if (!state.IsPrimary || (events.Count == 0 && state.Position.Era == _era)) return;
+        var records = Records.ToList();
+        foreach (var record in records.Where(record => record.Era == _era && _era != state.Position.Era))
+            _nextEras[new LogPosition(record.Era, record.Place)] = state.Position.Era;
+        _era = state.Position.Era;
+        foreach (var step in events)
         {
-            foreach (var position in machine.RecentAttempts.Where(position => !events.Exists(record => record.IsAtLogPosition(position))))
-                events.Add(CreateRecord(machine, position, "", "", DescribeOutcome(machine, position)));
-            if (machine.Executor is { } executor && !events.Exists(record => record.IsAtLogPosition(machine.DecidedAt)))
-                events.Add(CreateRecord(machine, machine.DecidedAt, nameOf(executor), withNames(DescribeReason(state, machine)), ""));
+            if (step.DecidedAt is { } position) AddOperationStep(records, step, position);
+            else AddFollowUp(records, step, state);
         }
 
-        for (var index = 0; index < events.Count; index++)
-        {
-            if (events[index] is { Outcome: "" } pending
-                && !state.Fencing.Any(machine => machine.Executor is not null && pending.IsAtLogPosition(machine.DecidedAt)))
-                events[index] = pending with { Outcome = DescribeOutcome(state, pending) };
-        }
-
-        if (events.Count == Records.Count && events.SequenceEqual(Records)) return;
-        Volatile.Write(ref _records, [.. events.TakeLast(RecordsMax)]);
+        CloseAbandonedRecords(records, state);
+        if (records.SequenceEqual(Records)) return;
+        foreach (var dropped in records.SkipLast(RecordsMax)) _nextEras.Remove(new LogPosition(dropped.Era, dropped.Place));
+        Volatile.Write(ref _records, [.. records.TakeLast(RecordsMax)]);
         Save();
     }
 
-    private FencingRecord CreateRecord(
-        NodeFencingState machine, LogPosition position, string executorName, string reason, string outcome) =>
-        new(time.GetUtcNow(), nameOf(machine.Node), executorName, reason, outcome, position.Era, position.Step);
-
-    /// <summary>
-    /// Returns the outcome of a fencing operation. The replicated state has an outcome only for each node's latest operation.
-    /// </summary>
-    private string DescribeOutcome(NodeFencingState machine, LogPosition position) =>
-        machine.RecentAttempts[^1] == position && machine.Outcome.Length > 0
-            ? withNames(machine.Outcome)
-            : "this node did not receive the result";
-
-    private string DescribeOutcome(FailoverState state, FencingRecord pending)
+    private void AddOperationStep(List<FencingRecord> records, FencingEvent step, LogPosition position)
     {
-        foreach (var machine in state.Fencing)
+        var isStart = step.Code == FencingEvent.Started;
+        var why = isStart ? step.Detail : "";
+        if (!records.Exists(record => record.IsAtLogPosition(position)))
+            records.Add(new(time.GetUtcNow(), nameOf(step.Node), step.Executor, why, "", position.Era, position.Step));
+        var index = records.FindIndex(record => record.IsAtLogPosition(position));
+        if (isStart || records[index].Outcome.Length > 0) return;
+        records[index] = step.Code == FencingEvent.Cancelled
+            ? Close(records[index])
+            : records[index] with { Outcome = step.Detail, OutcomeCode = step.Code, EndedAt = step.IsLate ? null : time.GetUtcNow() };
+    }
+
+    /// <summary>Adds an event to the target's latest operation, unless the target has been a member since that operation.</summary>
+    private void AddFollowUp(List<FencingRecord> records, FencingEvent step, FailoverState state)
+    {
+        var index = records.FindLastIndex(record => record.Machine == nameOf(step.Node) && record.OutcomeCode != FencingEvent.Cancelled);
+        if (index < 0) return;
+        var (record, earlier) = (records[index], records[index].FollowUps ?? []);
+        var position = new LogPosition(record.Era, record.Place);
+
+        // A member that is fenced becomes absent in the era after the decision.
+        var isSameAbsence = step.AbsenceId != 0
+            && (record.Era >= step.AbsenceId || _nextEras.GetValueOrDefault(position) == step.AbsenceId);
+        var isRecent = state.Fencing.Any(machine => machine.RecentAttempts.Contains(position));
+        if (!isSameAbsence && !(step.Code == FencingEvent.PoweredOn && isRecent)) return;
+
+        // A restarted daemon repeats a confirmation that is already recorded.
+        var isSettled = record.OutcomeCode == FencingEvent.Off || earlier.Any(static each => each.Code == FencingEvent.ConfirmedOff);
+        if (earlier.Any(each => each.Code == step.Code) || (step.Code == FencingEvent.ConfirmedDown && isSettled)) return;
+        records[index] = record with { FollowUps = [.. earlier, new(time.GetUtcNow(), step.Code, $"{step.Text}: {step.Detail}")] };
+    }
+
+    /// <summary>Closes the operations that an earlier daemon run saw begin and of which the cluster has no trace.</summary>
+    private void CloseAbandonedRecords(List<FencingRecord> records, FailoverState state)
+    {
+        for (var index = 0; index < records.Count; index++)
         {
-            if (machine.RecentAttempts.Where(pending.IsAtLogPosition).Cast<LogPosition?>().FirstOrDefault() is { } position)
-                return DescribeOutcome(machine, position);
+            if (records[index] is { Outcome: "" } pending
+                && !state.Fencing.Any(machine => machine.Executor is not null && pending.IsAtLogPosition(machine.DecidedAt)))
+                records[index] = Close(pending);
         }
-
-        return time.GetUtcNow() - pending.At < ReplicatedStateRetention
-            ? "cancelled: the node rejoined first, or fencing was no longer required"
-            : "this node did not receive the result";
     }
 
-    /// <summary>Describes why a node had to be fenced, based on the state at the time of the decision.</summary>
-    private static string DescribeReason(FailoverState state, NodeFencingState machine)
-    {
-        if (machine.IsWantedOff) return "requested by an operator";
-        var stuck = state.Resources.Where(resource => resource.Owner == machine.Node && resource.State == ResourceState.Stopping)
-            .Select(static resource => resource.Spec.Name)
-            .ToList();
-        if (stuck.Count > 0) return $"{NameListFormatter.Join(stuck)} failed to stop on the node";
-        var waiting = state.Resources.Where(resource => resource.LostWith == machine.Node && resource.Spec.Exclusive)
-            .Select(static resource => resource.Spec.Name)
-            .ToList();
-        return waiting.Count > 0
-            ? $"the node was missing, and {NameListFormatter.Join(waiting)} could not start elsewhere until it was fenced"
-            : "the node was missing and may have held something that another node was waiting for";
-    }
+    private FencingRecord Close(FencingRecord pending) => time.GetUtcNow() - pending.At < ReplicatedStateRetention
+        ? pending with { Outcome = $"cancelled: {FencingEventDetector.CancellationReason}", OutcomeCode = FencingEvent.Cancelled }
+        : pending with { Outcome = FencingEventDetector.UnknownResultText, OutcomeCode = FencingEvent.Unknown };
 
     private static FencingRecord? Parse(string line)
     {
         try
         {
-            return JsonSerializer.Deserialize(line, FencingRecordJson.Default.FencingRecord);
+            // The deserializer allows null items in lists.
+            var record = JsonSerializer.Deserialize(line, FencingRecordJson.Default.FencingRecord);
+            return record?.FollowUps?.Any(static followUp => followUp is null) == true ? null : record;
         }
         catch (JsonException)
         {

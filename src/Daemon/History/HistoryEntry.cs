@@ -10,10 +10,16 @@ namespace Membership.Daemon.History;
 /// <param name="About">The names of the nodes and resources involved.</param>
 internal sealed record HistoryEntry(DateTimeOffset At, string Kind, string Text, IReadOnlyList<string> About)
 {
+    /// <summary>The kind of a resource's state that lasts until something changes.</summary>
+    public const string ResourceKind = "resource";
+
+    /// <summary>The kind of a resource's state that is expected to end by itself: starting, stopping, or waiting to start.</summary>
+    public const string TransitionKind = "transition";
+
     /// <summary>A description of the event's cause.</summary>
     public string Reason { get; init; } = "";
 
-    /// <summary>The approximate downtime of the resource, in milliseconds.</summary>
+    /// <summary>For a resource that runs again, the approximate length of its outage, in milliseconds.</summary>
     public long SilentMs { get; init; }
 
     /// <summary>An id that is the same on all nodes that record this event.</summary>
@@ -24,6 +30,18 @@ internal sealed record HistoryEntry(DateTimeOffset At, string Kind, string Text,
 
     /// <summary>For a resource event, the name of the new owner node, or null if the resource has no owner.</summary>
     public string? Owner { get; init; }
+
+    /// <summary>The resource's new state, or the step of a fencing operation. Null for other events, and in older files.</summary>
+    public string? State { get; init; }
+
+    /// <summary>The code of the <see cref="OutageCause"/>, or null if there is none.</summary>
+    public string? Cause { get; init; }
+
+    /// <summary>For a resource that is not running, the length of its outage so far, in milliseconds.</summary>
+    public long DownMs { get; init; }
+
+    /// <summary>The event happened at an unknown time before <see cref="At"/>, while this daemon was not in the primary view.</summary>
+    public bool LearnedLate { get; init; }
 
     public HistoryEvent ToProto() =>
         new()
@@ -37,6 +55,10 @@ internal sealed record HistoryEntry(DateTimeOffset At, string Kind, string Text,
             Id = Id,
             Members = { Members ?? [] },
             Owner = Owner ?? "",
+            State = State ?? "",
+            Cause = Cause ?? "",
+            DownMs = DownMs,
+            LearnedLate = LearnedLate,
         };
 }
 

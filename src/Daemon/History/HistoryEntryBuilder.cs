@@ -1,7 +1,6 @@
 using System.Globalization;
 using Membership.Daemon.Configuration;
 using Membership.Daemon.Ring;
-using Membership.Daemon.Views;
 using Membership.Dlm;
 using Membership.Failover;
 using Membership.Links;
@@ -17,41 +16,29 @@ namespace Membership.Daemon.History;
 internal sealed class HistoryEntryBuilder
 {
     /// <summary>
-    /// The number of recorded fencing operations to remember. At this limit, operations that the cluster no longer tracks are dropped.
-    /// </summary>
-    private const int FencingOperationsMax = 1024;
-
-    /// <summary>
     /// How long a link state must be stable before it is recorded. A link that goes down because its node failed gets no entry of its own.
     /// </summary>
     private static readonly TimeSpan LinkSettleTime = TimeSpan.FromSeconds(3);
 
-    private readonly HashSet<NodeId> _nodesThatLeftCleanly = [];
     private readonly Dictionary<(NodeId Node, LinkId Link), (LinkState State, DateTimeOffset At)> _pendingLinkChanges = [];
     private readonly Dictionary<(NodeId Node, LinkId Link), LinkState> _recordedLinkStates = [];
     private readonly NodeId _self;
     private readonly CurrentConfiguration _currentConfiguration;
     private readonly ResourceHistoryEntryBuilder _resourceEntries;
-    private readonly HashSet<(NodeId Machine, ulong Era, ulong Step)> _recordedFencingOperations = [];
-    private List<NodeId> _members = [];
+    private readonly FencingEntryBuilder _fencingEntries;
+    private readonly MembershipTimeline _membership;
     private bool? _isQuorate;
-    private bool _hasFencingBaseline;
     private ClusterConfiguration? _activeConfiguration;
 
     /// <param name="self">The id of the local node.</param>
     /// <param name="current">The active configuration, used for node names and the failure detection timeout.</param>
     /// <param name="earlierEntries">The entries that earlier daemon runs recorded, oldest first.</param>
-    public HistoryEntryBuilder(NodeId self, CurrentConfiguration current, IEnumerable<HistoryEntry> earlierEntries)
+    public HistoryEntryBuilder(NodeId self, CurrentConfiguration current, IReadOnlyList<HistoryEntry> earlierEntries)
     {
         (_self, _currentConfiguration) = (self, current);
-        _resourceEntries = new ResourceHistoryEntryBuilder(
-            current, WithNames,
-            node => _members.Contains(node) ? null
-                : _nodesThatLeftCleanly.Contains(node) ? ResourceHistoryEntryBuilder.DepartureKind.Left
-                : ResourceHistoryEntryBuilder.DepartureKind.Lost,
-            earlierEntries.Where(static each => each is { Kind: "resource", About.Count: > 0 })
-                .GroupBy(static each => each.About[0])
-                .ToDictionary(static each => each.Key, static each => each.Last().Id));
+        _membership = new MembershipTimeline(self, current);
+        _resourceEntries = new ResourceHistoryEntryBuilder(current, _membership, new EarlierResourceEntries(earlierEntries));
+        _fencingEntries = new FencingEntryBuilder(current, earlierEntries);
     }
 
     /// <summary>Returns the history entries for a ring event.</summary>
@@ -59,11 +46,14 @@ internal sealed class HistoryEntryBuilder
     {
         switch (ringEvent)
         {
-            case RingEvent.View { Value.IsTransitional: false } view: return CreateEntries(view.Value, at);
+            case RingEvent.View view:
+                _fencingEntries.OnMembers(view.Value.Members.Select(member => NameOf(member.Node)));
+                return _membership.OnView(view.Value, at);
             case RingEvent.Quorum quorum when quorum.State.IsQuorate != _isQuorate && !quorum.State.IsSynchronizing:
                 // A node that has just started has no quorum yet, which is not worth an entry.
                 var isFirst = _isQuorate is null && !quorum.State.IsQuorate;
                 _isQuorate = quorum.State.IsQuorate;
+                if (!quorum.State.IsQuorate) _membership.OnQuorumLost(at);
                 return isFirst
                     ? []
                     :
@@ -75,8 +65,11 @@ internal sealed class HistoryEntryBuilder
                                 : $"{NameOf(_self)} has no quorum and cannot run resources",
                             [NameOf(_self)]) { Reason = quorum.State.Explanation.Format(_currentConfiguration.NameOf) },
                     ];
-            case RingEvent.FromNode { Fact: NodeLogEvent.Peer { Reason: PeerChangeReason.Left } left }:
-                _nodesThatLeftCleanly.Add(left.Node);
+            case RingEvent.FromNode { Fact: NodeLogEvent.Peer peer }:
+                _membership.OnPeerChanged(peer, at);
+                return [];
+            case RingEvent.FromNode { Fact: NodeLogEvent.Ring { Event: TotemLogEvent.Gathering gathering } }:
+                _membership.OnInterrupted(at - gathering.SinceToken);
                 return [];
             case RingEvent.FromNode { Fact: NodeLogEvent.Link { State: not LinkState.OneWay } link }:
                 _pendingLinkChanges[(link.Node, link.LinkId)] = (link.State, at);
@@ -97,7 +90,7 @@ internal sealed class HistoryEntryBuilder
         foreach (var (link, (state, at)) in _pendingLinkChanges.Where(link => now - link.Value.At > LinkSettleTime).ToList())
         {
             _pendingLinkChanges.Remove(link);
-            if (!_members.Contains(link.Node) || _recordedLinkStates.GetValueOrDefault(link, LinkState.Up) == state) continue;
+            if (!_membership.IsMember(link.Node) || _recordedLinkStates.GetValueOrDefault(link, LinkState.Up) == state) continue;
             _recordedLinkStates[link] = state;
             yield return new HistoryEntry(
                 at, "link",
@@ -109,29 +102,10 @@ internal sealed class HistoryEntryBuilder
     /// <summary>Returns the history entries for a new resource state: resource changes and fencing operations.</summary>
     public IEnumerable<HistoryEntry> CreateEntries(FailoverState state, DateTimeOffset at)
     {
-        if (!state.IsPrimary) yield break;
-        foreach (var entry in _resourceEntries.CreateEntries(state, at)) yield return entry;
-        foreach (var machine in state.Fencing)
-        {
-            foreach (var operation in machine.RecentAttempts.Where(
-                operation => _recordedFencingOperations.Add((machine.Node, operation.Era, operation.Step)) && _hasFencingBaseline))
-                yield return new HistoryEntry(
-                    at, "machine",
-                    state.ConfirmedDown.Contains(machine.Node)
-                        ? $"{NameOf(machine.Node)} was fenced"
-                        : $"fencing of {NameOf(machine.Node)} was attempted, but the power-off is not confirmed",
-                    [NameOf(machine.Node)])
-                {
-                    Reason = WithNames(machine.Outcome),
-                    Id = string.Create(CultureInfo.InvariantCulture, $"{operation.Era}.{operation.Step} off"),
-                };
-        }
+        foreach (var (sender, operation) in state.Applied) _membership.OnApplied(sender, operation, at);
 
-        _hasFencingBaseline = true;
-        if (_recordedFencingOperations.Count < FencingOperationsMax) yield break;
-        _recordedFencingOperations.IntersectWith(
-            state.Fencing.SelectMany(
-                static machine => machine.RecentAttempts.Select(operation => (machine.Node, operation.Era, operation.Step))));
+        // Fencing comes first, because its result is what lets a resource start in the same state.
+        return [.. _fencingEntries.CreateEntries(state, at), .. _resourceEntries.CreateEntries(state, at)];
     }
 
     /// <summary>
@@ -153,39 +127,12 @@ internal sealed class HistoryEntryBuilder
         var (node, others) = (NameOf(freed.Node), freed.Count - freed.Names.Count);
         var names = string.Join(", ", freed.Names.Select(static name => Printable.Escape(name)));
         var lockNames = others == 0 ? names : freed.Names.Count == 0 ? $"{others} locks" : $"{names} and {others} more";
+        var departure = _membership.HasLeftOrderly(freed.Node) ? "left the cluster" : "is lost";
         return new HistoryEntry(
             at, "lock", $"locks held by clients on {node} were released: {lockNames}",
             [node, .. freed.Names])
-        { Reason = $"{node} is lost, and its clients no longer use these locks", Id = id };
-    }
-
-    private IEnumerable<HistoryEntry> CreateEntries(View view, DateTimeOffset at)
-    {
-        List<NodeId> members = [.. view.Members.Select(static member => member.Node)];
-        var (lost, joined, isFirst) =
-            (_members.Except(members).ToList(), members.Except(_members).Where(node => node != _self).ToList(), _members.Count == 0);
-        _members = members;
-        var id = view.Id.ToString() ?? "";
-        List<string> names = [.. members.Select(NameOf)];
-        foreach (var left in lost.GroupBy(_nodesThatLeftCleanly.Contains))
-            yield return new HistoryEntry(
-                at, "view",
-                $"{NameListFormatter.Join([.. left.Select(NameOf)])} "
-                + $"{(left.Key ? "left the cluster" : left.Count() == 1 ? "is lost" : "are lost")}",
-                [.. left.Select(NameOf)])
-            { Id = $"{id} {(left.Key ? "left" : "lost")}", Members = names };
-        if (joined.Count > 0)
-            yield return new HistoryEntry(
-                at, "view",
-                isFirst
-                    ? $"{NameOf(_self)} joined the cluster with {NameListFormatter.Join([.. joined.Select(NameOf)])}"
-                    : $"{NameListFormatter.Join([.. joined.Select(NameOf)])} {(joined.Count == 1 ? "has" : "have")} joined the cluster",
-                [.. joined.Select(NameOf)])
-            { Id = $"{id} come", Members = names };
-        _nodesThatLeftCleanly.ExceptWith(joined);
+        { Reason = $"{node} {departure}, and its clients no longer use these locks", Id = id };
     }
 
     private string NameOf(NodeId node) => _currentConfiguration.GetDisplayName(node);
-
-    private string WithNames(string text) => ReplicatedText.ReplaceNodeIdsWithNames(text, _currentConfiguration.NameOf);
 }

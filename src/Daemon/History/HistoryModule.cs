@@ -1,6 +1,5 @@
 using Google.Protobuf;
 using Grpc.Core;
-using Membership.Daemon.Resources;
 using Membership.Daemon.Streams;
 using Membership.Failover;
 using Membership.Grpc.Server;
@@ -12,10 +11,9 @@ namespace Membership.Daemon.History;
 /// <summary>Runs the history recorder and serves the history. Implements HistoryService from proto/membership/v1/history.proto.</summary>
 /// <param name="recorder">Writes the history.</param>
 /// <param name="file">The file that the recorder writes.</param>
-/// <param name="resources">The source of the resource states whose changes are recorded.</param>
 /// <param name="getDecisionLog">Fetches the log of recent decisions from the ring thread.</param>
 internal sealed class HistoryModule(
-    HistoryRecorder recorder, HistoryFile file, ResourceHistory resources, Func<CancellationToken, Task<DecisionLogFile>> getDecisionLog)
+    HistoryRecorder recorder, HistoryFile file, Func<CancellationToken, Task<DecisionLogFile>> getDecisionLog)
     : HistoryService.HistoryServiceBase, IDaemonModule
 {
     /// <summary>The maximum number of events in one response.</summary>
@@ -25,8 +23,7 @@ internal sealed class HistoryModule(
 
     void IDaemonModule.MapServices(IEndpointRouteBuilder services) => services.MapGrpcService(this);
 
-    IEnumerable<Task> IDaemonModule.Start(CancellationToken cancellationToken) =>
-        [recorder.RunAsync(cancellationToken), resources.FollowAsync(recorder.RecordResources, cancellationToken)];
+    IEnumerable<Task> IDaemonModule.Start(CancellationToken cancellationToken) => [recorder.RunAsync(cancellationToken)];
 
     Task IDaemonModule.HandOverAsync(bool isSigTerm)
     {
@@ -53,13 +50,13 @@ internal sealed class HistoryModule(
     public GetHistoryResponse ReadEvents(GetHistoryRequest request)
     {
         var last = request.Last == 0 ? DefaultEventCount : (int)Math.Min(request.Last, EventsPerResponseMax);
-        var found = file.Read().Where(each =>
+        var found = TransitionFilter.Apply([.. file.Read().OrderBy(static each => each.At)], request, recorder.Now).Where(each =>
             each.At.ToUnixTimeMilliseconds() is var at && at >= request.FromUnixMs && (request.ToUnixMs == 0 || at <= request.ToUnixMs)
             && (request.About.Length == 0 || each.About.Contains(request.About)));
         return new GetHistoryResponse
         {
             Node = recorder.LocalNodeName,
-            Events = { found.OrderBy(static each => each.At).TakeLast(last).Select(static each => each.ToProto()) },
+            Events = { found.TakeLast(last).Select(static each => each.ToProto()) },
         };
     }
 }

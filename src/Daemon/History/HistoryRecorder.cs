@@ -3,6 +3,8 @@ using Membership.Daemon.Access;
 using Membership.Daemon.Configuration;
 using Membership.Failover;
 using Membership.Links;
+using Membership.Node;
+using Membership.Totem;
 using RingEvent = Membership.Daemon.Ring.RingEvent;
 
 namespace Membership.Daemon.History;
@@ -14,22 +16,26 @@ namespace Membership.Daemon.History;
 /// <param name="time">The clock for event timestamps.</param>
 internal sealed class HistoryRecorder(NodeId self, CurrentConfiguration current, HistoryFile file, TimeProvider time)
 {
+    /// <summary>The number of reports that can wait for the next flush. Further ones are dropped, and the history notes the gap.</summary>
+    public const int PendingReportsMax = 8192;
+
     private const string DaemonStopEventKind = "stop";
 
     private static readonly TimeSpan FlushInterval = TimeSpan.FromSeconds(1);
 
     private readonly DateTimeOffset _startedAt = time.GetUtcNow();
-    // When the queue is full, new reports are dropped.
-    private readonly Channel<(object What, DateTimeOffset At)> _pendingEvents = Channel.CreateBounded<(object What, DateTimeOffset At)>(
-        new BoundedChannelOptions(4096) { SingleReader = true, FullMode = BoundedChannelFullMode.DropWrite });
+    private readonly Channel<(object What, DateTimeOffset At)> _pendingEvents =
+        Channel.CreateBounded<(object What, DateTimeOffset At)>(new BoundedChannelOptions(PendingReportsMax) { SingleReader = true });
 
+    private int _droppedCount;
     private volatile bool _isStopping;
 
     /// <summary>Queues a ring event if it is relevant to the history. Called on the ring thread; never blocks.</summary>
     public void RecordRingEvent(RingEvent ringEvent)
     {
         if (ringEvent is RingEvent.View or RingEvent.Quorum
-            or RingEvent.FromNode { Fact: Node.NodeLogEvent.Peer or Node.NodeLogEvent.Link or Node.NodeLogEvent.LocksFreed })
+            or RingEvent.FromNode { Fact: NodeLogEvent.Peer or NodeLogEvent.Link or NodeLogEvent.LocksFreed }
+            or RingEvent.FromNode { Fact: NodeLogEvent.Ring { Event: TotemLogEvent.Gathering } })
             Enqueue(ringEvent);
     }
 
@@ -42,16 +48,20 @@ internal sealed class HistoryRecorder(NodeId self, CurrentConfiguration current,
         var text = MbrCommandFormatter.Describe(
             call, LocalNodeName, id => id <= ushort.MaxValue ? current.GetDisplayName(new NodeId((ushort)id)) : $"{id}");
         var reason = call.Error is null ? $"caller {call.Identity}" : $"caller {call.Identity}; failed with {call.Error}";
-        Enqueue(new HistoryEntry(time.GetUtcNow(), "operator", text, [LocalNodeName]) { Reason = reason });
+        string[] resource = call is { Error: null, Request: V1.ActOnResourceRequest request } ? [request.Name] : [];
+        Enqueue(new HistoryEntry(Now, "operator", text, [LocalNodeName, .. resource]) { Reason = reason });
     }
 
-    /// <summary>Reports a new state of the resource table.</summary>
+    /// <summary>Reports each state of the resource table, in order with the ring events. Called on the ring thread.</summary>
     public void RecordResources(FailoverState state) => Enqueue(state);
 
     /// <summary>Notes that the daemon is shutting down cleanly. From now on only operator commands are recorded.</summary>
     public void BeginShutdown() => _isStopping = true;
 
     public string LocalNodeName => current.GetDisplayName(self);
+
+    /// <summary>The current time on the clock of the event timestamps.</summary>
+    public DateTimeOffset Now => time.GetUtcNow();
 
     /// <summary>Writes the queued events once a second, and a last time when cancelled.</summary>
     public async Task RunAsync(CancellationToken cancellationToken)
@@ -91,6 +101,14 @@ internal sealed class HistoryRecorder(NodeId self, CurrentConfiguration current,
             });
         }
 
+        if (Interlocked.Exchange(ref _droppedCount, 0) is > 0 and var dropped)
+        {
+            entries.Add(new HistoryEntry(Now, "gap", $"{LocalNodeName} may have missed events", [LocalNodeName])
+            {
+                Reason = $"its history queue was full, and dropped {Plural.Format(dropped, "report")}",
+            });
+        }
+
         entries.AddRange(builder.CreateSettledLinkEntries(time.GetUtcNow()));
         file.Append(entries);
     }
@@ -98,7 +116,8 @@ internal sealed class HistoryRecorder(NodeId self, CurrentConfiguration current,
     // A node that is leaving sees its peers disappear although they are still up, so only operator commands are recorded during shutdown.
     private void Enqueue(object report)
     {
-        if (!_isStopping || report is HistoryEntry) _pendingEvents.Writer.TryWrite((report, time.GetUtcNow()));
+        if (_isStopping && report is not HistoryEntry) return;
+        if (!_pendingEvents.Writer.TryWrite((report, Now))) Interlocked.Increment(ref _droppedCount);
     }
 
     /// <summary>Creates the "daemon started" entry, which notes the gap in the history since the previous daemon's last entry.</summary>

@@ -1,61 +1,48 @@
 using System.Globalization;
 using Membership.Daemon.Configuration;
+using Membership.Daemon.Views;
 using Membership.Failover;
 using Membership.Links;
 
 namespace Membership.Daemon.History;
 
-/// <summary>
-/// Builds history entries for resources: their initial location, each move or state change, and its cause. Not thread-safe.
-/// </summary>
-/// <param name="current">The active configuration, used for node names and the failure detection timeout.</param>
-/// <param name="withNames">Replaces node ids in a message with node names.</param>
-/// <param name="getDeparture">Returns how a node left the cluster, or null if it is a member.</param>
-/// <param name="lastEntryIds">The id of the last entry that an earlier daemon run recorded for each resource, by resource name.</param>
+/// <summary>Builds history entries for resources: changes of state, failures, and outages with their causes. Not thread-safe.</summary>
+/// <param name="current">The active configuration, used for node names.</param>
+/// <param name="membership">The departures of nodes, and this node's interruptions.</param>
+/// <param name="earlier">What earlier daemon runs recorded.</param>
 internal sealed class ResourceHistoryEntryBuilder(
-    CurrentConfiguration current,
-    Func<string, string> withNames,
-    Func<NodeId, ResourceHistoryEntryBuilder.DepartureKind?> getDeparture,
-    IReadOnlyDictionary<string, string> lastEntryIds)
+    CurrentConfiguration current, MembershipTimeline membership, EarlierResourceEntries earlier)
 {
-    private readonly Dictionary<string, RecordedResource> _recordedResources = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, TrackedResource> _resources = new(StringComparer.Ordinal);
+    private readonly List<(NodeId Sender, Operation.Ended Report)> _ends = [];   // applied since the previous primary state
     private IReadOnlyList<ResourceSpec> _specs = [];
     private ulong _sectionDigest;   // digest of the active resources section; 0 until the first state arrives
-
-    /// <summary>How a node left the cluster.</summary>
-    internal enum DepartureKind
-    {
-        /// <summary>The node disappeared without notice.</summary>
-        Lost,
-
-        /// <summary>The node announced that it was leaving.</summary>
-        Left,
-    }
-
-    /// <summary>The last recorded state of a resource.</summary>
-    /// <param name="State">The resource's state.</param>
-    /// <param name="Owner">The node that owned the resource.</param>
-    /// <param name="DownSince">The start of the current downtime, or null if the resource is running.</param>
-    /// <param name="Failures">The resource's failure count on the owner node.</param>
-    private sealed record RecordedResource(ResourceState State, NodeId? Owner, DateTimeOffset? DownSince, int Failures);
+    private ulong? _era;            // of the previous primary state
 
     /// <summary>Returns the history entries for everything that changed since the previous resource state.</summary>
-    public IEnumerable<HistoryEntry> CreateEntries(FailoverState state, DateTimeOffset at)
+    public IReadOnlyList<HistoryEntry> CreateEntries(FailoverState state, DateTimeOffset at)
     {
-        if (CreateSectionChangeEntry(state, at) is { } sectionEntry) yield return sectionEntry;
-        foreach (var resource in state.Resources)
+        foreach (var (sender, operation) in state.Applied)
         {
-            if (CreateEntry(resource, state, at) is { } entry) yield return entry;
+            if (operation is Operation.Ended ended) _ends.Add((sender, ended));
         }
 
-        foreach (var removedName in _recordedResources.Keys.Except(state.Resources.Select(static resource => resource.Spec.Name)).ToList())
+        if (!state.IsPrimary) return [];
+        var isNewEra = state.Position.Era != _era;
+        if (isNewEra) membership.OnEraBegan(at);
+        var causes = new OutageCauseFinder(state, at, _resources, membership, current)
         {
-            _recordedResources.Remove(removedName);
-            yield return new HistoryEntry(
-                at, "resource", $"{removedName} was stopped and removed: it is no longer in the configuration",
-                [removedName])
-            { Id = string.Create(CultureInfo.InvariantCulture, $"{removedName} removed {state.ConfigurationDigest:x16}") };
-        }
+            Ends = _ends.ToLookup(static end => end.Report.Name, StringComparer.Ordinal),
+            IsConfigurationNew = state.ConfigurationDigest != _sectionDigest,
+            IsNewEra = isNewEra,
+        };
+        List<HistoryEntry> entries = CreateSectionChangeEntry(state, at) is { } sectionEntry ? [sectionEntry] : [];
+        foreach (var resource in state.Resources) Update(resource, state, causes, at, entries);
+        if (_resources.Count > state.Resources.Count) entries.AddRange(DropRemovedResources(state, at));
+        if (isNewEra) membership.ForgetReturnedNodes();
+        _ends.Clear();
+        _era = state.Position.Era;
+        return entries;
     }
 
     private HistoryEntry? CreateSectionChangeEntry(FailoverState state, DateTimeOffset at)
@@ -72,72 +59,159 @@ internal sealed class ResourceHistoryEntryBuilder(
                 string.Create(CultureInfo.InvariantCulture, $"section {state.ConfigurationDigest:x16}"));
     }
 
-    private HistoryEntry? CreateEntry(ResourceStatus resource, FailoverState state, DateTimeOffset at)
+    private void Update(
+        ResourceStatus resource, FailoverState state, OutageCauseFinder causes, DateTimeOffset at, List<HistoryEntry> entries)
     {
         var name = resource.Spec.Name;
-        var isRunning = resource.State == ResourceState.Running;
-        var before = _recordedResources.GetValueOrDefault(name);
-        // A transient state gets no entry.
-        if (resource.State is ResourceState.Starting or ResourceState.Stopping
-            || resource is { State: ResourceState.Blocked, NeedsOperator: false })
+        if (!_resources.TryGetValue(name, out var tracked)) tracked = _resources[name] = earlier.Resume(resource, at);
+        var isLate = WasDecidedElsewhere(tracked, resource, state, at);
+        var hasEndedUnseen = resource.StartNumber != tracked.Previous.StartNumber
+            || (tracked.Serving is not null && resource.State is ResourceState.Stopped or ResourceState.Failed);
+        if (isLate && hasEndedUnseen)
+            (tracked.Serving, tracked.Outage) = (null, new Outage { From = NameOf(tracked.Serving?.Owner) ?? tracked.Outage?.From });
+        else if (resource.State != ResourceState.Running) UpdateOutage(tracked, resource, causes, at);
+
+        if (!isLate) AddFailureEntries(tracked, resource, at, entries);
+        var situation = ResourceSituation.Of(resource);
+        if (resource.State == ResourceState.Running) EndOutage(tracked, resource, at, isLate, entries);
+        else if (situation.IsTransition && tracked.Outage is { IsRetrying: true } retried)
         {
-            if (before is { DownSince: null })
-                _recordedResources[name] = before with { DownSince = at - GetFailureDetectionDelay(before.Owner) };
-            return null;
+            if (resource.State != ResourceState.Starting) retried.PendingStart = null;
+            else if (retried.PendingStart?.Id != situation.GetId(resource)) retried.PendingStart = CreateEntry(resource, retried, at);
+        }
+        else if (situation != tracked.Recorded)
+        {
+            entries.Add(CreateEntry(resource, tracked.Outage, at) with { LearnedLate = isLate });
+            tracked.Recorded = situation;
         }
 
-        DateTimeOffset? since = isRunning
-            ? null
-            : before?.DownSince ?? (before is { State: ResourceState.Running } ? at - GetFailureDetectionDelay(before.Owner) : at);
-        _recordedResources[name] = new RecordedResource(resource.State, resource.Owner, since, CountFailuresOn(resource, resource.Owner));
-        if (before is { } last && (last.State, last.Owner) == (resource.State, resource.Owner) && last.DownSince is null == isRunning)
-            return null;
-        var id = string.Create(CultureInfo.InvariantCulture, $"{name} {resource.StartNumber:x} {resource.State}");
-        if (before is null && lastEntryIds.GetValueOrDefault(name) == id) return null;
-        var text = resource.State switch
-        {
-            // Not null: a running resource has an owner.
-            ResourceState.Running =>
-                $"{name} is running on {NameOf(resource.Owner!.Value)}{(before?.Owner is { } from && from != resource.Owner ? $", moved from {NameOf(from)}" : "")}",
-            ResourceState.Stopped => $"{name} is stopped",
-            ResourceState.Unknown => $"the state of {name} is unknown",
-            _ => $"{name} is not running on any node",
-        };
-        return new HistoryEntry(
-            at, "resource", text, [name, .. new[] { before?.Owner, resource.Owner }.OfType<NodeId>().Distinct().Select(NameOf)])
-        {
-            Reason = string.Join(
-                "; ",
-                new[] { DescribeCause(resource, before, state), withNames(resource.Reason) }.Where(static sentence => sentence.Length > 0)),
-            SilentMs = isRunning && before is { Owner: not null, DownSince: { } stopped }
-                ? Math.Max(0, (long)(at - stopped).TotalMilliseconds)
-                : 0,
-            Id = id,
-            Owner = resource.Owner is { } owner ? NameOf(owner) : null,
-        };
+        if (tracked.Outage is { } outage && !situation.IsTransition)
+            (outage.IsRetrying, outage.PendingStart) = (resource.State == ResourceState.Failed, null);
+        tracked.Previous = resource;
     }
 
-    /// <summary>Describes what happened to a resource on its previous node. The placement reason explains only its new location.</summary>
-    private string DescribeCause(ResourceStatus resource, RecordedResource? before, FailoverState state)
+    /// <summary>Returns true if the status may date from a primary view without this daemon, so that its time is not known.</summary>
+    private bool WasDecidedElsewhere(TrackedResource tracked, ResourceStatus resource, FailoverState state, DateTimeOffset at)
     {
-        if (before?.Owner is not { } from) return "";
-        var name = NameOf(from);
-        if (CountFailuresOn(resource, from) > before.Failures)
-            return $"it failed on {name}: {withNames(resource.Failures.First(failure => failure.Key == from).Value.Reason).TrimEnd('.')}";
-        if (getDeparture(from) is { } departure) return departure == DepartureKind.Left ? $"{name} left the cluster" : $"{name} is lost";
-        if (from == resource.Owner) return "";
-        return state.Standby.Contains(from) ? $"{name} is in standby" : "";
+        if (state.Position.Era == _era) return false;
+
+        // The upper half of a start number is the era of the start.
+        var startEra = resource.StartNumber >> 32;
+        if (startEra > (_era ?? 0) && startEra < state.Position.Era) return true;
+        if (_era is not null && !membership.HasRegainedQuorum(at)) return false;
+        return !ResourceSituation.Of(resource).IsTransition || CountFailures(resource) > CountFailures(tracked.Previous);
     }
 
-    private static int CountFailuresOn(ResourceStatus resource, NodeId? node) =>
-        resource.Failures.Where(failure => failure.Key == node).Sum(static failure => failure.Value.Count);
+    /// <summary>Begins an outage if the resource was serving, or brings the cause of the current one up to date.</summary>
+    private void UpdateOutage(TrackedResource tracked, ResourceStatus resource, OutageCauseFinder causes, DateTimeOffset at)
+    {
+        // A resource whose keeper does not answer is probably still serving.
+        if (resource is { State: ResourceState.Unknown, Code: not ReasonCodes.HeldCheckFails }) return;
+        if (tracked.Serving is { } served)
+        {
+            // An unmanaged copy passes through the state "starting" when it is adopted, without being interrupted.
+            var isAdopted = served.Code == ReasonCodes.Unmanaged && (resource.Owner ?? resource.Wanted) == served.Owner;
+            tracked.Outage = isAdopted
+                ? new Outage()
+                : new Outage { Interrupted = served, From = NameOf(served.Owner), Since = at, Cause = causes.Find(resource, served) };
+            tracked.Serving = null;
+        }
 
-    /// <summary>
-    /// Returns the failure detection time if the owner was lost, otherwise zero. A lost node was already unreachable for that long before
-    /// it was declared lost.
-    /// </summary>
-    private TimeSpan GetFailureDetectionDelay(NodeId? owner) =>
-        owner is { } node && getDeparture(node) == DepartureKind.Lost ? current.Value.Timing.LinkDownTimeout : TimeSpan.Zero;
+        var outage = tracked.Outage ??= new Outage();
+        if (outage.Interrupted is not { } interrupted) return;
+        outage.Cause = causes.Refine(outage.Cause, interrupted);
+        if (outage.Cause.Since is { } since && since < outage.Since)
+            outage.Since = since > tracked.ServingSince ? since : tracked.ServingSince;
+    }
 
-    private string NameOf(NodeId node) => current.GetDisplayName(node);
+    /// <summary>Adds an entry for the failure that ended service, and for the first failed start on each node in an outage.</summary>
+    private void AddFailureEntries(TrackedResource tracked, ResourceStatus resource, DateTimeOffset at, List<HistoryEntry> entries)
+    {
+        var (name, previous) = (resource.Spec.Name, tracked.Previous);
+        foreach (var (id, failure) in resource.Failures)
+        {
+            var count = failure.Count - (previous.Failures.FirstOrDefault(before => before.Key == id).Value?.Count ?? 0);
+            if (count <= 0) continue;
+            var node = current.GetDisplayName(id);
+            var text = $"{name} failed on {node}";
+            if (tracked.Outage is { } outage && outage.Interrupted?.StartNumber != previous.StartNumber)
+            {
+                outage.FailedStartCount += count;
+                if (outage.FailedStartNodes.Contains(node)) continue;
+                outage.FailedStartNodes.Add(node);
+                text = $"{name} failed to start on {node}";
+            }
+
+            entries.Add(new HistoryEntry(at, "failure", text, [name, node])
+            {
+                Reason = WithNames(failure.Reason),
+                Id = string.Create(CultureInfo.InvariantCulture, $"{name} {previous.StartNumber:x} {id} failure"),
+            });
+        }
+    }
+
+    private void EndOutage(TrackedResource tracked, ResourceStatus resource, DateTimeOffset at, bool isLate, List<HistoryEntry> entries)
+    {
+        var (situation, outage) = (ResourceSituation.Of(resource), tracked.Outage);
+        if (situation != tracked.Recorded)
+        {
+            // A node that returns before its lease expires has never stopped the resource.
+            var hasKeptRunning = outage is { Interrupted: { } before, Cause.Code: not (OutageCause.Failed or OutageCause.External) }
+                && (before.Owner, before.StartNumber) == (resource.Owner, resource.StartNumber) && resource.Code != ReasonCodes.Unmanaged;
+            if (outage is null || hasKeptRunning) outage = new Outage { From = NameOf(tracked.Serving?.Owner) };
+            if (outage.PendingStart is { } start) entries.Add(start);
+            entries.Add(CreateEntry(resource, outage, at) with { LearnedLate = isLate });
+        }
+
+        if (tracked.Serving is null) tracked.ServingSince = at;
+        if (tracked.Recorded != situation || tracked.Serving is null) tracked.StartedSpec = resource.Spec;
+        (tracked.Recorded, tracked.Serving, tracked.Outage) = (situation, resource, null);
+    }
+
+    private HistoryEntry CreateEntry(ResourceStatus resource, Outage? outage, DateTimeOffset at)
+    {
+        var (name, situation, owner) = (resource.Spec.Name, ResourceSituation.Of(resource), NameOf(resource.Owner));
+        var (cause, length) = (outage?.Cause ?? OutageCause.None, outage?.GetLengthMs(at) ?? 0);
+        var isRunning = resource.State == ResourceState.Running;
+        string[] sentences =
+        [
+            cause.SameAsReasonCode == resource.Code ? "" : cause.Text,
+            isRunning && outage is { FailedStartCount: > 0 }
+                ? $"{Plural.Format(outage.FailedStartCount, "start")} failed on {NameListFormatter.Join(outage.FailedStartNodes)}"
+                : "",
+            WithNames(resource.Reason),
+        ];
+        return new HistoryEntry(
+            at, situation.IsTransition ? HistoryEntry.TransitionKind : HistoryEntry.ResourceKind,
+            situation.Describe(name, owner, outage?.From), [name, .. new[] { outage?.From, owner }.OfType<string>().Distinct()])
+        {
+            Reason = string.Join("; ", sentences.Where(static sentence => sentence.Length > 0)),
+            SilentMs = isRunning ? length : 0,
+            DownMs = isRunning ? 0 : length,
+            Id = situation.GetId(resource),
+            Owner = owner,
+            State = situation.StateCode,
+            Cause = cause.Code.Length > 0 ? cause.Code : null,
+        };
+    }
+
+    private IEnumerable<HistoryEntry> DropRemovedResources(FailoverState state, DateTimeOffset at)
+    {
+        foreach (var name in _resources.Keys.Except(state.Resources.Select(static resource => resource.Spec.Name)).ToList())
+        {
+            _resources.Remove(name);
+            yield return new HistoryEntry(
+                at, HistoryEntry.ResourceKind, $"{name} was stopped and removed: it is no longer in the configuration", [name])
+            {
+                Id = string.Create(CultureInfo.InvariantCulture, $"{name} removed {state.ConfigurationDigest:x16}"),
+                State = "removed",
+            };
+        }
+    }
+
+    private static int CountFailures(ResourceStatus resource) => resource.Failures.Sum(static failure => failure.Value.Count);
+
+    private string? NameOf(NodeId? node) => node is { } id ? current.GetDisplayName(id) : null;
+
+    private string WithNames(string text) => ReplicatedText.ReplaceNodeIdsWithNames(text, current.NameOf);
 }

@@ -268,6 +268,36 @@ public sealed class FenceTests
     }
 
     [Fact]
+    public async Task Fencing_history_shows_the_end_of_an_operation_and_what_followed()
+    {
+        const long At = 1_767_355_200_000;
+        var daemon = CreateDaemon();
+        daemon.FencingHistory.Add(new SwitchedOff
+        {
+            UnixMs = At,
+            Machine = "n3",
+            By = "n1",
+            Why = "requested by an operator",
+            Outcome = "no answer",
+            OutcomeCode = "failed",
+            EndedUnixMs = At + 20_000,
+            FollowUps = { new FencingFollowUp { UnixMs = At + 25_000, Code = "confirmed-off", Text = "n3 is confirmed off" } },
+        });
+
+        var run = await Run(daemon, "fence", "history");
+        var operation = (await Run(daemon, "fence", "history", "--json")).Json.GetProperty("events")[0];
+
+        Assert.Equal(
+            """
+             2026-01-02 12:00:00  n3 by n1: requested by an operator. Failed after 20s: no answer.
+               2026-01-02 12:00:25  n3 is confirmed off.
+
+            """, run.Output);
+        Assert.Equal("failed", operation.GetProperty("outcome_code").GetString());
+        Assert.Equal("confirmed-off", operation.GetProperty("follow_ups")[0].GetProperty("code").GetString());
+    }
+
+    [Fact]
     public async Task Daemon_without_fencing_support_fails_with_MB1323()
     {
         var run = await Run(new FakeDaemon { Status = SampleClusterStatuses.Healthy() }, "fence", "list");

@@ -75,6 +75,36 @@ public sealed class HistoryTests
     }
 
     [Fact]
+    public void Merged_history_lists_an_event_once_however_the_nodes_learned_of_it()
+    {
+        var at = WebMoved.UnixMs;
+        var waiting = new HistoryEvent { UnixMs = at, Kind = "transition", Text = "waiting", Id = "web 1 lost-grant waiting" };
+        var left = new HistoryEvent { UnixMs = at + 1, Kind = "view", Text = "left", About = { "n1" }, Id = "1.9 left" };
+        var moved = new HistoryEvent(WebMoved) { UnixMs = at + 30, Text = "moved", Id = "web 2 Running" };
+        HistoryEvent[] onN2 = [waiting, left, new(waiting) { UnixMs = at + 2 }, moved];
+        HistoryEvent[] onN3 =
+        [
+            new(left) { UnixMs = at - 5, Text = "lost", Id = "1.9 lost" }, new(waiting) { UnixMs = at + 10 },
+            new(waiting) { UnixMs = at + 12 }, new(moved) { UnixMs = at + 20, SilentMs = 0 },
+        ];
+        HistoryEvent[] onN1 = [new(moved) { UnixMs = at + 600_000, SilentMs = 0, LearnedLate = true }];
+
+        var merged = MergedHistory.Merge(
+            [new() { Node = "n2", Events = { onN2 } }, new() { Node = "n3", Events = { onN3 } }, new() { Node = "n1", Events = { onN1 } }]);
+
+        Assert.Equal(["left", "waiting", "waiting", "moved"], merged.Events.Select(static entry => entry.Event.Text));
+        Assert.Equal((moved.SilentMs, 3), (merged.Events[^1].Event.SilentMs, merged.Events[^1].SeenBy.Count));
+        Assert.Empty(merged.ClockWarnings);
+    }
+
+    [Fact]
+    public async Task Brief_transitions_are_requested_only_with_all()
+    {
+        Assert.False((await RunAsync()).Asked?.AllTransitions);
+        Assert.True((await RunAsync("--all")).Asked?.AllTransitions);
+    }
+
+    [Fact]
     public async Task Why_at_shows_the_past_location_of_a_resource_and_the_preceding_events()
     {
         var lost = new HistoryEvent { UnixMs = WebMoved.UnixMs - 1500, Kind = "view", Text = "n1 is lost", About = { "n1" } };

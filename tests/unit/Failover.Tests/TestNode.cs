@@ -427,9 +427,10 @@ internal sealed class TestNode : IReplicationEffects, IFailoverEffects
         return number;
     }
 
-    public void ResourcesChanged(FailoverState state)
-    {
-    }
+    /// <summary>Called with each state that this node publishes.</summary>
+    public Action<FailoverState>? StatePublished { get; set; }
+
+    public void ResourcesChanged(FailoverState state) => StatePublished?.Invoke(state);
 
     /// <summary>Stops all resources if the lease has expired. The keeper does this on its own, whatever the daemon reports later.</summary>
     private void StopResourcesIfLeaseExpired()

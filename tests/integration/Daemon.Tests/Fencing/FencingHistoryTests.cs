@@ -23,12 +23,13 @@ public sealed class FencingHistoryTests : IDisposable
 
         history.Update(State(MissingNode() with { Executor = new NodeId(1), DecidedAt = SampleLogPosition }));
         var started = Assert.Single(history.Records);
-        history.Update(State(MissingNode() with { RecentAttempts = [SampleLogPosition], Outcome = "node 1 says that it is off" }));
+        history.Update(State(
+            MissingNode() with { RecentAttempts = [SampleLogPosition], Outcome = "node 1 says that it is off", OutcomeCode = "off" }));
 
         Assert.Equal(
             ("n2", "n1", "the node was missing, and db could not start elsewhere until it was fenced", "", 4UL, 17UL),
             (started.Machine, started.By, started.Why, started.Outcome, started.Era, started.Place));
-        Assert.Equal(started with { Outcome = "node n1 says that it is off" }, Assert.Single(history.Records));
+        Assert.Equal(started with { Outcome = "node n1 says that it is off", OutcomeCode = "off" }, Assert.Single(history.Records));
     }
 
     [Fact]

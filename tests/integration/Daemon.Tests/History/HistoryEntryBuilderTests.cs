@@ -17,6 +17,7 @@ public sealed class HistoryEntryBuilderTests
     private readonly HistoryEntryBuilder _builder;
     private readonly List<string> _lines = [];
     private uint _rings;
+    private ulong _incarnationOfNode3 = 1;
 
     public HistoryEntryBuilderTests()
     {
@@ -43,18 +44,50 @@ public sealed class HistoryEntryBuilderTests
         SetResourceState(11, ResourceState.Running, 2, "node 2 has the least to do");
 
         Assert.Equal(
-            ["n1 is lost", $"web is running on n2, moved from n1 (n1 is lost; node n2 has the least to do; {1000 + 600} ms)"], _lines);
+            [
+                "n1 is lost", "web is waiting to start", "web is starting on n2",
+                $"web is running on n2, moved from n1 (n1 is lost; node n2 has the least to do; {1000 + 600} ms)",
+            ],
+            _lines);
     }
 
     [Fact]
     public void Node_that_left_gracefully_is_recorded_as_left()
     {
         InstallView(0, 1, 2, 3);
-        HandleEvent(
-            5, new RingEvent.FromNode(new NodeLogEvent.Peer(new NodeId(3), default, PeerState.Dead, PeerChangeReason.Left), default));
+        ReportLinkLayerLeave(5, 3);
         InstallView(5, 1, 2);
 
         Assert.Equal("n3 left the cluster", _lines[^1]);
+    }
+
+    [Fact]
+    public void Node_is_recorded_as_left_if_the_view_overtakes_the_link_layers_report()
+    {
+        InstallView(0, 1, 2, 3);
+        _lines.Clear();
+        ViewMember[] leaver = [new(new NodeId(3), 1)];
+        var (old, next) = (new RingId(new NodeId(1), 1, 1), new RingId(new NodeId(1), 2, 1));
+
+        HandleEvent(5, new RingEvent.View(new View(new ViewId(next, old), [], null, [], leaver) { LeftCleanly = leaver }, default));
+        InstallView(5, 1, 2);
+        ReportLinkLayerLeave(5.05, 3);
+
+        Assert.Equal(["n3 left the cluster"], _lines);
+    }
+
+    [Fact]
+    public void Restart_within_one_view_change_is_recorded_and_does_not_excuse_a_later_crash()
+    {
+        InstallView(0, 1, 2, 3);
+        _lines.Clear();
+
+        ReportLinkLayerLeave(5, 3);
+        _incarnationOfNode3++;
+        InstallView(5, 1, 2, 3);
+        InstallView(9, 1, 2);
+
+        Assert.Equal(["n3 left the cluster", "n3 has joined the cluster", "n3 is lost"], _lines);
     }
 
     [Fact]
@@ -90,7 +123,7 @@ public sealed class HistoryEntryBuilderTests
     {
         InstallView(0, 1, 2, 3);
         SetResourceState(0, ResourceState.Running, 1);
-        SetResourceState(5, ResourceState.Starting, 2);
+        SetResourceState(5, ResourceState.Starting, 2, failures: (1, "exit code 3"));
         SetResourceState(5.2, ResourceState.Running, 2, "node 2 has the least to do", failures: (1, "exit code 3"));
         Assert.Equal("web is running on n2, moved from n1 (it failed on n1: exit code 3; node n2 has the least to do; 200 ms)", _lines[^1]);
 
@@ -128,7 +161,7 @@ public sealed class HistoryEntryBuilderTests
         Assert.Empty(_lines);
         SetResourceState(5, ResourceState.Unknown, 1, name: "old");
         SetResourceState(6, ResourceState.Running, 1, name: "old");
-        Assert.Equal(["the state of old is unknown (; 0 ms)", "old is running on n1 (; 1000 ms)"], _lines);
+        Assert.Equal(["the state of old is unknown (; 0 ms)", "old is running on n1 (; 0 ms)"], _lines);
     }
 
     [Fact]
@@ -148,12 +181,14 @@ public sealed class HistoryEntryBuilderTests
     private void InstallView(double at, params int[] members)
     {
         var ring = new RingId(new NodeId((ushort)members[0]), ++_rings, 1);
-        HandleEvent(
-            at,
-            new RingEvent.View(
-                new View(ViewId.Regular(ring), [.. members.Select(static id => new ViewMember(new NodeId((ushort)id), 1))], null, [], []),
-                default));
+        ViewMember[] all = [.. members.Select(id => new ViewMember(new NodeId((ushort)id), id == 3 ? _incarnationOfNode3 : 1))];
+        HandleEvent(at, new RingEvent.View(new View(ViewId.Regular(ring), all, null, [], []), default));
     }
+
+    private void ReportLinkLayerLeave(double at, ushort node) => HandleEvent(
+        at,
+        new RingEvent.FromNode(
+            new NodeLogEvent.Peer(new NodeId(node), new IncarnationId(1, 1), PeerState.Dead, PeerChangeReason.Left), default));
 
     private void SetLinkState(double at, int node, LinkState state) =>
         HandleEvent(at, new RingEvent.FromNode(new NodeLogEvent.Link(new NodeId((ushort)node), new LinkId(0), state), default));

@@ -48,6 +48,17 @@ public sealed class HistoryRecorderTests : IDisposable
         Assert.Equal([false, false, true], starts);
     }
 
+    [Fact]
+    public async Task Reports_that_overflow_the_queue_are_recorded_as_a_gap()
+    {
+        var module = Open();
+        for (var count = 0; count < HistoryRecorder.PendingReportsMax + 2; count++) module.RecordResources(Failover.FailoverState.Unknown);
+
+        await RunAsync(module, static () => { });
+
+        Assert.Equal(("gap", "its history queue was full, and dropped 2 reports"), (Read()[^1].Kind, Read()[^1].Reason));
+    }
+
     private static async Task RunAsync(HistoryRecorder module, Action work)
     {
         using var cancellation = new CancellationTokenSource();

@@ -168,7 +168,7 @@ public sealed class WebPageHandlerTests : IAsyncLifetime, IDisposable
         var json = new WebPageJsonSerializer(showsReasons);
         var file = new HistoryFile(_node.GetFilePath("state"), static () => { });
         var recorder = new HistoryRecorder(context.LocalNodeId, current, file, TimeProvider.System);
-        var history = new HistoryModule(recorder, file, _node.Resources.StateHistory, static _ => throw new NotSupportedException());
+        var history = new HistoryModule(recorder, file, static _ => throw new NotSupportedException());
         var source = new PageSnapshotSource(context, _ => Task.FromResult(_status), _node.Resources, json, () => _status.GetHashCode());
         _node.WebPage =
             new WebPageHandler(source, new WhatIfApi(context, _node.Resources), history, json, current, _shutdown.Token).TryHandleAsync;

@@ -1,0 +1,170 @@
+using Membership.Daemon.Configuration;
+using Membership.Failover;
+using Membership.Links;
+using Membership.Node;
+using Membership.Replication;
+using Membership.Totem;
+
+namespace Membership.Daemon.History;
+
+/// <summary>Tracks the members, how and when each one departed, and when this node was outside a primary view. Not thread-safe.</summary>
+/// <remarks>
+/// A node that stops announces it to the ring first, and to the link layer about 30 ms later. The next view is usually installed between
+/// the two, so the link layer's report alone comes too late. Evidence belongs to one incarnation and never excuses a later crash.
+/// </remarks>
+/// <param name="self">The id of the local node.</param>
+/// <param name="current">The active configuration, used for node names and the failure detection timeout.</param>
+internal sealed class MembershipTimeline(NodeId self, CurrentConfiguration current)
+{
+    /// <summary>How long after an interruption a keeper may still report the stops that the expired lease forced.</summary>
+    private static readonly TimeSpan ForcedStopTime = TimeSpan.FromSeconds(5);
+
+    private readonly SortedDictionary<NodeId, Member> _members = [];
+    private readonly Dictionary<NodeId, Member> _departed = [];
+    private readonly HashSet<NodeId> _departedSinceLastEra = [];
+    private DateTimeOffset? _interruptedAt;
+    private bool _hasLostQuorum;
+    private (DateTimeOffset From, DateTimeOffset To, bool HasLostQuorum)? _lastInterruption;
+
+    /// <summary>How a member departed.</summary>
+    /// <param name="IsOrderly">The node announced that it was leaving.</param>
+    /// <param name="ServedUntil">The estimated time at which its resources stopped serving, or null if there is no estimate.</param>
+    /// <param name="AwaitedRestart">The node left its resources running for its next daemon.</param>
+    internal readonly record struct Departure(bool IsOrderly, DateTimeOffset? ServedUntil, bool AwaitedRestart);
+
+    /// <summary>What is known about one incarnation of a node.</summary>
+    private sealed class Member(ulong incarnation)
+    {
+        public ulong Incarnation => incarnation;
+
+        public bool HasAnnouncedLeave { get; set; }
+
+        public string LeaveReason { get; set; } = "";
+
+        public DateTimeOffset? UnreachableSince { get; set; }
+
+        public DateTimeOffset? RestartLeaseEnd { get; set; }
+    }
+
+    private TimeSpan DetectionDelay => current.Value.Timing.LinkDownTimeout;
+
+    public bool IsMember(NodeId node) => _members.ContainsKey(node);
+
+    /// <summary>Returns a node's departure if it is still absent, or has returned since the previous era. Otherwise returns null.</summary>
+    public Departure? FindDeparture(NodeId node) =>
+        _departed.TryGetValue(node, out var member) && (!IsMember(node) || _departedSinceLastEra.Contains(node))
+            ? new Departure(
+                member.HasAnnouncedLeave, member.HasAnnouncedLeave ? member.RestartLeaseEnd : member.UnreachableSince,
+                member.RestartLeaseEnd is not null)
+            : null;
+
+    /// <summary>Returns true if the node's last departure was announced, whether or not it has returned.</summary>
+    public bool HasLeftOrderly(NodeId node) => _departed.GetValueOrDefault(node) is { HasAnnouncedLeave: true };
+
+    /// <summary>Returns true if this node had no quorum during an interruption that has just ended.</summary>
+    public bool HasRegainedQuorum(DateTimeOffset now) =>
+        _lastInterruption is { HasLostQuorum: true } last && now - last.To < ForcedStopTime;
+
+    /// <summary>Returns when the leases expired during an interruption that has just ended, or null if they outlasted it.</summary>
+    public DateTimeOffset? FindLeaseExpiry(DateTimeOffset now) =>
+        _lastInterruption is { } last && now - last.To < ForcedStopTime
+        && last.From + ReplicationOptions.LeaseDurationFor(DetectionDelay) is var expiry && expiry < last.To
+            ? expiry
+            : null;
+
+    public void OnPeerChanged(NodeLogEvent.Peer peer, DateTimeOffset at)
+    {
+        if (!_members.TryGetValue(peer.Node, out var member) || member.Incarnation != peer.Incarnation.ShortId) return;
+        member.HasAnnouncedLeave |= peer.Reason == PeerChangeReason.Left;
+        var isTimeout = peer.Reason is PeerChangeReason.Silent or PeerChangeReason.NotHeardByPeer;
+        member.UnreachableSince =
+            peer.State == PeerState.Reachable ? null : member.UnreachableSince ?? (isTimeout ? at - DetectionDelay : at);
+    }
+
+    /// <summary>Notes that the token, which renews the leases, has stopped circulating at the given time.</summary>
+    public void OnInterrupted(DateTimeOffset since) => _interruptedAt ??= since;
+
+    public void OnQuorumLost(DateTimeOffset at) => (_interruptedAt, _hasLostQuorum) = (_interruptedAt ?? at, true);
+
+    /// <summary>Ends the interruption. Call it before the resources of the era's first state are examined.</summary>
+    public void OnEraBegan(DateTimeOffset at)
+    {
+        _lastInterruption = (_interruptedAt ?? at, at, _hasLostQuorum);
+        (_interruptedAt, _hasLostQuorum) = (null, false);
+    }
+
+    /// <summary>Forgets the departures of nodes that have returned. Call it after the resources of the era's first state.</summary>
+    public void ForgetReturnedNodes() => _departedSinceLastEra.Clear();
+
+    /// <summary>Notes a member's ordered announcement that it stops or restarts.</summary>
+    public void OnApplied(NodeId sender, Operation operation, DateTimeOffset at)
+    {
+        if (operation is not (Operation.Departure or Operation.RestartAnnounced)) return;
+
+        // An operation that was delivered in the transitional view is published after the view that follows it.
+        var member = _departedSinceLastEra.Contains(sender) ? _departed[sender] : _members.GetValueOrDefault(sender);
+        if (member is null) return;
+        member.HasAnnouncedLeave = true;
+        member.RestartLeaseEnd =
+            operation is Operation.RestartAnnounced { Milliseconds: > 0 } restart ? at.AddMilliseconds(restart.Milliseconds) : null;
+        member.LeaveReason = operation is Operation.Departure
+            ? "its daemon was stopped"
+            : "its daemon was stopped for a restart, and its resources keep running meanwhile";
+    }
+
+    /// <summary>Installs a view, and returns entries for the members that left, were lost or joined.</summary>
+    public IReadOnlyList<HistoryEntry> OnView(View view, DateTimeOffset at)
+    {
+        if (view.IsTransitional)
+        {
+            foreach (var leaver in view.LeftCleanly)
+            {
+                if (_members.TryGetValue(leaver.Node, out var member)) member.HasAnnouncedLeave = true;
+            }
+
+            return [];
+        }
+
+        var isFirst = _members.Count == 0;
+        var gone = _members.Where(pair => !view.Members.Contains(new ViewMember(pair.Key, pair.Value.Incarnation))).ToList();
+        foreach (var (node, member) in gone)
+        {
+            member.UnreachableSince ??= at - DetectionDelay;
+            _members.Remove(node);
+            _departed[node] = member;
+            _departedSinceLastEra.Add(node);
+        }
+
+        List<string> joined = [];
+        foreach (var member in view.Members)
+        {
+            if (_members.TryAdd(member.Node, new Member(member.Incarnation)) && member.Node != self) joined.Add(NameOf(member.Node));
+        }
+
+        List<string> names = [.. view.Members.Select(member => NameOf(member.Node))];
+        List<HistoryEntry> entries =
+        [
+            .. gone.GroupBy(static pair => pair.Value.HasAnnouncedLeave)
+                .Select(group => CreateDepartureEntry(view, [.. group], at) with { Members = names }),
+        ];
+        if (joined.Count == 0) return entries;
+        var text = isFirst
+            ? $"{NameOf(self)} joined the cluster with {NameListFormatter.Join(joined)}"
+            : $"{NameListFormatter.Join(joined)} {(joined.Count == 1 ? "has" : "have")} joined the cluster";
+        return [.. entries, new HistoryEntry(at, "view", text, joined) { Id = $"{view.Id} come", Members = names }];
+    }
+
+    private HistoryEntry CreateDepartureEntry(View view, List<KeyValuePair<NodeId, Member>> gone, DateTimeOffset at)
+    {
+        List<string> names = [.. gone.Select(pair => NameOf(pair.Key))];
+        var hasLeft = gone[0].Value.HasAnnouncedLeave;
+        var verb = hasLeft ? "left the cluster" : names.Count == 1 ? "is lost" : "are lost";
+        return new HistoryEntry(at, "view", $"{NameListFormatter.Join(names)} {verb}", names)
+        {
+            Id = $"{view.Id} {(hasLeft ? "left" : "lost")}",
+            Reason = gone.Count == 1 ? gone[0].Value.LeaveReason : "",
+        };
+    }
+
+    private string NameOf(NodeId node) => current.GetDisplayName(node);
+}

@@ -1,0 +1,26 @@
+using Membership.Failover;
+
+namespace Membership.Daemon.History;
+
+/// <summary>What the history remembers about one resource.</summary>
+/// <param name="status">The resource's status when it was first seen.</param>
+internal sealed class TrackedResource(ResourceStatus status)
+{
+    /// <summary>The status in the previous state.</summary>
+    public ResourceStatus Previous { get; set; } = status;
+
+    /// <summary>The latest status in which the resource was running, unless it has stopped since. An unknown state leaves it set.</summary>
+    public ResourceStatus? Serving { get; set; }
+
+    /// <summary>When the current start was first seen running.</summary>
+    public DateTimeOffset ServingSince { get; set; }
+
+    /// <summary>The definition with which the current start began to run.</summary>
+    public ResourceSpec StartedSpec { get; set; } = status.Spec;
+
+    /// <summary>The current outage, or null if there is none.</summary>
+    public Outage? Outage { get; set; }
+
+    /// <summary>The situation that the last entry describes. A status with the same situation gets no entry.</summary>
+    public ResourceSituation? Recorded { get; set; }
+}

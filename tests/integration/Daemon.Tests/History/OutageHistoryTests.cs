@@ -1,0 +1,302 @@
+using Membership.Daemon.History;
+using Membership.Failover;
+using Membership.Quorum;
+using Membership.Tests;
+using Membership.V1;
+using ResourceAction = Membership.Failover.ResourceAction;
+
+namespace Membership.Daemon.Tests.History;
+
+/// <summary>Tests the recorded length and cause of outages, with the real resource table.</summary>
+public sealed class OutageHistoryTests
+{
+    private const string WebBehindAddress = "web-ip prefer=3; web with=web-ip";
+
+    [Fact]
+    public void Outage_lasts_across_failed_starts_on_all_nodes()
+    {
+        using var lab = RunBrokenConfiguration();
+
+        var end = lab.LastState(1, "web");
+
+        Assert.Equal(("web is running on n3", 41_000, OutageCause.Failed), (end.Text, end.SilentMs, end.Cause));
+        Assert.StartsWith("it failed on n3: exit status 1; ", end.Reason, StringComparison.Ordinal);
+        Assert.Contains(" starts failed on n3, n1 and n2; ", end.Reason, StringComparison.Ordinal);
+        Assert.Equal(
+            ["web failed on n3", "web failed to start on n3", "web failed to start on n1", "web failed to start on n2"],
+            lab.History(1).Where(static entry => entry.Kind == "failure").Select(static entry => entry.Text));
+        Assert.All([2, 3], node => Assert.Equal(GetSharedIds(lab, 1), GetSharedIds(lab, node)));
+    }
+
+    /// <summary>Cli.Tests runs <c>mbr why --at</c> on this recording. The reasons are left out, so that they can be reworded.</summary>
+    [Fact]
+    public void Recording_of_the_failed_starts_is_current()
+    {
+        using var lab = RunBrokenConfiguration();
+
+        GoldenFile.AssertMatches([.. lab.History(1).Select(static entry => (entry with { Reason = "", Id = "" }).ToProto().ToString())]);
+    }
+
+    [Fact]
+    public void Default_listing_has_only_the_transitions_that_took_long()
+    {
+        using var lab = RunBrokenConfiguration();
+
+        Assert.Equal(["web is starting on n1", "web is starting on n2"], ListTransitions(new GetHistoryRequest()));
+        Assert.Contains("web-ip is stopping on n3", ListTransitions(new GetHistoryRequest { AllTransitions = true }));
+        Assert.Contains("web-ip is stopping on n3", ListTransitions(new GetHistoryRequest { TransitionsOf = "web-ip" }));
+        Assert.DoesNotContain("web-ip is stopping on n3", ListTransitions(new GetHistoryRequest { TransitionsOf = "web" }));
+
+        IEnumerable<string> ListTransitions(GetHistoryRequest request) => TransitionFilter.Apply(lab.History(1), request, lab.Now)
+            .Where(static entry => entry.Kind == HistoryEntry.TransitionKind)
+            .Select(static entry => entry.Text);
+    }
+
+    [Fact]
+    public void Retries_of_a_resource_that_fails_everywhere_add_no_entries()
+    {
+        using var lab = new RecordingCluster("web");
+        FailEverywhere(lab);
+        var (entries, starts) = (lab.History(1).Count, lab.Cluster.KeeperActionLog.Count);
+
+        lab.RunUntil(60);
+
+        Assert.True(lab.Cluster.KeeperActionLog.Count > starts);
+        Assert.Equal(entries, lab.History(1).Count);
+    }
+
+    [Fact]
+    public void Outage_continues_across_a_restart_of_the_recording_daemon()
+    {
+        using var lab = new RecordingCluster("web");
+        FailEverywhere(lab);
+        lab.RunUntil(10);
+        lab.RestartDaemon(2);
+        lab.FormViews([1, 2, 3]);
+        lab.RunUntil(12);
+
+        Repair(lab);
+
+        var (witnessed, resumed) = (lab.LastState(1, "web"), lab.LastState(2, "web"));
+        Assert.Equal((10_000, OutageCause.Failed), (witnessed.SilentMs, resumed.Cause));
+        Assert.InRange(resumed.SilentMs, 10_000, 10_001);   // a recorded length is at least 1 ms, because 0 means unknown
+    }
+
+    [Theory]
+    [InlineData("crash", OutageCause.Failed, "it failed on n1: exit status 1")]
+    [InlineData("move", OutageCause.OperatorMove, "an operator moved it to node n3")]
+    [InlineData("restart", OutageCause.OperatorRestart, "an operator restarted it")]
+    [InlineData("stop and start", OutageCause.OperatorStop, "an operator stopped it")]
+    [InlineData("standby", OutageCause.Standby, "n1 is in standby")]
+    [InlineData("shutdown", OutageCause.NodeLeft, "n1 is shutting down")]
+    [InlineData("power loss", OutageCause.NodeLost, "n1 is lost")]
+    [InlineData("only", OutageCause.Configuration, "the configuration changed: node n1 is not in the only: list of web")]
+    [InlineData("prefer", OutageCause.Configuration, "the configuration changed")]
+    [InlineData("type", OutageCause.Configuration, "it was restarted because its settings changed")]
+    [InlineData("keeper stop", OutageCause.NodeIneligible, "no keeper answers on node n1")]
+    public void Move_is_recorded_with_its_cause(string incident, string cause, string reason)
+    {
+        using var lab = new RecordingCluster("web prefer=1 failback=always");
+        switch (incident)
+        {
+            case "crash": lab[1].FailResource("web"); break;
+            case "move": lab.Cluster.ActOnResource("web", ResourceAction.Move, 3); break;
+            case "restart": lab.Cluster.ActOnResource("web", ResourceAction.Restart); break;
+            case "stop and start":
+                lab.Cluster.ActOnResource("web", ResourceAction.Stop);
+                lab.Cluster.ActOnResource("web", ResourceAction.Start);
+                break;
+            case "standby": lab.Cluster.SetStandby(1); break;
+            case "shutdown": lab[1].Depart(); break;
+            case "power loss": lab.FormViews([2, 3]); break;
+            case "only": lab.Cluster.ReloadResources("web only=2,3"); break;
+            case "prefer": lab.Cluster.ReloadResources("web prefer=2 failback=always"); break;
+            case "type": lab.Cluster.ReloadResources("web prefer=1 failback=always type=script"); break;
+            default: lab[1].StopKeeper(); break;
+        }
+
+        lab.RunUntil(5);
+
+        var end = lab.LastState(2, "web");
+        Assert.Equal(("running", cause, reason), (end.State, end.Cause, end.Reason.Split("; ")[0]));
+        Assert.NotEqual(0, end.SilentMs);
+    }
+
+    [Fact]
+    public void Failback_is_recorded_as_such_and_the_returning_node_claims_no_cause()
+    {
+        using var lab = new RecordingCluster("web prefer=1 failback=always");
+        lab.FormViews([1], [2, 3]);
+        lab.RunUntil(60);
+
+        lab.FormViews([1, 2, 3]);
+        lab.RunUntil(62);
+
+        var end = lab.LastState(2, "web");
+        Assert.Equal(("web is running on n1, moved from n2", OutageCause.Failback), (end.Text, end.Cause));
+        Assert.Equal(0, lab.LastState(1, "web").SilentMs);   // n1 did not see where web ran meanwhile
+        Assert.Null(lab.LastState(1, "web").Cause);
+    }
+
+    [Fact]
+    public void Follower_names_its_leader_and_the_cause_of_the_leaders_move()
+    {
+        using var lab = new RecordingCluster(WebBehindAddress);
+
+        lab.Cluster.ActOnResource("web-ip", ResourceAction.Move, 1);
+
+        Assert.Equal(OutageCause.Leader, lab.LastState(2, "web").Cause);
+        Assert.StartsWith(
+            "it runs with web-ip, which moved (an operator moved it to node n1)", lab.LastState(2, "web").Reason, StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData(ProtocolVersions.V3)]
+    [InlineData(ProtocolVersions.Newest)]
+    public void Expired_lease_is_the_cause_and_the_beginning_of_the_outage(uint protocolVersion)
+    {
+        using var lab = new RecordingCluster("web prefer=3", protocolVersion);
+        var expiry = lab.Now + Failover.Tests.FailoverTestCluster.LeaseDuration;
+
+        lab.Cluster.InstallTransitionalViews([1, 2, 3]);
+        lab.LoseToken(3);
+        lab.FormViews([1, 2, 3]);
+        lab.RunUntil(8);
+
+        var end = lab.LastState(1, "web");
+        Assert.Equal(("running", OutageCause.LeaseExpired), (end.State, end.Cause));
+        Assert.StartsWith("it was stopped on n3 because that node's lease expired", end.Reason, StringComparison.Ordinal);
+        Assert.Equal(expiry, end.At.AddMilliseconds(-end.SilentMs));
+    }
+
+    [Fact]
+    public void Cause_is_kept_if_the_lost_node_returns_before_the_resource_runs_again()
+    {
+        using var lab = new RecordingCluster("web prefer=3");
+        lab[1].ResourcesThatHangOnStart.Add("web");
+        lab.FormViews([1, 2], [3]);
+        lab.RunUntil(5);
+        lab.FormViews([1, 2, 3]);
+
+        lab[1].ReportResourceRecovered("web");
+        lab.Cluster.Settle();
+
+        var end = lab.LastState(2, "web");
+        Assert.Equal(("web is running on n1, moved from n3", OutageCause.LeaseExpired, 3600), (end.Text, end.Cause, end.SilentMs));
+    }
+
+    [Fact]
+    public void Outage_without_any_quorum_begins_when_the_lease_expires()
+    {
+        using var lab = new RecordingCluster("web prefer=1");
+        lab.FormViews([1], [2], [3]);
+        lab.RunUntil(30);
+
+        lab.FormViews([1, 2, 3]);
+        lab.RunUntil(35);
+
+        var end = lab.LastState(1, "web");
+        Assert.Equal((OutageCause.QuorumLost, RecordingCluster.Start.AddSeconds(2.9)), (end.Cause, end.At.AddMilliseconds(-end.SilentMs)));
+    }
+
+    [Fact]
+    public void Node_that_was_cut_off_invents_no_outage()
+    {
+        using var lab = new RecordingCluster("web prefer=1; mail prefer=3");
+        lab.FormViews([1, 2], [3]);
+        lab.RunUntil(30);
+
+        lab.FormViews([1, 2, 3]);
+        lab.RunUntil(35);
+
+        var (web, mail) = (lab.LastState(3, "web"), lab.LastState(3, "mail"));
+        Assert.Equal((lab.LastState(1, "web").Id, lab.LastState(1, "web").At), (web.Id, web.At));
+        Assert.Equal((lab.LastState(1, "mail").Id, true, 0), (mail.Id, mail.LearnedLate, mail.SilentMs));
+    }
+
+    [Fact]
+    public void Daemon_restart_is_no_loss_and_no_outage()
+    {
+        using var lab = new RecordingCluster("web prefer=1");
+        var before = lab.History(2).Count;
+
+        Assert.True(lab[1].AnnounceRestart(TimeSpan.FromSeconds(10)));
+        lab.FormViews([2, 3]);
+        lab.RunUntil(4);
+        lab.RestartDaemon(1);
+        lab.FormViews([1, 2, 3]);
+        lab.RunUntil(20);
+
+        Assert.Equal(["n1 left the cluster", "n1 has joined the cluster"], lab.History(2).Skip(before).Select(static entry => entry.Text));
+        Assert.Single(lab.History(1), static entry => entry.State == "running");
+    }
+
+    [Fact]
+    public void Outage_after_a_restart_that_never_came_begins_when_the_restart_lease_expires()
+    {
+        using var lab = new RecordingCluster("web prefer=1");
+
+        Assert.True(lab[1].AnnounceRestart(TimeSpan.FromSeconds(10)));
+        lab.FormViews([2, 3]);
+        lab.RunUntil(20);
+
+        var end = lab.LastState(2, "web");
+        Assert.Equal((OutageCause.NodeLeft, RecordingCluster.Start.AddSeconds(12)), (end.Cause, end.At.AddMilliseconds(-end.SilentMs)));
+    }
+
+    [Fact]
+    public void Restart_outside_the_cluster_is_an_outage_and_an_unknown_state_is_not()
+    {
+        using var lab = new RecordingCluster("web prefer=1; mail prefer=1");
+        lab[1].ReportTrouble("web", Trouble.Starting, "systemd restarts it");
+        lab[1].ReportTrouble("mail", Trouble.Unknown, "systemd does not answer");
+        lab.RunUntil(5);
+
+        lab[1].ReportResourceRecovered("web");
+        lab[1].ReportResourceRecovered("mail");
+        lab.Cluster.Settle();
+
+        Assert.Equal((OutageCause.External, true), (lab.LastState(2, "web").Cause, lab.LastState(2, "web").SilentMs > 2900));
+        Assert.Equal(("running", 0), (lab.LastState(2, "mail").State, lab.LastState(2, "mail").SilentMs));
+    }
+
+    /// <summary>A typing error in the service's configuration takes it down from 11:10:34 to 11:11:15, while its address moves.</summary>
+    private static RecordingCluster RunBrokenConfiguration()
+    {
+        var lab = new RecordingCluster(WebBehindAddress);
+        foreach (var node in lab.Cluster.Nodes) node.ResourcesThatHangOnStart.Add("web");
+        foreach (var (node, seconds) in new[] { (3, 34), (1, 40), (2, 50) })
+        {
+            lab.RunUntil(seconds);
+            lab[node].FailResource("web");
+            lab.Cluster.Settle();
+        }
+
+        lab.RunUntil(75);
+        Repair(lab, moveTo: 3);
+        lab.RunUntil(90);
+        return lab;
+    }
+
+    private static void FailEverywhere(RecordingCluster lab)
+    {
+        foreach (var node in lab.Cluster.Nodes) node.FailingResources.Add("web");
+        lab[1].FailResource("web");
+        lab.Cluster.Settle();
+    }
+
+    private static void Repair(RecordingCluster lab, int moveTo = 0)
+    {
+        foreach (var node in lab.Cluster.Nodes)
+        {
+            node.FailingResources.Clear();
+            node.ResourcesThatHangOnStart.Clear();
+        }
+
+        if (moveTo == 0) lab.Cluster.ActOnResource("web", ResourceAction.Clear);
+        else lab.Cluster.ActOnResource("web-ip", ResourceAction.Move, moveTo);
+    }
+
+    private static IEnumerable<string> GetSharedIds(RecordingCluster lab, int node) =>
+        lab.History(node).Select(static entry => entry.Id).Where(static id => id.Length > 0);
+}

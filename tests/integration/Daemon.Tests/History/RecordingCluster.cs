@@ -1,0 +1,121 @@
+using Membership.Daemon.Configuration;
+using Membership.Daemon.Fencing;
+using Membership.Daemon.History;
+using Membership.Daemon.Ring;
+using Membership.Daemon.Views;
+using Membership.Failover.Tests;
+using Membership.Links;
+using Membership.Node;
+using Membership.Quorum;
+using Membership.Totem;
+
+namespace Membership.Daemon.Tests.History;
+
+/// <summary>Three nodes that run the real resource table in virtual time. Each records its event history and its fencing history.</summary>
+internal sealed class RecordingCluster : IDisposable
+{
+    public static readonly DateTimeOffset Start = new(2026, 12, 21, 11, 10, 0, TimeSpan.Zero);
+
+    private readonly DirectoryInfo _directory = Directory.CreateTempSubdirectory("membership-history-");
+    private readonly CurrentConfiguration _configuration;
+    private readonly Dictionary<TestNode, (HistoryEntryBuilder Builder, List<HistoryEntry> Entries, FencingHistory Fencing)> _recorders =
+        [];
+    private TimeSpan _sinceToken;
+
+    /// <summary>Forms the cluster and runs it for two seconds.</summary>
+    /// <param name="resources">The resources, in the syntax of <see cref="ResourceSpecParser"/>.</param>
+    /// <param name="protocolVersion">The active cluster protocol version.</param>
+    public RecordingCluster(string resources, uint protocolVersion = ProtocolVersions.Newest)
+    {
+        var nodes = string.Concat(
+            Enumerable.Range(1, 3).Select(static id => $"  - {{ name: n{id}, id: {id}, links: [\"10.0.0.{id}:5405\"] }}\n"));
+        var file = System.Text.Encoding.UTF8.GetBytes($"cluster: lab\nkey_file: k\ntiming: lan\nnodes:\n{nodes}");
+        // Not null: the file is valid.
+        _configuration = new CurrentConfiguration(ConfigurationReader.Read("/m.yaml", file, "n1").Configuration!);
+        Cluster = new FailoverTestCluster(3, resources, protocolVersion: protocolVersion);
+        Cluster.FenceDevices.Configure();
+        foreach (var node in Cluster.Nodes) BeginRecording(node, []);
+        FormViews([1, 2, 3]);
+        Cluster.RunForSeconds(2);
+    }
+
+    public FailoverTestCluster Cluster { get; }
+
+    public DateTimeOffset Now => Start + (Cluster.Now - default(Instant));
+
+    public TestNode this[int node] => Cluster[node];
+
+    public void Dispose() => _directory.Delete(recursive: true);
+
+    /// <summary>Returns the entries that a node has recorded, oldest first.</summary>
+    public IReadOnlyList<HistoryEntry> History(int node) => [.. _recorders[Cluster[node]].Entries.OrderBy(static entry => entry.At)];
+
+    /// <summary>Returns a node's last entry about the state of a resource.</summary>
+    public HistoryEntry LastState(int node, string name) =>
+        History(node).Last(entry => entry.Kind is HistoryEntry.ResourceKind or HistoryEntry.TransitionKind && entry.About[0] == name);
+
+    public IReadOnlyList<FencingRecord> FencingRecords(int node) => _recorders[Cluster[node]].Fencing.Records;
+
+    /// <summary>Runs the cluster until the given number of seconds after <see cref="Start"/>.</summary>
+    public void RunUntil(double seconds) => Cluster.RunForSeconds((Start.AddSeconds(seconds) - Now).TotalSeconds);
+
+    /// <summary>Stops the token for a time, so that no lease is renewed. New views must be formed afterwards.</summary>
+    public void LoseToken(double seconds)
+    {
+        Cluster.RunWithoutToken(seconds);
+        _sinceToken = TimeSpan.FromSeconds(seconds);
+    }
+
+    /// <summary>Replaces a node's daemon. The new one reads the entries of the old one, and joins with the next view.</summary>
+    public void RestartDaemon(int node)
+    {
+        Cluster[node].RestartDaemon();
+        BeginRecording(Cluster[node], _recorders[Cluster[node]].Entries);
+        Cluster[node].SendKeeperReport();
+    }
+
+    /// <summary>Forms a ring for each partition, and reports the ring events in the order in which a daemon sees them.</summary>
+    public void FormViews(params int[][] partitions)
+    {
+        Cluster.InstallTransitionalViews(partitions);
+        foreach (var node in Cluster.Nodes.Where(static node => node.PartitionMembers.Length > 0))
+        {
+            var ring = new RingId(node.PartitionMembers[0].Id, Cluster.RingSequence + 1, 1);
+            var view = new View(
+                ViewId.Regular(ring), [.. node.PartitionMembers.Select(static other => new ViewMember(other.Id, other.Incarnation))], null,
+                [], []);
+            var gathering = new NodeLogEvent.Ring(new TotemLogEvent.Gathering(GatherReason.MemberLost, null, ring, _sinceToken));
+            RingEvent[] events =
+            [
+                new RingEvent.FromNode(gathering, default), new RingEvent.View(view, default),
+                new RingEvent.Quorum(Cluster.CreateQuorumState(node, view), default),
+            ];
+            foreach (var ringEvent in events) _recorders[node].Entries.AddRange(_recorders[node].Builder.CreateEntries(ringEvent, Now));
+        }
+
+        _sinceToken = TimeSpan.Zero;
+        Cluster.InstallRegularViews();
+        Cluster.Settle();
+    }
+
+    private void BeginRecording(TestNode node, List<HistoryEntry> entries)
+    {
+        var builder = new HistoryEntryBuilder(node.Id, _configuration, [.. entries]);
+        var fencing = new FencingHistory(
+            _directory.CreateSubdirectory($"{node.Id}").FullName, _configuration.GetDisplayName,
+            text => ReplicatedText.ReplaceNodeIdsWithNames(text, _configuration.NameOf), static () => Assert.Fail("disk error"),
+            new VirtualClock(this));
+        fencing.Load();
+        _recorders[node] = (builder, entries, fencing);
+        node.StatePublished = state =>
+        {
+            entries.AddRange(builder.CreateEntries(state, Now));
+            fencing.Update(state);
+        };
+    }
+
+    private sealed class VirtualClock(RecordingCluster cluster) : TimeProvider
+    {
+        public override DateTimeOffset GetUtcNow() => cluster.Now;
+    }
+}
