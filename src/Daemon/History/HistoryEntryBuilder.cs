@@ -41,6 +41,9 @@ internal sealed class HistoryEntryBuilder
         _fencingEntries = new FencingEntryBuilder(current, earlierEntries);
     }
 
+    /// <summary>Notes a peer's leave notice ahead of the events that were reported before it.</summary>
+    public void ExpectLeave(NodeLogEvent.Peer notice) => _membership.OnLeaveNotice(notice);
+
     /// <summary>Returns the history entries for a ring event.</summary>
     public IEnumerable<HistoryEntry> CreateEntries(RingEvent ringEvent, DateTimeOffset at)
     {

@@ -68,39 +68,29 @@ internal sealed class HistoryRecorder(NodeId self, CurrentConfiguration current,
     {
         await Task.Yield();   // do not delay startup by reading several megabytes of history
         var earlierEntries = file.Read();
-        var builder = new HistoryEntryBuilder(self, current, earlierEntries);
+        var backlog = new ReportBacklog(new HistoryEntryBuilder(self, current, earlierEntries));
         file.Append([CreateDaemonStartEntry(earlierEntries is [.., var last] ? last : null)]);
         using var timer = new PeriodicTimer(FlushInterval, time);
         try
         {
-            while (await timer.WaitForNextTickAsync(cancellationToken)) Flush(builder);
+            while (await timer.WaitForNextTickAsync(cancellationToken)) Flush(backlog, backlog.TakeSettled);
         }
         catch (OperationCanceledException)
         {
             // The daemon is stopping.
         }
 
-        Flush(builder);
+        Flush(backlog, backlog.TakeAll);
         // Must be the last line: CreateDaemonStartEntry uses it to detect a clean shutdown.
         if (_isStopping)
             file.Append(
                 [new HistoryEntry(time.GetUtcNow(), DaemonStopEventKind, $"the daemon on {LocalNodeName} is stopping", [LocalNodeName])]);
     }
 
-    private void Flush(HistoryEntryBuilder builder)
+    private void Flush(ReportBacklog backlog, Func<DateTimeOffset, List<HistoryEntry>> takeEntries)
     {
-        List<HistoryEntry> entries = [];
-        while (_pendingEvents.Reader.TryRead(out var report))
-        {
-            entries.AddRange(report.What switch
-            {
-                RingEvent ringEvent => builder.CreateEntries(ringEvent, report.At),
-                FailoverState state => builder.CreateEntries(state, report.At),
-                ClusterConfiguration activeConfiguration => builder.CreateEntries(activeConfiguration, report.At),
-                _ => [(HistoryEntry)report.What],
-            });
-        }
-
+        while (_pendingEvents.Reader.TryRead(out var report)) backlog.Add(report.What, report.At);
+        var entries = takeEntries(Now);
         if (Interlocked.Exchange(ref _droppedCount, 0) is > 0 and var dropped)
         {
             entries.Add(new HistoryEntry(Now, "gap", $"{LocalNodeName} may have missed events", [LocalNodeName])
@@ -109,7 +99,6 @@ internal sealed class HistoryRecorder(NodeId self, CurrentConfiguration current,
             });
         }
 
-        entries.AddRange(builder.CreateSettledLinkEntries(time.GetUtcNow()));
         file.Append(entries);
     }
 

@@ -10,7 +10,7 @@ namespace Membership.Daemon.History;
 /// <summary>Tracks the members, how and when each one departed, and when this node was outside a primary view. Not thread-safe.</summary>
 /// <remarks>
 /// A node that stops announces it to the ring first, and to the link layer about 30 ms later. The next view is usually installed between
-/// the two, so the link layer's report alone comes too late. Evidence belongs to one incarnation and never excuses a later crash.
+/// the two, so both count (see also <see cref="ReportBacklog"/>). Evidence belongs to one incarnation and never excuses a later crash.
 /// </remarks>
 /// <param name="self">The id of the local node.</param>
 /// <param name="current">The active configuration, used for node names and the failure detection timeout.</param>
@@ -22,6 +22,7 @@ internal sealed class MembershipTimeline(NodeId self, CurrentConfiguration curre
     private readonly SortedDictionary<NodeId, Member> _members = [];
     private readonly Dictionary<NodeId, Member> _departed = [];
     private readonly HashSet<NodeId> _departedSinceLastEra = [];
+    private readonly Dictionary<NodeId, ulong> _leavingIncarnations = [];
     private DateTimeOffset? _interruptedAt;
     private bool _hasLostQuorum;
     private (DateTimeOffset From, DateTimeOffset To, bool HasLostQuorum)? _lastInterruption;
@@ -71,6 +72,9 @@ internal sealed class MembershipTimeline(NodeId self, CurrentConfiguration curre
         && last.From + ReplicationOptions.LeaseDurationFor(DetectionDelay) is var expiry && expiry < last.To
             ? expiry
             : null;
+
+    /// <summary>Notes that an incarnation is leaving. The notice may come before the view in which it joined has been processed.</summary>
+    public void OnLeaveNotice(NodeLogEvent.Peer notice) => _leavingIncarnations[notice.Node] = notice.Incarnation.ShortId;
 
     public void OnPeerChanged(NodeLogEvent.Peer peer, DateTimeOffset at)
     {
@@ -129,6 +133,7 @@ internal sealed class MembershipTimeline(NodeId self, CurrentConfiguration curre
         var gone = _members.Where(pair => !view.Members.Contains(new ViewMember(pair.Key, pair.Value.Incarnation))).ToList();
         foreach (var (node, member) in gone)
         {
+            member.HasAnnouncedLeave |= _leavingIncarnations.TryGetValue(node, out var leaving) && leaving == member.Incarnation;
             member.UnreachableSince ??= at - DetectionDelay;
             _members.Remove(node);
             _departed[node] = member;

@@ -66,7 +66,7 @@ public sealed class OutageHistoryTests : IDisposable
     [InlineData("resources:\n  - { name: web, type: process, command: [/usr/bin/sleep, \"100000\"], prefer: [n3] }\n")]
     public async Task Orderly_stops_and_restarts_are_recorded_as_left_and_a_crash_as_lost(string resources)
     {
-        // With short timeouts, a daemon that starts on a busy host can really be lost for a moment.
+        // Long timeouts, so that a daemon that starts on a busy host is not really lost for a moment.
         await using var cluster = new LoopbackCluster(3, resources, timing: "wan");
         await cluster.StartAllAsync();
         string[] expected = ["left the cluster", "left the cluster", "left the cluster", "left the cluster", "is lost"];

@@ -77,6 +77,24 @@ public sealed class HistoryEntryBuilderTests
     }
 
     [Fact]
+    public void View_waits_for_a_leave_notice_that_it_has_overtaken()
+    {
+        InstallView(0, 1, 2, 3);
+        var backlog = new ReportBacklog(_builder);
+        var notice = new NodeLogEvent.Peer(new NodeId(3), new IncarnationId(1, 1), PeerState.Dead, PeerChangeReason.Left);
+        ViewMember[] survivors = [new(new NodeId(1), 1), new(new NodeId(2), 1)];
+        var view = new View(ViewId.Regular(new RingId(new NodeId(1), 2, 1)), survivors, null, [], []);
+
+        backlog.Add(new RingEvent.View(view, default), Start.AddSeconds(5));
+        var early = backlog.TakeSettled(Start.AddSeconds(5.01));
+        backlog.Add(new RingEvent.FromNode(notice, default), Start.AddSeconds(5.02));
+        var entry = Assert.Single(backlog.TakeSettled(Start.AddSeconds(6)));
+
+        Assert.Empty(early);
+        Assert.Equal(("n3 left the cluster", Start.AddSeconds(5)), (entry.Text, entry.At));
+    }
+
+    [Fact]
     public void Restart_within_one_view_change_is_recorded_and_does_not_excuse_a_later_crash()
     {
         InstallView(0, 1, 2, 3);
