@@ -1,3 +1,4 @@
+using Membership.Daemon.Resources;
 using Membership.Failover;
 using Membership.Links;
 using Membership.V1;
@@ -12,10 +13,11 @@ internal static class ReadinessProblems
     public static IEnumerable<Problem> Detect(ProblemFacts facts)
     {
         if (facts is not { Resources.State: { IsPrimary: true } state, Quorum.Members: { } nodes }) yield break;
+        var groups = new ColocationGroups(state.Resources);
         foreach (var resource in state.Resources)
         {
             if (resource is not { NotReady.Count: > 0, Owner: { } owner, IsStopped: false, IsRemoved: false }) continue;
-            var head = FindHead(state, resource);
+            var head = groups.FindHead(resource);
             var notReady = resource.NotReady.Where(each => !IsExcludedAnyway(head, each.Node)).ToList();
             if (notReady.Count == 0) continue;
 
@@ -43,8 +45,4 @@ internal static class ReadinessProblems
 
     private static bool IsExcludedAnyway(ResourceStatus head, NodeId node) =>
         head.Obstacles.Any(obstacle => obstacle.Node == node && obstacle.Code == ReasonCodes.NotAllowed);
-
-    /// <summary>Returns the resource at the head of the <c>with</c> chain, which has no cycles.</summary>
-    private static ResourceStatus FindHead(FailoverState state, ResourceStatus resource) =>
-        state.Resources.FirstOrDefault(leader => leader.Spec.Name == resource.Spec.With) is { } leader ? FindHead(state, leader) : resource;
 }

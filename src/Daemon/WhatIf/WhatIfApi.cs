@@ -57,6 +57,7 @@ internal sealed class WhatIfApi(DaemonContext node, ResourceOutputRouter feed) :
                 request.Suppositions, number => ApiErrors.FindNode(node.CurrentConfiguration.Value, number),
                 (nodeId, failedLinks) => GetRemainingLinks(peers, nodeId, failedLinks), NameOf);
             foreach (var act in scenario.Operations.OfType<Operation.ResourceCommand>()) EnsureResourceExists(known, act.Name);
+            scenario = scenario with { Operations = [.. scenario.Operations.Select(each => ApplyMoveToGroup(known.State, each))] };
             return await Task.Run(() => RunSimulation(quorumInput, forecast, known, scenario), cancellationToken);
         }
         finally
@@ -251,6 +252,14 @@ internal sealed class WhatIfApi(DaemonContext node, ResourceOutputRouter feed) :
             where link.State == LinkState.Up && !failedLinks.Contains((node.LocalNodeId, name)) && !failedLinks.Contains((peer.Node, name))
             select name;
         return [.. left.Distinct().Order(StringComparer.Ordinal)];
+    }
+
+    /// <summary>Like the real command, a move of any member moves the head of its group.</summary>
+    private static Operation ApplyMoveToGroup(FailoverState state, Operation operation)
+    {
+        if (operation is not Operation.ResourceCommand { Action: ResourceAction.Move } move) return operation;
+        var member = state.Resources.First(resource => resource.Spec.Name == move.Name);
+        return move with { Name = new ColocationGroups(state.Resources).FindHead(member).Spec.Name };
     }
 
     private static void EnsureResourceExists(ResourceSnapshot known, string name)

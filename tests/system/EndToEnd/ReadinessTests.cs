@@ -55,8 +55,9 @@ public sealed class ReadinessTests(ITestOutputHelper output) : ClusterTest(outpu
 
     private async Task TestPulledCableAsync()
     {
-        Assert.Empty(PredictMoves("n1/B"));
-        Assert.Equal(["web-ip n1 n2", "web n1 n2"], PredictMoves("n1/A"));
+        Assert.Empty(PredictMoves("cable", "n1/B"));
+        Assert.Equal(["web-ip n1 n2", "web n1 n2"], PredictMoves("cable", "n1/A"));
+        Assert.Equal(["web-ip n1 n3", "web n1 n3"], PredictMoves("move", "web", "n3"));
 
         Cluster.Network.SetLinkPlugged(1, 0, plugged: false);
         await Eventually.HoldsAsync("web on n2", WaitTimeout, () => RunsOn("n2"), () => Mbr("status").Output);
@@ -82,9 +83,9 @@ public sealed class ReadinessTests(ITestOutputHelper output) : ClusterTest(outpu
         await WaitUntilHealthyOnAsync("n1");
     }
 
-    private string[] PredictMoves(string cable) =>
+    private string[] PredictMoves(params string[] what) =>
     [
-        .. JsonElement.Parse(Mbr("whatif", "cable", cable, "--json").Output).GetProperty("changes").EnumerateArray()
+        .. JsonElement.Parse(Mbr(["whatif", .. what, "--json"]).Output).GetProperty("changes").EnumerateArray()
             .Select(change => $"{change.GetProperty("name")} {change.GetProperty("from")} {change.GetProperty("to")}"),
     ];
 

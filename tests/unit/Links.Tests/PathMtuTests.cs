@@ -27,6 +27,23 @@ public sealed class PathMtuTests
     }
 
     [Fact]
+    public void Path_MTU_is_settled_only_when_the_search_has_finished()
+    {
+        using var cluster = new TestCluster(2);
+        cluster.ShouldDrop = packet => packet.Bytes.Length > 1472;
+        List<int> settledSizes = [];
+        cluster.Start();
+
+        for (var step = 0; step < 500; step++)
+        {
+            cluster.RunFor(TimeSpan.FromMilliseconds(10));
+            if (cluster[1].GetPeerStatus(2).Links[0] is { IsPathMtuSettled: true } link) settledSizes.Add(link.PathMtuBytes);
+        }
+
+        Assert.Equal([1472], settledSizes.Distinct());
+    }
+
+    [Fact]
     public void Frame_size_limit_follows_the_smallest_path_MTU_among_reachable_peers()
     {
         using var cluster = new TestCluster(3);

@@ -572,7 +572,7 @@ public sealed class QuorumNodeTests
 
         FormViews(simulation, [1, 2], [3]);
         Assert.Equal(
-            "0 of 3 votes, need 2; node 3 is missing; nodes 1 and 2 are present but not counted (no saved cluster state)",
+            "first start (no saved cluster state): waiting for all nodes, 2 of 3 present; node 3 is missing",
             State(simulation, 1).Reason);
         Assert.Contains("no-record", State(simulation, 1).Flags);
 
