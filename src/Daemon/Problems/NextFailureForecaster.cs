@@ -21,6 +21,12 @@ internal sealed class NextFailureForecaster(RingHost host, TimeProvider time)
     /// </summary>
     private const int CooldownFactor = 20;
 
+    /// <summary>
+    /// The product of members and resources up to which the forecast is never throttled. It then takes milliseconds, and a slow run only
+    /// shows that the host was busy.
+    /// </summary>
+    private const int UnthrottledSizeMax = 128;
+
     /// <summary>The longest computation that a status request is expected to wait for.</summary>
     private static readonly TimeSpan InlineTimeLimit = TimeSpan.FromMilliseconds(50);
 
@@ -30,12 +36,13 @@ internal sealed class NextFailureForecaster(RingHost host, TimeProvider time)
     private TimeSpan _lastDuration;
 
     /// <summary>A cached forecast and the inputs that it was computed from.</summary>
-    private sealed record CachedForecast(QuorumState Quorum, ulong Revision, string FailingNodes, string WitnessGrantees, string Text);
+    private sealed record CachedForecast(
+        QuorumState Quorum, ulong Revision, int NotReadyCount, string FailingNodes, string WitnessGrantees, string Text);
 
     /// <summary>Returns the forecast for the given facts.</summary>
     /// <remarks>
-    /// If the computation would be slow or is already running, returns the previous forecast, or an empty string if the quorum state has
-    /// changed since then.
+    /// In a large cluster, if the computation would be slow or is already running, returns the previous forecast, or an empty string if the
+    /// quorum state or the readiness of the nodes has changed since then.
     /// </remarks>
     /// <param name="facts">The current state of the node and the cluster.</param>
     /// <param name="diskFullNodes">The names of the nodes that will stop at the next cluster change because their disks are full.</param>
@@ -46,19 +53,31 @@ internal sealed class NextFailureForecaster(RingHost host, TimeProvider time)
     {
         var last = _cachedForecast;
         if (facts.Quorum is not { View: not null } quorum || !facts.IsFresh) return last?.Text ?? "";
-        var fallback = last?.Quorum == quorum ? last.Text : "";
+        var resources = facts.Resources?.State.Resources ?? [];
+        var notReadyCount = resources.Sum(static resource => resource.NotReady.Count);
+        var fallback = last?.Quorum == quorum && last.NotReadyCount == notReadyCount ? last.Text : "";
         var failingNodes = quorum.View.Members.Select(static member => member.Node)
             .Where(node => diskFullNodes.Contains(facts.NameOf(node)))
             .ToList();
         var now = new CachedForecast(
-            quorum, facts.Resources?.Revision ?? 0, string.Join(' ', failingNodes),
+            quorum, facts.Resources?.Revision ?? 0, notReadyCount, string.Join(' ', failingNodes),
             string.Join(' ', facts.Ring?.Quorum.WitnessGrantHolders ?? []), fallback);
+        if (now == last) return fallback;
+        if (quorum.View.Members.Count * Math.Max(1, resources.Count) <= UnthrottledSizeMax) return await RecomputeAsync();
         if (Interlocked.Exchange(ref _isBusy, 1) == 1) return fallback;
         try
         {
             var isCoolingDown = _lastDuration > InlineTimeLimit
                 && (!mayTakeLong || time.GetElapsedTime(_finishedAt) < _lastDuration * CooldownFactor);
-            if (now == last || isCoolingDown) return fallback;
+            return isCoolingDown ? fallback : await RecomputeAsync();
+        }
+        finally
+        {
+            Volatile.Write(ref _isBusy, 0);
+        }
+
+        async Task<string> RecomputeAsync()
+        {
             var (quorumInput, forecast) = await host.QueryAsync(
                 static ring => (ring.Node.LastQuorumDecisionInput, ring.Node.FailoverForecast), cancellationToken);
             var startedAt = Stopwatch.GetTimestamp();
@@ -67,10 +86,6 @@ internal sealed class NextFailureForecaster(RingHost host, TimeProvider time)
             (_cachedForecast, _finishedAt, _lastDuration) =
                 (now with { Text = sentence }, time.GetTimestamp(), Stopwatch.GetElapsedTime(startedAt));
             return sentence;
-        }
-        finally
-        {
-            Volatile.Write(ref _isBusy, 0);
         }
     }
 

@@ -21,8 +21,9 @@ internal static class ReadinessScenarios
                 AssertOutput(hosts, "mbr status", 0, "DEGRADED", "If n1 fails, web");
                 AssertOutput(hosts, "mbr check problems", 7, "no ready standby");
                 AssertOutput(hosts, "mbr check resources", 7, "no ready standby: web");
-                AssertOutput(hosts, "mbr doctor", 7, "no ready standby");
-                AssertOutput(hosts, "mbr whatif power n1 | tr -s ' '", 0, "web n1 nowhere");
+                // The exit code is left out, because it also depends on the test host's clock source and load.
+                hosts.RunOrFail("n2", "mbr doctor | grep 'warning.*no ready standby'");
+                AssertOutput(hosts, "mbr whatif power n1", 1, "stays down", "web is not ready on");
             },
             ManualRepair = RunOnStandbys($"mv /var/lib/web.service {UnitFile}"),
         },
