@@ -30,12 +30,14 @@ public static class Redaction
         var kind = problem.Id.Split(':')[0];
         if (PublicProblemKinds.Contains(kind)) return problem;
         var isResource = kind.StartsWith("resource-", StringComparison.Ordinal);
+        var others = problem.MergedIds.Where(id => id != problem.Id).Select(static id => id.Split(':', 2)[^1]).ToList();
         return new Problem
         {
             Id = problem.Id,
             Level = problem.Level,
             About = problem.About,
-            Text = FormatGenericText(kind, problem.About),
+            Text = FormatGenericText(kind, problem.About)
+                + (others.Count > 0 ? $" The same applies to {string.Join(", ", others)}." : ""),
             Next = "This page does not show the details. Use mbr to see them.",
             Command = isResource ? $"mbr why {problem.About}" : "mbr status",
         };

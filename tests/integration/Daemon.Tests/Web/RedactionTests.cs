@@ -36,6 +36,14 @@ public sealed class RedactionTests
     }
 
     [Fact]
+    public void Redacted_note_of_several_nodes_still_names_them_all()
+    {
+        var note = new Problem { Id = "watchdog:n1", About = "n1", Text = Secret, MergedIds = { "watchdog:n1", "watchdog:n2" } };
+
+        Assert.Equal("The watchdog of n1 needs attention. The same applies to n2.", Redaction.Redact(note).Text);
+    }
+
+    [Fact]
     public void Reasons_of_resources_and_of_the_witness_are_removed()
     {
         var resources = new ResourceTable { Resources = { new ResourceStatus { Name = "db", Reason = Secret } } };

@@ -85,6 +85,7 @@ public sealed class BrowserTests
         await browser.WaitForHeadlineAsync("Network partition: n4 and n5 are cut off. All services are running.");
         await browser.CheckAsync("see .partitions>:not(.bad) n1, n2 and n3");
         await browser.CheckAsync("see .partitions>.bad n4 and n5");
+        await browser.CheckAsync("see #problems firewall");
         await browser.CheckAsync("look partition");
         await browser.CheckAsync("click View from n4");
         await browser.WaitForHeadlineAsync("n4 has no quorum");
