@@ -35,7 +35,8 @@ internal static class ConfigCommands
         var effective =
             new Option<bool>("--effective") { Description = "Show every effective value, including defaults and derived values." };
         var command = new Command(
-            "show", "Show a configuration file as written, or its effective values with --effective.") { file, effective, node, json };
+            "show", "Show a configuration file, or its effective values with --effective. Credentials in URLs are hidden.")
+        { file, effective, node, json };
         command.SetAction(async (parse, cancellationToken) =>
         {
             var path = parse.GetRequiredValue(file);

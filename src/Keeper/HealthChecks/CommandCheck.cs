@@ -16,7 +16,7 @@ internal sealed class CommandCheck(
     ChildProcesses children,
     Func<CommandOutputPipe> openOutput) : IHealthCheck
 {
-    /// <summary>How long a stop waits for killed checks. A check holds nothing, so one that is stuck on I/O must not block a stop.</summary>
+    /// <summary>How long a stop waits for killed checks. A check holds nothing, so one that is stuck on I/O must not block it.</summary>
     private static readonly TimeSpan KillWait = TimeSpan.FromSeconds(1);
 
     private readonly ProgramAccount _account = new(

@@ -18,7 +18,7 @@ internal sealed class HealthCheckedResource(
     MaintenanceFlag maintenance,
     Action<string> log) : IResource
 {
-    /// <summary>How long a failed health check waits for the resource's own status, which may know a better reason but may also hang.</summary>
+    /// <summary>How long a failed health check waits for the resource's status, which may give a better reason, or may hang.</summary>
     private static readonly TimeSpan StatusWait = TimeSpan.FromMilliseconds(200);
 
     private readonly HealthMonitor _monitor = new(check, settings, TimeProvider.System, log);
@@ -27,6 +27,7 @@ internal sealed class HealthCheckedResource(
     private bool _isStarting = isStarting;
     private bool _hasFailed;   // A failure was reported, and the resource is about to be stopped for it.
     private bool _isHung;
+    private bool _isTransitioning;
 
     public TimeSpan? HealthCheckInterval => resource.HealthCheckInterval ?? TimeSpan.FromMilliseconds(settings.EveryMs);
 
@@ -58,13 +59,15 @@ internal sealed class HealthCheckedResource(
     {
         (_hasFailed, _isHung, _verdictChange) = (false, false, _monitor.NextChange);
         var status = await QueryStatusAsync(cancellationToken);
-        if (status.Health == Health.Transitioning && !_isStarting)
+        (var wasTransitioning, _isTransitioning) = (_isTransitioning, status.Health == Health.Transitioning && !_isStarting);
+        if (wasTransitioning && !_isTransitioning)
         {
-            // Checks that fail during a restart by hand do not count.
+            // Checks that failed during a restart by hand do not count.
             await _monitor.StopAsync();
             StartMonitor(isPassing: true);
         }
 
+        if (_isTransitioning) return status;
         var verdict = await GetVerdictAsync(cancellationToken);
         if (verdict.IsPassing) _isStarting &= status.Health != Health.Healthy;
         if (verdict.IsPassing || status.Health is not (Health.Healthy or Health.NoResponse)) return status;
@@ -128,7 +131,7 @@ internal sealed class HealthCheckedResource(
         var change = _monitor.NextChange;
         using var cancellation = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
         var status = resource.CheckHealthAsync(cancellation.Token);
-        if (_isStarting || maintenance.IsSet) return await status;
+        if (_isStarting || _isTransitioning || maintenance.IsSet) return await status;
         if (_monitor.Verdict.IsPassing) await Task.WhenAny(status, change);
         cancellation.CancelAfter(StatusWait);
         try

@@ -9,7 +9,7 @@ namespace Membership.Keeper.HealthChecks;
 [SuppressMessage("Design", "CA1001", Justification = "StopAsync disposes the cancellation token source.")]
 internal sealed class HealthMonitor(IHealthCheck check, HealthSettings settings, TimeProvider time, Action<string> log)
 {
-    /// <summary>Until a starting resource first passes, a failed check is repeated after this time, which doubles up to the maximum.</summary>
+    /// <summary>Until a starting resource first passes, a failed check is repeated after this time, which then doubles.</summary>
     private static readonly TimeSpan StartRetryMin = TimeSpan.FromMilliseconds(25);
     private static readonly TimeSpan StartRetryMax = TimeSpan.FromMilliseconds(200);
 

@@ -22,11 +22,21 @@ internal sealed class ProgramAccount(string? user, string? group, IReadOnlyDicti
     private Thread? _lookup;
     private volatile string[]? _wrapper;   // Kept once found, so that a later outage of a directory service does not affect it.
     private volatile string _error = "";
+    private volatile UserAccount? _userAccount;
 
     /// <summary>Returns the command that runs the given one under this account. May block for the lookup.</summary>
     /// <exception cref="ResourceException">The account does not exist or cannot be used.</exception>
     public IReadOnlyList<string> Wrap(IReadOnlyList<string> command) =>
         FindError() is { } error ? throw new ResourceException(error) : [.. _wrapper ?? [], .. command];
+
+    /// <summary>Makes the user the owner of an output pipe, so that its programs can open /dev/stdout and /dev/stderr.</summary>
+    /// <exception cref="ResourceException">The account cannot be used, or the owner cannot be changed.</exception>
+    public void GrantPipe(string path)
+    {
+        if (FindError() is { } error) throw new ResourceException(error);
+        if (_userAccount is { } account && FileCalls.ChangeOwner(path, account.Id, uint.MaxValue) != 0)
+            throw new ResourceException($"cannot give the pipe {path} to user {user}: {Libc.Describe(Libc.Errno)}");
+    }
 
     /// <summary>Returns why no program can run under this account, or null if one can. May block for the lookup.</summary>
     public string? FindError()
@@ -63,7 +73,7 @@ internal sealed class ProgramAccount(string? user, string? group, IReadOnlyDicti
 
     private string[] BuildWrapper()
     {
-        var account = user is null
+        var account = _userAccount = user is null
             ? null
             : Accounts.FindUser(user) ?? throw new ResourceException($"user {user} does not exist on this node");
         var groupId = group is null

@@ -41,6 +41,7 @@ internal sealed class ProcessResource : IResource
     public Task StartAsync(CancellationToken cancellationToken)
     {
         _output = _openOutput();
+        _account.GrantPipe(_output.Path);
         var (process, exited) = SpawnCommand(_settings.Command);
         TrackMainProcess(process, async () => DescribeExit(await exited));
         return Task.CompletedTask;
@@ -64,7 +65,8 @@ internal sealed class ProcessResource : IResource
         else _ended.TrySetResult("was still starting when the keeper exited");
     }
 
-    public bool HasPrerequisites => File.Exists(_settings.Command[0]) && Directory.Exists(_settings.Directory) && _account.FindError() is null;
+    public bool HasPrerequisites =>
+        File.Exists(_settings.Command[0]) && Directory.Exists(_settings.Directory) && _account.FindError() is null;
 
     public async Task<HealthCheckResult> CheckHealthAsync(CancellationToken cancellationToken)
     {

@@ -76,7 +76,9 @@ internal sealed class UnitJournal(string unit, DateTimeOffset? since, ChildProce
     private List<string> BuildQuery(IEnumerable<string> filter) =>
     [
         JournalctlPath, "--quiet", "--no-pager", "--output=cat", $"--lines={LinesMax}",
-        since is { } start ? string.Create(CultureInfo.InvariantCulture, $"--since=@{start.ToUnixTimeMilliseconds() / 1000m:F3}") : "--boot",
+        since is { } start
+            ? string.Create(CultureInfo.InvariantCulture, $"--since=@{start.ToUnixTimeMilliseconds() / 1000m:F3}")
+            : "--boot",
         .. filter,
     ];
 }

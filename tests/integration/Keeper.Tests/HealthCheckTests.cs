@@ -89,7 +89,9 @@ public class HealthCheckTests
         await using var keeper = await KeeperHarness.StartAsync();
         await using var daemon = await keeper.ConnectDaemonAsync();
         var script = await keeper.WriteExecutableAsync("web", Script);
-        var settings = type == "script" ? $""" "script":"{script}" """ : $""" "command":["/bin/sh","-c","{script} start; exec sleep 1000"] """;
+        var settings = type == "script"
+            ? $""" "script":"{script}" """
+            : $""" "command":["/bin/sh","-c","{script} start; exec sleep 1000"] """;
         await daemon.StartResourceAsync("web", 1, WithHttpCheck(settings, server), NeverMs, type);
         await daemon.WaitForRunningAsync(1);
         await Eventually.HoldsAsync("the service start", WaitTimeout, () => File.Exists($"{script}.pid"));
@@ -161,7 +163,8 @@ public class HealthCheckTests
                 "maintenance", WaitTimeout, () => keeper.Log[logged..].Contains("is in maintenance", StringComparison.Ordinal));
             server.Response = FakeHttpServer.Status(status);
             await daemon.WaitForEventAsync<KeeperEvent.Troubled>(each =>
-                each.Trouble == HeldResourceProblem.CheckFailsInMaintenance && each.Reason.Contains($"status {status}", StringComparison.Ordinal));
+                each.Trouble == HeldResourceProblem.CheckFailsInMaintenance
+                && each.Reason.Contains($"status {status}", StringComparison.Ordinal));
         }
 
         await FailInMaintenanceAsync(500);
@@ -193,6 +196,53 @@ public class HealthCheckTests
 
         Assert.Contains("status 504", (await daemon.WaitForStoppedAsync(1)).Reason, StringComparison.Ordinal);
         Assert.Equal("inactive", systemd.Systemctl("is-active", "web.service").Output.Trim());
+    }
+
+    [SystemdFact]
+    public async Task Restart_of_a_unit_by_hand_is_no_failure_and_a_hung_unit_is_killed()
+    {
+        await using var server = new FakeHttpServer(FakeHttpServer.Status(200));
+        using var systemd = await PrivateSystemd.StartAsync(
+            "web.service",
+            "[Service]\nExecStartPre=/bin/sh -c \"while [ -e /run/slow ]; do sleep 0.02; done\"\nTimeoutStopSec=1h\n"
+            + "ExecStart=/bin/sh -c \"[ ! -e /run/deaf ] || trap '' TERM; exec sleep 1000\"\n");
+        await using var keeper = await KeeperHarness.StartAsync(wrapperCommand: systemd.WrapperCommand);
+        await using var daemon = await keeper.ConnectDaemonAsync();
+        const string Schedule = """ "every_ms":20,"timeout_ms":500,"fall":2,"kill_after_ms":50 """;
+        await daemon.StartResourceAsync("web", 1, WithHttpCheck(""" "unit":"web.service" """, server, Schedule), NeverMs, "systemd");
+        await daemon.WaitForRunningAsync(1);
+
+        ExternalCommand.Run(systemd.WrapperCommand[0], [.. systemd.WrapperCommand[1..], "touch", "/run/slow", "/run/deaf"]);
+        systemd.Systemctl("restart", "--no-block", "web.service");
+        await Eventually.HoldsAsync("the restart", WaitTimeout, () => systemd.Systemctl("is-active", "web.service").Code != 0);
+        server.Response = FakeHttpServer.Status(503);
+        await daemon.WaitForEventAsync<KeeperEvent.Troubled>(static each => each.Trouble == HeldResourceProblem.Starting);
+        server.Response = FakeHttpServer.Status(200);
+        ExternalCommand.Run(systemd.WrapperCommand[0], [.. systemd.WrapperCommand[1..], "rm", "/run/slow"]);
+        await Eventually.HoldsAsync("the recovery", WaitTimeout, () => daemon.Events[^1] is KeeperEvent.Running);
+        server.Response = null;
+
+        Assert.Contains("no response within 0.5 s", (await daemon.WaitForStoppedAsync(1)).Reason, StringComparison.Ordinal);
+    }
+
+    [NetworkFact]
+    public async Task Address_is_released_when_its_check_fails()
+    {
+        using var network = new TwoHostNetwork();
+        FakeHttpServer? created = null;
+        network.RunOnKeeperHost(() => created = new FakeHttpServer(FakeHttpServer.Status(200)));
+        await using var server = Assert.IsType<FakeHttpServer>(created);
+        await using var keeper = await KeeperHarness.StartAsync(network.KeeperNamespace);
+        await using var daemon = await keeper.ConnectDaemonAsync();
+        var address = $""" "address":"{TwoHostNetwork.VirtualIPv4}","start_timeout_ms":20000 """;
+        await daemon.StartResourceAsync("web-ip", 1, WithHttpCheck(address, server), type: "ip");
+        await daemon.WaitForRunningAsync(1);
+        Assert.True(network.HasAddress(TwoHostNetwork.VirtualIPv4));
+
+        server.Response = FakeHttpServer.Status(503);
+
+        Assert.Contains("status 503", (await daemon.WaitForStoppedAsync(1)).Reason, StringComparison.Ordinal);
+        Assert.False(network.HasAddress(TwoHostNetwork.VirtualIPv4));
     }
 
     private static string WithHttpCheck(string settings, FakeHttpServer server, string schedule = """ "every_ms":20,"fall":2 """) =>

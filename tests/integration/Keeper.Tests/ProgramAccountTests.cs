@@ -26,6 +26,7 @@ public sealed class ProgramAccountTests : IDisposable
             ("process", $""" "command":{command},"group":"4999" """, "last output: 0 4999"),
             ("script", $""" "script":"{script}","user":"web" """, "4001 4002 4003 /srv/web web"),
             ("hook", $$""" "started":{{command}},"user":"web","start_timeout_ms":300,"health":{"command":{{command}} } """, "4001 4002"),
+            ("process", """ "command":["/bin/sh","-c","echo reopened >/dev/stderr"],"user":"web" """, "last output: reopened"),
             ("process", $""" "command":{command},"user":"wbe" """, "user wbe does not exist on this node"),
             ("script", $""" "script":"{script}","group":"wbe" """, "group wbe does not exist on this node"),
         ];

@@ -22,6 +22,7 @@ public class ReadinessTests
             new("in-system", "process", """{"command":["/usr/sbin/no-such-program"]}""", StartsAfterOthers: true),
             new("named", "script", """{"script":"no-such-script"}"""),
             new("not-executable", "script", $$"""{"script":"{{text}}"}"""),
+            new("checked", "process", """{"command":["/bin/true"],"health":{"command":["/usr/bin/no-such-check"]}}"""),
             new("invalid", "script", "{}"),
             new("ip", "ip", """{"address":"192.0.2.7/24","interface":"no-such-nic"}"""),
             new("ip-on-new-vlan", "ip", """{"address":"192.0.2.7/24","interface":"no-such-nic"}""", StartsAfterOthers: true));
@@ -29,7 +30,8 @@ public class ReadinessTests
         MissingPrerequisite[] others =
         [
             new("in-system", PrerequisiteFault.ProgramMissing), new("named", PrerequisiteFault.ScriptMissing),
-            new("not-executable", PrerequisiteFault.ScriptMissing), new("ip", PrerequisiteFault.InterfaceMissing),
+            new("not-executable", PrerequisiteFault.ScriptMissing), new("checked", PrerequisiteFault.ProgramMissing),
+            new("ip", PrerequisiteFault.InterfaceMissing),
         ];
         await WaitForReportAsync(daemon, [new("web", PrerequisiteFault.ProgramMissing), .. others]);
         await keeper.WriteExecutableAsync("web", "#!/bin/sh\n");

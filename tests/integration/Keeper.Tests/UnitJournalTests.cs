@@ -45,5 +45,6 @@ public class UnitJournalTests
     [InlineData("See \"systemctl status a.service\" and \"journalctl -xeu a.service\" for details.", "")]
     [InlineData("A dependency job for a.service failed. See 'journalctl -xe' for details.", "A dependency job for a.service failed")]
     [InlineData("Failed to start a.service: Unit a.service is masked.", null)]
-    public void Advice_to_run_journalctl_is_removed(string line, string? rest) => Assert.Equal(rest, SystemdService.RemoveJournalHint(line));
+    public void Advice_to_run_journalctl_is_removed(string line, string? rest) =>
+        Assert.Equal(rest, SystemdService.RemoveJournalHint(line));
 }

@@ -45,7 +45,8 @@ public class HealthCheckTests(ITestOutputHelper output) : ClusterTest(output)
         });
         await File.WriteAllTextAsync(Path.Combine(Cluster.Folder, "web.pl"), WebServer);
         var configuration = await File.ReadAllTextAsync(Cluster.ConfigurationPath);
-        await File.WriteAllTextAsync(Cluster.ConfigurationPath, configuration.Replace("{folder}", Cluster.Folder, StringComparison.Ordinal));
+        await File.WriteAllTextAsync(
+            Cluster.ConfigurationPath, configuration.Replace("{folder}", Cluster.Folder, StringComparison.Ordinal));
         foreach (var node in Cluster.Nodes) node.Start();
         await Cluster.WaitForViewAsync(NamespaceCluster.FormationTimeout);
         var first = await WaitForServerAsync(except: 0);
@@ -64,7 +65,7 @@ public class HealthCheckTests(ITestOutputHelper output) : ClusterTest(output)
 
     private async Task AssertReportedAsync()
     {
-        // The test's daemons have warnings of their own, so the exit code alone would prove nothing.
+        // Any other warning would also change the exit code, so wait for this one.
         (int Code, string Output, string Error) check = default;
         await Eventually.HoldsAsync(
             "the failed health check be a problem", WaitTimeout,
