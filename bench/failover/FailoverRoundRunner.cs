@@ -29,6 +29,9 @@ internal sealed class FailoverRoundRunner(FailoverSystem system, FailoverTestBed
     /// <summary>The time that a daemon needs after power-on to read its configuration and hear from its peers.</summary>
     private static readonly TimeSpan DaemonStartupTime = TimeSpan.FromSeconds(1.5);
 
+    /// <summary>The keeper delays the restart of a resource that fails again within this time. The rounds must avoid that.</summary>
+    private static readonly TimeSpan CrashLoopWindow = TimeSpan.FromSeconds(10);
+
     /// <summary>Installs the system on all machines, powers them on and waits until one of them owns the virtual IP.</summary>
     public async Task StartAsync()
     {
@@ -121,6 +124,7 @@ internal sealed class FailoverRoundRunner(FailoverSystem system, FailoverTestBed
         foreach (var process in owner.ListProcesses(WebServer.ProcessName).Intersect(server))
             LinuxSystemCalls.Signal(process, LinuxSystemCalls.SignalContinue);
         system.ClearFailures(owner);
+        if (system.WebServerRole == WebServerRole.Managed) await WaitUntilElapsedAsync(servedAt, CrashLoopWindow);
         return outcome;
     }
 
