@@ -1,5 +1,4 @@
 using Membership.Daemon.Views;
-using Membership.Links;
 
 namespace Membership.Daemon.Problems;
 

@@ -65,6 +65,9 @@ internal sealed class AvailabilityCheck(SimulatedCluster world, RandomizedRunSet
             + (swarm.ServiceFaults is null ? 0 : ServiceFaults.ProbeAllowance),
             "all nodes joined", static _ => true);
         if (world.Hosts.Count < 2 || world.History.Violations.Count > 0) return;
+
+        // The commands that end a standby would be lost with their node if it lost power before they were ordered.
+        world.RunTo(world.Now + ExtraTimeAllowance, () => world.Hosts.All(static host => host.Node?.Resources.Standby is null or []));
         if (MaxFencingDuration > 0) world.RunTo(world.Now + MaxFencingDuration, () => !world.IsFencingInProgress);
         if (swarm.ServiceFaults is not null) world.RunTo(world.Now + ExtraTimeAllowance, () => AreStartsReported);
         var lost = world.Hosts.FirstOrDefault(static host => host.HoldsResource("database")) ?? world.Hosts[0];

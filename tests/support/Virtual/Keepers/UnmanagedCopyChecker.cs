@@ -98,7 +98,8 @@ internal sealed class UnmanagedCopyChecker(SimulatedCluster world)
         if (copy.PrecedesResource && _exclusiveSince.GetValueOrDefault(copy.Name) >= ProtocolFeatures.ResourceActivity)
             return "before the resource was added";
         if (copy.DaemonGeneration < host.DaemonGeneration && host.ReportedResources is { IsPrimary: true } own
-            && own.Position.Era == state.Position.Era)
+            && own.Position.Era == state.Position.Era
+            && host.LastRegularView?.Members.Any(member => member.Node == state.Self) == true)
             return "before that node's daemon started and joined";
 
         // A hold does not wait for the probe of a node that has already departed.
