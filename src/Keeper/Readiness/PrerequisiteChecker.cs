@@ -14,7 +14,7 @@ internal sealed class PrerequisiteChecker(InterfaceMonitor interfaces, Func<stri
     /// <summary>The directories of the operating system. No resource mounts a file system there.</summary>
     private static readonly string[] SystemDirectories = ["/usr/bin/", "/usr/sbin/", "/usr/lib/", "/bin/", "/sbin/", "/lib/", "/etc/"];
 
-    /// <summary>Returns the check for a resource. Null if its type needs nothing, or its settings are invalid, as its start will report.</summary>
+    /// <summary>Returns the check for a resource. Null if it needs nothing, or if its settings are invalid, as its start reports.</summary>
     public PrerequisiteCheck? CreateCheck(KeeperCommand.AddReadinessTarget target)
     {
         try
@@ -48,9 +48,11 @@ internal sealed class PrerequisiteChecker(InterfaceMonitor interfaces, Func<stri
 
     /// <param name="paths">The places of the file. One of them is enough.</param>
     private static PrerequisiteCheck? CreateFileCheck(KeeperCommand.AddReadinessTarget target, PrerequisiteFault fault, string[] paths) =>
-        target.StartsAfterOthers && !paths.All(static path => SystemDirectories.Any(each => path.StartsWith(each, StringComparison.Ordinal)))
+        target.StartsAfterOthers && !paths.All(IsInSystemDirectory)
             ? null
             : new PrerequisiteCheck(target.Name, true, () => paths.Any(MayBeExecutable) ? null : fault);
+
+    private static bool IsInSystemDirectory(string path) => SystemDirectories.Any(each => path.StartsWith(each, StringComparison.Ordinal));
 
     private static bool MayBeExecutable(string path)
     {
