@@ -1,3 +1,4 @@
+using Membership.Cli.Problems;
 using Membership.Cli.Web;
 using Membership.Client;
 using Membership.V1;
@@ -34,7 +35,7 @@ internal sealed class DemoPage : IAsyncDisposable
     {
         foreach (var problem in status.Problems.ToList())
         {
-            if (problem.Id.Split(':')[0] == "fault-injection") status.Problems.Remove(problem);
+            if (ProblemList.GetKind(problem) == "fault-injection") status.Problems.Remove(problem);
             else if (problem.On.Length > 0) (problem.Command, problem.On) = ("", "");
         }
     }

@@ -22,7 +22,7 @@ internal sealed record FencingRecord(DateTimeOffset At, string Machine, string B
     /// <summary>The time at which this node saw the operation end, or null if it did not.</summary>
     public DateTimeOffset? EndedAt { get; init; }
 
-    /// <summary>What happened to the target afterwards, oldest first, with each code at most once. Null if nothing did.</summary>
+    /// <summary>Later events about the target node, oldest first, with each code at most once. Null if there are none.</summary>
     public IReadOnlyList<FencingFollowUp>? FollowUps { get; init; }
 
     public bool IsAtLogPosition(LogPosition place) => place.Era == Era && place.Step == Place;

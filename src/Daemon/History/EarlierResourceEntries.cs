@@ -23,7 +23,7 @@ internal sealed class EarlierResourceEntries
         }
     }
 
-    /// <summary>Begins to track a resource. A state that is already recorded gets no second entry, and an open outage goes on.</summary>
+    /// <summary>Starts tracking a resource. An already recorded state gets no second entry, and an open outage is continued.</summary>
     public TrackedResource Resume(ResourceStatus resource, DateTimeOffset at)
     {
         var tracked = new TrackedResource(resource);

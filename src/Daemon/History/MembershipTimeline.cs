@@ -33,7 +33,7 @@ internal sealed class MembershipTimeline(NodeId self, CurrentConfiguration curre
     /// <param name="AwaitedRestart">The node left its resources running for its next daemon.</param>
     internal readonly record struct Departure(bool IsOrderly, DateTimeOffset? ServedUntil, bool AwaitedRestart);
 
-    /// <summary>What is known about one incarnation of a node.</summary>
+    /// <summary>The observed state of one incarnation of a node.</summary>
     private sealed class Member(ulong incarnation)
     {
         public ulong Incarnation => incarnation;

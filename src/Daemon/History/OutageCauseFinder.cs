@@ -9,7 +9,7 @@ namespace Membership.Daemon.History;
 /// <remarks>The cause is taken when service ends. Later, a lost node may be back and a failure cleared.</remarks>
 /// <param name="state">The state in which service ended.</param>
 /// <param name="at">The time of that state.</param>
-/// <param name="tracked">What is remembered about each resource.</param>
+/// <param name="tracked">The tracked state of each resource.</param>
 /// <param name="membership">The departures of nodes.</param>
 /// <param name="current">The active configuration, used for node names.</param>
 internal sealed class OutageCauseFinder(

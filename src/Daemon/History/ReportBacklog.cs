@@ -11,7 +11,7 @@ namespace Membership.Daemon.History;
 /// A node that stops notifies its peers one after another. If it is preempted in between, the first peer can form the next view with the
 /// others before their notices arrive. Not thread-safe.
 /// </remarks>
-/// <param name="builder">Words the entries.</param>
+/// <param name="builder">Builds the history entries.</param>
 internal sealed class ReportBacklog(HistoryEntryBuilder builder)
 {
     /// <summary>How long a view, and everything after it, waits for leave notices.</summary>

@@ -9,7 +9,7 @@ namespace Membership.Daemon.History;
 /// <summary>Builds history entries for resources: changes of state, failures, and outages with their causes. Not thread-safe.</summary>
 /// <param name="current">The active configuration, used for node names.</param>
 /// <param name="membership">The departures of nodes, and this node's interruptions.</param>
-/// <param name="earlier">What earlier daemon runs recorded.</param>
+/// <param name="earlier">The resource entries of earlier daemon runs.</param>
 internal sealed class ResourceHistoryEntryBuilder(
     CurrentConfiguration current, MembershipTimeline membership, EarlierResourceEntries earlier)
 {

@@ -2,7 +2,7 @@ using Membership.Failover;
 
 namespace Membership.Daemon.History;
 
-/// <summary>What the history remembers about one resource.</summary>
+/// <summary>The per-resource state that the history keeps between two failover states.</summary>
 /// <param name="status">The resource's status when it was first seen.</param>
 internal sealed class TrackedResource(ResourceStatus status)
 {

@@ -13,10 +13,11 @@ internal static class ReadinessProblems
     public static IEnumerable<Problem> Detect(ProblemFacts facts)
     {
         if (facts is not { Resources.State: { IsPrimary: true } state, Quorum.Members: { } nodes }) yield break;
-        var groups = new ColocationGroups(state.Resources);
+        ColocationGroups? groups = null;
         foreach (var resource in state.Resources)
         {
             if (resource is not { NotReady.Count: > 0, Owner: { } owner, IsStopped: false, IsRemoved: false }) continue;
+            groups ??= new ColocationGroups(state.Resources);
             var head = groups.FindHead(resource);
             var notReady = resource.NotReady.Where(each => !IsExcludedAnyway(head, each.Node)).ToList();
             if (notReady.Count == 0) continue;

@@ -2,7 +2,7 @@ using Membership.Failover;
 
 namespace Membership.Daemon.Resources;
 
-/// <summary>What the daemon submits for one operator request about a resource, and which resources that affects.</summary>
+/// <summary>The commands that implement one operator request about a resource, and the resources that they affect.</summary>
 /// <param name="Commands">The commands to submit, in order. There is at least one.</param>
 internal sealed record ResourceCommandPlan(IReadOnlyList<Operation.ResourceCommand> Commands)
 {

@@ -91,7 +91,7 @@ public sealed class BrowserTests
         await browser.WaitForHeadlineAsync("n4 has no quorum");
         await browser.CheckAsync("see #side Quorum is regained.");
 
-        // The page reads from n4 now, and must go on with the quorate side.
+        // The page reads from n4 now, and must switch to the quorate partition.
         await demo.PressAsync('4');
         await browser.WaitForHeadlineAsync("Network partition: n5 is cut off. n4 is missing.");
         await demo.PressAsync('h');
