@@ -16,6 +16,10 @@ internal sealed class KeeperLauncher(string directory, string node, ILogger logg
 
     private Process? _keeper;
     private string? _lastError;
+    private int _launches;
+
+    /// <summary>True while the first process that was launched is running. A keeper that crashes at each start makes it false.</summary>
+    public bool IsFirstKeeperRunning => _launches == 1 && _keeper is { HasExited: false };
 
     /// <summary>
     /// Starts a keeper unless the previously started one is still running. A keeper that finds another one already running exits by itself.
@@ -29,6 +33,7 @@ internal sealed class KeeperLauncher(string directory, string node, ILogger logg
         try
         {
             _keeper = Process.Start(start);
+            _launches++;
         }
         catch (Exception exception) when (exception is Win32Exception or IOException)
         {

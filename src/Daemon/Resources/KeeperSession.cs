@@ -37,18 +37,10 @@ internal sealed class KeeperSession(
 {
     private static readonly TimeSpan ReconnectDelay = TimeSpan.FromMilliseconds(100);
 
-    /// <summary>The time within which a restarted keeper must reconnect and list its resources.</summary>
-    /// <remarks>
-    /// After this time the keeper counts as unresponsive, even if it accepts connections, and the other members stop waiting for its
-    /// report.
-    /// </remarks>
-    private static readonly TimeSpan UnresponsiveAfter = TimeSpan.FromSeconds(3);
-
     /// <summary>The longest time that this node waits for the keeper's first scan for unmanaged resources.</summary>
     private static readonly TimeSpan FirstScanTimeout = TimeSpan.FromSeconds(1);
 
     private readonly KeeperUpgradeLimit _upgradeLimit = new(node, logger);
-    private long _connectionLostAt;
     private bool _isUnresponsive;   // initially false, because the node expects a keeper from startup
 
     /// <summary>The resources in the configuration file with which the daemon started.</summary>
@@ -59,16 +51,17 @@ internal sealed class KeeperSession(
     {
         try
         {
-            _connectionLostAt = time.GetTimestamp();
+            var grace = new KeeperGracePeriod(() => launcher is { IsFirstKeeperRunning: true }, time);
             while (true)
             {
-                if (await RunConnectionAsync(cancellationToken))
+                if (await RunConnectionAsync(grace, cancellationToken))
                 {
                     feed.SetKeeperStatus(false);
                     KeeperSessionLog.ConnectionLost(logger, node, directory);
-                    (_connectionLostAt, _isUnresponsive) = (time.GetTimestamp(), false);
+                    grace.OnConnectionLost();
+                    _isUnresponsive = false;
                 }
-                else if (RemainingGracePeriod <= TimeSpan.Zero) await ReportUnresponsiveAsync(cancellationToken);
+                else if (grace.Remaining == TimeSpan.Zero) await ReportUnresponsiveAsync(cancellationToken);
 
                 launcher?.StartIfNeeded();
                 await Task.Delay(ReconnectDelay, time, cancellationToken);
@@ -79,9 +72,6 @@ internal sealed class KeeperSession(
             // The daemon is stopping.
         }
     }
-
-    /// <summary>The time left before a silent keeper counts as unresponsive.</summary>
-    private TimeSpan RemainingGracePeriod => UnresponsiveAfter - time.GetElapsedTime(_connectionLostAt);
 
     private async Task ReportUnresponsiveAsync(CancellationToken cancellationToken)
     {
@@ -97,7 +87,7 @@ internal sealed class KeeperSession(
         host.InvokeAsync(loop => loop.Node.LimitProtocolUpgrade(loop.Now, _upgradeLimit.Highest, loop), cancellationToken);
 
     /// <summary>Handles one connection from the handshake until it is lost. Returns false if no keeper completed the handshake.</summary>
-    private async Task<bool> RunConnectionAsync(CancellationToken cancellationToken)
+    private async Task<bool> RunConnectionAsync(KeeperGracePeriod grace, CancellationToken cancellationToken)
     {
         KeeperConnection link;
         try
@@ -123,7 +113,7 @@ internal sealed class KeeperSession(
             List<Task> work = [StopDaemonOnFailure(sending)];
             await using var events = link.ReadAsync(cancellationToken).GetAsyncEnumerator(cancellationToken);
             var next = events.MoveNextAsync().AsTask();
-            if (!await FirstMessageArrivesInTimeAsync(next, ended.Token)) await ReportUnresponsiveAsync(cancellationToken);
+            if (!await FirstMessageArrivesInTimeAsync(next, grace.Remaining, ended.Token)) await ReportUnresponsiveAsync(cancellationToken);
             for (; await next; next = events.MoveNextAsync().AsTask())
             {
                 feed.RecordKeeperMessage();
@@ -227,10 +217,10 @@ internal sealed class KeeperSession(
     /// Returns true if a connection's first message arrives before the keeper counts as unresponsive. A frozen keeper accepts connections
     /// but sends nothing until it resumes.
     /// </summary>
-    private async Task<bool> FirstMessageArrivesInTimeAsync(Task first, CancellationToken cancellationToken)
+    private async Task<bool> FirstMessageArrivesInTimeAsync(Task first, TimeSpan remaining, CancellationToken cancellationToken)
     {
         using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-        var timeout = Task.Delay(RemainingGracePeriod > TimeSpan.Zero ? RemainingGracePeriod : TimeSpan.Zero, time, limit.Token);
+        var timeout = Task.Delay(remaining, time, limit.Token);
         var arrivedInTime = await Task.WhenAny(first, timeout) == first;
         await limit.CancelAsync();
         return arrivedInTime;
