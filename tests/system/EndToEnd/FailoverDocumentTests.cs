@@ -29,7 +29,7 @@ public sealed partial class FailoverDocumentTests(ITestOutputHelper output) : Cl
             [.. InlineCommand().Matches(CommonCommandsSection().Match(document).Value).Select(match => match.Groups["command"].Value)];
         foreach (var command in commands) Output.WriteLine($"$ {command}\n{RunMbr(command)}");
 
-        Assert.Equal(12, commands.Length);
+        Assert.Equal(13, commands.Length);
         Assert.Contains("running", RunMbr("mbr resource show web"), StringComparison.Ordinal);
         // The commands moved it to n2, and it stays there.
         Assert.Contains("n2", RunMbr("mbr resource show web-ip"), StringComparison.Ordinal);

@@ -93,15 +93,6 @@ internal sealed class LinkBodyTarget : FuzzTarget, IDisposable
         return _hasLeft ? Left : Accepted;
     }
 
-    /// <summary>
-    /// Turns most leave announcements into another kind of body, because each one ends the peer's session and forces a rebuild of the
-    /// cluster.
-    /// </summary>
-    public override void RepairMutatedInput(Span<byte> input)
-    {
-        if (input is [(byte)DatagramBodyKind.Leaving, ..]) input[0] = (byte)DatagramBodyKind.Suspicion;
-    }
-
     // Rebuilds the cluster. Also called after the peer has announced that it leaves, which ends its session.
     private void ResetState()
     {
