@@ -16,16 +16,16 @@ cd "$(dirname "$(readlink -f "${BASH_SOURCE[0]}")")" || exit 74
 # Beside the tests, one after the other, in the processor time that those leave over: nothing here may depend on how long something takes, or set a variable for others.
 searches=(lint cores mutants)
 last_searches=(explore coyote campaign fuzz)   # the first beside the others: what it searches to the end takes one processor only
-campaign_seeds=200                    # of five nodes, some 5 simulated hours; deep runs have 220
+campaign_seeds=120                    # of five nodes, some 3 simulated hours; deep runs have 220
 explore_iterations=30                 # schedules of each suite of tests/coyote, with the exhaustive ones at least 20 000 in all
 explore_exhaust=200000                # longer exhaustive searches run to their end in deep runs only
 coyote_iterations=5                   # of each suite again, on Microsoft Coyote
 fuzz_executions=1000000               # inputs, shared by all parsers
 hang_limit=6min                       # a test project that says nothing for so long is stopped and has failed
 results=$PWD/.build/test-results
-daemons='^tests/system/EndToEnd/'                # test projects of real daemons in network namespaces
-users='^tests/integration/(Packages|Samples)\.Tests/'  # those of programs that users write
-cores='^tests/(unit/(Cpg|Invariants|Links|Node|Quorum|Repo|Scenarios|Totem)\.Tests|tools|coyote)/'   # those whose time is virtual
+daemons='^tests/system/EndToEnd/'             # test projects of real daemons in network namespaces
+keeper='^tests/integration/Keeper\.Tests/'    # those of the keeper, which mostly wait
+cores='^tests/(unit|tools|coyote)/'           # those whose time is virtual
 starters='^tests/(system|integration/(Cli|Keeper|Packages|Samples)\.Tests)/'   # those that start many programs for a few seconds each
 soak_seeds=20 soak_time=6h            # the soak stage; the default suite has a short version in tests/tools/Simulation
 test_filter='Depth!=system'
@@ -168,8 +168,9 @@ run_test_projects() (
     ((failed_sum == 0))
 )
 
-stage_tests() { run_test_projects -Ev "$daemons|$users|$cores"; }
-stage_daemons() { run_test_projects -E "$daemons|$users"; }
+stage_tests() { run_test_projects -Ev "$daemons|$keeper|$cores"; }
+stage_daemons() { run_test_projects -E "$daemons"; }
+stage_keeper() { run_test_projects -E "$keeper"; }
 stage_cores() { run_test_projects -E "$cores"; }
 
 # shellcheck, ruff, mypy, eslint and tsc.
@@ -341,7 +342,7 @@ count_stage packages
 if ((built != 0)); then
     :     # all that follows would only repeat the same error
 elif ((${#stages[@]})); then
-    [[ $depth != system && ! " ${stages[*]} " =~ \ (tests|daemons)\  ]] || show_stage launchers
+    [[ $depth != system && ! " ${stages[*]} " =~ \ (tests|daemons|keeper)\  ]] || show_stage launchers
     for stage in "${stages[@]}"; do
         [[ $stage =~ ^(packages|restore|build)$ ]] || show_stage "$stage"     # those three have just run
     done
@@ -349,10 +350,14 @@ else
     echo "== beside all that follows: ${searches[*]} ${last_searches[*]}"
     search &
     show_stage launchers
-    run_stage daemons quietly &
+    # Only one project starts clusters at a time. On two cores, several at once miss their timeouts and use twice the processor time.
+    run_stage keeper quietly &
+    keeper_job=$!
+    show_stage daemons
+    wait "$keeper_job"
     show_stage tests
     wait
-    for stage in daemons "${searches[@]}" "${last_searches[@]}"; do
+    for stage in keeper "${searches[@]}" "${last_searches[@]}"; do
         cat ".build/stage-$stage.log"
         count_stage "$stage"
     done

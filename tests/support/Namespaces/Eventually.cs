@@ -5,7 +5,8 @@ namespace Membership.Namespaces;
 /// <summary>Polls for a condition until a deadline, so that tests need not sleep for a guessed time.</summary>
 public static class Eventually
 {
-    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(15);
+    private static readonly TimeSpan MinPollInterval = TimeSpan.FromMilliseconds(15);
+    private static readonly TimeSpan MaxPollInterval = TimeSpan.FromMilliseconds(400);
 
     /// <summary>Polls until the condition holds and returns the elapsed time.</summary>
     /// <param name="description">A description of the expected state, for the timeout message.</param>
@@ -16,13 +17,16 @@ public static class Eventually
         string description, TimeSpan deadline, Func<Task<bool>> condition, Func<string>? describeState = null)
     {
         var started = Stopwatch.GetTimestamp();
-        while (!await condition())
+        for (var polled = started; !await condition(); polled = Stopwatch.GetTimestamp())
         {
             if (Stopwatch.GetElapsedTime(started) > deadline)
                 throw new TimeoutException(
                     $"timed out after {deadline.TotalSeconds:0.##} s waiting for: "
                     + $"{description}{(describeState is null ? "" : $"; last observed: {describeState()}")}");
-            await Task.Delay(PollInterval);
+
+            // A condition that starts a program must not take a whole core from the daemons that it waits for.
+            var cost = Stopwatch.GetElapsedTime(polled);
+            await Task.Delay(TimeSpan.FromTicks(Math.Clamp(cost.Ticks, MinPollInterval.Ticks, MaxPollInterval.Ticks)));
         }
 
         return Stopwatch.GetElapsedTime(started);

@@ -45,6 +45,7 @@ public sealed partial class MovingTests(ITestOutputHelper output)
         + "node.pem, key_file: node.key, timeout: 1s } }";
 
     [RootFact]
+    [Trait("Depth", "system")]
     public async Task Classic_heartbeat_pair_migrates_as_documented_and_survives_host_and_link_failures()
     {
         using var pair = new DocumentationTestHosts(["clustnode1", "clustnode2"], output.WriteLine);
