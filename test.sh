@@ -170,7 +170,7 @@ run_test_projects() (
 
 stage_tests() { run_test_projects -Ev "$daemons|$keeper|$cores"; }
 stage_daemons() { run_test_projects -E "$daemons"; }
-stage_keeper() { run_test_projects -E "$keeper"; }
+stage_keeper() { MEMBERSHIP_KEEPER_ASSEMBLY=$PWD/.build/current/membership-keeper/membership-keeper.dll run_test_projects -E "$keeper"; }
 stage_cores() { run_test_projects -E "$cores"; }
 
 # shellcheck, ruff, mypy, eslint and tsc.
@@ -352,9 +352,7 @@ else
     show_stage launchers
     # Only one project starts clusters at a time. On two cores, several at once miss their timeouts and use twice the processor time.
     run_stage keeper quietly &
-    keeper_job=$!
     show_stage daemons
-    wait "$keeper_job"
     show_stage tests
     wait
     for stage in keeper "${searches[@]}" "${last_searches[@]}"; do

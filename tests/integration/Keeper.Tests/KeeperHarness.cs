@@ -12,9 +12,11 @@ namespace Membership.Keeper.Tests;
 /// </summary>
 internal sealed class KeeperHarness : IAsyncDisposable
 {
-    private const string Program = "membership-keeper.dll";
-    private const string FakeWatchdogProgram = "membership-watched-keeper.dll";
+    // test.sh names the keeper that was compiled ahead of time, because it starts much faster.
+    private static readonly string Program = Environment.GetEnvironmentVariable("MEMBERSHIP_KEEPER_ASSEMBLY")
+        ?? Path.Combine(AppContext.BaseDirectory, "membership-keeper.dll");
 
+    private static readonly string FakeWatchdogProgram = Path.Combine(AppContext.BaseDirectory, "membership-watched-keeper.dll");
     private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(20);
 
     private readonly List<Process> _processes = [];
@@ -219,7 +221,7 @@ internal sealed class KeeperHarness : IAsyncDisposable
     {
         // ROOT/shared/NAME/VERSION.
         var runtime = new DirectoryInfo(RuntimeEnvironment.GetRuntimeDirectory()).Parent!.Parent!.Parent!.FullName;
-        return [Path.Combine(runtime, "dotnet"), Path.Combine(AppContext.BaseDirectory, program), .. arguments];
+        return [Path.Combine(runtime, "dotnet"), program, .. arguments];
     }
 
     private static ProcessStartInfo CreateStartInfo(string[] wrapperCommand, string program, string[] arguments)
