@@ -24,6 +24,7 @@ internal sealed record Definition(int Instance, int Service, InstanceTraits Trai
         {
             (ConfigurationChange.Add, false) => null,
             (ConfigurationChange.AllowAllNodes, false) => new(0, 0, traits with { Only = [NodeSets.Id(0)] }),
+            (ConfigurationChange.RestrictToSecondNode, true) => new(0, 0, traits with { Only = [NodeSets.Id(1)] }),
             (ConfigurationChange.Redefine, true) => new(0, 1, traits),
             (ConfigurationChange.Rename, true) => new(1, 0, traits),
             (ConfigurationChange.ToggleExclusive, true) =>

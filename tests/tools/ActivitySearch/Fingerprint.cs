@@ -33,7 +33,7 @@ internal sealed class Fingerprint
         }
 
         var isSymmetric = scenario.Mode is not (QuorumMode.TieBreaker or QuorumMode.LastManStanding)
-            && scenario.Change != ConfigurationChange.AllowAllNodes;
+            && scenario.Change is not (ConfigurationChange.AllowAllNodes or ConfigurationChange.RestrictToSecondNode);
         var lowest = ulong.MaxValue;
         foreach (var order in !isSymmetric ? Identity : hosts.Length == 2 ? PermutationsOfTwo : PermutationsOfThree)
         {

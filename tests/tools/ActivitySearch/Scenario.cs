@@ -42,6 +42,9 @@ public enum ConfigurationChange
 
     /// <summary>The instance was limited to the first node, and may now run anywhere.</summary>
     AllowAllNodes,
+
+    /// <summary>The instance may run on any node at first, and then only on the second node.</summary>
+    RestrictToSecondNode,
 }
 
 /// <summary>One configuration of the model, with the bounds within which it is searched.</summary>

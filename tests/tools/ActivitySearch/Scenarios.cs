@@ -48,6 +48,11 @@ public static class Scenarios
         {
             Prefix = "n2 StallDisk; n1 Grant a; n1 Start a; n2 Crash; n1 Freeze; n1 Crash; n2 FormView n2",
         },
+        new("forgotten-grant-of-excluded-node", TwoNode, Budget.Of(2))
+        {
+            Change = RestrictToSecondNode,
+            Prefix = "n2 StallDisk; n1 Grant a; n1 Start a; n1 Reload; n2 Crash; n1 Freeze; n1 Crash; n2 FormView n2",
+        },
         new("frozen-holder", Majority, Budget.Of(1))
         {
             Kind = NonExclusive,
