@@ -12,11 +12,13 @@ public sealed class TableComparisonTests(ITestOutputHelper output)
 {
     private const int EventsPerSeed = 12;
 
+    private static readonly int[] SeedsWithRareDifferences = [45, 48, 328];
+
     [Fact]
     public void Every_difference_between_the_old_and_the_new_table_has_a_named_reason()
     {
         var seeds = int.Parse(Environment.GetEnvironmentVariable("COMPARISON_SEEDS") ?? "16", CultureInfo.InvariantCulture);
-        var results = Enumerable.Range(1, seeds).SelectMany(Compare).ToList();
+        var results = Enumerable.Range(1, seeds).Union(SeedsWithRareDifferences).SelectMany(Compare).ToList();
 
         foreach (var group in results.GroupBy(static result => result.Reason ?? "unexplained"))
             output.WriteLine($"{group.Count()} {group.Key}");
@@ -32,12 +34,31 @@ public sealed class TableComparisonTests(ITestOutputHelper output)
         var history = $"seed {seed}";
         for (var count = 0; count < EventsPerSeed; count++)
         {
-            var (before, now) = (oldRun.RunNextEvent(), newRun.RunNextEvent());
+            var now = newRun.RunNextEvent();
             history += $"\n{now.Event}: {Format(now)}";
+            if (RunUnlessStartedTwice(oldRun) is not { } before)
+            {
+                yield return ("the old table starts a second copy", history);
+                yield break;
+            }
+
             var isSame = Format(before) == Format(now);
             yield return (isSame ? "same" : Explain(before, now, newRun),
                 $"{history}\nold: {Format(before)} {string.Join(' ', now.Codes)}");
             if (before.Owners != now.Owners || before.Fenced != now.Fenced) yield break;
+        }
+    }
+
+    /// <summary>The old table can start a resource beside a held copy that was left on a stopped node. Returns null if it does.</summary>
+    private static EventOutcome? RunUnlessStartedTwice(SeededRun oldRun)
+    {
+        try
+        {
+            return oldRun.RunNextEvent();
+        }
+        catch (InvalidOperationException violation) when (violation.Message.EndsWith(" holds it", StringComparison.Ordinal))
+        {
+            return null;
         }
     }
 
@@ -47,6 +68,8 @@ public sealed class TableComparisonTests(ITestOutputHelper output)
         if (now.Fenced.Length > 0 && now.Fenced != before.Fenced) return null;
         if (run.HasStoppedNode && (before.Fenced.Length > 0 || now.StartTimes.Count > before.StartTimes.Count))
             return "a clean departure replaces fencing and confirm-down";
+        if (before.Fenced != now.Fenced && before.Owners == now.Owners && now.Codes.Contains(ReasonCodes.Held))
+            return "no node is fenced for a resource on hold";
         if (now.Codes.Overlaps([ReasonCodes.NotProbed, ReasonCodes.ChangeDeferred])) return "a release waits for a probe on an absent node";
         var wasBlocked = now.Codes.Overlaps(
             [ReasonCodes.LeasesNotExpired, ReasonCodes.MayHaveActed, ReasonCodes.LostGrant, ReasonCodes.DaemonRestarting]);
