@@ -11,6 +11,7 @@ public sealed class FencingTests(ITestOutputHelper output)
     internal const string RequiredTools = "perl python3 nsenter unshare setsid systemctl";
     private const int MillisecondsPerMinute = 60_000;
 
+    [Trait("Depth", "system")]
     [RootFact(RequiredTools, Timeout = 4 * MillisecondsPerMinute)]
     public Task Exclusive_resource_fails_over_once_its_node_is_fenced_or_confirmed_down() =>
         Task.WhenAll(TestThreeNodesAsync(), TestTwoNodesAsync());
