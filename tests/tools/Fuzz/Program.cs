@@ -9,6 +9,7 @@ namespace Membership.Fuzz;
 /// <summary>The fuzzer's entry point. Runs fuzzing campaigns against one parser or all of them.</summary>
 internal static class CommandLine
 {
+    private const int InconclusiveRunFactor = 3;
     private const int JobsMax = 1024;
     private const ulong SecondsMax = 365 * 24 * 3600;
 
@@ -89,10 +90,15 @@ internal static class CommandLine
         {
             var target = createTarget();
             var share = (double)target.CampaignWeight / weights;
-            var campaign = new FuzzCampaign(createTarget, seed, jobs, FuzzCorpus.ReadInputs(target.Name));
+            var count = (long)Math.Ceiling(executions * share);
+            FuzzCampaign CreateCampaign() => new(createTarget, seed, jobs, FuzzCorpus.ReadInputs(target.Name));
             var result = block is { } one
-                ? campaign.RunBlock(one)
-                : campaign.Run((long)Math.Ceiling(executions * share), seconds is { } s ? TimeSpan.FromSeconds(s * share) : null);
+                ? CreateCampaign().RunBlock(one)
+                : CreateCampaign().Run(count, seconds is { } s ? TimeSpan.FromSeconds(s * share) : null);
+
+            // A rare outcome can miss its minimum by chance. One that the inputs no longer reach also misses it in a longer run.
+            if (result is { IsInconclusive: true, Failures.Count: 0 } && block is null && seconds is null)
+                result = CreateCampaign().Run(count * InconclusiveRunFactor, null);
             results.Add(result);
             PrintResult(result, options.Has("json"));
             SaveFailingInputs(result, options.GetString("keep") ?? "fuzz-failures", seed);
