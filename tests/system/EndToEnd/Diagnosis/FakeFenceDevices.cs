@@ -20,7 +20,7 @@ internal sealed class FakeFenceDevices : IAsyncDisposable
     private const UnixFileMode SecretFileMode = UnixFileMode.UserRead | UnixFileMode.UserWrite;
     private const string Password = "of-the-devices";
 
-    private readonly string _folder = Directory.CreateTempSubdirectory("membership-power.").FullName;
+    private readonly string _folder;
     private readonly Socket _socket = new(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
     private readonly CancellationTokenSource _stop = new();
     private readonly ConcurrentBag<Task> _bootTasks = [];
@@ -35,7 +35,7 @@ internal sealed class FakeFenceDevices : IAsyncDisposable
     /// <param name="secretFile">The name of the devices' password file in the cluster configuration.</param>
     public FakeFenceDevices(SystemdHosts hosts, IReadOnlyDictionary<string, Outlet[]> outlets, string agent, string secretFile)
     {
-        _hosts = hosts;
+        (_hosts, _folder) = (hosts, hosts.CreateSharedDirectory("fence-devices"));
         _socket.Bind(new UnixDomainSocketEndPoint(HookSocketPath));
         _socket.Listen();
         foreach (var device in outlets.Values.SelectMany(static of => of).Select(static outlet => outlet.Device).Distinct())
@@ -94,7 +94,6 @@ internal sealed class FakeFenceDevices : IAsyncDisposable
         await Task.WhenAll(_bootTasks);   // Fails the test if a host failed to boot.
         _socket.Dispose();
         _stop.Dispose();
-        Directory.Delete(_folder, recursive: true);
     }
 
     private void PlugIn(string hostName, Outlet outlet)

@@ -156,6 +156,9 @@ internal sealed class SystemdHosts : IAsyncDisposable
 
     private int GetHostNumber(string hostName) => Names.ToList().IndexOf(hostName) + 1;
 
+    /// <summary>Creates a directory that all hosts can write to. It is deleted after they have been powered off.</summary>
+    public string CreateSharedDirectory(string name) => Directory.CreateDirectory(Path.Combine(_rootDirectory, name)).FullName;
+
     /// <inheritdoc/>
     public async ValueTask DisposeAsync()
     {
