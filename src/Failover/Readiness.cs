@@ -13,6 +13,9 @@ public enum NotReadyCause : byte
     ProgramMissing = 3,
     InterfaceMissing = 4,
     NoCarrier = 5,
+    AgentMissing = 6,
+    DeviceMissing = 7,
+    ImageMissing = 8,
 }
 
 /// <summary>A resource that one node's keeper could not start now.</summary>
@@ -34,7 +37,7 @@ public readonly record struct NotReadyResource(string Name, NotReadyCause Cause)
         for (var i = 0; i < resources.Length; i++)
         {
             resources[i] = new NotReadyResource(reader.ReadString(), (NotReadyCause)reader.ReadByte());
-            if (resources[i].Cause > NotReadyCause.NoCarrier) reader.MarkFailed();
+            if (!Enum.IsDefined(resources[i].Cause)) reader.MarkFailed();
         }
 
         return resources;
@@ -58,6 +61,9 @@ public readonly record struct NotReadyNode(NodeId Node, NotReadyCause Cause)
         NotReadyCause.ProgramMissing => (ReasonCodes.ProgramMissing, "its program is missing or not executable"),
         NotReadyCause.InterfaceMissing => (ReasonCodes.InterfaceMissing, "there is no network interface for it"),
         NotReadyCause.NoCarrier => (ReasonCodes.NoCarrier, "its network interface is down or has no carrier"),
+        NotReadyCause.AgentMissing => (ReasonCodes.AgentMissing, "its OCF agent is not installed"),
+        NotReadyCause.DeviceMissing => (ReasonCodes.DeviceMissing, "its device does not exist"),
+        NotReadyCause.ImageMissing => (ReasonCodes.ImageMissing, "its container image is missing"),
         _ => throw new UnreachableException($"cause {Cause}"),
     };
 }

@@ -67,6 +67,9 @@ public static class ReasonCodes
     public const string ProgramMissing = "program-missing";
     public const string InterfaceMissing = "interface-missing";
     public const string NoCarrier = "no-carrier";
+    public const string AgentMissing = "agent-missing";
+    public const string DeviceMissing = "device-missing";
+    public const string ImageMissing = "image-missing";
 
     // Why this node cannot report on an instance, or another node cannot run it. The daemon sets these.
     public const string NoQuorum = "no-quorum";

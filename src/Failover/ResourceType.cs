@@ -11,7 +11,8 @@ public sealed record ResourceType
     private static readonly ResourceType Process = new();
 
     /// <summary>The names of the types that this release runs.</summary>
-    public static IReadOnlyList<string> Names { get; } = ["systemd", "script", "process", "ip", "hook", "consumer"];
+    public static IReadOnlyList<string> Names { get; } =
+        ["systemd", "script", "process", "ip", "hook", "consumer", "mount", "ocf", "container"];
 
     /// <summary>The keeper can find a copy that it did not start. Otherwise its list of what it holds is the only evidence.</summary>
     public bool CanProbe { get; private init; }
@@ -30,8 +31,8 @@ public sealed record ResourceType
     /// <summary>Returns the capabilities of a type. An unknown type has none.</summary>
     public static ResourceType Named(string type) => type switch
     {
-        "systemd" => Unit,
-        "script" => Script,
+        "systemd" or "mount" => Unit,
+        "script" or "ocf" or "container" => Script,
         "ip" => Address,
         "consumer" => Consumer,
         _ => Process,

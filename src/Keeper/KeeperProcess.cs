@@ -4,7 +4,10 @@ using System.Net.Sockets;
 using System.Runtime.InteropServices;
 using Membership.Keeper.Addresses;
 using Membership.Keeper.Commands;
+using Membership.Keeper.Containers;
 using Membership.Keeper.Fencing;
+using Membership.Keeper.Mounts;
+using Membership.Keeper.Ocf;
 using Membership.Keeper.Processes;
 using Membership.Keeper.Readiness;
 using Membership.Keeper.Resources;
@@ -105,9 +108,12 @@ internal static class KeeperProcess
         var watchdog = new WatchdogController(
             watchdogs, new SystemdDescriptorStore(manager, hostQueries.CountStoredDescriptorsAsync), hostQueries.DetectHypervisorAsync,
             Path.Combine(options.RuntimeDirectory, WatchdogFileName), log);
-        var scanner = new UnmanagedResourceScanner(options.RuntimeDirectory, interfaces, children, log);
+        var ocf = new OcfType(options.RuntimeDirectory, children, log);
+        IResourceType[] types =
+            [new MountType(options.RuntimeDirectory, children, log), ocf, new ContainerType(options.RuntimeDirectory, children, log)];
+        var scanner = new UnmanagedResourceScanner(options.RuntimeDirectory, interfaces, children, log, types);
         var resources = new HeldResources(
-            stateFile, lease, new ResourceFactory(options.RuntimeDirectory, page, lease, interfaces, children, log),
+            stateFile, lease, new ResourceFactory(options.RuntimeDirectory, page, lease, interfaces, children, log, types),
             scanner, watchdog, log);
         // With an unlimited lease an operator has pinned the resources here. No other node takes them over, so no reset is needed.
         watchdog.Start(SystemdDescriptorStore.GetInheritedDescriptor(), () => !lease.IsExpired, () =>
@@ -123,7 +129,8 @@ internal static class KeeperProcess
             new LockCommandServer(commands, log).Start();
         log.WriteLine($"listening in {options.RuntimeDirectory}");
         var server = new DaemonCommandServer(
-            listener, resources, new ProbeRunner(children), fencing, new PrerequisiteChecker(interfaces, scanner.GetUnitLoadState), log);
+            listener, resources, new ProbeRunner(children), fencing, new PrerequisiteChecker(interfaces, scanner.GetUnitLoadState, types),
+            log);
         var serving = server.RunAsync(shutdown.Token);
         var idle = options.ExitWhenIdle
             ? WaitUntilIdleAsync(() => resources.IsEmpty && !fencing.DependsOnLease && !server.IsConnected, shutdown.Token)

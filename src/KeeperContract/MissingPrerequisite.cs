@@ -26,4 +26,13 @@ public enum PrerequisiteFault
 
     [JsonStringEnumMemberName("no-carrier")]
     NoCarrier,
+
+    [JsonStringEnumMemberName("agent-missing")]
+    AgentMissing,
+
+    [JsonStringEnumMemberName("device-missing")]
+    DeviceMissing,
+
+    [JsonStringEnumMemberName("image-missing")]
+    ImageMissing,
 }

@@ -1,6 +1,7 @@
 using Membership.Links;
 using Membership.Quorum;
 using Membership.Settings;
+using static Membership.Daemon.Configuration.ResourceTypes.SharedResourceKeys;
 
 namespace Membership.Daemon.Configuration;
 

@@ -1,11 +1,12 @@
 using System.Globalization;
 using System.Net;
 using System.Net.Sockets;
-using System.Text;
 using System.Text.Encodings.Web;
 using System.Text.Json;
 using System.Text.Json.Nodes;
+using Membership.Daemon.Configuration.ResourceTypes;
 using Membership.Settings;
+using static Membership.Daemon.Configuration.ResourceTypes.SharedResourceKeys;
 
 namespace Membership.Daemon.Configuration;
 
@@ -20,9 +21,6 @@ internal sealed partial class ConfigurationReader
 
     private const string CheckCommandExample = "[/usr/bin/curl, -f, \"http://127.0.0.1/\"]";
 
-    private static readonly TimeSpan DefaultCheckInterval = TimeSpan.FromSeconds(10);
-    private static readonly TimeSpan DefaultStartTimeout = TimeSpan.FromSeconds(60);
-
     /// <summary>
     /// The suffixes of systemd units that can be started and stopped. As in systemctl, a name without a suffix means a service.
     /// </summary>
@@ -31,8 +29,6 @@ internal sealed partial class ConfigurationReader
 
     private static readonly JsonSerializerOptions CompactJson = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
 
-    private static readonly string[] CheckKeys = ["health", "check", "check_command", "check_timeout", "start_timeout"];
-
     private static readonly (string Type, string[] Words)[] KeysByResourceType =
     [
         ("systemd", ["unit", .. CheckKeys]),
@@ -40,6 +36,9 @@ internal sealed partial class ConfigurationReader
         ("process", ["command", "directory", "environment", "user", "group", .. CheckKeys]),
         ("ip", ["address", "interface", "health", "start_timeout"]),
         ("hook", ["started", "stopped", "environment", "user", "group", .. CheckKeys]),
+        ("mount", MountSettingsReader.Keys),
+        ("ocf", OcfSettingsReader.Keys),
+        ("container", ContainerSettingsReader.Keys),
         (ResourceTypeNames.Consumer, []),
     ];
 
@@ -51,6 +50,7 @@ internal sealed partial class ConfigurationReader
         map.Require(
             "type",
             "Set type to systemd (a unit), script (an init script), process (a program), ip (a virtual IP), "
+            + "mount (a file system), ocf (an OCF resource agent), container, "
             + "hook (commands run on start and stop) or consumer (an application connected to the daemon).");
         var type = map.ReadChoice("type", "", [.. KeysByResourceType.Select(each => (each.Type, each.Type))]);
         if (type.Length == 0) return ("", "{}");
@@ -76,6 +76,9 @@ internal sealed partial class ConfigurationReader
             "systemd" => ReadSystemdSettings(map),
             "script" => ReadScriptSettings(map),
             "hook" => ReadHookSettings(map),
+            "mount" => MountSettingsReader.Read(_errors, map),
+            "ocf" => OcfSettingsReader.Read(_errors, map),
+            "container" => ContainerSettingsReader.Read(_errors, map),
             ResourceTypeNames.Consumer => [],
             _ => ReadProcessSettings(map),
         };
@@ -109,8 +112,8 @@ internal sealed partial class ConfigurationReader
 
         var startTimeout = settings["start_timeout_ms"] is { } set ? TimeSpan.FromMilliseconds((long)set) : DefaultStartTimeout;
         if (hasHealth && hasCommand) map.AddError("check_command", "conflicts with health: a resource has one health check. Delete one.");
-        else if (hasHealth) settings["health"] = new HealthSettingsReader(_errors, ReadCommand).Read(map, startTimeout);
-        else if (hasCommand && type != "process" && ReadCommand(map, "check_command", CheckCommandExample) is { } command)
+        else if (hasHealth) settings["health"] = new HealthSettingsReader(_errors).Read(map, startTimeout);
+        else if (hasCommand && type != "process" && ReadCommand(_errors, map, "check_command", CheckCommandExample) is { } command)
         {
             var (interval, timeout) = type == "hook"
                 ? ReadCheckTimes(map)
@@ -120,12 +123,6 @@ internal sealed partial class ConfigurationReader
 
         // Not null: ReadServiceTimeouts has set both keys.
         TimeSpan GetDuration(string key) => TimeSpan.FromMilliseconds((long)settings[key]!);
-    }
-
-    private static (TimeSpan Interval, TimeSpan Timeout) ReadCheckTimes(YamlMapBinder map)
-    {
-        var interval = map.ReadDuration("check", TimeSpan.FromSeconds(1), TimeSpan.FromHours(1), DefaultCheckInterval);
-        return (interval, map.ReadDuration("check_timeout", TimeSpan.FromMilliseconds(100), TimeSpan.FromHours(1), interval));
     }
 
     private static JsonObject ReadSystemdSettings(YamlMapBinder map)
@@ -159,7 +156,7 @@ internal sealed partial class ConfigurationReader
             settings["script"] = script;
         }
         if (ReadArguments(map) is { Count: > 0 } arguments) settings["arguments"] = arguments;
-        if (ReadEnvironment(map) is { Count: > 0 } environment) settings["environment"] = environment;
+        if (ReadEnvironment(_errors, map) is { Count: > 0 } environment) settings["environment"] = environment;
         if (map.ReadChoice("status", false, ("exit-code", false), ("text", true))) settings["status_is_text"] = true;
         if (!map.ReadBool("monitor", true))
         {
@@ -186,24 +183,6 @@ internal sealed partial class ConfigurationReader
         return words;
     }
 
-    /// <summary>
-    /// Parses the check interval and the timeouts of a resource type that has its own status command (systemd and script).
-    /// </summary>
-    private static void ReadServiceTimeouts(YamlMapBinder map, JsonObject settings)
-    {
-        var (interval, timeout) = ReadCheckTimes(map);
-        settings["check_interval_ms"] = (long)interval.TotalMilliseconds;
-        settings["check_timeout_ms"] = (long)timeout.TotalMilliseconds;
-        ReadStartTimeout(map, settings);
-    }
-
-    private static void ReadStartTimeout(YamlMapBinder map, JsonObject settings)
-    {
-        if (map.Find("start_timeout") is null) return;
-        settings["start_timeout_ms"] = (long)map.ReadDuration(
-            "start_timeout", TimeSpan.FromMilliseconds(100), TimeSpan.FromHours(1), DefaultStartTimeout).TotalMilliseconds;
-    }
-
     private JsonObject ReadHookSettings(YamlMapBinder map)
     {
         var settings = new JsonObject();
@@ -212,9 +191,9 @@ internal sealed partial class ConfigurationReader
                 "started",
                 "Set the command to run when the resource starts, such as started: [/usr/local/bin/notify, master], or set stopped: "
                 + "for when it stops.");
-        if (ReadCommand(map, "started", "[/usr/local/bin/notify, master]") is { } started) settings["started"] = started;
-        if (ReadCommand(map, "stopped", "[/usr/local/bin/notify, backup]") is { } stopped) settings["stopped"] = stopped;
-        if (ReadEnvironment(map) is { Count: > 0 } environment) settings["environment"] = environment;
+        if (ReadCommand(_errors, map, "started", "[/usr/local/bin/notify, master]") is { } started) settings["started"] = started;
+        if (ReadCommand(_errors, map, "stopped", "[/usr/local/bin/notify, backup]") is { } stopped) settings["stopped"] = stopped;
+        if (ReadEnvironment(_errors, map) is { Count: > 0 } environment) settings["environment"] = environment;
         return settings;
     }
 
@@ -222,38 +201,15 @@ internal sealed partial class ConfigurationReader
     {
         var settings = new JsonObject();
         map.Require("command", "List the program and its arguments, such as command: [/usr/bin/report, --serve].");
-        if (ReadCommand(map, "command", "[/usr/bin/report, --serve]") is { } command) settings["command"] = command;
+        if (ReadCommand(_errors, map, "command", "[/usr/bin/report, --serve]") is { } command) settings["command"] = command;
         if (ReadDirectory(map) is { } directory) settings["directory"] = directory;
-        if (ReadEnvironment(map) is { Count: > 0 } environment) settings["environment"] = environment;
-        var check = ReadCommand(map, "check_command", CheckCommandExample);
+        if (ReadEnvironment(_errors, map) is { Count: > 0 } environment) settings["environment"] = environment;
+        var check = ReadCommand(_errors, map, "check_command", CheckCommandExample);
         var (interval, timeout) = ReadCheckTimes(map);
         if (check is not null) settings["check"] = check;
         if (check is not null || map.Find("check") is not null) settings["check_interval_ms"] = (long)interval.TotalMilliseconds;
         if (check is not null) settings["check_timeout_ms"] = (long)timeout.TotalMilliseconds;
         return settings;
-    }
-
-    /// <summary>
-    /// Parses a command given as a list of program and arguments. Returns null if the key is absent or has no usable entries.
-    /// </summary>
-    private JsonArray? ReadCommand(YamlMapBinder map, string key, string example)
-    {
-        if (map.Find(key) is null) return null;
-        var remedy = $"Use a list with one entry per argument, such as {key}: {example}. No shell is involved.";
-        var words = new JsonArray();
-        foreach (var (text, at, path) in map.ReadStrings(key, remedy, "a command argument", "Use \"\" for an empty argument."))
-        {
-            if (!IsValidProcessArgument(text))
-                _errors.Add(at, path, () =>
-                    $"is {Printable.Quote(text)}, which contains a character that cannot be passed to a program. Remove the character.");
-            else if (words.Count == 0 && !IsAbsoluteFilePath(text))
-                _errors.Add(
-                    at, path, () => $"is {Printable.Quote(text)}, but must be the absolute path of a program. Example: /usr/bin/report.");
-            words.Add((JsonNode?)JsonValue.Create(text));
-        }
-        if (map.Find(key) is YamlList { Items.Count: 0 })
-            map.AddError(key, $"is an empty list, but must contain a program and its arguments. {remedy}");
-        return words.Count == 0 ? null : words;
     }
 
     private static string? ReadDirectory(YamlMapBinder map)
@@ -264,26 +220,6 @@ internal sealed partial class ConfigurationReader
         if (!Path.IsPathRooted(directory) || !IsValidProcessArgument(directory))
             map.AddError("directory", $"is {Printable.Quote(directory)}, but must be {Form}. {Remedy}");
         return directory;
-    }
-
-    private JsonObject ReadEnvironment(YamlMapBinder map)
-    {
-        SortedDictionary<string, string> variables = new(StringComparer.Ordinal);
-        foreach (var (key, value) in map.ReadEntries("environment", "Example: environment: { LANG: C.UTF-8 }."))
-        {
-            var path = $"{map.PathOf("environment")}.{Printable.Escape(key.Text)}";
-            var isName = key.Text.Length > 0 && !char.IsAsciiDigit(key.Text[0])
-                && key.Text.All(c => char.IsAsciiLetterOrDigit(c) || c == '_');
-            if (!isName)
-                _errors.Add(
-                    key, path,
-                    "is not a valid environment variable name. Use only letters, digits and underscores, and do not start with a digit.");
-            else if (map.ReadScalar(value, path, "a string", "Use \"\" for an empty value.") is not { } text) continue;
-            else if (!IsValidProcessArgument(text))
-                _errors.Add(value, path, "contains a character that cannot be passed to a program. Remove the character.");
-            else if (!variables.TryAdd(key.Text, text)) _errors.Add(key, path, "is defined twice. Delete one of them.");
-        }
-        return new JsonObject(variables.Select(each => new KeyValuePair<string, JsonNode?>(each.Key, each.Value)));
     }
 
     private JsonObject ReadVirtualIpSettings(YamlMapBinder map, List<NodeConfiguration> nodes)
@@ -332,20 +268,5 @@ internal sealed partial class ConfigurationReader
         if (!int.TryParse(text.AsSpan(slash + 1), NumberStyles.None, CultureInfo.InvariantCulture, out prefix)) return false;
         return NodeAddress.TryParse(text.AsSpan(0, slash), out address) && prefix >= 1
             && prefix <= (address.AddressFamily == AddressFamily.InterNetwork ? 32 : 128);
-    }
-
-    private static bool IsAbsoluteFilePath(string text) => Path.IsPathRooted(text) && !text.EndsWith('/');
-
-    /// <summary>
-    /// Returns true if the text can be passed to a program: it contains no NUL, which would truncate it, and no unpaired surrogate.
-    /// </summary>
-    private static bool IsValidProcessArgument(string text)
-    {
-        for (var rest = text.AsSpan(); !rest.IsEmpty;)
-        {
-            if (rest[0] == '\0' || Rune.DecodeFromUtf16(rest, out _, out var length) != System.Buffers.OperationStatus.Done) return false;
-            rest = rest[length..];
-        }
-        return true;
     }
 }

@@ -15,10 +15,9 @@ internal sealed partial class ConfigurationReader
     private const int ResourceNameLengthMax = 64;
     private const int RestartsMax = 1000;
 
-    private static readonly string[] ResourceKeys =
+    private static string[] ResourceKeys => field ??=
     [
-        "name", "type", "unit", "script", "arguments", "status", "monitor", "command", "directory", "environment", "check", "check_command",
-        "check_timeout", "start_timeout", "address", "interface", "started", "stopped", "health", "user", "group",
+        "name", "type", .. KeysByResourceType.SelectMany(static each => each.Words).Distinct(),
         "prefer", "only", "with", "after", "apart_from", "failback", "restarts", "stop_timeout", "probes", "exclusive", "split",
         "on_stop_failure",
     ];
@@ -69,7 +68,7 @@ internal sealed partial class ConfigurationReader
         var (type, settings) = ReadResourceTypeAndSettings(map, nodes);
         var only = ReadNodeNames(map, "only", nodes);
         var (failback, failbackAfter) = ReadFailback(map);
-        var isExclusive = map.ReadBool("exclusive", false);
+        var isExclusive = map.ReadBool("exclusive", type is "mount" or "ocf");
         var resource = new ResourceSpec(name, type, settings)
         {
             Prefer = ReadPreferredNodes(map, nodes, only),

@@ -1,12 +1,12 @@
 using System.Globalization;
 using System.Text.Json.Nodes;
+using Membership.Daemon.Configuration.ResourceTypes;
 
 namespace Membership.Daemon.Configuration;
 
 /// <summary>Parses the <c>health</c> key of a resource into the JSON that the keeper reads.</summary>
 /// <remarks>No error quotes a URL, because it may contain credentials that are too malformed to be recognized and hidden.</remarks>
-/// <param name="readCommand">Parses a key of a map as a command. The third argument is an example for error messages.</param>
-internal sealed class HealthSettingsReader(ConfigurationErrorList errors, Func<YamlMapBinder, string, string, JsonArray?> readCommand)
+internal sealed class HealthSettingsReader(ConfigurationErrorList errors)
 {
     private const string Remedy = "Example: health: { http: \"http://127.0.0.1/\" }.";
     private const int CountMax = 100;
@@ -81,7 +81,7 @@ internal sealed class HealthSettingsReader(ConfigurationErrorList errors, Func<Y
 
     private void ReadCommandCheck(YamlMapBinder map, JsonObject settings)
     {
-        settings["command"] = readCommand(map, "command", "[/usr/bin/pg_isready, -q]");
+        settings["command"] = SharedResourceKeys.ReadCommand(errors, map, "command", "[/usr/bin/pg_isready, -q]");
         AccountSettingsReader.Read(map, settings);
     }
 

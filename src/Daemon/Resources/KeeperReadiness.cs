@@ -40,6 +40,9 @@ internal static class KeeperReadiness
         PrerequisiteFault.ProgramMissing => NotReadyCause.ProgramMissing,
         PrerequisiteFault.InterfaceMissing => NotReadyCause.InterfaceMissing,
         PrerequisiteFault.NoCarrier => NotReadyCause.NoCarrier,
+        PrerequisiteFault.AgentMissing => NotReadyCause.AgentMissing,
+        PrerequisiteFault.DeviceMissing => NotReadyCause.DeviceMissing,
+        PrerequisiteFault.ImageMissing => NotReadyCause.ImageMissing,
         _ => throw new UnreachableException($"fault {fault}"),
     };
 }

@@ -22,7 +22,7 @@ internal static class ResourceEnvironment
     /// <remarks>A variable of the same name in the configuration takes precedence.</remarks>
     public static KeeperCommand AddTo(KeeperCommand command, string node)
     {
-        if (command is not KeeperCommand.Start { Type: "process" or "script" or "hook" } start
+        if (command is not KeeperCommand.Start { Type: "process" or "script" or "hook" or "ocf" or "container" } start
             || JsonNode.Parse(start.Settings) is not JsonObject settings)
             return command;
         if (settings[EnvironmentSettingKey] is not JsonObject variables) settings[EnvironmentSettingKey] = variables = [];

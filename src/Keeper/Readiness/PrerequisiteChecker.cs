@@ -7,7 +7,8 @@ namespace Membership.Keeper.Readiness;
 
 /// <summary>Finds out, without starting anything, whether this host has what a resource needs.</summary>
 /// <param name="getUnitLoadState">Returns a unit's LoadState as of the last scan, or null if it is unknown.</param>
-internal sealed class PrerequisiteChecker(InterfaceMonitor interfaces, Func<string, string?> getUnitLoadState)
+internal sealed class PrerequisiteChecker(
+    InterfaceMonitor interfaces, Func<string, string?> getUnitLoadState, IReadOnlyList<IResourceType> types)
 {
     private const UnixFileMode AnyExecute = UnixFileMode.UserExecute | UnixFileMode.GroupExecute | UnixFileMode.OtherExecute;
 
@@ -28,7 +29,7 @@ internal sealed class PrerequisiteChecker(InterfaceMonitor interfaces, Func<stri
                 "process" => CreateFileCheck(target, PrerequisiteFault.ProgramMissing, [ProcessSettings.Parse(target.Settings).Command[0]]),
                 "hook" when HookSettings.Parse(target.Settings).Started is [var program, ..] =>
                     CreateFileCheck(target, PrerequisiteFault.ProgramMissing, [program]),
-                _ => null,
+                _ => types.FirstOrDefault(type => type.Name == target.Type)?.CreateReadinessCheck(target),
             };
             // The link check of an address must not depend on a file system.
             return target.Type != "ip" && ResourceCommonSettings.Parse(target.Settings).Health?.Command is [var command, ..]
@@ -46,8 +47,9 @@ internal sealed class PrerequisiteChecker(InterfaceMonitor interfaces, Func<stri
         ? [settings.Script]
         : [.. ScriptService.SearchPaths.Select(directory => Path.Combine(directory, settings.Script))];
 
+    /// <summary>Returns the check that an executable file exists. Null if an earlier resource may provide the file.</summary>
     /// <param name="paths">The places of the file. One of them is enough.</param>
-    private static PrerequisiteCheck? CreateFileCheck(KeeperCommand.AddReadinessTarget target, PrerequisiteFault fault, string[] paths) =>
+    public static PrerequisiteCheck? CreateFileCheck(KeeperCommand.AddReadinessTarget target, PrerequisiteFault fault, string[] paths) =>
         target.StartsAfterOthers && !paths.All(IsInSystemDirectory)
             ? null
             : new PrerequisiteCheck(target.Name, true, () => paths.Any(MayBeExecutable) ? null : fault);

@@ -11,7 +11,8 @@ namespace Membership.Keeper.Resources;
 /// <param name="directory">The keeper's runtime directory, which contains the logs and output pipes.</param>
 /// <param name="leaseMonitor">Provides the number of lease expiries handled so far.</param>
 internal sealed class ResourceFactory(
-    string directory, LeasePage lease, LeaseMonitor leaseMonitor, InterfaceMonitor interfaces, ChildProcesses children, KeeperLog log)
+    string directory, LeasePage lease, LeaseMonitor leaseMonitor, InterfaceMonitor interfaces, ChildProcesses children, KeeperLog log,
+    IReadOnlyList<IResourceType> types)
 {
     private readonly string _logDirectory = Path.Combine(directory, "log");
     private readonly string _pipeDirectory = Path.Combine(directory, "output");
@@ -47,7 +48,12 @@ internal sealed class ResourceFactory(
         "hook" => new HookResource(
             HookSettings.Parse(record.Settings), GetMarkerVariable(record), record.State is not HeldState.Starting, children,
             () => OpenOutput(record), text => log.WriteLine($"{record.Name}: {text}")),
-        _ => throw new ResourceException($"unknown resource type {record.Type}; this keeper supports: systemd, script, process, ip, hook"),
+        _ when types.FirstOrDefault(each => each.Name == record.Type) is { } type => type.Create(new HoldContext(
+            record, maintenance, GetMarkerVariable(record), () => OpenOutput(record), purpose => OpenCommandOutput(record, purpose),
+            text => log.WriteLine($"{record.Name}: {text}"))),
+        _ => throw new ResourceException(
+            $"unknown resource type {record.Type}; this keeper supports: systemd, script, process, ip, hook, "
+            + string.Join(", ", types.Select(static type => type.Name))),
     };
 
     /// <summary>

@@ -9,10 +9,11 @@ namespace Membership.Keeper.Resources;
 /// configured as one of the host's own addresses.
 /// </summary>
 /// <remarks>
-/// Units, scripts and addresses can be queried. A <c>process</c> resource cannot be told apart from other instances of the same program.
+/// A <c>process</c> resource cannot be queried, because it cannot be told apart from other instances of the same program.
 /// </remarks>
 /// <param name="directory">The keeper's runtime directory.</param>
-internal sealed class UnmanagedResourceScanner(string directory, InterfaceMonitor interfaces, ChildProcesses children, KeeperLog log)
+internal sealed class UnmanagedResourceScanner(
+    string directory, InterfaceMonitor interfaces, ChildProcesses children, KeeperLog log, IReadOnlyList<IResourceType> types)
 {
     private readonly UnitDropIns _dropIns = new(directory, children, log);
     private readonly UnitScanner _units = new(directory, children, log);
@@ -25,8 +26,10 @@ internal sealed class UnmanagedResourceScanner(string directory, InterfaceMonito
     {
         var units = _units.ScanAsync(GetUnits([.. targets, .. held]));
         var scripts = _scripts.ScanAsync([.. GetScripts(targets)]);
-        await Task.WhenAll(units, scripts);
-        var states = (await units).States.Concat(await scripts).Concat(ScanAddresses(targets));
+        var others = Task.WhenAll(types.Select(type => type.ScanAsync([.. targets.Where(target => target.Type == type.Name)])));
+        await Task.WhenAll(units, scripts, others);
+        var states = (await units).States.Concat(await scripts).Concat(ScanAddresses(targets))
+            .Concat((await others).SelectMany(static each => each));
         return new ScanFindings(states.DistinctBy(static each => each.Key).ToDictionary(), (await units).Warnings);
     }
 

@@ -1,0 +1,16 @@
+using Membership.Keeper.Processes;
+
+namespace Membership.Keeper.Resources;
+
+/// <summary>What the keeper provides to the resource object of one hold.</summary>
+/// <param name="MarkerVariable">The environment variable, as NAME=VALUE, by which the processes of this hold are found.</param>
+/// <param name="OpenOutput">Opens the pipe whose content goes to the resource's log file.</param>
+/// <param name="OpenCommandOutput">Opens a pipe for the output of a query. The argument is a word that names its purpose.</param>
+/// <param name="Log">Writes a line about this resource to the keeper's log.</param>
+internal sealed record HoldContext(
+    HoldRecord Record,
+    MaintenanceFlag Maintenance,
+    string MarkerVariable,
+    Func<ResourceOutputPipe> OpenOutput,
+    Func<string, CommandOutputPipe> OpenCommandOutput,
+    Action<string> Log);
