@@ -23,7 +23,7 @@ internal sealed partial class HeldResources(
     KeeperLog log)
 {
     private const string CgroupPrefix = "membership-";
-    private const int NameLengthMax = 64;
+    private const int NameLengthMax = 64 + 1 + 64;   // A copy of a clone is named NAME@NODE.
     internal static readonly long StopTimeoutMsMax = (long)TimeSpan.FromDays(1).TotalMilliseconds;
 
     private readonly Lock _gate = new();
@@ -161,7 +161,7 @@ internal sealed partial class HeldResources(
         if (!IsValidName(start.Name))
         {
             SendEvent(new KeeperEvent.Stopped(
-                start.Name, start.Hold, $"a resource name must be 1 to {NameLengthMax} characters from a-z, A-Z, 0-9, '-', '_', '.'",
+                start.Name, start.Hold, $"a resource name must be 1 to {NameLengthMax} characters from a-z, A-Z, 0-9, '-', '_', '.', '@'",
                 Failed: true, LeaseEnded: false));
             return;
         }
@@ -224,7 +224,7 @@ internal sealed partial class HeldResources(
 
     private static bool IsValidName(string name) =>
         name.Length is > 0 and <= NameLengthMax
-        && name.All(character => char.IsAsciiLetterOrDigit(character) || character is '-' or '_' or '.');
+        && name.All(character => char.IsAsciiLetterOrDigit(character) || character is '-' or '_' or '.' or '@');
 
     private string? ValidateStart(KeeperCommand.Start start)
     {

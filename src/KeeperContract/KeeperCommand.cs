@@ -21,6 +21,7 @@ namespace Membership.KeeperContract;
 [JsonDerivedType(typeof(Probe), "probe")]
 [JsonDerivedType(typeof(Fence), "power")]
 [JsonDerivedType(typeof(ConfigureWatchdog), "guard")]
+[JsonDerivedType(typeof(SetClusterState), "cluster")]
 public abstract record KeeperCommand
 {
     private KeeperCommand()
@@ -40,14 +41,19 @@ public abstract record KeeperCommand
     /// Whether the daemon sends <see cref="SetMaintenance"/>, understands the problems that result from it, and matches each scan result to
     /// its request. If not, the keeper ends all maintenance, because this daemon never would.
     /// </param>
-    public sealed record Hello(string Node, string Boot, string? Version = null, bool SupportsMaintenance = false) : KeeperCommand;
+    /// <param name="SupportsAttributes">Whether the daemon understands <see cref="KeeperEvent.TransientAttributes"/>.</param>
+    public sealed record Hello(
+        string Node, string Boot, string? Version = null, bool SupportsMaintenance = false, bool SupportsAttributes = false)
+        : KeeperCommand;
 
     /// <summary>Starts a resource, after stopping any earlier hold (run) of the same resource.</summary>
     /// <remarks>
     /// The response is <see cref="KeeperEvent.Running"/> or <see cref="KeeperEvent.Stopped"/>. The command is idempotent: repeating it
     /// repeats the response, and never restarts a hold that has ended.
     /// </remarks>
-    /// <param name="Name">The resource name: 1 to 64 characters from a-z, A-Z, 0-9, '-', '_' and '.'.</param>
+    /// <param name="Name">
+    /// The resource name: 1 to 129 characters from a-z, A-Z, 0-9, '-', '_', '.' and '@'. A copy of a clone is named <c>NAME@NODE</c>.
+    /// </param>
     /// <param name="Hold">The hold ID, which identifies this run of the resource and is never reused.</param>
     /// <param name="Type">The resource type, such as <c>process</c>.</param>
     /// <param name="Settings">The type-specific settings, as the text of a JSON object.</param>
@@ -188,6 +194,15 @@ public abstract record KeeperCommand
     /// Whether to rely on the watchdog for self-fencing even if it is a software timer or the host can be paused.
     /// </param>
     public sealed record ConfigureWatchdog(string? Device, bool IsTrusted) : KeeperCommand;
+
+    /// <summary>
+    /// Replaces the keeper's picture of the cluster, from which it answers the Pacemaker commands that OCF agents call. There is no
+    /// response. Sent only to a keeper that reports <see cref="KeeperEvent.Inventory.SupportsAttributes"/>.
+    /// </summary>
+    /// <param name="Node">The name of this node.</param>
+    /// <param name="Nodes">All configured nodes, including those that are not members.</param>
+    public sealed record SetClusterState(
+        string Node, bool IsQuorate, IReadOnlyList<ClusterNodeState> Nodes, IReadOnlyList<ClusterResourceState> Resources) : KeeperCommand;
 }
 
 /// <summary>The action that a fencing operation performs on a node's power.</summary>

@@ -19,6 +19,7 @@ namespace Membership.KeeperContract;
 [JsonDerivedType(typeof(ProbeResult), "probed")]
 [JsonDerivedType(typeof(FenceResult), "powered")]
 [JsonDerivedType(typeof(WatchdogStatus), "guarded")]
+[JsonDerivedType(typeof(TransientAttributes), "attributes")]
 public abstract record KeeperEvent
 {
     private KeeperEvent()
@@ -41,6 +42,9 @@ public abstract record KeeperEvent
     /// <param name="ReportsReadiness">
     /// Whether the keeper supports <see cref="KeeperCommand.WatchReadiness"/> and <see cref="KeeperCommand.Ping"/>.
     /// </param>
+    /// <param name="SupportsAttributes">
+    /// Whether the keeper supports <see cref="KeeperCommand.SetClusterState"/> and sends <see cref="TransientAttributes"/>.
+    /// </param>
     public sealed record Inventory(
         IReadOnlyList<HeldResourceStatus> Resources,
         string? Version = null,
@@ -48,7 +52,15 @@ public abstract record KeeperEvent
         bool Fences = false,
         bool SupportsMaintenance = false,
         bool ReportsInactive = false,
-        bool ReportsReadiness = false) : KeeperEvent;
+        bool ReportsReadiness = false,
+        bool SupportsAttributes = false) : KeeperEvent;
+
+    /// <summary>
+    /// The complete set of this node's transient attributes, sent after <see cref="Inventory"/> and after each change. Sent only to a
+    /// daemon that reports <see cref="KeeperCommand.Hello.SupportsAttributes"/>.
+    /// </summary>
+    /// <param name="Values">The values by name, within the <see cref="TransientAttributeLimits"/>.</param>
+    public sealed record TransientAttributes(IReadOnlyDictionary<string, string> Values) : KeeperEvent;
 
     /// <summary>The complete list of the watched resources that could not start on this node now.</summary>
     public sealed record Readiness(IReadOnlyList<MissingPrerequisite> NotReady) : KeeperEvent;

@@ -9,6 +9,9 @@ internal static class KeeperMessageValidator
     public static bool IsValid(object message, ReadOnlySpan<byte> line) => HasValidTokens(line) && message switch
     {
         KeeperCommand.Fence power => Enum.IsDefined(power.Action) && power.Levels.SelectMany(static level => level).All(IsValid),
+        KeeperCommand.SetClusterState cluster => cluster.Nodes.All(static node =>
+            TransientAttributeLimits.IsValid(node.Transient) && node.Configured.Values.All(static value => value is not null)),
+        KeeperEvent.TransientAttributes attributes => TransientAttributeLimits.IsValid(attributes.Values),
         KeeperEvent.Inventory holding => holding.Resources.All(static resource => Enum.IsDefined(resource.State)),
         KeeperEvent.Readiness readiness => readiness.NotReady.All(static each => Enum.IsDefined(each.Fault)),
         KeeperEvent.Troubled troubled => Enum.IsDefined(troubled.Trouble),
