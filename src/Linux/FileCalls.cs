@@ -31,6 +31,7 @@ public static unsafe partial class FileCalls
     private const int SetPipeSize = 1031;
     private const int CloseOnExecFlag = 1;
     private const int CurrentDirectory = -100;
+    private const int PathBytesMax = 4096;
     private const int StatxBytes = 256;
     private const int StatxOwnerOffset = 20;
     private const int StatxModeOffset = 28;
@@ -118,6 +119,23 @@ public static unsafe partial class FileCalls
         return (mode & FileTypeBits) == RegularFile ? (*(uint*)(buffer + StatxOwnerOffset), (UnixFileMode)(mode & ~FileTypeBits)) : null;
     }
 
+    /// <summary>
+    /// Returns a path with all symbolic links resolved. On failure, returns null and leaves the cause in <see cref="Libc.Errno"/>.
+    /// </summary>
+    public static string? ResolvePath(string path)
+    {
+        var buffer = stackalloc byte[PathBytesMax];
+        return Marshal.PtrToStringUTF8(RealPath(path, buffer));
+    }
+
+    /// <summary>Returns the target of a symbolic link without accessing the target, or null on failure.</summary>
+    public static string? ReadLink(string path)
+    {
+        var buffer = stackalloc byte[PathBytesMax];
+        var length = (int)ReadLink(path, buffer, PathBytesMax);
+        return length < 0 ? null : Encoding.UTF8.GetString(buffer, length);
+    }
+
     /// <summary>Marks a file descriptor close-on-exec, so that child processes do not inherit it.</summary>
     public static void SetCloseOnExec(int descriptor) => _ = Fcntl(descriptor, SetDescriptorFlags, CloseOnExecFlag);
 
@@ -165,6 +183,12 @@ public static unsafe partial class FileCalls
 
     [LibraryImport("libc", EntryPoint = "statx", SetLastError = true, StringMarshalling = StringMarshalling.Utf8)]
     public static partial int Statx(int directory, string path, int flags, uint mask, void* buffer);
+
+    [LibraryImport("libc", EntryPoint = "realpath", SetLastError = true, StringMarshalling = StringMarshalling.Utf8)]
+    private static partial nint RealPath(string path, byte* resolved);
+
+    [LibraryImport("libc", EntryPoint = "readlink", SetLastError = true, StringMarshalling = StringMarshalling.Utf8)]
+    private static partial nint ReadLink(string path, byte* target, nuint length);
 
     [LibraryImport("libc", EntryPoint = "pipe2", SetLastError = true)]
     private static partial int Pipe(int* ends, int flags);

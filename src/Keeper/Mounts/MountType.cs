@@ -2,19 +2,64 @@ using Membership.Keeper.Processes;
 using Membership.Keeper.Readiness;
 using Membership.Keeper.Resources;
 using Membership.KeeperContract;
+using Membership.Linux;
 
 namespace Membership.Keeper.Mounts;
 
 /// <summary>The resource type <c>mount</c>.</summary>
-/// <param name="directory">The keeper's runtime directory.</param>
-internal sealed class MountType(string directory, ChildProcesses children, KeeperLog log) : IResourceType
+internal sealed class MountType : IResourceType
 {
+    private readonly string _directory;
+    private readonly ChildProcesses _children;
+    private readonly BlockingCalls _calls = new();
+    private readonly MountScanner _scanner;
+
+    /// <param name="directory">The keeper's runtime directory.</param>
+    public MountType(string directory, ChildProcesses children, KeeperLog log)
+    {
+        (_directory, _children) = (FileCalls.ResolvePath(directory) ?? Path.GetFullPath(directory), children);
+        _scanner = new MountScanner(_directory, children, _calls, log);
+    }
+
     public string Name => "mount";
 
-    public IResource Create(HoldContext hold) => throw new ResourceException($"type mount is not supported yet ({directory} {children} {log})");
+    public IResource Create(HoldContext hold) =>
+        new MountResource(MountSettings.Parse(hold.Record.Settings), hold, _directory, _children, _calls);
 
-    public Task<IReadOnlyDictionary<string, ScannedState>> ScanAsync(IReadOnlyList<KeeperCommand.AddScanTarget> targets) =>
-        Task.FromResult<IReadOnlyDictionary<string, ScannedState>>(new Dictionary<string, ScannedState>());
+    public async Task<IReadOnlyDictionary<string, ScannedState>> ScanAsync(IReadOnlyList<KeeperCommand.AddScanTarget> targets)
+    {
+        if (targets.Count == 0) return new Dictionary<string, ScannedState>();
+        var table = MountTable.Read();
+        var scans = targets.DistinctBy(static target => target.Name).Select(async target => (target.Name, await ScanAsync(target, table)));
+        return (await Task.WhenAll(scans)).ToDictionary();
+    }
 
-    public PrerequisiteCheck? CreateReadinessCheck(KeeperCommand.AddReadinessTarget target) => null;
+    public PrerequisiteCheck? CreateReadinessCheck(KeeperCommand.AddReadinessTarget target)
+    {
+        var settings = MountSettings.Parse(target.Settings);
+        if (settings.Kind == MountKind.Share)
+            return new(target.Name, true, () => LacksNfsHelper(settings) ? PrerequisiteFault.ProgramMissing : null);
+        return target.StartsAfterOthers ? null : new(target.Name, true, () => IsMissing(settings) ? PrerequisiteFault.DeviceMissing : null);
+    }
+
+    /// <summary>The kernel mounts NFS without the helper program only if it is given the server's address.</summary>
+    private static bool LacksNfsHelper(MountSettings settings) =>
+        settings.EffectiveType is "nfs" or "nfs4" && MountCommandRunner.FindProgram("mount.nfs") is null
+        && settings.Options?.Any(static option => option.StartsWith("addr=", StringComparison.Ordinal)) != true;
+
+    private bool IsMissing(MountSettings settings) =>
+        FileStatus.Read(MountSourceResolver.GetPath(settings)) is null && Libc.Errno == Libc.Enoent
+        && (!settings.IsTag || MountSourceResolver.IsUdevRunning || _scanner.WasMissing(settings.Device));
+
+    private Task<ScannedState> ScanAsync(KeeperCommand.AddScanTarget target, MountTable table)
+    {
+        try
+        {
+            return _scanner.ScanAsync(target.Name, MountSettings.Parse(target.Settings), table);
+        }
+        catch (ResourceException)
+        {
+            return Task.FromResult(ScannedState.Unknown);   // Invalid settings are reported when the resource is started.
+        }
+    }
 }

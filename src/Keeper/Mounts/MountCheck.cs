@@ -1,0 +1,46 @@
+using Membership.Keeper.Resources;
+using Membership.Linux;
+
+namespace Membership.Keeper.Mounts;
+
+/// <summary>Checks that a mounted file system has the configured access mode, and that it and its device respond.</summary>
+internal sealed class MountCheck(MountSettings settings, MountCommandRunner commands)
+{
+    /// <summary>Names what a mount shows, for a message.</summary>
+    public static string Describe(MountEntry mount) => $"{mount.Source}{(mount.Root == "/" ? "" : $"[{mount.Root}]")} ({mount.Type})";
+
+    /// <param name="disk">The device of the file system, or null if it has none.</param>
+    /// <exception cref="ResourceException">A program cannot be executed.</exception>
+    public async Task<HealthCheckResult> RunAsync(MountEntry mount, BlockDevice? disk, CancellationToken cancellationToken)
+    {
+        if (DescribeWrongMode(mount) is { } fault) return new HealthCheckResult(Health.Exited, $"the file system at {settings.At} {fault}");
+        foreach (var (subject, command) in ListProbes(disk))
+        {
+            var result = await commands.RunAsync(command, settings.CheckTimeout, cancellationToken);
+            if (result.Exit is null) return new HealthCheckResult(Health.NoResponse, $"{subject} does not respond: {result.Summary}");
+            if (!result.IsSuccess) return new HealthCheckResult(Health.Exited, $"{subject} cannot be read: {result}");
+        }
+
+        return HealthCheckResult.Healthy;
+    }
+
+    private string? DescribeWrongMode(MountEntry mount)
+    {
+        if (mount.Options.Contains("shutdown")) return "has been shut down; see the kernel log";
+        // Since Linux 6.15, ext4 shows emergency_ro after an error, and no longer ro.
+        var isReadOnly = mount.Options.Any(static option => option is "ro" or "emergency_ro");
+        if (isReadOnly == settings.IsReadOnly) return null;
+        return isReadOnly
+            ? "is read-only, possibly after an I/O error; see the kernel log"
+            : "is writable, but the resource has the option ro";
+    }
+
+    private IEnumerable<(string Subject, string[] Command)> ListProbes(BlockDevice? disk)
+    {
+        // statfs always reaches a file server, and stat fails on an XFS that has shut down. Neither reaches a disk.
+        yield return ($"the file system at {settings.At}", ["stat", "--file-system", "--format=", settings.At]);
+        yield return ($"the file system at {settings.At}", ["stat", "--format=", settings.At]);
+        if (disk is not null)
+            yield return ($"the device {disk.Path}", ["dd", $"if={disk.Path}", "of=/dev/null", "iflag=direct", "bs=4096", "count=1"]);
+    }
+}

@@ -1,0 +1,62 @@
+using Membership.Keeper.Processes;
+using Membership.Linux;
+
+namespace Membership.Keeper.Mounts;
+
+/// <summary>
+/// Runs system programs such as <c>mount</c> and <c>fsck</c>, one at a time. A program that is blocked in the kernel survives SIGKILL,
+/// and no further one is started until it has exited.
+/// </summary>
+/// <remarks>
+/// File systems are accessed by child processes, because a keeper with a thread that is blocked in the kernel could not be restarted.
+/// </remarks>
+/// <param name="marker">The environment variable (NAME=VALUE) that identifies the programs and their descendants.</param>
+/// <param name="group">The cgroup for the programs, or null for the keeper's own.</param>
+internal sealed class MountCommandRunner(ChildProcesses children, Func<CommandOutputPipe> openOutput, string marker, ControlGroup? group)
+{
+    private const string SystemPath = "/usr/sbin:/usr/bin:/sbin:/bin";
+
+    /// <summary>The keeper's search path, followed by the system directories. <c>fsck</c> finds its checkers there too.</summary>
+    private static readonly string SearchPath = $"{Environment.GetEnvironmentVariable("PATH")}:{SystemPath}";
+
+    private readonly IReadOnlyList<string> _environment =
+        ProgramEnvironment.Build(new Dictionary<string, string> { ["PATH"] = SearchPath, ["LC_ALL"] = "C" }, marker);
+
+    private (string Name, ProcessKey Process)? _last;
+
+    /// <summary>Returns the path of a system program, or null if it is not installed.</summary>
+    public static string? FindProgram(string name) =>
+        SearchPath.Split(':').Where(Path.IsPathRooted).Select(directory => Path.Join(directory, name)).FirstOrDefault(File.Exists);
+
+    /// <summary>Runs a program. It is killed with its process group after the timeout, or on cancellation.</summary>
+    /// <param name="command">The program's name without a directory, followed by its arguments.</param>
+    /// <exception cref="ResourceException">The program cannot be executed.</exception>
+    public async Task<MountCommandResult> RunAsync(string[] command, TimeSpan timeout, CancellationToken cancellationToken)
+    {
+        cancellationToken.ThrowIfCancellationRequested();
+        if (_last is var (name, process) && ProcessEntry.Read(process.Id) is { IsZombie: false } blocked && blocked.Key == process)
+            return new MountCommandResult(null, $"{name} (process {process.Id}) is still blocked in the kernel", "");
+        var program = FindProgram(command[0]) ?? throw new ResourceException($"the program {command[0]} is not installed");
+        using var output = openOutput();
+        var (exit, text) = await output.RunAsync(
+            children, new SpawnRequest([program, .. command[1..]], "/", _environment, Group: group), timeout,
+            started => _last = (command[0], started), cancellationToken);
+        cancellationToken.ThrowIfCancellationRequested();
+        return new MountCommandResult(
+            exit, exit is null ? $"{command[0]} did not finish within {timeout.TotalSeconds:0.###} s" : $"{command[0]} {exit}", text);
+    }
+}
+
+/// <summary>The outcome of a system program.</summary>
+/// <param name="Exit">Null if the program did not finish.</param>
+/// <param name="Summary">How the program ended, as a clause that names it.</param>
+internal sealed record MountCommandResult(ExitStatus? Exit, string Summary, string Output)
+{
+    public bool IsSuccess => Exit is { IsSuccess: true };
+
+    /// <summary>Returns the summary with the first line of the output, where these programs state the error.</summary>
+    public override string ToString() =>
+        Output.Split('\n', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries) is [var line, ..]
+            ? $"{Summary}: {ProgramOutput.Quote(line)}"
+            : Summary;
+}

@@ -1,0 +1,140 @@
+using System.Diagnostics.CodeAnalysis;
+using Membership.Keeper.Processes;
+using Membership.Keeper.Resources;
+using Membership.KeeperContract;
+using Membership.Linux;
+
+namespace Membership.Keeper.Mounts;
+
+/// <summary>One hold of a <c>mount</c> resource.</summary>
+[SuppressMessage("Design", "CA1001", Justification = "The cancellation token source has no timer, so it holds nothing to free.")]
+internal sealed class MountResource : IResource
+{
+    private readonly MountSettings _settings;
+    private readonly HoldContext _hold;
+    private readonly string _directory;
+    private readonly BlockingCalls _calls;
+    private readonly MountCommandRunner _commands;
+    private readonly MountSourceResolver _resolver;
+    private readonly MountCheck _check;
+    private readonly MountClaimFile _claims;
+    private readonly ProcessFamily _family;
+    private readonly TaskCompletionSource<string> _ended = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly CancellationTokenSource _forceStop = new();
+    private MountSource? _source;   // What the start found, whether or not it went on to claim it.
+    private Unmounter? _unmounter;
+    private bool _isAdopted;
+    private volatile bool _wasSourceMissing;
+
+    /// <param name="directory">The keeper's runtime directory.</param>
+    public MountResource(MountSettings settings, HoldContext hold, string directory, ChildProcesses children, BlockingCalls calls)
+    {
+        (_settings, _hold, _directory, _calls) = (settings, hold, directory, calls);
+        var group = ControlGroup.Find(hold.Record.Group);
+        _commands = new MountCommandRunner(children, () => hold.OpenCommandOutput("mount"), hold.MarkerVariable, group);
+        // Queries have their own runner, so that one that hangs does not keep the stop from running umount.
+        var queries = new MountCommandRunner(children, () => hold.OpenCommandOutput("status"), hold.MarkerVariable, group: null);
+        (_resolver, _check) = (new MountSourceResolver(settings, queries, calls), new MountCheck(settings, queries));
+        _claims = new MountClaimFile(Path.Combine(directory, $"mount.{hold.Record.Hold}.json"));
+        _family = new ProcessFamily(hold.MarkerVariable, leader: null, group);
+    }
+
+    public TimeSpan? HealthCheckInterval => TimeSpan.FromMilliseconds(_settings.CheckIntervalMs);
+
+    public TimeSpan StartTimeout => _settings.StartTimeout;
+
+    public Task<string> Ended => _ended.Task;
+
+    public ProcessKey? MainProcess => null;
+
+    // Without udev, only another start can tell whether a UUID or label has appeared.
+    public bool HasPrerequisites =>
+        !_wasSourceMissing || (_settings.IsTag && !MountSourceResolver.IsUdevRunning)
+        || Path.Exists(MountSourceResolver.GetPath(_settings));
+
+    public async Task StartAsync(CancellationToken cancellationToken)
+    {
+        using var cancellation = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, _forceStop.Token);
+        var mounter = new Mounter(_settings, _hold, _claims, _commands, _calls, _directory);
+        _claims.Delete();   // A hold of an earlier boot may have had the same ID.
+        _source = await _resolver.ResolveAsync(StartTimeout, cancellation.Token);
+        // udev may not have seen a device yet that the previous resource has just provided.
+        if (_settings.IsTag && MountSourceResolver.IsUdevRunning)
+            _source ??= await _resolver.SearchAllDevicesAsync(StartTimeout, cancellation.Token);
+        _wasSourceMissing = _source is null;
+        if (_source is null)
+            throw new ResourceException(
+                $"{(_settings.Kind == MountKind.Bind ? "directory" : "device")} {_settings.Device} does not exist on this node");
+        await mounter.MountAsync(_source, cancellation.Token);
+    }
+
+    public void Adopt(ProcessKey? mainProcess)
+    {
+        _isAdopted = true;
+        try
+        {
+            _claims.Load();
+        }
+        catch (ResourceException e)
+        {
+            _ended.TrySetResult(e.Message);
+        }
+    }
+
+    public async Task<HealthCheckResult> CheckHealthAsync(CancellationToken cancellationToken)
+    {
+        if (MountTable.Read().FindAt(_settings.At) is not { } mount)
+        {
+            return _isAdopted && _hold.Record.State is HeldState.Starting && _family.ListRunning().Count > 0
+                ? new HealthCheckResult(Health.Transitioning, "a command of the previous keeper is still running")
+                : new HealthCheckResult(Health.Exited, $"{_settings.Device} is not mounted at {_settings.At}") { IsStopped = true };
+        }
+
+        return await ClaimAsync(mount, cancellationToken) is { } claim
+            ? await _check.RunAsync(mount, claim.Source.Disk, cancellationToken)
+            : new HealthCheckResult(Health.Exited, $"{MountCheck.Describe(mount)} is mounted at {_settings.At}, not {_settings.Device}");
+    }
+
+    public async Task StopAsync(TimeSpan timeout)
+    {
+        _unmounter ??= await CreateUnmounterAsync();
+        // A forced stop has no grace period, but the kernel still needs time to end processes and write its cache.
+        await _unmounter.StopAsync(
+            timeout > TimeSpan.Zero ? timeout : TimeSpan.FromMilliseconds(_hold.Record.StopTimeoutMs),
+            () => timeout == TimeSpan.Zero || _forceStop.IsCancellationRequested);
+        _claims.Delete();
+    }
+
+    /// <remarks>Kills a running <c>fsck</c> or <c>mount</c>. <see cref="StopAsync"/> is called next and kills the users.</remarks>
+    public void ForceStop() => _forceStop.CancelAsync().LogOnFailure("cancelling the commands of a mount");
+
+    /// <summary>
+    /// Returns the claim that covers the mount at the mount point, or null if something else is mounted there. An operator may have
+    /// mounted the source again during maintenance, after which its device number can differ.
+    /// </summary>
+    private async Task<MountClaim?> ClaimAsync(MountEntry mount, CancellationToken cancellationToken)
+    {
+        if (_claims.Claim is { } claim && claim.Covers(mount) && claim.Source.Disk?.IsReplaced() != true) return claim;
+        if (await _resolver.ResolveAsync(_settings.CheckTimeout, cancellationToken) is not { } source || !source.Matches(mount)
+            || (source.Disk is { } disk && Mounter.IsSystemDisk(disk, MountTable.Read(), _directory)))
+            return null;
+        _claims.Save(new MountClaim(source, mount));
+        return _claims.Claim;
+    }
+
+    private async Task<Unmounter> CreateUnmounterAsync()
+    {
+        if ((_isAdopted || _claims.Claim is not null) && MountTable.Read().FindAt(_settings.At) is { } mount)
+            await ClaimAsync(mount, CancellationToken.None);
+        var disk = (_claims.Claim?.Source ?? _source)?.Disk;
+        // The device must be verified even if the previous keeper did not get to claim it, or if it has come back under another number.
+        if (_settings.Kind == MountKind.BlockDevice && (disk?.IsRemoved() ?? _isAdopted)
+            && !MountTable.Read().Entries.Any(each => disk?.Backs(each) == true && !disk.IsReplaced()))
+        {
+            disk = (await _resolver.ResolveAsync(_settings.CheckTimeout, CancellationToken.None))?.Disk;
+            return new Unmounter(_settings, claim: null, disk, _commands, _family, _calls, _hold.Log);
+        }
+
+        return new Unmounter(_settings, _claims.Claim, disk, _commands, _family, _calls, _hold.Log);
+    }
+}

@@ -1,0 +1,73 @@
+using System.Text;
+using Membership.Daemon.Configuration;
+
+namespace Membership.Daemon.Tests.Configuration;
+
+/// <summary>Tests the keys of <c>type: mount</c>.</summary>
+public sealed class MountConfigurationTests
+{
+    private const string Header = """
+        cluster: files
+        key_file: k
+        nodes: [{ name: n1, id: 1, links: ["10.0.0.1:5405"] }]
+        resources:
+
+        """;
+
+    [Theory]
+    [InlineData("device: /dev/vg/data, at: /srv//data/", """{"device":"/dev/vg/data","at":"/srv/data",""")]
+    [InlineData(
+        "device: 'UUID=\"1a-2b\"', at: /home, fstype: xfs, options: [noatime, 'nodev,nosuid'], fsck: never",
+        """{"device":"UUID=1a-2b","at":"/home","fstype":"xfs","options":["noatime","nodev","nosuid"],"fsck":"never",""")]
+    [InlineData(
+        "device: LABEL=a b, at: /var/lib/mysql, fstype: auto, options: 'context=\"a:s0:c1,c2\",ro'",
+        """{"device":"LABEL=a b","at":"/var/lib/mysql","options":["context=\"a:s0:c1,c2\"","ro"],""")]
+    [InlineData("device: '[fd00::1]:/export', at: /srv", """{"device":"[fd00::1]:/export","at":"/srv",""")]
+    [InlineData("device: /srv/www/, at: /var/www, fstype: none, options: bind", """{"device":"/srv/www","at":"/var/www","options":["bind"],""")]
+    public void Keys_become_the_settings_of_an_exclusive_resource(string keys, string settings)
+    {
+        var result = Read(keys);
+
+        Assert.Empty(result.Errors.Select(error => error.ToString()));
+        var resource = Assert.Single(Assert.IsType<ClusterConfiguration>(result.Configuration).Resources);
+        Assert.Equal(settings + "\"check_interval_ms\":10000,\"check_timeout_ms\":10000}", resource.Settings);
+        Assert.True(resource.Exclusive);
+    }
+
+    [Theory]
+    [InlineData("at: /srv", "device", "is missing")]
+    [InlineData("device: /dev/sdb", "at", "is missing")]
+    [InlineData("device: sdb1, at: /srv", "device", "must be the path of a block device")]
+    [InlineData("device: UUID=, at: /srv", "device", "must be the path of a block device")]
+    [InlineData("device: '-o:/x', at: /srv", "device", "must be the path of a block device")]
+    [InlineData("device: //server/share, at: /srv", "device", "must be the path of a block device")]
+    [InlineData("device: LABEL=a, at: /srv, options: [bind]", "device", "must be the absolute path of a directory")]
+    [InlineData("device: /srv/a, at: /srv, options: [bind]", "device", "would hide")]
+    [InlineData("device: /dev/sdb, at: srv", "at", "must be an absolute path")]
+    [InlineData("device: /dev/sdb, at: /srv/..", "at", "must be an absolute path")]
+    [InlineData("device: /dev/sdb, at: \"/srv\\n\"", "at", "must be an absolute path")]
+    [InlineData("device: /dev/sdb, at: /", "at", "which the host or the cluster needs")]
+    [InlineData("device: /dev/sdb, at: //usr/", "at", "which the host or the cluster needs")]
+    [InlineData("device: /dev/sdb, at: /proc/1", "at", "which the host or the cluster needs")]
+    [InlineData("device: /dev/sdb, at: /var/lib/membership", "at", "which the host or the cluster needs")]
+    [InlineData("device: /dev/sdb, at: /srv, fstype: 'ext4,xfs'", "fstype", "one file system type")]
+    [InlineData("device: /dev/sdb, at: /srv, fstype: nfs", "fstype", "host:/export")]
+    [InlineData("device: /data, at: /srv, fstype: none", "fstype", "Add options: [bind]")]
+    [InlineData("device: /data, at: /srv, fstype: xfs, options: [bind]", "fstype", "has the type of its source")]
+    [InlineData("device: /dev/sdb, at: /srv, options: ['a,,b']", "options[0]", "must be a mount option")]
+    [InlineData("device: /dev/sdb, at: /srv, options: [ro, remount]", "options[1]", "changes an existing mount")]
+    [InlineData("device: /disk.img, at: /srv, options: [loop]", "options[0]", "cannot verify")]
+    [InlineData("device: 'a:/b', at: /srv, options: ['hard,bg']", "options[0]", "in the background")]
+    [InlineData("device: 'a:/b', at: /srv, fsck: always", "fsck", "only the file system of a block device")]
+    [InlineData("device: /dev/sdb, at: /srv, fsck: force", "fsck", "auto, always or never")]
+    public void Invalid_setting_is_one_error_at_its_key(string keys, string key, string text)
+    {
+        var error = Assert.Single(Read(keys).Errors).ToString();
+
+        Assert.Contains($"resources[0].{key}", error, StringComparison.Ordinal);
+        Assert.Contains(text, error, StringComparison.Ordinal);
+    }
+
+    private static ConfigurationResult Read(string keys) =>
+        ConfigurationReader.Read("m.yaml", Encoding.UTF8.GetBytes($"{Header}  - {{ name: data, type: mount, {keys} }}\n"), null);
+}

@@ -1,0 +1,209 @@
+using Membership.KeeperContract;
+using Membership.Namespaces;
+
+namespace Membership.Keeper.Tests.Mounts;
+
+/// <summary>Tests how a mount resource starts, and what it refuses.</summary>
+public class MountStartTests
+{
+    [MountFact]
+    public async Task Device_is_mounted_by_path_UUID_and_label_and_keeps_its_data()
+    {
+        await using var bed = await MountTestBed.StartAsync();
+        var uuid = bed.Run("blkid -p -o value -s UUID $DEV").Trim();
+        string[] devices = [bed.Device.Path, $"UUID={uuid}", $"LABEL={bed.Label}"];
+
+        foreach (var (index, device) in devices.Index())
+        {
+            await bed.MountAsync(bed.Settings(""","options":["noexec"]""", device), (ulong)index + 1);
+            Assert.Contains("noexec", bed.Table.FindAt(bed.At)?.Options ?? []);
+            Assert.Equal($"{index + 1}\n", bed.Run("""echo >>"$AT/lines"; wc -l <"$AT/lines" """));
+            await bed.UnmountAsync((ulong)index + 1);
+        }
+
+        Assert.Empty(Directory.GetFiles(bed.Keeper.Directory, "mount.*"));
+    }
+
+    [MountFact]
+    public async Task Start_that_cannot_work_fails_with_the_reason_and_touches_nothing()
+    {
+        await using var bed = await MountTestBed.StartAsync();
+        bed.Run("ln -s / $DIR/link");
+        (string Settings, string Reason)[] cases =
+        [
+            (bed.Settings(device: "/dev/no-such-disk"), "device /dev/no-such-disk does not exist on this node"),
+            (bed.Settings(device: $"LABEL=x{bed.Label}"), "does not exist on this node"),
+            (bed.Settings(device: bed.Image), "is not a block device"),
+            (bed.Settings(device: bed.Folder), "add options: [bind]"),
+            (bed.Settings(""","options":["bind"]""", bed.Image), "is not a directory"),
+            (bed.Settings(""","options":["no-such-option"]"""), "mount exited with code 32: mount: "),
+            (bed.Settings().Replace("mount point", "link/etc", StringComparison.Ordinal), "contains a symbolic link; set at: /etc"),
+            (bed.Settings().Replace("mount point", "image", StringComparison.Ordinal), "cannot access the mount point"),
+            (bed.Settings().Replace(bed.At, "/", StringComparison.Ordinal), "at must be a normalized absolute path other than /"),
+            (bed.Settings().Replace(bed.At, bed.Keeper.Directory, StringComparison.Ordinal), "contains the keeper's directory"),
+        ];
+
+        foreach (var (index, (settings, reason)) in cases.Index())
+            Assert.Contains(reason, await bed.FailToMountAsync(settings, (ulong)index + 1), StringComparison.Ordinal);
+
+        Assert.True(bed.IsDeviceFree);
+    }
+
+    [MountFact]
+    public async Task Mount_that_is_already_there_is_adopted_and_any_other_is_left_alone()
+    {
+        await using var bed = await MountTestBed.StartAsync();
+        bed.Run("""mkdir "$AT"; mount -t tmpfs other "$AT" """);
+
+        Assert.Contains("other (tmpfs) is already mounted", await bed.FailToMountAsync(), StringComparison.Ordinal);
+
+        bed.Run("""umount "$AT"; mount $DEV "$AT" """);
+        var user = await bed.SpawnAsync("""cd "$AT"; echo; exec cat""");
+        await bed.MountAsync(hold: 2);
+        Assert.False(user.HasExited);
+        Assert.Single(bed.Table.Entries, mount => mount.MountPoint == bed.At);
+        await bed.UnmountAsync(2);
+    }
+
+    [MountFact]
+    [Trait("Depth", "system")]
+    public async Task Device_that_is_mounted_elsewhere_is_not_mounted_and_has_not_stopped_until_it_is_released()
+    {
+        await using var bed = await MountTestBed.StartAsync();
+        var user = await bed.SpawnAsync("mkdir $DIR/other; mount $DEV $DIR/other; cd $DIR/other; echo; exec cat");
+
+        await bed.RequestStartAsync(stopTimeoutMs: 100);
+        Assert.Contains($"is mounted at {bed.Folder}/other", await bed.WaitForProblemAsync(HeldResourceProblem.Stuck), StringComparison.Ordinal);
+        await bed.RestartKeeperAsync();
+        Assert.Contains("release it by hand", await bed.WaitForProblemAsync(HeldResourceProblem.Stuck), StringComparison.Ordinal);
+
+        Assert.False(bed.IsMounted);
+        user.StandardInput.Close();
+        Assert.Equal(0, await MountTestBed.WaitForExitAsync(user));
+        bed.Run("umount $DIR/other");
+        await bed.Daemon.WaitForStoppedAsync(1);
+    }
+
+    [MountFact]
+    [Trait("Depth", "system")]
+    public async Task Label_of_two_devices_is_refused()
+    {
+        await using var bed = await MountTestBed.StartAsync();
+        using var second = new LoopDevice(bed.Image);
+        bed.Run("[ ! -d /run/udev ] || { mount -t tmpfs none /run/udev; mount -t tmpfs none /dev/disk; }");
+        var settings = bed.Settings(device: $"LABEL={bed.Label}");
+
+        Assert.Equal("unknown", await bed.ScanAsync(settings));
+        Assert.Contains("matches 2 devices", await bed.FailToMountAsync(settings), StringComparison.Ordinal);
+    }
+
+    [MountTheory]
+    [Trait("Depth", "system")]
+    [InlineData("", true)]
+    [InlineData(""","fstype":"ext4" """, true)]
+    [InlineData(""","fsck":"never" """, false)]
+    [InlineData(""","options":["ro"]""", false)]
+    [InlineData(""","options":["ro"],"fsck":"always" """, true)]
+    public async Task File_system_with_recorded_errors_is_repaired_unless_it_is_read_only_or_fsck_is_off(string extra, bool isRepaired)
+    {
+        await using var bed = await MountTestBed.StartAsync();
+        bed.Run("debugfs -w -R 'ssv state 3' $DEV");
+
+        await bed.MountAsync(bed.Settings(extra));
+        await bed.UnmountAsync();
+
+        Assert.Equal(!isRepaired, bed.Run("dumpe2fs -h $DEV").Contains("with errors", StringComparison.Ordinal));
+    }
+
+    [MountFact]
+    public async Task File_system_that_fsck_cannot_repair_is_not_mounted()
+    {
+        await using var bed = await MountTestBed.StartAsync();
+        bed.Run("printf 'clri <2>\\nssv state 3\\n' | debugfs -w $DEV");
+
+        var reason = await bed.FailToMountAsync();
+
+        Assert.Contains($"run fsck {bed.Device.Path} by hand", reason, StringComparison.Ordinal);
+        var log = await File.ReadAllTextAsync(Path.Combine(bed.Keeper.Directory, "log", "data1.log"));
+        Assert.Contains("UNEXPECTED INCONSISTENCY", log, StringComparison.Ordinal);
+        Assert.True(bed.IsDeviceFree);
+    }
+
+    [MountTheory]
+    [Trait("Depth", "system")]
+    [InlineData("fsck", "sleep 1000", "fsck did not finish")]
+    [InlineData("mount", "sleep 1000", "mount did not finish")]
+    [InlineData("mount", "$REAL \"$@\"; sleep 1000", "mount did not finish")]
+    [InlineData("mount", "exit 0", "mount reported success, but nothing is mounted")]
+    [InlineData("mount", "setsid sh -c 'while :; do \"$0\" \"$@\"; sleep 0.1; done' $REAL \"$@\" & exit 1", "mount exited with code 1")]
+    public async Task Command_that_hangs_or_lies_fails_the_start_and_leaves_nothing_behind(string program, string script, string reason)
+    {
+        await using var bed = await MountTestBed.StartAsync();
+        bed.ReplaceProgram(program, script);
+
+        Assert.Contains(reason, await bed.FailToMountAsync(bed.Settings(""","start_timeout_ms":2000""")), StringComparison.Ordinal);
+
+        Assert.Empty(bed.Keeper.ListResourceProcesses());
+        Assert.True(bed.IsDeviceFree);
+    }
+
+    [MountFact]
+    [Trait("Depth", "system")]
+    public async Task Lease_expiry_during_fsck_ends_the_start()
+    {
+        await using var bed = await MountTestBed.StartAsync();
+        var fsck = bed.ReplaceProgram("fsck", "touch $0.runs; sleep 1000");
+        await bed.RequestStartAsync();
+        await MountTestBed.WaitForFileAsync($"{fsck}.runs");
+
+        bed.Keeper.Lease.WriteDeadline(0);
+
+        Assert.True((await bed.Daemon.WaitForStoppedAsync(1)).LeaseEnded);
+        Assert.Empty(bed.Keeper.ListResourceProcesses());
+        Assert.True(bed.IsDeviceFree);
+    }
+
+    [MountFact]
+    [Trait("Depth", "system")]
+    public async Task Restarted_keeper_waits_for_the_mount_command_of_its_predecessor()
+    {
+        await using var bed = await MountTestBed.StartAsync();
+        var mount = bed.ReplaceProgram("mount", "touch $0.runs; until [ -e $0.go ]; do sleep 0.02; done; exec $REAL \"$@\"");
+        await bed.RequestStartAsync();
+        await MountTestBed.WaitForFileAsync($"{mount}.runs");
+
+        await bed.RestartKeeperAsync();
+        await File.WriteAllTextAsync($"{mount}.go", "");
+
+        await bed.Daemon.WaitForRunningAsync(1);
+        await bed.UnmountAsync();
+    }
+
+    [MountFact("xfs")]
+    [Trait("Depth", "system")]
+    public async Task Xfs_is_not_checked_and_fails_when_it_shuts_down()
+    {
+        await using var bed = await MountTestBed.StartAsync("xfs");
+        bed.ReplaceProgram("fsck", "exit 8");
+        await bed.MountAsync(bed.Settings(""","check_interval_ms":50"""));
+
+        bed.Run("""xfs_io -x -c shutdown "$AT" """);
+
+        Assert.Contains("Input/output error", await bed.WaitForFailureAsync(), StringComparison.Ordinal);
+        Assert.True(bed.IsDeviceFree);
+    }
+
+    [MountFact("btrfs")]
+    [Trait("Depth", "system")]
+    public async Task Btrfs_is_recognized_although_its_mounts_do_not_show_the_device_number()
+    {
+        await using var bed = await MountTestBed.StartAsync("btrfs");
+        bed.Run("""mkdir "$AT"; mount $DEV "$AT"; btrfs subvolume create "$AT/data"; umount "$AT" """);
+        var settings = bed.Settings(""","options":["subvol=data"]""");
+        await bed.MountAsync(settings);
+        await bed.SpawnAsync("""cd "$AT"; echo; exec cat""");
+
+        Assert.Equal("active", await bed.ScanAsync(settings));
+        await bed.UnmountAsync();
+    }
+}
