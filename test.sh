@@ -59,6 +59,7 @@ fi
 stage_packages() {
     local missing=() pair programs=(node:nodejs npm:npm ip:iproute2 tc:iproute2 nft:nftables tcpdump:tcpdump ps:procps unshare:util-linux flock:util-linux systemctl:systemd protoc:protobuf-compiler)
     [[ $depth == system ]] && programs+=(gcc:gcc debootstrap:debootstrap chromium:chromium)
+    [[ " ${stages[*]}" == *" guest"* ]] && programs+=(qemu-system-x86_64:qemu-system-x86 mmdebstrap:mmdebstrap socat:socat debugfs:e2fsprogs xz:xz-utils)
     [[ " ${stages[*]} " == *" model "* ]] && programs+=(spin:spin gcc:gcc)
     for pair in "${programs[@]}"; do
         command -v "${pair%%:*}" >/dev/null || [[ " ${missing[*]:-} " == *" ${pair##*:} "* ]] || missing+=("${pair##*:}")
@@ -76,6 +77,7 @@ stage_packages() {
         fi
     fi
     unpack_promtool
+    tests/system/unpack-packages.sh agents || echo "could not unpack resource-agents: tests of Debian's OCF agents are skipped"
     [[ $depth != system ]] || unpack_old_programs
     interop_packages || echo "could not install grpc-js: tests of foreign gRPC clients are skipped"
     echo "0 passed, 0 failed, 0 skipped"

@@ -6,14 +6,17 @@
 # the part "cluster" runs every test with [Trait("Depth", "system")] that no other part selects, so no such test is left out.
 
 # shellcheck disable=SC2034  # read by test.sh
-system_parts=(cluster fencing diagnosis migration browser owners upgrade package native)
+system_parts=(cluster fencing diagnosis migration pacemaker browser agents containers guests guest-services owners upgrade package native)
 
 # A part selects the tests whose full name contains one of these strings.
 declare -A system_filters=(
     [fencing]='EndToEnd.Fencing EndToEnd.Watchdog EndToEnd.MaintenanceTests'
     [diagnosis]='EndToEnd.Diagnosis.'
     [migration]='EndToEnd.MovingTests'
+    [pacemaker]='EndToEnd.PacemakerMigrationTests Daemon.Tests.Pacemaker.'
     [browser]='EndToEnd.Browser.'
+    [agents]='EndToEnd.Agents.'
+    [containers]='EndToEnd.Containers.'
     [upgrade]='EndToEnd.RollingUpgradeTests'
     [package]='Packages.Tests.Debian.'
 )
@@ -47,8 +50,32 @@ stage_diagnosis() { run_system_part diagnosis '^tests/system/EndToEnd/'; }
 # Takes over from Debian's heartbeat, keepalived and ucarp while they serve.
 stage_migration() { run_system_part migration '^tests/system/EndToEnd/'; }
 
+# Compares imported configurations with Debian's Pacemaker, and takes over from it while it serves.
+stage_pacemaker() {
+    tests/system/unpack-packages.sh pacemaker || echo "could not unpack Pacemaker: the tests that need it are skipped"
+    run_system_part pacemaker '^tests/(system/EndToEnd|integration/Daemon.Tests)/'
+}
+
 # The web page in Chromium.
 stage_browser() { run_system_part browser '^tests/system/EndToEnd/'; }
+
+# Debian's OCF agents with their real programs.
+stage_agents() {
+    tests/system/unpack-packages.sh agents services || echo "could not unpack the agents and their programs: their tests are skipped"
+    run_system_part agents '^tests/system/EndToEnd/'
+}
+
+# Containers under podman and systemd-nspawn.
+stage_containers() {
+    tests/system/unpack-packages.sh containers || echo "could not unpack podman and systemd-nspawn: their tests are skipped"
+    run_system_part containers '^tests/system/EndToEnd/'
+}
+
+# Debian guests under QEMU: LVM and a file system on a shared disk through power loss, partitions and failed stops.
+stage_guests() { tests/system/Guests/run.sh machines shared-storage; }
+
+# The same guests as NFS servers, NFS clients and hosts of a virtual machine.
+stage_guest-services() { tests/system/Guests/run.sh nfs-server nfs-client virtual-machines; }
 
 # Builds the Debian package, and installs, upgrades and removes it on three Debian systems without .NET.
 stage_package() { run_system_part package '^tests/integration/Packages.Tests/'; }

@@ -1,0 +1,91 @@
+# shellcheck shell=bash
+# A two-node cluster of the guests n1 and n2 with fencing, and the pages of the manual that add resources to it.
+
+nodes='n1 n2'
+configuration=/etc/membership/membership.yaml
+
+# Installs the key and a configuration without resources, and enables the daemons. The pages start them.
+configure_cluster() {
+    local node
+    for node in $nodes; do
+        socat "UNIX-LISTEN:$LAB/$node.api,fork" "TCP:10.0.2.${node#n}:7002" </dev/null >>"$LAB/api.log" 2>&1 &
+    done
+    "$MBR" key generate --out "$LAB/cluster.key" >/dev/null
+    put "$nodes" /etc/membership/cluster.key 600 <"$LAB/cluster.key"
+    put "$nodes" "$configuration" <<YAML
+cluster: guests
+key_file: cluster.key
+timing: wan
+quorum: { mode: two-node }
+nodes:
+  - { name: n1, id: 1, links: ["10.0.0.1:5405"], fence: { agent: /usr/local/sbin/fence_guest, cuts: power, plug: n1, off_within: 10s } }
+  - { name: n2, id: 2, links: ["10.0.0.2:5405"], fence: { agent: /usr/local/sbin/fence_guest, cuts: power, plug: n2, off_within: 10s } }
+YAML
+    on_each "$nodes" 'ln -s /usr/lib/systemd/system/membershipd.service /etc/systemd/system/multi-user.target.wants/'
+}
+
+# mbr_at NODE ARGUMENT...: runs mbr on the host against the daemon of a guest. In an emulated guest, mbr takes seconds to start.
+mbr_at() { "$MBR" --socket "$LAB/$1.api" --timeout 60s "${@:2}"; }
+
+peer_of() { if [[ $1 == n1 ]]; then echo n2; else echo n1; fi; }
+
+# Waits until the guest has booted and the cluster has no problem, so that the next fault meets a whole cluster.
+await_rejoin() {
+    await_boot "$1"
+    await "$1 is back in a healthy cluster" mbr_at "$1" check problems
+}
+
+# resource_field RESOURCE FIELD [NODE]: a field of "mbr resource list --json".
+resource_field() {
+    mbr_at "${3:-n1}" resource list --json |
+        python3 -c 'import json, sys; print(*(r[sys.argv[2]] for r in json.load(sys.stdin)["resources"] if r["name"] == sys.argv[1]))' "$1" "$2"
+}
+
+# has_state RESOURCE STATE [NODE]
+has_state() { expect_equal "the state of $1" "$2" "$(resource_field "$1" state "${3:-n1}")"; }
+
+# expect_fenced MARK [NODE]: since the mark, the cluster has powered off this node and no other. Without NODE: none.
+expect_fenced() {
+    expect_equal "the fenced nodes" "${2:-}" "$(awk -v mark="$1" 'NR > mark && $2 == "switch" && $3 == "off" { print $4 }' "$LAB/events" | sort -u)"
+}
+
+# The product must not log an unexpected exception. These are the signs that tests/support/Namespaces looks for.
+expect_no_unexpected_error() {
+    refute "the product logged an unexpected error" grep -aE 'membership.*(\b69[02]0\b|please report|Unhandled exception|   at Membership\.)' "$LAB"/*.journal
+}
+
+# type_page PAGE SECTION...: carries out the code blocks of these sections of a page in docs/operating, in order.
+#   ```sh n1 n2        runs on each of these guests
+#   ```ini file=PATH   is written on all nodes; so is xml
+#   ```yaml            is appended to the configuration on all nodes
+type_page() {
+    local line section='' info text='' is_in_block=false typed=()
+    while IFS= read -r -u 3 line; do
+        if $is_in_block && [[ $line == '```' ]]; then
+            is_in_block=false
+            if grep -qxF -- "$section" < <(printf '%s\n' "${@:2}"); then
+                type_block "$info" "$text"
+                typed+=("$section")
+            fi
+        elif $is_in_block; then
+            text+=$line$'\n'
+        elif [[ $line == '```'* ]]; then
+            is_in_block=true info=${line#'```'} text=''
+        elif [[ $line == '#'* ]]; then
+            section=${line#*' '}
+        fi
+    done 3<"$GUESTS/../../../docs/operating/$1"
+    expect_equal "the sections with code blocks in $1" "$(printf '%s\n' "${@:2}")" "$(printf '%s\n' "${typed[@]}" | uniq)"
+}
+
+type_block() {
+    case $1 in
+        'sh '*)
+            printf '%s %s$ %s' "$(date +%T)" "${1#sh }" "$2"
+            on_each "${1#sh }" "$2"
+            ;;
+        *' file='*) printf %s "$2" | put "$nodes" "${1#*file=}" ;;
+        yaml) printf %s "$2" | put "$nodes" /run/addition && on_each "$nodes" "cat /run/addition >>$configuration" ;;
+        *) fail "a code block does not say where it applies: $1" ;;
+    esac
+}

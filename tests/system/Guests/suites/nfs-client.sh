@@ -1,0 +1,74 @@
+# shellcheck shell=bash
+# "type: mount" of an NFS share, as in the last section of docs/operating/nfs-server.md. The server is n3, outside the cluster.
+
+tests=(
+    page_mounts_the_share
+    busy_share_moves_with_its_service
+    share_that_was_unmounted_by_hand_is_mounted_again
+    silent_server_fails_the_mount_and_it_recovers
+    stop_unmounts_the_share_and_no_write_is_missing
+)
+
+set_up() {
+    create_guests n1 n2 n3
+    configure_cluster
+    printf '[nfsd]\nlease-time = 10\ngrace-time = 10\n' | put n3 /etc/nfs.conf.d/short.conf
+    echo '/srv/files 10.0.0.0/24(rw,sync,no_root_squash,no_subtree_check)' | put n3 /etc/exports
+    on n3 'mkdir /srv/files; mkfs.ext4 -q /dev/disk/by-id/virtio-private; mount /dev/disk/by-id/virtio-private /srv/files
+        systemctl start nfs-server'
+    install_writer 'n1 n2' /mnt/files/records
+    start_client 10.0.0.100
+}
+
+after_each_test() { expect_no_unexpected_error; }
+
+page_mounts_the_share() {
+    type_page nfs-server.md 'Use an NFS share in a cluster'
+    await_writes n1
+    has_share n1
+    refute "n2 has the share too" has_share n2
+}
+
+busy_share_moves_with_its_service() {
+    on n1 'cd /mnt/files; sleep infinity >open-file 2>&1 &'
+
+    mbr_at n1 resource move files n2
+    mbr_at n1 resource move files
+
+    await_writes n2
+    refute "n1 still has the share" has_share n1
+    expect_fenced 0
+}
+
+share_that_was_unmounted_by_hand_is_mounted_again() {
+    mbr_at n1 resource stop app
+
+    on n2 'umount /mnt/files'
+
+    await "n2 has the share again" has_share n2
+    mbr_at n1 resource start app
+    await_writes n2
+}
+
+silent_server_fails_the_mount_and_it_recovers() {
+    unplug n3 0
+
+    await "the mount no longer counts as running" refute "the mount counts as running" has_state files running
+    refute "n1 has the share while n2 has it" eval 'has_share n1 && has_share n2'
+    plug n3 0
+    await "the mount runs again" has_state files running
+    await_writes "$(resource_field files owner)"
+}
+
+stop_unmounts_the_share_and_no_write_is_missing() {
+    await_boot n1 n2
+    mbr_at n1 resource stop files
+
+    refute "n1 still has the share" has_share n1
+    refute "n2 still has the share" has_share n2
+    on n3 'cat /srv/files/records' >"$LAB/stored"
+    expect_acknowledged_writes_in "$LAB/stored"
+}
+
+# The kernel lists each NFS superblock, also one that was unmounted lazily or lives on in another mount namespace.
+has_share() { on "$1" 'grep -q ^v4 /proc/fs/nfsfs/volumes'; }
