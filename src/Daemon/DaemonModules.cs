@@ -155,6 +155,9 @@ internal sealed class DaemonModules
             () => CurrentConfiguration.Value.FindNode(Self.Id)?.Watchdog, launcher, Logger, TimeProvider.System)
         {
             StartupResources = StartupConfiguration.Resources,
+            GetConfiguredResources = () => CurrentConfiguration.Value.Resources,
+            CreateStatePublisher = link => new ClusterStatePublisher(
+                link, Self.Name, CurrentConfiguration, _parts.RingRecords.QuorumStates, _parts.ResourceFeed.StateHistory),
         };
     }
 

@@ -50,6 +50,10 @@ internal static class ActivityOperationCodec
                 writer.WriteByte(66);
                 NotReadyResource.WriteAll(writer, readiness.NotReady);
                 return true;
+            case Operation.AttributeReport attributes:
+                writer.WriteByte(67);
+                NodeAttribute.WriteAll(writer, attributes.Attributes);
+                return true;
             default: return false;
         }
     }
@@ -65,6 +69,7 @@ internal static class ActivityOperationCodec
         64 => new Operation.DepartureRecalled(reader.ReadNodeId(), reader.ReadUInt64()),
         65 => new Operation.SkipProbe(reader.ReadString(), reader.ReadNodeId()),
         66 => new Operation.ReadinessReport(NotReadyResource.ReadAll(ref reader)),
+        67 => new Operation.AttributeReport(NodeAttribute.ReadAll(ref reader)),
         _ => null,
     };
 

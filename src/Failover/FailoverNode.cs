@@ -14,7 +14,8 @@ public sealed class FailoverNode : IInlineReplicatedTable
     private readonly KeeperReconciler _reconciler;
     private readonly ActivityProber _prober;
     private readonly TroubleReporter _troubles;
-    private readonly ReadinessReporter _readiness;
+    private readonly ListReporter<NotReadyResource> _readiness;
+    private readonly ListReporter<NodeAttribute> _attributes;
     private readonly FencingReporter _fencingReporter;
     private readonly FencingCoordinator _fencing;
     private readonly ShutdownCoordinator _shutdown;
@@ -39,7 +40,8 @@ public sealed class FailoverNode : IInlineReplicatedTable
         _reconciler = new KeeperReconciler(_context, _keeper, _fencingReporter);
         _prober = new ActivityProber(_context, _keeper);
         _troubles = new TroubleReporter(_context);
-        _readiness = new ReadinessReporter(_context);
+        _readiness = new(_context, static notReady => new Operation.ReadinessReport(notReady));
+        _attributes = new(_context, static attributes => new Operation.AttributeReport(attributes));
         _shutdown = new ShutdownCoordinator(_context, _keeper, _prober);
         _commands = new CommandAcknowledgements(_context);
         _digest = ResourceSpecCodec.Digest(resources);
@@ -158,7 +160,10 @@ public sealed class FailoverNode : IInlineReplicatedTable
     public void OnPrerequisitesRestored(string name) => _troubles.OnPrerequisitesRestored(name);
 
     /// <summary>Reports all resources that the keeper could not start now.</summary>
-    public void OnReadiness(IReadOnlyList<NotReadyResource> notReady) => _readiness.OnFindings(notReady);
+    public void OnReadiness(IReadOnlyList<NotReadyResource> notReady) => _readiness.OnChanged(notReady);
+
+    /// <summary>Reports all transient attributes of this node, in the order of their names.</summary>
+    public void OnAttributes(IReadOnlyList<NodeAttribute> attributes) => _attributes.OnChanged(attributes);
 
     /// <summary>Reports the result of <see cref="IFailoverEffects.RunActivityProbe"/>.</summary>
     public void OnActivityProbeResult(Instant now, ActivityProbeResult result, IFailoverEffects effects) =>
@@ -282,7 +287,8 @@ public sealed class FailoverNode : IInlineReplicatedTable
         _fencing.OnApplied(sender, decoded, ownedFenceOperation);
         if (IsForHistory(decoded)) _applied.Add(new AppliedOperation(sender, decoded));
         if (sender != _context.Self) return;
-        _readiness.OnOwnOperation(decoded);
+        if (decoded is Operation.ReadinessReport readiness) _readiness.OnApplied(readiness.NotReady);
+        if (decoded is Operation.AttributeReport attributes) _attributes.OnApplied(attributes.Attributes);
         _shutdown.OnOwnOperation(decoded);
         if (!_context.IsSuspended) _keeper.OnOwnOperation(decoded);
     }
@@ -295,7 +301,8 @@ public sealed class FailoverNode : IInlineReplicatedTable
         (_context.IsLive, _context.IsSuspended, _reportedStored) = (true, false, default);
         var ownReport = reports.First(member => member.Node == _context.Self).Report;
         _keeper.OnView(ownReport);
-        _readiness.OnView(ownReport);
+        _readiness.OnApplied(ownReport.NotReady);
+        _attributes.OnApplied(ownReport.Attributes);
         _fencingReporter.OnView(ownReport);
         _fencing.OnView();
         _troubles.ReportAgain();
@@ -331,7 +338,8 @@ public sealed class FailoverNode : IInlineReplicatedTable
             MayHave = _keeper.State == KeeperState.Answering ? [] : Table.GetExclusiveResourcesOn(_context.Self),
             KeeperSession = _keeper.Session,
             Memory = Table.GetMemory(),
-            NotReady = _readiness.NotReady,
+            NotReady = _readiness.Latest,
+            Attributes = _attributes.Latest,
         }.Write(writer);
 
     void IInlineReplicatedTable.Write(StateWriter writer) => Table.Write(writer);
@@ -361,6 +369,7 @@ public sealed class FailoverNode : IInlineReplicatedTable
         _prober.UpdateCandidates(instances);
         _prober.ReportUnmanaged(effects);
         _readiness.Settle(effects);
+        _attributes.Settle(effects);
         _troubles.Settle(effects);
         _fencing.Settle(now, effects);
         _reminders.Set(now, _context.IsLive ? _shutdown.GetTimers().Concat(_fencing.GetTimers()).Concat(GetTimers(instances)) : []);

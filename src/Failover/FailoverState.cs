@@ -1,3 +1,4 @@
+using System.Collections.ObjectModel;
 using Membership.Links;
 using Membership.Replication;
 
@@ -120,6 +121,10 @@ public sealed record FailoverState(
 
     /// <summary>The nodes that can be fenced or that have a fencing record, in ascending order.</summary>
     public IReadOnlyList<NodeFencingState> Fencing { get; init; } = [];
+
+    /// <summary>The transient attributes of the members that have any, in the order of their names.</summary>
+    public IReadOnlyDictionary<NodeId, IReadOnlyList<NodeAttribute>> Attributes { get; init; } =
+        ReadOnlyDictionary<NodeId, IReadOnlyList<NodeAttribute>>.Empty;
 
     /// <summary>The node that produced this state.</summary>
     public NodeId Self { get; init; }

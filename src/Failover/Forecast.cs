@@ -5,7 +5,7 @@ using Membership.Quorum;
 
 namespace Membership.Failover;
 
-/// <summary>A service that a failure would take down.</summary>
+/// <summary>A service that a failure would take down. A clone is down only if no copy is left.</summary>
 /// <param name="Name">The resource name.</param>
 /// <param name="NeedsOperator">
 /// True if it could run elsewhere but would wait for a node to return or to be confirmed down. False if no other node can run it.
@@ -42,12 +42,14 @@ public sealed class Forecast
         var served = table.State.Catalog.Entries.Where(IsServed).Select(static entry => entry.Name).ToHashSet();
         var fenced = simulation.Regroup([.. table.Members.Except(nodes)]);
         var untested = fenced.Where(static fencing => fencing.IsUntested).SelectMany(static fencing => fencing.Resources).ToHashSet();
-        return
-        [
-            .. from entry in table.State.Catalog.Entries
-               where served.Contains(entry.Name) && (!IsServed(entry) || untested.Contains(entry.Name))
-               select new LostService(entry.Name, NeedsOperator(entry)) { NeedsUntestedFencing = IsServed(entry) },
-        ];
+        var servedClones =
+            table.State.Catalog.Entries.Where(IsServed).Select(static entry => entry.Spec.CopyOf).OfType<string>().ToHashSet();
+        var lost =
+            from entry in table.State.Catalog.Entries
+            where served.Contains(entry.Name) && (!IsServed(entry) || untested.Contains(entry.Name))
+            where !servedClones.Contains(entry.Spec.ConfiguredName)
+            select new LostService(entry.Spec.ConfiguredName, NeedsOperator(entry)) { NeedsUntestedFencing = IsServed(entry) };
+        return [.. lost.DistinctBy(static service => service.Name)];
     }
 
     /// <summary>Returns the state at which the cluster would come to rest after some events, and a forecast from that state.</summary>

@@ -72,6 +72,9 @@ internal sealed record MemberReport(KeeperState Keeper, bool IsLeaving, ulong Di
     /// <summary>The resources that the member's keeper could not start now. Empty before protocol version 4.</summary>
     public IReadOnlyList<NotReadyResource> NotReady { get; init; } = [];
 
+    /// <summary>The member's transient attributes. Empty before protocol version 4.</summary>
+    public IReadOnlyList<NodeAttribute> Attributes { get; init; } = [];
+
     /// <summary>Writes the report in the writer's protocol version.</summary>
     public void Write(StateWriter writer)
     {
@@ -110,6 +113,7 @@ internal sealed record MemberReport(KeeperState Keeper, bool IsLeaving, ulong Di
 
         writer.WriteNodeIds(Memory.HaveHadGrants);
         NotReadyResource.WriteAll(writer, NotReady);
+        NodeAttribute.WriteAll(writer, Attributes);
     }
 
     /// <summary>Reads a report in the reader's protocol version.</summary>
@@ -139,6 +143,7 @@ internal sealed record MemberReport(KeeperState Keeper, bool IsLeaving, ulong Di
             KeeperSession = reader.ReadUInt32(),
             Memory = ReadMemory(ref reader),
             NotReady = NotReadyResource.ReadAll(ref reader),
+            Attributes = NodeAttribute.ReadAll(ref reader),
         };
     }
 

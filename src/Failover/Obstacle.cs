@@ -17,6 +17,9 @@ internal enum ObstacleKind : byte
     WorseConnected,
     Going,
     NotReady,
+    NoCopy,
+    NoCapacity,
+    Unhealthy,
 }
 
 /// <summary>A member that cannot run a resource, and why.</summary>
@@ -45,6 +48,9 @@ public readonly record struct Obstacle
         ObstacleKind.WorseConnected => ReasonCodes.WorseConnected,
         ObstacleKind.Going => ReasonCodes.BeingFenced,
         ObstacleKind.NotReady => ReasonCodes.NotReady,
+        ObstacleKind.NoCopy => ReasonCodes.NoCopy,
+        ObstacleKind.NoCapacity => ReasonCodes.NoCapacity,
+        ObstacleKind.Unhealthy => ReasonCodes.Unhealthy,
         _ => throw new UnreachableException($"obstacle kind {Kind}"),
     };
 
@@ -53,8 +59,8 @@ public readonly record struct Obstacle
     internal string Resource { get; }
 
     /// <summary>
-    /// The <see cref="ResourceFailure"/> or <see cref="NotReadyCause"/> on the member, or the name of the resource that this one must be
-    /// apart from.
+    /// The <see cref="ResourceFailure"/>, <see cref="NotReadyCause"/> or <see cref="Placement.CapacityShortage"/> on the member, or the
+    /// name of the other resource, the clone or the attributes concerned.
     /// </summary>
     internal object? Detail { get; }
 

@@ -33,7 +33,7 @@ public abstract partial record Operation
     /// <summary>Clears a resource's failures, because it has run steadily or because a retry is due.</summary>
     public sealed record ResetFailures(string Name, ulong StartNumber) : Operation;
 
-    /// <summary>An operator command for one resource.</summary>
+    /// <summary>An operator command for one resource, or for all copies of a clone.</summary>
     public sealed record ResourceCommand(string Name, ResourceAction Action, NodeId Node) : Operation;
 
     /// <summary>An operator puts a node into standby or takes it out again.</summary>
@@ -54,7 +54,7 @@ public abstract partial record Operation
         public override int GetHashCode() => Failed.Count;
     }
 
-    /// <summary>The connectivity reports have been stable for long enough to affect placement.</summary>
+    /// <summary>The connectivity reports and health attributes have been stable for long enough to affect placement.</summary>
     /// <param name="ReportCount">The number of reports in this view so far.</param>
     public sealed record ApplyConnectivity(uint ReportCount) : Operation;
 
@@ -206,6 +206,9 @@ public abstract partial record Operation
 
     /// <summary>The complete list of the resources that the sender's keeper could not start now.</summary>
     public sealed record ReadinessReport(IReadOnlyList<NotReadyResource> NotReady) : Operation;
+
+    /// <summary>The complete list of the sender's transient attributes.</summary>
+    public sealed record AttributeReport(IReadOnlyList<NodeAttribute> Attributes) : Operation;
 }
 
 /// <summary>The operator commands for a resource.</summary>

@@ -16,6 +16,7 @@ public static class ReasonCodes
     public const string AlreadyRunning = "already-running";
     public const string DaemonRestarting = "daemon-restarting";
     public const string ChangeDeferred = "change-deferred";
+    public const string Copy = "copy";
 
     // Why an instance has no node.
     public const string NotDecided = "not-decided";
@@ -26,6 +27,7 @@ public static class ReasonCodes
     public const string NoEligibleNode = "no-eligible-node";
     public const string LeaderNotPlaced = "leader-not-placed";
     public const string CannotFollow = "cannot-follow";
+    public const string NodeUnavailable = "node-unavailable";
 
     // What an instance is waiting for.
     public const string LeasesNotExpired = "leases-not-expired";
@@ -40,6 +42,8 @@ public static class ReasonCodes
     public const string AwaitsDependency = "awaits-dependency";
     public const string AwaitsSeparation = "awaits-separation";
     public const string AwaitsDisks = "awaits-disks";
+    public const string AwaitsCopy = "awaits-copy";
+    public const string AwaitsCapacity = "awaits-capacity";
 
     // What the keeper reports about an instance.
     public const string KeeperSilent = "keeper-silent";
@@ -59,6 +63,9 @@ public static class ReasonCodes
     public const string WorseConnected = "worse-connected";
     public const string BeingFenced = "being-fenced";
     public const string NotReady = "not-ready";
+    public const string NoCopy = "no-copy";
+    public const string NoCapacity = "no-capacity";
+    public const string Unhealthy = "unhealthy";
 
     // Why a node is not ready for an instance.
     public const string UnitMissing = "unit-missing";

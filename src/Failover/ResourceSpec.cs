@@ -16,8 +16,10 @@ public enum Failback
 }
 
 /// <summary>The configuration of a resource: what it is and where it may run.</summary>
-/// <param name="Name">A unique name of 1 to 64 characters from a-z, A-Z, 0-9, '-', '_' and '.'.</param>
-/// <param name="Type">The resource type: <c>systemd</c>, <c>script</c>, <c>process</c>, <c>ip</c> or <c>consumer</c>.</param>
+/// <param name="Name">
+/// A unique name of 1 to 64 characters from a-z, A-Z, 0-9, '-', '_' and '.'. The name of a copy is <c>CLONE@NODE</c>.
+/// </param>
+/// <param name="Type">The resource type: one of <see cref="ResourceType.Names"/>.</param>
 /// <param name="Settings">The settings of that type, as a canonical JSON object on one line.</param>
 public sealed record ResourceSpec(string Name, string Type, string Settings)
 {
@@ -27,10 +29,22 @@ public sealed record ResourceSpec(string Name, string Type, string Settings)
     /// <summary>The only nodes on which the resource may run; empty for all nodes.</summary>
     public IReadOnlyList<NodeId> Only { get; init; } = [];
 
+    /// <summary>The node attributes from which <see cref="Only"/> was computed, such as <c>rack: a</c>. Used only in explanations.</summary>
+    public string? OnlyAttributes { get; init; }
+
+    /// <summary>The clone of which this is one copy. <see cref="Only"/> then has exactly the copy's node.</summary>
+    public string? CopyOf { get; init; }
+
+    /// <summary>The resource runs on a node on which a copy of each of these clones runs. It starts after them and stops before.</summary>
+    public IReadOnlyList<string> WithCopy { get; init; } = [];
+
+    /// <summary>The amounts of a node's capacities that the resource uses.</summary>
+    public IReadOnlyList<CapacityNeed> Needs { get; init; } = [];
+
     /// <summary>Colocation: the resource runs on the same node as this one, starts after it and stops before it.</summary>
     public string? With { get; init; }
 
-    /// <summary>Ordering: the resource starts only while these resources are running, on any node.</summary>
+    /// <summary>Ordering: the resource starts only while these resources are running on any node. One copy of a clone is enough.</summary>
     public IReadOnlyList<string> After { get; init; } = [];
 
     /// <summary>Anti-colocation: the resource never shares a node with these resources.</summary>
@@ -61,6 +75,14 @@ public sealed record ResourceSpec(string Name, string Type, string Settings)
 
     /// <summary>The capabilities of <see cref="Type"/>.</summary>
     public ResourceType Capabilities => ResourceType.Named(Type);
+
+    /// <summary>The name in the configuration file, which all copies of a clone share.</summary>
+    public string ConfiguredName => CopyOf ?? Name;
+
+    /// <summary>The resource has a type or a setting that the table of protocol versions 0 to 3 does not support.</summary>
+    public bool NeedsVersion4 => Capabilities.NeedsVersion4 || HasVersion4Settings;
+
+    internal bool HasVersion4Settings => CopyOf is not null || OnlyAttributes is not null || WithCopy.Count + Needs.Count > 0;
 
     /// <summary>Returns true if <see cref="Only"/> admits the node.</summary>
     public bool MayRunOn(NodeId node) => Only.Count == 0 || Only.Contains(node);

@@ -10,6 +10,7 @@ public static class ResourceSpecCodec
     private const byte ExclusiveFlag = 1;
     private const byte BothPartitionsFlag = 2;
     private const byte ProbesFlag = 4;
+    private const byte Version4Flag = 8;
 
     /// <summary>Returns a digest that is equal for equal resources in the same order. It is never 0.</summary>
     public static ulong Digest(IReadOnlyList<ResourceSpec> specs)
@@ -39,8 +40,13 @@ public static class ResourceSpecCodec
         writer.WriteUInt32((uint)spec.Restarts);
         writer.WriteUInt64((ulong)spec.StopTimeout.Ticks);
         var mode = spec.Exclusive ? ExclusiveFlag : spec.ServesBothPartitions ? BothPartitionsFlag : 0;
-        writer.WriteByte((byte)(mode | (spec.Probes.Count > 0 ? ProbesFlag : 0)));
+        writer.WriteByte((byte)(mode | (spec.Probes.Count > 0 ? ProbesFlag : 0) | (spec.HasVersion4Settings ? Version4Flag : 0)));
         if (spec.Probes.Count > 0) writer.WriteStrings(spec.Probes);
+        if (!spec.HasVersion4Settings) return;
+        writer.WriteString(spec.OnlyAttributes ?? "");
+        writer.WriteString(spec.CopyOf ?? "");
+        writer.WriteStrings(spec.WithCopy);
+        CapacityNeed.WriteAll(writer, spec.Needs);
     }
 
     internal static ResourceSpec Read(ref StateReader reader) => new ResourceSpec(
@@ -48,7 +54,7 @@ public static class ResourceSpecCodec
     {
         Prefer = reader.ReadNodeIds(),
         Only = reader.ReadNodeIds(),
-        With = reader.ReadString() is { Length: > 0 } with ? with : null,
+        With = ReadOptionalString(ref reader),
         After = reader.ReadStrings(),
         ApartFrom = reader.ReadStrings(),
         Failback = (Failback)reader.ReadByte(),
@@ -57,17 +63,29 @@ public static class ResourceSpecCodec
         StopTimeout = new TimeSpan((long)reader.ReadUInt64()),
     }.WithFlags(ref reader);
 
-    /// <summary>Reads the flags byte and the probes. A resource cannot be both exclusive and served in both partitions.</summary>
+    /// <summary>Reads the flags and what they announce. A resource cannot be both exclusive and served in both partitions.</summary>
     private static ResourceSpec WithFlags(this ResourceSpec spec, ref StateReader reader)
     {
         var flags = reader.ReadByte();
-        var mode = flags & ~ProbesFlag;
+        var mode = flags & ~(ProbesFlag | Version4Flag);
         if (mode > BothPartitionsFlag) reader.MarkFailed();
-        return spec with
+        spec = spec with
         {
             Exclusive = mode == ExclusiveFlag,
             ServesBothPartitions = mode == BothPartitionsFlag,
-            Probes = mode == flags ? [] : reader.ReadStrings(),
+            Probes = (flags & ProbesFlag) == 0 ? [] : reader.ReadStrings(),
         };
+        if ((flags & Version4Flag) == 0) return spec;
+        spec = spec with
+        {
+            OnlyAttributes = ReadOptionalString(ref reader),
+            CopyOf = ReadOptionalString(ref reader),
+            WithCopy = reader.ReadStrings(),
+            Needs = CapacityNeed.ReadAll(ref reader),
+        };
+        if (spec is { CopyOf: not null } and ({ Only.Count: not 1 } or { With: not null })) reader.MarkFailed();
+        return spec;
     }
+
+    private static string? ReadOptionalString(ref StateReader reader) => reader.ReadString() is { Length: > 0 } text ? text : null;
 }

@@ -9,6 +9,9 @@ public sealed record ResourceType
     private static readonly ResourceType Address = new() { CanProbe = true, IsProbeCheap = true };
     private static readonly ResourceType Consumer = new() { RunsInClient = true };
     private static readonly ResourceType Process = new();
+    private static readonly ResourceType Mount = Unit with { AwaitsStopAfterFailure = true, NeedsVersion4 = true };
+    private static readonly ResourceType Agent = Script with { AwaitsStopAfterFailure = true, NeedsVersion4 = true };
+    private static readonly ResourceType Container = Script with { NeedsVersion4 = true };
 
     /// <summary>The names of the types that this release runs.</summary>
     public static IReadOnlyList<string> Names { get; } =
@@ -28,11 +31,22 @@ public sealed record ResourceType
     /// </summary>
     public bool RunsInClient { get; private init; }
 
+    /// <summary>
+    /// The keeper reports a failure and waits for the stop command, because the stop would fail while followers still use the resource.
+    /// </summary>
+    public bool AwaitsStopAfterFailure { get; private init; }
+
+    /// <summary>Releases before protocol version 4 do not have the type.</summary>
+    public bool NeedsVersion4 { get; private init; }
+
     /// <summary>Returns the capabilities of a type. An unknown type has none.</summary>
     public static ResourceType Named(string type) => type switch
     {
-        "systemd" or "mount" => Unit,
-        "script" or "ocf" or "container" => Script,
+        "systemd" => Unit,
+        "script" => Script,
+        "mount" => Mount,
+        "ocf" => Agent,
+        "container" => Container,
         "ip" => Address,
         "consumer" => Consumer,
         _ => Process,

@@ -184,6 +184,14 @@ public sealed partial class MembershipNode
         EndInput();
     }
 
+    /// <summary>Reports all transient attributes of this node, in the order of their names.</summary>
+    public void OnAttributes(Instant now, IReadOnlyList<NodeAttribute> attributes, INodeEffects effects)
+    {
+        BeginInput(now, effects);
+        _resources.Failover.OnAttributes(attributes);
+        EndInput();
+    }
+
     /// <summary>Reports that a resource has stopped completely on this node.</summary>
     public void OnResourceEnded(Instant now, Operation.Ended ended, INodeEffects effects)
     {

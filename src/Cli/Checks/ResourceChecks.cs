@@ -42,6 +42,7 @@ internal static class ResourceChecks
         var differing = table.Nodes.Where(static node => node.SectionDiffers).ToList();
         var withoutKeeper = table.Nodes.Where(static node => node.KeeperMissing).ToList();
         var running = table.Resources.Count(static resource => resource.State is ResourceState.Running);
+        var expected = table.Resources.Count(static resource => !ResourceFormatter.IsOnUnavailableNode(resource));
         var warningCount = inTransition.Count + failed.Count + differing.Count + withoutKeeper.Count
             + heldFaulty.Count + withoutFailover.Count + withoutStandby.Count;
         var hasResources = table.Resources.Count + differing.Count > 0;
@@ -50,7 +51,7 @@ internal static class ResourceChecks
             : CheckState.Ok;
         var message = (table.Resources.Count == 0
             ? "no resources are configured"
-            : $"{running} of {table.Resources.Count} resources running") +
+            : $"{running} of {expected} resources running") +
             (hasResources && !table.Quorate ? " (last known state; this partition has no quorum)" : "") +
             (down.Count > 0
                 ? $"; {DescribeDownResource(text, problems, down[0])}{(down.Count > 1 ? $"; {down.Count - 1} more are not running" : "")}"

@@ -28,7 +28,7 @@ internal static class ExplainPlacementCommand
                         : ExitCode.NotFound;
                 await using var daemon = await context.ConnectAsync(cancellationToken);
                 var table = await ResourceTableReader.ReadAsync(context, daemon, cancellationToken);
-                var resource = ResourceTableReader.FindResource(table, parse.GetRequiredValue(name)).Name;
+                var resource = ResourceTableReader.RequireResource(table, parse.GetRequiredValue(name));
                 var explanation = await context.WithinTimeoutAsync(
                     "reading the placement decision", token => daemon.Resources.ExplainAsync(resource, token), cancellationToken);
                 var problems = ProblemList.FromStatus(await context.ReadStatusAsync(daemon, cancellationToken)).ForResource(resource);

@@ -12,6 +12,7 @@ internal sealed class ResourceChangeFormatter(ResourceFormatter text, IReadOnlyL
     public string FormatLine()
     {
         var (named, state) = (resources[0], text.FormatState(resources[0]));
+        if (named.CopyOf.Length > 0) return string.Join("; ", resources.Select(each => $"{each.Name} is {text.FormatState(each)}"));
         var byAgreement = resources.Skip(1).ToLookup(companion => text.FormatState(companion) == state);
         var together = byAgreement[true].Select(static companion => companion.Name).ToList();
         return string.Join(

@@ -5,7 +5,7 @@ using Membership.V1;
 namespace Membership.Cli.Resources;
 
 /// <summary>
-/// <c>mbr resource</c>: shows and controls resources, the services and virtual IPs that the cluster runs on exactly one node.
+/// <c>mbr resource</c>: shows and controls resources, the services and virtual IPs that the cluster runs.
 /// </summary>
 internal static class ResourceCommands
 {
@@ -41,9 +41,15 @@ internal static class ResourceCommands
             {
                 await using var daemon = await context.ConnectAsync(cancellationToken);
                 var table = await ResourceTableReader.ReadAsync(context, daemon, cancellationToken);
-                var resource = ResourceTableReader.FindResource(table, parse.GetRequiredValue(name));
+                var named = ResourceTableReader.FindResources(table, parse.GetRequiredValue(name));
                 var text = new ResourceFormatter(table);
-                context.WriteResult(json => text.WriteFields(json, resource), () => text.Draw(resource, host.Terminal));
+                context.WriteResult(
+                    json =>
+                    {
+                        if (named[0].CopyOf != parse.GetRequiredValue(name)) text.WriteFields(json, named[0]);
+                        else text.WriteCloneFields(json, named);
+                    },
+                    () => text.Draw(named, host.Terminal));
                 return ExitCode.Ok;
             });
     }
@@ -125,13 +131,14 @@ internal static class ResourceCommands
             {
                 await using var daemon = await context.ConnectAsync(cancellationToken);
                 var table = await ResourceTableReader.ReadAsync(context, daemon, cancellationToken);
-                var resourceName = ResourceTableReader.FindResource(table, parse.GetRequiredValue(name)).Name;
+                var resourceName = ResourceTableReader.RequireResource(table, parse.GetRequiredValue(name));
                 var change = await context.WithinTimeoutAsync(
                     "holding the resource", token => daemon.Resources.HoldAsync(resourceName, token), cancellationToken);
                 var text = new ResourceFormatter(table);
                 context.WriteResult(
                     json => text.WriteFields(json, change.Resource),
-                    $"{resourceName} stays {text.FormatActivity(change.Resource)} until mbr resource release {resourceName}");
+                    $"{resourceName} stays {(change.Companions.Count > 0 ? "as it is" : text.FormatActivity(change.Resource))} "
+                    + $"until mbr resource release {resourceName}");
                 return ExitCode.Ok;
             });
     }
@@ -159,7 +166,8 @@ internal static class ResourceCommands
             });
     }
 
-    private static Argument<string> CreateNameArgument() => new("RESOURCE") { Description = "The resource name in the configuration." };
+    private static Argument<string> CreateNameArgument() =>
+        new("RESOURCE") { Description = "The resource name in the configuration, or NAME@NODE for one of its copies." };
 
     // Builds a command that changes one resource and waits for the result. The callback returns the daemon's response and the target state.
     private static Command CreateChangeCommand(
@@ -183,7 +191,7 @@ internal static class ResourceCommands
             var timeout = ResourceWaiter.ReadTimeout(parse, wait);
             await using var daemon = await context.ConnectAsync(cancellationToken);
             var table = await ResourceTableReader.ReadAsync(context, daemon, cancellationToken);
-            var resource = ResourceTableReader.FindResource(table, parse.GetRequiredValue(name)).Name;
+            var resource = ResourceTableReader.RequireResource(table, parse.GetRequiredValue(name));
             var (changed, goal) = await context.WithinTimeoutAsync(
                 "changing the resource", token => change(daemon.Resources, table, resource, parse, token), cancellationToken);
             var settled = await new ResourceWaiter(context, daemon, timeout).WaitAsync(table, changed, goal, cancellationToken);

@@ -71,11 +71,17 @@ internal sealed class ResourceFormatter(ResourceTable table)
         return screen;
     }
 
-    /// <summary>Draws all details of one resource for <c>mbr resource show</c>.</summary>
-    public Screen Draw(ResourceStatus resource, Terminal terminal)
+    /// <summary>Draws all details of one resource, or of each copy of a clone, for <c>mbr resource show</c>.</summary>
+    public Screen Draw(IEnumerable<ResourceStatus> resources, Terminal terminal)
     {
-        var bar = TerminalSymbols.ForTerminal(terminal).Bar;
         var screen = new Screen(terminal);
+        foreach (var resource in resources) AddDetails(screen, resource);
+        return screen;
+    }
+
+    private void AddDetails(Screen screen, ResourceStatus resource)
+    {
+        var bar = TerminalSymbols.ForTerminal(screen.Terminal).Bar;
         AddHeadline(screen, resource);
         if (resource.Reason.Length > 0)
             screen.AddLine(new StyledSpan($" {bar} {resource.Reason.TrimEnd('.')}."));
@@ -95,7 +101,6 @@ internal sealed class ResourceFormatter(ResourceTable table)
                 $" {bar} {FormatFailureCount(failure)} on {GetNodeName(failure.Node)}, last error: {failure.Reason.TrimEnd('.')}.",
                 TextStyle.Warning));
         screen.AddLine(new StyledSpan($" {bar} hold {FormatNumber(resource.Hold)} (fencing token)", TextStyle.Dim));
-        return screen;
     }
 
     /// <summary>Draws the explanation of a resource's placement for <c>mbr why</c>.</summary>
@@ -142,6 +147,15 @@ internal sealed class ResourceFormatter(ResourceTable table)
         json.WriteString("code", FormatCode(resource.Code));
         json.WriteBoolean("stopped", resource.Stopped);
         json.WriteBoolean("held", resource.Held);
+        if (resource.CopyOf.Length > 0) json.WriteString("copy_of", resource.CopyOf);
+    }
+
+    /// <summary>Writes a clone's name and its copies into the current JSON object.</summary>
+    public void WriteCloneFields(Utf8JsonWriter json, IReadOnlyList<ResourceStatus> copies)
+    {
+        json.WriteString("name", copies[0].CopyOf);
+        json.WriteString("type", copies[0].Type);
+        json.WriteObjects("copies", copies, copy => WriteFields(json, copy));
     }
 
     /// <summary>Writes all fields of a resource into the current JSON object.</summary>
@@ -181,7 +195,20 @@ internal sealed class ResourceFormatter(ResourceTable table)
         json.WriteBoolean("keeper_missing", node.KeeperMissing);
         if (node.MissingSinceUnixMs > 0)
             json.WriteString("missing_since", DateTimeOffset.FromUnixTimeMilliseconds(node.MissingSinceUnixMs));
+        WriteAttributes("attributes", node.Attributes);
+        WriteAttributes("transient_attributes", node.TransientAttributes);
+
+        void WriteAttributes(string name, IDictionary<string, string> attributes)
+        {
+            if (attributes.Count == 0) return;
+            json.WriteStartObject(name);
+            foreach (var (key, value) in attributes.OrderBy(static each => each.Key, StringComparer.Ordinal)) json.WriteString(key, value);
+            json.WriteEndObject();
+        }
     }
+
+    /// <summary>Returns whether a resource is a copy that is not expected to run, because its node is absent or in standby.</summary>
+    public static bool IsOnUnavailableNode(ResourceStatus resource) => resource is { Code: "node-unavailable", NeedsOperator: false };
 
     /// <summary>
     /// Writes the names of the nodes with a different resources section or no keeper into the JSON object of <c>mbr status --json</c>.

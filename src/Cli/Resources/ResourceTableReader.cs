@@ -40,12 +40,23 @@ internal static class ResourceTableReader
         }
     }
 
-    /// <summary>Finds a resource by name. Throws MB1016 if there is no such resource.</summary>
-    public static ResourceStatus FindResource(ResourceTable table, string name) =>
-        table.Resources.FirstOrDefault(resource => resource.Name == name)
-        ?? throw new CliException(
-            ErrorCatalogue.NoSuchResource, ("resource", name),
-            ("names", FormatNames(table.Resources.Select(static resource => resource.Name))));
+    /// <summary>Finds a resource by name, or the first copy of a clone. Throws MB1016 if there is no such resource.</summary>
+    public static ResourceStatus FindResource(ResourceTable table, string name) => FindResources(table, name)[0];
+
+    /// <summary>Finds a resource by name, or all copies of a clone. Throws MB1016 if there is no such resource.</summary>
+    public static List<ResourceStatus> FindResources(ResourceTable table, string name) =>
+        table.Resources.Where(resource => resource.Name == name || (name.Length > 0 && resource.CopyOf == name)).ToList() is [_, ..] found
+            ? found
+            : throw new CliException(
+                ErrorCatalogue.NoSuchResource, ("resource", name),
+                ("names", FormatNames(table.Resources.Select(static each => each.CopyOf.Length > 0 ? each.CopyOf : each.Name).Distinct())));
+
+    /// <summary>Returns the name if it is that of a resource, a clone or a copy. Throws MB1016 otherwise.</summary>
+    public static string RequireResource(ResourceTable table, string name)
+    {
+        _ = FindResources(table, name);
+        return name;
+    }
 
     /// <summary>Follows <c>with</c> from a resource to the head of its group, whose node all members share.</summary>
     public static ResourceStatus FindGroupHead(ResourceTable table, ResourceStatus resource)

@@ -35,7 +35,8 @@ internal sealed class ResourceWaiter(CommandContext context, MembershipClient da
     public async Task<IReadOnlyList<ResourceStatus>> WaitAsync(
         ResourceTable before, ActOnResourceResponse change, ResourceWaitCondition goal, CancellationToken cancellationToken)
     {
-        List<ResourceStatus> changed = [change.Resource, .. change.Companions];
+        List<ResourceStatus> changed =
+            [change.Resource, .. change.Companions.Where(static each => each.Owner != 0 || !ResourceFormatter.IsOnUnavailableNode(each))];
         var table = new ResourceTable
         {
             Quorate = true,
@@ -54,7 +55,8 @@ internal sealed class ResourceWaiter(CommandContext context, MembershipClient da
             throw CreateNotReachedError(
                 resources[0],
                 await new RefusedMoveExplainer(context, daemon).ExplainAsync(table, resources[0], goal.Node, cancellationToken));
-        RequireGoal(table, resources.Take(1), goal);
+        var clone = resources[0].CopyOf;
+        RequireGoal(table, clone.Length > 0 ? resources.Where(copy => copy.CopyOf == clone) : resources.Take(1), goal);
         RequireGoal(table, resources, ResourceWaitCondition.RestartedBy(change));
         return resources;
     }

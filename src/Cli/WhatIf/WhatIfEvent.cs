@@ -45,9 +45,9 @@ internal sealed record WhatIfEvent(Supposition Request, string Title, string? Co
             ["move", var name] => ForResourceAction(name, ResourceAction.Move, "moves to its best node", $"mbr resource move {name}", null),
             ["move", var name, var node] => ForMove(FindResource(name), FindNode(node)),
             ["stop", var name] => ForResourceAction(
-                FindResource(name).Name, ResourceAction.Stop, "is stopped", $"mbr resource stop {name}", $"mbr resource start {name}"),
+                RequireResource(name), ResourceAction.Stop, "is stopped", $"mbr resource stop {name}", $"mbr resource start {name}"),
             ["start", var name] => ForResourceAction(
-                FindResource(name).Name, ResourceAction.Start, "is started", $"mbr resource start {name}", $"mbr resource stop {name}"),
+                RequireResource(name), ResourceAction.Start, "is started", $"mbr resource start {name}", $"mbr resource stop {name}"),
             ["file", ..] => ForConfigurationFile(text["file".Length..].Trim()),
             _ => throw new CliException(
                 ErrorCatalogue.InvalidCommandLine, ("problem", $"\"{text}\" is not a valid scenario; expected {Syntax}"),
@@ -55,6 +55,8 @@ internal sealed record WhatIfEvent(Supposition Request, string Title, string? Co
         };
 
         ResourceNode FindNode(string nameOrId) => ResourceTableReader.FindNode(table, nameOrId);
+
+        string RequireResource(string name) => ResourceTableReader.RequireResource(table, name);
 
         ResourceStatus FindResource(string nameOrId) => ResourceTableReader.FindResource(table, nameOrId);
 

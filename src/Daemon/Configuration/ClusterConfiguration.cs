@@ -1,3 +1,4 @@
+using System.Collections.ObjectModel;
 using System.Net;
 using Membership.Cpg;
 using Membership.Failover;
@@ -153,7 +154,7 @@ internal sealed record ClusterConfiguration
         Fencing.Delay, Fencing.FencesForBlockedLocks);
 
     /// <summary>
-    /// Returns a copy with the fence devices, watchdogs and fencing settings of another file. These settings are not part of the
+    /// Returns a copy with the fence devices, watchdogs, fencing settings and node attributes of another file. These are not part of the
     /// configuration that the nodes agree on.
     /// </summary>
     public ClusterConfiguration WithFencingFrom(ClusterConfiguration file) => this with
@@ -163,8 +164,8 @@ internal sealed record ClusterConfiguration
         [
             .. Nodes.Select(node =>
                 file.FindNode(node.Id) is { } same && same.Name == node.Name
-                    ? node with { FencingLevels = same.FencingLevels, Watchdog = same.Watchdog }
-                    : node with { FencingLevels = [], Watchdog = null }),
+                    ? node with { FencingLevels = same.FencingLevels, Watchdog = same.Watchdog, Attributes = same.Attributes }
+                    : node with { FencingLevels = [], Watchdog = null, Attributes = ReadOnlyDictionary<string, string>.Empty }),
         ],
     };
 
@@ -197,6 +198,9 @@ internal sealed record NodeConfiguration(string Name, NodeId Id, IReadOnlyList<I
 
     /// <summary>The watchdog that resets the node when its keeper stops feeding it (self-fencing), or null if there is none.</summary>
     public WatchdogConfiguration? Watchdog { get; init; }
+
+    /// <summary>The attributes under <c>has</c>. Placement sees them only through the resources that refer to them.</summary>
+    public IReadOnlyDictionary<string, string> Attributes { get; init; } = ReadOnlyDictionary<string, string>.Empty;
 }
 
 /// <summary>The watchdog device of a node.</summary>

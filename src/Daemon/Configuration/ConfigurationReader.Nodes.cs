@@ -29,7 +29,7 @@ internal sealed partial class ConfigurationReader
         List<NodeConfiguration> nodes = [];
         for (var i = 0; i < items.Count; i++)
         {
-            if (file.ReadMap(items[i], $"nodes[{i}]", Remedy, "name", "id", "links", "votes", "fence", "watchdog") is { } map)
+            if (file.ReadMap(items[i], $"nodes[{i}]", Remedy, "name", "id", "links", "votes", "fence", "watchdog", "has") is { } map)
                 nodes.Add(ReadNode(map));
         }
         CheckNodesConsistent(file, nodes, self);
@@ -50,7 +50,11 @@ internal sealed partial class ConfigurationReader
         return new NodeConfiguration(
             name, new NodeId(id), ReadLinks(map),
             (ulong)map.ReadNumber("votes", 0, (long)VotesMax, 1))
-        { FencingLevels = ReadFencingLevels(map), Watchdog = ReadWatchdog(map) };
+        {
+            FencingLevels = ReadFencingLevels(map),
+            Watchdog = ReadWatchdog(map),
+            Attributes = NodeAttributeReader.ReadAttributes(_errors, map),
+        };
     }
 
     private List<IPEndPoint> ReadLinks(YamlMapBinder map)

@@ -19,7 +19,7 @@ internal sealed partial class ConfigurationReader
     [
         "name", "type", .. KeysByResourceType.SelectMany(static each => each.Words).Distinct(),
         "prefer", "only", "with", "after", "apart_from", "failback", "restarts", "stop_timeout", "probes", "exclusive", "split",
-        "on_stop_failure",
+        "on_stop_failure", "copies", "with_copy", "needs",
     ];
 
     // The line on which each resource name first appears, for reporting duplicates.
@@ -44,7 +44,7 @@ internal sealed partial class ConfigurationReader
         List<(ResourceSpec Spec, YamlMapBinder Map)> resources =
             [.. named.Select(each => (ReadResource(each.Name, each.Map, nodes, quorum), each.Map))];
         new ResourceConstraintValidator(resources, nodes, _errors).Check();
-        return [.. resources.Select(each => each.Spec)];
+        return new CloneExpander(resources, nodes).Expand(file);
     }
 
     private string ReadResourceName(YamlMapBinder map)
@@ -66,13 +66,20 @@ internal sealed partial class ConfigurationReader
     private ResourceSpec ReadResource(string name, YamlMapBinder map, List<NodeConfiguration> nodes, QuorumConfiguration quorum)
     {
         var (type, settings) = ReadResourceTypeAndSettings(map, nodes);
-        var only = ReadNodeNames(map, "only", nodes);
+        var (only, onlyAttributes) = map.Find("only") is YamlMap
+            ? NodeAttributeReader.ReadOnly(_errors, map, nodes)
+            : (ReadNodeNames(map, "only", nodes), null);
+        var isClone = map.Find("copies") is not null;
         var (failback, failbackAfter) = ReadFailback(map);
-        var isExclusive = map.ReadBool("exclusive", type is "mount" or "ocf");
+        var isExclusive = map.ReadBool("exclusive", type is "mount" or "ocf" && !isClone);
         var resource = new ResourceSpec(name, type, settings)
         {
             Prefer = ReadPreferredNodes(map, nodes, only),
-            Only = [.. only.Order()],
+            Only = [.. (isClone ? ReadCopyNodes(map, nodes, only) : only).Order()],
+            OnlyAttributes = onlyAttributes,
+            CopyOf = isClone ? name : null,
+            WithCopy = ReadResourceReferences(map, "with_copy", name),
+            Needs = NodeAttributeReader.ReadNeeds(_errors, map, nodes),
             With = ReadColocation(map, name),
             After = ReadResourceReferences(map, "after", name),
             ApartFrom = ReadResourceReferences(map, "apart_from", name),
@@ -86,9 +93,23 @@ internal sealed partial class ConfigurationReader
             ServesBothPartitions = map.ReadChoice("split", false, ("serve-both", true)),
             FencesOnStopFailure = map.ReadChoice("on_stop_failure", isExclusive, ("fence", true), ("block", false)),
         };
+        if (isClone) return resource;
         CheckSplitBrainPolicy(map, resource, quorum);
         WarnOfUnfencedNodes(map, resource, nodes, quorum);
         return resource;
+    }
+
+    private List<NodeId> ReadCopyNodes(YamlMapBinder map, List<NodeConfiguration> nodes, List<NodeId> only)
+    {
+        if (map.Find("copies") is YamlList { Items.Count: > 0 })
+        {
+            if (map.Find("only") is not null) map.AddError("only", "conflicts with the list under copies. Delete it, or set copies: all.");
+            return ReadNodeNames(map, "copies", nodes);
+        }
+
+        if (map.Find("copies") is not YamlScalar { Text: "all" })
+            map.AddError("copies", "must be all or a list of nodes, not a count. Example: copies: [n1, n2].");
+        return only.Count > 0 ? only : nodes.ConvertAll(static node => node.Id);
     }
 
     private void CheckSplitBrainPolicy(YamlMapBinder map, ResourceSpec resource, QuorumConfiguration quorum)

@@ -48,6 +48,7 @@ internal sealed class ResourceConstraintValidator
         stack.Add(index);
         var (spec, _) = _resources[index];
         if (spec.With is { } with) VisitDependency("with", with, stack, visited);
+        foreach (var clone in spec.WithCopy) VisitDependency("with_copy", clone, stack, visited);
         foreach (var after in spec.After) VisitDependency("after", after, stack, visited);
         stack.RemoveAt(stack.Count - 1);
         visited[index] = true;

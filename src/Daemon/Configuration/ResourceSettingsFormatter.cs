@@ -18,10 +18,13 @@ internal static class ResourceSettingsFormatter
         resource = Redact(resource);
         var text = new StringBuilder(resource.Type);
         if (resource.With is { } with) Append("with", [with]);
+        Append("with_copy", resource.WithCopy);
         Append("after", resource.After);
         Append("apart_from", resource.ApartFrom);
         Append("prefer", GetNodeNames(configuration, resource.Prefer));
         Append("only", GetNodeNames(configuration, resource.Only));
+        if (resource.OnlyAttributes is { } attributes) text.Append(CultureInfo.InvariantCulture, $" ({attributes})");
+        Append("needs", [.. resource.Needs.Select(need => $"{need.Name}={need.Amount} (of {FormatCapacities(configuration, need)})")]);
         text.Append(
             CultureInfo.InvariantCulture,
             $" failback {FormatFailback(resource)} restarts {resource.Restarts} stop_timeout {Units.Format(resource.StopTimeout)}");
@@ -49,6 +52,9 @@ internal static class ResourceSettingsFormatter
         ["type"] = resource.Type,
         ["settings"] = JsonNode.Parse(Redact(resource).Settings),
         ["with"] = resource.With,
+        ["copy_of"] = resource.CopyOf,
+        ["with_copy"] = ToJsonArray(resource.WithCopy),
+        ["needs"] = new JsonObject(resource.Needs.Select(static need => KeyValuePair.Create<string, JsonNode?>(need.Name, need.Amount))),
         ["after"] = ToJsonArray(resource.After),
         ["apart_from"] = ToJsonArray(resource.ApartFrom),
         ["prefer"] = ToJsonArray(GetNodeNames(configuration, resource.Prefer)),
@@ -64,6 +70,9 @@ internal static class ResourceSettingsFormatter
 
     private static ResourceSpec Redact(ResourceSpec resource) =>
         resource with { Settings = UrlRedactor.Redact(resource.Settings), Probes = [.. resource.Probes.Select(UrlRedactor.Redact)] };
+
+    private static string FormatCapacities(ClusterConfiguration configuration, CapacityNeed need) =>
+        string.Join(' ', need.Capacities.OrderBy(static each => each.Key).Select(each => $"{configuration.NameOf(each.Key)}={each.Value}"));
 
     private static string FormatStopFailurePolicy(ResourceSpec resource) => resource.FencesOnStopFailure ? "fence" : "block";
 

@@ -1,4 +1,5 @@
 using Membership.KeeperContract;
+using Membership.Quorum;
 using Membership.V1;
 
 namespace Membership.Daemon.Problems;
@@ -31,6 +32,15 @@ internal static class KeeperProblems
                     ProblemKind.Standby, node, $"{node} was put in standby by an operator and runs no services.",
                     "Bring the node online to let it run services again.")
                 { SuggestedCommand = $"mbr node online {node}" };
+            foreach (var (node, attributes) in state.Attributes)
+            {
+                if (attributes.Where(static each => each.IsUnhealthy).Select(static each => each.Name).ToList() is [_, ..] red)
+                    yield return new Problem(
+                        ProblemKind.NodeUnhealthy, facts.NameOf(node),
+                        $"{facts.NameOf(node)} is unhealthy: {NameListFormatter.Join(red)} {(red.Count == 1 ? "is" : "are")} red. "
+                        + "Resources avoid it while a healthier node can run them.",
+                        $"Repair what the health agent has found on {facts.NameOf(node)}. The agent then resets the attribute.");
+            }
         }
 
         foreach (var problem in DetectResourcesSectionMismatch(facts)) yield return problem;
@@ -65,6 +75,9 @@ internal static class KeeperProblems
     private static IEnumerable<Problem> DetectResourcesSectionMismatch(ProblemFacts facts)
     {
         if (facts.Resources?.State is not { IsPrimary: true, NodesWithOtherConfiguration: { Count: > 0 } differing } state) return [];
+        if (facts.Quorum is { ProtocolVersion: < ProtocolFeatures.ResourceActivity } quorum
+            && facts.Configuration.Resources.FirstOrDefault(static spec => spec.NeedsVersion4) is { } unsupported)
+            return [CreateUpgradeNeededProblem(facts, quorum, unsupported.ConfiguredName, isAnyActive: state.Resources.Count > 0)];
         return state.ConfigurationDigest > 0 ? differing.Select(node => CreateSectionMismatchProblem(facts.NameOf(node)))
             :
             [
@@ -76,6 +89,12 @@ internal static class KeeperProblems
                 },
             ];
     }
+
+    private static Problem CreateUpgradeNeededProblem(ProblemFacts facts, QuorumState quorum, string resource, bool isAnyActive) => new(
+        ProblemKind.ResourcesSectionMismatch, facts.Configuration.ClusterName, isAnyActive ? ProblemLevel.Note : ProblemLevel.Critical,
+        $"The resources section is not active, because {resource} needs protocol version {ProtocolFeatures.ResourceActivity} and "
+        + $"{(quorum.NodesBlockingUpgrade.Count > 0 ? facts.Formatter.DescribePendingUpgrade(quorum) : "the upgrade has not finished")}.",
+        "Start every configured node with this release. The section then becomes active by itself.");
 
     /// <summary>Converts a keeper's finding about a service on its node to a problem. Each node reports its own findings.</summary>
     private static Problem CreateScanWarningProblem(ScanWarning finding, string self)

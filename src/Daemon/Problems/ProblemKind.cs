@@ -50,6 +50,7 @@ internal sealed record ProblemKind(string Name, params ProblemLevel[] Levels)
     public static readonly ProblemKind DuplicateNodeId = new("node-twins", Warning);
     public static readonly ProblemKind WrongKey = new("wrong-key", Warning);
     public static readonly ProblemKind Standby = new("node-standby", Note);
+    public static readonly ProblemKind NodeUnhealthy = new("node-unhealthy", Warning);
     public static readonly ProblemKind KeeperMissing = new("keeper-missing", Warning, Critical);
     public static readonly ProblemKind KeeperVersion = new("keeper-version", Note);
 
@@ -93,7 +94,7 @@ internal sealed record ProblemKind(string Name, params ProblemLevel[] Levels)
         FenceSecretExposed, FenceAfter,
         NodeFencedAndOff, WatchdogUnusable,
         NodeLost, NodeFrozen, NodeReceivesNothing, NodePairDisconnected, NodeNotAdmitted, DuplicateNodeId, WrongKey, Standby, KeeperMissing,
-        Partition, KeeperVersion, NftToolMissing, LinkDown, LinkLowMtu, Witness,
+        NodeUnhealthy, Partition, KeeperVersion, NftToolMissing, LinkDown, LinkLowMtu, Witness,
         DiskFull, DiskLow, DiskFailing, ConfigurationFileError, ConfigurationNotApplied, RestartNeeded, ResourcesSectionMismatch,
         CertificateExpiring, ClockSkew, UpgradeIncomplete, MixedVersions, RingThreadStalls, ClientSlow, FaultInjection, ReportUnreadable,
     ];

@@ -25,7 +25,8 @@ internal static class ReadinessProblems
             // The head's obstacles cover its whole group: a standby must be ready for all of it.
             var hasReadyStandby = nodes.Any(member =>
                 member.IsPresent && member.Node != owner
-                && head.Obstacles.All(obstacle => obstacle.Node != member.Node || obstacle.Code == ReasonCodes.WorseConnected)
+                && head.Obstacles.All(obstacle =>
+                    obstacle.Node != member.Node || obstacle.Code is ReasonCodes.WorseConnected or ReasonCodes.Unhealthy)
                 && notReady.TrueForAll(each => each.Node != member.Node));
             yield return CreateProblem(facts, resource.Spec.Name, notReady, hasReadyStandby);
         }
@@ -36,14 +37,15 @@ internal static class ReadinessProblems
         string Join(IEnumerable<NotReadyNode> nodes) => NameListFormatter.Join([.. nodes.Select(each => facts.NameOf(each.Node))]);
         var causes = string.Join("; ", notReady.GroupBy(static each => each.Reason).Select(same => $"on {Join(same)}, {same.Key}"));
         var isNetwork = notReady.TrueForAll(static each => each.Cause is NotReadyCause.InterfaceMissing or NotReadyCause.NoCarrier);
+        var isDevice = notReady.TrueForAll(static each => each.Cause is NotReadyCause.DeviceMissing);
         return new Problem(
             ProblemKind.ResourceNotReady, name, hasReadyStandby ? ProblemLevel.Note : ProblemLevel.Warning,
             hasReadyStandby ? $"{name} could not fail over to every node: {causes}." : $"{name} has no ready standby: {causes}.",
-            $"{(isNetwork ? "Check the cable and the interface" : "Install the service")} on {Join(notReady)}, "
-            + "or list the nodes that may run it under only:.")
+            $"{(isNetwork ? "Check the cable and the interface" : isDevice ? "Attach the device" : "Install the service")} "
+            + $"on {Join(notReady)}, or list the nodes that may run it under only:.")
         { SuggestedCommand = $"mbr why {name}" };
     }
 
     private static bool IsExcludedAnyway(ResourceStatus head, NodeId node) =>
-        head.Obstacles.Any(obstacle => obstacle.Node == node && obstacle.Code == ReasonCodes.NotAllowed);
+        head.Obstacles.Any(obstacle => obstacle.Node == node && obstacle.Code is ReasonCodes.NotAllowed or ReasonCodes.NoCopy);
 }

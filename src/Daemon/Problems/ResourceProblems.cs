@@ -27,6 +27,8 @@ internal static class ResourceProblems
 
     private static IEnumerable<Problem> DetectForResource(ProblemFacts facts, ResourceStatus resource)
     {
+        // The problem of the node covers its copies.
+        if (resource is { Code: ReasonCodes.NodeUnavailable, State: ResourceState.Stopped or ResourceState.Unknown }) yield break;
         var name = resource.Spec.Name;
         if (resource.IsHeld)
             yield return new Problem(

@@ -26,5 +26,10 @@ internal sealed class ColocationGroups(IReadOnlyList<ResourceStatus> resources)
         ListFollowers(leader, static follower => follower is { State: ResourceState.Running, IsHeld: false, IsStopped: false });
 
     private IEnumerable<ResourceStatus> ListFollowers(ResourceStatus leader, Func<ResourceStatus, bool> isIncluded) =>
-        _followers[leader.Spec.Name].Where(isIncluded).SelectMany(follower => ListFollowers(follower, isIncluded).Prepend(follower));
+        ListDirectFollowers(leader).Where(isIncluded).SelectMany(follower => ListFollowers(follower, isIncluded).Prepend(follower));
+
+    /// <summary>The followers of a copy are the resources that use it on its node.</summary>
+    private IEnumerable<ResourceStatus> ListDirectFollowers(ResourceStatus leader) => leader is { Spec.CopyOf: { } clone, Owner: { } node }
+        ? resources.Where(resource => resource.Owner == node && resource.Spec.WithCopy.Contains(clone))
+        : _followers[leader.Spec.Name];
 }

@@ -4,12 +4,13 @@ using Membership.Links;
 
 namespace Membership.Daemon.Resources;
 
-/// <summary>The periodic work on one keeper connection: it pings the keeper, and keeps its list of readiness checks up to date.</summary>
+/// <summary>The periodic work on one keeper connection: it pings the keeper, and updates its readiness checks and cluster state.</summary>
 /// <param name="link">The connection to the keeper.</param>
 /// <param name="feed">Provides the active resources, and stores whether the keeper is frozen.</param>
 /// <param name="startupResources">The resources to watch until a configuration is active, so that the first placement can use it.</param>
 internal sealed class KeeperMonitor(
-    KeeperConnection link, ResourceOutputRouter feed, NodeId self, IReadOnlyList<ResourceSpec> startupResources, TimeProvider time)
+    KeeperConnection link, ResourceOutputRouter feed, NodeId self, IReadOnlyList<ResourceSpec> startupResources,
+    ClusterStatePublisher? clusterState, TimeProvider time)
 {
     private readonly KeeperHeartbeat _heartbeat = new(
         command => link.SendAsync(command, CancellationToken.None).AsTask(), isFrozen => feed.IsKeeperFrozen = isFrozen);
@@ -28,10 +29,13 @@ internal sealed class KeeperMonitor(
             {
                 _heartbeat.OnTick();
                 var state = feed.StateHistory.Current?.State ?? FailoverState.Unknown;
-                if (state.ConfigurationDigest == watchedDigest || !sending.IsCompleted) continue;
+                if (!sending.IsCompleted) continue;
                 await sending;
+                sending = state.ConfigurationDigest == watchedDigest
+                    ? clusterState?.SendIfChangedAsync(cancellationToken) ?? Task.CompletedTask
+                    : SendTargetsAsync(
+                        state.ConfigurationDigest == 0 ? startupResources : [.. state.Resources.Select(static each => each.Spec)]);
                 watchedDigest = state.ConfigurationDigest;
-                sending = SendTargetsAsync(watchedDigest == 0 ? startupResources : [.. state.Resources.Select(static each => each.Spec)]);
             }
             while (await timer.WaitForNextTickAsync(cancellationToken));
         }

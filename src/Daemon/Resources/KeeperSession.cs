@@ -46,6 +46,12 @@ internal sealed class KeeperSession(
     /// <summary>The resources in the configuration file with which the daemon started.</summary>
     public IReadOnlyList<ResourceSpec> StartupResources { get; init; } = [];
 
+    /// <summary>Creates what informs a newly connected keeper of the cluster's state. If null, the keeper is not informed.</summary>
+    public Func<KeeperConnection, ClusterStatePublisher>? CreateStatePublisher { get; init; }
+
+    /// <summary>Returns the resources in this node's configuration file.</summary>
+    public Func<IReadOnlyList<ResourceSpec>> GetConfiguredResources { get; init; } = static () => [];
+
     /// <summary>Connects to the keeper, and reconnects after each loss, until cancelled.</summary>
     public async Task RunAsync(CancellationToken cancellationToken)
     {
@@ -102,13 +108,14 @@ internal sealed class KeeperSession(
         await using (link)
         {
             var commands = feed.ResetCommandQueue();
-            var hello = new KeeperCommand.Hello(node, incarnationId, DaemonVersion.Text, SupportsMaintenance: true);
+            var hello = new KeeperCommand.Hello(node, incarnationId, DaemonVersion.Text, SupportsMaintenance: true, SupportsAttributes: true);
             if (!await link.SendAsync(hello, cancellationToken)) return false;
             using var ended = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-            var sending = ForwardCommandsAsync(link, commands, ended.Token);
+            var clusterState = CreateStatePublisher?.Invoke(link);
+            var sending = ForwardCommandsAsync(link, commands, clusterState, ended.Token);
             var firstProbe = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
             var watchdogController = new KeeperWatchdogClient(node, link, host, feed, watchdog, logger, time);
-            var monitor = new KeeperMonitor(link, feed, self, StartupResources, time);
+            var monitor = new KeeperMonitor(link, feed, self, StartupResources, clusterState, time);
             var handshakeCompleted = false;
             List<Task> work = [StopDaemonOnFailure(sending)];
             await using var events = link.ReadAsync(cancellationToken).GetAsyncEnumerator(cancellationToken);
@@ -123,6 +130,7 @@ internal sealed class KeeperSession(
                 {
                     feed.ProbeClient.OnConnected(first.Version is null ? null : link.SendAsync);
                     feed.FencingClient.OnConnected(first.Fences ? link.SendAsync : null);
+                    clusterState?.IsSupported = first.SupportsAttributes;
                     _upgradeLimit.OnConnected(first);
                     await ApplyUpgradeLimitAsync(cancellationToken);
                     await host.InvokeAsync(loop => BeginProbing(loop, first, firstProbe), cancellationToken);
@@ -162,6 +170,7 @@ internal sealed class KeeperSession(
     {
         var scans = feed.OnKeeperConnected(keeper);
         if (!keeper.ReportsReadiness) loop.Node.OnReadiness(loop.Now, [], loop);
+        if (!keeper.SupportsAttributes) loop.Node.OnAttributes(loop.Now, [], loop);
         loop.Node.OnKeeperConnected(loop.Now, loop);
         if (scans.IsProbeInFlight) return;
         firstProbe.SetResult();
@@ -227,7 +236,8 @@ internal sealed class KeeperSession(
     }
 
     private async Task ForwardCommandsAsync(
-        KeeperConnection link, ChannelReader<KeeperCommand> commands, CancellationToken cancellationToken)
+        KeeperConnection link, ChannelReader<KeeperCommand> commands, ClusterStatePublisher? clusterState,
+        CancellationToken cancellationToken)
     {
         try
         {
@@ -237,6 +247,8 @@ internal sealed class KeeperSession(
                 {
                     // An older keeper does not support this command.
                     if (command is KeeperCommand.Announce && feed.KeeperVersion is null) continue;
+                    if (command is KeeperCommand.Start or KeeperCommand.Scan && clusterState is not null)
+                        await clusterState.SendIfChangedAsync(cancellationToken);
                     if (!await link.SendAsync(AddEnvironment(command), cancellationToken)) return;
                 }
             }
@@ -249,13 +261,8 @@ internal sealed class KeeperSession(
         }
     }
 
-    /// <summary>Gives a script's status action in a scan the same environment variables as after a start.</summary>
     private KeeperCommand AddEnvironment(KeeperCommand command) =>
-        command is KeeperCommand.AddScanTarget target
-        && ResourceEnvironment.AddTo(new KeeperCommand.Start(target.Name, 0, target.Type, target.Settings, 0), node)
-            is KeeperCommand.Start start
-            ? target with { Settings = start.Settings }
-            : ResourceEnvironment.AddTo(command, node);
+        ResourceEnvironment.AddTo(command, node, GetConfiguredResources());
 
     /// <summary>
     /// Handles a permanent keeper shutdown: stops its resources so that they start on other nodes. Resources that an operator put on hold
@@ -323,6 +330,9 @@ internal sealed class KeeperSession(
             case KeeperEvent.Readiness readiness:
                 return host.InvokeAsync(
                     loop => loop.Node.OnReadiness(loop.Now, KeeperReadiness.Convert(readiness), loop), cancellationToken);
+            case KeeperEvent.TransientAttributes attributes:
+                return host.InvokeAsync(
+                    loop => loop.Node.OnAttributes(loop.Now, KeeperClusterState.Convert(attributes), loop), cancellationToken);
             case KeeperEvent.Pong:
                 return Task.CompletedTask;
             case KeeperEvent.Rejected rejected:

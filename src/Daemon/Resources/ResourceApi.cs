@@ -67,7 +67,7 @@ internal sealed class ResourceApi(
             _ => throw ApiErrors.InvalidArgument("RESOURCE_ACTION", "the request does not specify an action for the resource"),
         };
         var node = request.Node == 0 ? default : FindNode(request.Node);
-        var plan = PlanCommand(FindResource(request.Name), action, node);
+        var plan = PlanCommand(request.Name, action, node);
         return await SubmitAsync(request.Name, plan, context.CancellationToken);
     }
 
@@ -112,7 +112,7 @@ internal sealed class ResourceApi(
     }
 
     public override Task<Proto.ExplainResourceResponse> ExplainResource(Proto.ExplainResourceRequest request, ServerCallContext context) =>
-        Task.FromResult(mapper.Explain(Current, FindResource(request.Name)));
+        Task.FromResult(mapper.Explain(Current, FindResources(request.Name)));
 
     public override async Task Serve(
         IAsyncStreamReader<Proto.ServeRequest> requestStream,
@@ -141,18 +141,19 @@ internal sealed class ResourceApi(
         }
     }
 
-    private ResourceCommandPlan PlanCommand(ResourceStatus resource, ResourceAction action, NodeId node)
+    private ResourceCommandPlan PlanCommand(string name, ResourceAction action, NodeId node)
     {
+        var named = FindResources(name);
+
         // The planner must not refuse a request on the basis of a state that may be out of date.
         if (!Current.State.IsPrimary) throw ResourceOperationSubmitter.CreateNotQuorateError();
-        var name = resource.Spec.Name;
         var planner = new ResourceCommandPlanner(Current.State.Resources, quorumText.ReplaceNodeIdsWithNames);
         switch (action)
         {
-            case ResourceAction.Move: return planner.PlanMove(resource, node, quorumStates.Current?.State.ProtocolVersion ?? 0);
+            case ResourceAction.Move: return planner.PlanMove(named[0], node, quorumStates.Current?.State.ProtocolVersion ?? 0);
             case ResourceAction.Restart:
                 RequireProtocolVersion4("restarting a resource", $"run `mbr resource stop {name}` and `mbr resource start {name}`");
-                return planner.PlanRestart(resource);
+                return planner.PlanRestart(name, named);
             default: return new ResourceCommandPlan([new(name, action, node)]);
         }
     }
@@ -161,13 +162,15 @@ internal sealed class ResourceApi(
     {
         var known = Current;
         foreach (var command in plan.Commands) known = await operations.SubmitAsync(command, null, cancellationToken);
+        var named = FindResources(name);
         return new Proto.ActOnResourceResponse
         {
-            Resource = mapper.ToProto(FindResource(name)),
+            Resource = mapper.ToProto(named[0]),
             Era = known.State.Position.Era,
             Place = known.State.Position.Step,
             Companions =
             {
+                named.Skip(1).Select(mapper.ToProto),
                 plan.Companions.Join(
                     known.State.Resources, static before => before.Spec.Name, static after => after.Spec.Name,
                     (_, after) => mapper.ToProto(after)),
@@ -245,16 +248,9 @@ internal sealed class ResourceApi(
                 .ToException();
     }
 
-    private ResourceStatus FindResource(string name)
-    {
-        var resources = Current.State.Resources;
-        if (resources.FirstOrDefault(resource => resource.Spec.Name == name) is { } found) return found;
-        var known = resources.Count == 0
-            ? "no resources are configured"
-            : $"known resources: {string.Join(", ", resources.Select(resource => resource.Spec.Name))}";
-        throw RichError.Of(StatusCode.NotFound, "RESOURCE_NOT_FOUND", $"resource {name} not found; {known}.", ("resource", name))
-            .ToException();
-    }
+    private List<ResourceStatus> FindResources(string name) => ResourceLookup.Find(Current.State.Resources, name);
+
+    private ResourceStatus FindResource(string name) => FindResources(name)[0];
 
     private NodeId FindNode(uint number) => ApiErrors.FindNode(configuration.Value, number);
 

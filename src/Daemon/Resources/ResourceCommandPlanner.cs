@@ -20,6 +20,7 @@ internal sealed class ResourceCommandPlanner(IReadOnlyList<ResourceStatus> resou
     /// <exception cref="RpcException">The rest of the group would move without the resource.</exception>
     public ResourceCommandPlan PlanMove(ResourceStatus resource, NodeId target, uint protocolVersion)
     {
+        RequireMovable(resource);
         var (name, head) = (resource.Spec.Name, _groups.FindHead(resource));
         if (_groups.ListPathToHead(resource).SkipLast(1).FirstOrDefault(static member => member.IsHeld)?.Spec.Name is { } held)
             throw Refuse(
@@ -43,9 +44,33 @@ internal sealed class ResourceCommandPlanner(IReadOnlyList<ResourceStatus> resou
         return new ResourceCommandPlan(commands) { Companions = [.. running.Where(member => member.Spec.Name != name)] };
     }
 
-    /// <summary>Plans the restart of a running resource and of the resources that run with it.</summary>
+    /// <exception cref="RpcException">The resource is a copy.</exception>
+    public static void RequireMovable(ResourceStatus resource)
+    {
+        if (resource.Spec.CopyOf is { } clone)
+            throw Refuse(
+                "RESOURCE_HAS_COPIES", clone,
+                $"{clone} cannot move, because each of its copies belongs to one node. Change its copies: in the configuration, "
+                + $"or stop one copy, as in `mbr resource stop {resource.Spec.Name}`.");
+    }
+
+    /// <summary>Plans the restart of a running resource, or of the running copies of a clone, and of all that run with them.</summary>
+    /// <param name="name">The name in the request.</param>
+    /// <param name="named">The resource, or the copies, of that name.</param>
     /// <exception cref="RpcException">The resource table would ignore the command.</exception>
-    public ResourceCommandPlan PlanRestart(ResourceStatus resource)
+    public ResourceCommandPlan PlanRestart(string name, IReadOnlyList<ResourceStatus> named)
+    {
+        var running = named.Where(static each => each is { State: ResourceState.Running, IsHeld: false, IsStopped: false }).ToList();
+        RequireRestartable(running.FirstOrDefault() ?? named[0]);
+        List<ResourceStatus> followers = [.. running.SelectMany(_groups.ListRunningFollowers).Distinct()];
+        return new ResourceCommandPlan([new(name, ResourceAction.Restart, default)])
+        {
+            Companions = followers,
+            Restarted = [.. running, .. followers],
+        };
+    }
+
+    private void RequireRestartable(ResourceStatus resource)
     {
         var name = resource.Spec.Name;
         if (resource.IsHeld)
@@ -69,13 +94,6 @@ internal sealed class ResourceCommandPlanner(IReadOnlyList<ResourceStatus> resou
             throw Refuse(
                 "RESOURCE_NOT_RUNNING", name,
                 replaceNodeIds($"{name} cannot be restarted while the daemon of node {resource.Owner} restarts. Retry when it is back."));
-
-        List<ResourceStatus> followers = [.. _groups.ListRunningFollowers(resource)];
-        return new ResourceCommandPlan([new(name, ResourceAction.Restart, default)])
-        {
-            Companions = followers,
-            Restarted = [resource, .. followers],
-        };
     }
 
     private static RpcException Refuse(string errorCode, string resource, string message) =>

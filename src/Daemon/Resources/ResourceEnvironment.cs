@@ -1,9 +1,10 @@
 using System.Text.Json.Nodes;
+using Membership.Failover;
 using Membership.KeeperContract;
 
 namespace Membership.Daemon.Resources;
 
-/// <summary>Adds the environment variables that give a cluster-started program its node name and resource name.</summary>
+/// <summary>Tells a cluster-started program its node name, its resource name and which copy of a clone it is.</summary>
 internal static class ResourceEnvironment
 {
     /// <summary>The environment variable that holds the node name.</summary>
@@ -16,18 +17,33 @@ internal static class ResourceEnvironment
     private const string EnvironmentSettingKey = "environment";
 
     /// <summary>
-    /// Returns the command with these variables added if it starts a program. They are not in the resource definition, because that must be
-    /// identical on all nodes.
+    /// Returns the command with these facts added if it starts a program or scans for one. They are not in the resource definition, because
+    /// that must be identical on all nodes, and because the copies of a clone must not restart when one is added.
     /// </summary>
     /// <remarks>A variable of the same name in the configuration takes precedence.</remarks>
-    public static KeeperCommand AddTo(KeeperCommand command, string node)
+    /// <param name="configured">The resources in this node's configuration file.</param>
+    public static KeeperCommand AddTo(KeeperCommand command, string node, IReadOnlyList<ResourceSpec>? configured = null) => command switch
     {
-        if (command is not KeeperCommand.Start { Type: "process" or "script" or "hook" or "ocf" or "container" } start
-            || JsonNode.Parse(start.Settings) is not JsonObject settings)
-            return command;
+        KeeperCommand.Start start when RunsPrograms(start.Type) =>
+            start with { Settings = AddTo(start.Settings, start.Name, node, configured ?? []) },
+        KeeperCommand.AddScanTarget target when RunsPrograms(target.Type) =>
+            target with { Settings = AddTo(target.Settings, target.Name, node, configured ?? []) },
+        _ => command,
+    };
+
+    private static bool RunsPrograms(string type) => type is "process" or "script" or "hook" or "ocf" or "container";
+
+    private static string AddTo(string json, string name, string node, IReadOnlyList<ResourceSpec> configured)
+    {
+        if (JsonNode.Parse(json) is not JsonObject settings) return json;
         if (settings[EnvironmentSettingKey] is not JsonObject variables) settings[EnvironmentSettingKey] = variables = [];
         if (!variables.ContainsKey(NodeNameVariable)) variables[NodeNameVariable] = node;
-        if (!variables.ContainsKey(ResourceNameVariable)) variables[ResourceNameVariable] = start.Name;
-        return start with { Settings = settings.ToJsonString() };
+        if (!variables.ContainsKey(ResourceNameVariable)) variables[ResourceNameVariable] = name;
+        if (name.Split('@') is not [var clone, _]) return settings.ToJsonString();
+
+        // The file may already lack a copy that the active configuration still has.
+        var copies = configured.Where(spec => spec.CopyOf == clone).Select(static spec => spec.Name).Union([name]).ToList();
+        settings["copy"] = new JsonObject { ["index"] = copies.IndexOf(name), ["count"] = copies.Count };
+        return settings.ToJsonString();
     }
 }

@@ -112,6 +112,8 @@ internal sealed class ResourceStateMapper(CurrentConfiguration configuration, Qu
         NeedsOperator = resource.NeedsOperator,
         Prefer = { resource.Spec.Prefer.Select(node => (uint)node.Value) },
         With = resource.Spec.With ?? "",
+        CopyOf = resource.Spec.CopyOf ?? "",
+        WithCopy = { resource.Spec.WithCopy },
         Code = resource.Code,
         UnmanagedOn = { UnmanagedCopies.FindNodes(resource).Select(static node => (uint)node.Value) },
         AwaitedProbes = { resource.AwaitedProbes.Select(static node => (uint)node.Value) },
@@ -123,9 +125,12 @@ internal sealed class ResourceStateMapper(CurrentConfiguration configuration, Qu
     };
 
     /// <summary>Explains a resource's placement, using the reason that the placement decision recorded for each node.</summary>
-    public Proto.ExplainResourceResponse Explain(ResourceSnapshot known, ResourceStatus resource)
+    /// <param name="known">The current state.</param>
+    /// <param name="named">One resource, or the copies of a clone. Each node is then described by its own copy.</param>
+    public Proto.ExplainResourceResponse Explain(ResourceSnapshot known, List<ResourceStatus> named)
     {
-        var visible = GetVisibleStatus(known.State, resource);
+        // A copy that does not run needs the explanation most.
+        var visible = GetVisibleStatus(known.State, named.Find(static each => each.NeedsOperator) ?? named[0]);
         return new Proto.ExplainResourceResponse
         {
             Resource = ToProto(visible),
@@ -133,11 +138,12 @@ internal sealed class ResourceStateMapper(CurrentConfiguration configuration, Qu
             DecisionCode = visible.Code,
             Nodes =
             {
-                configuration.Value.Nodes.Select(node => DescribeNodeChoice(known.State, resource, node))
+                configuration.Value.Nodes
+                    .Select(node => DescribeNodeChoice(known.State, named.Find(each => each.Spec.MayRunOn(node.Id)) ?? named[0], node))
                     .OrderByDescending(choice => choice.Chosen)
                     .ThenByDescending(choice => choice.Possible),
             },
-            Changes = { ListPossibleChanges(known, resource).Select(names.ReplaceNodeIdsWithNames) },
+            Changes = { named.SelectMany(each => ListPossibleChanges(known, each)).Distinct().Select(names.ReplaceNodeIdsWithNames) },
         };
     }
 
@@ -153,6 +159,8 @@ internal sealed class ResourceStateMapper(CurrentConfiguration configuration, Qu
         StaysOff = known.State.PermanentlyDown.Contains(node),
         LeftCleanly = known.State.LeftCleanly.Contains(node),
         MissingSinceUnixMs = GetMissingSince(known, node)?.ToUnixTimeMilliseconds() ?? 0,
+        Attributes = { configuration.Value.FindNode(node)?.Attributes.ToDictionary() ?? [] },
+        TransientAttributes = { KeeperClusterState.GetTransientAttributes(known.State, node) },
     };
 
     /// <summary>
@@ -191,16 +199,19 @@ internal sealed class ResourceStateMapper(CurrentConfiguration configuration, Qu
         var obstacle = resource.Obstacles.Where(obstacle => obstacle.Node == node.Id).Cast<Obstacle?>().FirstOrDefault();
         var isChosen = resource.Wanted == node.Id;
         var (reason, code) = isChosen ? (resource.Reason, resource.Code)
+            : resource.Spec.CopyOf is not null && !resource.Spec.MayRunOn(node.Id)
+                ? ($"node {node.Id} is not the node of this copy", ReasonCodes.NotAllowed)
             : state.LeftCleanly.Contains(node.Id) ? ($"node {node.Id} was stopped cleanly and is not a member", ReasonCodes.Absent)
             : !IsPresent(node.Id) ? ($"node {node.Id} is not a member", ReasonCodes.Absent)
             : obstacle is { } found ? (found.Reason, found.Code)
+            : resource.Spec.CopyOf is not null ? (resource.Reason, resource.Code)
             : ($"node {node.Id} is eligible", ReasonCodes.Eligible);
         return new Proto.NodeChoice
         {
             Node = node.Id.Value,
             Name = node.Name,
             Chosen = isChosen,
-            Possible = isChosen || (IsPresent(node.Id) && obstacle is null),
+            Possible = isChosen || (IsPresent(node.Id) && obstacle is null && code != ReasonCodes.NotAllowed),
             Reason = names.ReplaceNodeIdsWithNames(reason),
             Code = code,
         };
@@ -219,6 +230,8 @@ internal sealed class ResourceStateMapper(CurrentConfiguration configuration, Qu
             yield return $"if the host of node {lost} has been powered off or rebooted{FormatMissingSince(known, lost)}, "
                 + $"`mbr node confirm-down` for that node lets {name} start elsewhere";
 
+        if (resource.Wanted is null && resource.Obstacles.Any(static obstacle => obstacle.Code == ReasonCodes.NoCapacity))
+            yield return "stopping another resource that needs the same capacity, or raising it under has:, would make room for it";
         if (state.IsPrimary)
         {
             foreach (var change in resource.AwaitedProbes.SelectMany(node => ListWaysPastProbe(known, name, node))) yield return change;

@@ -6,17 +6,20 @@ namespace Membership.Daemon.Resources;
 internal static class ResourceStopTimeEstimator
 {
     /// <summary>
-    /// Returns the worst-case time to stop all resources. Colocated resources stop in sequence, and independent ones in parallel.
+    /// Returns the worst-case time to stop all resources. Colocated resources stop in sequence, a copy after all that need it,
+    /// and independent resources in parallel.
     /// </summary>
     public static TimeSpan GetWorstCase(IReadOnlyList<ResourceSpec> specs)
     {
-        var dependents = specs.ToLookup(static spec => spec.With, StringComparer.Ordinal);
-        return specs.Where(spec => !specs.Any(other => other.Name == spec.With))
-            .Select(GetChainStopTime)
-            .DefaultIfEmpty(TimeSpan.Zero)
-            .Max();
+        var followers = specs.ToLookup(static spec => spec.With, StringComparer.Ordinal);
+        Dictionary<string, TimeSpan> known = [];
+        return specs.Select(GetChainStopTime).DefaultIfEmpty().Max();
 
-        TimeSpan GetChainStopTime(ResourceSpec spec) =>
-            spec.StopTimeout + dependents[spec.Name].Select(GetChainStopTime).DefaultIfEmpty(TimeSpan.Zero).Max();
+        TimeSpan GetChainStopTime(ResourceSpec spec)
+        {
+            if (!known.TryAdd(spec.Name, TimeSpan.Zero)) return known[spec.Name];
+            var dependents = spec.CopyOf is { } clone ? specs.Where(other => other.WithCopy.Contains(clone)) : followers[spec.Name];
+            return known[spec.Name] = spec.StopTimeout + dependents.Select(GetChainStopTime).DefaultIfEmpty().Max();
+        }
     }
 }

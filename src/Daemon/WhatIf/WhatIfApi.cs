@@ -56,8 +56,7 @@ internal sealed class WhatIfApi(DaemonContext node, ResourceOutputRouter feed) :
             var scenario = WhatIfScenario.Parse(
                 request.Suppositions, number => ApiErrors.FindNode(node.CurrentConfiguration.Value, number),
                 (nodeId, failedLinks) => GetRemainingLinks(peers, nodeId, failedLinks), NameOf);
-            foreach (var act in scenario.Operations.OfType<Operation.ResourceCommand>()) EnsureResourceExists(known, act.Name);
-            scenario = scenario with { Operations = [.. scenario.Operations.Select(each => ApplyMoveToGroup(known.State, each))] };
+            scenario = scenario with { Operations = [.. scenario.Operations.Select(each => ResolveResource(known.State, each))] };
             return await Task.Run(() => RunSimulation(quorumInput, forecast, known, scenario), cancellationToken);
         }
         finally
@@ -254,21 +253,14 @@ internal sealed class WhatIfApi(DaemonContext node, ResourceOutputRouter feed) :
         return [.. left.Distinct().Order(StringComparer.Ordinal)];
     }
 
-    /// <summary>Like the real command, a move of any member moves the head of its group.</summary>
-    private static Operation ApplyMoveToGroup(FailoverState state, Operation operation)
+    /// <summary>Checks the name in a command. Like the real command, a move of any member moves the head of its group.</summary>
+    private static Operation ResolveResource(FailoverState state, Operation operation)
     {
-        if (operation is not Operation.ResourceCommand { Action: ResourceAction.Move } move) return operation;
-        var member = state.Resources.First(resource => resource.Spec.Name == move.Name);
-        return move with { Name = new ColocationGroups(state.Resources).FindHead(member).Spec.Name };
-    }
-
-    private static void EnsureResourceExists(ResourceSnapshot known, string name)
-    {
-        var names = known.State.Resources.Select(static resource => resource.Spec.Name).ToList();
-        if (names.Contains(name)) return;
-        var hint = names.Count == 0 ? "no resources are configured" : $"known resources: {string.Join(", ", names)}";
-        throw RichError.Of(StatusCode.NotFound, "RESOURCE_NOT_FOUND", $"resource {name} not found; {hint}.", ("resource", name))
-            .ToException();
+        if (operation is not Operation.ResourceCommand command) return operation;
+        var member = ResourceLookup.Find(state.Resources, command.Name)[0];
+        if (command.Action != ResourceAction.Move) return operation;
+        ResourceCommandPlanner.RequireMovable(member);
+        return command with { Name = new ColocationGroups(state.Resources).FindHead(member).Spec.Name };
     }
 
     private string NameOf(NodeId nodeId) => node.CurrentConfiguration.GetDisplayName(nodeId);

@@ -1,6 +1,7 @@
 using Membership.Failover.Activity;
 using Membership.Failover.Fencing;
 using Membership.Failover.Lifecycle;
+using Membership.Failover.Placement;
 using Membership.Links;
 using Membership.Quorum;
 
@@ -111,6 +112,14 @@ internal sealed class InstanceStatusBuilder(
         }
 
         if (entry.Record.IsStopped || activity.IsRemoved || activity.IsHeld) return DescribeUnplaced(entry, placed);
+
+        // Losing a copy with its node is normal, as long as the clone is still placed somewhere.
+        if (wish.Cause == PlacementCause.NodeUnavailable && IsCloneServed(entry))
+        {
+            var hasEnded = activity.GetNodesInDoubt(DoubtCause.LostGrant) is [];
+            return new Finding(hasEnded ? ResourceState.Stopped : ResourceState.Unknown, null, placed);
+        }
+
         if (wish.Target is not { } target)
             return new Finding(ResourceState.Blocked, null, placed, NeedsOperator: true) { AwaitedNode = FindNodeNeedingProof(activity) };
         if (StartConditions.FindWait(catalog, entry, target) is not { } wait) return new Finding(ResourceState.Blocked, null, placed);
@@ -121,6 +130,9 @@ internal sealed class InstanceStatusBuilder(
             : wait.Refusal is { Kind: RefusalKind.Doubted, Cause: DoubtCause.Unmanaged };
         return new Finding(ResourceState.Blocked, null, waits.Describe(activity, wait), needsOperator) { AwaitedNode = awaited };
     }
+
+    private bool IsCloneServed(InstanceEntry entry) =>
+        entry.Instance.Clone is { } clone && clone.Copies.Exists(copy => catalog[copy].Wish.Cause != PlacementCause.NodeUnavailable);
 
     /// <summary>Describes an instance that the cluster does not try to run. It counts as stopped only if nothing says otherwise.</summary>
     private Finding DescribeUnplaced(InstanceEntry entry, CodedSentence placed)

@@ -17,6 +17,8 @@ internal static class PlacementSentences
             PlacementCause.AlreadyRunning => new(ReasonCodes.AlreadyRunning, $"node {node} already had it, so it stays there"),
             PlacementCause.Moved => new(ReasonCodes.Moved, $"an operator moved it to node {node}"),
             PlacementCause.Preferred => new(ReasonCodes.Preferred, $"node {node} is the first preferred node that can run it"),
+            PlacementCause.OnlyCandidate when instance.Clone is { } clone =>
+                new(ReasonCodes.Copy, $"it is the copy of {clone.Name} for node {node}"),
             PlacementCause.OnlyCandidate => new(ReasonCodes.OnlyCandidate, $"node {node} is the only one that can run it"),
             PlacementCause.LeastLoaded => new(ReasonCodes.LeastLoaded, $"node {node} has the fewest resources"),
             PlacementCause.Colocated => new(ReasonCodes.Colocated, $"it runs with {leader}"),
@@ -26,6 +28,10 @@ internal static class PlacementSentences
             PlacementCause.Removed => new(ReasonCodes.Removed, "it was removed from the configuration"),
             PlacementCause.Held => new(ReasonCodes.Held, "it is on hold: the cluster does not start, stop or move it"),
             PlacementCause.Stopped => new(ReasonCodes.StoppedByOperator, "an operator stopped it"),
+            PlacementCause.NodeUnavailable => new(
+                ReasonCodes.NodeUnavailable,
+                wish.Obstacles is [var obstacle] ? Describe(obstacle) : $"node {instance.Spec.Only[0]} is not a member"),
+            PlacementCause.NoEligibleNode when instance.Clone is not null => new(ReasonCodes.NoEligibleNode, Describe(wish.Obstacles[0])),
             PlacementCause.NoEligibleNode => new(ReasonCodes.NoEligibleNode, $"no node can run it: {DescribeAll(wish.Obstacles)}"),
             PlacementCause.LeaderNotPlaced => new(ReasonCodes.LeaderNotPlaced, $"it runs with {leader}, which is not placed on any node"),
             PlacementCause.CannotFollow =>
@@ -39,6 +45,8 @@ internal static class PlacementSentences
         var (node, resource) = (obstacle.Node, obstacle.Resource);
         return obstacle.Kind switch
         {
+            ObstacleKind.NotAmongItsNodes when obstacle.Detail is { } attributes =>
+                $"node {node} does not have the attributes that {resource} requires ({attributes})",
             ObstacleKind.NotAmongItsNodes => $"node {node} is not in the only: list of {resource}",
             ObstacleKind.Standby => $"node {node} is in standby",
             ObstacleKind.Leaving => $"node {node} is leaving the cluster",
@@ -51,6 +59,11 @@ internal static class PlacementSentences
                 $"more probes fail on node {node} ({obstacle.FailedProbes}) than elsewhere ({obstacle.FewestFailedProbes})",
             ObstacleKind.NotReady when obstacle.Detail is NotReadyCause cause =>
                 $"{resource} is not ready on node {node}: {new NotReadyNode(node, cause).Reason}",
+            ObstacleKind.NoCopy => $"{resource} needs a copy of {obstacle.Detail}, and none runs on node {node}",
+            ObstacleKind.NoCapacity when obstacle.Detail is CapacityShortage shortage =>
+                $"{(resource.Length > 0 ? resource : "its group")} needs {shortage.Needed} of {shortage.Name}, but node {node} has "
+                + (shortage.Total == 0 ? "none" : $"{shortage.Free} of {shortage.Total} free"),
+            ObstacleKind.Unhealthy => $"node {node} is unhealthy: its attribute {obstacle.Detail} is red",
             ObstacleKind.Going => $"node {node} is about to be fenced",
             _ => throw new UnreachableException($"obstacle kind {obstacle.Kind}"),
         };

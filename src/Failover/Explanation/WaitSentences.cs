@@ -24,6 +24,11 @@ internal sealed class WaitSentences(NodeEvidence nodes, FencingPolicy fencing)
         WaitKind.Dependency => new(ReasonCodes.AwaitsDependency, $"it starts after {wait.Other}, which does not run yet"),
         WaitKind.Separation =>
             new(ReasonCodes.AwaitsSeparation, $"it has to be apart from {wait.Other}, which has not left node {wait.Node} yet"),
+        WaitKind.Copy => new(ReasonCodes.AwaitsCopy, $"it starts after {wait.Other}, whose copy does not run on node {wait.Node} yet"),
+        WaitKind.Capacity =>
+            new(ReasonCodes.AwaitsCapacity, $"it starts when the resources that are leaving node {wait.Node} have freed {wait.Other}"),
+        WaitKind.EarlierForm =>
+            new(ReasonCodes.PredecessorActive, $"it replaces {wait.Other}, which has not stopped on node {wait.Node} yet"),
         _ => throw new UnreachableException($"wait kind {wait.Kind}"),
     };
 

@@ -241,6 +241,9 @@ internal sealed partial class LegacyResourceTable
     {
         var digest = Members.Values.First().Digest;
         if (digest == Digest || Members.Values.Any(member => member.Digest != digest)) return;
+
+        // No member runs an earlier release, which would refuse such a file, but one that is absent could not read the table afterwards.
+        if (_sections[digest].Any(static spec => spec.NeedsVersion4)) return;
         var isFirst = Digest == 0;
         Digest = digest;
         List<LegacyResourceEntry> next = [];

@@ -22,6 +22,7 @@ internal static class ActivitySummary
             IsFailbackDue = record.IsFailbackDue,
             Failures = record.Failures.Count > 0 ? record.Failures : null,
             Holder = grant?.Node,
+            IsRunning = entry.IsRunning,
             HolderCause = record.PlacedNumber == grant?.Number ? record.PlacedBy : PlacementCause.AlreadyRunning,
             IsPinned = doubt is not null,
             OnlyMovableTo = doubt is { Node: var node } && SafetyRule.FindDoubtAfterStop(activity, node) is null ? node : null,
@@ -46,6 +47,7 @@ internal static class ActivitySummary
     {
         var node = entry.Activity.CurrentGrant?.Node ?? adoptableOn ?? default;
         return SafetyRule.Check(catalog.Activity, entry.Activity, node) is { Kind: not RefusalKind.NodeNotReady }
-            || entry.Instance.Dependencies.Exists(dependency => catalog[dependency].Holder is null);
+            || entry.Instance.Dependencies.Exists(dependency => catalog[dependency].Holder is null)
+            || entry.Instance.CloneDependencies.Exists(clone => clone.Copies.TrueForAll(copy => catalog[copy].Holder is null));
     }
 }

@@ -27,6 +27,9 @@ internal sealed class InstanceEntry(Instance instance, InstanceActivity activity
 
     public bool IsRunning => activity.CurrentGrant is { Phase: GrantPhase.Running };
 
+    /// <summary>The instance has failed, and its keeper stops it only on command, so that its followers can stop first.</summary>
+    public bool AwaitsStopAfterFailure => record.Trouble is { Trouble: Trouble.Stopping } && Spec.Capabilities.AwaitsStopAfterFailure;
+
     /// <summary>The instance should run, and no member has it.</summary>
     public bool IsWaiting => activity.ActiveGrant is null && !activity.IsHeld && Wish.Target is not null;
 
@@ -61,6 +64,9 @@ internal sealed class InstanceCatalog(ActivityTable activity)
 
     public InstanceEntry? Find(string name) => _indexes.TryGetValue(name, out var index) ? _entries[index] : null;
 
+    /// <summary>Returns the instances that an operator means by a name: one instance, or all copies of a clone.</summary>
+    public IEnumerable<InstanceEntry> FindAll(string name) => _entries.Where(entry => entry.Name == name || entry.Spec.CopyOf == name);
+
     /// <summary>Activates a configuration. An instance that it lacks stays in the table until it is inactive everywhere.</summary>
     public void Configure(IReadOnlyList<ResourceSpec> resources)
     {
@@ -70,7 +76,7 @@ internal sealed class InstanceCatalog(ActivityTable activity)
             var before = Find(spec.Name);
             var isRedefined = before is not null && (before.Spec.Type != spec.Type || before.Spec.Settings != spec.Settings);
             activity.Define(spec.Name, GetTraits(spec), isRedefined);
-            next.Add((spec, before?.Record ?? new InstanceRecord()));
+            next.Add((spec, before?.Record ?? new InstanceRecord { IsStopped = IsStoppedEverywhere(spec.ConfiguredName) }));
         }
 
         var names = resources.Select(static spec => spec.Name).ToHashSet();
@@ -98,6 +104,11 @@ internal sealed class InstanceCatalog(ActivityTable activity)
         _entries = Array.ConvertAll(instances, each => new InstanceEntry(each, activity.Find(each.Name)!, resources[each.Index].Record));
         _indexes = instances.ToDictionary(static instance => instance.Name, static instance => instance.Index);
     }
+
+    /// <summary>A stopped clone stays stopped on a node that is added, and so does a resource that gains or loses its copies.</summary>
+    private bool IsStoppedEverywhere(string name) =>
+        FindAll(name).Where(static entry => !entry.Activity.IsRemoved).ToList() is { Count: > 0 } entries
+        && entries.TrueForAll(static entry => entry.Record.IsStopped);
 
     public InstanceCatalog Copy()
     {

@@ -1,4 +1,5 @@
 using Membership.Failover.Activity;
+using Membership.Failover.Placement;
 using Membership.Links;
 
 namespace Membership.Failover.Lifecycle;
@@ -20,6 +21,15 @@ internal enum WaitKind : byte
 
     /// <summary>An instance that it must be apart from is still there.</summary>
     Separation,
+
+    /// <summary>The copy of a clone that it needs is not running there.</summary>
+    Copy,
+
+    /// <summary>Instances that are leaving the node still use the capacity that it needs.</summary>
+    Capacity,
+
+    /// <summary>The same resource is still active under the name that it had before it gained or lost <c>copies</c>.</summary>
+    EarlierForm,
 }
 
 /// <summary>The condition that an instance is waiting for, with the node or instance concerned.</summary>
@@ -44,8 +54,11 @@ internal static class StartConditions
             return new StartWait(WaitKind.Leader, Node: target, Other: leader.Name);
         if (entry.Instance.Dependencies.Find(other => !catalog[other].IsRunning) is { } dependency)
             return new StartWait(WaitKind.Dependency, Other: dependency.Name);
-        var apart = entry.Instance.ApartFrom.Find(other => catalog[other].Activity.FindGrant(target) is { Phase: not GrantPhase.Reserved });
-        return apart is null ? null : new StartWait(WaitKind.Separation, Node: target, Other: apart.Name);
+        if (FindCloneWait(catalog, entry.Instance, target) is { } wait) return wait;
+        var apart = entry.Instance.ApartFrom.Find(other => IsActiveOn(catalog[other], target));
+        return apart is not null
+            ? new StartWait(WaitKind.Separation, Node: target, Other: apart.Name)
+            : FindCapacityWait(catalog, entry, target);
     }
 
     /// <summary>
@@ -62,4 +75,40 @@ internal static class StartConditions
 
         return null;
     }
+
+    private static StartWait? FindCloneWait(InstanceCatalog catalog, Instance instance, NodeId target)
+    {
+        if (instance.RequiredClones.Find(clone => clone.FindCopyOn(target) is not { } copy || !catalog[copy].IsRunning) is { } required)
+            return new StartWait(WaitKind.Copy, Node: target, Other: required.Name);
+        if (instance.CloneDependencies.Find(clone => !clone.Copies.Exists(copy => catalog[copy].IsRunning)) is { } dependency)
+            return new StartWait(WaitKind.Dependency, Other: dependency.Name);
+        foreach (var earlier in instance.EarlierForms)
+        {
+            if (catalog[earlier].Holder is { } node) return new StartWait(WaitKind.EarlierForm, Node: node, Other: earlier.Name);
+        }
+
+        return null;
+    }
+
+    /// <summary>
+    /// Placement counts the capacity of an instance that is leaving as free, so a start must wait until it has left. Placement alone
+    /// decides about the instances that stay.
+    /// </summary>
+    private static StartWait? FindCapacityWait(InstanceCatalog catalog, InstanceEntry entry, NodeId target)
+    {
+        if (entry.Spec.Needs.Count == 0 || entry.Activity.HasDoubt(target, DoubtCause.Unmanaged)) return null;
+        var (used, isAnyLeaving) = (new CapacityLedger(), false);
+        foreach (var other in catalog.Entries.Where(other => other.Spec.Needs.Count > 0 && IsActiveOn(other, target)))
+        {
+            used.Charge(other.Instance, target);
+            isAnyLeaving |= other.Wish.Target != target;
+        }
+
+        return isAnyLeaving && used.FindShortage(CapacityLedger.Sum([entry.Instance]), target) is { } shortage
+            ? new StartWait(WaitKind.Capacity, Node: target, Other: shortage.Name)
+            : null;
+    }
+
+    private static bool IsActiveOn(InstanceEntry entry, NodeId node) =>
+        entry.Activity.FindGrant(node) is { Phase: not GrantPhase.Reserved };
 }

@@ -70,7 +70,8 @@ internal sealed class Transitions
         {
             if (!grant.IsStopping && MustStop(entry) && !HasActiveFollowers(entry)) ActivityTable.Revoke(entry.Activity, grant.Node);
         }
-        else if (entry.Wish.Target is { } target && StartConditions.FindWait(_catalog, entry, target) is null)
+        else if (entry.Wish.Target is { } target && StartConditions.FindWait(_catalog, entry, target) is null
+            && !IsLosingPrerequisite(entry, target))
         {
             Start(entry, target);
         }
@@ -98,18 +99,39 @@ internal sealed class Transitions
         }
     }
 
-    /// <summary>Returns true if the instance is on the wrong node, must restart, or is losing its leader.</summary>
-    private bool MustStop(InstanceEntry entry) =>
-        _mustStop[entry.Instance.Index] ??= entry.Wish.Target != entry.Holder || MustRestart(entry) || IsLosingLeader(entry);
+    /// <summary>Returns true if the instance is on the wrong node, has failed, must restart, or is losing what it runs with.</summary>
+    private bool MustStop(InstanceEntry entry)
+    {
+        var index = entry.Instance.Index;
+        if (_mustStop[index] is { } known) return known;
+        _mustStop[index] = false;   // ends a cycle of with_copy, which only damaged bytes can form
+        var mustStop = entry.Wish.Target != entry.Holder || entry.AwaitsStopAfterFailure || MustRestart(entry)
+            || IsLosingPrerequisite(entry, entry.Holder);
+        _mustStop[index] = mustStop;
+        return mustStop;
+    }
 
     private bool MustRestart(InstanceEntry entry) =>
         entry.Activity.ActiveGrant is { } grant && entry.IsRestartDue(grant)
         && (grant.Phase == GrantPhase.Starting || StartConditions.FindDoubtAfterStop(_catalog, entry, grant.Node) is null);
 
-    private bool IsLosingLeader(InstanceEntry entry) =>
-        entry.Instance.Leader is { } instance && _catalog[instance] is { Activity.IsHeld: false } leader
-        && (leader.Holder != entry.Holder || leader.Activity.ActiveGrant is { IsStopping: true } || MustStop(leader));
+    /// <summary>Returns true if the instance's leader, or a copy that it needs, is not on the node or is about to stop there.</summary>
+    private bool IsLosingPrerequisite(InstanceEntry entry, NodeId? node)
+    {
+        if (entry.Instance.Leader is { } leader && IsLeaving(_catalog[leader], node)) return true;
+        foreach (var clone in entry.Instance.RequiredClones)
+        {
+            if (clone.FindCopyOn(node.GetValueOrDefault()) is { } copy && IsLeaving(_catalog[copy], node)) return true;
+        }
+
+        return false;
+    }
+
+    private bool IsLeaving(InstanceEntry entry, NodeId? node) =>
+        !entry.Activity.IsHeld && (entry.Holder != node || entry.Activity.ActiveGrant is { IsStopping: true } || MustStop(entry));
 
     private bool HasActiveFollowers(InstanceEntry entry) =>
-        entry.Instance.Followers.Exists(follower => _catalog[follower] is { Holder: not null, Activity.IsHeld: false });
+        entry.Instance.Followers.Exists(follower => _catalog[follower] is { Holder: not null, Activity.IsHeld: false })
+        || (entry.Instance.Clone is { } clone && clone.Dependents.Exists(dependent =>
+            _catalog[dependent] is { Holder: { } node, Activity.IsHeld: false } && clone.FindCopyOn(node) == entry.Instance));
 }

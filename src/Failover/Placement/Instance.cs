@@ -2,7 +2,7 @@ using Membership.Links;
 
 namespace Membership.Failover.Placement;
 
-/// <summary>The unit that is placed and granted, with its relations to others. Each resource has one instance, of the same name.</summary>
+/// <summary>The unit that is placed and granted, with its relations to others: a resource, or one copy of a clone.</summary>
 /// <remarks><see cref="ResourceRelations.Build"/> creates all instances together. They do not change afterwards.</remarks>
 internal sealed class Instance(int index, string name, ResourceSpec spec)
 {
@@ -27,6 +27,18 @@ internal sealed class Instance(int index, string name, ResourceSpec spec)
     /// <summary>The instances that this one starts <c>after</c>.</summary>
     public List<Instance> Dependencies { get; } = [];
 
+    /// <summary>The clone of which this instance is a copy.</summary>
+    public Clone? Clone { get; set; }
+
+    /// <summary>The clones of which a copy must run on this instance's node (<c>with_copy</c>).</summary>
+    public List<Clone> RequiredClones { get; } = [];
+
+    /// <summary>The clones that this instance starts <c>after</c>. One running copy of each is enough.</summary>
+    public List<Clone> CloneDependencies { get; } = [];
+
+    /// <summary>The removed instances that were this resource before it gained or lost <c>copies</c>, or its node was renamed.</summary>
+    public List<Instance> EarlierForms { get; } = [];
+
     public bool MayRunOn(NodeId node) => _only.Length == 0 || Array.BinarySearch(_only, node) >= 0;
 
     /// <summary>Returns the instance at the head of this one's <c>with</c> chain.</summary>
@@ -43,5 +55,15 @@ internal sealed class Instance(int index, string name, ResourceSpec spec)
         List<Instance> group = [this];
         for (var i = 0; i < group.Count; i++) group.AddRange(group[i].Followers);
         return group;
+    }
+
+    /// <summary>Returns this instance and all that stop before it on a node, through <c>with</c> or <c>with_copy</c>.</summary>
+    public List<Instance> CollectDependents(NodeId node)
+    {
+        List<Instance> found = [this];
+        HashSet<Instance> seen = [this];
+        for (var i = 0; i < found.Count; i++)
+            found.AddRange(found[i].Followers.Concat(found[i].Clone?.Dependents.Where(each => each.MayRunOn(node)) ?? []).Where(seen.Add));
+        return found;
     }
 }

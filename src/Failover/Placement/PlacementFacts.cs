@@ -16,6 +16,9 @@ internal readonly record struct Candidate(NodeId Node, ObstacleKind? Obstacle, I
     /// not keep a service down.
     /// </summary>
     public bool IsReadinessCertain { get; init; }
+
+    /// <summary>The names of the member's health attributes that are red. Each counts like a failed probe.</summary>
+    public IReadOnlyList<string> Unhealthy { get; init; } = [];
 }
 
 /// <summary>The operator's intent for an instance and a summary of its activity. Placement does not see the evidence behind it.</summary>
@@ -36,6 +39,9 @@ internal sealed record PlacementFacts
 
     /// <summary>The member that has the instance now.</summary>
     public NodeId? Holder { get; init; }
+
+    /// <summary>The instance has started on that member.</summary>
+    public bool IsRunning { get; init; }
 
     /// <summary>Why that member was chosen.</summary>
     public PlacementCause HolderCause { get; init; }
@@ -58,4 +64,7 @@ internal sealed record PlacementFacts
     public NodeId? OnlyMovableTo { get; init; }
 
     public bool IsWanted => !IsStopped && !IsRemoved;
+
+    /// <summary>The node whose capacity the instance uses now, or keeps during a restart.</summary>
+    public NodeId? Occupies => Holder ?? RestartingOn ?? ReturnsTo ?? AdoptableOn;
 }

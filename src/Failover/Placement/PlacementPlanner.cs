@@ -6,6 +6,7 @@ namespace Membership.Failover.Placement;
 /// <remarks>
 /// Instances tied by <c>with</c> are placed as a group: a node must suit all of them, unless no node does. A wish that cannot be carried
 /// out displaces nothing: a blocked instance evicts no other, and a running one does not leave for a node on which it could not start.
+/// A group that is on a node keeps its capacity there, and the others get what is left in table order.
 /// </remarks>
 internal sealed class PlacementPlanner(IReadOnlyList<PlacementFacts> facts, Candidate[] members)
 {
@@ -16,6 +17,8 @@ internal sealed class PlacementPlanner(IReadOnlyList<PlacementFacts> facts, Cand
     private readonly Wish?[] _wishes = new Wish?[facts.Count];
     private readonly bool[] _isBlocked = new bool[facts.Count];   // by instance, including through its leader
     private readonly int[] _load = new int[members.Length];       // by member
+    private readonly bool _isAnyUnhealthy = Array.Exists(members, static member => member.Unhealthy.Count > 0);
+    private readonly CapacityLedger _capacity = new();
     private long _steps;
 
     /// <summary>Returns a wish for each instance, and the number of steps that it took.</summary>
@@ -28,15 +31,52 @@ internal sealed class PlacementPlanner(IReadOnlyList<PlacementFacts> facts, Cand
         var planner = new PlacementPlanner(facts, members);
         foreach (var instance in instances)
         {
-            if (instance.Leader is null) planner.PlaceGroup(instance);
+            if (instance.Spec.Needs.Count > 0) planner._capacity.Charge(instance, planner.FindOccupiedNode(instance));
+        }
+
+        foreach (var instance in instances)
+        {
+            if (instance.Clone is not null) planner.PlaceCopy(instance);
+            else if (instance.Leader is null) planner.PlaceGroup(instance);
         }
 
         return (Array.ConvertAll(planner._wishes, static wish => wish ?? Wish.NotDecided), planner._steps);
     }
 
+    /// <summary>A follower that has not started yet, or is restarting, keeps its capacity on the node of its group.</summary>
+    private NodeId? FindOccupiedNode(Instance instance) =>
+        facts[instance.Index].Occupies ?? (facts[instance.Index].IsWanted ? facts[instance.FindHead().Index].Occupies : null);
+
+    /// <summary>Returns the wish for a copy. An instance that needs the copy may ask for it ahead of the table order.</summary>
+    private Wish PlaceCopy(Instance copy)
+    {
+        if (_wishes[copy.Index] is { } placed) return placed;
+        _wishes[copy.Index] = Wish.NotDecided;   // ends a cycle of with_copy, which only damaged bytes can form
+        var wish = FindFixedWish(facts[copy.Index]) ?? PlaceOnOwnNode(copy);
+        Record(copy, wish);
+        return wish;
+    }
+
+    private Wish PlaceOnOwnNode(Instance copy)
+    {
+        var node = copy.Spec.Only[0];
+        if (facts[copy.Index].RestartingOn is { } restarting) return new Wish(restarting, PlacementCause.DaemonRestarting, []);
+        if (IndexOf(node) is not (>= 0 and var member)) return new Wish(null, PlacementCause.NodeUnavailable, []);
+        var obstacle = FindObstacle(copy, members[member], taken: null)
+            ?? (members[member].IsReadinessCertain ? FindNotReady([copy], members[member]) : null);
+        if (obstacle is not { } found) return new Wish(node, PlacementCause.OnlyCandidate, []);
+        var cause = found.Kind == members[member].Obstacle ? PlacementCause.NodeUnavailable : PlacementCause.NoEligibleNode;
+        return new Wish(null, cause, [found]) { HasFailed = found.IsFailure };
+    }
+
     private void PlaceGroup(Instance head)
     {
         var group = head.CollectGroup();
+        foreach (var instance in group)
+        {
+            if (!facts[instance.Index].IsHeld) _capacity.Charge(instance, null);
+        }
+
         Record(head, PlaceHead(head, group.FindAll(instance => facts[instance.Index].IsWanted)));
         for (var i = 1; i < group.Count; i++) Record(group[i], Follow(group[i]));
     }
@@ -44,6 +84,7 @@ internal sealed class PlacementPlanner(IReadOnlyList<PlacementFacts> facts, Cand
     private void Record(Instance instance, Wish wish)
     {
         _wishes[instance.Index] = wish;
+        if (!facts[instance.Index].IsHeld) _capacity.Charge(instance, wish.Target);
         _isBlocked[instance.Index] = facts[instance.Index].IsBlocked || (instance.Leader is { } leader && _isBlocked[leader.Index]);
         if (wish.Target is { } target && IndexOf(target) is >= 0 and var member) _load[member]++;
     }
@@ -59,6 +100,7 @@ internal sealed class PlacementPlanner(IReadOnlyList<PlacementFacts> facts, Cand
             return new Wish(null, PlacementCause.NoEligibleNode, obstacles) { HasFailed = obstacles.Exists(static each => each.IsFailure) };
 
         var couldStay = own.Holder is { } holder && eligible.Contains(IndexOf(holder));
+        if (couldStay) DropWithoutRunningCopies(group, own.Holder, eligible, obstacles);
         if (eligible.Count > 1) DropWorseConnected(group, eligible, obstacles);
         var (target, cause) = Choose(head, group, eligible);
         if (!couldStay || target == own.Holder || group.TrueForAll(instance => CanMove(facts[instance.Index], target)))
@@ -102,10 +144,13 @@ internal sealed class PlacementPlanner(IReadOnlyList<PlacementFacts> facts, Cand
         List<int> eligible = new(members.Length);
         List<Obstacle> obstacles = [];
         var taken = group.ConvertAll(FindTakenNodes);
+        var needing = group.FindAll(instance => instance.Spec.Needs.Count > 0 && !facts[instance.Index].IsHeld);
+        var needs = needing.Count == 0 ? null : CapacityLedger.Sum(needing);
         for (var member = 0; member < members.Length; member++)
         {
             Obstacle? obstacle = null;
             for (var i = 0; i < group.Count && obstacle is null; i++) obstacle = FindObstacle(group[i], members[member], taken[i]);
+            if (obstacle is null && needs is not null) obstacle = FindShortage(needing, needs, _nodes[member]);
             if (obstacle is null && (mustBeReady || members[member].IsReadinessCertain)) obstacle = FindNotReady(group, members[member]);
             if (obstacle is { } found) obstacles.Add(found);
             else eligible.Add(member);
@@ -118,10 +163,41 @@ internal sealed class PlacementPlanner(IReadOnlyList<PlacementFacts> facts, Cand
     {
         _steps++;
         var (node, name) = (member.Node, instance.Name);
-        if (!instance.MayRunOn(node)) return new Obstacle(node, ObstacleKind.NotAmongItsNodes, name);
+        if (!instance.MayRunOn(node)) return new Obstacle(node, ObstacleKind.NotAmongItsNodes, name, instance.Spec.OnlyAttributes);
         if (member.Obstacle is { } kind) return new Obstacle(node, kind, name);
         if (FindFinalFailure(instance, node) is { } failure) return new Obstacle(node, ObstacleKind.Failed, name, failure);
+        foreach (var clone in instance.RequiredClones)
+        {
+            _steps++;
+            if (clone.FindCopyOn(node) is not { } copy || PlaceCopy(copy).Target is null)
+                return new Obstacle(node, ObstacleKind.NoCopy, name, clone.Name);
+        }
+
         return taken?.GetValueOrDefault(node) is { } other ? new Obstacle(node, ObstacleKind.Apart, name, other) : null;
+    }
+
+    /// <summary>Instances that are all on the node already stay there, even if its capacity has been lowered since.</summary>
+    private Obstacle? FindShortage(List<Instance> needing, List<(CapacityNeed, long)> needs, NodeId node)
+    {
+        _steps += needs.Count;
+        return _capacity.FindShortage(needs, node) is { } shortage && needing.Exists(instance => facts[instance.Index].Occupies != node)
+            ? new Obstacle(node, ObstacleKind.NoCapacity, needing.Count == 1 ? needing[0].Name : "", shortage)
+            : null;
+    }
+
+    /// <summary>A group that can stay does not move to a member until the copies that it needs have started there.</summary>
+    private void DropWithoutRunningCopies(List<Instance> group, NodeId? holder, List<int> eligible, List<Obstacle> obstacles)
+    {
+        foreach (var instance in group)
+        {
+            foreach (var clone in instance.RequiredClones)
+            {
+                var waiting = eligible.FindAll(member =>
+                    _nodes[member] != holder && clone.FindCopyOn(_nodes[member]) is { } copy && !facts[copy.Index].IsRunning);
+                eligible.RemoveAll(waiting.Contains);
+                obstacles.AddRange(waiting.Select(member => new Obstacle(_nodes[member], ObstacleKind.NoCopy, instance.Name, clone.Name)));
+            }
+        }
     }
 
     /// <summary>A running instance stays where it is, even if its program is being replaced at the moment.</summary>
@@ -158,17 +234,20 @@ internal sealed class PlacementPlanner(IReadOnlyList<PlacementFacts> facts, Cand
         return taken;
     }
 
-    /// <summary>Keeps only the members on which the fewest of the group's connectivity probes fail.</summary>
+    /// <summary>Keeps only the members with the fewest failing connectivity probes of the group and red health attributes.</summary>
     private void DropWorseConnected(List<Instance> group, List<int> eligible, List<Obstacle> obstacles)
     {
-        if (!group.Exists(static instance => instance.Spec.Probes.Count > 0)) return;
+        if (!_isAnyUnhealthy && !group.Exists(static instance => instance.Spec.Probes.Count > 0)) return;
         var probes = group.SelectMany(static instance => instance.Spec.Probes).ToList();
-        var failed = eligible.ConvertAll(member => (Member: member, Count: probes.Count(members[member].FailedProbes.Contains)));
+        var failed = eligible.ConvertAll(member =>
+            (Member: member, Count: probes.Count(members[member].FailedProbes.Contains) + members[member].Unhealthy.Count));
         var fewest = failed.Min(static each => each.Count);
         foreach (var (member, count) in failed.Where(each => each.Count > fewest))
         {
             eligible.Remove(member);
-            obstacles.Add(new Obstacle(_nodes[member], ObstacleKind.WorseConnected, "", failed: count, least: fewest));
+            obstacles.Add(members[member].Unhealthy is [var attribute, ..]
+                ? new Obstacle(_nodes[member], ObstacleKind.Unhealthy, "", attribute)
+                : new Obstacle(_nodes[member], ObstacleKind.WorseConnected, "", failed: count, least: fewest));
         }
     }
 

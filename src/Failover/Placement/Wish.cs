@@ -21,6 +21,9 @@ internal enum PlacementCause : byte
     NoEligibleNode = 12,
     LeaderNotPlaced = 13,
     CannotFollow = 14,
+
+    /// <summary>The node of a copy is absent or takes no resources.</summary>
+    NodeUnavailable = 15,
 }
 
 /// <summary>Where an instance should be, and why.</summary>

@@ -54,8 +54,8 @@ internal readonly struct OperationDispatcher(TableState state)
             case Operation.ResetFailures reset when Catalog.Find(reset.Name) is { } entry && entry.StartNumber == reset.StartNumber:
                 InstanceEvents.OnResetFailures(Catalog, entry);
                 break;
-            case Operation.ResourceCommand command when Catalog.Find(command.Name) is { } entry:
-                InstanceEvents.OnCommand(Catalog, entry, command);
+            case Operation.ResourceCommand command:
+                foreach (var entry in Catalog.FindAll(command.Name)) InstanceEvents.OnCommand(Catalog, entry, command);
                 break;
             case Operation.SkipProbe skip when Catalog.Find(skip.Name) is { } entry:
                 InstanceEvents.OnSkipProbe(Catalog, entry, skip.Node);
@@ -101,7 +101,12 @@ internal readonly struct OperationDispatcher(TableState state)
             case Operation.ReadinessReport readiness: state.Members[sender] = member.WithNotReady(readiness.NotReady); break;
             case Operation.ConnectivityReport report:
                 state.Members[sender] = member with { ReportedFailedProbes = report.Failed };
-                (state.ConnectivityReports, state.HasPendingConnectivity) = (state.ConnectivityReports + 1, true);
+                RestartSettleTime();
+                break;
+            case Operation.AttributeReport report:
+                state.Members[sender] = member with { Attributes = report.Attributes };
+                if (!NodeAttribute.ListUnhealthy(report.Attributes).SequenceEqual(NodeAttribute.ListUnhealthy(member.Attributes)))
+                    RestartSettleTime();
                 break;
             case Operation.ApplyConnectivity apply when apply.ReportCount == state.ConnectivityReports: ApplyConnectivity(); break;
             default: return false;
@@ -124,10 +129,12 @@ internal readonly struct OperationDispatcher(TableState state)
         foreach (var entry in Catalog.Entries) InstanceEvents.ForgetMove(entry, ended.Node);
     }
 
+    private void RestartSettleTime() => (state.ConnectivityReports, state.HasPendingConnectivity) = (state.ConnectivityReports + 1, true);
+
     private void ApplyConnectivity()
     {
         foreach (var (node, member) in state.Members.ToArray())
-            state.Members[node] = member with { FailedProbes = member.ReportedFailedProbes };
+            state.Members[node] = member.WithReportsApplied();
         state.HasPendingConnectivity = false;
     }
 }

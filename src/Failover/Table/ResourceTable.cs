@@ -78,7 +78,9 @@ internal sealed class ResourceTable(TableState state, Dictionary<ulong, IReadOnl
         });
         state.Members.Clear();
         foreach (var (node, _, report) in members)
-            state.Members[node] = new MemberStatus(report.Digest, report.IsLeaving, report.FailedProbes).WithNotReady(report.NotReady);
+            state.Members[node] = new MemberStatus(report.Digest, report.IsLeaving, report.FailedProbes) { Attributes = report.Attributes }
+                .WithReportsApplied()
+                .WithNotReady(report.NotReady);
         (state.ConnectivityReports, state.HasPendingConnectivity) = (0, false);
         ActivateAgreedConfiguration();
         reconciliation.ApplyReports();
@@ -123,12 +125,14 @@ internal sealed class ResourceTable(TableState state, Dictionary<ulong, IReadOnl
     }
 
     /// <summary>Activates the configuration that all members have in their files. Until they agree, the active one stays.</summary>
-    public void ActivateAgreedConfiguration()
+    /// <returns>True if the active configuration has changed.</returns>
+    public bool ActivateAgreedConfiguration()
     {
         var digest = state.Members.Values.First().Digest;
-        if (digest == state.Digest || state.Members.Values.Any(member => member.Digest != digest)) return;
+        if (digest == state.Digest || state.Members.Values.Any(member => member.Digest != digest)) return false;
         state.Digest = digest;
         Catalog.Configure(configurations[digest]);   // this node has reported that digest too
+        return true;
     }
 
     public IEnumerable<InstanceView> GetInstances(NodeId node) => Catalog.Entries.Select(entry => CreateView(entry, node));
@@ -157,6 +161,8 @@ internal sealed class ResourceTable(TableState state, Dictionary<ulong, IReadOnl
     {
         ConfigurationDigest = state.Digest,
         Standby = [.. state.Standby],
+        Attributes = state.Members.Where(static member => member.Value.Attributes.Count > 0)
+            .ToDictionary(static member => member.Key, static member => member.Value.Attributes),
         NodesWithOtherConfiguration = [.. state.Members.Keys.Where(node => state.Members[node].Digest != state.Digest)],
     };
 

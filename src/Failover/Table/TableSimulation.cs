@@ -117,6 +117,7 @@ internal sealed class TableSimulation(ResourceTable table, QuorumState quorum)
             LocksWait = State.Fencing.LockWaiters.Contains(node),
             KeeperSession = Nodes.Keepers[node].Session,
             NotReady = status.ListNotReady(),
+            Attributes = status.Attributes,
         };
         return new ReportingMember(node, Nodes.Keepers[node].Incarnation, report);
     }

@@ -16,11 +16,21 @@ internal sealed record MemberStatus(ulong Digest, bool IsLeaving, IReadOnlyList<
     /// <summary>The member's latest report, which counts once it has been stable for a while.</summary>
     public IReadOnlyList<string> ReportedFailedProbes { get; init; } = FailedProbes;
 
+    /// <summary>The member's transient attributes.</summary>
+    public IReadOnlyList<NodeAttribute> Attributes { get; init; } = [];
+
+    /// <summary>The names of the red health attributes, as far as they count for placement.</summary>
+    public IReadOnlyList<string> Unhealthy { get; private init; } = [];
+
     /// <summary>The keeper takes no more starts, but still stops what it has.</summary>
     public bool IsKeeperLeaving { get; init; }
 
     /// <summary>The resources that the keeper could not start now, by name; null if there are none.</summary>
     public IReadOnlyDictionary<string, NotReadyCause>? NotReady { get; private init; }
+
+    /// <summary>Lets the latest connectivity report and health attributes count for placement.</summary>
+    public MemberStatus WithReportsApplied() =>
+        this with { FailedProbes = ReportedFailedProbes, Unhealthy = NodeAttribute.ListUnhealthy(Attributes) };
 
     public MemberStatus WithNotReady(IReadOnlyList<NotReadyResource> resources) => this with
     {
@@ -85,6 +95,7 @@ internal sealed class TableState(InstanceCatalog catalog, FencingState fencing) 
             .. Members.Select(member => new Candidate(member.Key, FindObstacle(member.Key, member.Value), member.Value.FailedProbes)
             {
                 NotReady = member.Value.NotReady,
+                Unhealthy = member.Value.Unhealthy,
                 IsReadinessCertain = IsReadinessCertain,
             }),
         ];
@@ -116,7 +127,7 @@ internal sealed class TableState(InstanceCatalog catalog, FencingState fencing) 
     bool IFencingDemand.HasReleasedAllItCan(NodeId node) =>
         catalog.Entries.All(entry => entry.Holder != node || entry.Activity.IsHeld || CannotLeave(entry, node));
 
-    /// <summary>An instance stops only after its followers, so one follower that does not stop keeps it on the node.</summary>
+    /// <summary>An instance stops only after those that depend on it, so one of them that does not stop keeps it on the node.</summary>
     private bool CannotLeave(InstanceEntry entry, NodeId node) =>
-        entry.Instance.CollectGroup().Exists(instance => catalog[instance].Activity.FindGrant(node) is { RequestsFencing: true });
+        entry.Instance.CollectDependents(node).Exists(instance => catalog[instance].Activity.FindGrant(node) is { RequestsFencing: true });
 }

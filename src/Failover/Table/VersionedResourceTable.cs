@@ -20,7 +20,12 @@ internal sealed class VersionedResourceTable
         ProtocolVersion = version;
         if (version >= ProtocolFeatures.ResourceActivity)
         {
-            if (Current is LegacyTableAdapter old) Replace(LegacyConversion.Convert(old.Table, isLive));
+            if (Current is not LegacyTableAdapter old) return;
+            var converted = LegacyConversion.Convert(old.Table, isLive);
+            Replace(converted);
+
+            // The old table may have held back a configuration that needs this version.
+            if (isLive && converted.ActivateAgreedConfiguration()) converted.Advance();
             return;
         }
 

@@ -22,6 +22,7 @@ public sealed class CostTests
         { "few nodes", static i => $"only={(i % MemberCount) + 1}" },
         { "one chain", static i => i == 0 ? "" : $"with=r{i - 1}" },
         { "one group", static i => i == 0 ? "" : "with=r0" },
+        { "capacities", static _ => $"needs=1/{string.Join(',', Enumerable.Repeat(ResourceCount, MemberCount))}" },
     };
 
     [Theory]

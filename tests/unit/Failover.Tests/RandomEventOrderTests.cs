@@ -8,21 +8,25 @@ public sealed class RandomEventOrderTests
 {
     private const string Resources = "ip prefer=2,1 failback=always; web with=ip restarts=1; db prefer=3 exclusive; log after=db apart=ip; "
         + "job only=1,4 failback=2s; mail";
-    private static readonly string[] Names = ["ip", "web", "db", "log", "job", "mail"];
+    private const string ClonesAndCapacities = "app with_copy=cache prefer=2,1 failback=always; cache copies=1,2,3 with_copy=share; "
+        + "share copies=1,2,3,4 restarts=1; a needs=3/4,4,4,4 after=share; b with=a needs=1/4,4,4,4; c needs=4/4,4,4,4 exclusive";
 
-    [Fact]
-    public void No_resource_runs_twice_after_random_events_and_all_run_at_rest()
+    [Theory]
+    [InlineData(Resources)]
+    [InlineData(ClonesAndCapacities)]
+    public void No_resource_runs_twice_after_random_events_and_all_run_at_rest(string resources)
     {
+        string[] names = [.. ResourceSpecParser.Parse(resources).Select(spec => spec.Name)];
         for (var seed = 1; seed <= 100; seed++)
         {
-            var cluster = FailoverTestCluster.CreateFormed(4, Resources);
+            var cluster = FailoverTestCluster.CreateFormed(4, resources);
             var random = new Random(seed);
             List<string> steps = [];
             try
             {
-                for (var i = 0; i < 30; i++) ApplyRandomEvent(cluster, random, steps);
-                BringToRest(cluster);
-                Assert.Equal(Names.Length, cluster[1].Failover.State.Resources.Count(resource => resource.State == ResourceState.Running));
+                for (var i = 0; i < 30; i++) ApplyRandomEvent(cluster, names, random, steps);
+                BringToRest(cluster, names);
+                Assert.Equal(names.Length, cluster[1].Failover.State.Resources.Count(resource => resource.State == ResourceState.Running));
             }
             catch (Exception exception)
             {
@@ -31,10 +35,10 @@ public sealed class RandomEventOrderTests
         }
     }
 
-    private static void ApplyRandomEvent(FailoverTestCluster cluster, Random random, List<string> steps)
+    private static void ApplyRandomEvent(FailoverTestCluster cluster, string[] names, Random random, List<string> steps)
     {
         var (kind, node, name, action) =
-            (random.Next(8), random.Next(1, 5), Names[random.Next(Names.Length)], (ResourceAction)random.Next(1, 7));
+            (random.Next(8), random.Next(1, 5), names[random.Next(names.Length)], (ResourceAction)random.Next(1, 7));
         int[] others = [.. Enumerable.Range(1, 4).Where(id => id != node)];
         steps.Add($"{kind} {node} {name} {action}");
         switch (kind)
@@ -56,12 +60,12 @@ public sealed class RandomEventOrderTests
     }
 
     /// <summary>Brings the cluster to rest: all nodes rejoin, all resources are repaired and all operator commands are undone.</summary>
-    private static void BringToRest(FailoverTestCluster cluster)
+    private static void BringToRest(FailoverTestCluster cluster, string[] names)
     {
         foreach (var testNode in cluster.Nodes) testNode.FailingResources.Clear();
         cluster.FormViews([1, 2, 3, 4]);
         for (var node = 1; node <= 4; node++) cluster.SetStandby(node, isOn: false);
-        foreach (var name in Names)
+        foreach (var name in names)
         {
             foreach (var action in new[] { ResourceAction.Release, ResourceAction.Start, ResourceAction.Clear, ResourceAction.Move })
                 cluster.ActOnResource(name, action);

@@ -7,12 +7,13 @@ namespace Membership.Failover.Tests;
 internal static class ResourceSpecParser
 {
     public static ResourceSpec[] Parse(string line) =>
-        [.. line.Split(';', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries).Select(ParseOne)];
+        [.. line.Split(';', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries).SelectMany(ParseOne)];
 
-    private static ResourceSpec ParseOne(string line)
+    private static IEnumerable<ResourceSpec> ParseOne(string line)
     {
         var tokens = line.Split(' ');
-        return tokens.Skip(1).Aggregate(new ResourceSpec(tokens[0], "process", "{}"), ApplyOption);
+        var spec = tokens.Skip(1).Aggregate(new ResourceSpec(tokens[0], "process", "{}"), ApplyOption);
+        return spec.CopyOf is null ? [spec] : spec.Only.Select(node => spec with { Name = $"{spec.Name}@n{node}", Only = [node] });
     }
 
     private static ResourceSpec ApplyOption(ResourceSpec spec, string option)
@@ -22,6 +23,9 @@ internal static class ResourceSpecParser
         {
             "prefer" => spec with { Prefer = ParseNodes(value) },
             "only" => spec with { Only = ParseNodes(value) },
+            "copies" => spec with { CopyOf = spec.Name, Only = ParseNodes(value) },
+            "with_copy" => spec with { WithCopy = value.Split(',') },
+            "needs" => spec with { Needs = [ParseNeed(value)] },
             "with" => spec with { With = value },
             "after" => spec with { After = value.Split(',') },
             "apart" => spec with { ApartFrom = value.Split(',') },
@@ -37,6 +41,12 @@ internal static class ResourceSpecParser
             _ => throw new ArgumentException($"unknown resource option: {option}"),
         };
     }
+
+    /// <summary>Parses an amount of memory and the capacities of the nodes from 1 on, such as <c>4/8,8,2</c>.</summary>
+    private static CapacityNeed ParseNeed(string text) => new(
+        "memory", (uint)ParseNumber(text.Split('/')[0]),
+        text.Split('/')[1].Split(',').Index()
+            .ToDictionary(each => new NodeId((ushort)(each.Index + 1)), each => (uint)ParseNumber(each.Item)));
 
     private static NodeId[] ParseNodes(string list) => [.. list.Split(',').Select(node => new NodeId((ushort)ParseNumber(node)))];
 

@@ -20,6 +20,28 @@ public sealed class RestartCommandTests
     }
 
     [Fact]
+    public void Follower_that_precedes_its_leader_in_the_file_does_not_start_before_the_leader_has_restarted()
+    {
+        var cluster = FailoverTestCluster.CreateFormed(2, "web with=db; db prefer=1");
+
+        cluster.ActOnResource("db", ResourceAction.Restart);
+        cluster.RunForSeconds(1);
+
+        Assert.Equal(["1 stops web", "1 stops db", "1 starts db", "1 starts web"], cluster.KeeperActionLog);
+    }
+
+    [Fact]
+    public void Failed_agent_is_stopped_after_its_followers_and_all_start_again()
+    {
+        var cluster = FailoverTestCluster.CreateFormed(2, "vg type=ocf prefer=1; fs type=mount with=vg; web with=fs");
+
+        cluster[1].ReportTrouble("vg", Trouble.Stopping, "its monitor failed");
+        cluster.RunForSeconds(1);
+
+        Assert.Equal(["1 stops web", "1 stops fs", "1 stops vg", "1 starts vg", "1 starts fs", "1 starts web"], cluster.KeeperActionLog);
+    }
+
+    [Fact]
     public void Restart_of_a_follower_leaves_its_leader_running()
     {
         var cluster = FailoverTestCluster.CreateFormed(2, "ip prefer=1; web with=ip");

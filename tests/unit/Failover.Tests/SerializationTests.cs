@@ -52,6 +52,7 @@ public sealed class SerializationTests
         new Operation.DepartureRecalled(new NodeId(2), 7),
         new Operation.SkipProbe("db", new NodeId(2)),
         new Operation.ReadinessReport([new NotReadyResource("db", NotReadyCause.NoCarrier)]),
+        new Operation.AttributeReport([NodeAttribute.Create("#health-smart", "red")]),
     ];
 
     [Fact]

@@ -1,0 +1,45 @@
+using System.Threading.Channels;
+using Membership.Daemon.Configuration;
+using Membership.Daemon.Views;
+using Membership.Failover;
+using Membership.KeeperContract;
+
+namespace Membership.Daemon.Resources;
+
+/// <summary>Keeps the keeper's picture of the cluster up to date over one connection, if any resource is an OCF agent.</summary>
+/// <param name="node">The name of the local node.</param>
+internal sealed class ClusterStatePublisher(
+    KeeperConnection link, string node, CurrentConfiguration configuration, QuorumHistory quorumStates, ResourceHistory resourceStates)
+{
+    private readonly Channel<bool> _sendingSlot = Channel.CreateBounded<bool>(1);
+    private ClusterConfiguration? _sentConfiguration;
+    private (ulong Quorum, ulong Resources) _sentRevisions;
+
+    /// <summary>Whether the keeper understands the command. Known once its inventory has arrived.</summary>
+    public bool IsSupported
+    {
+        get => Volatile.Read(ref field);
+        set => Volatile.Write(ref field, value);
+    }
+
+    /// <summary>Sends the current state unless the keeper already has it. Thread-safe.</summary>
+    public async Task SendIfChangedAsync(CancellationToken cancellationToken)
+    {
+        if (!IsSupported) return;
+        await _sendingSlot.Writer.WriteAsync(true, cancellationToken);
+        try
+        {
+            var (current, revisions) = (configuration.Value, (quorumStates.LastRevision, resourceStates.LastRevision));
+            if (ReferenceEquals(current, _sentConfiguration) && revisions == _sentRevisions) return;
+            (_sentConfiguration, _sentRevisions) = (current, revisions);
+            var state = resourceStates.Current?.State ?? FailoverState.Unknown;
+            if (state.Resources.Select(static each => each.Spec).Concat(current.Resources).Any(static spec => spec.Type == "ocf"))
+                await link.SendAsync(
+                    KeeperClusterState.CreateCommand(node, current, quorumStates.Current?.State, state), cancellationToken);
+        }
+        finally
+        {
+            _sendingSlot.Reader.TryRead(out _);
+        }
+    }
+}

@@ -1,0 +1,40 @@
+using System.Text.Json.Nodes;
+using Membership.Daemon.Configuration;
+using Membership.Failover;
+using Membership.KeeperContract;
+using Membership.Links;
+using Membership.Quorum;
+
+namespace Membership.Daemon.Resources;
+
+/// <summary>Translates what OCF agents query and the attributes that they set between the node and the keeper.</summary>
+internal static class KeeperClusterState
+{
+    public static KeeperCommand.SetClusterState CreateCommand(
+        string self, ClusterConfiguration configuration, QuorumState? quorum, FailoverState state) => new(
+        self, quorum?.IsQuorate ?? false,
+        [
+            .. configuration.Nodes.Select(node => new ClusterNodeState(
+                node.Id.Value, node.Name, quorum?.Members.Any(member => member.Node == node.Id && member.IsPresent) ?? false,
+                GetTransientAttributes(state, node.Id), node.Attributes)),
+        ],
+        [
+            .. state.Resources.Select(resource => new ClusterResourceState(
+                resource.Spec.Name, resource.Spec.Type,
+                resource.Spec.Type == "ocf" ? JsonNode.Parse(resource.Spec.Settings)?["agent"]?.GetValue<string>() : null,
+                resource.Owner is { } owner ? configuration.NameOf(owner) : null, resource.State == ResourceState.Running,
+                resource.State == ResourceState.Failed)),
+        ]);
+
+    /// <summary>Returns a member's transient attributes. Outside a primary view they are out of date, so there are none.</summary>
+    public static Dictionary<string, string> GetTransientAttributes(FailoverState state, NodeId node) =>
+        state.IsPrimary && state.Attributes.TryGetValue(node, out var attributes)
+            ? attributes.DistinctBy(static each => each.Name).ToDictionary(static each => each.Name, static each => each.Value)
+            : [];
+
+    public static NodeAttribute[] Convert(KeeperEvent.TransientAttributes attributes) =>
+    [
+        .. attributes.Values.OrderBy(static each => each.Key, StringComparer.Ordinal)
+            .Select(static each => NodeAttribute.Create(each.Key, each.Value)),
+    ];
+}
