@@ -153,7 +153,7 @@ internal sealed class ResourceApi(
             case ResourceAction.Move: return planner.PlanMove(named[0], node, quorumStates.Current?.State.ProtocolVersion ?? 0);
             case ResourceAction.Restart:
                 RequireProtocolVersion4("restarting a resource", $"run `mbr resource stop {name}` and `mbr resource start {name}`");
-                return planner.PlanRestart(name, named);
+                return planner.PlanRestart(named);
             default: return new ResourceCommandPlan([new(name, action, node)]);
         }
     }

@@ -55,11 +55,11 @@ internal sealed class ResourceCommandPlanner(IReadOnlyList<ResourceStatus> resou
     }
 
     /// <summary>Plans the restart of a running resource, or of the running copies of a clone, and of all that run with them.</summary>
-    /// <param name="name">The name in the request.</param>
-    /// <param name="named">The resource, or the copies, of that name.</param>
+    /// <param name="named">One resource, or all copies of a clone.</param>
     /// <exception cref="RpcException">The resource table would ignore the command.</exception>
-    public ResourceCommandPlan PlanRestart(string name, IReadOnlyList<ResourceStatus> named)
+    public ResourceCommandPlan PlanRestart(params IReadOnlyList<ResourceStatus> named)
     {
+        var name = named.Count > 1 ? named[0].Spec.ConfiguredName : named[0].Spec.Name;
         var running = named.Where(static each => each is { State: ResourceState.Running, IsHeld: false, IsStopped: false }).ToList();
         RequireRestartable(running.FirstOrDefault() ?? named[0]);
         List<ResourceStatus> followers = [.. running.SelectMany(_groups.ListRunningFollowers).Distinct()];

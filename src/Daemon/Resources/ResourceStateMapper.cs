@@ -127,7 +127,7 @@ internal sealed class ResourceStateMapper(CurrentConfiguration configuration, Qu
     /// <summary>Explains a resource's placement, using the reason that the placement decision recorded for each node.</summary>
     /// <param name="known">The current state.</param>
     /// <param name="named">One resource, or the copies of a clone. Each node is then described by its own copy.</param>
-    public Proto.ExplainResourceResponse Explain(ResourceSnapshot known, List<ResourceStatus> named)
+    public Proto.ExplainResourceResponse Explain(ResourceSnapshot known, params List<ResourceStatus> named)
     {
         // A copy that does not run needs the explanation most.
         var visible = GetVisibleStatus(known.State, named.Find(static each => each.NeedsOperator) ?? named[0]);
