@@ -5,16 +5,70 @@ using Membership.KeeperContract;
 
 namespace Membership.Keeper.Containers;
 
-/// <summary>The resource type <c>container</c>.</summary>
+/// <summary>The resource type <c>container</c>, for podman, docker and systemd-nspawn.</summary>
 /// <param name="directory">The keeper's runtime directory.</param>
 internal sealed class ContainerType(string directory, ChildProcesses children, KeeperLog log) : IResourceType
 {
+    private readonly Dictionary<string, EngineQueries> _engines = ((string[])["podman", "docker"])
+        .ToDictionary(static name => name, name => new EngineQueries(new RuntimeProgram(name), directory, children, log));
+
     public string Name => "container";
 
-    public IResource Create(HoldContext hold) => throw new ResourceException($"type container is not supported yet ({directory} {children} {log})");
+    public IResource Create(HoldContext hold)
+    {
+        var settings = ContainerSettings.Parse(hold.Record.Settings);
+        if (settings.IsNspawn) return new NspawnContainer(settings, hold, children);
+        // The directory may survive a reboot, after which hold IDs may repeat.
+        var recordPath = Path.Combine(directory, $"container.{hold.Record.Hold}.{HoldFile.CurrentBootId}.json");
+        return new EngineContainer(settings, hold, recordPath, children, GetImage(settings));
+    }
 
-    public Task<IReadOnlyDictionary<string, ScannedState>> ScanAsync(IReadOnlyList<KeeperCommand.AddScanTarget> targets) =>
-        Task.FromResult<IReadOnlyDictionary<string, ScannedState>>(new Dictionary<string, ScannedState>());
+    public async Task<IReadOnlyDictionary<string, ScannedState>> ScanAsync(IReadOnlyList<KeeperCommand.AddScanTarget> targets)
+    {
+        var containers = (
+            from target in targets
+            let settings = TryParse(target.Settings)
+            where settings is not null
+            select (target.Name, Settings: settings)).ToList();
+        var machines =
+            from each in containers
+            where each.Settings.IsNspawn
+            let isActive = NspawnMachine.For(each.Name, each.Settings).FindProcesses().Any()
+            select KeyValuePair.Create(each.Name, isActive ? ScannedState.Active : ScannedState.Inactive);
+        var engines = await Task.WhenAll(
+            from each in containers
+            where !each.Settings.IsNspawn
+            group each by each.Settings.Runtime into engine
+            select _engines[engine.Key].ScanAsync(
+                [.. engine.Select(static each => each.Name)],
+                TimeSpan.FromMilliseconds(engine.Max(static each => each.Settings.CheckTimeoutMs))));
+        return engines.SelectMany(static states => states).Concat(machines).DistinctBy(static each => each.Key).ToDictionary();
+    }
 
-    public PrerequisiteCheck? CreateReadinessCheck(KeeperCommand.AddReadinessTarget target) => null;
+    public PrerequisiteCheck? CreateReadinessCheck(KeeperCommand.AddReadinessTarget target)
+    {
+        var settings = ContainerSettings.Parse(target.Settings);
+        var mayPull = settings.Arguments?.LastOrDefault(static each => each.StartsWith("--pull=", StringComparison.Ordinal))
+            is not (null or "--pull=never");
+        // An earlier resource may mount the image of nspawn.
+        bool IsImageMissing() =>
+            settings.IsNspawn ? !target.StartsAfterOthers && !Path.Exists(settings.Image) : !mayPull && GetImage(settings).IsMissing;
+        return new PrerequisiteCheck(target.Name, ReadsFiles: true, () =>
+            !settings.Program.IsInstalled ? PrerequisiteFault.ProgramMissing : IsImageMissing() ? PrerequisiteFault.ImageMissing : null);
+    }
+
+    private ImageProbe GetImage(ContainerSettings settings) => _engines[settings.Runtime].GetImage(settings.Image);
+
+    /// <summary>Returns null for invalid settings. Those are reported when the resource is started.</summary>
+    private static ContainerSettings? TryParse(string settings)
+    {
+        try
+        {
+            return ContainerSettings.Parse(settings);
+        }
+        catch (ResourceException)
+        {
+            return null;
+        }
+    }
 }

@@ -1,0 +1,86 @@
+using System.Text.Json;
+using System.Text.Json.Serialization;
+using Membership.Keeper.HealthChecks;
+using Membership.Keeper.Resources;
+
+namespace Membership.Keeper.Containers;
+
+/// <summary>The settings of a <c>container</c> resource.</summary>
+/// <param name="Runtime"><c>podman</c>, <c>docker</c> or <c>nspawn</c>.</param>
+/// <param name="Image">The name of an image. For nspawn, the absolute path of a directory or a disk image.</param>
+/// <param name="Command">The program and its arguments. Null for the image's own command; nspawn then boots the image.</param>
+/// <param name="Environment">The environment variables inside the container.</param>
+/// <param name="Volumes">The mounts, each as SOURCE:TARGET or SOURCE:TARGET:OPTIONS.</param>
+/// <param name="Ports">The published ports, in the format of podman and docker.</param>
+/// <param name="Network">The network's name, or null for the runtime's default.</param>
+/// <param name="Arguments">Further options for the runtime.</param>
+/// <param name="Health">See <see cref="ResourceCommonSettings"/>.</param>
+/// <param name="Copy">The position of a clone's copy, which makes no difference to a container.</param>
+internal sealed record ContainerSettings(
+    string Runtime,
+    string Image,
+    IReadOnlyList<string>? Command = null,
+    IReadOnlyDictionary<string, string>? Environment = null,
+    IReadOnlyList<string>? Volumes = null,
+    IReadOnlyList<string>? Ports = null,
+    string? Network = null,
+    IReadOnlyList<string>? Arguments = null,
+    HealthSettings? Health = null,
+    JsonElement? Copy = null) : ServiceTimeouts
+{
+    private static readonly SettingsReader ContainerReader = new("container");
+
+    [JsonIgnore]
+    public bool IsNspawn => Runtime == "nspawn";
+
+    /// <summary>The runtime's program.</summary>
+    [JsonIgnore]
+    public RuntimeProgram Program => new(IsNspawn ? "systemd-nspawn" : Runtime);
+
+    /// <summary>Parses and validates the settings from JSON.</summary>
+    /// <exception cref="ResourceException">The settings are invalid. The message describes the first error.</exception>
+    public static ContainerSettings Parse(string text)
+    {
+        var settings = ContainerReader.Read(text, ContainerJsonContext.Default.ContainerSettings);
+        settings.Validate();
+        ContainerReader.RequireValidForExec(
+            settings.Environment,
+            [
+                settings.Image, settings.Network ?? "", .. settings.Command ?? [], .. settings.Volumes ?? [], .. settings.Ports ?? [],
+                .. settings.Arguments ?? [],
+            ]);
+        ContainerReader.Require(settings.Runtime is "podman" or "docker" or "nspawn", "runtime must be podman, docker or nspawn");
+        ContainerReader.Require(
+            settings.IsNspawn ? settings.Image is ['/', ..] : settings.Image is [not '-', ..],
+            "image must be the name of an image, or for nspawn an absolute path");
+        ContainerReader.Require(
+            (settings.Volumes ?? []).All(static volume => volume.Split(':') is [_, _] or [_, _, _]),
+            "a volume must be SOURCE:TARGET or SOURCE:TARGET:OPTIONS");
+        return settings;
+    }
+
+    /// <summary>Returns the container's name. The copy NAME@NODE of a clone is called NAME, because a node runs only one copy.</summary>
+    public static string GetContainerName(string resource) => resource.Split('@')[0];
+
+    /// <summary>Returns the first host path of a volume that does not exist, or null if all exist. May block on disk I/O.</summary>
+    public string? FindMissingVolume() =>
+        Volumes?.Select(static volume => volume.Split(':')[0]).FirstOrDefault(static source => source is ['/', ..] && !Path.Exists(source));
+
+    /// <summary>Refuses a start without the data. Docker would create an empty directory instead.</summary>
+    /// <exception cref="ResourceException">The host path of a volume does not exist.</exception>
+    public void RequireVolumes()
+    {
+        if (FindMissingVolume() is { } source)
+            throw new ResourceException(
+                $"the volume {source} does not exist on this node. Create it, or use with: to name the resource that mounts it");
+    }
+}
+
+[JsonSourceGenerationOptions(
+    PropertyNamingPolicy = JsonKnownNamingPolicy.SnakeCaseLower,
+    UnmappedMemberHandling = JsonUnmappedMemberHandling.Disallow,
+    RespectNullableAnnotations = true,
+    RespectRequiredConstructorParameters = true)]
+[JsonSerializable(typeof(ContainerSettings))]
+[JsonSerializable(typeof(ContainerRecord))]
+internal sealed partial class ContainerJsonContext : JsonSerializerContext;

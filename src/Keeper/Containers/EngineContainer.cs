@@ -1,0 +1,340 @@
+using System.Diagnostics.CodeAnalysis;
+using Membership.Keeper.Processes;
+using Membership.Keeper.Resources;
+using Membership.KeeperContract;
+using Membership.Linux;
+
+namespace Membership.Keeper.Containers;
+
+/// <summary>A container of podman or docker. The engine starts and stops it, but the kernel's process list shows whether it runs.</summary>
+/// <remarks>
+/// The container is created first and started afterwards, so that its ID is on disk before it has any process. It has stopped when its
+/// processes are gone and the engine cannot start it again; see <see cref="ContainerRecord.MayStart"/>.
+/// </remarks>
+[SuppressMessage(
+    "Design", "CA1001",
+    Justification = "The cancellation token source has no timer, so it holds nothing to free. StopAsync disposes _output.")]
+internal sealed class EngineContainer : IResource
+{
+    private static readonly TimeSpan ExitPollInterval = TimeSpan.FromMilliseconds(250);
+
+    /// <summary>The time that the attached client gets to pass on the last output and the exit code of a container.</summary>
+    private static readonly TimeSpan ClientExitWait = TimeSpan.FromSeconds(2);
+
+    /// <summary>The time that the engine gets to clean up after a kill, if the stop does not depend on its answer.</summary>
+    private static readonly TimeSpan CleanupWait = TimeSpan.FromSeconds(2);
+
+    private readonly ContainerSettings _settings;
+    private readonly HoldContext _hold;
+    private readonly string _name;
+    private readonly string _recordPath;
+    private readonly ChildProcesses _children;
+    private readonly ImageProbe _image;
+    private readonly ControlGroup? _clientGroup;
+    private readonly ContainerProcesses _processes;
+    private readonly TaskCompletionSource<string> _ended = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly CancellationTokenSource _forceStop = new();
+    private volatile ContainerRecord? _record;   // Null until there is a container that may run.
+    private ServiceOutput? _output;
+    private Task<ExitStatus>? _exit;   // The exit of the client that started the container, if this keeper started it.
+    private Task _maintenanceChange;   // Completes when maintenance has begun or ended since the last lookup by name.
+    private bool _wasInMaintenance;   // Maintenance was on at the last lookup by name.
+
+    /// <param name="recordPath">The file for the <see cref="ContainerRecord"/> of this hold.</param>
+    /// <exception cref="ResourceException">The previous keeper's record cannot be read.</exception>
+    public EngineContainer(ContainerSettings settings, HoldContext hold, string recordPath, ChildProcesses children, ImageProbe image)
+    {
+        (_settings, _hold, _recordPath, _children, _image) = (settings, hold, recordPath, children, image);
+        (_name, _clientGroup) = (ContainerSettings.GetContainerName(hold.Record.Name), ControlGroup.Find(hold.Record.Group));
+        (_maintenanceChange, _wasInMaintenance) = (hold.Maintenance.NextChange, hold.Maintenance.IsSet);
+        _record = ContainerRecord.Read(recordPath);
+        _processes = ContainerProcesses.InCgroupOf(() => _record?.Id);
+    }
+
+    public TimeSpan? HealthCheckInterval => TimeSpan.FromMilliseconds(_settings.CheckIntervalMs);
+
+    public TimeSpan StartTimeout => TimeSpan.FromMilliseconds(_settings.StartTimeoutMs);
+
+    public Task<string> Ended => _ended.Task;
+
+    /// <summary>The client that was attached when the start completed. The next keeper learns from it that the start did complete.</summary>
+    public ProcessKey? MainProcess { get; private set; }
+
+    public bool HasPrerequisites => _settings.Program.IsInstalled && !_image.IsMissing && _settings.FindMissingVolume() is null;
+
+    private TimeSpan QueryTimeout => TimeSpan.FromMilliseconds(_settings.CheckTimeoutMs);
+
+    private bool MayHaveBeenReplacedByHand => _wasInMaintenance || _maintenanceChange.IsCompleted;
+
+    /// <summary>Whether the end of the known processes does not prove that the container has stopped.</summary>
+    private bool NeedsConfirmation => _record?.MayStart == true || MayHaveBeenReplacedByHand;
+
+    private ServiceOutput Output => _output ??= new ServiceOutput(_hold.OpenOutput());
+
+    private ContainerEngine Engine => new(_settings.Program, Output.QueryPipe, _children, _hold.MarkerVariable, _clientGroup);
+
+    private ProcessFamily Clients => new(_hold.MarkerVariable, leader: null, _clientGroup);
+
+    public async Task StartAsync(CancellationToken cancellationToken)
+    {
+        using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, _forceStop.Token);
+        limit.CancelAfter(StartTimeout);
+        try
+        {
+            if (!await TakeOverOrRemoveExistingAsync(limit.Token)) await CreateAndStartAsync(limit.Token);
+            MainProcess = _record?.Client;
+        }
+        catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested && !_forceStop.IsCancellationRequested)
+        {
+            throw new ResourceException(
+                $"{_settings.Runtime} did not start container {_name} within {StartTimeout.TotalSeconds} s"
+                + Output.LogPipe.LastOutputSuffix);
+        }
+    }
+
+    public void Adopt(ProcessKey? mainProcess)
+    {
+        MainProcess = mainProcess;
+        if (mainProcess is null || _record is null) _ended.TrySetResult("was still starting when the keeper exited");
+        else _ = Output;   // Resumes copying the output to the log.
+    }
+
+    public async Task<HealthCheckResult> CheckHealthAsync(CancellationToken cancellationToken)
+    {
+        if (MayHaveBeenReplacedByHand) _ = await TryLookUpByNameAsync(cancellationToken);
+        if (!_processes.Exist)
+            return new HealthCheckResult(Health.Exited, await DescribeExitAsync(cancellationToken)) { IsStopped = true };
+        try
+        {
+            AttachIfDetached();
+        }
+        catch (ResourceException e)
+        {
+            _hold.Log($"cannot copy the container's output to the log: {e.Message}");
+        }
+
+        return HealthCheckResult.Healthy;
+    }
+
+    public async Task WaitForNextCheckAsync(TimeSpan interval, CancellationToken cancellationToken)
+    {
+        var startedAt = TimeProvider.System.GetTimestamp();
+        // In maintenance, a container whose exit has been reported is checked at the usual interval.
+        if (_hold.Maintenance.IsSet && !_processes.Exist) await Task.Delay(interval, cancellationToken);
+        while (interval - TimeProvider.System.GetElapsedTime(startedAt) is { Ticks: > 0 } remaining && _processes.Exist)
+            await Task.Delay(remaining < ExitPollInterval ? remaining : ExitPollInterval, cancellationToken);
+    }
+
+    public void Resume() => _processes.Resume();
+
+    public async Task StopAsync(TimeSpan timeout)
+    {
+        if (_record is not null) await StopContainerAsync(timeout);
+        await Clients.TerminateAsync(sendSigterm: false, static () => true, static () => { });
+        File.Delete(_recordPath);
+        _output?.Dispose();
+        _output = null;
+    }
+
+    public void ForceStop()
+    {
+        // Cancel asynchronously, so that continuations do not run on the lease monitor's thread.
+        _forceStop.CancelAsync().LogOnFailure("cancelling the commands of a container");
+        KillStartingClient();
+        _processes.KillQuickly();
+    }
+
+    /// <summary>Deals with a container that has the name already. Returns true if it runs and now belongs to this hold.</summary>
+    private async Task<bool> TakeOverOrRemoveExistingAsync(CancellationToken cancellationToken)
+    {
+        if (!(await Engine.ListAsync(StartTimeout, cancellationToken)).TryGetValue(_name, out var id)) return false;
+        var state = await Engine.InspectAsync(id, StartTimeout, cancellationToken);
+        if (!state.IsInactive) Save(new ContainerRecord(id, MayStart: true));
+        if (state.IsRunning && _processes.Exist)
+        {
+            _hold.Log($"container {_name} is already running; the cluster now manages it and will also stop and remove it");
+            AttachIfDetached();
+            return true;
+        }
+
+        _hold.Log($"removing the leftover container {_name} ({state.Status})");
+        await Engine.RemoveAsync(id, StartTimeout, cancellationToken);
+        await _processes.WaitUntilGoneAsync(static () => true).WaitAsync(cancellationToken);
+        _record = null;
+        return false;
+    }
+
+    private async Task CreateAndStartAsync(CancellationToken cancellationToken)
+    {
+        _settings.RequireVolumes();
+        var record = new ContainerRecord(await CreateAsync(cancellationToken), MayStart: true);
+        Save(record);
+        cancellationToken.ThrowIfCancellationRequested();
+        (var client, _exit) = Engine.Start(record.Id, Output.LogPipe.Path);
+        Save(record with { Client = client });
+        // The first process is the runtime's own, which may still fail to execute the container's program.
+        while (!_processes.Exist || !(await Engine.InspectAsync(record.Id, StartTimeout, cancellationToken)).IsRunning)
+        {
+            if (_exit.IsCompleted) throw new ResourceException($"container {_name} {await _exit}{Output.LogPipe.LastOutputSuffix}");
+            await Task.Delay(ContainerProcesses.PollInterval, cancellationToken);
+        }
+
+        Save(record with { Client = client, MayStart = false });
+    }
+
+    private async Task<string> CreateAsync(CancellationToken cancellationToken)
+    {
+        try
+        {
+            return await Engine.CreateAsync(_name, _settings, StartTimeout, cancellationToken);
+        }
+        catch (ResourceException)
+        {
+            if (!await _image.RefreshAsync().WaitAsync(cancellationToken)) throw;
+            throw new ResourceException(
+                $"the image {_settings.Image} is missing on this node. Load it with {_settings.Runtime} pull or {_settings.Runtime} load");
+        }
+    }
+
+    /// <summary>The client exits when the container or the engine's daemon is restarted.</summary>
+    private void AttachIfDetached()
+    {
+        if (_record is not { } record || (record.Client is { } client && ContainerProcesses.IsAlive(client))) return;
+        _exit = null;
+        Save(record with { Client = Engine.Attach(record.Id, Output.LogPipe.Path) });
+    }
+
+    private async Task<string> DescribeExitAsync(CancellationToken cancellationToken)
+    {
+        if (_exit is not null) await Task.WhenAny(_exit, Task.Delay(ClientExitWait, cancellationToken));
+        var lastOutput = Output.LogPipe.LastOutputSuffix;
+        try
+        {
+            var timeout = QueryTimeout < ClientExitWait ? QueryTimeout : ClientExitWait;
+            return _record is { } record && await Engine.InspectAsync(record.Id, timeout, cancellationToken) is { IsInactive: true } state
+                ? $"container {_name} exited with code {state.ExitCode}{lastOutput}"
+                : $"container {_name} has no process left{lastOutput}";
+        }
+        catch (ResourceException e)
+        {
+            return $"container {_name} has no process left ({e.Message}){lastOutput}";
+        }
+    }
+
+    /// <summary>Follows the name to another container, if an operator has replaced it. Returns the error if the engine fails.</summary>
+    private async Task<string?> TryLookUpByNameAsync(CancellationToken cancellationToken)
+    {
+        var (change, inMaintenance) = (_hold.Maintenance.NextChange, _hold.Maintenance.IsSet);
+        try
+        {
+            // A container that was only renamed stays the resource.
+            if ((await Engine.ListAsync(QueryTimeout, cancellationToken)).TryGetValue(_name, out var id) && id != _record?.Id)
+            {
+                Save(new ContainerRecord(id, MayStart: true));
+                _hold.Log($"container {_name} was replaced by hand; the cluster now manages the new one and will also stop and remove it");
+            }
+
+            (_maintenanceChange, _wasInMaintenance) = (change, inMaintenance);
+            return null;
+        }
+        catch (ResourceException e)
+        {
+            return e.Message;
+        }
+    }
+
+    /// <exception cref="ResourceException">The engine has not confirmed the removal, and may still run the container.</exception>
+    private async Task StopContainerAsync(TimeSpan timeout)
+    {
+        var requestedAt = TimeProvider.System.GetTimestamp();
+        TimeSpan GetRemaining() =>
+            !_forceStop.IsCancellationRequested && timeout - TimeProvider.System.GetElapsedTime(requestedAt) is { Ticks: > 0 } remaining
+                ? remaining
+                : TimeSpan.Zero;
+        bool MustKill() => GetRemaining() <= TimeSpan.Zero;
+
+        if (MustKill()) KillStartingClient();
+        var removing = AskEngineToStopAndRemoveAsync(GetRemaining);
+        await KillWhileAsync(removing, MustKill);
+        await _processes.WaitUntilGoneAsync(MustKill);
+        if (await removing is not { } failure) return;
+        if (NeedsConfirmation)
+            throw new ResourceException(
+                $"cannot confirm that container {_name} has stopped, because {_settings.Runtime} may still run it: {failure}. "
+                + $"Repair {_settings.Runtime} on this node");
+        _hold.Log($"container {_name} has stopped, but is removed only at its next start: {failure}");
+    }
+
+    /// <summary>Returns null once the engine has removed the container, and otherwise the engine's error.</summary>
+    /// <param name="getRemaining">Returns the time that is left until the container is killed.</param>
+    private async Task<string?> AskEngineToStopAndRemoveAsync(Func<TimeSpan> getRemaining)
+    {
+        // A hung engine must not delay the report of a stop that is certain, or the watchdog would reset the node.
+        using var patience = new CancellationTokenSource();
+        void LimitPatience() => patience.CancelAfter(NeedsConfirmation ? Timeout.InfiniteTimeSpan : getRemaining() + CleanupWait);
+        LimitPatience();
+        await using var atLeaseExpiry = _forceStop.Token.Register(LimitPatience);
+        try
+        {
+            if (await TryLookUpByNameAsync(patience.Token) is { } failure)
+            {
+                if (getRemaining() > TimeSpan.Zero) SignalDirectly(failure);
+                return failure;
+            }
+
+            LimitPatience();   // The lookup may have found another container.
+            if (_record is not { Id: var id }) return null;
+            if (getRemaining() > TimeSpan.Zero && _processes.Exist) await AskToStopAsync(id, getRemaining);
+            KillStartingClient();
+            await _processes.WaitUntilGoneAsync(() => getRemaining() <= TimeSpan.Zero);
+            if (_exit is not null) await Task.WhenAny(_exit, Task.Delay(ClientExitWait, _forceStop.Token));
+            await Engine.RemoveAsync(id, QueryTimeout, patience.Token);
+            return null;
+        }
+        catch (Exception e) when (e is ResourceException or OperationCanceledException)
+        {
+            return e is ResourceException ? e.Message : $"{_settings.Runtime} did not answer";
+        }
+    }
+
+    private async Task AskToStopAsync(string id, Func<TimeSpan> getRemaining)
+    {
+        try
+        {
+            if (getRemaining() is { Ticks: > 0 } remaining) await Engine.StopAsync(id, remaining, _forceStop.Token);
+        }
+        catch (Exception e) when (e is ResourceException or OperationCanceledException)
+        {
+            if (getRemaining() > TimeSpan.Zero) SignalDirectly(e.Message);
+        }
+    }
+
+    private void SignalDirectly(string reason)
+    {
+        if (!_processes.Exist) return;
+        _hold.Log($"sending SIGTERM to the container directly: {reason}");
+        _processes.Terminate();
+    }
+
+    /// <summary>Interrupts a start that has not completed. With podman, the client itself starts the container.</summary>
+    private void KillStartingClient()
+    {
+        if (MainProcess is null && _record?.Client is { } client) ProcessFamily.Signal([client], ProcessCalls.SignalKill);
+    }
+
+    /// <summary>Waits for a command of the engine, which may hang, and meanwhile kills the container when that is due.</summary>
+    private async Task KillWhileAsync(Task command, Func<bool> mustKill)
+    {
+        while (!command.IsCompleted)
+        {
+            if (mustKill()) _processes.Kill();
+            await Task.WhenAny(command, Task.Delay(ExitPollInterval));
+        }
+    }
+
+    private void Save(ContainerRecord record)
+    {
+        _record = record;
+        record.Write(_recordPath);
+    }
+}

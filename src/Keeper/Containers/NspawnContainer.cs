@@ -1,0 +1,130 @@
+using Membership.Keeper.Processes;
+using Membership.Keeper.Resources;
+using Membership.Linux;
+
+namespace Membership.Keeper.Containers;
+
+/// <summary>
+/// A container of systemd-nspawn. That program stays in the foreground and keeps the container in the hold's cgroup, so it is supervised as
+/// a <see cref="ProcessResource"/>.
+/// </summary>
+internal sealed class NspawnContainer : IResource
+{
+    private readonly ContainerSettings _settings;
+    private readonly HoldContext _hold;
+    private readonly ChildProcesses _children;
+    private readonly NspawnMachine _machine;
+    private readonly ContainerProcesses _processes;
+    private readonly TaskCompletionSource<Task<string>> _supervised = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private volatile ProcessResource _supervisor;
+    private volatile bool _isForceStopped;
+
+    public NspawnContainer(ContainerSettings settings, HoldContext hold, ChildProcesses children)
+    {
+        (_settings, _hold, _children, _machine) = (settings, hold, children, NspawnMachine.For(hold.Record.Name, settings));
+        (_processes, Ended) = (new ContainerProcesses(_machine.FindProcesses), _supervised.Task.Unwrap());
+        // Enough to adopt or kill the container. The full command needs the file system, which may hang.
+        _supervisor = CreateSupervisor([settings.Program.Name]);
+    }
+
+    public TimeSpan? HealthCheckInterval => null;
+
+    public TimeSpan StartTimeout => TimeSpan.FromMilliseconds(_settings.StartTimeoutMs);
+
+    public Task<string> Ended { get; }
+
+    public ProcessKey? MainProcess => _supervisor.MainProcess;
+
+    public bool HasPrerequisites => _settings.Program.IsInstalled && Path.Exists(_settings.Image) && _settings.FindMissingVolume() is null;
+
+    public async Task StartAsync(CancellationToken cancellationToken)
+    {
+        if (_processes.Exist)
+        {
+            _hold.Log($"machine {_machine.Name} is already running; stopping it, so that it can be started under the keeper's control");
+            await ShutDownAsync(TimeSpan.FromMilliseconds(_hold.Record.StopTimeoutMs), cancellationToken);
+        }
+
+        _supervisor = CreateSupervisor(await Task.Run(BuildCommand, cancellationToken).WaitAsync(cancellationToken));
+        if (_isForceStopped) throw new ResourceException("the lease expired before the container could be started");
+        await _supervisor.StartAsync(cancellationToken);
+        var startedAt = TimeProvider.System.GetTimestamp();
+        while (!_processes.List().Any(HasExecutedItsProgram))
+        {
+            if (_supervisor.Ended.IsCompleted) throw new ResourceException(await _supervisor.Ended);
+            if (TimeProvider.System.GetElapsedTime(startedAt) > StartTimeout)
+                throw new ResourceException($"systemd-nspawn did not start machine {_machine.Name} within {StartTimeout.TotalSeconds} s");
+            await Task.Delay(ContainerProcesses.PollInterval, cancellationToken);
+        }
+
+        _supervised.SetResult(_supervisor.Ended);
+    }
+
+    public void Adopt(ProcessKey? mainProcess)
+    {
+        _supervisor.Adopt(mainProcess);
+        _ = _processes.List();   // Remembers the init process, which ForceStop kills.
+        _supervised.SetResult(_supervisor.Ended);
+    }
+
+    public Task<HealthCheckResult> CheckHealthAsync(CancellationToken cancellationToken) => Task.FromResult(HealthCheckResult.Healthy);
+
+    public void Resume() => _processes.Resume();
+
+    public async Task StopAsync(TimeSpan timeout)
+    {
+        await ShutDownAsync(timeout, CancellationToken.None);
+        await _supervisor.StopAsync(TimeSpan.Zero);
+    }
+
+    public void ForceStop()
+    {
+        _isForceStopped = true;
+        _processes.KillQuickly();
+        _supervisor.ForceStop();
+    }
+
+    /// <summary>Signals only systemd-nspawn, which passes the request on, so that the container's init stops its services in order.</summary>
+    private async Task ShutDownAsync(TimeSpan timeout, CancellationToken cancellationToken)
+    {
+        var requestedAt = TimeProvider.System.GetTimestamp();
+        bool MustKill() => _isForceStopped || TimeProvider.System.GetElapsedTime(requestedAt) >= timeout;
+        if (!MustKill()) _processes.Terminate();
+        await _processes.WaitUntilGoneAsync(MustKill).WaitAsync(cancellationToken);
+    }
+
+    /// <summary>The processes that set up the container have the name of systemd-nspawn, or one in parentheses.</summary>
+    private bool HasExecutedItsProgram(ProcessKey process) =>
+        ContainerProcesses.ReadProcFile(process.Id, "comm").TrimEnd() is { Length: > 0 } name
+        && (name == "(sd-stubinit)" || (name != _settings.Program.Name && name[0] != '('));
+
+    private ProcessResource CreateSupervisor(string[] command) =>
+        new(new ProcessSettings(command), _hold.MarkerVariable, ControlGroup.Find(_hold.Record.Group), _children, _hold.OpenOutput);
+
+    private string[] BuildCommand()
+    {
+        var (program, image) = (_settings.Program.Locate(), _settings.Image);
+        if (!Path.Exists(image)) throw new ResourceException($"the image {image} is missing on this node. Copy it there");
+        _settings.RequireVolumes();
+        return
+        [
+            program, "--quiet", $"--machine={_machine.Name}", Directory.Exists(image) ? $"--directory={image}" : $"--image={image}",
+            "--register=no", "--keep-unit", "--console=pipe", _settings.Command is null ? "--boot" : "--kill-signal=SIGTERM",
+            .. (_settings.Environment ?? new Dictionary<string, string>()).Select(static each => $"--setenv={each.Key}={each.Value}"),
+            .. (_settings.Volumes ?? []).Select(FormatVolume),
+            .. _settings.Network switch
+            {
+                null or "host" => Array.Empty<string>(),
+                "none" => ["--private-network"],
+                var bridge => [$"--network-bridge={bridge}"],
+            },
+            .. _settings.Arguments ?? [], "--", .. _settings.Command ?? [],
+        ];
+    }
+
+    private static string FormatVolume(string volume)
+    {
+        var parts = volume.Replace(@"\", @"\\", StringComparison.Ordinal).Split(':');
+        return $"{(parts is [_, _, "ro"] ? "--bind-ro" : "--bind")}={parts[0]}:{parts[1]}";
+    }
+}
