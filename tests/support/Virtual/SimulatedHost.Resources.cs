@@ -191,6 +191,16 @@ public sealed partial class SimulatedHost
     /// <summary>Makes exactly the given probes fail on this host from now on.</summary>
     public void FailProbes(IReadOnlyList<string> failed) => DeliverToNode(DaemonGeneration, node => node.OnProbes(LocalTime, failed, this));
 
+    /// <summary>Makes the keeper report the node's transient attributes.</summary>
+    public void ReportAttributes(IReadOnlyList<NodeAttribute> attributes)
+    {
+        _world.WriteTraceLine(this, $"has [{string.Join(' ', attributes.Select(static each => $"{each.Name}={each.Value}"))}]");
+        DeliverToNode(DaemonGeneration, node => node.OnAttributes(LocalTime, attributes, this));
+    }
+
+    /// <summary>Ends the process of a resource that the keeper runs here, if there is one. The keeper notices at its next check.</summary>
+    public void KillResource(string name) => Keeper.SetRunningByHand(name, isRunning: false);
+
     /// <summary>Makes the keeper report that it could not start the given resources. Their starts still succeed.</summary>
     public void ReportNotReady(IReadOnlyList<NotReadyResource> notReady)
     {
@@ -317,7 +327,7 @@ public sealed partial class SimulatedHost
         ArmAndReportWatchdog(node);
         node.OnKeeper(LocalTime, Keeper.HeldResources, this);
         Keeper.ReportHungStops();
-        Keeper.ReportStoppedOnHold();
+        Keeper.RepeatTroubles();
         RecallConfirmations(node);
     }
 

@@ -133,5 +133,6 @@ internal sealed class AvailabilityCheck(SimulatedCluster world, RandomizedRunSet
 
     private string? FindStoppedResource(Func<ResourceSpec, bool> mustRun) =>
         world.Hosts[0].ResourceFile
+            .Where(spec => spec.CopyOf is null || world.Hosts.Any(host => host.IsRunning && spec.MayRunOn(host.Id)))
             .FirstOrDefault(spec => mustRun(spec) && !world.Hosts.Any(host => host.ServesResource(spec.Name)))?.Name;
 }

@@ -53,6 +53,9 @@ public sealed partial record RandomizedRunSettings
     /// <summary>The readiness reports and restarts, or null if the run has none.</summary>
     public ReadinessFaults? ReadinessFaults { get; init; }
 
+    /// <summary>The failures of copies and mounts and the health attributes, or null if the run has none.</summary>
+    public PlacementFaults? PlacementFaults { get; init; }
+
     /// <summary>The faults that concern services outside the cluster's control, or null if the run has none.</summary>
     public ServiceFaults? ServiceFaults { get; init; }
 
@@ -105,7 +108,8 @@ public sealed partial record RandomizedRunSettings
             options.KeeperFaults, isNeeded: options.Fencing == true),
             seed, options.Fencing),
             seed), seed), seed);
-        return ReadinessFaults.AddTo(ServiceFaults.AddTo(swarm, seed, options.Services), seed, options.Readiness);
+        swarm = ReadinessFaults.AddTo(ServiceFaults.AddTo(swarm, seed, options.Services), seed, options.Readiness);
+        return PlacementFaults.AddTo(swarm, seed, options.Placement);
     }
 
     private static List<StepKind> PickFaultKinds(SeededRandom random)

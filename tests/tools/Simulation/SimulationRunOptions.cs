@@ -11,18 +11,21 @@ namespace Membership.Simulation;
 /// </param>
 /// <param name="Services">Whether a run with keeper faults also has <see cref="ServiceFaults"/>. If null, the seed decides.</param>
 /// <param name="Readiness">Whether a run with keeper faults also has <see cref="ReadinessFaults"/>. If null, the seed decides.</param>
+/// <param name="Placement">Whether a run with keeper faults also has <see cref="PlacementFaults"/>.</param>
 public sealed record SimulationRunOptions(
     int Nodes = 5,
     bool? LockContention = null,
     bool? KeeperFaults = null,
     bool? Fencing = null,
     bool? Services = null,
-    bool? Readiness = null)
+    bool? Readiness = null,
+    bool Placement = false)
 {
     /// <summary>These settings as command-line arguments.</summary>
     public string CommandLineArguments =>
         (Nodes == 5 ? "" : $" --nodes {Nodes}") + FormatToggle(LockContention, "contention") + FormatToggle(KeeperFaults, "owners")
-        + FormatToggle(Fencing, "fencing") + FormatToggle(Services, "services") + FormatToggle(Readiness, "readiness");
+        + FormatToggle(Fencing, "fencing") + FormatToggle(Services, "services") + FormatToggle(Readiness, "readiness")
+        + (Placement ? " --placement" : "");
 
     private static string FormatToggle(bool? isEnabled, string name) =>
         isEnabled switch { true => $" --{name}", false => $" --no-{name}", null => "" };

@@ -12,6 +12,7 @@ public class SimulationTests(ITestOutputHelper output)
     private const int RandomSeedCount = 24;
     private const int ContentionSeedCount = 12;
     private const int KeeperFaultSeedCount = 24;
+    private const int PlacementSeedCount = 6;
 
     [Fact]
     public void Regression_seeds_pass()
@@ -31,7 +32,8 @@ public class SimulationTests(ITestOutputHelper output)
                 seed,
                 new SimulationRunOptions(
                     nodes, fields.Contains("contention"), fields.Contains("owners") ? true : fields.Contains("fencing") ? null : false,
-                    fields.Contains("fencing"), fields.Contains("services"), fields.Contains("readiness")), keep);
+                    fields.Contains("fencing"), fields.Contains("services"), fields.Contains("readiness"), fields.Contains("placement")),
+                keep);
 
             Assert.True(result.Outcome != RunOutcome.Failed, $"seed {seed}: {string.Join('\n', result.Violations)}");
         }
@@ -66,13 +68,15 @@ public class SimulationTests(ITestOutputHelper output)
             campaign.FailedRuns.Count == 0, string.Join('\n', campaign.FailedRuns.Select(run => $"{run.Seed}: {run.Violations[0]}")));
     }
 
-    [Fact]
-    public void Exclusive_resources_never_run_twice_and_all_resources_recover_in_time()
+    [Theory]
+    [InlineData(false, KeeperFaultSeedCount)]
+    [InlineData(true, PlacementSeedCount)]
+    public void Exclusive_resources_never_run_twice_and_all_resources_recover_in_time(bool hasClones, int seeds)
     {
         var random = new SeededRandom(87);
-        var campaign = new SimulationCampaign(new SimulationRunOptions(KeeperFaults: true));
+        var campaign = new SimulationCampaign(new SimulationRunOptions(KeeperFaults: true, Placement: hasClones));
 
-        campaign.Run(Enumerable.Range(0, KeeperFaultSeedCount).Select(_ => random.NextUInt64() >> 16).ToList(), 2, null, output.WriteLine);
+        campaign.Run(Enumerable.Range(0, seeds).Select(_ => random.NextUInt64() >> 16).ToList(), 2, null, output.WriteLine);
 
         output.WriteLine(campaign.FormatReport());
         Assert.True(

@@ -102,6 +102,7 @@ public static class Simulator
             swarm.ScheduleResourceMoves(world, seed);
             swarm.ServiceFaults?.Schedule(world, seed);
             swarm.ReadinessFaults?.Schedule(world, seed);
+            swarm.PlacementFaults?.Schedule(world, seed);
             if (swarm.Contention is { } contention) world.StartLockContention(contention);
             else foreach (var host in world.Hosts) host.StartLockClients(swarm.LockClientsPerNode, swarm.LockClientsMigrate);
             swarm.ScheduleConfigurationChanges(world, seed);

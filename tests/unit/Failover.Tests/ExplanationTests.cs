@@ -33,9 +33,12 @@ public sealed class ExplanationTests
     public void Every_obstacle_has_its_own_code_and_names_its_node()
     {
         var obstacles = Enum.GetValues<ObstacleKind>()
-            .Select(static kind => new Obstacle(
-                new NodeId(7), kind, "db",
-                kind == ObstacleKind.NotReady ? NotReadyCause.NoCarrier : new ResourceFailure(1, 1, "exit status 1")))
+            .Select(static kind => new Obstacle(new NodeId(7), kind, "db", kind switch
+            {
+                ObstacleKind.NotReady => NotReadyCause.NoCarrier,
+                ObstacleKind.NoCapacity => new CapacityShortage("memory", 4, 2, 8),
+                _ => new ResourceFailure(1, 1, "exit status 1"),
+            }))
             .ToList();
 
         Assert.Distinct(obstacles.Select(static obstacle => obstacle.Code));

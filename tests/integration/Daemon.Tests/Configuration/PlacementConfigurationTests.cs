@@ -74,7 +74,7 @@ public sealed class PlacementConfigurationTests
     [Theory]
     [InlineData("a: copies: 2", "resources[0].copies must be all or a list of nodes, not a count")]
     [InlineData("a: copies: []", "resources[0].copies must be all or a list of nodes")]
-    [InlineData("a: copies: [n4]", "resources[0].copies[0] is \"n4\", which is not a configured node")]
+    [InlineData("a: copies: [n4]", "resources[0].copies[0] is n4, which is not a configured node")]
     [InlineData("a: copies: [n1], only: [n1]", "resources[0].only conflicts with the list under copies")]
     [InlineData("a: copies: all, exclusive: true", "resources[0].exclusive conflicts with copies")]
     [InlineData("a: copies: all, prefer: n1", "resources[0].prefer conflicts with copies")]
@@ -87,9 +87,9 @@ public sealed class PlacementConfigurationTests
     [InlineData("a: only: { rack: c }", "resources[0].only requires rack: c, which no node has")]
     [InlineData("a: only: { rakc: a }", "resources[0].only.rakc is not an attribute of any node. Did you mean rack?")]
     [InlineData("a: only: {}", "resources[0].only is an empty map")]
-    [InlineData("a: needs: { memory: -1 }", "resources[0].needs.memory is \"-1\", but must be a whole number")]
+    [InlineData("a: needs: { memory: -1 }", "resources[0].needs.memory is -1, but must be a whole number")]
     [InlineData("a: needs: { memory: 1, memory: 2 }", "resources[0].needs.memory is defined twice")]
-    [InlineData("a: needs: { disk: 1 }", "uses disk as a capacity, but node n1 has the value \"2TB\"")]
+    [InlineData("a: needs: { disk: 1 }", "uses disk as a capacity, but node n1 has the value 2TB")]
     public void Invalid_placement_is_refused_with_one_error(string resources, string error) =>
         Assert.Contains(error, Assert.Single(Read(resources, Nodes).Errors).ToString(), StringComparison.Ordinal);
 

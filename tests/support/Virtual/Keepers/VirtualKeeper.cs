@@ -59,6 +59,9 @@ internal sealed partial class VirtualKeeper(SimulatedCluster world, SimulatedHos
 
         public bool IsOnHold { get; set; }
 
+        /// <summary>The run has failed, and ends when the daemon commands its stop.</summary>
+        public bool HasFailed { get; set; }
+
         /// <summary>True if the keeper has reported that the process is gone, and keeps the run because of a hold.</summary>
         public bool IsStoppedOnHold { get; set; }
 
@@ -183,17 +186,18 @@ internal sealed partial class VirtualKeeper(SimulatedCluster world, SimulatedHos
     /// <summary>Starts or stops the process of a managed resource behind the keeper's back, which notices at its next check.</summary>
     public void SetRunningByHand(string name, bool isRunning)
     {
-        if (_resourceRuns.Values.FirstOrDefault(run => run.Spec.Name == name && run is { IsRunning: true, IsStopping: false })
-            is not { } start)
+        if (_resourceRuns.Values.FirstOrDefault(run =>
+            run.Spec.Name == name && run is { IsRunning: true, IsStopping: false, HasFailed: false }) is not { } start)
             return;
         if (isRunning) Processes.Add(new ResourceProcesses.ResourceProcess(start.Spec, start.StartNumber, start.ProtocolVersion));
         else Processes.Remove(start.StartNumber);
         RunWhenAwake(HealthCheckDelay, () => CheckHealth(start));
     }
 
-    /// <summary>Reports the resources that were stopped during a hold again, because a new daemon does not know of them.</summary>
-    public void ReportStoppedOnHold()
+    /// <summary>Reports the resources that failed or were stopped during a hold again, for a new daemon.</summary>
+    public void RepeatTroubles()
     {
+        foreach (var start in _resourceRuns.Values.Where(static start => start.HasFailed).ToList()) ReportFailure(start);
         foreach (var start in _resourceRuns.Values.Where(static start => start.IsStoppedOnHold).ToList()) ReportStoppedOnHold(start);
     }
 
@@ -288,24 +292,33 @@ internal sealed partial class VirtualKeeper(SimulatedCluster world, SimulatedHos
     /// <summary>Ends the run of a resource whose process is gone. During a hold, a type that can be probed is only reported.</summary>
     private void CheckHealth(ResourceRun start)
     {
-        if (!IsRunTracked(start) || start is not { IsRunning: true, IsStopping: false, HasLeaseExpired: false }) return;
+        if (!IsRunTracked(start) || start is not { IsRunning: true, IsStopping: false, HasLeaseExpired: false, HasFailed: false })
+            return;
         var wasStopped = start.IsStoppedOnHold;
         start.IsStoppedOnHold = !Processes.Contains(start.StartNumber);
         if (!start.IsStoppedOnHold)
         {
             if (wasStopped) ReportStarted(start);
         }
+        else if (!start.IsOnHold && start.Spec.Capabilities.AwaitsStopAfterFailure)
+        {
+            (start.HasFailed, start.IsStoppedOnHold) = (true, false);
+            ReportFailure(start);
+        }
         else if (!start.IsOnHold || !ResourceType.Named(start.Spec.Type).CanProbe)
             FinishResourceRun(start, hasFailed: true, leaseEnded: false, "it ended by itself");
         else if (!wasStopped) ReportStoppedOnHold(start);
     }
 
-    private void ReportStoppedOnHold(ResourceRun start) =>
+    private void ReportStoppedOnHold(ResourceRun start) => ReportTrouble(start, Trouble.StoppedOnHold);
+
+    private void ReportFailure(ResourceRun start) => ReportTrouble(start, Trouble.Stopping);
+
+    private void ReportTrouble(ResourceRun start, Trouble trouble) =>
         host.DeliverToNode(
             host.DaemonGeneration,
             node => node.OnResourceTroubled(
-                host.LocalTime, new Operation.Troubled(start.Spec.Name, start.StartNumber, Trouble.StoppedOnHold, "it is not running"),
-                host));
+                host.LocalTime, new Operation.Troubled(start.Spec.Name, start.StartNumber, trouble, "it is not running"), host));
 
     private void ReportStarted(ResourceRun start) =>
         host.DeliverToNode(host.DaemonGeneration, node => node.OnResourceStarted(host.LocalTime, start.Spec.Name, start.StartNumber, host));
@@ -399,7 +412,7 @@ internal sealed partial class VirtualKeeper(SimulatedCluster world, SimulatedHos
         world.WriteTraceLine(host, $"stops {start.Spec.Name} ({start.StartNumber:x}), which takes {duration / 1_000_000} ms");
         world.ScheduleAt(world.Now + duration, () => Processes.Remove(start.StartNumber));
         RunWhenAwake(
-            duration, () => { if (IsRunTracked(start)) FinishResourceRun(start, hasFailed: false, leaseEnded: false, "it was stopped"); });
+            duration, () => { if (IsRunTracked(start)) FinishResourceRun(start, start.HasFailed, leaseEnded: false, "it was stopped"); });
     }
 
     private void StopImmediately(string name, ulong startNumber)
