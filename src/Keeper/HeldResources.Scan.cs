@@ -95,9 +95,9 @@ internal sealed partial class HeldResources
     }
 
     /// <summary>
-    /// Reports an address conflict immediately, without waiting for the next scan, because client traffic is already being misdirected.
+    /// Reports a new warning without waiting for the next scan. During an address conflict, client traffic is already being misdirected.
     /// </summary>
-    private void ReportAddressConflicts()
+    private void ReportWarnings()
     {
         lock (_gate)
         {
@@ -110,7 +110,12 @@ internal sealed partial class HeldResources
     private void SendScanResult(KeeperEvent.ScanResult result) =>
         SendEvent(result with
         {
-            Remarks = [.. result.Remarks ?? [], .. _supervisors.Select(static each => each.ConflictWarning).OfType<ScanWarning>()],
+            Remarks =
+            [
+                .. result.Remarks ?? [],
+                .. _supervisors.Select(static each => each.ConflictWarning).OfType<ScanWarning>(),
+                .. ocf.Warnings.GetAll(),
+            ],
         });
 
     private bool IsHeld(string name) => _supervisors.Any(supervisor => supervisor.Record.Name == name);

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.Threading.Channels;
+using Membership.Keeper.Ocf;
 using Membership.Keeper.Resources;
 using Membership.Keeper.Watchdog;
 using Membership.KeeperContract;
@@ -20,6 +21,7 @@ internal sealed partial class HeldResources(
     ResourceFactory types,
     UnmanagedResourceScanner scanner,
     WatchdogController watchdog,
+    OcfNodeState ocf,
     KeeperLog log)
 {
     private const string CgroupPrefix = "membership-";
@@ -39,6 +41,8 @@ internal sealed partial class HeldResources(
     private ChannelWriter<KeeperEvent>? _daemonEvents;
     private bool _daemonSentVersion;   // The daemon sent a version, so it understands events added after the first release.
     private bool _daemonSupportsMaintenance;
+    private bool _daemonSupportsAttributes;
+    private volatile TaskCompletionSource _daemonWithoutStopOrder = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private TaskCompletionSource? _handoverDone;   // Non-null once a permanent shutdown has begun.
 
     /// <summary>Whether every resource has stopped completely.</summary>
@@ -50,6 +54,8 @@ internal sealed partial class HeldResources(
     /// <exception cref="KeeperStartException">The previous keeper held a resource that this version does not support.</exception>
     public async Task AdoptAsync(IReadOnlyList<HoldRecord> records)
     {
+        ocf.Attributes.Changed += SendAttributes;
+        ocf.Warnings.Changed += ReportWarnings;
         ControlGroup.RemoveAbandoned(CgroupPrefix, [.. records.Select(static record => record.Group)]);
         var adopted = records.Select(CreateAdoptedSupervisor).ToList();
         await types.GuardAdoptedAddressesAsync(records);
@@ -86,6 +92,7 @@ internal sealed partial class HeldResources(
             else if (command is KeeperCommand.AddScanTarget seek && _scanTargets.Count < KeeperDirectory.ResourcesMax)
                 _scanTargets.Add(seek);
             else if (command is KeeperCommand.Scan look) QueueScan(look.Number, from);
+            else if (command is KeeperCommand.SetClusterState cluster) ocf.SetCluster(cluster);
             else if (command is KeeperCommand.Announce) AnnounceAddresses();
             else if (command is KeeperCommand.ConfigureWatchdog watchdogCommand)
                 watchdog.HandleCommand(watchdogCommand, status => SendWatchdogStatus(status, from));
@@ -125,7 +132,11 @@ internal sealed partial class HeldResources(
     {
         if (daemon != _daemonEvents) _daemonEvents?.TryComplete();
         (_daemonEvents, _daemonSentVersion, _lastScanResult) = (daemon, hello.Version is not null, null);
-        _daemonSupportsMaintenance = hello.SupportsMaintenance;
+        (_daemonSupportsMaintenance, _daemonSupportsAttributes) = (hello.SupportsMaintenance, hello.SupportsAttributes);
+        if (!hello.SupportsAttributes) _daemonWithoutStopOrder.TrySetResult();
+        else if (_daemonWithoutStopOrder.Task.IsCompleted)
+            _daemonWithoutStopOrder = new(TaskCreationOptions.RunContinuationsAsynchronously);
+        ocf.SetNodeName(hello.Node);
         _scanTargets.Clear();
         if (!hello.SupportsMaintenance) SetMaintenance(_supervisors, inMaintenance: false);
         log.WriteLine(
@@ -137,7 +148,8 @@ internal sealed partial class HeldResources(
                 supervisor.WasStoppedByLeaseExpiry, GetCurrentRecord(supervisor).Exclusive, supervisor.Maintenance.IsSet));
         SendEvent(new KeeperEvent.Inventory(
             [.. held, .. _finalStatusByName.Values], KeeperVersion.Text, watchdog.ReliableTimeoutMs, Fences: true,
-            SupportsMaintenance: true, ReportsInactive: true, ReportsReadiness: true));
+            SupportsMaintenance: true, ReportsInactive: true, ReportsReadiness: true, SupportsAttributes: true));
+        SendAttributes();
         foreach (var supervisor in _supervisors) ReportProblem(supervisor);
         if (_handoverDone is not null) SendEvent(new KeeperEvent.Leaving());
     }
@@ -259,6 +271,14 @@ internal sealed partial class HeldResources(
         }
     }
 
+    private void SendAttributes()
+    {
+        lock (_gate)
+        {
+            if (_daemonSupportsAttributes) SendEvent(new KeeperEvent.TransientAttributes(ocf.Attributes.GetValues()));
+        }
+    }
+
     private void AnnounceAddresses()
     {
         foreach (var supervisor in _supervisors) supervisor.AnnounceAddress();
@@ -354,8 +374,11 @@ internal sealed partial class HeldResources(
     {
         var maintenance = new MaintenanceFlag(record.InMaintenance);
         var resource = types.Create(record, maintenance);
-        resource.OnAddressConflict(ReportAddressConflicts);
-        return new ResourceSupervisor(record, lease.HandledExpiryCount, resource, maintenance, OnStateChanged);
+        resource.OnAddressConflict(ReportWarnings);
+        return new ResourceSupervisor(record, lease.HandledExpiryCount, resource, maintenance, OnStateChanged)
+        {
+            WaitForDaemonWithoutStopOrder = () => _daemonWithoutStopOrder.Task,
+        };
     }
 
     private ResourceSupervisor AddSupervisor(ResourceSupervisor supervisor)

@@ -114,7 +114,7 @@ internal static class KeeperProcess
         var scanner = new UnmanagedResourceScanner(options.RuntimeDirectory, interfaces, children, log, types);
         var resources = new HeldResources(
             stateFile, lease, new ResourceFactory(options.RuntimeDirectory, page, lease, interfaces, children, log, types),
-            scanner, watchdog, log);
+            scanner, watchdog, ocf.Node, log);
         // With an unlimited lease an operator has pinned the resources here. No other node takes them over, so no reset is needed.
         watchdog.Start(SystemdDescriptorStore.GetInheritedDescriptor(), () => !lease.IsExpired, () =>
             !resources.HasExclusiveResource || lease.IsUnlimited);

@@ -39,6 +39,9 @@ internal sealed partial class ResourceSupervisor
     /// <summary>Whether failed health checks are only reported. Stop requests and lease expiry apply regardless.</summary>
     public MaintenanceFlag Maintenance { get; }
 
+    /// <summary>Returns a task that completes once the connected daemon is one that sends no stop command for a failed resource.</summary>
+    public Func<Task> WaitForDaemonWithoutStopOrder { get; init; } = static () => Task.CompletedTask;
+
     /// <summary>The number of lease expiries that the keeper had handled when the resource was started.</summary>
     public long LeaseExpiryCount { get; }
 
@@ -135,7 +138,9 @@ internal sealed partial class ResourceSupervisor
                 if (cause is { Failed: true, LeaseEnded: false } && await Task.WhenAny(stopping, Task.Delay(ProblemReportDelay)) != stopping
                     && Problem is null)
                     ReportProblem(HeldResourceProblem.Stopping, cause.Reason);
-                if (await Task.WhenAny(stopping, Task.Delay(cause.Timeout + StuckReportDelay)) != stopping)
+                await Task.WhenAny(stopping, Task.Delay(cause.Timeout));
+                while (!stopping.IsCompleted && _resource.IsStoppingGracefully) await Task.WhenAny(stopping, Task.Delay(StopRetryInterval));
+                if (await Task.WhenAny(stopping, Task.Delay(StuckReportDelay)) != stopping)
                     ReportProblem(HeldResourceProblem.Stuck, "is still running after being killed");
                 await stopping;
                 return;
@@ -157,9 +162,23 @@ internal sealed partial class ResourceSupervisor
         await cancellation.CancelAsync();
         var failure = await work;
         if (_stopRequested.Task.IsCompleted) return await _stopRequested.Task;
-        return first == _resource.Ended
+        var cause = first == _resource.Ended
             ? new StopCause(await _resource.Ended, Failed: true, LeaseEnded: false, LeftoverStopTimeout)
             : new StopCause(failure, Failed: true, LeaseEnded: false, StopTimeout);
+        return Record is { State: HeldState.Running, Type: "ocf" or "mount" } ? await WaitForStopCommandAsync(cause) : cause;
+    }
+
+    /// <summary>
+    /// Reports a failure and lets the daemon stop the dependent resources first. A volume group or a file system cannot be stopped while
+    /// it is in use, and a failed stop fences the node.
+    /// </summary>
+    private async Task<StopCause> WaitForStopCommandAsync(StopCause failure)
+    {
+        var unordered = WaitForDaemonWithoutStopOrder();
+        if (unordered.IsCompleted) return failure;
+        ReportProblem(HeldResourceProblem.Stopping, failure.Reason);
+        await Task.WhenAny(_stopRequested.Task, unordered);
+        return _stopRequested.Task.IsCompleted ? await _stopRequested.Task with { Reason = failure.Reason, Failed = true } : failure;
     }
 
     /// <summary>Starts or adopts the resource and runs its health checks until it fails. Returns the reason for the failure.</summary>

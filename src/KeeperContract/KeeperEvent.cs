@@ -191,7 +191,9 @@ public enum HeldState
 /// <summary>A warning about something on this node that conflicts with a resource, or will do so.</summary>
 /// <param name="Name">The name of the affected resource.</param>
 /// <param name="Kind">
-/// <c>starts-by-itself</c> if the host also starts the resource on its own, or <c>claimed</c> if another host claims the address.
+/// <c>starts-by-itself</c> if the host also starts the resource on its own, <c>claimed</c> if another host claims the address,
+/// <c>agent-command-refused</c> if its OCF agent called a Pacemaker command that is not supported, or <c>agent-probe-failed</c> if the
+/// agent cannot tell whether the resource runs.
 /// </param>
 /// <param name="Text">The explanation shown to the operator.</param>
 /// <param name="Command">A shell command that fixes the problem when run on this node, or empty if there is none.</param>

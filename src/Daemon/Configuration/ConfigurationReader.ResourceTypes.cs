@@ -121,8 +121,8 @@ internal sealed partial class ConfigurationReader
             settings["health"] = HealthSettingsReader.FromCheckCommand(command, interval, timeout);
         }
 
-        // Not null: ReadServiceTimeouts has set both keys.
-        TimeSpan GetDuration(string key) => TimeSpan.FromMilliseconds((long)settings[key]!);
+        // The settings of an OCF resource contain only the times that the file sets.
+        TimeSpan GetDuration(string key) => settings[key] is { } time ? TimeSpan.FromMilliseconds((long)time) : DefaultCheckInterval;
     }
 
     private static JsonObject ReadSystemdSettings(YamlMapBinder map)

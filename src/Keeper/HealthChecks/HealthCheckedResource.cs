@@ -41,6 +41,8 @@ internal sealed class HealthCheckedResource(
 
     public string? AddressConflict => resource.AddressConflict;
 
+    public bool IsStoppingGracefully => resource.IsStoppingGracefully;
+
     public bool HasPrerequisites => resource.HasPrerequisites && check.HasPrerequisites;
 
     public async Task StartAsync(CancellationToken cancellationToken)

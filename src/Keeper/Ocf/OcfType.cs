@@ -1,20 +1,40 @@
+using Membership.Keeper.Ocf.Shims;
 using Membership.Keeper.Processes;
 using Membership.Keeper.Readiness;
 using Membership.Keeper.Resources;
 using Membership.KeeperContract;
+using Membership.Settings.Agents;
 
 namespace Membership.Keeper.Ocf;
 
 /// <summary>The resource type <c>ocf</c>.</summary>
-/// <param name="directory">The keeper's runtime directory.</param>
-internal sealed class OcfType(string directory, ChildProcesses children, KeeperLog log) : IResourceType
+internal sealed class OcfType : IResourceType
 {
+    private readonly ChildProcesses _children;
+    private readonly OcfMetadataCache _metadata;
+    private readonly ShimServer _shims;
+    private readonly OcfScanner _scanner;
+
+    /// <param name="directory">The keeper's runtime directory.</param>
+    public OcfType(string directory, ChildProcesses children, KeeperLog log)
+    {
+        (Node, _children, _metadata) = (new OcfNodeState(directory, log), children, new OcfMetadataCache(directory, children));
+        _shims = new ShimServer(Node, log);
+        _scanner = new OcfScanner(Node, _metadata, _shims, children);
+    }
+
     public string Name => "ocf";
 
-    public IResource Create(HoldContext hold) => throw new ResourceException($"type ocf is not supported yet ({directory} {children} {log})");
+    /// <summary>What the agents of this node and the daemon exchange.</summary>
+    public OcfNodeState Node { get; }
+
+    public IResource Create(HoldContext hold) => new OcfResource(hold, Node, _metadata, _shims, _children);
 
     public Task<IReadOnlyDictionary<string, ScannedState>> ScanAsync(IReadOnlyList<KeeperCommand.AddScanTarget> targets) =>
-        Task.FromResult<IReadOnlyDictionary<string, ScannedState>>(new Dictionary<string, ScannedState>());
+        _scanner.ScanAsync(targets);
 
-    public PrerequisiteCheck? CreateReadinessCheck(KeeperCommand.AddReadinessTarget target) => null;
+    public PrerequisiteCheck? CreateReadinessCheck(KeeperCommand.AddReadinessTarget target) =>
+        PrerequisiteChecker.CreateFileCheck(
+            target with { StartsAfterOthers = false }, PrerequisiteFault.AgentMissing,
+            [OcfSettings.Parse(target.Settings).GetAgentName().GetPath(OcfAgentName.Root)]);
 }

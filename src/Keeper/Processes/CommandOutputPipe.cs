@@ -23,6 +23,9 @@ internal sealed class CommandOutputPipe : IDisposable
     /// <summary>The path at which commands open the pipe.</summary>
     public string Path { get; }
 
+    /// <summary>Whether the beginning of the last command's output was dropped.</summary>
+    public bool WasTruncated { get; private set; }
+
     /// <summary>
     /// Runs a command and returns its exit status and output. The status is null if the command was killed because of a timeout or
     /// cancellation.
@@ -38,6 +41,7 @@ internal sealed class CommandOutputPipe : IDisposable
     {
         _ = Drain();   // Discard output left by an earlier command that hung and was killed.
         _output.Clear();
+        WasTruncated = false;
         var (process, exited) = children.Start(program with { Output = Path });
         started?.Invoke(process);
         ExitStatus? exitStatus = null;
@@ -54,6 +58,17 @@ internal sealed class CommandOutputPipe : IDisposable
         return (exitStatus, Encoding.UTF8.GetString([.. _output]));
     }
 
+    /// <summary>Like <see cref="RunAsync"/>, but also kills the children that the command leaves behind in its process group.</summary>
+    public async Task<(ExitStatus? How, string Text)> RunAndEndGroupAsync(
+        ChildProcesses children, SpawnRequest program, TimeSpan timeout, CancellationToken cancellationToken = default)
+    {
+        ProcessKey? leader = null;
+        var result = await RunAsync(children, program, timeout, process => leader = process, cancellationToken);
+        // The kernel does not reuse the leader's ID while its group has members.
+        if (leader is { Id: var id } && ProcessEntry.Read(id) is null) _ = ProcessCalls.Kill(-id, ProcessCalls.SignalKill);
+        return result;
+    }
+
     public void Dispose()
     {
         _ = Libc.Close(_pipe);
@@ -68,6 +83,7 @@ internal sealed class CommandOutputPipe : IDisposable
         while (total < OutputBytesMax && (int)Libc.Read(_pipe, chunk, ChunkBytes) is > 0 and var read)
         {
             _output.AddRange(new ReadOnlySpan<byte>(chunk, read));
+            WasTruncated |= _output.Count > OutputBytesMax;
             if (_output.Count > OutputBytesMax) _output.RemoveRange(0, _output.Count - (OutputBytesMax / 2));
             total += read;
         }

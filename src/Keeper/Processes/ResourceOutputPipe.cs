@@ -50,6 +50,19 @@ internal sealed unsafe class ResourceOutputPipe : IDisposable
         }
     }
 
+    /// <summary>Sets <see cref="RotatingResourceLog.LineFilter"/>.</summary>
+    public void FilterLines(Func<string, string> filter)
+    {
+        lock (_gate) _log.LineFilter = filter;
+    }
+
+    /// <summary>Logs all output so far, including an unfinished line.</summary>
+    public void Flush()
+    {
+        Drain();
+        lock (_gate) _log.Flush();
+    }
+
     /// <summary>Reads output until the given descriptor becomes readable. Blocks, so it needs a dedicated thread.</summary>
     /// <param name="stopDescriptor">
     /// A pidfd from <see cref="ProcessCalls.OpenPidfd"/>, which becomes readable when the process exits, or an eventfd from

@@ -32,7 +32,14 @@ internal sealed class RotatingResourceLog(string path, TimeProvider time) : IDis
     private int _lastLineLength;
     private readonly ArrayBufferWriter<byte> _pending = new();
     private int _lineLength;
+    private bool _isLineCut;   // The current line continues one that was too long.
     private FileStream? _file;
+
+    /// <summary>
+    /// Rewrites each line before it is logged. With a filter, lines that are too long or incomplete are omitted, because the filter could
+    /// not recognize a secret that is cut in two.
+    /// </summary>
+    public Func<string, string>? LineFilter { get; set; }
 
     /// <summary>The last non-blank line of output, or an empty string if there was none.</summary>
     public string LastLine
@@ -74,6 +81,7 @@ internal sealed class RotatingResourceLog(string path, TimeProvider time) : IDis
         (_suppressedBytes, _tailLength) = (0, 0);
         if (suppressed > 0)
         {
+            if (LineFilter is not null) (_lineLength, _isLineCut) = (0, false);
             if (_lineLength > 0) AppendLines("\n"u8);
             AppendLines(Encoding.ASCII.GetBytes(
                 $"membership-keeper: {suppressed} bytes of output were suppressed because the resource printed more than {RateLimitBytes} "
@@ -115,6 +123,7 @@ internal sealed class RotatingResourceLog(string path, TimeProvider time) : IDis
     {
         WriteSuppressedTail();
         if (_lineLength > 0) AppendLines("\n"u8);
+        _isLineCut = false;
     }
 
     public void Dispose() => _file?.Dispose();
@@ -122,6 +131,17 @@ internal sealed class RotatingResourceLog(string path, TimeProvider time) : IDis
     private void EndLine(ReadOnlySpan<byte> stamp)
     {
         var line = _line.AsSpan(0, _lineLength);
+        (var wasCut, _isLineCut, _lineLength) = (_isLineCut, line.Length == LineBytesMax, 0);
+        if (LineFilter is not null)
+        {
+            if (wasCut) return;
+            line = Encoding.UTF8.GetBytes(
+                _isLineCut
+                    ? $"membership-keeper: a line of {LineBytesMax} bytes or more was omitted"
+                    : LineFilter(Encoding.UTF8.GetString(line)));
+            line = line[..Math.Min(line.Length, LineBytesMax)];
+        }
+
         if (line.ContainsAnyExcept(" \t\r"u8))
         {
             line.CopyTo(_lastLine);
@@ -131,7 +151,6 @@ internal sealed class RotatingResourceLog(string path, TimeProvider time) : IDis
         _pending.Write(stamp);
         _pending.Write(line);
         _pending.Write("\n"u8);
-        _lineLength = 0;
     }
 
     private void WritePending()

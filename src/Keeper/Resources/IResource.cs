@@ -78,6 +78,12 @@ internal interface IResource
     /// </summary>
     Task StopAsync(TimeSpan timeout);
 
+    /// <summary>
+    /// Whether a stop is still within a time limit of the resource's own, which may exceed the timeout given to <see cref="StopAsync"/>.
+    /// The resource is not reported as stuck meanwhile. Thread-safe.
+    /// </summary>
+    bool IsStoppingGracefully => false;
+
     /// <summary>Forces the resource to stop because the lease has expired. Must not block.</summary>
     void ForceStop();
 }

@@ -1,4 +1,3 @@
-using System.Collections.Concurrent;
 using Membership.Keeper.Processes;
 
 namespace Membership.Keeper.Resources;
@@ -7,38 +6,14 @@ namespace Membership.Keeper.Resources;
 /// <param name="directory">The keeper's runtime directory.</param>
 internal sealed class ScriptScanner(string directory, ChildProcesses children, KeeperLog log)
 {
-    /// <summary>The maximum number of status actions that run at once. Each is limited by its resource's check timeout.</summary>
-    private const int ConcurrentScriptsMax = 8;
-
-    /// <summary>The time limit for all scripts of a scan together. The daemon gives up on a scan after two minutes.</summary>
-    private static readonly TimeSpan ScanTimeout = TimeSpan.FromSeconds(90);
-
-    /// <summary>When each script that gave no answer in its latest query was queried, by resource name.</summary>
-    private readonly Dictionary<string, long> _unansweredAt = [];
+    private readonly ScanScheduler _scheduler = new();
 
     /// <summary>Returns the state of each script, by resource name. Scripts for which no time was left are omitted.</summary>
-    public async Task<IReadOnlyDictionary<string, ScannedState>> ScanAsync(IReadOnlyList<(string Name, ScriptSettings Settings)> scripts)
-    {
-        ConcurrentDictionary<string, ScannedState> states = [];
-        var startedAt = TimeProvider.System.GetTimestamp();
-        // Scripts that did not answer go last, so that they cannot use up the time of the others in every scan.
-        var ordered = scripts.OrderBy(script => _unansweredAt.GetValueOrDefault(script.Name)).ToList();
-        await Parallel.ForAsync(0, ordered.Count, new ParallelOptions { MaxDegreeOfParallelism = ConcurrentScriptsMax }, async (index, _) =>
-        {
-            var (name, settings) = ordered[index];
-            var remainingMs = (ScanTimeout - TimeProvider.System.GetElapsedTime(startedAt)).TotalMilliseconds;
-            if (remainingMs <= 0) return;
-            var timeout = TimeSpan.FromMilliseconds(Math.Min(settings.CheckTimeoutMs, remainingMs));
-            states[name] = await QueryAsync(name, settings, timeout, index);
-        });
-        foreach (var (name, state) in states)
-        {
-            if (state == ScannedState.Unknown) _unansweredAt[name] = startedAt;
-            else _unansweredAt.Remove(name);
-        }
-
-        return states;
-    }
+    public Task<IReadOnlyDictionary<string, ScannedState>> ScanAsync(IReadOnlyList<(string Name, ScriptSettings Settings)> scripts) =>
+        _scheduler.ScanAsync(
+            scripts,
+            (name, settings, remaining, index) => QueryAsync(
+                name, settings, TimeSpan.FromMilliseconds(Math.Min(settings.CheckTimeoutMs, remaining.TotalMilliseconds)), index));
 
     private async Task<ScannedState> QueryAsync(string name, ScriptSettings settings, TimeSpan timeout, int index)
     {

@@ -17,7 +17,7 @@ internal sealed partial class ScriptService(ScriptSettings settings, SystemdServ
     /// <summary>
     /// A wrapper that discards standard error. heartbeat reads only standard output, so a warning must not affect the status.
     /// </summary>
-    private static readonly string[] DiscardStderrWrapper = ["/bin/sh", "-c", "exec \"$@\" 2>/dev/null", "sh"];
+    public static readonly string[] DiscardStderrWrapper = ["/bin/sh", "-c", "exec \"$@\" 2>/dev/null", "sh"];
 
     /// <summary>A wrapper that runs the script from a shell, as heartbeat does, so that scripts without a #! line work.</summary>
     private static readonly string[] ShellWrapper = ["/bin/sh", "-c", "exec \"$@\"", "sh"];

@@ -22,7 +22,6 @@ internal sealed class ServiceResource : IResource
 
     private static readonly TimeSpan StopRetryInterval = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan JobQueueBypassDelay = TimeSpan.FromMilliseconds(500);
-    private static readonly TimeSpan ProcessPollInterval = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan KillRetryInterval = TimeSpan.FromMilliseconds(50);
 
     private IServiceCommands _service;
@@ -181,19 +180,9 @@ internal sealed class ServiceResource : IResource
             };
     }
 
-    public async Task WaitForNextCheckAsync(TimeSpan interval, CancellationToken cancellationToken)
-    {
-        // systemd does not restart the service, so check immediately when its last process exits instead of waiting for the interval.
-        var startedAt = TimeProvider.System.GetTimestamp();
-        var hadProcesses = HasProcesses;
-        while (interval - TimeProvider.System.GetElapsedTime(startedAt) is { Ticks: > 0 } remaining)
-        {
-            await Task.Delay(remaining < ProcessPollInterval ? remaining : ProcessPollInterval, cancellationToken);
-            var hasProcesses = HasProcesses;
-            if (hadProcesses && !hasProcesses) return;
-            hadProcesses = hasProcesses;
-        }
-    }
+    // systemd does not restart the service, so check immediately when its last process exits instead of waiting for the interval.
+    public Task WaitForNextCheckAsync(TimeSpan interval, CancellationToken cancellationToken) =>
+        LastProcessWatcher.WaitAsync(() => HasProcesses, interval, cancellationToken);
 
     /// <summary>Whether the service's cgroups contain any process. Some services have no processes.</summary>
     private bool HasProcesses

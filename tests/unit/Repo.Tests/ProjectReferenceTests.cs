@@ -22,7 +22,7 @@ public class ProjectReferenceTests
         ["Linux"] = [],
         ["Text"] = [],
         ["Settings"] = ["Text"],
-        ["Keeper"] = ["KeeperContract", "Linux", "Text"],
+        ["Keeper"] = ["KeeperContract", "Linux", "Settings", "Text"],
         ["Grpc"] = [],
         ["Grpc.Server"] = ["Grpc"],
         ["Proto"] = ["Grpc"],

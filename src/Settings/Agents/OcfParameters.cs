@@ -1,4 +1,4 @@
-namespace Membership.KeeperContract.Ocf;
+namespace Membership.Settings.Agents;
 
 /// <summary>The rules for the names and values of an OCF agent's parameters.</summary>
 public static class OcfParameters
@@ -17,4 +17,8 @@ public static class OcfParameters
     /// </summary>
     public static char? FindShellCharacter(string value) =>
         value.AsSpan().IndexOfAny(ShellCharacters) is >= 0 and var at ? value[at] : null;
+
+    /// <summary>Returns whether the name suggests that the value is a secret, such as a password.</summary>
+    public static bool IsSecret(string name) =>
+        FenceAgents.IsSecretParameter(name) || name.EndsWith("_pass", StringComparison.OrdinalIgnoreCase);
 }

@@ -1,0 +1,202 @@
+using System.Diagnostics.CodeAnalysis;
+using Membership.Keeper.Ocf.Shims;
+using Membership.Keeper.Processes;
+using Membership.Keeper.Resources;
+using Membership.KeeperContract;
+using Membership.Linux;
+using Membership.Settings.Agents;
+
+namespace Membership.Keeper.Ocf;
+
+/// <summary>One hold of a resource that an OCF agent starts, monitors and stops.</summary>
+[SuppressMessage("Design", "CA1001", Justification = "The cancellation token sources have no timer. StopAsync disposes the runner.")]
+internal sealed class OcfResource : IResource
+{
+    private readonly HoldContext _hold;
+    private readonly OcfSettings _settings;
+    private readonly OcfNodeState _node;
+    private readonly OcfMetadataCache _metadata;
+    private readonly ShimServer _shims;
+    private readonly OcfAgent _agent;
+    private readonly OcfActionRunner _actions;
+    private readonly OcfStopper _stopper;
+    private readonly ControlGroup? _cgroup;
+    private readonly CancellationTokenSource _leaseEnded = new();
+    private readonly CancellationTokenSource _abortStart = new();
+    private readonly CancellationTokenSource _killRequested = new();
+    private OcfTimes _times;
+    private Task _starting = Task.CompletedTask;   // The start action, or what a restarted keeper does instead.
+    private bool _mayBeActive;
+    private bool _isDegraded;
+    private volatile bool _isStopping;
+    private string? _failureRequest;   // The command with which the agent has reported a failure since the last check.
+
+    /// <exception cref="ResourceException">The settings are invalid.</exception>
+    public OcfResource(HoldContext hold, OcfNodeState node, OcfMetadataCache metadata, ShimServer shims, ChildProcesses children)
+    {
+        (_hold, _settings, _node, _metadata, _shims) = (hold, OcfSettings.Parse(hold.Record.Settings), node, metadata, shims);
+        (_cgroup, _times) = (ControlGroup.Find(hold.Record.Group), _settings.ResolveTimes(null));
+        _agent = new OcfAgent(hold.Record.Name, _settings, hold.MarkerVariable, node);
+        _actions = new OcfActionRunner(_agent, hold, Path.Combine(node.Directory, $"{hold.Record.Hold}.action"), children);
+        _stopper = new OcfStopper(_actions, new ProcessFamily(hold.MarkerVariable, leader: null, _cgroup), _killRequested.Token);
+        // Registered now, because the server also answers the calls that were made while no keeper was running.
+        shims.Register(
+            hold.MarkerVariable,
+            new ShimCaller(
+                hold.Record.Name, _agent, () => _leaseEnded.IsCancellationRequested, ReportFailure: command => _failureRequest = command));
+    }
+
+    public TimeSpan? HealthCheckInterval => _times.CheckInterval;
+
+    public TimeSpan StartTimeout => _times.StartTimeout;
+
+    public Task<string> Ended { get; } = new TaskCompletionSource<string>().Task;
+
+    public ProcessKey? MainProcess => null;
+
+    public bool HasPrerequisites => _agent.MayBeInstalled;
+
+    public bool IsStoppingGracefully => _isStopping && !_stopper.HasTimedOut;
+
+    private string Subject => $"agent {_agent.Name}";
+
+    public async Task StartAsync(CancellationToken cancellationToken)
+    {
+        if (!_agent.MayBeInstalled)
+            throw new ResourceException($"{Subject} is not installed: {_agent.Path} does not exist. {_agent.Name.InstallationAdvice}");
+        _shims.Start();
+        var (metadata, metadataProblem) = await _metadata.GetAsync(_agent, cancellationToken);
+        _times = _settings.ResolveTimes(metadata);
+        var secretError = _agent.ReadSecrets();
+        // Probe before refusing anything: a failed start reports the resource as stopped, which must be true.
+        var probe = await _actions.RunAsync(OcfAction.Probe(_times.CheckTimeout), cancellationToken);
+        if (probe.Code != OcfExitCode.NotRunning && !probe.IsSetupError)
+        {
+            _mayBeActive = true;
+            _actions.RecordActive();
+            if (!probe.IsRunning) throw new ResourceException($"{Subject} found the resource in a failed or unknown state: {probe}");
+            _hold.Log($"{Subject} reports that the resource is already running; the cluster now manages it and will also stop it");
+            return;
+        }
+
+        if (secretError is not null) throw new ResourceException(secretError);
+        if (metadata is null) throw new ResourceException($"{Subject} {metadataProblem}. Test it with: mbr resource agents {_agent.Name}");
+        await ValidateAsync(metadata, probe, cancellationToken);
+        if (_leaseEnded.IsCancellationRequested) throw new ResourceException("the lease expired before the resource could be started");
+        _actions.RecordActive();
+        _mayBeActive = true;
+        // A stop request does not kill the action, because a start that is cut short leaves the most to clean up.
+        var starting = _actions.RunAsync(new OcfAction("start", _times.StartTimeout), _abortStart.Token);
+        _starting = starting;
+        if (await starting.WaitAsync(cancellationToken) is { IsRunning: false } result) throw new ResourceException($"{Subject}: {result}");
+    }
+
+    public void Adopt(ProcessKey? mainProcess)
+    {
+        _mayBeActive = _hold.Record.State is HeldState.Running || _actions.IsRecordedActive;
+        _starting = TakeOverAsync();
+    }
+
+    public async Task<HealthCheckResult> CheckHealthAsync(CancellationToken cancellationToken)
+    {
+        await _starting.WaitAsync(cancellationToken);
+        _ = _agent.ReadSecrets();
+        var result = await _actions.RunAsync(
+            new OcfAction("monitor", _times.CheckTimeout, _times.CheckInterval, _settings.CheckLevel), cancellationToken);
+        if (result.IsDegraded != _isDegraded && result.IsRunning) _hold.Log($"{Subject}: {result}");
+        _isDegraded = result.IsDegraded;
+        _mayBeActive |= result.IsRunning;
+        if (Interlocked.Exchange(ref _failureRequest, null) is { } command)
+            return new HealthCheckResult(Health.Exited, $"{Subject} reported a failure with {command}");
+        if (result.IsRunning) return HealthCheckResult.Healthy;
+        var isStopped = result.Code == OcfExitCode.NotRunning;
+        var health = result.Code is null ? Health.NoResponse : isStopped || result.IsSetupError ? Health.Exited : Health.Unhealthy;
+        return new HealthCheckResult(health, $"{Subject}: {result}") { IsStopped = isStopped };
+    }
+
+    public async Task WaitForNextCheckAsync(TimeSpan interval, CancellationToken cancellationToken)
+    {
+        // After an adoption, the interval was chosen before the agent's advice was known.
+        var wasKnown = _starting.IsCompleted;
+        await Task.WhenAny(_starting).WaitAsync(cancellationToken);
+        if (wasKnown) await LastProcessWatcher.WaitAsync(() => _cgroup?.HasProcesses == true, interval, cancellationToken);
+    }
+
+    public Task<string> ReadFailureDetailsAsync() =>
+        Task.FromResult(_node.Warnings.Find(_hold.Record.Name, OcfWarnings.RefusedCommand) is { } warning ? $"; {warning.Text}" : "");
+
+    public void Resume() => ProcessFamily.Signal(_cgroup?.ListProcessKeys() ?? [], ProcessCalls.SignalContinue);
+
+    public async Task StopAsync(TimeSpan timeout)
+    {
+        _isStopping = true;
+        await Task.WhenAny(_starting, Task.Delay(ChooseStopTimeout(timeout)));
+        await _abortStart.CancelAsync();
+        await Task.WhenAny(_starting);
+        if (_mayBeActive)
+        {
+            _ = _agent.ReadSecrets();
+            if (await _stopper.StopAsync(ChooseStopTimeout(timeout), _times.CheckTimeout) is { } doubt)
+                throw new ResourceException($"the stop failed, so the resource may still be active: {Subject}: {doubt}");
+        }
+        else
+        {
+            _isStopping = false;
+            await _stopper.KillAsync();
+        }
+
+        _shims.Unregister(_hold.MarkerVariable);
+        _node.Warnings.Remove(_hold.Record.Name, OcfWarnings.RefusedCommand);
+        // The node may have left the cluster, and must not come back with what its agents knew before.
+        if (_leaseEnded.IsCancellationRequested) _node.Attributes.RemoveWrittenBy(_hold.Record.Name);
+        _actions.Dispose();
+    }
+
+    public void ForceStop()
+    {
+        if (_leaseEnded.IsCancellationRequested) return;
+        // Cancel asynchronously, so that continuations do not run on the lease monitor's thread.
+        Task.WhenAll(_leaseEnded.CancelAsync(), _abortStart.CancelAsync()).LogOnFailure("cancelling the start of an OCF resource");
+        // No other node starts an exclusive resource before this one is fenced or reports the stop, so the agent gets its stop timeout.
+        if (_hold.Record.Exclusive is not false) return;
+        _killRequested.CancelAsync().LogOnFailure("killing an OCF resource");
+        ProcessFamily.Signal(_cgroup?.ListProcessKeys() ?? [], ProcessCalls.SignalKill);
+    }
+
+    /// <summary>
+    /// The supervisor passes zero when the lease has expired, and otherwise the timeout of the start command, which does not know the
+    /// agent's advice. Any other value comes from a changed configuration or from <c>kill_after</c>.
+    /// </summary>
+    private TimeSpan ChooseStopTimeout(TimeSpan requested) =>
+        requested == TimeSpan.Zero || requested == TimeSpan.FromMilliseconds(_hold.Record.StopTimeoutMs) ? _times.StopTimeout : requested;
+
+    /// <summary>Refuses a start that cannot work. The stop after it would fail for the same reason, and fence the node.</summary>
+    private async Task ValidateAsync(AgentMetadata metadata, OcfResult probe, CancellationToken cancellationToken)
+    {
+        if (_settings.Validate && metadata.HasAction("validate-all")
+            && await _actions.RunAsync(OcfAction.Validate(_times.ValidateTimeout), cancellationToken)
+                is { Code: not (OcfExitCode.Success or OcfExitCode.Unimplemented) } result)
+            throw new ResourceException($"{Subject}: {result}");
+        if (probe.IsSetupError) throw new ResourceException($"{Subject}: {probe}");
+    }
+
+    private async Task TakeOverAsync()
+    {
+        await Task.Yield();
+        _ = _agent.ReadSecrets();   // Before the output is read, so that the secrets in it are masked.
+        try
+        {
+            _actions.OpenOutput();
+            _shims.Start();
+            _times = _settings.ResolveTimes((await _metadata.GetAsync(_agent, CancellationToken.None)).Metadata);
+        }
+        catch (ResourceException e)
+        {
+            _hold.Log($"{Subject} was adopted with default timeouts: {e.Message}");
+        }
+
+        var isStopping = _hold.Record.State is HeldState.Stopping;
+        await _actions.WaitForInheritedActionAsync(
+            isStopping ? _times.StopTimeout : _times.StartTimeout, isStopping ? _killRequested.Token : _abortStart.Token);
+    }
+}

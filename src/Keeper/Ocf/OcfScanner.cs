@@ -1,0 +1,68 @@
+using Membership.Keeper.Ocf.Shims;
+using Membership.Keeper.Processes;
+using Membership.Keeper.Resources;
+using Membership.KeeperContract;
+
+namespace Membership.Keeper.Ocf;
+
+/// <summary>Probes the OCF resources that the keeper does not hold. Runs one scan at a time.</summary>
+internal sealed class OcfScanner(OcfNodeState node, OcfMetadataCache metadata, ShimServer shims, ChildProcesses children)
+{
+    private readonly ScanScheduler _scheduler = new();
+
+    /// <summary>Returns the state of each resource, by name, and leaves a warning about each one whose state is unknown.</summary>
+    public async Task<IReadOnlyDictionary<string, ScannedState>> ScanAsync(IReadOnlyList<KeeperCommand.AddScanTarget> targets)
+    {
+        var states = await _scheduler.ScanAsync([.. targets.Select(static target => (target.Name, target.Settings))], QueryAsync);
+        foreach (var warning in node.Warnings.GetAll().Where(static warning => warning.Kind == OcfWarnings.FailedProbe))
+        {
+            if (!states.TryGetValue(warning.Name, out var state) || state != ScannedState.Unknown)
+                node.Warnings.Remove(warning.Name, warning.Kind);
+        }
+
+        return states;
+    }
+
+    private async Task<ScannedState> QueryAsync(string name, string settings, TimeSpan remaining, int index)
+    {
+        try
+        {
+            return await ProbeAsync(name, OcfSettings.Parse(settings), remaining, index);
+        }
+        catch (ResourceException e)
+        {
+            node.Warnings.Add(name, OcfWarnings.FailedProbe, $"it is unknown whether the resource runs here: {e.Message}");
+            return ScannedState.Unknown;
+        }
+    }
+
+    /// <exception cref="ResourceException">The agent gives no definite answer.</exception>
+    private async Task<ScannedState> ProbeAsync(string name, OcfSettings settings, TimeSpan remaining, int index)
+    {
+        var marker = $"{ShimServer.ProbeVariable}={name}@{node.Directory}";
+        var agent = new OcfAgent(name, settings, marker, node);
+        if (!agent.MayBeInstalled) return ScannedState.Inactive;
+        shims.Start();
+        var timeout = settings.ResolveTimes(
+            settings.CheckTimeoutMs is null ? (await metadata.GetAsync(agent, CancellationToken.None)).Metadata : null).CheckTimeout;
+        var action = OcfAction.Probe(timeout < remaining ? timeout : remaining);
+        var secretError = agent.ReadSecrets();
+        using var pipe = new CommandOutputPipe(Path.Combine(node.Directory, $"look.{index}.answer"));
+        shims.Register(marker, new ShimCaller(name, agent, static () => false, IsProbe: true));
+        try
+        {
+            var (exit, text) = await pipe.RunAndEndGroupAsync(children, agent.CreateRequest(action), action.Timeout);
+            // The first line of a flood may begin in the middle of a secret.
+            foreach (var line in text.Split('\n').Skip(pipe.WasTruncated ? 1 : 0)) agent.Output.ReadLine(line);
+            var result = new OcfResult(action, exit, agent.Output.Explanation);
+            if (result.IsRunning || result.Code == OcfExitCode.FailedPromoted) return ScannedState.Active;
+            return result.Code is OcfExitCode.NotRunning or OcfExitCode.NotInstalled
+                ? ScannedState.Inactive
+                : throw new ResourceException($"agent {agent.Name}: {result}{(secretError is null ? "" : $"; {secretError}")}");
+        }
+        finally
+        {
+            shims.Unregister(marker);
+        }
+    }
+}
