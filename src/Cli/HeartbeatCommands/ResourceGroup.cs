@@ -9,10 +9,11 @@ namespace Membership.Cli.HeartbeatCommands;
 /// <param name="Members">All resources in the group, including the root.</param>
 internal sealed record ResourceGroup(ResourceStatus Root, IReadOnlyList<ResourceStatus> Members)
 {
-    /// <summary>Groups the cluster's resources by colocation, in configuration order.</summary>
+    /// <summary>Groups the resources by colocation, in configuration order. Copies never move, so they are in no group.</summary>
     public static IReadOnlyList<ResourceGroup> FromTable(ResourceTable table) =>
     [
-        .. table.Resources.GroupBy(resource => ResourceTableReader.FindGroupHead(table, resource))
+        .. table.Resources.Where(static resource => resource.CopyOf.Length == 0)
+            .GroupBy(resource => ResourceTableReader.FindGroupHead(table, resource))
             .Select(static group => new ResourceGroup(group.Key, [.. group])),
     ];
 

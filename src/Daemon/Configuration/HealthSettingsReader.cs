@@ -175,8 +175,9 @@ internal sealed class HealthSettingsReader(ConfigurationErrorList errors)
 
     private static void ReadKillAfter(YamlMapBinder map, YamlMapBinder resource, JsonObject settings)
     {
-        // An exclusive resource usually holds data, and an explicit stop_timeout is the operator's own estimate for a stop.
-        var keepsStopTimeout = resource.Find("stop_timeout") is not null || resource.Find("exclusive") is YamlScalar { Text: "true" };
+        // An exclusive resource, a mount or an agent usually holds data, and an explicit stop_timeout is the operator's own estimate.
+        var keepsStopTimeout = resource.Find("stop_timeout") is not null || resource.Find("exclusive") is YamlScalar { Text: "true" }
+            || resource.Find("type") is YamlScalar { Text: "mount" or "ocf" };
         if (map.Find("kill_after") is not null || !keepsStopTimeout)
             settings["kill_after_ms"] = (long)map.ReadDuration("kill_after", DurationMin, DurationMax, DefaultKillAfter).TotalMilliseconds;
     }

@@ -100,15 +100,23 @@ internal static class KeeperProblems
     private static Problem CreateScanWarningProblem(ScanWarning finding, string self)
     {
         var text = $"{finding.Name} on {self}: {finding.Text.TrimEnd('.')}.";
-        return (finding.Kind == "claimed"
-            ? new Problem(
+        var problem = finding.Kind switch
+        {
+            "claimed" => new Problem(
                 ProblemKind.AddressConflict, finding.Name, text,
-                "Some clients reach the wrong host. Find that host by its MAC address and remove the IP address from it.")
-            : new Problem(
+                "Some clients reach the wrong host. Find that host by its MAC address and remove the IP address from it."),
+            "agent-command-refused" => new Problem(
+                ProblemKind.AgentCommandRefused, $"{finding.Name}:{self}", text,
+                "The agent needs a Pacemaker feature that is not supported. Check that the resource works, or change its parameters."),
+            "agent-probe-failed" => new Problem(
+                ProblemKind.AgentProbeFailed, $"{finding.Name}:{self}", text,
+                $"Correct the parameters, repair the resource on {self}, or exclude that node with only:. "
+                + "An exclusive resource does not start while its state on a node is unknown."),
+            _ => new Problem(
                 ProblemKind.ServiceStartsAutomatically, $"{finding.Name}:{self}", text,
-                $"Disable its automatic start on {self}. Only the cluster should start this service."))
-            with
-        { SuggestedCommand = finding.Command, NodeToRunCommandOn = self, IsObservedLocally = true };
+                $"Disable its automatic start on {self}. Only the cluster should start this service."),
+        };
+        return problem with { SuggestedCommand = finding.Command, NodeToRunCommandOn = self, IsObservedLocally = true };
     }
 
     /// <summary>Creates the problem for a node whose configuration file has a different resources section from the active one.</summary>

@@ -27,6 +27,8 @@ internal sealed record ProblemKind(string Name, params ProblemLevel[] Levels)
     public static readonly ProblemKind HeldResourceFaulty = new("resource-held-faulty", Warning);
     public static readonly ProblemKind ResourceCannotFailOver = new("resource-no-failover", Warning);
     public static readonly ProblemKind ResourceNotReady = new("resource-not-ready", Warning, Note);
+    public static readonly ProblemKind AgentCommandRefused = new("resource-agent-command", Warning);
+    public static readonly ProblemKind AgentProbeFailed = new("resource-probe-failed", Warning);
     public static readonly ProblemKind UnmanagedInstance = new("resource-beside", Warning);
     public static readonly ProblemKind PossibleSplitBrain = new("served-twice", Warning);
     public static readonly ProblemKind ServiceStartsAutomatically = new("starts-by-itself", Note);
@@ -89,7 +91,7 @@ internal sealed record ProblemKind(string Name, params ProblemLevel[] Levels)
     [
         NoQuorum, RingStalled, RingForming, ResourceDown, ResourceUnknown, ResourceMoving, AddressConflict, ResourceFailures,
         ResourceStopped, ResourceOnHold, HeldResourceFaulty, ResourceCannotFailOver, UnmanagedInstance, PossibleSplitBrain,
-        ResourceNotReady, ServiceStartsAutomatically,
+        ResourceNotReady, ServiceStartsAutomatically, AgentCommandRefused, AgentProbeFailed,
         FenceDeviceFaulty, FencingNotConfigured, FencingInProgress, FencingLimitReached, FenceTimeout, FenceUnsafe, FenceDeviceShared,
         FenceSecretExposed, FenceAfter,
         NodeFencedAndOff, WatchdogUnusable,

@@ -1,3 +1,4 @@
+using System.Text.Json.Nodes;
 using Membership.Failover;
 
 namespace Membership.Daemon.Resources;
@@ -5,6 +6,9 @@ namespace Membership.Daemon.Resources;
 /// <summary>Computes how long stopping a set of resources can take.</summary>
 internal static class ResourceStopTimeEstimator
 {
+    /// <summary>The time allowed for an OCF agent that has no <c>stop_timeout</c>. Only the keeper knows what the agent advises.</summary>
+    private static readonly TimeSpan AgentStopTimeMax = TimeSpan.FromMinutes(10);
+
     /// <summary>
     /// Returns the worst-case time to stop all resources. Colocated resources stop in sequence, a copy after all that need it,
     /// and independent resources in parallel.
@@ -19,7 +23,10 @@ internal static class ResourceStopTimeEstimator
         {
             if (!known.TryAdd(spec.Name, TimeSpan.Zero)) return known[spec.Name];
             var dependents = spec.CopyOf is { } clone ? specs.Where(other => other.WithCopy.Contains(clone)) : followers[spec.Name];
-            return known[spec.Name] = spec.StopTimeout + dependents.Select(GetChainStopTime).DefaultIfEmpty().Max();
+            return known[spec.Name] = GetStopTimeout(spec) + dependents.Select(GetChainStopTime).DefaultIfEmpty().Max();
         }
     }
+
+    private static TimeSpan GetStopTimeout(ResourceSpec spec) =>
+        spec.Type == "ocf" && JsonNode.Parse(spec.Settings)?["stop_timeout_ms"] is null ? AgentStopTimeMax : spec.StopTimeout;
 }

@@ -149,9 +149,19 @@ internal sealed class WhatIfApi(DaemonContext node, ResourceOutputRouter feed) :
                 FencingWait.Estimate(
                     fencing, node.CurrentConfiguration.Value, hasPower: !scenario.NodesWithoutPower.Contains(fencing.Node))).ToList();
         response.Notes.Add(fenced.Select(static wait => wait.Note));
+        response.Notes.Add(DescribeRefusedMoves(after, scenario).Select(node.QuorumFormatter.ReplaceNodeIdsWithNames));
         response.Changes.Add(ListPlacementChanges(known.State, after, scenario, fenced));
         return response;
     }
+
+    private static IEnumerable<string> DescribeRefusedMoves(FailoverState after, WhatIfScenario scenario) =>
+        from move in scenario.Operations.OfType<Operation.ResourceCommand>()
+        where move.Action == ResourceAction.Move
+        from resource in after.Resources
+        where resource.Spec.Name == move.Name && resource.Owner != move.Node
+        from obstacle in resource.Obstacles
+        where obstacle.Node == move.Node
+        select $"{move.Name} cannot move to node {move.Node}: {obstacle.Reason}.";
 
     private ILookup<NodeId, string> FindAddressesWithoutCarrier(FailoverState state, WhatIfScenario scenario)
     {
@@ -209,8 +219,10 @@ internal sealed class WhatIfApi(DaemonContext node, ResourceOutputRouter feed) :
         var takeover = FencingWait.GetTimeUntilLeasesExpire(node.CurrentConfiguration.Value);
         foreach (var resource in after.Resources)
         {
-            var from = before.Resources.FirstOrDefault(each => each.Spec.Name == resource.Spec.Name)?.Owner;
-            if (from == resource.Owner && (from is null || !scenario.Lost.Contains(from.Value))) continue;
+            var earlier = before.Resources.FirstOrDefault(each => each.Spec.Name == resource.Spec.Name);
+            var from = earlier?.Owner;
+            var cannotStart = earlier is null or { IsStopped: true } && resource is { IsStopped: false, Owner: null, NeedsOperator: true };
+            if (from == resource.Owner && !cannotStart && (from is null || !scenario.Lost.Contains(from.Value))) continue;
             var fencing = waits.FindAll(wait => wait.Resources.Contains(resource.Spec.Name));
             var downtime = fencing.Count > 0 ? fencing.Max(static wait => wait.Shortest)
                 : from is { } gone && scenario.Lost.Contains(gone) ? takeover
