@@ -25,7 +25,7 @@ YAML
 }
 
 # mbr_at NODE ARGUMENT...: runs mbr on the host against the daemon of a guest. In an emulated guest, mbr takes seconds to start.
-mbr_at() { "$MBR" --socket "$LAB/$1.api" --timeout 60s "${@:2}"; }
+mbr_at() { "$MBR" "${@:2}" --socket "$LAB/$1.api" --timeout 60s; }
 
 peer_of() { if [[ $1 == n1 ]]; then echo n2; else echo n1; fi; }
 

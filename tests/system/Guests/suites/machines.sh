@@ -1,4 +1,6 @@
 # shellcheck shell=bash
+# shellcheck disable=SC2034  # run-suite.sh reads "tests"
+# shellcheck disable=SC2016  # quoted scripts are expanded in the guest
 # The guests themselves: the other suites mean nothing if a fault has no effect, or if their checks cannot fail.
 
 tests=(

@@ -1,4 +1,5 @@
 # shellcheck shell=bash
+# shellcheck disable=SC2034  # run-suite.sh reads "tests"
 # "type: mount" of an NFS share, as in the last section of docs/operating/nfs-server.md. The server is n3, outside the cluster.
 
 tests=(

@@ -1,4 +1,5 @@
 # shellcheck shell=bash
+# shellcheck disable=SC2034  # run-suite.sh reads "tests"
 # Types docs/operating/nfs-server.md. The writer runs on the client n3, and keeps one file on the share open and locked throughout.
 
 tests=(

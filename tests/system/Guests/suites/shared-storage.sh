@@ -1,4 +1,7 @@
 # shellcheck shell=bash
+# shellcheck disable=SC2034  # run-suite.sh reads "tests"
+# shellcheck disable=SC2016  # quoted scripts are expanded in the guest
+# shellcheck disable=SC2154  # begin_fault sets owner, peer and mark
 # Types docs/operating/shared-storage.md, and injects each fault of its table while a client writes through the virtual IP.
 
 tests=(

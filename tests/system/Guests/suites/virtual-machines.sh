@@ -1,4 +1,5 @@
 # shellcheck shell=bash
+# shellcheck disable=SC2034  # run-suite.sh reads "tests"
 # Types docs/operating/virtual-machines.md. libvirt in the guests runs a domain whose system is tiny-domain.s.
 
 tests=(
