@@ -6,7 +6,7 @@
 # the part "cluster" runs every test with [Trait("Depth", "system")] that no other part selects, so no such test is left out.
 
 # shellcheck disable=SC2034  # read by test.sh
-system_parts=(cluster fencing diagnosis migration pacemaker browser agents containers guests guest-services owners upgrade package native)
+system_parts=(cluster fencing diagnosis migration pacemaker browser agents containers owners upgrade package native guests guest-services)
 
 # A part selects the tests whose full name contains one of these strings.
 declare -A system_filters=(
@@ -15,7 +15,7 @@ declare -A system_filters=(
     [migration]='EndToEnd.MovingTests'
     [pacemaker]='EndToEnd.PacemakerMigrationTests Daemon.Tests.Pacemaker.'
     [browser]='EndToEnd.Browser.'
-    [agents]='EndToEnd.Agents.'
+    [agents]='EndToEnd.Agents. Cli.Tests.ResourceAgentsTests'
     [containers]='EndToEnd.Containers.'
     [upgrade]='EndToEnd.RollingUpgradeTests'
     [package]='Packages.Tests.Debian.'
@@ -62,7 +62,7 @@ stage_browser() { run_system_part browser '^tests/system/EndToEnd/'; }
 # Debian's OCF agents with their real programs.
 stage_agents() {
     tests/system/unpack-packages.sh agents services || echo "could not unpack the agents and their programs: their tests are skipped"
-    run_system_part agents '^tests/system/EndToEnd/'
+    run_system_part agents '^tests/(system/EndToEnd|integration/Cli.Tests)/'
 }
 
 # Containers under podman and systemd-nspawn.

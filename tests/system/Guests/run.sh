@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Runs test suites in Debian guests under QEMU, as root. README.md describes the guests and how to write a suite.
 #   run.sh [SUITE...]      the names of files in suites/, without ".sh"; default: all
-# MBR and MEMBERSHIPD name other executables than those of ./mbr and ./membershipd. GUESTS_ACCELERATOR=tcg forces software emulation.
+# MBR and MEMBERSHIPD name other executables than the package's native ones. GUESTS_ACCELERATOR=tcg forces software emulation.
 # Last line: "N passed, N failed, N skipped". Exit 0 unless a test failed.
 set -uo pipefail
 
@@ -16,7 +16,7 @@ describe_missing() {
     local program
     ((EUID == 0)) || { echo "the guests' networks need root"; return; }
     [[ $(uname -m) == x86_64 ]] || { echo "the guests run this host's .NET runtime, so the host must be x86-64"; return; }
-    for program in apt-get as debugfs ip ld mmdebstrap python3 qemu-system-x86_64 socat unshare xz; do
+    for program in apt-get as debugfs gcc ip ld mmdebstrap python3 qemu-system-x86_64 socat unshare xz; do
         command -v "$program" >/dev/null || { echo "$program is not installed"; return; }
     done
     unshare --net --pid --fork --mount-proc ip tuntap add probe mode tap 2>/dev/null || echo "this environment allows no namespaces or tap devices"
@@ -73,8 +73,8 @@ case $? in
     69) skip "Debian's packages are not available" ;;
     *) give_up "to build the guest image" ;;
 esac
-[[ -n ${MBR:-} && -n ${MEMBERSHIPD:-} ]] || "$root/scripts/launch.sh" --build-only || give_up "to build the product"
-export MBR=${MBR:-$root/.build/current/mbr/mbr} MEMBERSHIPD=${MEMBERSHIPD:-$root/.build/current/membershipd/membershipd}
+[[ -n ${MBR:-} && -n ${MEMBERSHIPD:-} ]] || "$root/packaging/debian/build.sh" || give_up "to build the product"
+export MBR=${MBR:-$root/.build/native/mbr/mbr} MEMBERSHIPD=${MEMBERSHIPD:-$root/.build/native/membershipd/membershipd}
 export DOTNET_ROOT=${DOTNET_ROOT:-$(dirname "$(readlink -f "$(command -v dotnet)")")}
 "$GUESTS/build-product.sh" "$GUESTS_PRODUCT" || give_up "to copy the product"
 if [[ -z ${GUESTS_ACCELERATOR:-} ]]; then

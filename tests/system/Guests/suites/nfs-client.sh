@@ -14,8 +14,8 @@ set_up() {
     create_guests n1 n2 n3
     configure_cluster
     printf '[nfsd]\nlease-time = 10\ngrace-time = 10\n' | put n3 /etc/nfs.conf.d/short.conf
-    echo '/srv/files 10.0.0.0/24(rw,sync,no_root_squash,no_subtree_check)' | put n3 /etc/exports
-    on n3 'mkdir /srv/files; mkfs.ext4 -q /dev/disk/by-id/virtio-private; mount /dev/disk/by-id/virtio-private /srv/files
+    echo '/srv 10.0.0.0/24(fsid=0,rw,sync,no_root_squash,no_subtree_check)' | put n3 /etc/exports
+    on n3 'mkfs.ext4 -q /dev/disk/by-id/virtio-private; mount /dev/disk/by-id/virtio-private /srv; mkdir /srv/files
         systemctl start nfs-server'
     install_writer 'n1 n2' /mnt/files/records
     start_client 10.0.0.100
@@ -52,10 +52,13 @@ share_that_was_unmounted_by_hand_is_mounted_again() {
 }
 
 silent_server_fails_the_mount_and_it_recovers() {
+    local mark
+    mark=$(event_mark)
+
     unplug n3 0
 
     await "the mount no longer counts as running" refute "the mount counts as running" has_state files running
-    refute "n1 has the share while n2 has it" eval 'has_share n1 && has_share n2'
+    await "n2 has released the share, or has been fenced" has_released_share n2 "$mark"
     plug n3 0
     await "the mount runs again" has_state files running
     await_writes "$(resource_field files owner)"
@@ -73,3 +76,5 @@ stop_unmounts_the_share_and_no_write_is_missing() {
 
 # The kernel lists each NFS superblock, also one that was unmounted lazily or lives on in another mount namespace.
 has_share() { on "$1" 'grep -q ^v4 /proc/fs/nfsfs/volumes'; }
+
+has_released_share() { has_event "$2" "$1 power off" || command_limit=10 on "$1" '! grep ^v4 /proc/fs/nfsfs/volumes'; }
