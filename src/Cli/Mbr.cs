@@ -69,7 +69,8 @@ internal static class Mbr
             ResourceCommands.CreateListCommand(host), ResourceCommands.CreateShowCommand(host), ResourceCommands.CreateMoveCommand(host),
             WithAlias(ResourceCommands.CreateStartCommand(host), "enable"), WithAlias(ResourceCommands.CreateStopCommand(host), "disable"),
             ResourceCommands.CreateRestartCommand(host), ResourceCommands.CreateHoldCommand(host),
-            ResourceCommands.CreateReleaseCommand(host), WithAlias(ResourceCommands.CreateClearCommand(host), "cleanup")));
+            ResourceCommands.CreateReleaseCommand(host), WithAlias(ResourceCommands.CreateClearCommand(host), "cleanup"),
+            ResourceAgentsCommand.Create(host)));
         root.Subcommands.Add(ExplainPlacementCommand.Create(host));
         root.Subcommands.Add(WhatIfCommand.Create(host));
         root.Subcommands.Add(HistoryCommand.Create(host));

@@ -27,6 +27,9 @@ public static class ConfigurationLimits
     /// <summary>The maximum of a fence device's <c>off_within</c>.</summary>
     public static readonly TimeSpan PowerOffTimeoutMax = TimeSpan.FromMinutes(10);
 
+    /// <summary>The watchdog timeout that the keeper sets. A device that cannot do that gets the next longer one.</summary>
+    public const int WatchdogTimeoutSeconds = 10;
+
     /// <summary>The default of <c>fencing.delay</c>.</summary>
     public static readonly TimeSpan FencingDelayDefault = TimeSpan.FromSeconds(12);
 

@@ -8,7 +8,7 @@ internal static partial class ErrorCatalogue
     [
         InvalidCommandLine, NotADuration, NotASize, OutOfRange, ConflictingOptions, SocketPathTooLong, BadNodeList, NoPayload,
         BadName, KeyIdTaken, UnknownErrorCode, NoSuchManPage, NoSuchNode, BadGroupName, ConnectedToWrongNode, NoSuchResource, BadNode,
-        PowerOffNotConfirmed,
+        PowerOffNotConfirmed, NoSuchAgent, AgentUnusable,
         SocketMissing, ConnectionRefused, SocketPermissionDenied, NotASocket, NotADaemon, TimedOut, ConnectFailed, ConnectionLost,
         UntrustedSocketOwner,
         TlsFilesMissing, TlsFileUnusable, ServerUntrusted, CertificateRefused,

@@ -102,6 +102,16 @@ internal static partial class ErrorCatalogue
         "a power-off immediately kills everything still running on the node, so you must confirm by repeating its name",
         "run mbr fence off {node} in a terminal, or use mbr fence off {node} --yes {node} in a script");
 
+    public static readonly ErrorEntry NoSuchAgent = new("MB1019", ExitCode.NotFound,
+        "no single OCF agent in {root} is named {agent}{hint}",
+        "an agent is named PROVIDER:NAME after its file in resource.d; the provider can be omitted if the name is unique",
+        "see mbr resource agents; to install the standard agents, run apt install resource-agents");
+
+    public static readonly ErrorEntry AgentUnusable = new("MB1020", ExitCode.BadData,
+        "{agent} {detail}",
+        "an OCF agent must describe itself as XML when it is run with the argument meta-data",
+        "install what the agent needs, and check its permissions; test it with OCF_ROOT=/usr/lib/ocf PATH-OF-THE-AGENT meta-data");
+
     public static readonly ErrorEntry SocketMissing = new("MB1201", ExitCode.Unreachable,
         "cannot reach the daemon: there is no socket at {socket}",
         "the daemon is not running on this host or listens on another socket; "

@@ -1,5 +1,7 @@
+using Membership.Daemon.Configuration.ResourceTypes;
 using Membership.Grpc.Tls;
 using Membership.Settings;
+using Membership.Settings.Agents;
 
 namespace Membership.Daemon.Configuration;
 
@@ -11,8 +13,9 @@ internal static class ConfigurationCheck
     /// </summary>
     public static async Task<int> RunAsync(CommandLine line, TextWriter output, TextWriter errors)
     {
-        var result = CheckLinkNetworks(
-            CheckCertificates(CheckSecretFiles(CheckKeyFile(await ReadWithAgentsAsync(line.ConfigFile, line.NodeName)))));
+        var result = await OcfConfigurationReview.ReviewAsync(
+            await ReadWithAgentsAsync(line.ConfigFile, line.NodeName), line.ConfigFile, OcfAgentName.Root);
+        result = CheckLinkNetworks(CheckCertificates(CheckSecretFiles(CheckKeyFile(result))));
         if (line.JsonOutput)
             output.WriteLine(
                 EffectiveConfiguration.FormatCheckResultJson(

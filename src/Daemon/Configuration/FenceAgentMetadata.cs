@@ -1,5 +1,5 @@
-using System.Xml;
 using Membership.Settings;
+using Membership.Settings.Agents;
 
 namespace Membership.Daemon.Configuration;
 
@@ -15,50 +15,18 @@ internal sealed record FenceAgentParameter(string Name, bool IsRequired, string 
 /// <param name="Actions">The actions that the agent supports.</param>
 internal sealed record FenceAgentMetadata(IReadOnlyList<FenceAgentParameter> Parameters, IReadOnlyList<string> Actions)
 {
-    /// <summary>The maximum length of the metadata XML. The longest among Debian's agents is 13 KiB.</summary>
-    public const int XmlLengthMax = 256 * 1024;
-
-    private static readonly XmlReaderSettings SafeXmlSettings =
-        new() { DtdProcessing = DtdProcessing.Prohibit, XmlResolver = null, MaxCharactersInDocument = XmlLengthMax };
-
     /// <summary>
     /// Finds a parameter by name, treating dashes and underscores as equal. Returns null if the agent has no such parameter.
     /// </summary>
     public FenceAgentParameter? FindParameter(string name) =>
         Parameters.FirstOrDefault(parameter => FenceAgents.IsSameParameter(parameter.Name, name));
 
-    /// <summary>
-    /// Parses the XML that an agent prints for the <c>metadata</c> action. Returns null if the text is not valid agent metadata.
-    /// </summary>
-    public static FenceAgentMetadata? Parse(string text)
-    {
-        List<FenceAgentParameter> parameters = [];
-        List<string> actions = [];
-        try
-        {
-            using var reader = XmlReader.Create(new StringReader(text), SafeXmlSettings);
-            reader.MoveToContent();
-            if (reader.Name != "resource-agent") return null;
-            while (reader.Read())
-            {
-                if (reader.NodeType != XmlNodeType.Element) continue;
-                if (reader.Name == "content" && parameters.Count > 0)
-                    parameters[^1] = parameters[^1] with { Default = reader.GetAttribute("default") ?? "" };
-                if (reader.GetAttribute("name") is not { Length: > 0 } name) continue;
-                // A deprecated name has its own entry, which is marked as required like its replacement. Only the replacement counts as
-                // required.
-                if (reader.Name == "parameter")
-                    parameters.Add(new FenceAgentParameter(
-                        name, reader.GetAttribute("required") == "1" && reader.GetAttribute("deprecated") != "1",
-                        reader.GetAttribute("obsoletes") ?? ""));
-                if (reader.Name == "action") actions.Add(name);
-            }
-        }
-        catch (XmlException)
-        {
-            return null;
-        }
-
-        return new FenceAgentMetadata(parameters, actions);
-    }
+    /// <summary>Takes what fencing needs from an agent's metadata.</summary>
+    /// <remarks>A deprecated name has its own entry, marked as required like its replacement. Only the replacement counts.</remarks>
+    public static FenceAgentMetadata From(AgentMetadata metadata) => new(
+        [
+            .. metadata.Parameters.Select(static each =>
+                new FenceAgentParameter(each.Name, each.IsRequired && !each.IsDeprecated, each.Obsoletes, each.Default)),
+        ],
+        [.. metadata.Actions.Select(static action => action.Name)]);
 }

@@ -27,6 +27,7 @@ internal sealed class OcfResource : IResource
     private OcfTimes _times;
     private Task _starting = Task.CompletedTask;   // The start action, or what a restarted keeper does instead.
     private bool _mayBeActive;
+    private bool _wasProbed;
     private bool _isDegraded;
     private volatile bool _isStopping;
     private string? _failureRequest;   // The command with which the agent has reported a failure since the last check.
@@ -69,10 +70,9 @@ internal sealed class OcfResource : IResource
         _times = _settings.ResolveTimes(metadata);
         var secretError = _agent.ReadSecrets();
         // Probe before refusing anything: a failed start reports the resource as stopped, which must be true.
-        var probe = await _actions.RunAsync(OcfAction.Probe(_times.CheckTimeout), cancellationToken);
-        if (probe.Code != OcfExitCode.NotRunning && !probe.IsSetupError)
+        var probe = await ProbeAsync(cancellationToken);
+        if (_mayBeActive)
         {
-            _mayBeActive = true;
             _actions.RecordActive();
             if (!probe.IsRunning) throw new ResourceException($"{Subject} found the resource in a failed or unknown state: {probe}");
             _hold.Log($"{Subject} reports that the resource is already running; the cluster now manages it and will also stop it");
@@ -133,9 +133,10 @@ internal sealed class OcfResource : IResource
         await Task.WhenAny(_starting, Task.Delay(ChooseStopTimeout(timeout)));
         await _abortStart.CancelAsync();
         await Task.WhenAny(_starting);
+        _ = _agent.ReadSecrets();
+        if (!_mayBeActive && !_wasProbed) await ProbeBeforeStopAsync();
         if (_mayBeActive)
         {
-            _ = _agent.ReadSecrets();
             if (await _stopper.StopAsync(ChooseStopTimeout(timeout), _times.CheckTimeout) is { } doubt)
                 throw new ResourceException($"the stop failed, so the resource may still be active: {Subject}: {doubt}");
         }
@@ -169,6 +170,29 @@ internal sealed class OcfResource : IResource
     /// </summary>
     private TimeSpan ChooseStopTimeout(TimeSpan requested) =>
         requested == TimeSpan.Zero || requested == TimeSpan.FromMilliseconds(_hold.Record.StopTimeoutMs) ? _times.StopTimeout : requested;
+
+    private async Task<OcfResult> ProbeAsync(CancellationToken cancellationToken)
+    {
+        var probe = await _actions.RunAsync(OcfAction.Probe(_times.CheckTimeout), cancellationToken);
+        (_wasProbed, _mayBeActive) = (true, probe.Code != OcfExitCode.NotRunning && !probe.IsSetupError);
+        return probe;
+    }
+
+    /// <summary>Finds a running copy that this hold was meant to adopt, when the stop has overtaken the start.</summary>
+    private async Task ProbeBeforeStopAsync()
+    {
+        if (!_agent.MayBeInstalled) return;
+        try
+        {
+            _shims.Start();
+            _times = _settings.ResolveTimes((await _metadata.GetAsync(_agent, CancellationToken.None)).Metadata);
+            await ProbeAsync(CancellationToken.None);
+        }
+        catch (ResourceException e)
+        {
+            _hold.Log($"the resource was never started, and {Subject} cannot be run to look for another copy: {e.Message}");
+        }
+    }
 
     /// <summary>Refuses a start that cannot work. The stop after it would fail for the same reason, and fence the node.</summary>
     private async Task ValidateAsync(AgentMetadata metadata, OcfResult probe, CancellationToken cancellationToken)

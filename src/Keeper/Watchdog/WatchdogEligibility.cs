@@ -1,4 +1,5 @@
 using System.Globalization;
+using Membership.Settings;
 
 namespace Membership.Keeper.Watchdog;
 
@@ -8,7 +9,7 @@ namespace Membership.Keeper.Watchdog;
 internal static class WatchdogEligibility
 {
     /// <summary>The minimum watchdog timeout. A keeper restart takes less than this.</summary>
-    public static readonly TimeSpan TimeoutMin = TimeSpan.FromSeconds(10);
+    public static readonly TimeSpan TimeoutMin = TimeSpan.FromSeconds(ConfigurationLimits.WatchdogTimeoutSeconds);
 
     /// <summary>Returns a message that explains why the watchdog is not reliable for self-fencing, or null if it is.</summary>
     /// <param name="timeout">The time from a feed to the watchdog's first action, or null if the driver does not report it.</param>

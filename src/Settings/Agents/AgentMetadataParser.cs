@@ -12,6 +12,9 @@ public sealed class AgentMetadataParser
     /// <summary>The maximum length of the XML in characters. The longest among Debian's agents has 13 KiB.</summary>
     public const int XmlLengthMax = 256 * 1024;
 
+    /// <summary>The problem with output that is something else altogether.</summary>
+    internal const string NoMetadata = "prints no metadata";
+
     /// <summary>Advised times above this are ignored.</summary>
     private static readonly TimeSpan DurationMax = TimeSpan.FromDays(1);
 
@@ -34,7 +37,7 @@ public sealed class AgentMetadataParser
     {
         metadata = null;
         problem = text.Length > XmlLengthMax ? $"prints more than {Units.Format((long)XmlLengthMax)}"
-            : !text.Contains("<resource-agent", StringComparison.Ordinal) ? "prints no metadata"
+            : !text.Contains("<resource-agent", StringComparison.Ordinal) ? NoMetadata
             : text.Contains("<!ENTITY", StringComparison.Ordinal) ? "prints metadata that declares XML entities, which are not allowed"
             : "";
         if (problem.Length > 0) return false;
@@ -43,7 +46,7 @@ public sealed class AgentMetadataParser
             using var reader = XmlReader.Create(new StringReader(text.TrimStart()), SafeXmlSettings);
             reader.MoveToContent();
             if (reader.Name == "resource-agent") metadata = new AgentMetadataParser(reader).ReadAgent();
-            else problem = "prints no metadata";
+            else problem = NoMetadata;
         }
         catch (XmlException error)
         {

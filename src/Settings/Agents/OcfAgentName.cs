@@ -11,7 +11,7 @@ public sealed record OcfAgentName
     private OcfAgentName(string provider, string type) => (Provider, Type) = (provider, type);
 
     /// <summary>The directory of the agents and their libraries on this host: <c>OCF_ROOT</c>, or else /usr/lib/ocf.</summary>
-    public static string Root => Environment.GetEnvironmentVariable("OCF_ROOT") is { Length: > 0 } root ? root : "/usr/lib/ocf";
+    public static string Root => ChooseRoot(Environment.GetEnvironmentVariable("OCF_ROOT"));
 
     /// <summary>The agent's directory below <c>resource.d</c>.</summary>
     public string Provider { get; }
@@ -26,6 +26,9 @@ public sealed record OcfAgentName
         "pacemaker" => "Check the name with mbr resource agents, or run: apt install --no-install-recommends pacemaker-resource-agents",
         _ => "Check the name with mbr resource agents, or copy the agent to each node.",
     };
+
+    /// <summary>Returns the root directory for a value of <c>OCF_ROOT</c>, which may be unset.</summary>
+    public static string ChooseRoot(string? variable) => string.IsNullOrEmpty(variable) ? "/usr/lib/ocf" : Path.GetFullPath(variable);
 
     /// <summary>Parses <c>PROVIDER:TYPE</c>, or Pacemaker's spelling <c>ocf:PROVIDER:TYPE</c>.</summary>
     public static bool TryParse(string text, [NotNullWhen(true)] out OcfAgentName? name)

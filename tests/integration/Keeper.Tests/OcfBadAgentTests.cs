@@ -3,6 +3,7 @@ using Membership.KeeperContract;
 namespace Membership.Keeper.Tests;
 
 /// <summary>Tests agents that misbehave. The keeper gives a clear error, and never reports a stop that it has not proved.</summary>
+[Trait("Depth", "system")]
 public class OcfBadAgentTests
 {
     [Theory]

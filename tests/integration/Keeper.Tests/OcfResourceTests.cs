@@ -73,7 +73,8 @@ public class OcfResourceTests
             [
                 .. codes.Select(static code => new KeeperCommand.AddScanTarget(
                     code, "ocf",
-                    OcfHarness.CreateSettings($$"""{"parameters":{"code":"{{code}}"},"check_timeout_ms":{{(code == "hang" ? 200 : 20_000)}}}"""))),
+                    OcfHarness.CreateSettings(
+                        $$"""{"parameters":{"code":"{{code}}"},"check_timeout_ms":{{(code == "hang" ? 200 : 20_000)}}}"""))),
             ]);
 
         Assert.Equal(["0", "8", "9", "190", "191"], scan.Names);
@@ -94,6 +95,20 @@ public class OcfResourceTests
         await ocf.StopResourceAsync();
 
         Assert.DoesNotContain("start", ocf.Calls);
+        Assert.False(ocf.Exists("running"));
+    }
+
+    [Fact]
+    public async Task Stop_that_overtakes_an_adoption_still_stops_the_running_copy()
+    {
+        await using var ocf = await OcfHarness.StartAsync();
+        ocf.Write("running");
+        ocf.Override("probe", "[ -e probing ] || { : >probing; sleep 1000; }");
+        await ocf.StartResourceAsync();
+        await ocf.WaitForFileAsync("probing");
+
+        await ocf.StopResourceAsync();
+
         Assert.False(ocf.Exists("running"));
     }
 

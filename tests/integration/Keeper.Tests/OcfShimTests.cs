@@ -76,9 +76,8 @@ public class OcfShimTests
 
         Assert.Equal("64\n", ocf.Read("code"));
         var report = await ocf.Daemon.WaitForEventAsync<KeeperEvent.ScanResult>();
-        Assert.Equal(
-            [new ScanWarning("db", "agent-command-refused", "a command of agent test:Fake was refused: crm_node: option --remove is not supported", "")],
-            report.Remarks);
+        const string Text = "a command of agent test:Fake was refused: crm_node: option --remove is not supported";
+        Assert.Equal([new ScanWarning("db", "agent-command-refused", Text, "")], report.Remarks);
         await ocf.StopResourceAsync();
         Assert.Empty((await ocf.Daemon.ScanAsync(1)).Remarks ?? []);
     }

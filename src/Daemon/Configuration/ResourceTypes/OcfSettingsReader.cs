@@ -72,7 +72,8 @@ internal static class OcfSettingsReader
             else if (!OcfParameters.IsValidName(name.Text))
                 errors.Add(
                     name, path,
-                    "is not a valid parameter name. Use only letters, digits, dots, dashes and underscores, and do not start with CRM_meta_.");
+                    "is not a valid parameter name. Use only letters, digits, dots, dashes and underscores, "
+                    + "and do not start with CRM_meta_.");
             else if (map.ReadScalar(value, path, "a single value", "Use \"\" for an empty value.") is not { } text) continue;
             else if (!SharedResourceKeys.IsValidProcessArgument(text))
                 errors.Add(value, path, "contains a character that cannot be passed to a program. Remove the character.");
