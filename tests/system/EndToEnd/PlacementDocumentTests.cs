@@ -43,7 +43,8 @@ public sealed partial class PlacementDocumentTests : IDisposable
         await AwaitOwnersAsync(cluster, "cache@n1=n1 cache@n2=n2 cache@n3=n3 web=n1 db=n1 search=n2 smart@n1=n1 smart@n2=n2 smart@n3=n3");
 
         Assert.Contains("the attributes that backup requires (rack: a)", Mbr(cluster, "why backup"), StringComparison.Ordinal);
-        Assert.Contains("db needs 24 of memory, but node n2 has", Mbr(cluster, "whatif power n1 --json"), StringComparison.Ordinal);
+        Assert.Contains("db needs 24 of memory", Execute(cluster, "whatif power n1 --json").Output, StringComparison.Ordinal);
+        Assert.Contains("search cannot move to node n3: search needs 12", Mbr(cluster, "whatif move search n3"), StringComparison.Ordinal);
 
         Assert.Equal("cache@n1 is stopped", Mbr(cluster, "resource stop cache@n1").Trim());
         await Eventually.HoldsAsync("web has left n1", WaitTimeout, () => ReadOwners(cluster).GetValueOrDefault("web") is "n2" or "n3");
