@@ -4,7 +4,7 @@ using Membership.KeeperContract;
 
 namespace Membership.Daemon.Resources;
 
-/// <summary>Tells a cluster-started program its node name, its resource name and which copy of a clone it is.</summary>
+/// <summary>Tells a cluster-started program its node name and resource name, and an OCF agent which copy of a clone it runs.</summary>
 internal static class ResourceEnvironment
 {
     /// <summary>The environment variable that holds the node name.</summary>
@@ -25,21 +25,21 @@ internal static class ResourceEnvironment
     public static KeeperCommand AddTo(KeeperCommand command, string node, IReadOnlyList<ResourceSpec>? configured = null) => command switch
     {
         KeeperCommand.Start start when RunsPrograms(start.Type) =>
-            start with { Settings = AddTo(start.Settings, start.Name, node, configured ?? []) },
+            start with { Settings = AddTo(start.Settings, start.Name, start.Type, node, configured ?? []) },
         KeeperCommand.AddScanTarget target when RunsPrograms(target.Type) =>
-            target with { Settings = AddTo(target.Settings, target.Name, node, configured ?? []) },
+            target with { Settings = AddTo(target.Settings, target.Name, target.Type, node, configured ?? []) },
         _ => command,
     };
 
     private static bool RunsPrograms(string type) => type is "process" or "script" or "hook" or "ocf" or "container";
 
-    private static string AddTo(string json, string name, string node, IReadOnlyList<ResourceSpec> configured)
+    private static string AddTo(string json, string name, string type, string node, IReadOnlyList<ResourceSpec> configured)
     {
         if (JsonNode.Parse(json) is not JsonObject settings) return json;
         if (settings[EnvironmentSettingKey] is not JsonObject variables) settings[EnvironmentSettingKey] = variables = [];
         if (!variables.ContainsKey(NodeNameVariable)) variables[NodeNameVariable] = node;
         if (!variables.ContainsKey(ResourceNameVariable)) variables[ResourceNameVariable] = name;
-        if (name.Split('@') is not [var clone, _]) return settings.ToJsonString();
+        if (type != "ocf" || name.Split('@') is not [var clone, _]) return settings.ToJsonString();
 
         // The file may already lack a copy that the active configuration still has.
         var copies = configured.Where(spec => spec.CopyOf == clone).Select(static spec => spec.Name).Union([name]).ToList();

@@ -34,4 +34,18 @@ public sealed class ResourceEnvironmentTests
 
         Assert.All(commands, command => Assert.Same(command, ResourceEnvironment.AddTo(command, "n2")));
     }
+
+    [Theory]
+    [InlineData("ocf", """{"index":1,"count":3}""")]
+    [InlineData("process", null)]
+    public void Only_an_agent_is_told_which_copy_it_runs(string type, string? copy)
+    {
+        Failover.ResourceSpec[] copies =
+            [.. Enumerable.Range(1, 3).Select(n => new Failover.ResourceSpec($"a@n{n}", type, "{}") { CopyOf = "a" })];
+
+        var start = Assert.IsType<KeeperCommand.Start>(
+            ResourceEnvironment.AddTo(new KeeperCommand.Start("a@n2", 7, type, "{}", 0), "n2", copies));
+
+        Assert.Equal(copy, JsonNode.Parse(start.Settings)?["copy"]?.ToJsonString());
+    }
 }
