@@ -29,7 +29,7 @@ public sealed record ResourceSpec(string Name, string Type, string Settings)
     /// <summary>The only nodes on which the resource may run; empty for all nodes.</summary>
     public IReadOnlyList<NodeId> Only { get; init; } = [];
 
-    /// <summary>The node attributes from which <see cref="Only"/> was computed, such as <c>rack: a</c>. Used only in explanations.</summary>
+    /// <summary>The node attributes from which <see cref="Only"/> was computed, such as <c>rack: a</c>. For explanations.</summary>
     public string? OnlyAttributes { get; init; }
 
     /// <summary>The clone of which this is one copy. <see cref="Only"/> then has exactly the copy's node.</summary>

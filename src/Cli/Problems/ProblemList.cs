@@ -26,7 +26,8 @@ internal sealed class ProblemList
         new(IsFromLegacyDaemon(status) ? [.. LegacyStatusProblems.FromStatus(status)] : status.Problems);
 
     /// <summary>
-    /// Returns the problems of one resource or of a clone's copies. It also filters by kind, because a node or the cluster may have the same name.
+    /// Returns the problems of one resource or of a clone's copies. It also filters by kind, because a node or the cluster may have the
+    /// same name.
     /// </summary>
     public ProblemList ForResource(string name) =>
         new(

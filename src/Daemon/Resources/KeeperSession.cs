@@ -108,7 +108,8 @@ internal sealed class KeeperSession(
         await using (link)
         {
             var commands = feed.ResetCommandQueue();
-            var hello = new KeeperCommand.Hello(node, incarnationId, DaemonVersion.Text, SupportsMaintenance: true, SupportsAttributes: true);
+            var hello =
+                new KeeperCommand.Hello(node, incarnationId, DaemonVersion.Text, SupportsMaintenance: true, SupportsAttributes: true);
             if (!await link.SendAsync(hello, cancellationToken)) return false;
             using var ended = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
             var clusterState = CreateStatePublisher?.Invoke(link);

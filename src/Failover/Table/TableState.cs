@@ -122,10 +122,17 @@ internal sealed class TableState(InstanceCatalog catalog, FencingState fencing) 
     bool IFencingDemand.CanRunElsewhere(InstanceActivity instance, NodeId node) =>
         catalog.Find(instance.Name) is { } entry
         && Members.Any(member => member.Key != node && !member.Value.IsLeaving && Nodes.IsAnswering(member.Key)
-            && !Standby.Contains(member.Key) && entry.Instance.MayRunOn(member.Key) && !entry.HasFailedOn(member.Key));
+            && !Standby.Contains(member.Key) && IsSuitable(entry, member.Key));
 
     bool IFencingDemand.HasReleasedAllItCan(NodeId node) =>
         catalog.Entries.All(entry => entry.Holder != node || entry.Activity.IsHeld || CannotLeave(entry, node));
+
+    /// <summary>Capacity that others use now does not count, because it may be free by the time the instance can start.</summary>
+    private bool IsSuitable(InstanceEntry entry, NodeId node) =>
+        entry.Instance.MayRunOn(node) && !entry.HasFailedOn(node)
+        && entry.Spec.Needs.All(need => need.Amount <= need.Capacities.GetValueOrDefault(node))
+        && entry.Instance.RequiredClones.TrueForAll(clone =>
+            clone.FindCopyOn(node) is { } copy && !catalog[copy].Record.IsStopped && !catalog[copy].HasFailedOn(node));
 
     /// <summary>An instance stops only after those that depend on it, so one of them that does not stop keeps it on the node.</summary>
     private bool CannotLeave(InstanceEntry entry, NodeId node) =>

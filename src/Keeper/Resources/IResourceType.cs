@@ -3,7 +3,7 @@ using Membership.KeeperContract;
 
 namespace Membership.Keeper.Resources;
 
-/// <summary>Everything that the keeper does for one resource type: running its resources, scanning for them and checking readiness.</summary>
+/// <summary>What the keeper does for one resource type: it runs the resources, scans for them and checks readiness.</summary>
 internal interface IResourceType
 {
     /// <summary>The value of <c>type</c> in the configuration.</summary>

@@ -273,6 +273,23 @@ public sealed class FencingTests
         Assert.Empty(cluster.FenceDevices.PoweredOffNodes);
     }
 
+    [Theory]
+    [InlineData("share copies=1,2; db exclusive prefer=1 with_copy=share", true)]
+    [InlineData("share copies=1; db exclusive prefer=1 with_copy=share", false)]
+    [InlineData("db exclusive prefer=1 needs=4/4,2,2", false)]
+    public void Member_with_a_hung_stop_is_fenced_only_if_another_has_the_copies_and_the_capacity(string resources, bool isFenced)
+    {
+        var cluster = CreateWithFenceDevices(3, resources);
+        cluster[1].ResourcesThatIgnoreStop.Add("db");
+        cluster.SetStandby(1);
+        cluster.RunForSeconds(1);
+
+        cluster[1].ReportTrouble("db", Trouble.Stuck, "umount: target is busy");
+        cluster.RunForSeconds(1);
+
+        Assert.Equal(isFenced ? ["2 switches 1 off"] : [], cluster.FenceDevices.PowerCommands);
+    }
+
     [Fact]
     public void Member_with_a_hung_stop_is_not_fenced_while_quorum_needs_its_votes()
     {

@@ -1,0 +1,142 @@
+using Membership.Links;
+
+namespace Membership.Failover.Placement;
+
+/// <summary>Finds the members that can run an instance or a group, given what has been placed so far, and why the others cannot.</summary>
+/// <param name="wishes">The wishes so far, by instance; null for an instance that is placed later.</param>
+/// <param name="isBlocked">Whether each instance that has been placed cannot start yet, itself or through its leader.</param>
+/// <param name="placeCopy">Returns the wish for a copy, and places it first if necessary.</param>
+internal sealed class NodeFilter(
+    IReadOnlyList<PlacementFacts> facts, Candidate[] members, Wish?[] wishes, bool[] isBlocked, CapacityLedger capacity,
+    Func<Instance, Wish> placeCopy)
+{
+    private readonly bool _isAnyUnhealthy = Array.Exists(members, static member => member.Unhealthy.Count > 0);
+
+    /// <summary>The work done so far. See <see cref="PlacementPlanner.StepsMax"/>.</summary>
+    public long Steps { get; private set; }
+
+    /// <summary>Returns what keeps a copy off its own node, or null.</summary>
+    public Obstacle? FindObstacleForCopy(Instance copy, in Candidate member) =>
+        FindObstacle(copy, member, taken: null) ?? (member.IsReadinessCertain ? FindNotReady([copy], member) : null);
+
+    public (List<int> Eligible, List<Obstacle> Obstacles) FindEligiblePreferringReady(List<Instance> group)
+    {
+        var ready = FindEligible(group, mustBeReady: true);
+        var needsLastResort = ready.Eligible.Count == 0 && ready.Obstacles.Exists(static each => each.Kind == ObstacleKind.NotReady);
+        return needsLastResort ? FindEligible(group, mustBeReady: false) : ready;
+    }
+
+    /// <summary>Returns the indexes of the members that can run all these instances, and the first obstacle on each other member.</summary>
+    public (List<int> Eligible, List<Obstacle> Obstacles) FindEligible(List<Instance> group, bool mustBeReady)
+    {
+        List<int> eligible = new(members.Length);
+        List<Obstacle> obstacles = [];
+        var taken = group.ConvertAll(FindTakenNodes);
+        var needing = group.FindAll(instance => instance.Spec.Needs.Count > 0 && !facts[instance.Index].IsHeld);
+        var needs = needing.Count == 0 ? null : CapacityLedger.Sum(needing);
+        for (var member = 0; member < members.Length; member++)
+        {
+            Obstacle? obstacle = null;
+            for (var i = 0; i < group.Count && obstacle is null; i++) obstacle = FindObstacle(group[i], members[member], taken[i]);
+            if (obstacle is null && needs is not null) obstacle = FindShortage(needing, needs, members[member].Node);
+            if (obstacle is null && (mustBeReady || members[member].IsReadinessCertain)) obstacle = FindNotReady(group, members[member]);
+            if (obstacle is { } found) obstacles.Add(found);
+            else eligible.Add(member);
+        }
+
+        return (eligible, obstacles);
+    }
+
+    private Obstacle? FindObstacle(Instance instance, in Candidate member, Dictionary<NodeId, string>? taken)
+    {
+        Steps++;
+        var (node, name) = (member.Node, instance.Name);
+        if (!instance.MayRunOn(node)) return new Obstacle(node, ObstacleKind.NotAmongItsNodes, name, instance.Spec.OnlyAttributes);
+        if (member.Obstacle is { } kind) return new Obstacle(node, kind, name);
+        if (FindFinalFailure(instance, node) is { } failure) return new Obstacle(node, ObstacleKind.Failed, name, failure);
+        foreach (var clone in instance.RequiredClones)
+        {
+            Steps++;
+            if (clone.FindCopyOn(node) is not { } copy || placeCopy(copy).Target is null)
+                return new Obstacle(node, ObstacleKind.NoCopy, name, clone.Name);
+        }
+
+        return taken?.GetValueOrDefault(node) is { } other ? new Obstacle(node, ObstacleKind.Apart, name, other) : null;
+    }
+
+    /// <summary>Instances that are all on the node already stay there, even if its capacity has been lowered since.</summary>
+    private Obstacle? FindShortage(List<Instance> needing, List<(CapacityNeed, long)> needs, NodeId node)
+    {
+        Steps += needs.Count;
+        return capacity.FindShortage(needs, node) is { } shortage && needing.Exists(instance => facts[instance.Index].Occupies != node)
+            ? new Obstacle(node, ObstacleKind.NoCapacity, needing.Count == 1 ? needing[0].Name : "", shortage)
+            : null;
+    }
+
+    /// <summary>A group that can stay does not move to a member until the copies that it needs have started there.</summary>
+    public void DropWithoutRunningCopies(List<Instance> group, NodeId? holder, List<int> eligible, List<Obstacle> obstacles)
+    {
+        foreach (var instance in group)
+        {
+            foreach (var clone in instance.RequiredClones)
+            {
+                var waiting = eligible.FindAll(member =>
+                    members[member].Node != holder && clone.FindCopyOn(members[member].Node) is { } copy && !facts[copy.Index].IsRunning);
+                eligible.RemoveAll(waiting.Contains);
+                obstacles.AddRange(
+                    waiting.Select(member => new Obstacle(members[member].Node, ObstacleKind.NoCopy, instance.Name, clone.Name)));
+            }
+        }
+    }
+
+    /// <summary>A running instance stays where it is, even if its program is being replaced at the moment.</summary>
+    private Obstacle? FindNotReady(List<Instance> group, in Candidate member)
+    {
+        if (member.NotReady is not { } causes) return null;
+        foreach (var instance in group)
+        {
+            Steps++;
+            if (facts[instance.Index].Holder != member.Node && causes.TryGetValue(instance.Name, out var cause))
+                return new Obstacle(member.Node, ObstacleKind.NotReady, instance.Name, cause);
+        }
+
+        return null;
+    }
+
+    /// <summary>Returns the instance's failure record on a node if it has used up its restarts there, or null.</summary>
+    public ResourceFailure? FindFinalFailure(Instance instance, NodeId node) =>
+        facts[instance.Index].Failures?.GetValueOrDefault(node) is { } failure && failure.Count > instance.Spec.Restarts ? failure : null;
+
+    /// <summary>Returns the nodes taken by instances that this one must be apart from, with the first on each; null if none.</summary>
+    private Dictionary<NodeId, string>? FindTakenNodes(Instance instance)
+    {
+        Dictionary<NodeId, string>? taken = null;
+        Steps += instance.ApartFrom.Count;
+        foreach (var other in instance.ApartFrom)
+        {
+            // An instance on hold stays where it is, even if it is placed later.
+            var target = wishes[other.Index] is { } wish ? wish.Target : facts[other.Index].IsHeld ? facts[other.Index].Holder : null;
+            if (target is not { } node || (isBlocked[other.Index] && facts[instance.Index].Holder == node)) continue;
+            (taken ??= []).TryAdd(node, other.Name);
+        }
+
+        return taken;
+    }
+
+    /// <summary>Keeps only the members with the fewest failing connectivity probes of the group and red health attributes.</summary>
+    public void DropWorseConnected(List<Instance> group, List<int> eligible, List<Obstacle> obstacles)
+    {
+        if (!_isAnyUnhealthy && !group.Exists(static instance => instance.Spec.Probes.Count > 0)) return;
+        var probes = group.SelectMany(static instance => instance.Spec.Probes).ToList();
+        var failed = eligible.ConvertAll(member =>
+            (Member: member, Count: probes.Count(members[member].FailedProbes.Contains) + members[member].Unhealthy.Count));
+        var fewest = failed.Min(static each => each.Count);
+        foreach (var (member, count) in failed.Where(each => each.Count > fewest))
+        {
+            eligible.Remove(member);
+            obstacles.Add(members[member].Unhealthy is [var attribute, ..]
+                ? new Obstacle(members[member].Node, ObstacleKind.Unhealthy, "", attribute)
+                : new Obstacle(members[member].Node, ObstacleKind.WorseConnected, "", failed: count, least: fewest));
+        }
+    }
+}
