@@ -11,15 +11,13 @@ internal sealed record BlockDevice(string Path, DeviceNumber Number, string? Seq
 {
     private const string DevicesByNumber = "/sys/dev/block";
 
-    /// <summary>Returns the device at a path, or null if the path does not exist.</summary>
-    /// <exception cref="ResourceException">The path is not a block device, or cannot be examined.</exception>
+    /// <summary>Returns the device at a path, or null if the path does not exist or is not a block device.</summary>
+    /// <exception cref="IOException">The path cannot be examined.</exception>
     public static BlockDevice? Find(string path)
     {
         if (FileCalls.ResolvePath(path) is not { } resolved || FileStatus.Read(resolved) is not { } status)
-            return Libc.Errno == Libc.Enoent ? null : throw new ResourceException($"cannot examine {path}: {Libc.Describe(Libc.Errno)}");
-        if (!status.IsBlockDevice)
-            throw new ResourceException(
-                $"{path} is not a block device{(status.IsDirectory ? "; to mount a directory, add options: [bind]" : "")}");
+            return Libc.Errno is Libc.Enoent or Libc.Enotdir ? null : throw new IOException(Libc.Describe(Libc.Errno));
+        if (!status.IsBlockDevice) return null;
         var device = new BlockDevice(resolved, status.Device, ReadSequence(status.Device));
         return device.IsRemoved() ? null : device;   // A static device node outlives its device.
     }

@@ -21,7 +21,6 @@ internal sealed class MountResource : IResource
     private readonly ProcessFamily _family;
     private readonly TaskCompletionSource<string> _ended = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly CancellationTokenSource _forceStop = new();
-    private MountSource? _source;   // What the start found, whether or not it went on to claim it.
     private Unmounter? _unmounter;
     private bool _isAdopted;
     private volatile bool _wasSourceMissing;
@@ -50,22 +49,24 @@ internal sealed class MountResource : IResource
     // Without udev, only another start can tell whether a UUID or label has appeared.
     public bool HasPrerequisites =>
         !_wasSourceMissing || (_settings.IsTag && !MountSourceResolver.IsUdevRunning)
-        || Path.Exists(MountSourceResolver.GetPath(_settings));
+        || MountSourceResolver.DescribeAbsence(_settings) is null;
 
     public async Task StartAsync(CancellationToken cancellationToken)
     {
         using var cancellation = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, _forceStop.Token);
         var mounter = new Mounter(_settings, _hold, _claims, _commands, _calls, _directory);
         _claims.Delete();   // A hold of an earlier boot may have had the same ID.
-        _source = await _resolver.ResolveAsync(StartTimeout, cancellation.Token);
+        var source = await _resolver.ResolveAsync(StartTimeout, cancellation.Token);
         // udev may not have seen a device yet that the previous resource has just provided.
         if (_settings.IsTag && MountSourceResolver.IsUdevRunning)
-            _source ??= await _resolver.SearchAllDevicesAsync(StartTimeout, cancellation.Token);
-        _wasSourceMissing = _source is null;
-        if (_source is null)
+            source ??= await _resolver.SearchAllDevicesAsync(StartTimeout, cancellation.Token);
+        _wasSourceMissing = source is null;
+        if (source is null)
             throw new ResourceException(
-                $"{(_settings.Kind == MountKind.Bind ? "directory" : "device")} {_settings.Device} does not exist on this node");
-        await mounter.MountAsync(_source, cancellation.Token);
+                await _calls.RunAsync(
+                    _settings.Device, () => MountSourceResolver.DescribeAbsence(_settings), StartTimeout, cancellation.Token)
+                ?? $"the kernel has no device for {_settings.Device}");
+        await mounter.MountAsync(source, cancellation.Token);
     }
 
     public void Adopt(ProcessKey? mainProcess)
@@ -124,17 +125,14 @@ internal sealed class MountResource : IResource
 
     private async Task<Unmounter> CreateUnmounterAsync()
     {
-        if ((_isAdopted || _claims.Claim is not null) && MountTable.Read().FindAt(_settings.At) is { } mount)
-            await ClaimAsync(mount, CancellationToken.None);
-        var disk = (_claims.Claim?.Source ?? _source)?.Disk;
-        // The device must be verified even if the previous keeper did not get to claim it, or if it has come back under another number.
-        if (_settings.Kind == MountKind.BlockDevice && (disk?.IsRemoved() ?? _isAdopted)
-            && !MountTable.Read().Entries.Any(each => disk?.Backs(each) == true && !disk.IsReplaced()))
-        {
-            disk = (await _resolver.ResolveAsync(_settings.CheckTimeout, CancellationToken.None))?.Disk;
-            return new Unmounter(_settings, claim: null, disk, _commands, _family, _calls, _hold.Log);
-        }
-
-        return new Unmounter(_settings, _claims.Claim, disk, _commands, _family, _calls, _hold.Log);
+        var table = MountTable.Read();
+        // This also claims a matching mount that a cancelled start, or the previous keeper, did not get to adopt.
+        if (table.FindAt(_settings.At) is { } mount) await ClaimAsync(mount, CancellationToken.None);
+        var (claim, disk) = (_claims.Claim, _claims.Claim?.Source.Disk);
+        var hasLostDisk = disk is not null && (disk.IsReplaced() || (disk.IsRemoved() && !table.Entries.Any(disk.Backs)));
+        // The device is verified even if this hold never mounted it, or if it has come back under another number.
+        if (_settings.Kind == MountKind.BlockDevice && (disk is null || hasLostDisk))
+            (claim, disk) = (null, (await _resolver.ResolveAsync(_settings.CheckTimeout, CancellationToken.None))?.Disk);
+        return new Unmounter(_settings, claim, disk, _commands, _family, _calls, _hold.Log);
     }
 }

@@ -10,18 +10,19 @@ internal sealed class MountSourceResolver(MountSettings settings, MountCommandRu
     /// <summary>Whether udev maintains the links in /dev/disk.</summary>
     public static bool IsUdevRunning => Path.Exists("/run/udev/control");
 
-    /// <summary>Returns the path at which the device or directory exists, if it does. For a UUID or a label, that is udev's link.</summary>
-    public static string GetPath(MountSettings settings)
+    /// <summary>Returns why this host does not have the source, or null if its path leads to a file of the right kind. May block.</summary>
+    public static string? DescribeAbsence(MountSettings settings) => (settings.Kind, FileStatus.Read(GetPath(settings))) switch
     {
-        if (!settings.IsTag) return settings.Device;
-        var parts = settings.Device.Split('=', 2);
-        var name = string.Concat(parts[1].Select(static c =>
-            !char.IsAscii(c) || char.IsAsciiLetterOrDigit(c) || "#+-.:=@_".Contains(c) ? c.ToString() : $"\\x{(int)c:x2}"));
-        return $"/dev/disk/{(parts[0] == "UUID" ? "by-uuid" : "by-label")}/{name}";
-    }
+        (MountKind.Bind, null) => $"directory {settings.Device} does not exist on this node",
+        (MountKind.Bind, { IsDirectory: false }) => $"{settings.Device} is not a directory, so it cannot be the source of a bind mount",
+        (MountKind.BlockDevice, null) => $"device {settings.Device} does not exist on this node",
+        (MountKind.BlockDevice, { IsDirectory: true }) => $"{settings.Device} is a directory; to mount it, add options: [bind]",
+        (MountKind.BlockDevice, { IsBlockDevice: false }) => $"{settings.Device} is not a block device",
+        _ => null,
+    };
 
     /// <summary>Returns the source, or null if this host does not have it.</summary>
-    /// <exception cref="ResourceException">The source is of the wrong kind or ambiguous, or the host did not respond.</exception>
+    /// <exception cref="ResourceException">The source is ambiguous, or the host did not respond.</exception>
     public async Task<MountSource?> ResolveAsync(TimeSpan timeout, CancellationToken cancellationToken)
     {
         if (settings.Kind == MountKind.Share) return new MountSource(Share: settings.Device);
@@ -45,15 +46,24 @@ internal sealed class MountSourceResolver(MountSettings settings, MountCommandRu
                 $"{settings.Device} matches {paths.Count} devices ({string.Join(", ", paths)}); set device to the path of the right one");
     }
 
+    /// <summary>Returns the path at which the device or directory exists, if it does. For a UUID or a label, that is udev's link.</summary>
+    private static string GetPath(MountSettings settings)
+    {
+        if (!settings.IsTag) return settings.Device;
+        var parts = settings.Device.Split('=', 2);
+        var name = string.Concat(parts[1].Select(static c =>
+            !char.IsAscii(c) || char.IsAsciiLetterOrDigit(c) || "#+-.:=@_".Contains(c) ? c.ToString() : $"\\x{(int)c:x2}"));
+        return $"/dev/disk/{(parts[0] == "UUID" ? "by-uuid" : "by-label")}/{name}";
+    }
+
     private async Task<MountSource?> FindDiskAsync(string path, TimeSpan timeout, CancellationToken cancellationToken) =>
         await calls.RunAsync($"the path {path}", () => BlockDevice.Find(path), timeout, cancellationToken) is { } disk ? new(disk) : null;
 
     private MountSource? FindDirectory()
     {
         if (FileCalls.ResolvePath(settings.Device) is not { } path)
-            return Libc.Errno == Libc.Enoent ? null : throw new IOException(Libc.Describe(Libc.Errno));
-        if (FileStatus.Read(path) is not { IsDirectory: true })
-            throw new ResourceException($"{settings.Device} is not a directory, so it cannot be the source of a bind mount");
+            return Libc.Errno is Libc.Enoent or Libc.Enotdir ? null : throw new IOException(Libc.Describe(Libc.Errno));
+        if (FileStatus.Read(path) is not { IsDirectory: true }) return null;
         var mount = MountTable.Read().FindContaining(path) ?? throw new IOException("its file system is not in the mount table");
         var root = Path.TrimEndingDirectorySeparator(Path.Join(mount.Root, path[mount.MountPoint.Length..].TrimStart('/')));
         return new MountSource(Directory: new BoundDirectory(mount.FileSystem, root));

@@ -23,8 +23,13 @@ internal sealed class MountType : IResourceType
 
     public string Name => "mount";
 
-    public IResource Create(HoldContext hold) =>
-        new MountResource(MountSettings.Parse(hold.Record.Settings), hold, _directory, _children, _calls);
+    public IResource Create(HoldContext hold)
+    {
+        var settings = MountSettings.Parse(hold.Record.Settings);
+        return MountTable.IsWithin(_directory, settings.At)
+            ? throw new ResourceException($"the mount point {settings.At} contains the keeper's directory; choose another mount point")
+            : new MountResource(settings, hold, _directory, _children, _calls);
+    }
 
     public async Task<IReadOnlyDictionary<string, ScannedState>> ScanAsync(IReadOnlyList<KeeperCommand.AddScanTarget> targets)
     {
@@ -48,7 +53,7 @@ internal sealed class MountType : IResourceType
         && settings.Options?.Any(static option => option.StartsWith("addr=", StringComparison.Ordinal)) != true;
 
     private bool IsMissing(MountSettings settings) =>
-        FileStatus.Read(MountSourceResolver.GetPath(settings)) is null && Libc.Errno == Libc.Enoent
+        MountSourceResolver.DescribeAbsence(settings) is not null
         && (!settings.IsTag || MountSourceResolver.IsUdevRunning || _scanner.WasMissing(settings.Device));
 
     private Task<ScannedState> ScanAsync(KeeperCommand.AddScanTarget target, MountTable table)

@@ -5,7 +5,7 @@ using Membership.Linux;
 namespace Membership.Keeper.Mounts;
 
 /// <summary>Starts a mount resource: adopts the mount if it is already there, and otherwise checks and mounts the file system.</summary>
-/// <param name="keeperDirectory">The keeper's runtime directory, which no resource may cover or unmount.</param>
+/// <param name="keeperDirectory">The keeper's runtime directory, whose file system no resource may unmount.</param>
 internal sealed class Mounter(
     MountSettings settings, HoldContext hold, MountClaimFile claims, MountCommandRunner commands, BlockingCalls calls,
     string keeperDirectory)
@@ -32,8 +32,6 @@ internal sealed class Mounter(
     public async Task MountAsync(MountSource source, CancellationToken cancellationToken)
     {
         var table = MountTable.Read();
-        if (MountTable.IsWithin(keeperDirectory, settings.At))
-            throw new ResourceException($"the mount point {settings.At} contains the keeper's directory; choose another mount point");
         if (source.Disk is not null && IsSystemDisk(source.Disk, table, keeperDirectory))
             throw new ResourceException($"{settings.Device} holds this host's operating system; the cluster cannot manage it");
         if (table.FindAt(settings.At) is { } existing)

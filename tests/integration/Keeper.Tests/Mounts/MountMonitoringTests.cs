@@ -42,6 +42,7 @@ public class MountMonitoringTests
     }
 
     [MountFact]
+    [Trait("Depth", "system")]
     public async Task Share_may_be_unmounted_and_mounted_by_hand_during_maintenance()
     {
         await using var bed = await MountTestBed.StartAsync();
@@ -105,6 +106,7 @@ public class MountMonitoringTests
     }
 
     [MountFact]
+    [Trait("Depth", "system")]
     public async Task Scan_tells_a_share_or_a_bound_directory_from_others()
     {
         await using var bed = await MountTestBed.StartAsync();

@@ -73,7 +73,8 @@ public class MountStartTests
         var user = await bed.SpawnAsync("mkdir $DIR/other; mount $DEV $DIR/other; cd $DIR/other; echo; exec cat");
 
         await bed.RequestStartAsync(stopTimeoutMs: 100);
-        Assert.Contains($"is mounted at {bed.Folder}/other", await bed.WaitForProblemAsync(HeldResourceProblem.Stuck), StringComparison.Ordinal);
+        var reason = await bed.WaitForProblemAsync(HeldResourceProblem.Stuck);
+        Assert.Contains($"is mounted at {bed.Folder}/other", reason, StringComparison.Ordinal);
         await bed.RestartKeeperAsync();
         Assert.Contains("release it by hand", await bed.WaitForProblemAsync(HeldResourceProblem.Stuck), StringComparison.Ordinal);
 
@@ -94,7 +95,10 @@ public class MountStartTests
         var settings = bed.Settings(device: $"LABEL={bed.Label}");
 
         Assert.Equal("unknown", await bed.ScanAsync(settings));
-        Assert.Contains("matches 2 devices", await bed.FailToMountAsync(settings), StringComparison.Ordinal);
+        await bed.RequestStartAsync(settings);
+        Assert.Contains("matches 2 devices", await bed.WaitForProblemAsync(HeldResourceProblem.Stuck), StringComparison.Ordinal);
+        second.Dispose();
+        await bed.WaitForFailureAsync();
     }
 
     [MountTheory]
@@ -116,6 +120,7 @@ public class MountStartTests
     }
 
     [MountFact]
+    [Trait("Depth", "system")]
     public async Task File_system_that_fsck_cannot_repair_is_not_mounted()
     {
         await using var bed = await MountTestBed.StartAsync();
@@ -177,6 +182,21 @@ public class MountStartTests
 
         await bed.Daemon.WaitForRunningAsync(1);
         await bed.UnmountAsync();
+    }
+
+    [MountFact]
+    [Trait("Depth", "system")]
+    public async Task Device_of_the_operating_system_is_never_adopted()
+    {
+        await using var bed = await MountTestBed.StartAsync();
+        var bystander = await bed.SpawnAsync("""mkdir "$AT"; mount $DEV "$AT"; mount $DEV /var; cd /var; echo; exec cat""");
+
+        Assert.Equal("unknown", await bed.ScanAsync());
+        await bed.RequestStartAsync(stopTimeoutMs: 100);
+
+        Assert.Contains("operating system", await bed.WaitForProblemAsync(HeldResourceProblem.Stuck), StringComparison.Ordinal);
+        Assert.True(bed.IsMounted);
+        Assert.False(bystander.HasExited);
     }
 
     [MountFact("xfs")]

@@ -184,6 +184,7 @@ public class MountStopTests
     }
 
     [MountFact]
+    [Trait("Depth", "system")]
     public async Task Stop_of_a_bind_mount_ends_its_users_but_not_those_of_the_source()
     {
         await using var bed = await MountTestBed.StartAsync();
