@@ -26,11 +26,11 @@ internal sealed class BuildComparison(FailoverBenchmarkOptions options, BuildExe
             foreach (var rows in options.Failures.GroupBy(failure => failure.Setup))
             {
                 if (system.ForSetup(rows.Key) is not MembershipSystem measured) continue;
-                if (measured.WebServerRole == WebServerRole.None || MembershipSystem.SupportsHealthChecks(baseline))
+                if (measured.FindMissingFeature(baseline) is not { } feature)
                     await CompareAsync(measured, [.. rows]);
                 else
                     foreach (var row in rows)
-                        Console.WriteLine($"skipped: {system.Name}, {row.Name}: the older build has no health checks (health:)\n");
+                        Console.WriteLine($"skipped: {system.Name}, {row.Name}: the older build does not support {feature}\n");
             }
 
         return _comparison.Write(Console.Out);

@@ -36,6 +36,10 @@ internal sealed class EmulatedMachine : IDisposable
         while :; do sleep 3600; done
         """;
 
+    /// <summary>The fence agent that reports and sets the power state of a machine, with <c>state_dir</c> set to its disk.</summary>
+    public static readonly string FenceAgentPath =
+        Path.Combine(ExecutablesUnderTest.RepositoryRoot, "tests/support/StandIns/fence_standin");
+
     /// <summary>The file from which the fake fence device (tests/support/StandIns) reads the machine's power state.</summary>
     private const string PowerStateFile = "/power.1";
 

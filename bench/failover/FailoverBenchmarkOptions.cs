@@ -29,7 +29,7 @@ internal sealed record FailoverBenchmarkOptions(
         usage: failover [--rounds N] [--systems A,B] [--rows X,Y] [--parallel N] [--json] [--logs DIR]
                failover --before DIR [--rounds N] [--systems membership-lan,membership-fast] [--rows X,Y] [--logs DIR]
           systems: {string.Join(", ", FailoverSystem.All.Select(system => system.Name))}
-            only when named: {string.Join(", ", FailoverSystem.ResourceGroupSystems.Select(system => system.Name))}
+            only when named: {string.Join(", ", FailoverSystem.OptionalSystems.Select(system => system.Name))}
           rows: {string.Join(", ", FailureScenario.All.Select(failure => failure.Name))}
         """;
 
@@ -59,7 +59,7 @@ internal sealed record FailoverBenchmarkOptions(
                 case "--rounds" when number is > 0 and <= RoundsMax: options = options with { Rounds = number }; break;
                 case "--parallel" when number is > 0 and <= ParallelMax: options = options with { Parallel = number }; break;
                 case "--systems"
-                    when SelectByName(value, [.. FailoverSystem.All, .. FailoverSystem.ResourceGroupSystems], system => system.Name)
+                    when SelectByName(value, [.. FailoverSystem.All, .. FailoverSystem.OptionalSystems], system => system.Name)
                         is { } systems:
                     options = options with { Systems = systems };
                     break;

@@ -35,6 +35,7 @@ internal sealed class FailoverRoundRunner(FailoverSystem system, FailoverTestBed
     /// <summary>Installs the system on all machines, powers them on and waits until one of them owns the virtual IP.</summary>
     public async Task StartAsync()
     {
+        if (system.WebServerRole == WebServerRole.ManagedOnSharedDisk) bed.AttachSharedDisk();
         foreach (var machine in bed.Machines) system.WriteConfiguration(bed, machine);
         if (system.WebServerRole != WebServerRole.None) WebServer.Install(bed);
         foreach (var machine in bed.Machines) PowerOn(machine);
@@ -49,6 +50,22 @@ internal sealed class FailoverRoundRunner(FailoverSystem system, FailoverTestBed
         owner.PowerOff();
         await WaitForTakeoverAsync(owner, at);
         var outcome = MeasureFailoverTime(owner, at);
+        PowerOn(owner);
+        return outcome;
+    }
+
+    /// <summary>Measures the time until a client gets a page from the shared disk again, after the owner has lost power.</summary>
+    public async Task<RoundResult> MeasureServerPowerOffAsync()
+    {
+        var owner = await WaitForStableOwnerAsync();
+        var client = new WebClientProbe(bed);
+        await client.WaitForResponseAsync(TakeoverTimeout, cancellationToken);
+        SharedDisk.StopWrites(owner);
+        var at = Stopwatch.GetTimestamp();
+        owner.PowerOff();
+        var servedAt = await client.WaitForResponseAsync(TakeoverTimeout, cancellationToken);
+        await Task.Delay(ObservationAfterTakeover, cancellationToken);
+        var outcome = MeasureDowntime(at, at) with { Time = Stopwatch.GetElapsedTime(at, servedAt) };
         PowerOn(owner);
         return outcome;
     }
@@ -224,5 +241,6 @@ internal sealed class FailoverRoundRunner(FailoverSystem system, FailoverTestBed
     }
 
     private void PowerOn(EmulatedMachine machine) => machine.PowerOn(
-        (system.WebServerRole == WebServerRole.OnEveryMachine ? WebServer.GetBootScript(bed) : "") + system.GetBootScript(bed, machine));
+        (system.WebServerRole == WebServerRole.OnEveryMachine ? WebServer.GetBootScript(bed) : "") + bed.Disk?.GetBootScript(machine)
+        + system.GetBootScript(bed, machine));
 }

@@ -55,6 +55,11 @@ internal sealed class FailoverTestBed : IDisposable
 
     public VirtualIpMonitor IpMonitor { get; }
 
+    /// <summary>The disk that all machines share, or null if there is none.</summary>
+    public SharedDisk? Disk { get; private set; }
+
+    public void AttachSharedDisk() => Disk = new SharedDisk(Folder, Machines.Count);
+
     /// <summary>
     /// Returns the machine that was the only responder for all virtual IPs during the most recent period, or null if there is none.
     /// </summary>
@@ -107,6 +112,7 @@ internal sealed class FailoverTestBed : IDisposable
     public void Dispose()
     {
         foreach (var machine in Machines) machine.Dispose();
+        Disk?.Dispose();
         IpMonitor.Dispose();
         Network.Dispose();
         Directory.Delete(Folder, recursive: true);

@@ -29,6 +29,9 @@ internal enum ClusterSetupKind
 
     /// <summary>The cluster runs the web server as a resource with a health check, on the machine that has the virtual IP.</summary>
     ManagedWebServer,
+
+    /// <summary>The cluster runs a mount of a shared disk, the virtual IP and a web server. Each machine has a fence device.</summary>
+    SharedDisk,
 }
 
 /// <summary>A failure to inject and the metric to measure for it: one row of the result table.</summary>
@@ -73,6 +76,9 @@ internal sealed record FailureScenario(string Name, string Title, string MetricN
         new(
             "exclusive-off", "the node with an exclusive virtual IP loses power, and its fence device confirms it", FailoverTimeMetric,
             round => round.MeasureOwnerPowerOffAsync()) { Setup = ClusterSetupKind.FenceDevices },
+        new(
+            "disk-off", "the node with a shared disk, a virtual IP and a web server loses power, and is fenced", ServedAgainMetric,
+            round => round.MeasureServerPowerOffAsync()) { Setup = ClusterSetupKind.SharedDisk },
         new("hung", "the active node's web server hangs (SIGSTOP), and the virtual IP moves", ServedAgainMetric, round =>
             round.MeasureWebServerHangAsync()) { Setup = ClusterSetupKind.WebServerOnEveryMachine },
         new("hung-managed", "a web server that the cluster runs hangs (SIGSTOP), and is restarted", ServedAgainMetric, round =>

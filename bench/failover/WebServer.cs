@@ -10,6 +10,9 @@ internal enum WebServerRole
 
     /// <summary>The failover system starts, checks and restarts the server.</summary>
     Managed,
+
+    /// <summary>The failover system mounts the <see cref="SharedDisk"/>, and starts a server that reads its page from there.</summary>
+    ManagedOnSharedDisk,
 }
 
 /// <summary>The nginx behind the virtual IP, and the settings of the health check that all systems use for it.</summary>
@@ -28,7 +31,6 @@ internal static class WebServer
 
     /// <summary>Writes the configuration that all machines share. Its paths are in /run, of which each machine has its own.</summary>
     public static void Install(FailoverTestBed bed) => File.WriteAllText(GetConfigurationPath(bed), $$"""
-        daemon off;
         master_process off;
         pid /run/nginx.pid;
         events {}
@@ -41,18 +43,19 @@ internal static class WebServer
             scgi_temp_path /run/nginx-scgi;
             server {
                 listen {{Port}} backlog=4096;
-                return 200 "ok\n";
+                {{(bed.Disk is null ? "return 200 \"ok\\n\";" : $"root {SharedDisk.MountPoint};")}}
             }
         }
 
         """);
 
     /// <summary>Returns the program and arguments that run the server in the foreground.</summary>
-    public static string[] GetCommand(FailoverTestBed bed) => [RequiredFile.File, "-e", "stderr", "-c", GetConfigurationPath(bed)];
+    public static string[] GetCommand(FailoverTestBed bed) =>
+        [RequiredFile.File, "-e", "stderr", "-g", "daemon off;", "-c", GetConfigurationPath(bed)];
 
     /// <summary>Returns the line of a boot script that starts the server.</summary>
     public static string GetBootScript(FailoverTestBed bed) =>
         $"{string.Join(' ', GetCommand(bed).Select(static word => $"'{word}'"))} >> /var/log/nginx.log 2>&1 &\n";
 
-    private static string GetConfigurationPath(FailoverTestBed bed) => Path.Combine(bed.Folder, "nginx.conf");
+    public static string GetConfigurationPath(FailoverTestBed bed) => Path.Combine(bed.Folder, "nginx.conf");
 }

@@ -19,10 +19,14 @@ internal abstract record FailoverSystem(string Name, string Title, int MachineCo
     ];
 
     /// <summary>
-    /// The systems that are measured only on request: a virtual IP colocated with three processes, as ordinary and as exclusive resources.
+    /// The systems that are measured only on request: a virtual IP colocated with three processes, as ordinary and as exclusive resources,
+    /// and Pacemaker with the timeouts of the profile <c>lan</c>.
     /// </summary>
-    public static IReadOnlyList<FailoverSystem> ResourceGroupSystems { get; } =
-        [new MembershipSystem("lan", ResourceGroupKind.Ordinary), new MembershipSystem("lan", ResourceGroupKind.Exclusive)];
+    public static IReadOnlyList<FailoverSystem> OptionalSystems { get; } =
+    [
+        new MembershipSystem("lan", ResourceGroupKind.Ordinary), new MembershipSystem("lan", ResourceGroupKind.Exclusive),
+        new PacemakerSystem(IsTuned: true),
+    ];
 
     /// <summary>The files that the system requires, each with the Debian package that provides it.</summary>
     public abstract IReadOnlyList<(string File, string Package)> RequiredFiles { get; }
@@ -32,6 +36,14 @@ internal abstract record FailoverSystem(string Name, string Title, int MachineCo
 
     /// <summary>Whether the machines have a web server behind the virtual IP, and who starts it.</summary>
     public WebServerRole WebServerRole { get; init; }
+
+    /// <summary>The files that the web server and its disk require.</summary>
+    protected IReadOnlyList<(string File, string Package)> WebServerFiles => WebServerRole switch
+    {
+        WebServerRole.None => [],
+        WebServerRole.ManagedOnSharedDisk => [WebServer.RequiredFile, .. SharedDisk.RequiredFiles],
+        _ => [WebServer.RequiredFile],
+    };
 
     /// <summary>Returns this system configured for a setup, or null if it is not measured in that setup.</summary>
     public virtual FailoverSystem? ForSetup(ClusterSetupKind setup) => setup == ClusterSetupKind.Default ? this : null;

@@ -26,6 +26,9 @@ internal sealed record MembershipSystem(string Timing, ResourceGroupKind Group =
 {
     private const string VirtualIpResourceName = "web-ip", WebServerResourceName = "web";
 
+    private const string MountResource =
+        $"{{ name: pages, type: mount, device: {SharedDisk.DevicePath}, at: {SharedDisk.MountPoint}, fstype: ext4 }}";
+
     private static readonly string HealthCheck =
         $"health: {{ http: \"{WebServer.LocalUrl}\", every: {WebServer.CheckInterval.TotalSeconds}s, "
         + $"timeout: {WebServer.CheckTimeout.TotalSeconds}s, fall: {WebServer.FailedChecksMax} }}";
@@ -33,7 +36,7 @@ internal sealed record MembershipSystem(string Timing, ResourceGroupKind Group =
     /// <summary>Whether the cluster has two nodes that both serve the virtual IP during a partition.</summary>
     public bool IsTwoNode { get; init; }
 
-    /// <summary>Whether each machine has a fence device and the virtual IP is exclusive.</summary>
+    /// <summary>Whether each machine has a fence device, and the shared disk or else the virtual IP is exclusive.</summary>
     public bool HasFenceDevices { get; init; }
 
     public override FailoverSystem? ForSetup(ClusterSetupKind setup) => setup switch
@@ -45,6 +48,8 @@ internal sealed record MembershipSystem(string Timing, ResourceGroupKind Group =
         ClusterSetupKind.WebServerOnEveryMachine when Group == ResourceGroupKind.None =>
             this with { WebServerRole = WebServerRole.OnEveryMachine },
         ClusterSetupKind.ManagedWebServer when Group == ResourceGroupKind.None => this with { WebServerRole = WebServerRole.Managed },
+        ClusterSetupKind.SharedDisk when Group == ResourceGroupKind.None =>
+            this with { WebServerRole = WebServerRole.ManagedOnSharedDisk, HasFenceDevices = true },
         _ => base.ForSetup(setup),
     };
 
@@ -56,8 +61,7 @@ internal sealed record MembershipSystem(string Timing, ResourceGroupKind Group =
 
     private BuildExecutables EffectiveBuild => Build ?? BuildExecutables.Current;
 
-    public override IReadOnlyList<(string File, string Package)> RequiredFiles =>
-        WebServerRole == WebServerRole.None ? [] : [WebServer.RequiredFile];
+    public override IReadOnlyList<(string File, string Package)> RequiredFiles => WebServerFiles;
 
     /// <summary>
     /// The minimum uptime before a failure. The cluster holds down a node that repeatedly drops out within 5 s of joining (flapping), and
@@ -81,7 +85,9 @@ internal sealed record MembershipSystem(string Timing, ResourceGroupKind Group =
               {{FormatResources(bed)}}
 
             """);
-        machine.WriteFile("/dead", "on off\n");   // The fake fence device only reports the power state. Its "on" and "off" actions fail.
+        // The fake fence device only reports the power state: its "on" and "off" actions fail. With a shared disk it has to work as it
+        // does for Pacemaker, which always sends "off".
+        if (WebServerRole != WebServerRole.ManagedOnSharedDisk) machine.WriteFile("/dead", "on off\n");
         machine.WriteFile("/cluster.key", $"1 active {Convert.ToBase64String(SHA256.HashData("bench"u8))}\n");
     }
 
@@ -102,9 +108,13 @@ internal sealed record MembershipSystem(string Timing, ResourceGroupKind Group =
     public override void ClearFailures(EmulatedMachine machine) =>
         RunMbr(machine, $"resource clear {(WebServerRole == WebServerRole.Managed ? WebServerResourceName : VirtualIpResourceName)}");
 
-    /// <summary>Returns whether a build knows the <c>health</c> key, which the setups with a web server need.</summary>
-    public static bool SupportsHealthChecks(BuildExecutables build)
+    /// <summary>Returns the configuration key or resource type that this setup needs and a build lacks, or null if there is none.</summary>
+    public string? FindMissingFeature(BuildExecutables build)
     {
+        if (WebServerRole == WebServerRole.None) return null;
+        var (feature, resource) = WebServerRole == WebServerRole.ManagedOnSharedDisk
+            ? ("mount", MountResource)
+            : ("health", $"{{ name: web-ip, type: ip, address: 10.98.0.100/24, {HealthCheck} }}");
         var folder = Directory.CreateTempSubdirectory("membership-failover.").FullName;
         try
         {
@@ -112,12 +122,12 @@ internal sealed record MembershipSystem(string Timing, ResourceGroupKind Group =
                 cluster: bench
                 key_file: cluster.key
                 nodes: [{ name: n1, id: 1, links: ["127.0.0.1:5405"] }]
-                resources: [{ name: web-ip, type: ip, address: 10.98.0.100/24, {{HealthCheck}} }]
+                resources: [{{resource}}]
                 """);
 
-            // Only an error about that key counts. The file has others, such as the missing key file.
+            // Only an error about that feature counts. The file has others, such as the missing key file.
             var (_, output, error) = ExternalCommand.Execute(build.DaemonPath, "--check-config", Path.Combine(folder, "membership.yaml"));
-            return !(output + error).Contains("health", StringComparison.Ordinal);
+            return (output + error).Contains(feature, StringComparison.Ordinal) ? feature : null;
         }
         finally
         {
@@ -136,7 +146,7 @@ internal sealed record MembershipSystem(string Timing, ResourceGroupKind Group =
     };
 
     private static string FormatFenceConfiguration(EmulatedMachine machine) =>
-        $", fence: {{ agent: {ExecutablesUnderTest.RepositoryRoot}/tests/support/StandIns/fence_standin, cuts: power, ip: "
+        $", fence: {{ agent: {EmulatedMachine.FenceAgentPath}, cuts: power, ip: "
         + $"{machine.Name}, plug: 1, state_dir: {machine.DiskDirectory} }}";
 
     private string FormatResources(FailoverTestBed bed)
@@ -144,9 +154,10 @@ internal sealed record MembershipSystem(string Timing, ResourceGroupKind Group =
         var address = $"- {{ name: {VirtualIpResourceName}, type: ip, address: {bed.VirtualIps[0]}/24";
         if (IsTwoNode) return address + ", split: serve-both }";
         if (WebServerRole == WebServerRole.OnEveryMachine) return $"{address}, {HealthCheck}, restarts: 0 }}";
-        if (WebServerRole == WebServerRole.Managed)
-            return $"{address} }}\n  - {{ name: {WebServerResourceName}, type: process, with: {VirtualIpResourceName}, "
-                + $"command: [{string.Join(", ", WebServer.GetCommand(bed))}], {HealthCheck} }}";
+        var server = $"- {{ name: {WebServerResourceName}, type: process, with: {VirtualIpResourceName}, "
+            + $"command: [{string.Join(", ", WebServer.GetCommand(bed))}]";
+        if (WebServerRole == WebServerRole.Managed) return $"{address} }}\n  {server}, {HealthCheck} }}";
+        if (WebServerRole == WebServerRole.ManagedOnSharedDisk) return $"- {MountResource}\n  {address}, with: pages }}\n  {server} }}";
         // Keep all virtual IPs on one machine. Without a preference they would be spread across the cluster.
         if (VirtualIpCount > 1)
             return string.Join(
