@@ -29,10 +29,11 @@ internal static class WebServer
 
     public static readonly (string File, string Package) RequiredFile = ("/usr/sbin/nginx", "nginx-light");
 
-    /// <summary>Writes the configuration that all machines share. Its paths are in /run, of which each machine has its own.</summary>
+    /// <summary>Writes the configuration that all machines share. Each machine has its own /run and /var/log.</summary>
     public static void Install(FailoverTestBed bed) => File.WriteAllText(GetConfigurationPath(bed), $$"""
         master_process off;
         pid /run/nginx.pid;
+        error_log /var/log/nginx.log;
         events {}
         http {
             access_log off;
