@@ -21,9 +21,9 @@ internal static class MountSettingsReader
     public static JsonObject Read(ConfigurationErrorList errors, YamlMapBinder map)
     {
         var options = ReadOptions(errors, map);
-        var isBind = options.Any(static option => option is "bind" or "rbind");
+        var isBind = options.Any(IsBindOption);
         var (device, at) = (ReadDevice(map, isBind), ReadMountPoint(map));
-        var isDisk = device is not null && !isBind && (device[0] == '/' || IsTag(device));
+        var isDisk = device is not null && !isBind && IsPathOrTag(device);
         var fstype = ReadFileSystemType(map, isBind, isDisk);
         var fsck = map.ReadChoice("fsck", "auto", ("auto", "auto"), ("always", "always"), ("never", "never"));
         if (isBind && device is not null && at is not null && IsWithin(device, at))
@@ -39,6 +39,17 @@ internal static class MountSettingsReader
         SharedResourceKeys.ReadServiceTimeouts(map, settings);
         return settings;
     }
+
+    /// <summary>Returns the device of settings that <see cref="Read"/> produced, or null for a share or a bind mount.</summary>
+    public static string? GetBlockDevice(JsonObject settings) =>
+        (string?)settings["device"] is { } device && IsPathOrTag(device)
+        && settings["options"]?.AsArray().Any(static option => IsBindOption((string?)option)) != true
+            ? device
+            : null;
+
+    private static bool IsBindOption(string? option) => option is "bind" or "rbind";
+
+    private static bool IsPathOrTag(string device) => device[0] == '/' || IsTag(device);
 
     private static string? ReadDevice(YamlMapBinder map, bool isBind)
     {

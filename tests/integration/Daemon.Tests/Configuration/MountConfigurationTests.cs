@@ -60,12 +60,32 @@ public sealed class MountConfigurationTests
     [InlineData("device: 'a:/b', at: /srv, options: ['hard,bg']", "options[0]", "in the background")]
     [InlineData("device: 'a:/b', at: /srv, fsck: always", "fsck", "only the file system of a block device")]
     [InlineData("device: /dev/sdb, at: /srv, fsck: force", "fsck", "auto, always or never")]
+    [InlineData("device: /dev/sdb, at: /srv, copies: all", "copies", "Cluster file systems are not supported")]
+    [InlineData("device: LABEL=a, at: /srv, options: [ro, rw], copies: all", "copies", "Cluster file systems are not supported")]
+    [InlineData("device: /dev/sdb, at: /srv, options: [ro], fsck: always, copies: all", "fsck", "would write to the device")]
     public void Invalid_setting_is_one_error_at_its_key(string keys, string key, string text)
     {
         var error = Assert.Single(Read(keys).Errors).ToString();
 
         Assert.Contains($"resources[0].{key}", error, StringComparison.Ordinal);
         Assert.Contains(text, error, StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData("device: 'a:/b', at: /srv, copies: all", null)]
+    [InlineData("device: /data, at: /srv, options: [bind], copies: all", null)]
+    [InlineData("device: /dev/sdb, at: /srv, options: [ro, norecovery], copies: all", null)]
+    [InlineData("device: /dev/sdb, at: /srv, options: [ro], copies: all", "lacks norecovery")]
+    [InlineData("device: /dev/sdb, at: /srv, exclusive: false", "without waiting for fencing")]
+    public void Mount_may_be_shared_with_a_warning_if_that_can_write_to_a_disk(string keys, string? warning)
+    {
+        var result = Read(keys);
+
+        Assert.Empty(result.Errors.Select(error => error.ToString()));
+        var warnings = result.Warnings.Select(each => each.ToString())
+            .Where(text => text.Contains("resources[0]", StringComparison.Ordinal));
+        if (warning is null) Assert.Empty(warnings);
+        else Assert.Contains(warning, Assert.Single(warnings), StringComparison.Ordinal);
     }
 
     private static ConfigurationResult Read(string keys) =>
