@@ -44,6 +44,7 @@ internal sealed partial class ConfigurationReader
         List<(ResourceSpec Spec, YamlMapBinder Map)> resources =
             [.. named.Select(each => (ReadResource(each.Name, each.Map, nodes, quorum), each.Map))];
         new ResourceConstraintValidator(resources, nodes, _errors).Check();
+        ResourceTypes.MountConflictValidator.Check(resources);
         return new CloneExpander(resources, nodes).Expand(file);
     }
 

@@ -40,6 +40,21 @@ public sealed partial class PlacementDocumentTests : IDisposable
     {
         await using var cluster = CreateCluster();
         await cluster.StartAllAsync();
+        try
+        {
+            await RunExamplesAsync(cluster);
+        }
+        finally
+        {
+            // A keeper outlives its daemon until it has stopped its agents, which it cannot do once their folder is deleted.
+            Mbr(cluster, "resource stop smart");
+        }
+    }
+
+    public void Dispose() => Directory.Delete(_folder, recursive: true);
+
+    private async Task RunExamplesAsync(LoopbackCluster cluster)
+    {
         await AwaitOwnersAsync(cluster, "cache@n1=n1 cache@n2=n2 cache@n3=n3 web=n1 db=n1 search=n2 smart@n1=n1 smart@n2=n2 smart@n3=n3");
 
         Assert.Contains("the attributes that backup requires (rack: a)", Mbr(cluster, "why backup"), StringComparison.Ordinal);
@@ -66,8 +81,6 @@ public sealed partial class PlacementDocumentTests : IDisposable
         Mbr(cluster, "resource start cache");
         await Eventually.HoldsAsync("copies in standby are no fault", WaitTimeout, () => Execute(cluster, "check resources").Code == 0);
     }
-
-    public void Dispose() => Directory.Delete(_folder, recursive: true);
 
     private LoopbackCluster CreateCluster()
     {
