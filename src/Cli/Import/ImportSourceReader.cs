@@ -1,5 +1,6 @@
 using Membership.Cli.Import.Corosync;
 using Membership.Cli.Import.Heartbeat;
+using Membership.Cli.Import.Pacemaker;
 using Membership.Cli.Import.Routers;
 
 namespace Membership.Cli.Import;

@@ -202,7 +202,7 @@ public sealed class PacemakerFenceImportTests : IDisposable
     public void Parameter_unsupported_by_the_installed_agent_is_reported_and_not_imported()
     {
         var notes = new List<Import.ImportNote>();
-        var file = Import.Corosync.PacemakerFile.Read("crm", MappedPdu + "rechecks=5 inet4-only=1", notes);
+        var file = Import.Pacemaker.PacemakerFile.Read("crm", MappedPdu + "rechecks=5 inet4-only=1", notes);
         var cluster = new Import.ImportedConfiguration
         {
             ClusterName = "c",
@@ -213,7 +213,7 @@ public sealed class PacemakerFenceImportTests : IDisposable
         };
         var agents = new Dictionary<string, IReadOnlySet<string>> { ["fence_apc"] = new HashSet<string> { "ip", "plug", "inet4_only" } };
 
-        var imported = Import.Corosync.PacemakerFencingImport.AddTo(cluster, file, notes, agents);
+        var imported = Import.Pacemaker.PacemakerFencingImport.AddTo(cluster, file, notes, agents);
 
         Assert.Equal([("ip", "10.0.9.8"), ("inet4_only", "1"), ("plug", "1")], imported.Nodes[0].FencingLevels[0][0].Parameters);
         Assert.Contains(notes, static note => note.Text.EndsWith("does not support them: rechecks", StringComparison.Ordinal));
@@ -243,8 +243,8 @@ public sealed class PacemakerFenceImportTests : IDisposable
         {
             var (text, notes) = (string.Join(' ', random.GetItems(fragments, random.Next(1, 12))), new List<Import.ImportNote>());
 
-            var imported = Import.Corosync.PacemakerFencingImport
-                .AddTo(cluster, Import.Corosync.PacemakerFile.Read("crm", text, notes), notes);
+            var imported = Import.Pacemaker.PacemakerFencingImport
+                .AddTo(cluster, Import.Pacemaker.PacemakerFile.Read("crm", text, notes), notes);
 
             Assert.False(imported.Render(notes).Contains("geheim", StringComparison.Ordinal), text);
         }

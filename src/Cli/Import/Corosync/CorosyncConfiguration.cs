@@ -1,3 +1,5 @@
+using Membership.Cli.Import.Pacemaker;
+
 namespace Membership.Cli.Import.Corosync;
 
 /// <summary>A parsed corosync.conf, optionally with the Pacemaker configuration of the same cluster.</summary>

@@ -1,4 +1,4 @@
-namespace Membership.Cli.Import.Corosync;
+namespace Membership.Cli.Import.Pacemaker;
 
 /// <summary>Lists the parts of Pacemaker's configuration that are not imported.</summary>
 internal static class PacemakerSkippedItems
