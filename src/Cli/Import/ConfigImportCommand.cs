@@ -23,7 +23,7 @@ internal static class ConfigImportCommand
         {
             Description = "A heartbeat directory (/etc/ha.d), a keepalived.conf, a corosync.conf, or a ucarp file or command line. "
                 + "If the nodes have different files, give one source per node. "
-                + "To import fence devices, add Pacemaker's cib.xml after the corosync.conf.",
+                + "To import resources and fence devices, add Pacemaker's cib.xml after the corosync.conf.",
             Arity = ArgumentArity.ZeroOrMore,
             DefaultValueFactory = static _ => ["/etc/corosync/corosync.conf"],
         };
@@ -47,13 +47,21 @@ internal static class ConfigImportCommand
             Description = "The IP address of a host name used in the imported files. Can be repeated.",
             HelpName = "NAME=ADDRESS",
         };
+        var strict = new Option<bool>("--strict")
+        {
+            Description = "Fail if a Pacemaker resource cannot be imported. By default it is left out, and the reason is reported.",
+        };
+        var keepAgents = new Option<bool>("--keep-agents")
+        {
+            Description = "Keep Pacemaker's IPaddr2 and Filesystem resources as type ocf, so that they can be adopted while they run.",
+        };
         var json = new Option<bool>("--json") { Description = "Write JSON instead of text." };
         var command = new Command(
             "import",
-            "Convert a heartbeat, keepalived, ucarp or corosync configuration to membership.yaml. Prints the result, "
+            "Convert a heartbeat, keepalived, ucarp, corosync or Pacemaker configuration to membership.yaml. Prints the result, "
             + "or with --out writes it to a directory together with a new key. Reports lines that have no equivalent.")
         {
-            sources, output, cluster, nodes, addresses, json,
+            sources, output, cluster, nodes, addresses, strict, keepAgents, json,
         };
         command.SetAction(async (parse, cancellationToken) =>
         {
@@ -68,7 +76,13 @@ internal static class ConfigImportCommand
             var choices = new ImportOptions(parse.GetValue(cluster), explicitNodes, found)
             {
                 Machine = machine,
+                IsStrict = parse.GetValue(strict),
+                KeepsAgents = parse.GetValue(keepAgents),
+                SecretDirectory = parse.GetValue(output) is { Length: > 0 } folder
+                    ? Path.GetFullPath(folder)
+                    : ImportOptions.DefaultSecretDirectory,
                 AgentParameters = await InstalledFenceAgents.QueryParametersAsync(imported.Agents, machine, host.Time, cancellationToken),
+                OcfAgents = await InstalledOcfAgents.QueryAsync(imported.OcfAgents, machine),
             };
             var configuration = imported.Translate(choices, notes);
             if (configuration is not null)
@@ -81,7 +95,7 @@ internal static class ConfigImportCommand
             if (configuration is { Secrets: { Count: > 0 } secrets } && parse.GetValue(output) is null)
                 notes.Add(new ImportNote(
                     0, ImportNoteSeverity.Decision,
-                    $"fence device passwords are not printed. "
+                    $"passwords are not printed. "
                     + $"Import with --out to have them written, "
                     + $"or write each to its own file ({string.Join(", ", secrets.Select(static secret => secret.File))}) next to the new "
                     + $"configuration, with mode 0600"));
@@ -114,6 +128,11 @@ internal static class ConfigImportCommand
                     $"wrote {string.Join(" and ", files)} ({(files.Length > 2 ? "key and passwords" : "key")} with mode 0600) for "
                     + $"{Plural.Format(configuration.Nodes.Count, "node")}.") +
                     Escape.ForTerminal($" next: mbr config check {files[0]}"));
+        if (configuration.OmittedResources.Count is > 0 and var omitted)
+            await host.Error.WriteLineAsync(
+                $"the configuration is incomplete: it lacks {omitted} of "
+                + $"{Plural.Format(omitted + configuration.Resources.Count, "resource")}, "
+                + "for the reasons above. --strict makes this an error");
         return ExitCode.Ok;
     }
 
@@ -124,6 +143,17 @@ internal static class ConfigImportCommand
         json.WriteNumber("nodes", configuration.Nodes.Count);
         json.WriteArray("files", files, file => json.WriteStringValue(Path.GetFullPath(file)));
         json.WriteString("configuration", text);
+        json.WriteObjects("resources", configuration.Resources, resource =>
+        {
+            json.WriteString("name", resource.Name);
+            json.WriteString("type", resource.Type);
+            json.WriteBoolean("disabled", resource.IsDisabled);
+        });
+        json.WriteObjects("omitted", configuration.OmittedResources, resource =>
+        {
+            json.WriteString("name", resource.Name);
+            json.WriteString("reason", resource.Reason);
+        });
         json.WriteObjects("notes", notes, note =>
         {
             if (note.File.Length > 0)
@@ -131,6 +161,11 @@ internal static class ConfigImportCommand
             json.WriteNumber("line", note.Line);
             json.WriteString("kind", note.Kind.ToString().ToLowerInvariant());
             json.WriteString("text", note.Text);
+            if (note.Placement is not { } placement)
+                return;
+            json.WriteString("cause", placement.Cause);
+            json.WriteArray("resources", placement.Resources, json.WriteStringValue);
+            json.WriteArray("nodes", placement.Nodes, json.WriteStringValue);
         });
     }
 

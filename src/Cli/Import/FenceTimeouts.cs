@@ -108,7 +108,8 @@ internal static partial class FenceTimeouts
     /// <summary>Formats a duration for the configuration file, rounded up to whole seconds.</summary>
     public static string Format(TimeSpan time) => string.Create(CultureInfo.InvariantCulture, $"{Math.Ceiling(time.TotalSeconds)}s");
 
-    private static double? ParseSeconds(string text)
+    /// <summary>Parses a Pacemaker duration. Returns null if the text is not one.</summary>
+    public static double? ParseSeconds(string text)
     {
         static double Number(Group group) => group.Success ? double.Parse(group.Value, CultureInfo.InvariantCulture) : 0;
 

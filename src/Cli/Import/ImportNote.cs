@@ -28,6 +28,12 @@ internal enum ImportNoteSeverity
     Information,
 }
 
+/// <summary>A reason why resources may run on other nodes than in the original cluster.</summary>
+/// <param name="Cause">A stable code, such as <c>tie</c>. The JSON output contains it.</param>
+/// <param name="Resources">The resources concerned.</param>
+/// <param name="Nodes">The nodes between which the placement may differ. Empty if that cannot be narrowed down.</param>
+internal sealed record PlacementDifference(string Cause, IReadOnlyList<string> Resources, IReadOnlyList<string> Nodes);
+
 /// <summary>An error, warning or remark about an imported line, shown to the operator.</summary>
 /// <param name="Line">The 1-based line number, or 0 if the note applies to the whole file.</param>
 /// <param name="Kind">The severity of the note.</param>
@@ -36,6 +42,9 @@ internal sealed record ImportNote(int Line, ImportNoteSeverity Kind, string Text
 {
     /// <summary>The file that contains the line, when several files are read. Empty for the file named on the command line.</summary>
     public string File { get; init; } = "";
+
+    /// <summary>The difference in placement that the note describes, or null.</summary>
+    public PlacementDifference? Placement { get; init; }
 
     /// <summary>Whether the note is an error that prevents the configuration from being generated.</summary>
     public bool IsError => Kind == ImportNoteSeverity.Mistake;

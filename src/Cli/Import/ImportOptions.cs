@@ -1,5 +1,6 @@
 using System.Net;
 using Membership.Cli.Configuration;
+using Membership.Settings.Agents;
 
 namespace Membership.Cli.Import;
 
@@ -10,11 +11,26 @@ namespace Membership.Cli.Import;
 internal sealed record ImportOptions(
     string? Cluster, IReadOnlyList<NodeEntry> Nodes, IReadOnlyDictionary<string, IReadOnlyList<IPAddress>> Addresses)
 {
+    /// <summary>The directory of the configuration file on an installed node.</summary>
+    public const string DefaultSecretDirectory = "/etc/membership";
+
     /// <summary>The host on which the import runs, which may be one of the cluster nodes.</summary>
     public LocalHostFacts Machine { get; init; } = LocalHostFacts.Unknown;
 
+    /// <summary>Whether a resource that cannot be imported is an error. Otherwise it is left out with a note.</summary>
+    public bool IsStrict { get; init; }
+
+    /// <summary>Whether addresses and file systems keep their OCF agents, which can adopt them while they are in use.</summary>
+    public bool KeepsAgents { get; init; }
+
+    /// <summary>The absolute path of the directory for the secret files of resources.</summary>
+    public string SecretDirectory { get; init; } = DefaultSecretDirectory;
+
     /// <summary>The parameter names accepted by each locally installed fence agent, keyed by agent name.</summary>
     public IReadOnlyDictionary<string, IReadOnlySet<string>>? AgentParameters { get; init; }
+
+    /// <summary>The metadata of the locally installed OCF agents that the files use.</summary>
+    public IReadOnlyDictionary<OcfAgentName, AgentMetadata>? OcfAgents { get; init; }
 }
 
 /// <summary>The parsed configuration of another product, ready to be translated.</summary>
@@ -28,6 +44,9 @@ internal interface IImportableConfiguration
 
     /// <summary>The fence agents whose parameters are validated during translation.</summary>
     IEnumerable<string> Agents => [];
+
+    /// <summary>The OCF agents whose parameters are validated during translation.</summary>
+    IEnumerable<OcfAgentName> OcfAgents => [];
 
     /// <summary>
     /// Whether the files specify every node's address on every link. If so, a link that spans two networks already existed and is not an

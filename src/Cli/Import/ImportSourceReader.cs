@@ -77,7 +77,7 @@ internal static class ImportSourceReader
         if (corosyncIndexes.Count > 1)
             throw Usage(
                 $"{sources[corosyncIndexes[1]]} is an extra file; specify only one corosync.conf, because it is the same on all nodes. "
-                    + $"To import Pacemaker's fence devices, {PacemakerFile.ExportHint}");
+                    + $"To import Pacemaker's resources and fence devices, {PacemakerFile.ExportHint}");
         if (pacemakerIndexes.Count > 1)
             throw Usage($"{sources[pacemakerIndexes[1]]} is a second Pacemaker configuration; {PacemakerFile.ExportHint}");
         return new CorosyncConfiguration(sources[corosyncIndexes[0]], CorosyncFile.Read(texts[corosyncIndexes[0]], notes))
@@ -159,11 +159,19 @@ internal static class ImportSourceReader
             await using var stream = File.OpenRead(file);
             var bytes = new byte[BytesMax + 1];
             var length = await stream.ReadAtLeastAsync(bytes, bytes.Length, throwOnEndOfStream: false, cancellationToken);
-            return length <= BytesMax
-                ? bytes[..length]
-                : throw new CliException(
-                    ErrorCatalogue.CannotReadFile, ("file", file),
-                    ("detail", $"it is larger than {BytesMax} bytes, the limit for a configuration file"));
+            if (length > BytesMax && PacemakerFile.IsXml(TextFileDecoder.Decode(bytes)))
+            {
+                Array.Resize(ref bytes, PacemakerFile.BytesMax + 1);
+                length += await stream.ReadAtLeastAsync(bytes.AsMemory(length), bytes.Length - length, false, cancellationToken);
+            }
+            if (length < bytes.Length)
+                return bytes[..length];
+            throw new CliException(
+                ErrorCatalogue.CannotReadFile, ("file", file),
+                ("detail", length > PacemakerFile.BytesMax
+                    ? $"it is larger than {PacemakerFile.BytesMax} bytes, the limit for a CIB; "
+                        + "export it without the status: cibadmin --query --scope configuration"
+                    : $"it is larger than {BytesMax} bytes, the limit for a configuration file"));
         }
         catch (Exception error) when (error is IOException or UnauthorizedAccessException)
         {

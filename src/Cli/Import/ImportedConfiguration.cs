@@ -17,6 +17,9 @@ internal sealed record ImportedNode(int Id, string Name, IReadOnlyList<IPEndPoin
     /// <summary>The node id in the imported files, or null if they specify none.</summary>
     public string? OriginalId { get; init; }
 
+    /// <summary>The node's attributes and capacity (<c>has</c>), as names and YAML-formatted values.</summary>
+    public IReadOnlyList<(string Key, string Value)> Attributes { get; init; } = [];
+
     /// <summary>The node's fence devices, grouped into levels. All devices in a level must be off for the level to succeed.</summary>
     public IReadOnlyList<IReadOnlyList<ImportedFenceDevice>> FencingLevels { get; init; } = [];
 }
@@ -63,7 +66,10 @@ internal sealed record ImportedConfiguration
     /// <summary>The cluster's resources, in the order of the imported files.</summary>
     public IReadOnlyList<ImportedResource> Resources { get; init; } = [];
 
-    /// <summary>The fence device passwords, each of which is written to its own file next to the configuration.</summary>
+    /// <summary>The resources that could not be imported.</summary>
+    public IReadOnlyList<OmittedResource> OmittedResources { get; init; } = [];
+
+    /// <summary>The passwords of fence devices and resources, each of which is written to its own file next to the configuration.</summary>
     public IReadOnlyList<ImportedSecret> Secrets =>
     [
         .. Nodes.SelectMany(static node => node.FencingLevels)
@@ -71,6 +77,7 @@ internal sealed record ImportedConfiguration
             .SelectMany(static device => device.Secrets)
             .Select(static secret => secret.File)
             .Distinct(),
+        .. Resources.SelectMany(static resource => resource.Secrets),
     ];
 
     /// <summary>Remarks that apply to all resources. Each becomes a comment line above the <c>resources</c> section.</summary>
@@ -107,7 +114,8 @@ internal sealed record ImportedConfiguration
             text.Append(
                 CultureInfo.InvariantCulture,
                 $"  - {{ name: \"{node.Name}\", id: {node.Id}, links: "
-                + $"[{string.Join(", ", node.Links.Select(static link => $"\"{link}\""))}]{FormatVotes(node)}{FormatFence(node)} }}\n");
+                + $"[{string.Join(", ", node.Links.Select(static link => $"\"{link}\""))}]"
+                + $"{FormatVotes(node)}{FormatAttributes(node)}{FormatFence(node)} }}\n");
         }
         AppendResources(text);
         foreach (var group in ImportNote.Sort(notes).GroupBy(static note => note.Kind))
@@ -136,6 +144,21 @@ internal sealed record ImportedConfiguration
         return quoted.Append('"').ToString();
     }
 
+    /// <summary>Formats strings as a YAML flow sequence.</summary>
+    public static string FormatList(IEnumerable<string> words) => $"[{string.Join(", ", words.Select(Quote))}]";
+
+    /// <summary>Formats keys and YAML-formatted values as a flow mapping. A key is quoted unless it is a plain word.</summary>
+    public static string FormatMap(IEnumerable<(string Key, string Value)> entries)
+    {
+        static string FormatKey(string key) =>
+            key is [var first, ..] && char.IsAsciiLetter(first)
+                && key.All(static each => char.IsAsciiLetterOrDigit(each) || each is '_' or '-')
+                ? key
+                : Quote(key);
+
+        return $"{{ {string.Join(", ", entries.Select(static each => $"{FormatKey(each.Key)}: {each.Value}"))} }}";
+    }
+
     private string GetNoteHeading(ImportNoteSeverity kind) => kind switch
     {
         ImportNoteSeverity.Decision => "Action needed:",
@@ -150,11 +173,12 @@ internal sealed record ImportedConfiguration
         text.Append('\n');
         foreach (var remark in ResourceComments)
             text.Append("# ").Append(EscapeComment(remark)).Append('\n');
-        text.Append("resources:\n");
+        text.Append(Resources.All(static resource => resource.IsDisabled) ? "# resources:\n" : "resources:\n");
         foreach (var resource in Resources)
         {
             AppendSourceLines(text, "  ", resource.SourceLines);
-            text.Append("  - { name: ").Append(Quote(resource.Name)).Append(", type: ").Append(resource.Type);
+            text.Append(resource.IsDisabled ? "  # " : "  ");
+            text.Append("- { name: ").Append(Quote(resource.Name)).Append(", type: ").Append(resource.Type);
             foreach (var (key, value) in resource.Settings)
                 text.Append(", ").Append(key).Append(": ").Append(value);
             text.Append(" }\n");
@@ -182,6 +206,8 @@ internal sealed record ImportedConfiguration
         node.FencingLevels.Count == 0
             ? ""
             : $", fence: [{string.Join(", ", node.FencingLevels.Select(static level => level is [var only] ? only.Yaml : $"[{string.Join(", ", level.Select(static device => device.Yaml))}]"))}]";
+
+    private static string FormatAttributes(ImportedNode node) => node.Attributes.Count == 0 ? "" : $", has: {FormatMap(node.Attributes)}";
 
     private static string FormatVotes(ImportedNode node) => node.Votes == 1 ? "" : $", votes: {node.Votes}";
 }

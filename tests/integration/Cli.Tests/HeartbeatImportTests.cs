@@ -115,15 +115,17 @@ public sealed class HeartbeatImportTests : IDisposable
     [InlineData("node1 IPv6addr::fd00::100/64/eth1 x", "name: \"fd00--100\", type: ip, address: \"fd00::100/64\", interface: \"eth1\"")]
     [InlineData(
         "NODE1 drbddisk::r0 \\\n  Filesystem::/dev/drbd0::/data::ext3 mysql",
-        "{ name: \"Filesystem\", type: script, script: \"Filesystem\", arguments: [\"/dev/drbd0\", \"/data\", \"ext3\"], status: "
-        + "text, with: \"drbddisk\"")]
+        "type: mount, device: \"/dev/drbd0\", at: \"/data\", fstype: \"ext3\", with: \"drbddisk\", exclusive: false, split: serve-both")]
+    [InlineData("node1 Filesystem::-Ldata::/data::xfs::noatime,nodev", "device: \"LABEL=data\", at: \"/data\", fstype: \"xfs\", options: [\"noatime\", \"nodev\"]")]
+    [InlineData("node1 Filesystem:://nas/share::/data::cifs", "type: script, script: \"Filesystem\", arguments: [\"//nas/share\"")]
+    [InlineData("node1 LVM::vg0", "type: ocf, agent: \"heartbeat:LVM\", parameters: { volgrpname: \"vg0\" }")]
     [InlineData(
         "node1 drbddisk::r0\nnode2 drbddisk::r1",
         "name: \"drbddisk-r1\", type: script, script: \"drbddisk\", arguments: [\"r1\"], status: text, prefer: \"node2\"")]
     [InlineData("node1 nginx", "{ name: \"nginx\", type: systemd, unit: \"nginx\"")]
     [InlineData("node1 MailTo::root", "MailTo: this heartbeat script is not installed on this host; keep the heartbeat package installed")]
     [InlineData("node1 drbddisk::r0::", "arguments: [\"r0\"], status: text")]
-    [InlineData("node1 Filesystem::/dev/sdb1::::/data", "arguments: [\"/dev/sdb1\", \"/data\"], status: text")]
+    [InlineData("node1 Filesystem::/dev/sdb1::::/data", "type: mount, device: \"/dev/sdb1\", at: \"/data\", prefer")]
     [InlineData("node1 10.0.0.100/24/eth0::", "address: \"10.0.0.100/24\", interface: \"eth0\"")]
     [InlineData("node1 killnfsd", "script: \"killnfsd\", monitor: false, status: text")]
     [InlineData("node1 Delay::100::70",

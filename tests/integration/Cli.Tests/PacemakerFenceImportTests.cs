@@ -154,10 +154,8 @@ public sealed class PacemakerFenceImportTests : IDisposable
     {
         string[] expected =
         [
-            "primitive db (ocf:heartbeat:pgsql)", "group site", "colocation together", "rsc_defaults resource-stickiness",
-                "property no-quorum-policy",
-            "node n3: not imported", "not imported for n3", "the node's attributes are not imported: standby",
-                "pcmk_reboot_retries, method, op monitor",
+            "colocation together", "property no-quorum-policy", "node n3: not imported", "not imported for n3", "run mbr node standby n1",
+            "pcmk_reboot_retries, method, op monitor",
         ];
 
         var run = await ImportAsync(pacemaker);
@@ -228,7 +226,8 @@ public sealed class PacemakerFenceImportTests : IDisposable
             "\nrsc_template t stonith:fence_ipmilan", "\nfencing_topology", "\nnode", "\nproperty", "\nlocation l pdu", "\nclone k",
             "\ngroup", "pdu", "pdu,pdu2", "n1:", "n2", "1:", "-inf:", "pattern:", "attr:", "params", "meta", "op", "rule", "port=n1",
             "port=", "password=geheim", "pcmk_host_list=n1", "pcmk_host_map=:;=", "pcmk_host_argument=none", "delay=9999999h",
-            "power_wait=1", "stonith-timeout=0", "=", "\\\n", "\"a b\"", "#", "@", "$id=",
+            "power_wait=1", "stonith-timeout=0", "=", "\\\n", "\"a b\"", "#", "@", "$id=", "\nprimitive r Dummy", "r",
+            "\ncolocation c inf:", "\norder o", "\nlocation m r", "\ntag t", "\nrsc_defaults", "utilization", "attributes", "(", ")",
         ];
         var random = new Random(1);
         var cluster = new Import.ImportedConfiguration
@@ -239,12 +238,14 @@ public sealed class PacemakerFenceImportTests : IDisposable
             QuorumSettings = [],
             Nodes = [new(1, "n1", [], 1), new(2, "n2", [], 1)],
         };
+        var options = new Import.ImportOptions(null, [], new Dictionary<string, IReadOnlyList<System.Net.IPAddress>>());
         for (var round = 0; round < 5000; round++)
         {
             var (text, notes) = (string.Join(' ', random.GetItems(fragments, random.Next(1, 12))), new List<Import.ImportNote>());
 
-            var imported = Import.Pacemaker.PacemakerFencingImport
-                .AddTo(cluster, Import.Pacemaker.PacemakerFile.Read("crm", text, notes), notes);
+            var file = Import.Pacemaker.PacemakerFile.Read("crm", text, notes);
+            var imported = Import.Pacemaker.Resources.PacemakerResourceImport.AddTo(
+                Import.Pacemaker.PacemakerFencingImport.AddTo(cluster, file, notes), file, options, notes);
 
             Assert.False(imported.Render(notes).Contains("geheim", StringComparison.Ordinal), text);
         }
@@ -263,7 +264,7 @@ public sealed class PacemakerFenceImportTests : IDisposable
     // Returns the fencing levels of each node in the imported configuration, without the outer brackets.
     private static List<string> FenceDevicesPerNode(MbrRun run) =>
     [
-        .. run.Output.Split('\n').Where(static line => line.StartsWith("  - { name:", StringComparison.Ordinal))
+        .. run.Output.Split('\n').Where(static line => line.Contains(", links: [", StringComparison.Ordinal))
             .Select(static line => line.Split("fence: [") is [_, var levels] ? levels[..^"] }".Length] : ""),
     ];
 }

@@ -1,4 +1,6 @@
 using Membership.Cli.Import.Pacemaker;
+using Membership.Cli.Import.Pacemaker.Resources;
+using Membership.Settings.Agents;
 
 namespace Membership.Cli.Import.Corosync;
 
@@ -7,12 +9,15 @@ namespace Membership.Cli.Import.Corosync;
 /// <param name="Root">The root section, which contains the whole file.</param>
 internal sealed record CorosyncConfiguration(string Name, CorosyncSection Root) : IImportableConfiguration
 {
-    /// <summary>The Pacemaker configuration from which fence devices are imported, or null if none was specified.</summary>
+    /// <summary>The Pacemaker configuration from which fence devices and resources are imported, or null if none was specified.</summary>
     public PacemakerFile? Pacemaker { get; init; }
 
     public IReadOnlyList<string> HostNames => CorosyncImport.FindHostNames(Root);
 
     public IEnumerable<string> Agents => Pacemaker?.FenceDevices.Select(static device => device.Type) ?? [];
+
+    public IEnumerable<OcfAgentName> OcfAgents =>
+        Pacemaker?.Resources.Select(static resource => resource.Agent.OcfName).OfType<OcfAgentName>() ?? [];
 
     public bool HasExplicitAddresses => true;
 
@@ -20,7 +25,10 @@ internal sealed record CorosyncConfiguration(string Name, CorosyncSection Root) 
     {
         var configuration = CorosyncImport.Run(Root, options, notes);
         if (configuration is not null && Pacemaker is not null)
+        {
             configuration = PacemakerFencingImport.AddTo(configuration, Pacemaker, notes, options.AgentParameters);
+            configuration = PacemakerResourceImport.AddTo(configuration, Pacemaker, options, notes);
+        }
         return notes.Exists(static note => note.IsError) ? null : configuration;
     }
 }

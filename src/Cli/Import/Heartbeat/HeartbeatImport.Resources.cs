@@ -164,6 +164,8 @@ internal sealed partial class HeartbeatImport
             resource = previousName is null
                 ? resource.WithSettings([("prefer", ImportedConfiguration.Quote(preferredNode.Name)), .. policy])
                 : resource.WithSettings(("with", ImportedConfiguration.Quote(previousName)));
+            if (!isExclusive && resource.Type is "mount" or "ocf")
+                resource = resource.WithSettings(("exclusive", "false"));   // Without STONITH, heartbeat failed over without waiting.
             resources.Add(
                 isExclusive ? resource.WithSettings(("exclusive", "true"))
                     : isTwoNode ? resource.WithSettings(("split", "serve-both"))
@@ -246,6 +248,13 @@ internal sealed partial class HeartbeatImport
         var fileName = Path.GetFileName(script);
         var name = MakeUniqueName(ToResourceName(
             arguments is [var first, ..] && _usedNames.ContainsKey(fileName) ? $"{fileName}-{Path.GetFileName(first)}" : fileName));
+        if (HeartbeatScripts.FindReplacement(name, script, arguments) is { } replacement)
+        {
+            ReportDifference(
+                origin, $"{name}: becomes type: {replacement.Type}, which has timeouts and is checked periodically on all nodes; "
+                    + "raise start_timeout or stop_timeout if the disk needs longer");
+            return replacement;
+        }
         var isHeartbeatScript = _options.Machine.HasFile($"/etc/ha.d/resource.d/{script}")
             || _options.Machine.HasFile($"{_host.Folder}/resource.d/{script}");
         if (arguments.Length == 0 && !isHeartbeatScript && _options.Machine.HasSystemdUnit(script))

@@ -42,6 +42,24 @@ internal static class HeartbeatScripts
             ? "this DRBD script is not installed on this host; keep the drbd-utils package installed on both nodes"
         : $"this host has no script or systemd unit with that name; if it is a unit on the nodes, use type: systemd, unit: {script}";
 
+    /// <summary>Returns the resource that replaces the Filesystem or LVM script, or null if the script must be kept.</summary>
+    public static ImportedResource? FindReplacement(string name, string script, IReadOnlyList<string> arguments)
+    {
+        string Argument(int index) => arguments.ElementAtOrDefault(index) ?? "";
+
+        return (StripResourceDirectory(script), arguments.Count) switch
+        {
+            ("Filesystem", >= 2 and <= 4) when ImportedMount.Translate(Argument(0), Argument(1), Argument(2), Argument(3)) is { } mount =>
+                new ImportedResource(name, "mount") { Settings = mount },
+            ("LVM", 1) when Argument(0).All(static letter =>
+                char.IsAsciiLetterOrDigit(letter) || letter is '+' or '_' or '.' or '-' or '/') =>
+                new ImportedResource(name, "ocf").WithSettings(
+                    ("agent", "\"heartbeat:LVM\""),
+                    ("parameters", ImportedConfiguration.FormatMap([("volgrpname", ImportedConfiguration.Quote(Argument(0)))]))),
+            _ => null,
+        };
+    }
+
     /// <summary>Creates the resource that invokes a script.</summary>
     public static ImportedResource CreateResource(string name, string script, IReadOnlyList<string> arguments)
     {
@@ -49,11 +67,11 @@ internal static class HeartbeatScripts
         // processes are killed when the lease expires.
         if (StripResourceDirectory(script) == "AudibleAlarm")
             return new ImportedResource(name, "hook").WithSettings(
-                ("started", FormatYamlList([$"{Folder}/AudibleAlarm", .. arguments, "start"])),
-                ("stopped", FormatYamlList([$"{Folder}/AudibleAlarm", .. arguments, "stop"])));
+                ("started", ImportedConfiguration.FormatList([$"{Folder}/AudibleAlarm", .. arguments, "start"])),
+                ("stopped", ImportedConfiguration.FormatList([$"{Folder}/AudibleAlarm", .. arguments, "stop"])));
         var resource = new ImportedResource(name, "script").WithSettings(("script", ImportedConfiguration.Quote(script)));
         if (arguments.Count > 0)
-            resource = resource.WithSettings(("arguments", FormatYamlList(arguments)));
+            resource = resource.WithSettings(("arguments", ImportedConfiguration.FormatList(arguments)));
         if (StripResourceDirectory(script) == "Delay")
             resource = resource.WithSettings(
                 ("environment", "{ OCF_RESKEY_mondelay: \"0\" }"),   // Otherwise every status call would sleep for 30 s.
@@ -72,6 +90,4 @@ internal static class HeartbeatScripts
         return FenceTimeouts.Format(
             TimeSpan.FromSeconds(Math.Min((isNumber ? seconds : fallback) + DelayMarginSeconds, TimeoutMaxSeconds)));
     }
-
-    private static string FormatYamlList(IEnumerable<string> words) => $"[{string.Join(", ", words.Select(ImportedConfiguration.Quote))}]";
 }

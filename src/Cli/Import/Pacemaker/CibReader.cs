@@ -12,6 +12,12 @@ internal sealed class CibReader(PacemakerFile file, List<ImportNote> notes)
 {
     private const int DepthMax = 8;
 
+    /// <summary>The limit for the nesting of any elements. Pacemaker's own documents stay below 20, even with nested rules.</summary>
+    private const int XmlDepthMax = 64;
+
+    /// <summary>The limit for the elements outside the status. A cluster with 500 resources has about 20,000.</summary>
+    private const int ElementsMax = 100_000;
+
     private static readonly XmlReaderSettings SafeXmlSettings = new() { DtdProcessing = DtdProcessing.Prohibit, XmlResolver = null };
 
     private readonly Dictionary<string, XElement> _elementsById = new(StringComparer.Ordinal);
@@ -22,14 +28,22 @@ internal sealed class CibReader(PacemakerFile file, List<ImportNote> notes)
         XElement root;
         try
         {
-            using var reader = XmlReader.Create(new StringReader(text.TrimStart(' ', '\t', '\n')), SafeXmlSettings);
+            if (FindExcess(text) is var (line, excess))
+            {
+                notes.Add(ImportNote.At(
+                    new ImportSourceLine(file.Name, line, ""), ImportNoteSeverity.Mistake, $"{excess}; {PacemakerFile.ExportHint}"));
+                return;
+            }
+            using var reader = CreateXmlReader(text);
             root = XElement.Load(reader, LoadOptions.SetLineInfo);
         }
         catch (XmlException error)
         {
             var at = new ImportSourceLine(file.Name, error.LineNumber, "");
-            notes.Add(ImportNote.At(
-                at, ImportNoteSeverity.Mistake, $"the file is not a complete, well-formed cib.xml; {PacemakerFile.ExportHint}"));
+            var problem = text.Contains("<!DOCTYPE", StringComparison.Ordinal)
+                ? "the file has a DOCTYPE, which a CIB never has, and XML entities are not expanded"
+                : "the file is not a complete, well-formed cib.xml";
+            notes.Add(ImportNote.At(at, ImportNoteSeverity.Mistake, $"{problem}; {PacemakerFile.ExportHint}"));
             return;
         }
         if (root.Name.LocalName is not ("cib" or "configuration" or "resources" or "primitive" or "group" or "clone"))
@@ -40,10 +54,31 @@ internal sealed class CibReader(PacemakerFile file, List<ImportNote> notes)
         foreach (var element in root.Descendants()
             .Where(static each => each.Name.LocalName is "template" or "nvpair" or "instance_attributes" or "meta_attributes"))
             _elementsById.TryAdd(GetAttribute(element, "id"), element);
-        Visit(root, 0);
+        Visit(root, 0, new CibResourceReader(file, root));
     }
 
-    private void Visit(XElement element, int depth)
+    private static XmlReader CreateXmlReader(string text) =>
+        XmlReader.Create(new StringReader(text.TrimStart(' ', '\t', '\n')), SafeXmlSettings);
+
+    // Checked before the tree is built, which takes quadratic time for deep nesting.
+    private static (int Line, string Problem)? FindExcess(string text)
+    {
+        using var reader = CreateXmlReader(text);
+        var (count, isInStatus) = (0, false);
+        while (reader.Read())
+        {
+            if (reader.NodeType != XmlNodeType.Element)
+                continue;
+            isInStatus = reader.Depth > 1 ? isInStatus : reader.Depth == 1 && reader.LocalName == "status";
+            if (reader.Depth > XmlDepthMax)
+                return (((IXmlLineInfo)reader).LineNumber, "the XML is nested too deeply for a valid CIB");
+            if (!isInStatus && ++count > ElementsMax)
+                return (((IXmlLineInfo)reader).LineNumber, $"the configuration has more than {ElementsMax} XML elements");
+        }
+        return null;
+    }
+
+    private void Visit(XElement element, int depth, CibResourceReader resources)
     {
         var (kind, id) = (element.Name.LocalName, GetAttribute(element, "id"));
         switch (kind)
@@ -56,56 +91,68 @@ internal sealed class CibReader(PacemakerFile file, List<ImportNote> notes)
             case "cib" or "configuration" or "crm_config" or "nodes" or "resources" or "constraints" or "fencing-topology" or "alerts"
                 or "tags" or "acls":
                 foreach (var child in element.Elements())
-                    Visit(child, depth + 1);
+                    Visit(child, depth + 1, resources);
                 break;
             case "group" or "clone" or "master" or "master_slave" or "bundle":
                 var members = element.Elements().Where(static each => each.Name.LocalName is "primitive" or "group").ToList();
                 var hasDevice = element.Descendants("primitive")
                     .Any(each => GetAttribute(FindTemplate(each) ?? each, "class") == "stonith");
                 file.Parents.Add((id, members.ConvertAll(static each => GetAttribute(each, "id")), hasDevice ? ReadSettings(element) : []));
-                file.UnsupportedItems.Add(new UnsupportedPacemakerItem(CreateOrigin(element, $"{kind} {id}")));
-                members.ForEach(member => Visit(member, depth + 1));
+                resources.ReadResource(element);
+                members.ForEach(member => Visit(member, depth + 1, resources));
                 break;
             case "primitive":
-                ReadPrimitive(element);
+                ReadFenceDevice(element);
+                resources.ReadResource(element);
+                break;
+            case "template" or "tag":
+                resources.ReadResource(element);
+                break;
+            case "rsc_location" or "rsc_colocation" or "rsc_order" or "rsc_ticket":
+                if (kind == "rsc_location")
+                    ReadBanConstraint(element);
+                resources.ReadConstraint(element);
                 break;
             case "cluster_property_set":
+                ReportRules(element);
                 file.Properties.AddRange(element.Descendants("nvpair").Select(pair => ReadSetting(pair, "")));
                 break;
             case "rsc_defaults" or "op_defaults":
-                file.UnsupportedItems.AddRange(element.Descendants("nvpair")
-                    .Select(pair => new UnsupportedPacemakerItem(CreateOrigin(pair, $"{kind} {GetAttribute(pair, "name")}"))));
+                resources.ReadDefaults(element);
                 break;
             case "node":
+                ReportRules(element);
                 var name = GetAttribute(element, "uname") is { Length: > 0 } uname ? uname : id;
                 file.Nodes.Add(new PacemakerNode(CreateOrigin(element, $"node {name}"), id, name,
-                    [.. element.Descendants("nvpair").Select(pair => ReadSetting(pair, ""))]));
+                    ReadNodeSettings(element, "instance_attributes"))
+                {
+                    Utilization = ReadNodeSettings(element, "utilization"),
+                    IsRemote = GetAttribute(element, "type") == "remote",
+                });
                 break;
             case "fencing-level":
                 ReadFencingLevel(element);
                 break;
             default:
-                if (kind == "rsc_location")
-                    ReadBanConstraint(element);
-                file.UnsupportedItems.Add(new UnsupportedPacemakerItem(CreateOrigin(element, $"{kind} {id}".TrimEnd())));
+                file.UnsupportedItems.Add(CreateOrigin(element, $"{kind} {id}".TrimEnd()));
                 break;
         }
     }
 
-    private void ReadPrimitive(XElement primitive)
+    private void ReportRules(XElement element) => file.UnsupportedItems.AddRange(element.Descendants("rule").Take(1)
+        .Select(rule => CreateOrigin(
+            rule, $"the rule in {element.Name.LocalName} {GetAttribute(element, "id")} (its settings always apply)")));
+
+    private List<SourceSetting> ReadNodeSettings(XElement node, string kind) =>
+        [.. node.Elements(kind).Descendants("nvpair").Select(pair => ReadSetting(pair, ""))];
+
+    private void ReadFenceDevice(XElement primitive)
     {
         var (id, template) = (GetAttribute(primitive, "id"), FindTemplate(primitive));
         var agent = template ?? primitive;
         if (template is null && GetAttribute(primitive, "template") is { Length: > 0 } missing)
             ReportError(primitive, $"primitive {id}: its template {missing} is not in the file; {PacemakerFile.ExportHint}");
-        else if (GetAttribute(agent, "class") != "stonith")
-        {
-            var name = string.Join(':',
-                new[] { GetAttribute(agent, "class"), GetAttribute(agent, "provider"), GetAttribute(agent, "type") }
-                    .Where(static part => part.Length > 0));
-            file.UnsupportedItems.Add(new UnsupportedPacemakerItem(CreateOrigin(primitive, $"primitive {id} ({name})"), name));
-        }
-        else
+        else if (GetAttribute(agent, "class") == "stonith")
         {
             var ownSettings = ReadSettings(primitive);
             var inherited = template is null

@@ -8,8 +8,7 @@ internal sealed class CrmShellReader(PacemakerFile file, List<ImportNote> notes)
 {
     private const string EndMark = "end";
 
-    private static readonly string[] Sections =
-        ["params", "meta", "op", "op_params", "op_meta", "operations", "utilization", "attributes"];
+    private static readonly string[] Sections = CrmResourceReader.Sections;
 
     private readonly Dictionary<string, List<string>> _templates = new(StringComparer.Ordinal);
 
@@ -37,6 +36,8 @@ internal sealed class CrmShellReader(PacemakerFile file, List<ImportNote> notes)
 
     private void ReadStatement(Func<string, ImportSourceLine> at, List<string> words)
     {
+        if (words is ["property" or "node", ..] && words.Contains("rule"))
+            file.UnsupportedItems.Add(at($"the rule in this {words[0]} statement (its settings always apply)"));
         switch (words)
         {
             case [var kind, .. var rest] when GetNamesSafeToPrint(kind, rest).Any(IsSetting):
@@ -53,9 +54,17 @@ internal sealed class CrmShellReader(PacemakerFile file, List<ImportNote> notes)
             case ["property", .. var rest]:
                 file.Properties.AddRange(ParsePairs(at, rest));
                 break;
+            case ["rsc_template", var name, var agent, .. var rest]:
+                file.Resources.Add(CrmResourceReader.ReadPrimitive(
+                    new PacemakerResource(at($"template {name}"), PacemakerResourceKind.Template, name), agent, rest));
+                break;
+            case ["rsc_defaults" or "op_defaults", .. var rest] when rest.Contains("rule"):
+                file.UnsupportedItems.Add(at($"{words[0]} (it has a rule)"));
+                break;
             case ["rsc_defaults" or "op_defaults", .. var rest]:
-                file.UnsupportedItems.AddRange(
-                    ParsePairs(at, rest).Select(pair => new UnsupportedPacemakerItem(at($"{words[0]} {pair.Name}"))));
+                (words[0] == "rsc_defaults" ? file.ResourceDefaults : file.OperationDefaults).AddRange(
+                    ParsePairs(name => at($"{words[0]} {name}"), rest)
+                        .Select(static pair => pair with { Name = PacemakerValues.NormalizeName(pair.Name) }));
                 break;
             case ["node", var id, var name, .. var rest] when id.EndsWith(':') || id.StartsWith("$id=", StringComparison.Ordinal):
                 AddNode(at, id.TrimEnd(':').Split('=')[^1], name, rest);
@@ -70,15 +79,26 @@ internal sealed class CrmShellReader(PacemakerFile file, List<ImportNote> notes)
             case ["group" or "clone" or "ms" or "master", var name, .. var rest]:
                 var members = rest.TakeWhile(static word => !Sections.Contains(word)).ToList();
                 file.Parents.Add((name, members, ParseSettings(at, rest[members.Count..], reportError: null)));
-                file.UnsupportedItems.Add(new UnsupportedPacemakerItem(at($"{words[0]} {name}")));
+                file.Resources.Add(CrmResourceReader.ReadParent(at($"{words[0]} {name}"), words[0], name, rest));
+                break;
+            case ["tag", var name, .. var rest]:
+                file.Resources.Add(CrmResourceReader.ReadParent(at(Describe(words)), words[0], name, rest));
+                break;
+            case ["location" or "colocation" or "collocation" or "order" or "rsc_ticket", var name, .. var rest]:
+                ReadBanConstraint(words);
+                file.Constraints.Add(CrmConstraintReader.Read(at(Describe(words)), words[0], name, rest));
+                break;
+            case ["xml" or "bundle", .. var rest]:
+                file.RawStatements.Add((at(Describe(words)), rest));
+                file.UnsupportedItems.Add(at(Describe(words)));
                 break;
             default:
-                ReadBanConstraint(words);
-                file.UnsupportedItems.Add(
-                    new UnsupportedPacemakerItem(at(string.Join(' ', words.Take(2).Select(static word => word.Split('=')[0])))));
+                file.UnsupportedItems.Add(at(Describe(words)));
                 break;
         }
     }
+
+    private static string Describe(List<string> words) => string.Join(' ', words.Take(2).Select(CrmResourceReader.ToId));
 
     // Returns the words of a statement that may be quoted in notes. A misplaced setting among them could expose a password.
     private static IEnumerable<string> GetNamesSafeToPrint(string kind, List<string> words) => kind switch
@@ -103,12 +123,13 @@ internal sealed class CrmShellReader(PacemakerFile file, List<ImportNote> notes)
             ReportError(at(""), $"primitive {name}: its template {agent[1..]} is not in the file; {PacemakerFile.ExportHint}");
             return;
         }
-        if (!type.StartsWith("stonith:", StringComparison.Ordinal))
+        var primitive = new PacemakerResource(at($"primitive {name}"), PacemakerResourceKind.Primitive, name)
         {
-            type = type.Split('=')[0];
-            file.UnsupportedItems.Add(new UnsupportedPacemakerItem(at($"primitive {name} ({type})"), type));
+            Template = agent.StartsWith('@') ? agent[1..] : null,
+        };
+        file.Resources.Add(CrmResourceReader.ReadPrimitive(primitive, type, words));
+        if (!type.StartsWith("stonith:", StringComparison.Ordinal))
             return;
-        }
         var origin = at($"{type} {name}");
         void ReportDeviceError(string text) => ReportError(origin, $"{origin.Text}: {text}");
         var ownSettings = ParseSettings(at, words, ReportDeviceError);
@@ -183,7 +204,15 @@ internal sealed class CrmShellReader(PacemakerFile file, List<ImportNote> notes)
     private void AddNode(Func<string, ImportSourceLine> at, string id, string nameAndType, List<string> words)
     {
         var name = nameAndType.Split(':')[0];
-        file.Nodes.Add(new PacemakerNode(at($"node {name}"), id, name, [.. ParsePairs(at, words)]));
+        var (attributes, utilization) = (new List<string>(), new List<string>());
+        var section = attributes;
+        foreach (var word in words.Where(static word => !word.StartsWith("description=", StringComparison.Ordinal)))
+            (section = word switch { "utilization" => utilization, "attributes" => attributes, _ => section }).Add(word);
+        file.Nodes.Add(new PacemakerNode(at($"node {name}"), id, name, [.. ParsePairs(at, attributes)])
+        {
+            Utilization = [.. ParsePairs(at, utilization)],
+            IsRemote = nameAndType.EndsWith(":remote", StringComparison.Ordinal),
+        });
     }
 
     private static IEnumerable<SourceSetting> ParsePairs(Func<string, ImportSourceLine> at, List<string> words) =>

@@ -33,8 +33,8 @@ internal sealed class PacemakerFencingImport
     private ImportSourceLine WholeFileOrigin => new(_file.Name, 0, "");
 
     /// <summary>
-    /// Returns the configuration with the fence devices added, and reports everything else in the Pacemaker file in notes. The result must
-    /// not be used if an error was reported.
+    /// Returns the configuration with the fence devices added, and reports the elements that no import reads. The result must not be
+    /// used if an error was reported.
     /// </summary>
     /// <param name="agents">The parameter names accepted by each installed fence agent.</param>
     public static ImportedConfiguration AddTo(

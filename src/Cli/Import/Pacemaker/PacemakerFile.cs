@@ -37,15 +37,18 @@ internal sealed record PacemakerFencingLevel(
 
 /// <summary>A node entry in the Pacemaker configuration.</summary>
 /// <param name="Id">Pacemaker's node id, which is usually the corosync nodeid.</param>
-internal sealed record PacemakerNode(ImportSourceLine Origin, string Id, string Name, IReadOnlyList<SourceSetting> Attributes);
+internal sealed record PacemakerNode(ImportSourceLine Origin, string Id, string Name, IReadOnlyList<SourceSetting> Attributes)
+{
+    /// <summary>The node's capacity.</summary>
+    public IReadOnlyList<SourceSetting> Utilization { get; init; } = [];
 
-/// <summary>A Pacemaker configuration element that is not imported, such as a resource, constraint, default or alert.</summary>
-/// <param name="Agent">The resource agent of a primitive, such as <c>ocf:heartbeat:IPaddr2</c>. Empty for other elements.</param>
-internal sealed record UnsupportedPacemakerItem(ImportSourceLine Origin, string Agent = "");
+    /// <summary>Whether it is a Pacemaker Remote node, which is not a corosync member.</summary>
+    public bool IsRemote { get; init; }
+}
 
 /// <summary>
-/// A Pacemaker configuration, parsed from a CIB or from <c>crm configure show</c> output. Every element of the input appears in one of the
-/// lists.
+/// A Pacemaker configuration, parsed from a CIB or from <c>crm configure show</c> output. Every element of the input appears in at least
+/// one of the lists.
 /// </summary>
 /// <param name="Name">The path of the file.</param>
 internal sealed partial record PacemakerFile(string Name)
@@ -53,6 +56,9 @@ internal sealed partial record PacemakerFile(string Name)
     /// <summary>Instructions for exporting Pacemaker's configuration in an importable format. Appended to error messages.</summary>
     public const string ExportHint =
         "export the configuration as XML with cibadmin --query > cib.xml (or pcs cluster cib cib.xml) and import that file";
+
+    /// <summary>The size limit of a CIB. It is higher than for other files, because it includes the cluster's status.</summary>
+    public const int BytesMax = 16 * 1024 * 1024;
 
     /// <summary>The stonith resources.</summary>
     public List<PacemakerFenceDevice> FenceDevices { get; } = [];
@@ -66,14 +72,29 @@ internal sealed partial record PacemakerFile(string Name)
     /// <summary>Cluster properties.</summary>
     public List<SourceSetting> Properties { get; } = [];
 
-    /// <summary>The location constraints with the score -INFINITY. Each one also appears in <see cref="UnsupportedItems"/>.</summary>
+    /// <summary>All resources, templates and tags in file order, including the stonith resources.</summary>
+    public List<PacemakerResource> Resources { get; } = [];
+
+    /// <summary>All constraints.</summary>
+    public List<PacemakerConstraint> Constraints { get; } = [];
+
+    /// <summary>The settings of <c>rsc_defaults</c>. The first value of a name applies.</summary>
+    public List<SourceSetting> ResourceDefaults { get; } = [];
+
+    /// <summary>The settings of <c>op_defaults</c>. The first value of a name applies.</summary>
+    public List<SourceSetting> OperationDefaults { get; } = [];
+
+    /// <summary>The statements that crm printed as raw XML, each with its words. They may define or constrain any resource.</summary>
+    public List<(ImportSourceLine Origin, IReadOnlyList<string> Words)> RawStatements { get; } = [];
+
+    /// <summary>The location constraints that ban a resource from a named node. They also appear in <see cref="Constraints"/>.</summary>
     public List<(string Resource, string Node)> BanConstraints { get; } = [];
 
     /// <summary>The groups and clones, each with the ids of its members and the settings that the members inherit.</summary>
     public List<(string Name, IReadOnlyList<string> Members, IReadOnlyList<SourceSetting> Settings)> Parents { get; } = [];
 
-    /// <summary>The configuration elements that are not imported and are only reported.</summary>
-    public List<UnsupportedPacemakerItem> UnsupportedItems { get; } = [];
+    /// <summary>The configuration elements that are not imported and are only reported, such as alerts.</summary>
+    public List<ImportSourceLine> UnsupportedItems { get; } = [];
 
     /// <summary>Returns whether the text comes from Pacemaker or its tools, even if its format cannot be imported.</summary>
     public static bool Recognizes(string text) => IsXml(text) || CrmStatementPattern().IsMatch(text) || PcsOutputPattern().IsMatch(text);
@@ -96,7 +117,8 @@ internal sealed partial record PacemakerFile(string Name)
     /// <summary>Returns whether a constraint score is -INFINITY, which bans the resource from the node.</summary>
     public static bool IsBanScore(string score) => score.ToLowerInvariant() is "-inf" or "-infinity" or "-1000000";
 
-    private static bool IsXml(string text) => text.TrimStart().StartsWith('<');
+    /// <summary>Returns whether the text is meant to be a CIB.</summary>
+    public static bool IsXml(string text) => text.TrimStart().StartsWith('<');
 
     [GeneratedRegex(@"^[ \t]*(sudo )?(crm )?(configure )?(primitive|property|rsc_template|fencing[_-]topology)\s", RegexOptions.Multiline)]
     private static partial Regex CrmStatementPattern();

@@ -1,0 +1,38 @@
+namespace Membership.Cli.Import.Pacemaker.Resources;
+
+/// <summary>Decides which resources wait for fencing before they fail over.</summary>
+/// <remarks>
+/// A resource is exclusive if Pacemaker waited for fencing before it recovered it. Storage is exclusive even if Pacemaker did not,
+/// together with everything on its node: a blocked failover can be ended by a command, but a disk that was mounted twice cannot be mended.
+/// </remarks>
+internal static class ExclusivityTranslator
+{
+    /// <param name="tree">Colocated drafts.</param>
+    /// <param name="isTwoNode">Whether both partitions can have quorum, so that each resource must be exclusive or run in both.</param>
+    public static void Translate(List<ResourceDraft> tree, PacemakerClusterOptions options, bool isTwoNode)
+    {
+        var storage = tree.Find(static draft => draft.IsStorage);
+        foreach (var draft in tree.Where(static draft => !draft.IsClone))
+        {
+            var wasFenced = options.IsFencingEnabled && draft.GetMeta("requires") is not ("quorum" or "nothing");
+            // With a majority, an address needs no fencing: the kernel blocks it when the node's lease expires.
+            var isExclusive = (wasFenced || storage is not null) && (draft.Type != "ip" || isTwoNode);
+            if (isExclusive || draft.Type is "mount" or "ocf")
+                draft.Settings.Add(("exclusive", isExclusive ? "true" : "false"));
+            if (!isExclusive && isTwoNode)
+                draft.Settings.Add(("split", "serve-both"));
+
+            if (isExclusive && !wasFenced)
+                draft.Report(ImportNoteSeverity.Decision,
+                    $"is exclusive although Pacemaker did not fence for it, because {storage?.Name} could destroy data if it ran twice. "
+                    + "Add fence devices, or run mbr node confirm-down after a node has failed");
+            else if (!isExclusive && isTwoNode)
+                draft.Report(ImportNoteSeverity.Decision,
+                    "runs on both nodes during a network partition (split: serve-both), as it did without fencing in Pacemaker; "
+                    + "set exclusive: true instead if it writes to shared data");
+            else if (!isExclusive && draft.Type != "ip")
+                draft.Report(ImportNoteSeverity.Information,
+                    "fails over without fencing, as in Pacemaker; set exclusive: true if it writes to shared data");
+        }
+    }
+}

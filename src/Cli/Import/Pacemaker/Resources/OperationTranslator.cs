@@ -1,0 +1,105 @@
+using System.Globalization;
+
+namespace Membership.Cli.Import.Pacemaker.Resources;
+
+/// <summary>Translates a resource's operations to check intervals and timeouts.</summary>
+internal static class OperationTranslator
+{
+    private const double SecondsMax = 3600;
+
+    /// <summary>The operations that Pacemaker never calls on a resource without roles, notifications or live migration.</summary>
+    private static readonly string[] UnusedOperations =
+    [
+        "meta-data", "validate-all", "methods", "status", "reload", "reload-agent", "notify", "promote", "demote", "migrate_to",
+        "migrate_from",
+    ];
+
+    /// <summary>Adds the settings to a draft that already has its type.</summary>
+    public static void Translate(ResourceDraft draft, PacemakerClusterOptions options)
+    {
+        var operations = draft.Definition.Operations
+            .FindAll(static each =>
+                !UnusedOperations.Contains(each.Name) && !PacemakerValues.IsFalse(each.Settings.GetValueOrDefault("enabled")));
+        var monitor = operations
+            .Where(static each => each.Name == "monitor" && GetInterval(each.Settings) > 0
+                && each.Settings.GetValueOrDefault("role") != "Stopped")
+            .MinBy(static each => GetInterval(each.Settings));
+        var (start, stop) = (operations.Find(static each => each.Name == "start"), operations.Find(static each => each.Name == "stop"));
+        List<string> skipped = [.. operations.Except([monitor, start, stop]).Select(static each => $"op {each?.Name}")];
+
+        Dictionary<string, string> Read(PacemakerOperation? operation)
+        {
+            var settings = operation?.Settings.ToDictionary() ?? [];
+            foreach (var (name, value) in options.OperationDefaults)
+                settings.TryAdd(name, value);
+            return settings;
+        }
+
+        var (checks, starts, stops) = (Read(monitor), Read(start), Read(stop));
+        if (draft.Type == "ip")
+        {
+            if (monitor is not null || start is not null)
+                draft.Report(ImportNoteSeverity.Information,
+                    "the times of op monitor and op start are not needed: the keeper watches the address");
+        }
+        else
+        {
+            TranslateMonitor(draft, monitor is null ? null : checks);
+            AddDuration(draft, "start_timeout", starts.GetValueOrDefault("timeout"), 0.1);
+        }
+        AddDuration(draft, "stop_timeout", stops.GetValueOrDefault("timeout"), 0.1);
+        if (stops.GetValueOrDefault("on-fail") is "block" or "ignore")
+            draft.Settings.Add(("on_stop_failure", "block"));
+
+        skipped.AddRange(monitor is null ? [] : FindUnused("monitor", checks, "restart"));
+        skipped.AddRange(FindUnused("start", starts, "restart").Concat(FindUnused("stop", stops, "fence", "block")));
+        if (skipped.Count > 0)
+            draft.Report(
+                skipped.Exists(static each => each.Contains("on-fail", StringComparison.Ordinal))
+                    ? ImportNoteSeverity.Decision
+                    : ImportNoteSeverity.Difference,
+                $"operation settings that are not imported: {string.Join(", ", skipped.Distinct())}. A failed resource is restarted");
+    }
+
+    private static void TranslateMonitor(ResourceDraft draft, Dictionary<string, string>? settings)
+    {
+        if (settings is null)
+        {
+            draft.Report(ImportNoteSeverity.Difference, "had no op monitor, but is now checked periodically and restarted if it fails");
+            return;
+        }
+        AddDuration(draft, "check", settings["interval"], 1);
+        // An agent's metadata has a timeout. The other types would get the interval, which may be shorter than Pacemaker's default.
+        AddDuration(draft, "check_timeout", settings.GetValueOrDefault("timeout") ?? (draft.Type == "ocf" ? null : "20s"), 0.1);
+        if (draft.Type == "ocf" && settings.GetValueOrDefault("OCF_CHECK_LEVEL") is "10" or "20"
+            && settings.Remove("OCF_CHECK_LEVEL", out var level))
+            draft.Settings.Add(("check_level", level));
+    }
+
+    private static double GetInterval(OrderedDictionary<string, string> settings) =>
+        FenceTimeouts.ParseSeconds(settings.GetValueOrDefault("interval", "0")) ?? 0;
+
+    private static void AddDuration(ResourceDraft draft, string key, string? text, double secondsMin)
+    {
+        if (text is null)
+            return;
+        if (FenceTimeouts.ParseSeconds(text.Trim()) is not (> 0 and var seconds))
+        {
+            draft.Report(ImportNoteSeverity.Decision, $"{key} keeps its default, because the operation's time is not a positive duration");
+            return;
+        }
+        var milliseconds = (long)Math.Ceiling(Math.Clamp(seconds, secondsMin, SecondsMax) * 1000);
+        var value = milliseconds % 1000 == 0 ? $"{milliseconds / 1000}s" : $"{milliseconds}ms";
+        draft.Settings.Add((key, value));
+        if (seconds < secondsMin || seconds > SecondsMax)
+            draft.Report(ImportNoteSeverity.Difference,
+                string.Create(CultureInfo.InvariantCulture, $"{key} is {value} instead of {seconds}s, which is out of range"));
+    }
+
+    private static IEnumerable<string> FindUnused(string operation, Dictionary<string, string> settings, params string[] keptOnFail) =>
+        from each in settings
+        where each is not ({ Key: "interval" or "timeout" or "enabled" or "record-pending" }
+            or { Key: "role", Value: "Started" } or { Key: "start-delay" or "depth" or "OCF_CHECK_LEVEL", Value: "0" or "0s" })
+        where each.Key != "on-fail" || !keptOnFail.Contains(each.Value)
+        select each.Key == "on-fail" ? $"{operation} on-fail={each.Value}" : $"{operation} {each.Key}";
+}

@@ -1,0 +1,47 @@
+using System.Text.RegularExpressions;
+
+namespace Membership.Cli.Import.Pacemaker.Resources;
+
+/// <summary>Recognizes the resources that cannot be imported, whatever their constraints are.</summary>
+internal static partial class UnsupportedResources
+{
+    /// <summary>The agents and units of cluster file systems and shared volume groups, which link against corosync's libraries.</summary>
+    private static readonly string[] ClusterStorageAgents =
+        ["controld", "dlm", "dlm_controld", "gfs_controld", "o2cb", "ocfs2", "clvm", "clvmd", "cmirrord", "lvmlockd"];
+
+    /// <summary>Returns whether the primitive has the roles promoted and unpromoted.</summary>
+    public static bool HasRoles(ResourceDraft draft) => PacemakerValues.IsTrue(draft.GetMeta("promotable"));
+
+    /// <summary>Returns why the resource cannot be imported, as a clause that follows "because". Returns null if it can.</summary>
+    public static string? FindReason(ResourceDraft draft)
+    {
+        var (agent, parameters) = (draft.Definition.Agent, draft.Definition.Parameters);
+        if (agent is { Class: "ocf", Type: "drbd" })
+            return "DRBD is not supported: it needs the roles promoted and unpromoted";
+        if (HasRoles(draft))
+            return "it is a promotable clone, and the roles promoted and unpromoted are not supported";
+        if (ClusterStorageAgents.Contains(agent.Type) || parameters.GetValueOrDefault("vg_access_mode") is "lvmlockd" or "clvmd")
+            return "it belongs to a cluster file system or a shared volume group, whose lock manager (DLM) needs corosync";
+        if (agent.Type == "Filesystem" && parameters.GetValueOrDefault("fstype")?.ToLowerInvariant() is "gfs" or "gfs2" or "ocfs2")
+            return "it mounts a cluster file system, whose lock manager (DLM) needs corosync";
+        if (agent is { Class: "ocf", Provider: "pacemaker", Type: "remote" })
+            return "it connects a Pacemaker Remote node; make that host a member of the cluster instead";
+        if (agent is { Class: "ocf", Type: "ClusterMon" })
+            return "it reports Pacemaker's status; see docs/operating/monitoring.md";
+        if (agent.Class is not ("ocf" or "systemd" or "lsb" or "service"))
+            return "only the resource classes ocf, systemd, lsb and service are supported";
+        if (draft.IsClone && (PacemakerValues.IsTrue(draft.GetMeta("globally-unique")) || draft.GetMetaScore("clone-node-max") > 1))
+            return "it is a globally unique clone; copies are identical, and a node runs at most one";
+        if (!NamePattern().IsMatch(draft.Name))
+            return "a resource name has at most 64 letters, digits, dots, dashes or underscores; rename it in Pacemaker first";
+        if (agent.Class == "ocf" ? agent.OcfName is null : !ServiceNamePattern().IsMatch(agent.Type))
+            return "its agent does not have a valid name";
+        return null;
+    }
+
+    [GeneratedRegex(@"^[A-Za-z0-9_][A-Za-z0-9._-]{0,63}\z")]
+    private static partial Regex NamePattern();
+
+    [GeneratedRegex(@"^[A-Za-z0-9][A-Za-z0-9._:@\\-]{0,199}\z")]
+    private static partial Regex ServiceNamePattern();
+}
