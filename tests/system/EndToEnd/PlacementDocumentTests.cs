@@ -46,8 +46,10 @@ public sealed partial class PlacementDocumentTests : IDisposable
         }
         finally
         {
-            // A keeper outlives its daemon until it has stopped its agents, which it cannot do once their folder is deleted.
-            Mbr(cluster, "resource stop smart");
+            // A keeper outlives its daemon until it has stopped its resources, which it cannot do once the folders are deleted.
+            for (var node = 1; node <= 3; node++) Mbr(cluster, $"node standby n{node} --wait 0");
+            await Eventually.HoldsAsync("no resource has an owner", WaitTimeout, () =>
+                !Mbr(cluster, "resource list --json").Contains("\"owner\":\"", StringComparison.Ordinal));
         }
     }
 
