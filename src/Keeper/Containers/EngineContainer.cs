@@ -57,7 +57,7 @@ internal sealed class EngineContainer : IResource
 
     public Task<string> Ended => _ended.Task;
 
-    /// <summary>The client that was attached when the start completed. The next keeper learns from it that the start did complete.</summary>
+    /// <summary>The client that was attached when the start completed. It shows the next keeper that the start did complete.</summary>
     public ProcessKey? MainProcess { get; private set; }
 
     public bool HasPrerequisites => _settings.Program.IsInstalled && !_image.IsMissing && _settings.FindMissingVolume() is null;
@@ -88,6 +88,7 @@ internal sealed class EngineContainer : IResource
         {
             throw new ResourceException(
                 $"{_settings.Runtime} did not start container {_name} within {StartTimeout.TotalSeconds} s"
+                + (_record is null || _processes.Exist ? "" : "; no process of this node is in the container's cgroup")
                 + Output.LogPipe.LastOutputSuffix);
         }
     }

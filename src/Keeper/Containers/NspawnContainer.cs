@@ -84,7 +84,7 @@ internal sealed class NspawnContainer : IResource
         _supervisor.ForceStop();
     }
 
-    /// <summary>Signals only systemd-nspawn, which passes the request on, so that the container's init stops its services in order.</summary>
+    /// <summary>Signals only systemd-nspawn, which passes the request on, so that a booted container stops its services in order.</summary>
     private async Task ShutDownAsync(TimeSpan timeout, CancellationToken cancellationToken)
     {
         var requestedAt = TimeProvider.System.GetTimestamp();

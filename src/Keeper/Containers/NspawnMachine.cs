@@ -19,8 +19,8 @@ internal sealed partial record NspawnMachine(string Name, string Image)
         var name = ContainerSettings.GetContainerName(resource);
         if (HostName().IsMatch(name)) return new NspawnMachine(name, settings.Image);
         var hash = name.Aggregate(2166136261u, static (sum, letter) => unchecked((sum ^ letter) * 16777619));   // FNV-1a
-        var letters = string.Concat(name.Take(HashedNameLengthMax).Select(static letter => char.IsAsciiLetterOrDigit(letter) ? letter : '-'));
-        return new NspawnMachine($"{letters}-{hash:x8}".TrimStart('-'), settings.Image);
+        var letters = name.Take(HashedNameLengthMax).Select(static letter => char.IsAsciiLetterOrDigit(letter) ? letter : '-');
+        return new NspawnMachine($"{string.Concat(letters)}-{hash:x8}".TrimStart('-'), settings.Image);
     }
 
     /// <summary>
@@ -35,7 +35,8 @@ internal sealed partial record NspawnMachine(string Name, string Image)
             .Where(process => ContainerProcesses.ReadProcFile(process, "comm") == $"{Program}\n"
                 && ReadNetworkNamespace(process) == network && IsRunBy(ContainerProcesses.ReadProcFile(process, "cmdline").Split('\0')))
             .ToHashSet();
-        return all.Where(entry => supervisors.Contains(entry.Key.Id) || supervisors.Contains(entry.Parent)).Select(static entry => entry.Key);
+        return all.Where(entry => supervisors.Contains(entry.Key.Id) || supervisors.Contains(entry.Parent))
+            .Select(static entry => entry.Key);
     }
 
     /// <summary>Returns whether a command line of systemd-nspawn names this machine, or names no machine and uses its image.</summary>

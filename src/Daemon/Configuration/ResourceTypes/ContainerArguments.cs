@@ -14,7 +14,7 @@ internal static class ContainerArguments
         (OwnsImage, ["--rootfs"]),
         (OwnsOutput, ["--detach", "--attach", "--interactive"]),
         (OwnsCgroup, ["--cgroups"]),
-        ("only the cluster may restart the container, or it could run on two nodes", ["--restart"]),
+        ("only the cluster may restart the container, or it could run on two nodes", ["--restart", "--health-on-failure"]),
         ("the keeper removes the container after it has read the exit code", ["--rm", "--rmi"]),
         ("the container needs its own PID namespace, so that all its processes end together", ["--pid"]),
         ("it starts other containers, which the cluster would not stop", ["--pod", "--pod-id-file", "--requires"]),

@@ -202,7 +202,8 @@ public class DockerContainerTests
         [
             new KeeperCommand.AddReadinessTarget("present", "container", Settings("")),
             new KeeperCommand.AddReadinessTarget("new", "container", NewImage),
-            new KeeperCommand.AddReadinessTarget("pulled", "container", """{"runtime":"docker","image":"new","arguments":["--pull=missing"]}"""),
+            new KeeperCommand.AddReadinessTarget(
+                "pulled", "container", """{"runtime":"docker","image":"new","arguments":["--pull=missing"]}"""),
             new KeeperCommand.AddReadinessTarget("podman", "container", """{"runtime":"podman","image":"wiki"}"""),
             new KeeperCommand.WatchReadiness(),
         ];
@@ -210,11 +211,11 @@ public class DockerContainerTests
 
         foreach (var command in commands) Assert.True(await daemon.Connection.SendAsync(command, CancellationToken.None));
         await daemon.StartResourceAsync("new", 1, NewImage, type: "container");
-        await daemon.StartResourceAsync("web", 2, Settings("", ""","volumes":["/no/such/disk:/data"]"""), type: "container");
+        await daemon.StartResourceAsync("web", 2, Settings("", ""","volumes":["/no/disk:/data"]"""), type: "container");
 
         await daemon.WaitForEventAsync<KeeperEvent.Readiness>(report => report.NotReady.SequenceEqual(missing));
         Assert.StartsWith("the image new is missing on this node", (await daemon.WaitForStoppedAsync(1)).Reason, StringComparison.Ordinal);
-        Assert.StartsWith("the volume /no/such/disk does not exist", (await daemon.WaitForStoppedAsync(2)).Reason, StringComparison.Ordinal);
+        Assert.StartsWith("the volume /no/disk does not exist", (await daemon.WaitForStoppedAsync(2)).Reason, StringComparison.Ordinal);
         await File.WriteAllTextAsync(docker["images/new"], "");
         await daemon.WaitForEventAsync<KeeperEvent.PrerequisitesRestored>(restored => restored.Name == "new");
         await Eventually.HoldsAsync(

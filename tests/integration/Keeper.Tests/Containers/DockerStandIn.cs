@@ -4,7 +4,7 @@ using Membership.Namespaces;
 
 namespace Membership.Keeper.Tests.Containers;
 
-/// <summary>Runs the daemon of <c>docker_standin</c>, and a keeper whose PATH contains no other docker than the stand-in's client.</summary>
+/// <summary>Runs the daemon of <c>docker_standin</c>, and a keeper whose PATH has no other docker than the stand-in's client.</summary>
 internal sealed class DockerStandIn : IAsyncDisposable
 {
     public const string Image = "wiki";
@@ -64,8 +64,8 @@ internal sealed class DockerStandIn : IAsyncDisposable
     {
         var log = Path.Combine(Keeper.Directory, "log", $"{resource}.log");
         return Eventually.HoldsAsync(
-            $"the log contain {text}", WaitTimeout, () => File.Exists(log) && File.ReadAllText(log).Contains(text, StringComparison.Ordinal),
-            () => Keeper.Log);
+            $"the log contain {text}", WaitTimeout,
+            () => File.Exists(log) && File.ReadAllText(log).Contains(text, StringComparison.Ordinal), () => Keeper.Log);
     }
 
     public async ValueTask DisposeAsync()
