@@ -35,11 +35,14 @@ internal sealed partial class DocumentationTestHosts : IDisposable
     private readonly IReadOnlyList<string> _names;
     private readonly Action<string> _output;
     private readonly bool _hasLegacyProducts;
+    private readonly Dictionary<string, PackagedHost> _packagedHosts = [];
 
     /// <param name="names">The host names. In the manual, the first host has the address 10.0.0.1, and so on.</param>
     /// <param name="output">Receives the output that is shown if the test fails.</param>
     /// <param name="hasLegacyProducts">True to install heartbeat, keepalived and ucarp on the hosts.</param>
-    public DocumentationTestHosts(IReadOnlyList<string> names, Action<string> output, bool hasLegacyProducts = false)
+    /// <param name="packageSets">The sets of Debian's packages to install, which makes each host a <see cref="PackagedHost"/>.</param>
+    public DocumentationTestHosts(
+        IReadOnlyList<string> names, Action<string> output, bool hasLegacyProducts = false, IReadOnlyList<string>? packageSets = null)
     {
         (_names, _output, _hasLegacyProducts) = (names, output, hasLegacyProducts);
         Network = new VirtualNetwork(names.Count, 1);
@@ -56,6 +59,11 @@ internal sealed partial class DocumentationTestHosts : IDisposable
             File.CreateSymbolicLink(Path.Combine(_rootDirectory, name, "usr/local/sbin/mbr"), ExecutablesUnderTest.CliPath);
             File.CreateSymbolicLink(Path.Combine(_rootDirectory, name, "usr/local/sbin/membershipd"), ExecutablesUnderTest.DaemonPath);
             if (hasLegacyProducts) InstallLegacyProducts(name);
+            if (packageSets is null) continue;
+            _packagedHosts[name] = new PackagedHost(
+                name, Network.GetNamespaceName(GetHostNumber(name)), Path.Combine(_rootDirectory, name),
+                [.. PerHostDirectories, "srv", "var/cache", "var/spool"], packageSets);
+            _packagedHosts[name].InstallPackages();
         }
     }
 
@@ -108,7 +116,7 @@ internal sealed partial class DocumentationTestHosts : IDisposable
         {
             var words = match.Groups["info"].Value.Split(' ', StringSplitOptions.RemoveEmptyEntries);
             if (match.Groups["title"].Success) section = match.Groups["title"].Value;
-            else if (words is ["ini", var file])
+            else if (words is ["ini" or "yaml", var file])
                 blocks.Add(new DocumentationCodeBlock(section, [], file["file=".Length..], false, match.Groups["text"].Value));
             else
                 blocks.Add(new DocumentationCodeBlock(
@@ -159,6 +167,7 @@ internal sealed partial class DocumentationTestHosts : IDisposable
     public void PowerOff(string machine)
     {
         Network.PowerOff(GetHostNumber(machine));
+        _packagedHosts.GetValueOrDefault(machine)?.PowerOff();
         Directory.Delete(Path.Combine(_rootDirectory, machine, "run"), recursive: true);
         Directory.CreateDirectory(Path.Combine(_rootDirectory, machine, "run"));
         if (Network.HasAddress(GetHostNumber(machine), MapToTestNetwork("10.0.0.100")))
@@ -198,6 +207,7 @@ internal sealed partial class DocumentationTestHosts : IDisposable
         foreach (var name in _names)
         {
             Network.PowerOff(GetHostNumber(name));
+            _packagedHosts.GetValueOrDefault(name)?.PowerOff();
             foreach (var line in ReadLines(name, "/var/lib/log")) _output($"{name}: {line}");
             // The legacy products log here.
             foreach (var log in Directory.EnumerateFiles(Path.Combine(_rootDirectory, name, "var/log"), "*", SearchOption.AllDirectories))
@@ -230,6 +240,7 @@ internal sealed partial class DocumentationTestHosts : IDisposable
 
     private (int Code, string Output, string Error) Execute(string machine, string script)
     {
+        if (_packagedHosts.TryGetValue(machine, out var host)) return host.Execute(MapToTestNetwork(script), CommandTimeout);
         var programs = _hasLegacyProducts ? $"mount -t overlay overlay -o lowerdir={LegacyProductsDirectory}/usr:/usr /usr\n" : "";
         var binds = programs
             + string.Concat(PerHostDirectories.Select(folder => $"mount --bind {_rootDirectory}/{machine}/{folder} /{folder}\n"));
@@ -248,6 +259,7 @@ internal sealed partial class DocumentationTestHosts : IDisposable
         text.Replace("10.0.0.", "10.98.0.", StringComparison.Ordinal).Replace("eth0", "l0", StringComparison.Ordinal);
 
     [GeneratedRegex(
-        @"^## (?<title>[^\n]+)$|^```(?<info>(?:sh|ini) [^\n]+)\n(?<text>.*?)^```$", RegexOptions.Multiline | RegexOptions.Singleline)]
+        @"^## (?<title>[^\n]+)$|^```(?<info>(?:sh|ini|yaml) [^\n]+)\n(?<text>.*?)^```$",
+        RegexOptions.Multiline | RegexOptions.Singleline)]
     private static partial Regex CodeBlockOrHeadingPattern();
 }

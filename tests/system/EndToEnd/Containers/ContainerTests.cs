@@ -1,0 +1,184 @@
+using System.Text.RegularExpressions;
+using Membership.Namespaces;
+using Xunit;
+using Xunit.Abstractions;
+
+namespace Membership.EndToEnd.Containers;
+
+/// <summary>Runs docs/operating/containers.md as written, with Debian's podman, runc and systemd-nspawn, and then injects faults.</summary>
+[Trait("Depth", "system")]
+public sealed partial class ContainerTests(ITestOutputHelper output)
+{
+    private const string Page = "containers.md";
+    private const string Server = "pgrep -x httpd";
+    private const string Keeper = "pgrep -o -f '^[^ ]*/membership-keeper( |$)'";
+
+    /// <summary>Suits podman to a host without systemd, cgroup controllers or the right to raise limits.</summary>
+    private const string PodmanConfiguration = """
+        [containers]
+        pids_limit = 0
+        default_ulimits = ["nofile=1024:1024", "nproc=1024:1024"]
+        [engine]
+        cgroup_manager = "cgroupfs"
+        events_logger = "file"
+        runtime = "runc"
+
+        """;
+
+    private static readonly string[] Nodes = ["n1", "n2", "n3"];
+
+    [PackagedHostFact("containers")]
+    public async Task Podman_container_works_as_documented_and_survives_faults()
+    {
+        using var hosts = await CreateHostsAsync();
+        foreach (var block in DocumentationTestHosts.ReadCodeBlocks(Page)) await hosts.RunBlockAsync(block);
+        await hosts.RunAsync("n1", $"if {Server}; then exit 1; fi; test -z \"$(podman ps --all --quiet)\"");
+        await hosts.RunAsync("n3", "podman rmi localhost/wiki");
+
+        await AssertKeeperRestartKeepsTheServerAsync(hosts, "n2");
+        await hosts.RunAsync("n2", "mbr resource hold wiki; podman restart --time 0 wiki");
+        await hosts.RunAsync("n2", "mbr resource show wiki | grep running; busybox wget -qO- http://10.0.0.2/", isRepeated: true);
+        await hosts.RunAsync("n2", $"server=$({Server} -o); mbr resource release wiki; test $server = $({Server} -o)");
+        await AssertKilledServerIsRestartedAsync(hosts, "n2", "container wiki exited with code 137");
+        await AssertLeaseExpiryKillsTheServerAsync(hosts, "n2", successor: "n1");
+
+        hosts.Network.SetAllLinksPlugged(2, plugged: true);
+        await MoveToAsync(hosts, "n2");
+        hosts.PowerOff("n2");
+        await WaitForPageAsync(hosts, "n1");
+        await hosts.RunAsync("n2", "rm -r /var/lib/membership/keeper");   // A real reboot invalidates the keeper's records.
+        await hosts.PowerOnAsync("n2");
+        await MoveToAsync(hosts, "n2");
+        await hosts.RunAsync("n2", "grep 'removing the leftover container wiki' /var/lib/log");
+        await hosts.RunAsync("n1", "mbr resource show wiki --json | grep image-missing", isRepeated: true);
+    }
+
+    [PackagedHostFact("containers")]
+    public async Task Nspawn_container_works_as_documented_and_survives_faults()
+    {
+        using var hosts = await CreateHostsAsync();
+        var page = await File.ReadAllTextAsync(Path.Combine(ExecutablesUnderTest.RepositoryRoot, "docs/operating", Page));
+        var resource = $"{NspawnExample().Match(page).Groups["text"].Value}    prefer: [n1, n2, n3]\n";
+        foreach (var block in DocumentationTestHosts.ReadCodeBlocks(Page))
+            await hosts.RunBlockAsync(block with
+            {
+                Text = PodmanResource().Replace(block.Text, resource).Replace("podman ps | grep wiki", Server, StringComparison.Ordinal),
+            });
+        await hosts.RunAsync("n1", $"if {Server} || pgrep -x systemd-nspawn; then exit 1; fi");
+
+        await AssertKeeperRestartKeepsTheServerAsync(hosts, "n2");
+        await AssertKilledServerIsRestartedAsync(hosts, "n2", "systemd-nspawn exited");
+        await hosts.RunAsync(
+            "n1",
+            "setsid systemd-nspawn --register=no --keep-unit -D /var/lib/machines/wiki /usr/bin/sleep 1000 >/dev/null 2>&1 </dev/null &");
+        await hosts.RunAsync("n1", $"pgrep -x sleep; kill -9 $({Keeper})", isRepeated: true);   // A new keeper scans at once.
+        await hosts.RunAsync("n3", "(mbr status --json || true) | grep resource-beside", isRepeated: true);
+        await hosts.RunAsync("n1", "kill $(pgrep -x systemd-nspawn)");
+        await AssertLeaseExpiryKillsTheServerAsync(hosts, "n2", successor: "n1");
+    }
+
+    [PackagedHostFact("containers")]
+    public async Task Copies_of_a_clone_run_under_its_name_and_stop_on_the_signal_that_their_init_process_expects()
+    {
+        const string Clones = """
+            resources:
+              - name: worker
+                type: container
+                image: localhost/wiki
+                command: [/usr/bin/sh, /sbin/init]
+                arguments: [--stop-signal=37]
+                volumes: ["/srv/wiki:/data"]
+                network: none
+                copies: [n1, n2]
+              - { name: my_box, type: container, runtime: nspawn, image: /var/lib/machines/wiki, volumes: ["/srv/wiki:/data"],
+                  network: none, environment: { MEMBERSHIP_RESOURCE: box }, copies: [n1, n2] }
+
+            """;
+        // 37 is SIGRTMIN+3, on which systemd halts.
+        const string Init = """
+            #!/usr/bin/sh
+            trap 'echo halted >>/data/$MEMBERSHIP_RESOURCE; exit' 37
+            echo "$MEMBERSHIP_NODE $(ls /sys/class/net)" >/data/$MEMBERSHIP_RESOURCE
+            sleep 1000 & wait
+
+            """;
+        using var hosts = await CreateHostsAsync();
+        foreach (var node in Nodes)
+        {
+            hosts.WriteFile(node, "/var/lib/machines/wiki/sbin/init", Init);
+            hosts.WriteFile(node, "/var/lib/machines/wiki/etc/os-release", "ID=test\n");
+        }
+
+        foreach (var block in DocumentationTestHosts.ReadCodeBlocks(Page).TakeWhile(static block => !block.IsRepeated))
+            await hosts.RunBlockAsync(block.File is null ? block : block with { Text = block.Text.Split("resources:")[0] + Clones });
+        foreach (var node in Nodes[..2])
+            await hosts.RunAsync(node, $"grep -x '{node} lo' /srv/wiki/box; grep -x '{node} lo' /srv/wiki/worker@{node}", isRepeated: true);
+        Assert.Equal("worker\n", await hosts.RunAsync("n2", "podman ps --format '{{.Names}}'"));
+        await hosts.RunAsync("n3", "mbr status", isRepeated: true);
+
+        await hosts.RunAsync("n3", "mbr resource stop worker; mbr resource stop my_box");
+
+        foreach (var node in Nodes[..2])
+            await hosts.RunAsync(
+                node, $"grep halted /srv/wiki/box; grep halted /srv/wiki/worker@{node}; if pgrep -x sleep; then exit 1; fi");
+    }
+
+    private async Task<DocumentationTestHosts> CreateHostsAsync()
+    {
+        var hosts = new DocumentationTestHosts(Nodes, output.WriteLine, packageSets: ["containers"]);
+        foreach (var node in Nodes)
+        {
+            hosts.WriteFile(node, "/etc/containers/containers.conf", PodmanConfiguration);
+            // What the installation of the iptables package would do.
+            await hosts.RunAsync(node, "for name in iptables ip6tables; do ln -s /usr/sbin/xtables-nft-multi /usr/local/sbin/$name; done");
+            // Without systemd, the keeper runs in the daemon's state directory.
+            await hosts.RunAsync(node, "ln -s /var/lib/membership/keeper /run/membership-keeper");
+        }
+
+        return hosts;
+    }
+
+    private static async Task AssertKeeperRestartKeepsTheServerAsync(DocumentationTestHosts hosts, string node)
+    {
+        var (server, keeper) = (await hosts.RunAsync(node, $"{Server} -o"), (await hosts.RunAsync(node, Keeper)).Trim());
+
+        await hosts.RunAsync(node, $": >/var/lib/log; kill -9 {keeper}");
+
+        await hosts.RunAsync(node, "grep 'resources held: .*wiki' /var/lib/log", isRepeated: true);
+        await hosts.RunAsync(node, "busybox wget -qO- http://10.0.0.100/missing || true");
+        await hosts.RunAsync(node, "grep response:404 /run/membership-keeper/log/wiki.log", isRepeated: true);
+        Assert.Equal(server, await hosts.RunAsync(node, $"{Server} -o"));
+    }
+
+    private static async Task AssertKilledServerIsRestartedAsync(DocumentationTestHosts hosts, string node, string reason)
+    {
+        await hosts.RunAsync(node, $"kill -9 $({Server} -o)");
+
+        await hosts.RunAsync(node, $"grep '{reason}' /var/lib/log", isRepeated: true);
+        await WaitForPageAsync(hosts, node);
+    }
+
+    private static async Task AssertLeaseExpiryKillsTheServerAsync(DocumentationTestHosts hosts, string node, string successor)
+    {
+        hosts.Network.SetAllLinksPlugged(hosts.GetHostNumber(node), plugged: false);
+
+        await WaitForPageAsync(hosts, successor);
+        await hosts.RunAsync(node, $"if {Server}; then exit 1; fi");
+    }
+
+    /// <summary>Moves the container to a node that is rejoining the cluster.</summary>
+    private static async Task MoveToAsync(DocumentationTestHosts hosts, string node)
+    {
+        await hosts.RunAsync("n3", $"mbr resource move wiki {node}", isRepeated: true);
+        await WaitForPageAsync(hosts, node);
+    }
+
+    private static Task<string> WaitForPageAsync(DocumentationTestHosts hosts, string node) =>
+        hosts.RunAsync("n3", $"timeout 2 busybox wget -qO- http://10.0.0.100/ | grep 'wiki on {node}'", isRepeated: true);
+
+    [GeneratedRegex("```yaml\n(?<text>.*?)```", RegexOptions.Singleline)]
+    private static partial Regex NspawnExample();
+
+    [GeneratedRegex("  - name: wiki\n(    .*\n)+")]
+    private static partial Regex PodmanResource();
+}
