@@ -19,7 +19,8 @@ describe_missing() {
     for program in apt-get as debugfs gcc ip ld mmdebstrap python3 qemu-system-x86_64 socat unshare xz; do
         command -v "$program" >/dev/null || { echo "$program is not installed"; return; }
     done
-    unshare --net --pid --fork --mount-proc ip tuntap add probe mode tap 2>/dev/null || echo "this environment allows no namespaces or tap devices"
+    unshare --net --pid --fork --mount-proc ip tuntap add probe mode tap 2>/dev/null ||
+        echo "this environment allows no namespaces or tap devices"
 }
 
 # /dev/kvm alone proves nothing: nested hypervisors such as PVM provide it, but run only kernels that are built for them.

@@ -38,7 +38,7 @@ await_rejoin() {
 # resource_field RESOURCE FIELD [NODE]: a field of "mbr resource list --json".
 resource_field() {
     mbr_at "${3:-n1}" resource list --json |
-        python3 -c 'import json, sys; print(*(r[sys.argv[2]] for r in json.load(sys.stdin)["resources"] if r["name"] == sys.argv[1]))' "$1" "$2"
+        python3 -c 'import json, sys; print({r["name"]: r for r in json.load(sys.stdin)["resources"]}[sys.argv[1]][sys.argv[2]])' "$1" "$2"
 }
 
 # has_state RESOURCE STATE [NODE]
@@ -46,12 +46,14 @@ has_state() { expect_equal "the state of $1" "$2" "$(resource_field "$1" state "
 
 # expect_fenced MARK [NODE]: since the mark, the cluster has powered off this node and no other. Without NODE: none.
 expect_fenced() {
-    expect_equal "the fenced nodes" "${2:-}" "$(awk -v mark="$1" 'NR > mark && $2 == "switch" && $3 == "off" { print $4 }' "$LAB/events" | sort -u)"
+    expect_equal "the fenced nodes" "${2:-}" \
+        "$(awk -v mark="$1" 'NR > mark && $2 == "switch" && $3 == "off" { print $4 }' "$LAB/events" | sort -u)"
 }
 
 # The product must not log an unexpected exception. These are the signs that tests/support/Namespaces looks for.
 expect_no_unexpected_error() {
-    refute "the product logged an unexpected error" grep -aE 'membership.*(\b69[02]0\b|please report|Unhandled exception|   at Membership\.)' "$LAB"/*.journal
+    refute "the product logged an unexpected error" \
+        grep -aE 'membership.*(\b69[02]0\b|please report|Unhandled exception|   at Membership\.)' "$LAB"/*.journal
 }
 
 # type_page PAGE SECTION...: carries out the code blocks of these sections of a page in docs/operating, in order.

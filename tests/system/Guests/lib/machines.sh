@@ -104,7 +104,8 @@ run_guest() {
 }
 
 run_qemu() {
-    local guest=$1 id=${1#n} network disk=if=none,format=raw,cache=unsafe processor=(-accel 'tcg,tb-size=512' -cpu 'Westmere,+rdrand') cards=()
+    local guest=$1 id=${1#n} network disk=if=none,format=raw,cache=unsafe
+    local processor=(-accel 'tcg,tb-size=512' -cpu 'Westmere,+rdrand') cards=()
     [[ $GUESTS_ACCELERATOR != kvm ]] || processor=(-accel kvm -cpu host)
     for network in 0 1 2; do
         cards+=(-netdev "tap,id=eth$network,ifname=$guest-$network,script=no,downscript=no,vhost=off"
@@ -114,8 +115,8 @@ run_qemu() {
         -pidfile "$LAB/$guest.pid" -monitor "unix:$LAB/$guest.monitor,server=on,wait=off" -serial file:/dev/stdout \
         -chardev "file,id=journal,path=$LAB/$guest.journal,append=on" -device virtio-serial-pci -device virtconsole,chardev=journal \
         -kernel "$GUESTS_IMAGE/vmlinux" -initrd "$GUESTS_IMAGE/initramfs" \
-        -append "console=ttyS0 quiet net.ifnames=0 mitigations=off cryptomgr.notests apparmor=0 selinux=0 audit=0 nowatchdog no_timer_check \
-            tsc=reliable init_on_alloc=0 systemd.log_target=journal GUEST_ID=$id" \
+        -append "console=ttyS0 quiet net.ifnames=0 mitigations=off cryptomgr.notests apparmor=0 selinux=0 audit=0 nowatchdog \
+            no_timer_check tsc=reliable init_on_alloc=0 systemd.log_target=journal GUEST_ID=$id" \
         -drive "$disk,id=debian,file=$GUESTS_IMAGE/root.img,readonly=on" -device virtio-blk-pci,drive=debian \
         -drive "$disk,id=product,file=$GUESTS_PRODUCT,readonly=on" -device virtio-blk-pci,drive=product \
         -drive "$disk,id=root,file=$LAB/$guest.root.img" -device virtio-blk-pci,drive=root \

@@ -57,7 +57,7 @@ silent_server_fails_the_mount_and_it_recovers() {
 
     unplug n3 0
 
-    await "the mount no longer counts as running" refute "the mount counts as running" has_state files running
+    await "the mount no longer counts as running" is_not_running files
     await "n2 has released the share, or has been fenced" has_released_share n2 "$mark"
     plug n3 0
     await "the mount runs again" has_state files running
@@ -78,3 +78,5 @@ stop_unmounts_the_share_and_no_write_is_missing() {
 has_share() { on "$1" 'grep -q ^v4 /proc/fs/nfsfs/volumes'; }
 
 has_released_share() { has_event "$2" "$1 power off" || command_limit=10 on "$1" '! grep ^v4 /proc/fs/nfsfs/volumes'; }
+
+is_not_running() { [[ $(resource_field "$1" state) =~ ^[a-z]+$ && ${BASH_REMATCH[0]} != running ]]; }
