@@ -68,7 +68,7 @@ expect_acknowledged_writes_in() {
 install_writer() {
     put "$1" /etc/systemd/system/app.service <<UNIT
 [Service]
-ExecStart=/usr/local/bin/record-server $2
+ExecStart=/usr/local/sbin/record-server $2
 UNIT
 }
 
