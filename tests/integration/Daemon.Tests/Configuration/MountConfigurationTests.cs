@@ -88,6 +88,17 @@ public sealed class MountConfigurationTests
         else Assert.Contains(warning, Assert.Single(warnings), StringComparison.Ordinal);
     }
 
+    [Theory]
+    [InlineData("device: /dev//sdb", true)]
+    [InlineData("device: /dev/sdc", false)]
+    public void Two_resources_must_not_mount_one_block_device(string second, bool isRefused)
+    {
+        var errors = Read($"device: /dev/sdb, at: /srv/a }}\n  - {{ name: other, type: mount, at: /srv/b, {second}").Errors;
+
+        if (isRefused) Assert.Contains("which resource data mounts too", Assert.Single(errors).ToString(), StringComparison.Ordinal);
+        else Assert.Empty(errors);
+    }
+
     private static ConfigurationResult Read(string keys) =>
         ConfigurationReader.Read("m.yaml", Encoding.UTF8.GetBytes($"{Header}  - {{ name: data, type: mount, {keys} }}\n"), null);
 }
