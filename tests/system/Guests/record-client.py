@@ -6,11 +6,11 @@ import socket
 import sys
 import time
 
-PAUSE_SECONDS = 0.1  # leaves the emulated guest time for the cluster
+PAUSE_SECONDS = 0.5  # leaves the emulated guest time for the cluster
 
 
 def main() -> None:
-    numbers = itertools.count(1)
+    numbers = itertools.count(time.time_ns())  # unique also if the client is restarted
     while True:
         try:
             with socket.create_connection((sys.argv[1], 7100), timeout=3) as connection, connection.makefile() as answers:

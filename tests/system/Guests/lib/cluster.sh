@@ -44,6 +44,19 @@ resource_field() {
 # has_state RESOURCE STATE [NODE]
 has_state() { expect_equal "the state of $1" "$2" "$(resource_field "$1" state "${3:-n1}")"; }
 
+# await_on_n1 RESOURCE: directs the first start to n1, from where the pages move their resources. The cluster would choose the node that is
+# ready first.
+await_on_n1() {
+    await "$1 is assigned to n1" mbr_at n1 resource move "$1" n1 --wait 0
+    await "$1 is running" has_state "$1" running
+    expect_equal "the owner of $1" n1 "$(resource_field "$1" owner)"
+    mbr_at n1 resource move "$1"
+}
+
+# pin RESOURCE NODE: a test of a restart must know on which node it happens. "unpin" returns the choice to the cluster.
+pin() { mbr_at "$2" resource move "$1" "$2"; }
+unpin() { mbr_at "$2" resource move "$1"; }
+
 # expect_fenced MARK [NODE]: since the mark, the cluster has powered off this node and no other. Without NODE: none.
 expect_fenced() {
     expect_equal "the fenced nodes" "${2:-}" \

@@ -78,8 +78,8 @@ start_client() {
     "$GUESTS/record-client.py" "$1" </dev/null >>"$LAB/acknowledged" 2>"$LAB/record-client.log" &
 }
 
-# await_writes GUEST: waits until the writer on this guest has acknowledged 20 more records.
-await_writes() { await "$1 acknowledges writes" has_acknowledged "$1" $(($(count_acknowledged "$1") + 20)); }
+# await_writes GUEST: waits until the writer on this guest has acknowledged 5 more records.
+await_writes() { await "$1 acknowledges writes" has_acknowledged "$1" $(($(count_acknowledged "$1") + 5)); }
 
 has_acknowledged() { (($(count_acknowledged "$1") >= $2)); }
 

@@ -25,6 +25,7 @@ after_each_test() { expect_no_unexpected_error; }
 
 page_mounts_the_share() {
     type_page nfs-server.md 'Use an NFS share in a cluster'
+    await_on_n1 app-ip
     await_writes n1
     has_share n1
     refute "n2 has the share too" has_share n2
@@ -42,6 +43,7 @@ busy_share_moves_with_its_service() {
 }
 
 share_that_was_unmounted_by_hand_is_mounted_again() {
+    pin files n2
     mbr_at n1 resource stop app
 
     on n2 'umount /mnt/files'
@@ -49,6 +51,7 @@ share_that_was_unmounted_by_hand_is_mounted_again() {
     await "n2 has the share again" has_share n2
     mbr_at n1 resource start app
     await_writes n2
+    unpin files n2
 }
 
 silent_server_fails_the_mount_and_it_recovers() {
@@ -75,7 +78,7 @@ stop_unmounts_the_share_and_no_write_is_missing() {
 }
 
 # The kernel lists each NFS superblock, also one that was unmounted lazily or lives on in another mount namespace.
-has_share() { on "$1" 'grep -q ^v4 /proc/fs/nfsfs/volumes'; }
+has_share() { on "$1" 'grep -qs ^v4 /proc/fs/nfsfs/volumes'; }
 
 has_released_share() { has_event "$2" "$1 power off" || command_limit=10 on "$1" '! grep ^v4 /proc/fs/nfsfs/volumes'; }
 

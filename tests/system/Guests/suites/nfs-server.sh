@@ -27,7 +27,7 @@ after_each_test() {
 page_exports_the_file_system() {
     type_page shared-storage.md 'Prepare the nodes' 'Create the volume group'
     type_page nfs-server.md 'Prepare the nodes' 'Create the exported directory' 'Add the resources'
-    await "the virtual IP is up" has_state nfs-ip running
+    await_on_n1 nfs-ip
     type_page nfs-server.md 'Mount the share on a client'
     on n3 'systemctl start app'
     await_share n1

@@ -31,6 +31,7 @@ after_each_test() {
 
 page_starts_the_service() {
     type_page shared-storage.md 'Prepare the nodes' 'Create the volume group' 'Add the resources'
+    await_on_n1 app-ip
     await_service n1
     await_rejoin n2
     expect_fenced 0
@@ -58,6 +59,7 @@ busy_file_system_is_released_without_fencing() {
 
 deactivated_volume_group_is_detected_and_activated_again() {
     begin_fault
+    pin vg "$owner"
     mbr_at "$owner" resource stop data
 
     on "$owner" 'vgchange --activate n shared'
@@ -67,6 +69,7 @@ deactivated_volume_group_is_detected_and_activated_again() {
     await_service "$owner"
     expect_fenced "$mark"
     mbr_at "$owner" resource clear vg
+    unpin vg "$owner"
 }
 
 service_survives_a_power_loss() {

@@ -30,6 +30,7 @@ page_boots_the_domain() {
     # The guests have no KVM and little memory. The domain never flushes, so its writes must go straight to the disk.
     on_each 'n1 n2' "sed -i 's/\"kvm\"/\"qemu\"/; s/>1024</>16</; s/cache=\"none\"/cache=\"directsync\"/' /etc/membership/vm1.xml"
     type_page virtual-machines.md 'Add the resources'
+    await_on_n1 vm1
     await_domain n1 '1 0'
 }
 
