@@ -6,7 +6,7 @@
 # the part "cluster" runs every test with [Trait("Depth", "system")] that no other part selects, so no such test is left out.
 
 # shellcheck disable=SC2034  # read by test.sh
-system_parts=(cluster fencing diagnosis migration pacemaker browser agents containers owners upgrade package native guests guest-services)
+system_parts=(cluster fencing diagnosis migration pacemaker browser agents containers owners upgrade package native guests guest-storage guest-nfs)
 
 # A part selects the tests whose full name contains one of these strings.
 declare -A system_filters=(
@@ -71,11 +71,14 @@ stage_containers() {
     run_system_part containers '^tests/system/EndToEnd/'
 }
 
-# Debian guests under QEMU: LVM and a file system on a shared disk through power loss, partitions and failed stops.
-stage_guests() { tests/system/Guests/run.sh machines shared-storage; }
+# Debian guests under QEMU, and a virtual machine that fails over between them. Builds the guests' image and the native programs.
+stage_guests() { tests/system/Guests/run.sh machines virtual-machines; }
 
-# The same guests as NFS servers, NFS clients and hosts of a virtual machine.
-stage_guest-services() { tests/system/Guests/run.sh nfs-server nfs-client virtual-machines; }
+# LVM and a file system on the guests' shared disk, through power loss, partitions, a freeze and failed stops.
+stage_guest-storage() { tests/system/Guests/run.sh shared-storage; }
+
+# The guests as NFS servers and NFS clients.
+stage_guest-nfs() { tests/system/Guests/run.sh nfs-server nfs-client; }
 
 # Builds the Debian package, and installs, upgrades and removes it on three Debian systems without .NET.
 stage_package() { run_system_part package '^tests/integration/Packages.Tests/'; }

@@ -44,6 +44,7 @@ client_continues_after_a_move() {
 
 # The client is idle meanwhile: while the export is missing, a request would fail with "Stale file handle".
 removed_export_is_detected_and_exported_again() {
+    pin vg n2
     on n3 'systemctl stop app'
 
     on n2 'exportfs -u 10.0.0.0/24:/srv/data/export'
@@ -64,6 +65,7 @@ stopped_server_is_detected_and_started_again() {
     on n3 'systemctl start app'
     await_share n2
     expect_fenced 0
+    unpin vg n2
 }
 
 client_continues_after_a_power_loss() {

@@ -44,10 +44,13 @@ page_moves_the_domain_with_an_orderly_shutdown() {
 }
 
 destroyed_domain_is_detected_and_booted_again() {
+    pin vm1 n2
+
     on n2 'virsh destroy vm1'
 
     await_domain n2 '3 1'
     expect_fenced 0
+    unpin vm1 n2
 }
 
 domain_boots_on_the_other_host_after_a_power_loss() {
