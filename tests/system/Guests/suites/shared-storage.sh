@@ -103,7 +103,8 @@ frozen_owner_blocks_the_service_until_it_is_fenced() {
 
     freeze "$owner"
 
-    await "$peer has asked the broken switch twice" has_event "$mark" "switch ignores .* $owner" 2
+    # The queries back off, and the eighth comes when the peer's first fencing turn has begun.
+    await "$peer has asked the broken switch eight times" has_event "$mark" "switch ignores .* $owner" 8
     await "the volume group is blocked" has_state vg blocked "$peer"
     expect_released "$peer"
     repair_power_switch
