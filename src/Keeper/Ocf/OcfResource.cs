@@ -200,7 +200,9 @@ internal sealed class OcfResource : IResource
         if (_settings.Validate && metadata.HasAction("validate-all")
             && await _actions.RunAsync(OcfAction.Validate(_times.ValidateTimeout), cancellationToken)
                 is { Code: not (OcfExitCode.Success or OcfExitCode.Unimplemented) } result)
-            throw new ResourceException($"{Subject}: {result}");
+            throw new ResourceException(
+                $"{Subject}: {result}"
+                + (result.Code == OcfExitCode.NotInstalled ? "" : "; if the agent's own check is wrong, set validate: false"));
         if (probe.IsSetupError) throw new ResourceException($"{Subject}: {probe}");
     }
 

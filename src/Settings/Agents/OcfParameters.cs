@@ -1,10 +1,12 @@
+using System.Buffers;
+
 namespace Membership.Settings.Agents;
 
 /// <summary>The rules for the names and values of an OCF agent's parameters.</summary>
 public static class OcfParameters
 {
     /// <summary>The characters with which a value can end a quotation, start a command or redirect one.</summary>
-    private const string ShellCharacters = "$`\\\"';&|<>()\n\r";
+    private static readonly SearchValues<char> ShellCharacters = SearchValues.Create("$`\\\"';&|<>()\n\r");
 
     /// <summary>Returns whether an operator may set a parameter of this name. The cluster sets those that begin with CRM_meta_.</summary>
     public static bool IsValidName(string name) =>

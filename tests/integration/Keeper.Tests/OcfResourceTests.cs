@@ -45,6 +45,7 @@ public class OcfResourceTests
     }
 
     [Fact]
+    [Trait("Depth", "system")]
     public async Task Missing_agent_is_not_ready_is_inactive_and_fails_to_start()
     {
         await using var ocf = await OcfHarness.StartAsync();
@@ -85,6 +86,7 @@ public class OcfResourceTests
     }
 
     [Fact]
+    [Trait("Depth", "system")]
     public async Task Running_copy_is_adopted_without_a_start_and_degraded_counts_as_running()
     {
         await using var ocf = await OcfHarness.StartAsync();
@@ -99,6 +101,7 @@ public class OcfResourceTests
     }
 
     [Fact]
+    [Trait("Depth", "system")]
     public async Task Stop_that_overtakes_an_adoption_still_stops_the_running_copy()
     {
         await using var ocf = await OcfHarness.StartAsync();
@@ -113,6 +116,7 @@ public class OcfResourceTests
     }
 
     [Fact]
+    [Trait("Depth", "system")]
     public async Task Failed_resource_is_stopped_only_when_the_daemon_has_stopped_its_dependents()
     {
         await using var ocf = await OcfHarness.StartAsync(isCurrentDaemon: true);
@@ -129,6 +133,7 @@ public class OcfResourceTests
     }
 
     [Fact]
+    [Trait("Depth", "system")]
     public async Task Resource_that_is_stopped_by_hand_in_maintenance_is_only_reported()
     {
         await using var ocf = await OcfHarness.StartAsync();
@@ -144,6 +149,7 @@ public class OcfResourceTests
     }
 
     [Fact]
+    [Trait("Depth", "system")]
     public async Task Restarted_keeper_waits_for_the_start_action_of_its_predecessor()
     {
         await using var ocf = await OcfHarness.StartAsync();

@@ -83,6 +83,7 @@ public class OcfShimTests
     }
 
     [Fact]
+    [Trait("Depth", "system")]
     public async Task Attributes_are_limited_survive_a_keeper_restart_and_end_with_the_lease()
     {
         await using var ocf = await OcfHarness.StartAsync(isCurrentDaemon: true);
@@ -114,6 +115,7 @@ public class OcfShimTests
     }
 
     [Fact]
+    [Trait("Depth", "system")]
     public async Task Attribute_that_a_scan_sets_is_dropped()
     {
         await using var ocf = await OcfHarness.StartAsync();
@@ -125,6 +127,7 @@ public class OcfShimTests
     }
 
     [Fact]
+    [Trait("Depth", "system")]
     public async Task Agent_that_bans_its_resource_makes_it_fail()
     {
         await using var ocf = await OcfHarness.StartAsync();
