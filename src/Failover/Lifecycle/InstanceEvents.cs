@@ -59,6 +59,7 @@ internal static class InstanceEvents
         if (!ended.HasFailed || ended.LeaseEnded || wasSuperseded || wasStoppedByHand) return;
         var count = record.Failures.TryGetValue(node, out var before) ? before.Count : 0;
         record.Failures[node] = new ResourceFailure(catalog.Activity.Nodes.Keepers[node].Incarnation, count + 1, ended.Reason);
+        record.Restart = entry.HasFailedOn(node) || record.IsStopped ? null : (node, ended.StartNumber);
         if (!entry.HasFailedOn(node)) return;
 
         // The whole group leaves that node.

@@ -13,7 +13,7 @@ internal sealed class InstanceRecord
     /// <summary>The node to which an operator has moved the instance. Forgotten when that node leaves or cannot run it.</summary>
     public NodeId? MovedTo { get; set; }
 
-    /// <summary>The grant that an operator has asked to restart. Forgotten at the next start.</summary>
+    /// <summary>The grant to restart on its node, because it has failed or an operator has asked. Forgotten at the next start.</summary>
     public (NodeId Node, ulong Number)? Restart { get; set; }
 
     /// <summary>A preferred node has been available for the failback delay.</summary>

@@ -49,7 +49,7 @@ internal sealed record PlacementFacts
     /// <summary>The one node on which a copy runs that can be taken over.</summary>
     public NodeId? AdoptableOn { get; init; }
 
-    /// <summary>The node on which an operator has asked for the instance to be restarted.</summary>
+    /// <summary>The node on which the instance is to be restarted, after a failure or at an operator's request.</summary>
     public NodeId? ReturnsTo { get; init; }
 
     /// <summary>The node on which the instance keeps running while its daemon restarts.</summary>

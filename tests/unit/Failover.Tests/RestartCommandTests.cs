@@ -30,6 +30,22 @@ public sealed class RestartCommandTests
         Assert.Equal(["1 stops web", "1 stops db", "1 starts db", "1 starts web"], cluster.KeeperActionLog);
     }
 
+    [Theory]
+    [InlineData("web")]
+    [InlineData("web prefer=1")]
+    public void Failed_resource_is_restarted_on_its_node_although_another_would_be_chosen_now(string resource)
+    {
+        var cluster = FailoverTestCluster.CreateFormed(2, resource);
+        cluster.SetStandby(1);
+        cluster.SetStandby(1, isOn: false);
+        cluster.KeeperActionLog.Clear();
+
+        cluster[2].StopByHand("web");
+        cluster.RunForSeconds(1);
+
+        Assert.Equal(["2 starts web"], cluster.KeeperActionLog);
+    }
+
     [Fact]
     public void Failed_agent_is_stopped_after_its_followers_and_all_start_again()
     {

@@ -66,6 +66,9 @@ public sealed class TableComparisonTests(ITestOutputHelper output)
     {
         // The new table never fences a node that the old one left alone.
         if (now.Fenced.Length > 0 && now.Fenced != before.Fenced) return null;
+        if (now.Event.Contains(" fails on ", StringComparison.Ordinal) && before.Owners != now.Owners
+            && now.Codes.Contains(ReasonCodes.AlreadyRunning))
+            return "a failed resource is restarted on its own node";
         if (run.HasStoppedNode && (before.Fenced.Length > 0 || now.StartTimes.Count > before.StartTimes.Count))
             return "a clean departure replaces fencing and confirm-down";
         if (before.Fenced != now.Fenced && before.Owners == now.Owners && now.Codes.Contains(ReasonCodes.Held))
