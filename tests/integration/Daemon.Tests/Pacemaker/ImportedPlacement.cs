@@ -42,8 +42,10 @@ internal sealed class ImportedPlacement(ClusterConfiguration configuration, IRea
         table.AddConfiguration(digest, resources);
         var members = configuration.Nodes.OrderBy(static node => node.Id).Select(node => new ReportingMember(
             node.Id, 1,
-            new MemberReport(
-                KeeperState.Answering, false, digest, Array.FindAll(held, each => each.Node == node.Id)) { KeeperSession = 1 }));
+            new MemberReport(KeeperState.Answering, false, digest, Array.FindAll(held, each => each.Node == node.Id))
+            {
+                KeeperSession = 1,
+            }));
         table.BeginView(new LogPosition(1, 0), [.. members], earlierLeasesExpired: true);
         foreach (var node in standby) table.Apply(GetId(node), new Operation.Standby(GetId(node), IsOn: true));
         return (table, new TableSimulation(table, Quorate));
