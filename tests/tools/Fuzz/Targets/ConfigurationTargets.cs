@@ -128,6 +128,16 @@ internal sealed class ConfigurationTarget : YamlTarget
 
             """);
         yield return YamlFuzzing.TextSeed(
+            "agents", Example.Replace("votes: 1", "has: { memory: 32, san: a }", StringComparison.Ordinal) + """
+            resources:
+              - { name: vg, type: ocf, agent: "heartbeat:LVM", only: { san: [a, b] }, parameters: { volgrpname: w }, secret_files: { key: /s } }
+              - { name: pages, type: mount, device: /dev/w/pages, at: /srv/w, fstype: xfs, options: [noatime], fsck: auto, with: vg }
+              - { name: wiki, type: container, runtime: podman, image: localhost/w, volumes: ["/srv/w:/data"], with: pages, needs: { memory: 12 } }
+              - { name: smart, type: ocf, agent: "pacemaker:HealthSMART", copies: all, check_level: 10 }
+              - { name: app, type: systemd, unit: app, copies: [n1, n2], with_copy: [smart] }
+
+            """);
+        yield return YamlFuzzing.TextSeed(
             "power",
             Example.Replace(
                 "votes: 1",

@@ -43,11 +43,13 @@ internal abstract class PacemakerTarget : FileParserTarget
             "pcmk_host_map", "pcmk_host_list", "pcmk_off_timeout", "pcmk_delay_max", "stonith-timeout", "stonith-enabled", "stonith-action",
             "passwd", "hostlist", "action", "plug", "n1", "n2", "n1.example.com", "external/ipmi", "fence_ipmilan", "fence_scsi", "****",
             "99999999999999999999", "0s", "3h", "\\\n", "\"", "'", ";", ":", ",", "=", "#",
+            "inf:", "-inf:", "INFINITY", "-INFINITY", "rule", "#uname", "meta", "target-role=Stopped", "clone-max=1", "( ", " )", ":stop",
+            "Filesystem", "IPaddr2", "stonith-enabled=false", "id-ref", "bind", "fs", "vip", "web", "base",
             "&#10;", "&quot;", "&#x85;", "<!--", "\t", "\u2028",
         }.Select(Encoding.UTF8.GetBytes),
     ];
 
-    public override int MaxInputBytes => 2048;
+    public override int MaxInputBytes => 4096;
 
     // The command reads each file into a buffer of the largest size that it accepts.
     public override long GetAllocationLimit(int length) => (10_000L * length) + (16 * 1024 * 1024);
@@ -67,7 +69,12 @@ internal abstract class PacemakerTarget : FileParserTarget
             return 1;
         }
 
-        var errors = ConfigurationReader.Read("membership.yaml", output.ToArray(), null).Errors;
+        // The notes invite the operator to uncomment the disabled resources, so that must give a valid file too.
+        var enabled = Encoding.UTF8.GetString(output.ToArray())
+            .Replace("\n  # - { name:", "\n  - { name:", StringComparison.Ordinal)
+            .Replace("\n# resources:\n", "\nresources:\n", StringComparison.Ordinal);
+        var errors = ConfigurationReader.Read("membership.yaml", output.ToArray(), null).Errors
+            .Concat(ConfigurationReader.Read("membership.yaml", Encoding.UTF8.GetBytes(enabled), null).Errors).ToList();
         return errors.Count == 0
             ? 0
             : throw new PropertyViolationException($"the daemon rejects the imported configuration: {errors[0].Path} {errors[0].Text}");
@@ -95,6 +102,53 @@ internal sealed class CrmImportTarget : PacemakerTarget
             location l1 b1 -inf: n1
             fencing_topology n1: b1 pdu n2: b2,pdu
             property cib-bootstrap-options: stonith-enabled=true stonith-timeout=60s
+
+            """),
+        YamlFuzzing.TextSeed("resources", """
+            node 1: n1 attributes rack=a utilization memory=8
+            node 2: n2 attributes rack=b standby=on utilization memory=4
+            rsc_template t ocf:heartbeat:mysql params test_passwd=x op monitor interval=5s timeout=2h OCF_CHECK_LEVEL=10
+            primitive db @t params config="/etc/a;b" utilization memory=2 meta migration-threshold=2 op stop on-fail=block
+            primitive fs Filesystem params device="-L data" directory=/srv/a fstype=xfs options=noatime run_fsck=force
+            primitive nfs Filesystem params device="nas:/x" directory=/srv/b fstype=nfs
+            primitive vip IPaddr2 params ip=10.0.0.100 cidr_netmask=24 nic=eth0 broadcast=10.0.0.255
+            primitive web systemd:nginx meta priority=5
+            primitive old lsb:old meta target-role=Stopped
+            primitive gw ocf:pacemaker:ping params host_list=10.0.0.254
+            primitive disk ocf:linbit:drbd
+            group g fs db
+            clone base nfs meta interleave=true
+            clone gws gw meta interleave=true
+            ms disks disk
+            tag front vip web
+            colocation c1 inf: vip web g
+            colocation c2 inf: g base
+            colocation c3 -inf: web old
+            order o1 Mandatory: ( base gws ) g front
+            order o2 inf: web:stop db:stop
+            location l1 g rule -inf: not_defined pingd or pingd lte 0
+            location l2 /^v/ 50: n2
+            location l3 old rule -inf: rack ne a
+            rsc_defaults resource-stickiness=10
+            op_defaults timeout=30
+            property placement-strategy=balanced no-quorum-policy=ignore
+
+            """),
+        YamlFuzzing.TextSeed("relations", """
+            primitive a Dummy
+            primitive b Dummy
+            primitive c Dummy
+            primitive d Dummy
+            primitive e Dummy
+            clone f e
+            colocation x inf: a b
+            colocation y inf: a c
+            colocation z -inf: d c
+            colocation w inf: b f
+            order o a c
+            location l a 5: n1
+            location m d -inf: n2
+            property stonith-enabled=false
 
             """),
     ];
@@ -131,6 +185,38 @@ internal sealed class CibImportTarget : PacemakerTarget
             <fencing-level id="f1" target="n1" index="1" devices="pdu"/>
             <fencing-level id="f2" target-pattern="n[2]" index="1" devices="pdu"/>
             </fencing-topology>
+            </configuration></cib>
+
+            """),
+        YamlFuzzing.TextSeed("resources", """
+            <cib><configuration>
+            <crm_config><cluster_property_set id="o"><nvpair name="placement-strategy" value="balanced"/></cluster_property_set></crm_config>
+            <nodes><node id="1" uname="n1"><utilization><nvpair name="cpu" value="4"/></utilization></node>
+            <node id="2" uname="n2"><instance_attributes><nvpair name="rack" value="a"/></instance_attributes></node></nodes>
+            <resources>
+            <template id="t" class="ocf" provider="heartbeat" type="Dummy">
+            <operations id="ops"><op name="monitor" interval="10s" timeout="20s"/></operations></template>
+            <group id="g">
+            <primitive id="fs" class="ocf" provider="heartbeat" type="Filesystem"><instance_attributes id="i">
+            <nvpair name="device" value="/dev/sdb"/>
+            <nvpair name="directory" value="/srv/a"/>
+            <nvpair id="p" name="options" value="ro"/>
+            </instance_attributes></primitive>
+            <primitive id="web" template="t"><utilization><nvpair name="cpu" value="1"/></utilization></primitive>
+            </group>
+            <primitive id="vip" template="t"><instance_attributes><nvpair id-ref="p" name="password"/></instance_attributes>
+            <meta_attributes><nvpair name="target-role" value="Stopped"/></meta_attributes></primitive>
+            <clone id="base"><primitive id="b" class="systemd" type="b"><operations id-ref="ops"/></primitive></clone>
+            </resources>
+            <constraints>
+            <rsc_location id="l" rsc="base"><rule id="r" score="-INFINITY" boolean-op="or">
+            <expression attribute="rack" operation="eq" value="a"/></rule></rsc_location>
+            <rsc_location id="m" rsc="vip"><rule id-ref="r"/></rsc_location>
+            <rsc_colocation id="c" rsc="g" with-rsc="base" score="INFINITY"/>
+            <rsc_order id="s"><resource_set sequential="false"><resource_ref id="base"/><resource_ref id="g"/></resource_set>
+            <resource_set><resource_ref id="vip"/></resource_set></rsc_order>
+            </constraints>
+            <rsc_defaults><meta_attributes><nvpair name="resource-stickiness" value="100"/></meta_attributes></rsc_defaults>
             </configuration></cib>
 
             """),

@@ -18,14 +18,25 @@ internal sealed class ResourceTableHarness : IFailoverEffects
         new("job", "process", "{}") { After = ["db"], ApartFrom = ["ip"], Only = [One, Three], Restarts = 1 },
     ];
 
-    private readonly FailoverNode _node = new(One, Resources);
+    /// <summary>The resources from protocol version 4 on, which adds clones and capacity.</summary>
+    private static readonly ResourceSpec[] CurrentResources =
+    [
+        .. Resources,
+        new("fs@n1", "mount", "{}") { CopyOf = "fs", Only = [One] },
+        new("fs@n2", "mount", "{}") { CopyOf = "fs", Only = [Two] },
+        new("vm", "ocf", "{}") { WithCopy = ["fs"], Needs = [new CapacityNeed("memory", 4, new Dictionary<NodeId, uint> { [Two] = 8 })] },
+    ];
+
+    private readonly FailoverNode _node;
     private readonly uint _protocolVersion;
     private LogPosition _position = new(1, 0);
 
     public ResourceTableHarness(uint protocolVersion)
     {
+        var resources = protocolVersion >= 4 ? CurrentResources : Resources;
+        _node = new FailoverNode(One, resources);
         (_protocolVersion, Table) = (protocolVersion, new RecordedTable(_node, Log));
-        Log.RecordConfiguration(Resources);
+        Log.RecordConfiguration(resources);
         Table.SetProtocolVersion(protocolVersion);
     }
 
@@ -54,6 +65,7 @@ internal sealed class ResourceTableHarness : IFailoverEffects
         new Operation.ExclusivityConfirmed("db", 9, true), new Operation.ProbeReport(new LogPosition(1, 34), ["job"], ["ip"]),
         new Operation.SkipProbe("ip", Three), new Operation.DepartureRecalled(Three, 1),
         new Operation.ReadinessReport([new NotReadyResource("ip", NotReadyCause.NoCarrier)]),
+        new Operation.AttributeReport([NodeAttribute.Create("#health-smart", "red")]),
         new Operation.Departure(["db"], new Operation.ProbeReport(new LogPosition(1, 37), ["ip"], [])),
     ];
 
