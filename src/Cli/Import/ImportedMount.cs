@@ -12,7 +12,9 @@ internal static partial class ImportedMount
         !NetworkTypes.Contains(fstype) && !IsBind(options) && !SharePattern().IsMatch(device);
 
     /// <summary>Returns the settings of a mount, or null if only the Filesystem agent can mount it.</summary>
-    public static List<(string Key, string Value)>? Translate(string device, string directory, string fstype, string options)
+    /// <param name="usedDevices">The block devices of earlier mounts. Only one mount resource may name a device.</param>
+    public static List<(string Key, string Value)>? Translate(
+        string device, string directory, string fstype, string options, HashSet<string> usedDevices)
     {
         var isBind = IsBind(options);
         if (TagOptionPattern().Match(device) is { Success: true, Groups: var tag })
@@ -25,7 +27,7 @@ internal static partial class ImportedMount
                 : SharePattern().IsMatch(device) ? !hasType || fstype is "nfs" or "nfs4"
                 : (isPath || TagPattern().IsMatch(device))
                     && (!hasType || (DiskTypePattern().IsMatch(fstype) && !NetworkTypes.Contains(fstype))));
-        if (!isSupported)
+        if (!isSupported || (IsOnDisk(device, fstype, options) && !usedDevices.Add(device.TrimEnd('/'))))
             return null;
         List<(string Key, string Value)> settings =
             [("device", ImportedConfiguration.Quote(device)), ("at", ImportedConfiguration.Quote(directory))];

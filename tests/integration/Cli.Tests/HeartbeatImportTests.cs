@@ -118,6 +118,7 @@ public sealed class HeartbeatImportTests : IDisposable
         "type: mount, device: \"/dev/drbd0\", at: \"/data\", fstype: \"ext3\", with: \"drbddisk\", exclusive: false, split: serve-both")]
     [InlineData("node1 Filesystem::-Ldata::/data::xfs::noatime,nodev", "device: \"LABEL=data\", at: \"/data\", fstype: \"xfs\", options: [\"noatime\", \"nodev\"]")]
     [InlineData("node1 Filesystem:://nas/share::/data::cifs", "type: script, script: \"Filesystem\", arguments: [\"//nas/share\"")]
+    [InlineData("node1 Filesystem::/dev/sdb::/a Filesystem::/dev/sdb::/b", "script: \"Filesystem\", arguments: [\"/dev/sdb\", \"/b\"]")]
     [InlineData("node1 LVM::vg0", "type: ocf, agent: \"heartbeat:LVM\", parameters: { volgrpname: \"vg0\" }")]
     [InlineData(
         "node1 drbddisk::r0\nnode2 drbddisk::r1",

@@ -24,6 +24,7 @@ public sealed class PacemakerResourceImportTests : IDisposable
     [InlineData("primitive a IPaddr2 ip=10.0.0.9 iflabel=x", "type: ocf, agent: heartbeat:IPaddr2, parameters: { ip: 10.0.0.9, iflabel: x }")]
     [InlineData(Disk + "fstype=xfs options=ro,nodev run_fsck=no", "type: mount, device: /dev/sdb, at: /srv, fstype: xfs, options: [ro, nodev], fsck: never")]
     [InlineData("primitive a Filesystem device=\"-U 12-ab\" directory=/srv", "type: mount, device: UUID=12-ab, at: /srv,")]
+    [InlineData("primitive b Filesystem device=/dev/sdb directory=/mnt\n" + Disk, "type: ocf, agent: heartbeat:Filesystem")]
     [InlineData(Disk + "force_unmount=false", "type: ocf, agent: heartbeat:Filesystem")]
     [InlineData("primitive a systemd:nginx@x op monitor interval=5", "type: systemd, unit: nginx@x, check: 5s, check_timeout: 20s")]
     [InlineData("primitive a lsb:mail op stop timeout=2min on-fail=block", "script: /etc/init.d/mail, stop_timeout: 120s, on_stop_failure: block")]

@@ -20,6 +20,8 @@ internal sealed partial class HeartbeatImport
     /// <summary>The resource names in use, each with the last numeric suffix that was appended to make it unique.</summary>
     private readonly Dictionary<string, int> _usedNames = new(StringComparer.Ordinal);
 
+    private readonly HashSet<string> _mountedDevices = [];
+
     private bool UsesPacemaker =>
         IsTrue(FindLastDirective("crm")) || IsTrue(FindLastDirective("pacemaker"))
         || FindLastDirective("crm")?.Arguments is ["respawn" or "manual", ..]
@@ -248,7 +250,7 @@ internal sealed partial class HeartbeatImport
         var fileName = Path.GetFileName(script);
         var name = MakeUniqueName(ToResourceName(
             arguments is [var first, ..] && _usedNames.ContainsKey(fileName) ? $"{fileName}-{Path.GetFileName(first)}" : fileName));
-        if (HeartbeatScripts.FindReplacement(name, script, arguments) is { } replacement)
+        if (HeartbeatScripts.FindReplacement(name, script, arguments, _mountedDevices) is { } replacement)
         {
             ReportDifference(
                 origin, $"{name}: becomes type: {replacement.Type}, which has timeouts and is checked periodically on all nodes; "

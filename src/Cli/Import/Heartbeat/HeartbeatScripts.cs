@@ -43,13 +43,15 @@ internal static class HeartbeatScripts
         : $"this host has no script or systemd unit with that name; if it is a unit on the nodes, use type: systemd, unit: {script}";
 
     /// <summary>Returns the resource that replaces the Filesystem or LVM script, or null if the script must be kept.</summary>
-    public static ImportedResource? FindReplacement(string name, string script, IReadOnlyList<string> arguments)
+    public static ImportedResource? FindReplacement(
+        string name, string script, IReadOnlyList<string> arguments, HashSet<string> usedDevices)
     {
         string Argument(int index) => arguments.ElementAtOrDefault(index) ?? "";
 
         return (StripResourceDirectory(script), arguments.Count) switch
         {
-            ("Filesystem", >= 2 and <= 4) when ImportedMount.Translate(Argument(0), Argument(1), Argument(2), Argument(3)) is { } mount =>
+            ("Filesystem", >= 2 and <= 4)
+                when ImportedMount.Translate(Argument(0), Argument(1), Argument(2), Argument(3), usedDevices) is { } mount =>
                 new ImportedResource(name, "mount") { Settings = mount },
             ("LVM", 1) when Argument(0).All(static letter =>
                 char.IsAsciiLetterOrDigit(letter) || letter is '+' or '_' or '.' or '-' or '/') =>

@@ -25,6 +25,7 @@ internal sealed class AgentTranslator(IReadOnlyList<ImportedNode> nodes, ImportO
 
     private readonly HashSet<IPAddress> _usedAddresses =
         [.. nodes.SelectMany(static node => node.Links).Select(static link => link.Address)];
+    private readonly HashSet<string> _usedDevices = [];
     private int _secretCount;
 
     /// <summary>Sets the draft's type and the settings of that type, or fails the draft.</summary>
@@ -106,7 +107,7 @@ internal sealed class AgentTranslator(IReadOnlyList<ImportedNode> nodes, ImportO
         Take("fast_stop");   // Both settings end the processes that use the mount within stop_timeout.
         if (options.KeepsAgents || draft.Definition.Agent.Provider != "heartbeat" || parameters.Count > 0 || fsck is null || !forcesUnmount
             || (fsck == "always" && (draft.IsClone || !draft.IsStorage)) || ResourceSecrets.IsSecret("options", mountOptions)
-            || ImportedMount.Translate(device, directory, fstype, mountOptions) is not { } settings)
+            || ImportedMount.Translate(device, directory, fstype, mountOptions, _usedDevices) is not { } settings)
             return false;
         draft.Settings.AddRange(settings);
         if (fsck != "auto")
