@@ -11,10 +11,13 @@ internal static class DependencyResolver
     /// <summary>Returns the trees of the drafts that have not failed.</summary>
     public static ColocationForest Resolve(IReadOnlyList<ResourceDraft> drafts)
     {
-        // Each round that does not return has failed at least one more draft, or removed some of its nodes.
+        // Each round that does not return has failed or disabled at least one more draft, or removed some of its nodes.
         while (true)
         {
-            while (drafts.Count(Inherit) > 0)
+            var hasChanged = false;
+            foreach (var draft in drafts)
+                hasChanged |= Inherit(draft);
+            if (hasChanged)
                 continue;
             List<ResourceDraft> remaining = [.. drafts.Where(static draft => draft.Failure is null)];
             if (remaining.Exists(LimitCopies) || FailBeyondLimit(remaining) || !StartOrder.TrySort(remaining, out var sorted))
