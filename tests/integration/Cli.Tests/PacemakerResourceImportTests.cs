@@ -32,6 +32,7 @@ public sealed class PacemakerResourceImportTests : IDisposable
     [InlineData("primitive a Dummy op start timeout=90000\nop_defaults timeout=45", "start_timeout: 3600s, stop_timeout: 45s")]
     [InlineData("rsc_template t Dummy params x=1 y=1 meta migration-threshold=3\nprimitive a @t params y=2", "{ y: 2, x: 1 }, restarts: 2")]
     [InlineData("primitive a Dummy params run=\"a;b\"", "shell_parameters: [run]")]
+    [InlineData("primitive a ocf:heartbeat:nginx", "validate: false")]
     [InlineData(Three + "group g b a", "with: b,")]
     [InlineData(Three + "colocation x inf: b a\norder o b a", "with: b,")]
     [InlineData(Three + "colocation x inf: b a c\norder o a:stop b:stop", "with: b,")]

@@ -154,6 +154,14 @@ internal sealed class AgentTranslator(IReadOnlyList<ImportedNode> nodes, ImportO
     // Pacemaker passes any parameter to an agent, and some agents read more than they declare. So none is removed.
     private void RelaxValidation(ResourceDraft draft)
     {
+        // Pacemaker does not run validate-all before a start. Adoption does not either, so only the first failover would fail.
+        if (draft.Definition.Agent.OcfName?.ToString() == "heartbeat:nginx" && !draft.Definition.Parameters.ContainsKey("status10url"))
+        {
+            draft.Settings.Add(("validate", "false"));
+            draft.Report(ImportNoteSeverity.Information, "has validate: false, because the agent rejects its own default for status10url");
+            return;
+        }
+
         if (draft.Definition.Agent.OcfName is not { } agent || options.OcfAgents?.GetValueOrDefault(agent) is not { } metadata
             || InstalledOcfAgents.FindMismatches(metadata, draft.Definition.Parameters) is not [_, ..] names)
             return;
