@@ -93,6 +93,6 @@ await_share() {
 
 expect_no_server() {
     expect_released "$1"
-    expect_equal "the NFS processes of $1" '' "$(on "$1" 'pgrep -l "^(nfsd|nfsdcld|rpc.mountd|rpc.statd)$"')"
+    expect_equal "the NFS processes of $1" '' "$(on "$1" 'ps -eo comm= | sed -nE "/^(nfsd|nfsdcld|rpc.mountd|rpc.statd)$/p"')"
     refute "$1 still has the server's state" on "$1" 'mountpoint -q /var/lib/nfs'
 }
