@@ -58,7 +58,8 @@ expect_no_missing_write() {
 
 expect_acknowledged_writes_in() {
     [[ -s $LAB/acknowledged ]] || fail "no write was acknowledged"
-    expect_equal "acknowledged writes that are missing" '' "$(grep -avxFf "$1" "$LAB/acknowledged" | head -n 20)"
+    expect_equal "acknowledged writes that are missing" '' \
+        "$(awk 'FILENAME == ARGV[1] { stored[$0]; next } !($0 in stored) && ++missing <= 20' "$1" "$LAB/acknowledged")"
     note "all $(wc -l <"$LAB/acknowledged") acknowledged writes are stored"
 }
 

@@ -83,4 +83,4 @@ has_counters() {
     expect_equal "the domain's boots and shutdowns" "$1" "$boots $shutdowns"
 }
 
-expect_no_domain() { expect_equal "the QEMU processes of $1" '' "$(on "$1" 'pgrep -l qemu-system')"; }
+expect_no_domain() { expect_equal "the QEMU processes of $1" '' "$(on "$1" 'ps -eo comm= | sed -n /^qemu-system/p')"; }
