@@ -21,7 +21,7 @@ internal sealed record FenceAgentMetadata(IReadOnlyList<FenceAgentParameter> Par
     public FenceAgentParameter? FindParameter(string name) =>
         Parameters.FirstOrDefault(parameter => FenceAgents.IsSameParameter(parameter.Name, name));
 
-    /// <summary>Takes what fencing needs from an agent's metadata.</summary>
+    /// <summary>Extracts the parameters and actions from an agent's metadata.</summary>
     /// <remarks>A deprecated name has its own entry, marked as required like its replacement. Only the replacement counts.</remarks>
     public static FenceAgentMetadata From(AgentMetadata metadata) => new(
         [

@@ -6,7 +6,7 @@ using Membership.KeeperContract;
 
 namespace Membership.Daemon.Resources;
 
-/// <summary>Keeps the keeper's picture of the cluster up to date over one connection, if any resource is an OCF agent.</summary>
+/// <summary>Sends changes of the cluster's state to the keeper over one connection, if any resource has the type <c>ocf</c>.</summary>
 /// <param name="node">The name of the local node.</param>
 internal sealed class ClusterStatePublisher(
     KeeperConnection link, string node, CurrentConfiguration configuration, QuorumHistory quorumStates, ResourceHistory resourceStates)

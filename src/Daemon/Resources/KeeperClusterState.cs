@@ -7,7 +7,7 @@ using Membership.Quorum;
 
 namespace Membership.Daemon.Resources;
 
-/// <summary>Translates what OCF agents query and the attributes that they set between the node and the keeper.</summary>
+/// <summary>Converts the cluster's state and the transient attributes between the node's types and the keeper's messages.</summary>
 internal static class KeeperClusterState
 {
     public static KeeperCommand.SetClusterState CreateCommand(

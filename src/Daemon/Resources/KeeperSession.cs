@@ -46,7 +46,7 @@ internal sealed class KeeperSession(
     /// <summary>The resources in the configuration file with which the daemon started.</summary>
     public IReadOnlyList<ResourceSpec> StartupResources { get; init; } = [];
 
-    /// <summary>Creates what informs a newly connected keeper of the cluster's state. If null, the keeper is not informed.</summary>
+    /// <summary>Creates the publisher of the cluster's state for a new keeper connection. If null, no state is sent.</summary>
     public Func<KeeperConnection, ClusterStatePublisher>? CreateStatePublisher { get; init; }
 
     /// <summary>Returns the resources in this node's configuration file.</summary>

@@ -4,7 +4,7 @@ using Membership.KeeperContract;
 
 namespace Membership.Daemon.Resources;
 
-/// <summary>Tells a cluster-started program its node name and resource name, and an OCF agent which copy of a clone it runs.</summary>
+/// <summary>Passes the node name and resource name to a resource's programs, and the index of a clone's copy to its OCF agent.</summary>
 internal static class ResourceEnvironment
 {
     /// <summary>The environment variable that holds the node name.</summary>

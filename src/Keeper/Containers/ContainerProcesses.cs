@@ -89,7 +89,7 @@ internal sealed partial class ContainerProcesses(Func<IEnumerable<ProcessKey>> f
         }
     }
 
-    /// <summary>The interval between looks at a container that is starting or stopping.</summary>
+    /// <summary>The polling interval for a container that is starting or stopping.</summary>
     public static TimeSpan PollInterval { get; } = TimeSpan.FromMilliseconds(25);
 
     [GeneratedRegex("[0-9a-f]{64}")]

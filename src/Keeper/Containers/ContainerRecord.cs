@@ -4,11 +4,11 @@ using Membership.Linux;
 namespace Membership.Keeper.Containers;
 
 /// <summary>
-/// What the next keeper needs to find a podman or docker container without asking the engine. It is written before the container starts.
+/// The record by which a restarted keeper finds a podman or docker container without the engine. Written before the container starts.
 /// </summary>
 /// <param name="Id">The container's full ID.</param>
 /// <param name="MayStart">
-/// Whether the engine may still start the container: a start is pending, or somebody else created it, perhaps with a restart policy.
+/// Whether the engine may still start the container: a start is pending, or it was adopted and may have a restart policy.
 /// </param>
 /// <param name="Client">The engine's client process that copies the container's output to the log.</param>
 internal sealed record ContainerRecord(string Id, bool MayStart, ProcessKey? Client = null)

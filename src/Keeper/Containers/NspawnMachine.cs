@@ -3,7 +3,7 @@ using Membership.Linux;
 
 namespace Membership.Keeper.Containers;
 
-/// <summary>The identity of a systemd-nspawn container, by which it is found on the host whoever started it.</summary>
+/// <summary>The identity of a systemd-nspawn container, by which it is found even if the keeper did not start it.</summary>
 /// <param name="Name">The machine name.</param>
 /// <param name="Image">The path of the directory or disk image.</param>
 internal sealed partial record NspawnMachine(string Name, string Image)

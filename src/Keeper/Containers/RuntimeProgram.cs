@@ -5,7 +5,7 @@ internal sealed record RuntimeProgram(string Name)
 {
     private const string DefaultSearchPath = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
 
-    /// <summary>The places where the program may be, in the order of the search.</summary>
+    /// <summary>The possible paths of the program, in search order.</summary>
     public string[] Candidates =>
     [
         .. (Environment.GetEnvironmentVariable("PATH") ?? DefaultSearchPath).Split(':')

@@ -11,7 +11,7 @@ internal sealed class BlockingCalls
     private readonly ConcurrentDictionary<string, SemaphoreSlim> _turns = new(StringComparer.Ordinal);
 
     /// <summary>Runs a call and returns its result. After a timeout or cancellation, the call may still be running.</summary>
-    /// <param name="subject">What the call accesses, as a name for messages.</param>
+    /// <param name="subject">The name of the accessed device or path, for messages.</param>
     /// <exception cref="ResourceException">The call timed out or failed with an I/O error.</exception>
     public async Task<T> RunAsync<T>(string subject, Func<T> call, TimeSpan timeout, CancellationToken cancellationToken)
     {

@@ -5,7 +5,7 @@ using Membership.Keeper.Resources;
 
 namespace Membership.Keeper.Mounts;
 
-/// <summary>What a <c>mount</c> resource mounts.</summary>
+/// <summary>The kind of source that a <c>mount</c> resource mounts.</summary>
 internal enum MountKind
 {
     BlockDevice,

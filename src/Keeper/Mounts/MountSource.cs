@@ -2,7 +2,7 @@ using Membership.Linux;
 
 namespace Membership.Keeper.Mounts;
 
-/// <summary>What the <c>device</c> of a mount resource stands for on this host. Exactly one of the three is set.</summary>
+/// <summary>The block device, share or directory that <c>device</c> resolves to on this host. Exactly one of them is set.</summary>
 internal sealed record MountSource(BlockDevice? Disk = null, string? Share = null, BoundDirectory? Directory = null)
 {
     /// <summary>Returns whether a mount shows this source.</summary>

@@ -18,7 +18,7 @@ internal sealed class Mounter(
 
     private readonly long _startedAt = TimeProvider.System.GetTimestamp();
 
-    /// <summary>What remains of the start timeout, rounded up so that it reads well in messages.</summary>
+    /// <summary>The remainder of the start timeout, rounded up so that it reads well in messages.</summary>
     private TimeSpan Remaining => TimeSpan.FromSeconds(
         Math.Max(0, Math.Ceiling((settings.StartTimeout - TimeProvider.System.GetElapsedTime(_startedAt)).TotalSeconds * 10) / 10));
 

@@ -2,7 +2,7 @@ using Membership.KeeperContract;
 
 namespace Membership.Keeper.Ocf;
 
-/// <summary>What this node's agents and its daemon exchange: the cluster's state, transient attributes and warnings. Thread-safe.</summary>
+/// <summary>The data that this node's agents and daemon exchange: cluster state, transient attributes and warnings. Thread-safe.</summary>
 /// <remarks>A restarted keeper reads the state from files, because adopted resources are monitored before the daemon reconnects.</remarks>
 internal sealed class OcfNodeState
 {

@@ -148,7 +148,7 @@ internal sealed class OcfResource : IResource
 
         _shims.Unregister(_hold.MarkerVariable);
         _node.Warnings.Remove(_hold.Record.Name, OcfWarnings.RefusedCommand);
-        // The node may have left the cluster, and must not come back with what its agents knew before.
+        // The node may have left the cluster, and must not rejoin with outdated attributes.
         if (_leaseEnded.IsCancellationRequested) _node.Attributes.RemoveWrittenBy(_hold.Record.Name);
         _actions.Dispose();
     }

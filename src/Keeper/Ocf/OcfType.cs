@@ -25,7 +25,7 @@ internal sealed class OcfType : IResourceType
 
     public string Name => "ocf";
 
-    /// <summary>What the agents of this node and the daemon exchange.</summary>
+    /// <summary>The data that this node's agents and daemon exchange.</summary>
     public OcfNodeState Node { get; }
 
     public IResource Create(HoldContext hold) => new OcfResource(hold, Node, _metadata, _shims, _children);

@@ -2,7 +2,7 @@ using Membership.Keeper.Processes;
 
 namespace Membership.Keeper.Resources;
 
-/// <summary>What the keeper provides to the resource object of one hold.</summary>
+/// <summary>The record, output pipes and log that the keeper provides to the resource object of one hold.</summary>
 /// <param name="MarkerVariable">The environment variable, as NAME=VALUE, by which the processes of this hold are found.</param>
 /// <param name="OpenOutput">Opens the pipe whose content goes to the resource's log file.</param>
 /// <param name="OpenCommandOutput">Opens a pipe for the output of a query. The argument is a word that names its purpose.</param>

@@ -3,7 +3,7 @@ using Membership.KeeperContract;
 
 namespace Membership.Keeper.Resources;
 
-/// <summary>What the keeper does for one resource type: it runs the resources, scans for them and checks readiness.</summary>
+/// <summary>The keeper's implementation of one resource type: it creates the resources, scans for them and checks readiness.</summary>
 internal interface IResourceType
 {
     /// <summary>The value of <c>type</c> in the configuration.</summary>

@@ -1,6 +1,6 @@
 namespace Membership.Settings.Agents;
 
-/// <summary>What an OCF resource agent or a fence agent reports about itself. Both use the same XML format.</summary>
+/// <summary>The metadata of an OCF resource agent or a fence agent. Both use the same XML format.</summary>
 /// <param name="Summary">The one-line description. Empty if there is none.</param>
 /// <param name="Description">The long description, with the agent's own line breaks. Empty if there is none.</param>
 public sealed record AgentMetadata(

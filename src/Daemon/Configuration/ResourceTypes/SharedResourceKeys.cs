@@ -19,7 +19,7 @@ internal static class SharedResourceKeys
     }
 
     /// <summary>
-    /// Parses the check interval and the timeouts of a resource type that has its own status command (systemd and script).
+    /// Parses the check interval and the timeouts of a resource type that has its own status query: systemd, script, mount or container.
     /// </summary>
     public static void ReadServiceTimeouts(YamlMapBinder map, JsonObject settings)
     {

@@ -86,7 +86,7 @@ internal static class AttributeCommands
     private static ShimReply Write(ShimCall call, string node, string name, string? value)
     {
         var caller = call.RequireCaller();
-        // A probe says nothing about a resource that does not run here, and a node without a lease no longer speaks for its resources.
+        // The write is dropped, because the resource does not run here (a scan), or may already run elsewhere (an expired lease).
         if (caller.IsProbe || caller.HasLeaseEnded()) return ShimReply.Success();
         if (node != call.Node.Cluster.Node)
             throw new ShimRefusalException(

@@ -29,7 +29,7 @@ internal sealed record ShimCall(string Command, IReadOnlyList<string> Arguments,
         Caller ?? throw new ShimRefusalException(ShimReply.NotPermitted, "the calling process belongs to no running OCF resource");
 }
 
-/// <summary>What a shim prints and exits with. The lines go to standard error unless the exit code is 0.</summary>
+/// <summary>The exit code and output of a shim. The lines go to standard error unless the exit code is 0.</summary>
 /// <remarks>The exit codes are Pacemaker's, because agents test for them.</remarks>
 internal sealed record ShimReply(int ExitCode, IReadOnlyList<string> Lines)
 {

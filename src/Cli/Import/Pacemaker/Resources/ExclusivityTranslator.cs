@@ -3,7 +3,7 @@ namespace Membership.Cli.Import.Pacemaker.Resources;
 /// <summary>Decides which resources wait for fencing before they fail over.</summary>
 /// <remarks>
 /// A resource is exclusive if Pacemaker waited for fencing before it recovered it. Storage is exclusive even if Pacemaker did not,
-/// together with everything on its node: a blocked failover can be ended by a command, but a disk that was mounted twice cannot be mended.
+/// together with everything on its node: an operator can unblock a failover, but cannot undo the damage of a double mount.
 /// </remarks>
 internal static class ExclusivityTranslator
 {

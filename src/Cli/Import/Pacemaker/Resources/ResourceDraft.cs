@@ -2,7 +2,7 @@ using Membership.Cli.Configuration;
 
 namespace Membership.Cli.Import.Pacemaker.Resources;
 
-/// <summary>One Pacemaker primitive on its way to becoming a resource. Each step of the import fills in its part.</summary>
+/// <summary>The partial translation of one Pacemaker primitive. Each step of the import fills in its part.</summary>
 /// <param name="definition">The primitive, with the settings that it inherits.</param>
 internal sealed class ResourceDraft(PacemakerResource definition)
 {
