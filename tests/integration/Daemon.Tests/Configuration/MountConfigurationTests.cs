@@ -9,7 +9,7 @@ public sealed class MountConfigurationTests
     private const string Header = """
         cluster: files
         key_file: k
-        nodes: [{ name: n1, id: 1, links: ["10.0.0.1:5405"] }]
+        nodes: [{ name: n1, id: 1, links: ["10.0.0.1:5405"] }, { name: n2, id: 2, links: ["10.0.0.2:5405"] }]
         resources:
 
         """;
@@ -97,6 +97,19 @@ public sealed class MountConfigurationTests
 
         if (isRefused) Assert.Contains("which resource data mounts too", Assert.Single(errors).ToString(), StringComparison.Ordinal);
         else Assert.Empty(errors);
+    }
+
+    [Theory]
+    [InlineData("/dev/sdb", false)]
+    [InlineData("UUID=0a1b", true)]
+    [InlineData("/dev/disk/by-id/wwn-0x1", true)]
+    public void Device_name_may_repeat_on_separate_nodes_only_if_it_can_mean_different_disks(string device, bool isRefused)
+    {
+        var keys = $"device: {device}, at: /srv/a, only:";
+        var errors = Read($"{keys} [n1] }}\n  - {{ name: other, type: mount, {keys} [n2]").Errors;
+
+        Assert.Equal(isRefused, errors.Any(static error => error.ToString().Contains("data mounts too", StringComparison.Ordinal)));
+        Assert.Equal(isRefused ? 1 : 0, errors.Count);
     }
 
     private static ConfigurationResult Read(string keys) =>
