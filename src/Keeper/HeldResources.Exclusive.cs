@@ -19,13 +19,10 @@ internal sealed partial class HeldResources
 
     /// <summary>Returns the record to persist for a resource, with the latest value of its exclusive and maintenance flags.</summary>
     private HoldRecord GetCurrentRecord(ResourceSupervisor supervisor) =>
-        supervisor.Record with
-        {
-            Exclusive = _exclusiveOverrides.TryGetValue(supervisor.Record.Hold, out var isExclusive)
-                ? isExclusive
-                : supervisor.Record.Exclusive,
-            InMaintenance = supervisor.Maintenance.IsSet,
-        };
+        supervisor.Record with { Exclusive = GetExclusiveFlag(supervisor.Record), InMaintenance = supervisor.Maintenance.IsSet };
+
+    private bool? GetExclusiveFlag(HoldRecord record) =>
+        _exclusiveOverrides.TryGetValue(record.Hold, out var isExclusive) ? isExclusive : record.Exclusive;
 
     /// <summary>Updates the exclusive flag when the daemon repeats a start command.</summary>
     /// <param name="supervisor">The supervisor of the hold that the command names.</param>

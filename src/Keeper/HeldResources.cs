@@ -373,7 +373,7 @@ internal sealed partial class HeldResources(
     private ResourceSupervisor CreateSupervisor(HoldRecord record)
     {
         var maintenance = new MaintenanceFlag(record.InMaintenance);
-        var resource = types.Create(record, maintenance);
+        var resource = types.Create(record, maintenance, () => GetExclusiveFlag(record) is not false);
         resource.OnAddressConflict(ReportWarnings);
         return new ResourceSupervisor(record, lease.HandledExpiryCount, resource, maintenance, OnStateChanged)
         {

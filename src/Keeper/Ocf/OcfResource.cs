@@ -159,7 +159,7 @@ internal sealed class OcfResource : IResource
         // Cancel asynchronously, so that continuations do not run on the lease monitor's thread.
         Task.WhenAll(_leaseEnded.CancelAsync(), _abortStart.CancelAsync()).LogOnFailure("cancelling the start of an OCF resource");
         // No other node starts an exclusive resource before this one is fenced or reports the stop, so the agent gets its stop timeout.
-        if (_hold.Record.Exclusive is not false) return;
+        if (_hold.IsExclusive()) return;
         _killRequested.CancelAsync().LogOnFailure("killing an OCF resource");
         ProcessFamily.Signal(_cgroup?.ListProcessKeys() ?? [], ProcessCalls.SignalKill);
     }

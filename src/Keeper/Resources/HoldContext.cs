@@ -3,6 +3,7 @@ using Membership.Keeper.Processes;
 namespace Membership.Keeper.Resources;
 
 /// <summary>The record, output pipes and log that the keeper provides to the resource object of one hold.</summary>
+/// <param name="IsExclusive">Returns the current exclusive flag, which a reload can change without a restart. Does not block.</param>
 /// <param name="MarkerVariable">The environment variable, as NAME=VALUE, by which the processes of this hold are found.</param>
 /// <param name="OpenOutput">Opens the pipe whose content goes to the resource's log file.</param>
 /// <param name="OpenCommandOutput">Opens a pipe for the output of a query. The argument is a word that names its purpose.</param>
@@ -10,6 +11,7 @@ namespace Membership.Keeper.Resources;
 internal sealed record HoldContext(
     HoldRecord Record,
     MaintenanceFlag Maintenance,
+    Func<bool> IsExclusive,
     string MarkerVariable,
     Func<ResourceOutputPipe> OpenOutput,
     Func<string, CommandOutputPipe> OpenCommandOutput,

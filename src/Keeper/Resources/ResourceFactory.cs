@@ -21,9 +21,9 @@ internal sealed class ResourceFactory(
 
     /// <summary>Creates the resource object for a hold, without changing anything on the node.</summary>
     /// <exception cref="ResourceException">The resource type is unknown or its settings are invalid.</exception>
-    public IResource Create(HoldRecord record, MaintenanceFlag maintenance)
+    public IResource Create(HoldRecord record, MaintenanceFlag maintenance, Func<bool> isExclusive)
     {
-        var resource = CreateByType(record, maintenance);
+        var resource = CreateByType(record, maintenance, isExclusive);
         return ResourceCommonSettings.Parse(record.Settings) is { Health: { } health } settings
             ? new HealthCheckedResource(
                 resource, CreateCheck(record, settings, health), health, TimeSpan.FromMilliseconds(settings.StartTimeoutMs),
@@ -31,7 +31,7 @@ internal sealed class ResourceFactory(
             : resource;
     }
 
-    private IResource CreateByType(HoldRecord record, MaintenanceFlag maintenance) => record.Type switch
+    private IResource CreateByType(HoldRecord record, MaintenanceFlag maintenance, Func<bool> isExclusive) => record.Type switch
     {
         "process" => new ProcessResource(
             ProcessSettings.Parse(record.Settings), GetMarkerVariable(record), ControlGroup.Find(record.Group), children,
@@ -49,8 +49,8 @@ internal sealed class ResourceFactory(
             HookSettings.Parse(record.Settings), GetMarkerVariable(record), record.State is not HeldState.Starting, children,
             () => OpenOutput(record), text => log.WriteLine($"{record.Name}: {text}")),
         _ when types.FirstOrDefault(each => each.Name == record.Type) is { } type => type.Create(new HoldContext(
-            record, maintenance, GetMarkerVariable(record), () => OpenOutput(record), purpose => OpenCommandOutput(record, purpose),
-            text => log.WriteLine($"{record.Name}: {text}"))),
+            record, maintenance, isExclusive, GetMarkerVariable(record), () => OpenOutput(record),
+            purpose => OpenCommandOutput(record, purpose), text => log.WriteLine($"{record.Name}: {text}"))),
         _ => throw new ResourceException(
             $"unknown resource type {record.Type}; this keeper supports: systemd, script, process, ip, hook, "
             + string.Join(", ", types.Select(static type => type.Name))),

@@ -165,14 +165,19 @@ public class OcfResourceTests
     }
 
     [Theory]
-    [InlineData(true)]
-    [InlineData(false)]
-    public async Task At_lease_end_only_an_exclusive_resource_is_still_alive_for_its_stop_action(bool isExclusive)
+    [InlineData(true, true)]
+    [InlineData(false, false)]
+    [InlineData(true, false)]
+    [InlineData(false, true)]
+    public async Task At_lease_end_only_an_exclusive_resource_is_still_alive_for_its_stop_action(bool wasExclusive, bool isExclusive)
     {
         await using var ocf = await OcfHarness.StartAsync();
         ocf.Override("start", "sleep 1000 & echo $! >pid");
         ocf.Override("stop", """grep -q '^State:.S' "/proc/$(cat pid)/status" && : >alive""");
-        await ocf.RunResourceAsync(isExclusive: isExclusive);
+        await ocf.RunResourceAsync(isExclusive: wasExclusive);
+        await ocf.StartResourceAsync(isExclusive: isExclusive);
+        await ocf.SendAsync(new KeeperCommand.Ping());
+        await ocf.Daemon.WaitForEventAsync<KeeperEvent.Pong>();
 
         ocf.Keeper.Lease.WriteDeadline(0);
 
