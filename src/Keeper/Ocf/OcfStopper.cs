@@ -58,7 +58,9 @@ internal sealed class OcfStopper(OcfActionRunner actions, ProcessFamily family, 
             await family.TerminateAsync(sendSigterm: !mustKill(), mustKill, static () => { });
             var probe = await actions.RunAsync(OcfAction.Probe(probeTimeout), CancellationToken.None);
             if (probe.Code != OcfExitCode.NotRunning) return $"stop reported success, but then {probe}";
-            await KillAsync();
+
+            // The probe may have left a child. If that is blocked in the kernel, the stop must still be seen to time out.
+            await family.TerminateAsync(sendSigterm: false, static () => true, () => mustKill());
             return null;
         }
         catch (ResourceException e)
