@@ -76,6 +76,7 @@ public static unsafe partial class Libc
     public const int Ebusy = 16;
     public const int Eexist = 17;
     public const int Enodev = 19;
+    public const int Emediumtype = 124;
     public const int Enotdir = 20;
     public const int Einval = 22;
     public const int Emsgsize = 90;

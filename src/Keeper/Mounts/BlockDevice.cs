@@ -38,7 +38,8 @@ internal sealed record BlockDevice(string Path, DeviceNumber Number, string? Seq
     public string? DescribeUse()
     {
         var errno = TryOpenExclusively();
-        if (errno == 0 || IsRemoved()) return null;
+        // A DRBD secondary refuses every open with EMEDIUMTYPE, and cannot have been demoted while it was in use.
+        if (errno is 0 or Libc.Emediumtype || IsRemoved()) return null;
         if (errno != Libc.Ebusy) return $"{Path} cannot be opened to verify that it is unused: {Libc.Describe(errno)}";
         return MountTable.Read().Entries.FirstOrDefault(Backs) is { } mount
             ? $"{Path} is mounted at {mount.MountPoint}"
