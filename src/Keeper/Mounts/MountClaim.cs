@@ -1,4 +1,5 @@
 using System.Text.Json;
+using Membership.Keeper.Resources;
 using Membership.Linux;
 
 namespace Membership.Keeper.Mounts;
@@ -24,13 +25,13 @@ internal sealed class MountClaimFile(string path)
     /// <summary>Reads the claim that a previous keeper saved, if any.</summary>
     /// <exception cref="ResourceException">The file cannot be read.</exception>
     public void Load() => Access(() =>
-        Claim = File.Exists(path) ? JsonSerializer.Deserialize(File.ReadAllBytes(path), MountJsonContext.Default.MountClaim) : null);
+        Claim = File.Exists(path) ? JsonSerializer.Deserialize(File.ReadAllBytes(path), SettingsJsonContext.Default.MountClaim) : null);
 
     /// <exception cref="ResourceException">The file cannot be written. The claim still holds for this keeper.</exception>
     public void Save(MountClaim claim) => Access(() =>
     {
         Claim = claim;
-        File.WriteAllBytes($"{path}.new", JsonSerializer.SerializeToUtf8Bytes(claim, MountJsonContext.Default.MountClaim));
+        File.WriteAllBytes($"{path}.new", JsonSerializer.SerializeToUtf8Bytes(claim, SettingsJsonContext.Default.MountClaim));
         File.Move($"{path}.new", path, overwrite: true);
     });
 

@@ -1,5 +1,4 @@
 using System.Text.Json;
-using System.Text.Json.Serialization;
 using Membership.Keeper.HealthChecks;
 using Membership.Keeper.Resources;
 
@@ -55,7 +54,7 @@ internal sealed record MountSettings(
     /// <exception cref="ResourceException">The settings are invalid. The message describes the first error.</exception>
     public static MountSettings Parse(string text)
     {
-        var settings = MountReader.Read(text, MountJsonContext.Default.MountSettings);
+        var settings = MountReader.Read(text, SettingsJsonContext.Default.MountSettings);
         settings.Validate();
         MountReader.RequireValidForExec(null, [settings.Device, settings.At, settings.Fstype ?? "", .. settings.Options ?? []]);
         MountReader.Require(
@@ -73,12 +72,3 @@ internal sealed record MountSettings(
         return settings;
     }
 }
-
-[JsonSourceGenerationOptions(
-    PropertyNamingPolicy = JsonKnownNamingPolicy.SnakeCaseLower,
-    UnmappedMemberHandling = JsonUnmappedMemberHandling.Disallow,
-    RespectNullableAnnotations = true,
-    RespectRequiredConstructorParameters = true)]
-[JsonSerializable(typeof(MountSettings))]
-[JsonSerializable(typeof(MountClaim))]
-internal sealed partial class MountJsonContext : JsonSerializerContext;

@@ -53,4 +53,6 @@ internal sealed record ProcessSettings(
 [JsonSerializable(typeof(ScriptSettings))]
 [JsonSerializable(typeof(HookSettings))]
 [JsonSerializable(typeof(ResourceCommonSettings))]
+[JsonSerializable(typeof(Mounts.MountSettings))]
+[JsonSerializable(typeof(Mounts.MountClaim))]
 internal sealed partial class SettingsJsonContext : JsonSerializerContext;
