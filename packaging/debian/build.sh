@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # Makes the Debian package: native programs that need no .NET, their units, manual pages and completions. Beside it a package with the symbols, and a tarball for other systems.
 #   packaging/debian/build.sh [FOLDER]        into .build/debian, or that folder
+#   packaging/debian/build.sh --programs      only the native programs, into .build/native
 # Needs the .NET SDK, gcc and dpkg-deb, and some five minutes on two cores.
 set -euo pipefail
 
@@ -29,6 +30,7 @@ native() {
 native Cli mbr
 native Keeper membership-keeper
 native Daemon membershipd
+[[ $out != --programs ]] || exit 0
 
 files=$work/files
 rm -rf "$files" "$work/man" "$work/symbols"

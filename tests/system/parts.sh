@@ -85,7 +85,7 @@ stage_package() { run_system_part package '^tests/integration/Packages.Tests/'; 
 
 # The default tests with real daemons and with foreign gRPC clients, against the native programs of the package.
 stage_native() {
-    packaging/debian/build.sh || return 1
+    packaging/debian/build.sh --programs || return 1
     MBR=$PWD/.build/native/mbr/mbr MEMBERSHIPD=$PWD/.build/native/membershipd/membershipd run_test_projects -E '^tests/(system/EndToEnd|integration/Grpc.Tests)/'
 }
 

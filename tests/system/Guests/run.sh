@@ -74,7 +74,7 @@ case $? in
     69) skip "Debian's packages are not available" ;;
     *) give_up "to build the guest image" ;;
 esac
-[[ -n ${MBR:-} && -n ${MEMBERSHIPD:-} ]] || "$root/packaging/debian/build.sh" || give_up "to build the product"
+[[ -n ${MBR:-} && -n ${MEMBERSHIPD:-} ]] || "$root/packaging/debian/build.sh" --programs || give_up "to build the product"
 export MBR=${MBR:-$root/.build/native/mbr/mbr} MEMBERSHIPD=${MEMBERSHIPD:-$root/.build/native/membershipd/membershipd}
 export DOTNET_ROOT=${DOTNET_ROOT:-$(dirname "$(readlink -f "$(command -v dotnet)")")}
 "$GUESTS/build-product.sh" "$GUESTS_PRODUCT" || give_up "to copy the product"

@@ -32,7 +32,14 @@ peer_of() { if [[ $1 == n1 ]]; then echo n2; else echo n1; fi; }
 # Waits until the guest has booted and the cluster has no problem, so that the next fault meets a whole cluster.
 await_rejoin() {
     await_boot "$1"
-    await "$1 is back in a healthy cluster" mbr_at "$1" check problems
+    await "$1 is back in a healthy cluster" is_healthy "$1"
+}
+
+# A suite fences more often than a real cluster should, so the warning about that does not count.
+is_healthy() {
+    mbr_at "$1" check problems ||
+        expect_equal "the problems" fence-limit "$(mbr_at "$1" status --json | python3 -c 'import json, sys
+print(*{p["id"].split(":")[0] for p in json.load(sys.stdin)["problems"] if p["level"] != "note"})')"
 }
 
 # resource_field RESOURCE FIELD [NODE]: a field of "mbr resource list --json".
