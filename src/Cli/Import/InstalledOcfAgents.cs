@@ -22,23 +22,11 @@ internal static class InstalledOcfAgents
     }
 
     /// <summary>Returns the names of the parameters that are unknown, missing, or not plainly of the declared type.</summary>
-    public static List<string> FindMismatches(AgentMetadata metadata, IReadOnlyDictionary<string, string> parameters)
-    {
-        static bool Fits(AgentParameter declared, string value) => value.Length == 0 || declared.Type switch
-        {
-            "integer" => value.Length < 19 && value.All(char.IsAsciiDigit),
-            "boolean" => value is "true" or "false" or "yes" or "no" or "on" or "off" or "1" or "0",
-            "select" => declared.Options.Count == 0 || declared.Options.Contains(value),
-            _ => true,
-        };
-
-        return
-        [
-            .. parameters.Where(each => !metadata.Parameters.Any(declared => declared.Name == each.Key && Fits(declared, each.Value)))
-                .Select(static each => each.Key),
-            .. metadata.Parameters.Where(static each => each is { IsRequired: true, IsDeprecated: false, Default: "" })
-                .Select(static each => each.Name)
-                .Except(parameters.Keys),
-        ];
-    }
+    public static List<string> FindMismatches(AgentMetadata metadata, IReadOnlyDictionary<string, string> parameters) =>
+    [
+        .. from each in parameters
+           where !metadata.Parameters.Any(declared => declared.Name == each.Key && OcfParameters.HasDeclaredType(declared, each.Value))
+           select each.Key,
+        .. OcfParameters.FindMissing(metadata, parameters.Keys.ToHashSet()).Select(static each => each.Name),
+    ];
 }

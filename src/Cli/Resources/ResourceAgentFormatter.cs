@@ -51,7 +51,7 @@ internal static class ResourceAgentFormatter
         {
             json.WriteString("name", parameter.Name);
             json.WriteString("type", parameter.Type);
-            json.WriteBoolean("required", IsRequired(parameter));
+            json.WriteBoolean("required", OcfParameters.MustBeSet(parameter));
             json.WriteString("default", parameter.Default.Length > 0 ? parameter.Default : null);
             json.WriteArray("options", parameter.Options, json.WriteStringValue);
             json.WriteBoolean("deprecated", parameter.IsDeprecated);
@@ -72,13 +72,11 @@ internal static class ResourceAgentFormatter
     private static IEnumerable<string> ListTraits(AgentParameter parameter)
     {
         yield return parameter.Options.Count > 0 ? string.Join(" | ", parameter.Options) : parameter.Type;
-        if (IsRequired(parameter)) yield return "required";
+        if (OcfParameters.MustBeSet(parameter)) yield return "required";
         if (parameter.Default.Length > 0) yield return $"default {parameter.Default}";
         if (parameter.IsDeprecated) yield return "deprecated";
         if (OcfParameters.IsSecret(parameter.Name)) yield return "use secret_files";
     }
-
-    private static bool IsRequired(AgentParameter parameter) => parameter is { IsRequired: true, IsDeprecated: false, Default: "" };
 
     private static void WriteParagraph(TextWriter output, string text, string indent)
     {

@@ -56,7 +56,7 @@ internal sealed class OcfAgent(string resource, OcfSettings settings, string mar
         string? error = null;
         foreach (var (name, value) in settings.Parameters ?? new Dictionary<string, string>())
         {
-            if (OcfParameters.IsSecret(name)) Output.AddSecret(value);
+            if (OcfParameters.IsSecret(name, value)) Output.AddSecret(value);
         }
 
         foreach (var (name, path) in settings.SecretFiles ?? new Dictionary<string, string>())

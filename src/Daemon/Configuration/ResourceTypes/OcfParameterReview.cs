@@ -1,4 +1,3 @@
-using System.Globalization;
 using Membership.Settings.Agents;
 
 namespace Membership.Daemon.Configuration.ResourceTypes;
@@ -8,10 +7,6 @@ internal sealed class OcfParameterReview(ConfigurationErrorList errors, OcfResou
 {
     /// <summary>The parameters that the agents' shell library reads, and that no agent lists.</summary>
     private static readonly string[] LibraryParameters = ["trace_ra", "trace_file", "trace_dir"];
-
-    /// <summary>The spellings that agents understand. They take any other word as false.</summary>
-    private static readonly string[] Booleans =
-        ["true", "True", "TRUE", "yes", "YES", "on", "ON", "1", "false", "False", "FALSE", "no", "No", "NO", "off", "Off", "OFF", "0"];
 
     private string ListingAdvice => $"List its parameters with: mbr resource agents {entry.Agent}";
 
@@ -25,11 +20,8 @@ internal sealed class OcfParameterReview(ConfigurationErrorList errors, OcfResou
         foreach (var (name, _, path) in entry.ReadValues("secret_files")) CheckName(name, path);
         var configured = entry.ReadValues("parameters").Concat(entry.ReadValues("secret_files"))
             .Select(static each => each.Name.Text).ToHashSet();
-        foreach (var parameter in metadata.Parameters.Where(static each => each is { IsRequired: true, IsDeprecated: false, Default: "" }))
+        foreach (var parameter in OcfParameters.FindMissing(metadata, configured))
         {
-            if (configured.Contains(parameter.Name) || configured.Contains(parameter.Obsoletes)
-                || metadata.Parameters.Any(former => former.ReplacedWith == parameter.Name && configured.Contains(former.Name)))
-                continue;
             Report(
                 entry.LocationOf("parameters"), $"{entry.Path}.parameters.{Printable.Escape(parameter.Name)}",
                 $"is missing. {entry.Agent} requires this parameter. {ListingAdvice}");
@@ -61,23 +53,16 @@ internal sealed class OcfParameterReview(ConfigurationErrorList errors, OcfResou
 
     private void CheckValue(AgentParameter parameter, YamlScalar value, string path)
     {
-        // Some agents declare a type that their own default does not have.
-        if (DescribeMismatch(parameter, value.Text) is not { } expected || DescribeMismatch(parameter, parameter.Default) is not null)
-            return;
-        var shown = OcfParameters.IsSecret(parameter.Name) ? "" : $"is {Printable.Quote(value.Text)}, but ";
+        if (OcfParameters.HasDeclaredType(parameter, value.Text)) return;
+        var expected = parameter.Type switch
+        {
+            "integer" => "a whole number",
+            "boolean" => "true or false",
+            _ => Printable.Escape(YamlMapBinder.JoinWithOr(parameter.Options), 200),
+        };
+        var shown = OcfParameters.IsSecret(parameter.Name, value.Text) ? "" : $"is {Printable.Quote(value.Text)}, but ";
         Report(value, path, $"{shown}must be {expected}. If the agent's metadata is wrong, set validate: false.");
     }
-
-    /// <summary>Returns what the value should be, or null if it has the parameter's type. An empty value means "not set".</summary>
-    private static string? DescribeMismatch(AgentParameter parameter, string value) => parameter.Type switch
-    {
-        _ when value.Length == 0 => null,
-        "integer" when !long.TryParse(value, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out _) => "a whole number",
-        "boolean" when !Booleans.Contains(value) => "true or false",
-        "select" when parameter.Options.Count > 0 && !parameter.Options.Contains(value) =>
-            Printable.Escape(YamlMapBinder.JoinWithOr(parameter.Options), 200),
-        _ => null,
-    };
 
     private void Report(YamlNode at, string path, string text)
     {

@@ -97,7 +97,7 @@ internal static class OcfSettingsReader
 
     private static void CheckParameter(ConfigurationErrorList errors, NamedValue parameter, SortedSet<string> shellParameters)
     {
-        var isSecret = OcfParameters.IsSecret(parameter.Name) && parameter.Value is not ("" or "true" or "false");
+        var isSecret = OcfParameters.IsSecret(parameter.Name, parameter.Value) && parameter.Value is not ("" or "true" or "false");
         if (isSecret)
             errors.AddWarning(
                 parameter.At, parameter.Path,

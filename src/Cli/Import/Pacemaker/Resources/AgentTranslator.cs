@@ -32,7 +32,7 @@ internal sealed class AgentTranslator(IReadOnlyList<ImportedNode> nodes, ImportO
     public void Translate(ResourceDraft draft)
     {
         var (agent, parameters) = (draft.Definition.Agent, draft.Definition.Parameters);
-        if (parameters.FirstOrDefault(static each => ResourceSecrets.IsMasked(each.Key, each.Value)).Key is { } masked)
+        if (parameters.FirstOrDefault(static each => MaskedParameters.IsMasked(each.Key, each.Value)).Key is { } masked)
             draft.Fail($"its parameter {masked} is masked or a placeholder; put the real value in the input file");
         else if (agent.Class != "ocf")
             TranslateService(draft);
@@ -106,7 +106,7 @@ internal sealed class AgentTranslator(IReadOnlyList<ImportedNode> nodes, ImportO
         var forcesUnmount = Take("force_unmount") is var force && (force is "" or "safe" || PacemakerValues.IsTrue(force));
         Take("fast_stop");   // Both settings end the processes that use the mount within stop_timeout.
         if (options.KeepsAgents || draft.Definition.Agent.Provider != "heartbeat" || parameters.Count > 0 || fsck is null || !forcesUnmount
-            || (fsck == "always" && (draft.IsClone || !draft.IsStorage)) || ResourceSecrets.IsSecret("options", mountOptions)
+            || (fsck == "always" && (draft.IsClone || !draft.IsStorage)) || OcfParameters.IsSecret("options", mountOptions)
             || ImportedMount.Translate(device, directory, fstype, mountOptions, _usedDevices) is not { } settings)
             return false;
         draft.Settings.AddRange(settings);
@@ -124,7 +124,7 @@ internal sealed class AgentTranslator(IReadOnlyList<ImportedNode> nodes, ImportO
         List<string> forShell = [];
         foreach (var (name, value) in draft.Definition.Parameters)
         {
-            var isSecret = value is not ("" or "true" or "false") && ResourceSecrets.IsSecret(name, value);
+            var isSecret = value is not ("" or "true" or "false") && OcfParameters.IsSecret(name, value);
             if (!OcfParameters.IsValidName(name) || name.Length > ParameterNameLengthMax || name == "OCF_CHECK_LEVEL")
                 draft.Fail("one of its parameters has an invalid or reserved name");
             else if (isSecret ? value.Any(char.IsControl) : value.Contains('\0', StringComparison.Ordinal))

@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Text.RegularExpressions;
+using Membership.Settings.Agents;
 
 namespace Membership.Cli.Import.Pacemaker.Resources;
 
@@ -93,7 +94,7 @@ internal sealed partial class NodeCatalog
             Report(ImportNoteSeverity.Information, "its utilization is not imported, because placement-strategy is default and ignores it");
         List<string> skipped = [];
         bool TryImport(string key, string value) =>
-            WordPattern().IsMatch(key) && WordPattern().IsMatch(value) && !ResourceSecrets.IsSecret(key, value)
+            WordPattern().IsMatch(key) && WordPattern().IsMatch(value) && !OcfParameters.IsSecret(key, value)
             && _imported[name].Count < AttributesMax && _imported[name].TryAdd(key, value);
         foreach (var (_, key, value) in usesCapacity ? node.Utilization : [])
             if (ParseAmount(value) is null || !TryImport(key, value))
