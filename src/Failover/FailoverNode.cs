@@ -16,6 +16,7 @@ public sealed class FailoverNode : IInlineReplicatedTable
     private readonly TroubleReporter _troubles;
     private readonly ListReporter<NotReadyResource> _readiness;
     private readonly ListReporter<NodeAttribute> _attributes;
+    private readonly CopyCoordinator _copies;
     private readonly FencingReporter _fencingReporter;
     private readonly FencingCoordinator _fencing;
     private readonly ShutdownCoordinator _shutdown;
@@ -42,6 +43,7 @@ public sealed class FailoverNode : IInlineReplicatedTable
         _troubles = new TroubleReporter(_context);
         _readiness = new(_context, static notReady => new Operation.ReadinessReport(notReady));
         _attributes = new(_context, static attributes => new Operation.AttributeReport(attributes));
+        _copies = new CopyCoordinator(_context, _keeper);
         _shutdown = new ShutdownCoordinator(_context, _keeper, _prober);
         _commands = new CommandAcknowledgements(_context);
         _digest = ResourceSpecCodec.Digest(resources);
@@ -126,6 +128,7 @@ public sealed class FailoverNode : IInlineReplicatedTable
     {
         _keeper.OnDisconnected();
         _prober.OnKeeperLost();
+        _copies.OnKeeperLost();
     }
 
     /// <summary>Reports that the keeper has been unresponsive for too long to be given resources.</summary>
@@ -146,6 +149,7 @@ public sealed class FailoverNode : IInlineReplicatedTable
     public void OnEnded(Operation.Ended ended, IFailoverEffects effects)
     {
         _keeper.OnEnded(ended, effects);
+        _copies.OnEnded(ended);
         _troubles.OnStartedOrEnded(ended.Name);
         _prober.OnStartedOrEnded(ended.Name);
     }
@@ -164,6 +168,12 @@ public sealed class FailoverNode : IInlineReplicatedTable
 
     /// <summary>Reports all transient attributes of this node, in the order of their names.</summary>
     public void OnAttributes(IReadOnlyList<NodeAttribute> attributes) => _attributes.OnChanged(attributes);
+
+    /// <summary>Reports the keeper's latest observation of a local copy of a resource with roles.</summary>
+    public void OnCopyStatus(CopyStatus status) => _copies.OnStatus(status);
+
+    /// <summary>Reports that an agent waits for <see cref="IFailoverEffects.AnswerAttributeRequest"/>.</summary>
+    public void OnAttributeRequest(DurableAttributeRequest request) => _copies.OnAttributeRequest(request);
 
     /// <summary>Reports the result of <see cref="IFailoverEffects.RunActivityProbe"/>.</summary>
     public void OnActivityProbeResult(Instant now, ActivityProbeResult result, IFailoverEffects effects) =>
@@ -285,6 +295,7 @@ public sealed class FailoverNode : IInlineReplicatedTable
         var ownedFenceOperation = _fencing.OwnsCurrentOperation;
         Table.Apply(sender, decoded);
         _fencing.OnApplied(sender, decoded, ownedFenceOperation);
+        _copies.OnApplied(sender, decoded);
         if (IsForHistory(decoded)) _applied.Add(new AppliedOperation(sender, decoded));
         if (sender != _context.Self) return;
         if (decoded is Operation.ReadinessReport readiness) _readiness.OnApplied(readiness.NotReady);
@@ -303,6 +314,7 @@ public sealed class FailoverNode : IInlineReplicatedTable
         _keeper.OnView(ownReport);
         _readiness.OnApplied(ownReport.NotReady);
         _attributes.OnApplied(ownReport.Attributes);
+        _copies.OnView(ownReport);
         _fencingReporter.OnView(ownReport);
         _fencing.OnView();
         _troubles.ReportAgain();
@@ -340,6 +352,8 @@ public sealed class FailoverNode : IInlineReplicatedTable
             Memory = Table.GetMemory(),
             NotReady = _readiness.Latest,
             Attributes = _attributes.Latest,
+            Copies = _copies.Reports,
+            Records = Table.RememberRecords(_context.Self),
         }.Write(writer);
 
     void IInlineReplicatedTable.Write(StateWriter writer) => Table.Write(writer);
@@ -370,6 +384,7 @@ public sealed class FailoverNode : IInlineReplicatedTable
         _prober.ReportUnmanaged(effects);
         _readiness.Settle(effects);
         _attributes.Settle(effects);
+        _copies.Settle(effects);
         _troubles.Settle(effects);
         _fencing.Settle(now, effects);
         _reminders.Set(now, _context.IsLive ? _shutdown.GetTimers().Concat(_fencing.GetTimers()).Concat(GetTimers(instances)) : []);

@@ -69,6 +69,9 @@ public sealed record ResourceStatus(
 
     /// <summary>The members that could not start the resource now, in ascending order. The owner is never among them.</summary>
     public IReadOnlyList<NotReadyNode> NotReady { get; init; } = [];
+
+    /// <summary>For a primary role and for each of its copies, the state of all those copies; otherwise null.</summary>
+    public ReplicaSet? Replicas { get; init; }
 }
 
 /// <summary>An ordered operation, and the member that sent it.</summary>

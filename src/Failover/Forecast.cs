@@ -39,16 +39,19 @@ public sealed class Forecast
     public IReadOnlyList<LostService> Without(IReadOnlyCollection<NodeId> nodes, QuorumState quorum)
     {
         var (table, simulation) = Simulate(quorum);
-        var served = table.State.Catalog.Entries.Where(IsServed).Select(static entry => entry.Name).ToHashSet();
+        var served = table.State.Catalog.Entries.Where(entry => IsServed(entry) && AcceptsWrites(_table, entry))
+            .Select(static entry => entry.Name)
+            .ToHashSet();
         var fenced = simulation.Regroup([.. table.Members.Except(nodes)]);
         var untested = fenced.Where(static fencing => fencing.IsUntested).SelectMany(static fencing => fencing.Resources).ToHashSet();
         var servedClones =
             table.State.Catalog.Entries.Where(IsServed).Select(static entry => entry.Spec.CopyOf).OfType<string>().ToHashSet();
         var lost =
             from entry in table.State.Catalog.Entries
-            where served.Contains(entry.Name) && (!IsServed(entry) || untested.Contains(entry.Name))
-            where !servedClones.Contains(entry.Spec.ConfiguredName)
-            select new LostService(entry.Spec.ConfiguredName, NeedsOperator(entry)) { NeedsUntestedFencing = IsServed(entry) };
+            let isServed = IsServed(entry) && AcceptsWrites(table, entry)
+            where served.Contains(entry.Name) && (!isServed || untested.Contains(entry.Name))
+            where entry.Spec.IsPrimaryRole || (entry.Spec.Replication is null && !servedClones.Contains(entry.Spec.ConfiguredName))
+            select new LostService(entry.Spec.ConfiguredName, NeedsOperator(entry)) { NeedsUntestedFencing = isServed };
         return [.. lost.DistinctBy(static service => service.Name)];
     }
 
@@ -89,6 +92,9 @@ public sealed class Forecast
 
     private static bool IsServed(InstanceEntry entry) =>
         entry is { Activity: { ActiveGrant.IsStopping: false, IsRemoved: false }, Record.IsStopped: false };
+
+    private static bool AcceptsWrites(ResourceTable table, InstanceEntry entry) =>
+        !entry.Spec.IsPrimaryRole || table.FindReplicaSet(entry.Name) is not { AreWritesBlocked: true };
 
     private static bool NeedsOperator(InstanceEntry entry) =>
         entry.Activity.IsHeld || (entry.Activity.Traits.IsExclusive && entry.Activity.Doubts.Count > 0);

@@ -19,6 +19,20 @@ public interface IFailoverEffects
     {
     }
 
+    /// <summary>Gives the keeper an order for a local copy. The result goes to <see cref="FailoverNode.OnCopyStatus"/>.</summary>
+    /// <param name="name">The name of the resource, without the node.</param>
+    /// <param name="startNumber">The start of the copy.</param>
+    /// <param name="number">The number of the order, which increases within one start.</param>
+    /// <param name="order">The order.</param>
+    void OrderCopy(string name, ulong startNumber, ulong number, CopyOrder order)
+    {
+    }
+
+    /// <summary>Answers a <see cref="DurableAttributeRequest"/> with the attribute's durable value, or null if it has none.</summary>
+    void AnswerAttributeRequest(ulong number, string? value)
+    {
+    }
+
     /// <summary>Tells the keeper to run a probe. The result goes to <see cref="FailoverNode.OnActivityProbeResult"/>.</summary>
     void RunActivityProbe(ActivityProbe probe)
     {

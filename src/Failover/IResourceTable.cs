@@ -83,6 +83,21 @@ internal interface IResourceTable
     /// <summary>Returns the value of <see cref="MemberReport.Memory"/>.</summary>
     TableMemory GetMemory();
 
+    /// <summary>Returns the value of <see cref="MemberReport.Records"/> for a node. Resources with roles need protocol version 4.</summary>
+    IReadOnlyList<RememberedRecord> RememberRecords(NodeId node) => [];
+
+    /// <summary>Returns the copies of a resource with roles, or null if the table has no such resource.</summary>
+    ReplicaSet? FindReplicaSet(string name) => null;
+
+    /// <summary>True if an absent node may have a newer record of some resource.</summary>
+    bool IsAnyRecordInDoubt => false;
+
+    /// <summary>Returns true if the record of a resource is on the author's disk and on enough others.</summary>
+    bool IsRecordDurable(string name, NodeId author) => false;
+
+    /// <summary>Returns true if the members are enough to make the record durable.</summary>
+    bool CanStoreRecord(InSyncRecord record) => false;
+
     FailoverState Describe(bool isLive);
 
     /// <summary>Copies the table of a primary view for predictions. Returns null if it has no resources.</summary>

@@ -75,6 +75,12 @@ internal sealed record MemberReport(KeeperState Keeper, bool IsLeaving, ulong Di
     /// <summary>The member's transient attributes. Empty before protocol version 4.</summary>
     public IReadOnlyList<NodeAttribute> Attributes { get; init; } = [];
 
+    /// <summary>The member's reports about its copies of resources with roles. Empty before protocol version 4.</summary>
+    public IReadOnlyList<CopyReport> Copies { get; init; } = [];
+
+    /// <summary>The in-sync records of the member's own table. Empty before protocol version 4.</summary>
+    public IReadOnlyList<RememberedRecord> Records { get; init; } = [];
+
     /// <summary>Writes the report in the writer's protocol version.</summary>
     public void Write(StateWriter writer)
     {
@@ -114,6 +120,8 @@ internal sealed record MemberReport(KeeperState Keeper, bool IsLeaving, ulong Di
         writer.WriteNodeIds(Memory.HaveHadGrants);
         NotReadyResource.WriteAll(writer, NotReady);
         NodeAttribute.WriteAll(writer, Attributes);
+        CopyReport.WriteAll(writer, Copies);
+        RememberedRecord.WriteAll(writer, Records);
     }
 
     /// <summary>Reads a report in the reader's protocol version.</summary>
@@ -144,6 +152,8 @@ internal sealed record MemberReport(KeeperState Keeper, bool IsLeaving, ulong Di
             Memory = ReadMemory(ref reader),
             NotReady = NotReadyResource.ReadAll(ref reader),
             Attributes = NodeAttribute.ReadAll(ref reader),
+            Copies = CopyReport.ReadAll(ref reader),
+            Records = RememberedRecord.ReadAll(ref reader),
         };
     }
 

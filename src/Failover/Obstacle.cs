@@ -20,7 +20,11 @@ internal enum ObstacleKind : byte
     NoCopy,
     NoCapacity,
     Unhealthy,
+    NotPromotable,
 }
+
+/// <summary>Why a copy cannot be promoted, with the nodes that may have a newer in-sync record.</summary>
+internal sealed record PromotionRefusal(PromotionObstacle Cause, IReadOnlyList<NodeId> Unheard);
 
 /// <summary>A member that cannot run a resource, and why.</summary>
 /// <remarks>One operation can produce an obstacle for every resource and node, so the sentence is built only when it is read.</remarks>
@@ -51,6 +55,7 @@ public readonly record struct Obstacle
         ObstacleKind.NoCopy => ReasonCodes.NoCopy,
         ObstacleKind.NoCapacity => ReasonCodes.NoCapacity,
         ObstacleKind.Unhealthy => ReasonCodes.Unhealthy,
+        ObstacleKind.NotPromotable when Detail is PromotionRefusal refusal => ReplicaSentences.GetCode(refusal.Cause),
         _ => throw new UnreachableException($"obstacle kind {Kind}"),
     };
 
@@ -59,8 +64,8 @@ public readonly record struct Obstacle
     internal string Resource { get; }
 
     /// <summary>
-    /// The <see cref="ResourceFailure"/>, <see cref="NotReadyCause"/> or <see cref="Placement.CapacityShortage"/> on the member, or the
-    /// name of the other resource, the clone or the attributes concerned.
+    /// The <see cref="ResourceFailure"/>, <see cref="NotReadyCause"/>, <see cref="PromotionRefusal"/> or
+    /// <see cref="Placement.CapacityShortage"/> on the member, or the name of the other resource, the clone or the attributes concerned.
     /// </summary>
     internal object? Detail { get; }
 

@@ -11,7 +11,8 @@ public abstract partial record Operation
     public byte[] ToBytes(Func<string, string>? mapText = null)
     {
         var writer = new StateWriter { MapText = mapText };
-        if (!TryWriteResourceOperation(writer) && !TryWriteNodeOperation(writer) && !ActivityOperationCodec.TryWrite(writer, this))
+        if (!TryWriteResourceOperation(writer) && !TryWriteNodeOperation(writer) && !ActivityOperationCodec.TryWrite(writer, this)
+            && !ReplicaOperationCodec.TryWrite(writer, this))
             FencingOperationCodec.Write(writer, this);
         return writer.ToArray();
     }
@@ -151,6 +152,7 @@ public abstract partial record Operation
             42 => new UnmanagedFound(reader.ReadStrings()),
             43 => new Troubled(reader.ReadString(), reader.ReadUInt64(), (Trouble)reader.ReadByte(), reader.ReadString()),
             44 => new KeeperLeaving(),
+            var kind when kind >= ReplicaOperationCodec.FirstKind => ReplicaOperationCodec.Read(kind, ref reader),
             var kind when kind >= ActivityOperationCodec.FirstKind => ActivityOperationCodec.Read(kind, ref reader),
             var kind => FencingOperationCodec.Read(kind, ref reader),
         };

@@ -209,6 +209,29 @@ public abstract partial record Operation
 
     /// <summary>The complete list of the sender's transient attributes.</summary>
     public sealed record AttributeReport(IReadOnlyList<NodeAttribute> Attributes) : Operation;
+
+    /// <summary>The complete list of the sender's reports about its copies of resources with roles.</summary>
+    public sealed record CopiesReported(IReadOnlyList<CopyReport> Reports) : Operation;
+
+    /// <summary>Replaces the record of a resource with roles, unless it has changed since the sender read it.</summary>
+    /// <param name="Number">Identifies the proposal within the sender's daemon run.</param>
+    /// <param name="Record">The new record. Its version is that of the record which it replaces.</param>
+    public sealed record RecordProposed(string Name, ulong Number, InSyncRecord Record) : Operation;
+
+    /// <summary>The sender has been in every ring that had the witness's votes after this grant.</summary>
+    public sealed record WitnessHistory(uint LastGrantWithoutSender) : Operation;
+
+    /// <summary>An operator begins a branch with the data on a node.</summary>
+    public sealed record Promote(string Name, NodeId Node, bool MayLoseWrites) : Operation;
+
+    /// <summary>The sender could not assign its copy to the requested branch.</summary>
+    public sealed record ClaimFailed(string Name, ulong Branch) : Operation;
+
+    /// <summary>An operator has the copy on a node replaced by a full copy of the primary.</summary>
+    public sealed record Rebuild(string Name, NodeId Node) : Operation;
+
+    /// <summary>The sender's copy has finished a notification.</summary>
+    public sealed record Notified(string Name, ulong Transition, TransitionPhase Phase) : Operation;
 }
 
 /// <summary>The operator commands for a resource.</summary>

@@ -44,6 +44,8 @@ public static class ReasonCodes
     public const string AwaitsDisks = "awaits-disks";
     public const string AwaitsCopy = "awaits-copy";
     public const string AwaitsCapacity = "awaits-capacity";
+    public const string AwaitsTransition = "awaits-transition";
+    public const string WritesBlocked = "writes-blocked";
 
     // What the keeper reports about an instance.
     public const string KeeperSilent = "keeper-silent";
@@ -66,6 +68,17 @@ public static class ReasonCodes
     public const string NoCopy = "no-copy";
     public const string NoCapacity = "no-capacity";
     public const string Unhealthy = "unhealthy";
+
+    // Why a copy cannot be promoted.
+    public const string NeverPromoted = "never-promoted";
+    public const string PromotionPending = "promotion-pending";
+    public const string NotInSync = "not-in-sync";
+    public const string CopyNotExamined = "copy-not-examined";
+    public const string DataReplaced = "data-replaced";
+    public const string DataNotUsable = "data-not-usable";
+    public const string RecordMayBeStale = "record-may-be-stale";
+    public const string NoScore = "no-score";
+    public const string LowerScore = "lower-score";
 
     // Why a node is not ready for an instance.
     public const string UnitMissing = "unit-missing";

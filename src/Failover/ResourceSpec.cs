@@ -35,6 +35,12 @@ public sealed record ResourceSpec(string Name, string Type, string Settings)
     /// <summary>The clone of which this is one copy. <see cref="Only"/> then has exactly the copy's node.</summary>
     public string? CopyOf { get; init; }
 
+    /// <summary>Set on the copies of a resource with roles, and on the instance that stands for their primary role.</summary>
+    public ReplicationSpec? Replication { get; init; }
+
+    /// <summary>This instance is the primary role of the clone with the same name. It runs with the copy on its node.</summary>
+    public bool IsPrimaryRole => Replication is not null && CopyOf is null;
+
     /// <summary>The resource runs on a node on which a copy of each of these clones runs. It starts after them and stops before.</summary>
     public IReadOnlyList<string> WithCopy { get; init; } = [];
 
@@ -76,13 +82,17 @@ public sealed record ResourceSpec(string Name, string Type, string Settings)
     /// <summary>The capabilities of <see cref="Type"/>.</summary>
     public ResourceType Capabilities => ResourceType.Named(Type);
 
+    /// <summary>The keeper can find this instance although it did not start it. A primary role exists only through its grant.</summary>
+    public bool CanProbe => Capabilities.CanProbe && !IsPrimaryRole;
+
     /// <summary>The name in the configuration file, which all copies of a clone share.</summary>
     public string ConfiguredName => CopyOf ?? Name;
 
     /// <summary>The resource has a type or a setting that the table of protocol versions 0 to 3 does not support.</summary>
     public bool NeedsVersion4 => Capabilities.NeedsVersion4 || HasVersion4Settings;
 
-    internal bool HasVersion4Settings => CopyOf is not null || OnlyAttributes is not null || WithCopy.Count + Needs.Count > 0;
+    internal bool HasVersion4Settings =>
+        CopyOf is not null || OnlyAttributes is not null || Replication is not null || WithCopy.Count + Needs.Count > 0;
 
     /// <summary>Returns true if <see cref="Only"/> admits the node.</summary>
     public bool MayRunOn(NodeId node) => Only.Count == 0 || Only.Contains(node);

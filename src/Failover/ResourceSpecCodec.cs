@@ -47,6 +47,8 @@ public static class ResourceSpecCodec
         writer.WriteString(spec.CopyOf ?? "");
         writer.WriteStrings(spec.WithCopy);
         CapacityNeed.WriteAll(writer, spec.Needs);
+        writer.WriteByte((byte)(spec.Replication?.MinInSync ?? 0));
+        if (spec.Replication is { } replication) writer.WriteNodeIds(replication.Async);
     }
 
     internal static ResourceSpec Read(ref StateReader reader) => new ResourceSpec(
@@ -82,6 +84,9 @@ public static class ResourceSpecCodec
             CopyOf = ReadOptionalString(ref reader),
             WithCopy = reader.ReadStrings(),
             Needs = CapacityNeed.ReadAll(ref reader),
+            Replication = reader.ReadByte() is > 0 and var minInSync
+                ? new ReplicationSpec { MinInSync = minInSync, Async = reader.ReadNodeIds() }
+                : null,
         };
         if (spec is { CopyOf: not null } and ({ Only.Count: not 1 } or { With: not null })) reader.MarkFailed();
         return spec;

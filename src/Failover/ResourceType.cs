@@ -12,10 +12,12 @@ public sealed record ResourceType
     private static readonly ResourceType Mount = Unit with { AwaitsStopAfterFailure = true, NeedsVersion4 = true };
     private static readonly ResourceType Agent = Script with { AwaitsStopAfterFailure = true, NeedsVersion4 = true };
     private static readonly ResourceType Container = Script with { NeedsVersion4 = true };
+    private static readonly ResourceType Device = new() { KeepsInSyncSet = true, AwaitsStopAfterFailure = true, NeedsVersion4 = true };
+    private static readonly ResourceType Database = new() { KeepsInSyncSet = true, MarksBranch = true, NeedsVersion4 = true };
 
     /// <summary>The names of the types that this release runs.</summary>
     public static IReadOnlyList<string> Names { get; } =
-        ["systemd", "script", "process", "ip", "hook", "consumer", "mount", "ocf", "container"];
+        ["systemd", "script", "process", "ip", "hook", "consumer", "mount", "ocf", "container", "postgresql", "drbd"];
 
     /// <summary>The keeper can find a copy that it did not start. Otherwise its list of what it holds is the only evidence.</summary>
     public bool CanProbe { get; private init; }
@@ -36,6 +38,12 @@ public sealed record ResourceType
     /// </summary>
     public bool AwaitsStopAfterFailure { get; private init; }
 
+    /// <summary>The copies replicate data synchronously, and only a member of the in-sync set may be promoted.</summary>
+    public bool KeepsInSyncSet { get; private init; }
+
+    /// <summary>Each copy stores the branch of its data. Otherwise the replication software itself refuses diverged data.</summary>
+    public bool MarksBranch { get; private init; }
+
     /// <summary>Releases before protocol version 4 do not have the type.</summary>
     public bool NeedsVersion4 { get; private init; }
 
@@ -47,6 +55,8 @@ public sealed record ResourceType
         "mount" => Mount,
         "ocf" => Agent,
         "container" => Container,
+        "postgresql" => Database,
+        "drbd" => Device,
         "ip" => Address,
         "consumer" => Consumer,
         _ => Process,

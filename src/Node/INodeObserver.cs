@@ -110,6 +110,20 @@ public interface INodeObserver
     {
     }
 
+    /// <summary>Gives the keeper an order for a local copy. The result goes to <see cref="MembershipNode.OnCopyStatus"/>.</summary>
+    /// <param name="name">The name of the resource, without the node.</param>
+    /// <param name="startNumber">The start of the copy.</param>
+    /// <param name="number">The number of the order, which increases within one start.</param>
+    /// <param name="order">The order.</param>
+    void OrderCopy(string name, ulong startNumber, ulong number, CopyOrder order)
+    {
+    }
+
+    /// <summary>Answers a <see cref="DurableAttributeRequest"/> with the attribute's durable value, or null if it has none.</summary>
+    void AnswerAttributeRequest(ulong number, string? value)
+    {
+    }
+
     /// <summary>
     /// Asks the local keeper which of some resources are running outside its control. The host must answer each probe through
     /// <see cref="MembershipNode.OnActivityProbeResult"/>, unless it reports the loss of the keeper first.

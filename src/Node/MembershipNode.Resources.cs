@@ -192,6 +192,22 @@ public sealed partial class MembershipNode
         EndInput();
     }
 
+    /// <inheritdoc cref="FailoverNode.OnCopyStatus"/>
+    public void OnCopyStatus(Instant now, CopyStatus status, INodeEffects effects)
+    {
+        BeginInput(now, effects);
+        _resources.Failover.OnCopyStatus(status);
+        EndInput();
+    }
+
+    /// <summary>Reports that an agent waits for <see cref="INodeObserver.AnswerAttributeRequest"/>.</summary>
+    public void OnAttributeRequest(Instant now, DurableAttributeRequest request, INodeEffects effects)
+    {
+        BeginInput(now, effects);
+        _resources.Failover.OnAttributeRequest(request);
+        EndInput();
+    }
+
     /// <summary>Reports that a resource has stopped completely on this node.</summary>
     public void OnResourceEnded(Instant now, Operation.Ended ended, INodeEffects effects)
     {

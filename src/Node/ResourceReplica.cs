@@ -95,6 +95,11 @@ internal sealed class ResourceReplica : TableReplica, IFailoverEffects
 
     void IFailoverEffects.RunActivityProbe(ActivityProbe probe) => Router.Observer.RunActivityProbe(probe);
 
+    void IFailoverEffects.OrderCopy(string name, ulong startNumber, ulong number, CopyOrder order) =>
+        Router.Observer.OrderCopy(name, startNumber, number, order);
+
+    void IFailoverEffects.AnswerAttributeRequest(ulong number, string? value) => Router.Observer.AnswerAttributeRequest(number, value);
+
     void IFailoverEffects.StopRenewingLeases() => Router.StopRenewingLeases();
 
     void IFailoverEffects.RunFenceOrder(FenceOrder order) => Router.Observer.RunFencingAction(order);

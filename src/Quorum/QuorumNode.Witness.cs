@@ -27,6 +27,7 @@ public sealed partial class QuorumNode
     private uint _grantNumber;
     private uint _minimumEra;
     private uint _lastGrantWithoutMembers = UnknownGrant;
+    private uint? _lastGrantWithoutSelf;
     private bool _dependsOnWitness;
     private bool _hasAnnouncedGrant;
     private Instant _grantExpiresAt = Instant.Never;
@@ -89,7 +90,7 @@ public sealed partial class QuorumNode
     {
         _grantHolders.Clear();
         _hasAnnouncedGrant = _dependsOnWitness = false;
-        _grantWithdrawalDeadline = Instant.Never;
+        (_grantWithdrawalDeadline, _lastGrantWithoutSelf) = (Instant.Never, null);
         (_grantNumber, _minimumEra, _lastGrantWithoutMembers, _witnessVotingNumber) = (0, 0, UnknownGrant, 0);
     }
 
@@ -121,11 +122,13 @@ public sealed partial class QuorumNode
     /// Handles a member's report of the latest grant that excluded it. The minimum is kept and one report is enough, because a grant that
     /// no member knows of excluded all of them.
     /// </summary>
-    private bool OnLastGrantElsewhereMessage(RingId ring, ref StateReader reader)
+    private bool OnLastGrantElsewhereMessage(NodeId sender, RingId ring, ref StateReader reader)
     {
         var number = reader.ReadUInt32();
         if (!reader.IsComplete) return false;
-        if (IsCurrentRing(ring) && !_isInTransitionalView) _lastGrantWithoutMembers = Math.Min(_lastGrantWithoutMembers, number);
+        if (!IsCurrentRing(ring) || _isInTransitionalView) return true;
+        _lastGrantWithoutMembers = Math.Min(_lastGrantWithoutMembers, number);
+        if (sender == _self) _lastGrantWithoutSelf = number == UnknownGrant ? null : number;
         return true;
     }
 

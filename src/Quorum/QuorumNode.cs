@@ -112,7 +112,7 @@ public sealed partial class QuorumNode
             QuorumMessageKind.Witness => OnWitnessMessage(now, delivery.Sender, ring, ref reader, effects),
             QuorumMessageKind.WitnessVotingNumber => OnWitnessVotingNumberMessage(now, ring, ref reader, effects),
             QuorumMessageKind.LastGrantElsewhere when _supportedProtocolVersion >= ProtocolFeatures.WitnessGrantHistory =>
-                OnLastGrantElsewhereMessage(ring, ref reader),
+                OnLastGrantElsewhereMessage(delivery.Sender, ring, ref reader),
             QuorumMessageKind.ProtocolVersion when _supportedProtocolVersion >= ProtocolFeatures.VersionNegotiation =>
                 OnProtocolVersionMessage(now, delivery.Sender, ring, ref reader, effects),
             _ => false,
@@ -340,6 +340,9 @@ public sealed partial class QuorumNode
         Lease = decision.IsQuorate ? _lease : null,
         WitnessGrantHolders = [.. _grantHolders],
         WitnessGrantNumber = _grantNumber,
+        LastWitnessGrantWithoutSelf = _grantHolders.Contains(_self) ? _lastGrantWithoutSelf : null,
+        WitnessVotes = ActiveOptions.Witness == WitnessAlgorithm.None ? 0 : ActiveOptions.WitnessVotes,
+        TieBreakerNode = QuorumRule.FindTieBreakerNode(ActiveOptions, Record.Voting.LastPrimaryMembers),
         MinimumEra = _minimumEra,
         LongestLeases = LongestLeases,
         ProtocolVersion = Record.Voting.ProtocolVersion,
@@ -368,7 +371,8 @@ public sealed partial class QuorumNode
             && state.NodesBlockingUpgrade.SequenceEqual(State.NodesBlockingUpgrade);
         var hasSameDetails = state.LongestLeases == State.LongestLeases && state.WitnessGrantNumber == State.WitnessGrantNumber
             && state.MinimumEra == State.MinimumEra && state.NodesQuorateAlone.SequenceEqual(State.NodesQuorateAlone)
-            && state.PossiblyActiveAbsentNodes.SequenceEqual(State.PossiblyActiveAbsentNodes);
+            && state.PossiblyActiveAbsentNodes.SequenceEqual(State.PossiblyActiveAbsentNodes)
+            && state.LastWitnessGrantWithoutSelf == State.LastWitnessGrantWithoutSelf && state.TieBreakerNode == State.TieBreakerNode;
         State = state;
         if (!isSame) effects.Changed(state);
         else if (!hasSameDetails) effects.DetailsChanged(state);

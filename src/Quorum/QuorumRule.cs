@@ -141,9 +141,9 @@ public static class QuorumRule
     };
 
     /// <summary>Returns the node whose partition wins an even split, or null if no node qualifies.</summary>
-    private static NodeId? FindTieBreakerNode(QuorumOptions options, IReadOnlyList<NodeId> last)
+    internal static NodeId? FindTieBreakerNode(QuorumOptions options, IReadOnlyList<NodeId> last)
     {
-        if (last.Count == 0) return null;
+        if (last.Count == 0 || options.TieBreaker == TieBreakerKind.None) return null;
         switch (options.TieBreaker)
         {
             case TieBreakerKind.Lowest: return last[0];

@@ -55,6 +55,18 @@ public sealed record QuorumState(
     public uint WitnessGrantNumber { get; init; }
 
     /// <summary>
+    /// The latest grant of the witness to a ring without this node. Null unless this node holds the current grant and the witness knows
+    /// that number. Unlike the quorum decision, it differs between the members.
+    /// </summary>
+    public uint? LastWitnessGrantWithoutSelf { get; init; }
+
+    /// <summary>The votes of the witness under the committed configuration, granted or not; 0 if there is no witness.</summary>
+    public ulong WitnessVotes { get; init; }
+
+    /// <summary>The node whose partition would win an even split of this view; null without a tie-breaker.</summary>
+    public NodeId? TieBreakerNode { get; init; }
+
+    /// <summary>
     /// The lease durations to wait out for other nodes: the longest of any configuration that may still be in use somewhere.
     /// </summary>
     public LeaseDurations LongestLeases { get; init; }

@@ -70,7 +70,7 @@ internal sealed class DiskAcknowledgements
         return copy;
     }
 
-    private bool HasStored(NodeId member, LogPosition position) => _stored.TryGetValue(member, out var stored) && !position.IsAfter(stored);
+    public bool HasStored(NodeId member, LogPosition position) => _stored.TryGetValue(member, out var stored) && !position.IsAfter(stored);
 
     /// <summary>Returns true if all votes except those of the given nodes make a quorum.</summary>
     private static bool IsQuorumWithout(List<NodeId> nodes, QuorumState quorum)

@@ -23,7 +23,10 @@ internal sealed class InstanceStatusBuilder(
     public ResourceStatus Build(InstanceEntry entry)
     {
         var (activity, record, wish) = (entry.Activity, entry.Record, entry.Wish);
-        var finding = activity.ActiveGrant is { } grant ? DescribeGranted(entry, grant) : DescribeUngranted(entry);
+        var replicas = ReplicaSets.Describe(catalog, entry, quorum);
+        var finding = activity.ActiveGrant is { } grant ? DescribeGranted(entry, grant) : DescribeUngranted(entry, replicas);
+        if (replicas is { AreWritesBlocked: true } && finding.State is ResourceState.Starting or ResourceState.Running)
+            finding = finding with { Reason = ReplicaSentences.DescribeBlockedWrites(replicas) };
         var unmanaged = activity.GetNodesInDoubt(DoubtCause.Unmanaged);
         IReadOnlyList<NodeId> duplicates = finding.Owner is { } owner ? [.. unmanaged.Where(node => node != owner)] : [];
         var mayRunOutside = entry.Holder is not null && activity.Traits.ServesBothPartitions && Nodes.IsParted && !Nodes.IsClear;
@@ -41,6 +44,9 @@ internal sealed class InstanceStatusBuilder(
             UnmanagedOn = finding is { Owner: null, Reason.Code: ReasonCodes.Unmanaged } ? unmanaged : duplicates,
             MayRunOutside = mayRunOutside,
             IsRemoved = activity.IsRemoved,
+            Replicas = entry.Spec is { Replication: not null, CopyOf: { } role }
+                ? ReplicaSets.Describe(catalog, catalog.Find(role), quorum)
+                : replicas,
             AwaitedProbes = activity.IsHeld ? [] : [.. activity.GetNodesInDoubt(DoubtCause.NotProbed).Where(node => node != entry.Holder)],
         };
     }
@@ -99,7 +105,7 @@ internal sealed class InstanceStatusBuilder(
         return new(ReasonCodes.ChangeDeferred, $"{change} is deferred, because {other.Name} could not start again: {cause}");
     }
 
-    private Finding DescribeUngranted(InstanceEntry entry)
+    private Finding DescribeUngranted(InstanceEntry entry, ReplicaSet? replicas)
     {
         var (activity, wish) = (entry.Activity, entry.Wish);
         if (ActivitySummary.FindRestartingNode(Nodes, activity) is { } restarting)
@@ -120,9 +126,18 @@ internal sealed class InstanceStatusBuilder(
             return new Finding(hasEnded ? ResourceState.Stopped : ResourceState.Unknown, null, placed);
         }
 
+        var transition = catalog.Replicas.Transitions.GetValueOrDefault(entry.Spec.ConfiguredName);
+        if (wish.Target is null && replicas is not null && ReplicaSentences.DescribeMissingPrimary(replicas) is var (cause, isStuck))
+            return new Finding(ResourceState.Blocked, null, cause, isStuck);
         if (wish.Target is not { } target)
-            return new Finding(ResourceState.Blocked, null, placed, NeedsOperator: true) { AwaitedNode = FindNodeNeedingProof(activity) };
-        if (StartConditions.FindWait(catalog, entry, target) is not { } wait) return new Finding(ResourceState.Blocked, null, placed);
+        {
+            return new Finding(ResourceState.Blocked, null, placed, NeedsOperator: transition is null)
+            { AwaitedNode = FindNodeNeedingProof(activity) };
+        }
+
+        if (StartConditions.FindWait(catalog, entry, target) is not { } wait)
+            return new Finding(
+                ResourceState.Blocked, null, transition is null ? placed : ReplicaSentences.DescribeTransitionWait(transition));
 
         var awaited = wait.Kind == WaitKind.Refused ? FindAwaitedNode(activity, wait.Refusal) : null;
         var needsOperator = awaited is { } node

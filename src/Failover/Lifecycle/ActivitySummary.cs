@@ -30,6 +30,7 @@ internal static class ActivitySummary
             ReturnsTo = record.Restart?.Node,
             RestartingOn = FindRestartingNode(catalog.Activity.Nodes, activity),
             IsBlocked = grant is null && IsBlocked(catalog, entry, adoptableOn),
+            Replicas = ReplicaSets.Describe(catalog, entry),
         };
     }
 

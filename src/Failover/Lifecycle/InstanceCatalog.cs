@@ -1,5 +1,6 @@
 using Membership.Failover.Activity;
 using Membership.Failover.Placement;
+using Membership.Failover.Replicas;
 using Membership.Links;
 
 namespace Membership.Failover.Lifecycle;
@@ -49,6 +50,8 @@ internal sealed class InstanceCatalog(ActivityTable activity)
 
     public IReadOnlyList<InstanceEntry> Entries => _entries;
 
+    public ReplicaTable Replicas { get; init; } = new();
+
     public InstanceEntry this[Instance instance] => _entries[instance.Index];
 
     /// <summary>Translates a resource's configuration into what the Activity part needs to know.</summary>
@@ -56,7 +59,7 @@ internal sealed class InstanceCatalog(ActivityTable activity)
     {
         IsExclusive = spec.Exclusive,
         ServesBothPartitions = spec.ServesBothPartitions,
-        CanProbe = spec.Capabilities.CanProbe,
+        CanProbe = spec.CanProbe,
         IsRunByKeeper = !spec.Capabilities.RunsInClient,
         RenameKey = spec.Capabilities.RunsInClient ? null : spec.Type,
         Only = spec.Only,
@@ -112,7 +115,7 @@ internal sealed class InstanceCatalog(ActivityTable activity)
 
     public InstanceCatalog Copy()
     {
-        var copy = new InstanceCatalog(activity.Copy()) { _indexes = _indexes };
+        var copy = new InstanceCatalog(activity.Copy()) { _indexes = _indexes, Replicas = Replicas.Copy() };
 
         // Not null: the copy has the same instances.
         copy._entries = Array.ConvertAll(

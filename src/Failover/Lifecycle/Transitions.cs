@@ -26,11 +26,17 @@ internal sealed class Transitions
     public static long Advance(InstanceCatalog catalog, Candidate[] members)
     {
         catalog.DropInactiveRemovedInstances();
+        ReplicaSets.DropStaleRequests(catalog);
         ChooseSurvivors(catalog);
         var steps = Plan(catalog, members);
         var transitions = new Transitions(catalog);
         foreach (var entry in catalog.Entries) transitions.WithdrawStaleReservation(entry);
-        foreach (var entry in catalog.Entries) transitions.Step(entry);
+        foreach (var entry in catalog.Entries)
+        {
+            if (!transitions.NeedsNotifications(entry)) transitions.Step(entry);
+            else if (entry.Spec.IsPrimaryRole) transitions.StepWithNotifications(entry);
+        }
+
         return steps;
     }
 
@@ -65,17 +71,53 @@ internal sealed class Transitions
 
     private void Step(InstanceEntry entry)
     {
-        if (entry.Activity.IsHeld) return;
-        if (entry.Activity.ActiveGrant is { } grant)
-        {
-            if (!grant.IsStopping && MustStop(entry) && !HasActiveFollowers(entry)) ActivityTable.Revoke(entry.Activity, grant.Node);
-        }
-        else if (entry.Wish.Target is { } target && StartConditions.FindWait(_catalog, entry, target) is null
-            && !IsLosingPrerequisite(entry, target))
-        {
-            Start(entry, target);
-        }
+        if (CanStep(entry)) TakeStep(entry);
     }
+
+    private bool CanStep(InstanceEntry entry)
+    {
+        if (entry.Activity.IsHeld) return false;
+        if (entry.Activity.ActiveGrant is { } grant)
+            return !grant.IsStopping && MustStop(entry) && !HasActiveFollowers(entry) && !IsNeededByLeavingPrimary(entry);
+        return entry.Wish.Target is { } target && StartConditions.FindWait(_catalog, entry, target) is null
+            && !IsLosingPrerequisite(entry, target);
+    }
+
+    private void TakeStep(InstanceEntry entry)
+    {
+        if (entry.Holder is { } holder) ActivityTable.Revoke(entry.Activity, holder);
+        else if (entry.Wish.Target is { } target) Start(entry, target);
+    }
+
+    /// <summary>Returns true for the primary role and the copies of an OCF agent with roles.</summary>
+    private bool NeedsNotifications(InstanceEntry entry) =>
+        entry.Spec is { Replication: not null, Capabilities.KeepsInSyncSet: false }
+        && _catalog.Find(entry.Spec.ConfiguredName) is { Spec: { IsPrimaryRole: true, Capabilities.KeepsInSyncSet: false } };
+
+    private void StepWithNotifications(InstanceEntry role)
+    {
+        Dictionary<RoleStep, InstanceEntry> due = [];
+        foreach (var entry in _catalog.FindAll(role.Name).Where(entry => !entry.Activity.IsHeld && NeedsNotifications(entry)))
+        {
+            var isLeaving = entry.Activity.ActiveGrant is { } grant && (grant.IsStopping || MustStop(entry));
+            if (isLeaving && entry.Holder is { } holder)
+                due.TryAdd(new(entry == role ? RoleAction.Demote : RoleAction.Stop, holder), entry);
+            if ((isLeaving || entry.Holder is null) && entry.Wish.Target is { } target)
+                due.TryAdd(new(entry == role ? RoleAction.Promote : RoleAction.Start, target), entry);
+        }
+
+        RoleTransitions.Advance(
+            _catalog, role, [.. due.Keys.OrderBy(static step => (step.Action, step.Node))],
+            step => (step.Action >= RoleAction.Start) == (due[step].Holder is null) && CanStep(due[step]), step => TakeStep(due[step]));
+    }
+
+    /// <summary>
+    /// A secondary outlasts a primary that stops with it, so that it stays in sync and the primary's last commits finish.
+    /// </summary>
+    private bool IsNeededByLeavingPrimary(InstanceEntry copy) =>
+        copy is { Spec: { CopyOf: { } name, Replication: not null }, AwaitsStopAfterFailure: false }
+        && _catalog.Find(name) is { Spec.IsPrimaryRole: true, Activity.ActiveGrant: { Phase: not GrantPhase.StopFailed } grant } role
+        && _catalog.Activity.Nodes.IsAnswering(grant.Node) && role.Wish.Target is null && IsLeaving(role, grant.Node);
 
     private void Start(InstanceEntry entry, NodeId target)
     {

@@ -181,7 +181,7 @@ internal sealed class ActivityProber(ReplicaContext context, KeeperTracker keepe
 
     private void Update(string name, ResourceSpec spec, InstanceView? instance, HashSet<string> current)
     {
-        if (!spec.Capabilities.CanProbe) return;
+        if (!spec.CanProbe) return;
         if (!_candidates.TryGetValue(name, out var candidate)) _candidates.Add(name, candidate = new ProbeCandidate(spec));
         candidate.Index = current.Count;
         candidate.Update(spec, instance, keeper.Entries.ContainsKey(name));

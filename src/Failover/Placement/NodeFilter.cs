@@ -61,6 +61,8 @@ internal sealed class NodeFilter(
                 return new Obstacle(node, ObstacleKind.NoCopy, name, clone.Name);
         }
 
+        if (facts[instance.Index].Replicas is { } replicas && replicas.FindObstacle(node) is { } cause)
+            return new Obstacle(node, ObstacleKind.NotPromotable, name, new PromotionRefusal(cause, replicas.Unheard));
         return taken?.GetValueOrDefault(node) is { } other ? new Obstacle(node, ObstacleKind.Apart, name, other) : null;
     }
 
@@ -121,6 +123,21 @@ internal sealed class NodeFilter(
         }
 
         return taken;
+    }
+
+    /// <summary>Keeps only the members whose copies have the highest promotion score. A score never displaces a primary.</summary>
+    public void DropLowerScores(Instance role, List<int> eligible, List<Obstacle> obstacles)
+    {
+        if (facts[role.Index] is not { Replicas: { } replicas, Holder: null } own) return;
+        var highest = eligible.Max(GetScore);
+        foreach (var member in eligible.FindAll(member => GetScore(member) < highest && members[member].Node != own.MovedTo))
+        {
+            eligible.Remove(member);
+            var refusal = new PromotionRefusal(PromotionObstacle.LowerScore, []);
+            obstacles.Add(new Obstacle(members[member].Node, ObstacleKind.NotPromotable, role.Name, refusal));
+        }
+
+        int GetScore(int member) => replicas.FindCopy(members[member].Node)?.Report?.Score ?? 0;
     }
 
     /// <summary>Keeps only the members with the fewest failing connectivity probes of the group and red health attributes.</summary>

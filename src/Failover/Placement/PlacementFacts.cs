@@ -63,6 +63,9 @@ internal sealed record PlacementFacts
 
     public NodeId? OnlyMovableTo { get; init; }
 
+    /// <summary>For a primary role, the state of its copies.</summary>
+    public ReplicaSet? Replicas { get; init; }
+
     public bool IsWanted => !IsStopped && !IsRemoved;
 
     /// <summary>The node whose capacity the instance uses now, or keeps during a restart.</summary>

@@ -101,6 +101,7 @@ internal sealed class PlacementPlanner(IReadOnlyList<PlacementFacts> facts, Cand
         var couldStay = own.Holder is { } holder && eligible.Contains(IndexOf(holder));
         if (couldStay) Filter.DropWithoutRunningCopies(group, own.Holder, eligible, obstacles);
         if (eligible.Count > 1) Filter.DropWorseConnected(group, eligible, obstacles);
+        if (eligible.Count > 1) Filter.DropLowerScores(head, eligible, obstacles);
         var (target, cause) = Choose(head, group, eligible);
         if (!couldStay || target == own.Holder || group.TrueForAll(instance => CanMove(facts[instance.Index], target)))
             return new Wish(target, cause, obstacles);

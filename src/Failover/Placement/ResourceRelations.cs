@@ -60,7 +60,7 @@ internal static class ResourceRelations
         }
 
         var name = instance.Spec.ConfiguredName;
-        if (!clones.TryGetValue(name, out var own)) return;
+        if (instance.Spec.IsPrimaryRole || !clones.TryGetValue(name, out var own)) return;
         instance.EarlierForms.AddRange(own.Copies.Append(byName.GetValueOrDefault(name)).OfType<Instance>().Where(other =>
             other.Index > instance.Index && (instance.Clone is null || other.Clone is null || other.MayRunOn(instance.Spec.Only[0]))));
     }

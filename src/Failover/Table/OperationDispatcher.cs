@@ -17,11 +17,12 @@ internal readonly struct OperationDispatcher(TableState state)
 
     public void Apply(NodeId sender, Operation operation)
     {
-        if (!ApplyToInstance(sender, operation) && !ApplyToNode(sender, operation)) Fencing.Apply(sender, operation);
+        if (!ApplyToInstance(sender, operation) && !ApplyToNode(sender, operation) && !ReplicaSets.Apply(Catalog, sender, operation))
+            Fencing.Apply(sender, operation);
 
         // An operator's command is acknowledged only once enough disks have it.
         if (operation is Operation.ResourceCommand or Operation.Standby or Operation.ConfirmAbsence or Operation.SkipProbe
-            or Operation.DepartureRecalled)
+            or Operation.DepartureRecalled or Operation.Promote or Operation.Rebuild)
             Activity.Disks.Await(Activity.Position);
     }
 

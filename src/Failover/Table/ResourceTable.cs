@@ -2,6 +2,7 @@ using Membership.Failover.Activity;
 using Membership.Failover.Explanation;
 using Membership.Failover.Fencing;
 using Membership.Failover.Lifecycle;
+using Membership.Failover.Replicas;
 using Membership.Links;
 using Membership.Quorum;
 using Membership.Replication;
@@ -84,6 +85,8 @@ internal sealed class ResourceTable(TableState state, Dictionary<ulong, IReadOnl
         (state.ConnectivityReports, state.HasPendingConnectivity) = (0, false);
         ActivateAgreedConfiguration();
         reconciliation.ApplyReports();
+        Catalog.Replicas.BeginView(position, members);
+        if (Catalog.Replicas.Records.Count > 0) Activity.Disks.Await(position);
         FencingSteps.BeginView(members);
         foreach (var entry in Catalog.Entries) InstanceEvents.OnViewBegan(Nodes, entry);
         Advance();
@@ -115,6 +118,10 @@ internal sealed class ResourceTable(TableState state, Dictionary<ulong, IReadOnl
     {
         UpdateEvacuation();
         PlacementSteps = Transitions.Advance(Catalog, state.GetCandidates());
+
+        // A member's file may still have a resource that the adopted table has never had.
+        if (state.Members.Values.All(member => member.Digest == state.Digest))
+            Catalog.Replicas.RemoveUnknown(name => Catalog.Find(name) is { Spec.IsPrimaryRole: true });
     }
 
     /// <summary>Computes the wishes without acting on them.</summary>
@@ -151,6 +158,18 @@ internal sealed class ResourceTable(TableState state, Dictionary<ulong, IReadOnl
     public IReadOnlyList<string> GetExclusiveResourcesOn(NodeId node) => TableMemories.GetGrantedTo(Activity, node);
 
     public TableMemory GetMemory() => TableMemories.Collect(Activity);
+
+    public IReadOnlyList<RememberedRecord> RememberRecords(NodeId node) => Catalog.Replicas.Remember(node);
+
+    public ReplicaSet? FindReplicaSet(string name) => ReplicaSets.Describe(Catalog, Catalog.Find(name), Quorum);
+
+    public bool IsAnyRecordInDoubt => Catalog.Replicas.Records.Values.Any(static entry => !entry.IsCurrent);
+
+    public bool IsRecordDurable(string name, NodeId author) =>
+        Quorum is { } quorum && Catalog.Replicas.Records.GetValueOrDefault(name) is { } entry
+        && RecordDurability.IsDurable(Activity, quorum, entry, author);
+
+    public bool CanStoreRecord(InSyncRecord record) => Quorum is { } quorum && RecordDurability.CanStore(Nodes, quorum, record.Voters);
 
     public FailoverState Describe(bool isLive) => new StatusBuilder(Catalog, state.CreateFencingPolicy(Quorum), Quorum)
     {

@@ -26,6 +26,7 @@ internal sealed class TableSimulation(ResourceTable table, QuorumState quorum)
         NodeId[] lost = [.. State.Members.Keys.Except(members)];
         ReportingMember[] reports = [.. members.Order().Select(CreateReport)];
         table.BeginView(new LogPosition(table.Position.Era + 1, 0), reports, earlierLeasesExpired: false);
+        if (quorum.WitnessGranted) table.Apply(members.Min(), new Operation.WitnessHistory(LastGrantWithoutSender: 0));
         AnswerProbes();
         ExpireLeases();
         List<FencingForecast> fenced = [];
@@ -103,7 +104,11 @@ internal sealed class TableSimulation(ResourceTable table, QuorumState quorum)
     private ReportingMember CreateReport(NodeId node)
     {
         if (!State.Members.TryGetValue(node, out var status))
-            return new ReportingMember(node, ulong.MaxValue, new MemberReport(KeeperState.Answering, false, State.Digest, []));
+        {
+            var joining = new MemberReport(KeeperState.Answering, false, State.Digest, []) { Records = table.RememberRecords(node) };
+            return new ReportingMember(node, ulong.MaxValue, joining);
+        }
+
         var held =
             from entry in State.Catalog.Entries
             from grant in entry.Activity.Grants
@@ -118,6 +123,8 @@ internal sealed class TableSimulation(ResourceTable table, QuorumState quorum)
             KeeperSession = Nodes.Keepers[node].Session,
             NotReady = status.ListNotReady(),
             Attributes = status.Attributes,
+            Copies = State.Catalog.Replicas.Reports.GetValueOrDefault(node, []),
+            Records = table.RememberRecords(node),
         };
         return new ReportingMember(node, Nodes.Keepers[node].Incarnation, report);
     }
@@ -135,7 +142,12 @@ internal sealed class TableSimulation(ResourceTable table, QuorumState quorum)
 
     private void CompleteTransitions()
     {
-        for (var round = 0; round < RoundsMax && (AnswerProbes() | CompleteOneRound()); round++) table.Advance();
+        // The copies of an OCF agent with roles act one after another.
+        var rounds = RoundsMax
+            + (ReplicaSimulation.RoundsPerCopy * State.Catalog.Entries.Count(static each => each.Spec.Replication is not null));
+        for (var round = 0; round < rounds
+            && (AnswerProbes() | CompleteOneRound() | ReplicaSimulation.CompleteOneRound(State.Catalog)); round++)
+            table.Advance();
     }
 
     private bool CompleteOneRound()

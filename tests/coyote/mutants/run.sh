@@ -201,7 +201,7 @@ cpu=$cpu_each
 for patch in "${bugs[@]}"; do
     name=$(basename "$patch" .patch)
     patch -p1 -s -F0 < "$patch" || broken "$name no longer applies; renew it"
-    sources=$(sed -n 's#^+++ b/\(src/[^/]*\)/.*#\1#p' "$patch" | sort -u)
+    sources=$(sed -n 's#^+++ b/\(\(src\|tests/support\)/[^/]*\)/.*#\1#p' "$patch" | sort -u)
     found=""
     tried=""
     for finder in $(finders_of "$patch"); do

@@ -15,10 +15,12 @@ public sealed class SimulationCampaign(SimulationRunOptions options)
     /// </summary>
     public const int FailuresMax = 100;
 
+    internal const int NetworkFaultKindCount = 5;
+
     private readonly Lock _gate = new();
     private readonly List<SimulationRunResult> _failedRuns = [];
     private readonly long[] _stepCountsByKind = new long[Enum.GetValues<StepKind>().Length];
-    private readonly long[] _networkFaultCounts = new long[5];
+    private readonly long[] _networkFaultCounts = new long[NetworkFaultKindCount];
     private int _runCount;
     private int _inconclusiveRunCount;
     private long _viewCount;

@@ -12,6 +12,7 @@ namespace Membership.Simulation;
 /// <param name="Services">Whether a run with keeper faults also has <see cref="ServiceFaults"/>. If null, the seed decides.</param>
 /// <param name="Readiness">Whether a run with keeper faults also has <see cref="ReadinessFaults"/>. If null, the seed decides.</param>
 /// <param name="Placement">Whether a run with keeper faults also has <see cref="PlacementFaults"/>.</param>
+/// <param name="Copies">Whether the run is one of <see cref="CopySimulator"/>, to which no other setting applies.</param>
 public sealed record SimulationRunOptions(
     int Nodes = 5,
     bool? LockContention = null,
@@ -19,13 +20,14 @@ public sealed record SimulationRunOptions(
     bool? Fencing = null,
     bool? Services = null,
     bool? Readiness = null,
-    bool Placement = false)
+    bool Placement = false,
+    bool Copies = false)
 {
     /// <summary>These settings as command-line arguments.</summary>
     public string CommandLineArguments =>
         (Nodes == 5 ? "" : $" --nodes {Nodes}") + FormatToggle(LockContention, "contention") + FormatToggle(KeeperFaults, "owners")
         + FormatToggle(Fencing, "fencing") + FormatToggle(Services, "services") + FormatToggle(Readiness, "readiness")
-        + (Placement ? " --placement" : "");
+        + (Placement ? " --placement" : "") + (Copies ? " --copies" : "");
 
     private static string FormatToggle(bool? isEnabled, string name) =>
         isEnabled switch { true => $" --{name}", false => $" --no-{name}", null => "" };

@@ -40,6 +40,15 @@ public class SimulationTests(ITestOutputHelper output)
     }
 
     [Fact]
+    public void Random_seeds_with_replicated_data_lose_no_write()
+    {
+        var baseSeed = (ulong)TestSeedSource.Next() << 10;
+        var runs = Enumerable.Range(0, 40).Select(number => CopySimulator.Run(baseSeed + (ulong)number, trace: null));
+
+        Assert.Empty(runs.Where(static run => run.Outcome == RunOutcome.Failed).Select(static run => $"{run.Seed}: {run.Violations[0]}"));
+    }
+
+    [Fact]
     public void Random_seeds_violate_no_invariant()
     {
         // The campaign in test.sh runs thousands of seeds. This is the small share that every `dotnet test` runs.

@@ -7,6 +7,9 @@ public sealed partial class SimulatedCluster
 {
     internal UnmanagedCopyChecker UnmanagedCopyChecker => field ??= new UnmanagedCopyChecker(this);
 
+    /// <summary>Operators give quorum to partitions without regard to the others, so a resource may get two owners.</summary>
+    public bool MayForceQuorum { get; set; }
+
     /// <summary>
     /// Checks the invariants for a resource start.
     /// I41: no node starts a resource that a lease still covers on another node, unless the resource may run in both partitions.
@@ -16,7 +19,7 @@ public sealed partial class SimulatedCluster
     /// </summary>
     internal void CheckResourceStart(SimulatedHost host, ResourceSpec spec, ulong startNumber, uint protocolVersion)
     {
-        if (KeeperTiming is not null && protocolVersion == 0) return;
+        if (MayForceQuorum || (KeeperTiming is not null && protocolVersion == 0)) return;
         if (ChecksStartsBeforeFencing && protocolVersion >= 2
             && Hosts.FirstOrDefault(other => other.Keeper.IsFencingHost(host)) is { } fencer)
             throw new InvariantViolationException(

@@ -78,6 +78,9 @@ internal sealed partial class VirtualKeeper(SimulatedCluster world, SimulatedHos
     /// <summary>The number of resource starts since the simulation began.</summary>
     public int ResourceStartCount { get; private set; }
 
+    /// <summary>Changes with each new keeper process.</summary>
+    public int Generation => _generation;
+
     /// <summary>True while the keeper is frozen or not running.</summary>
     public bool IsUnavailable => world.Now < _unavailableUntil;
 
@@ -182,6 +185,22 @@ internal sealed partial class VirtualKeeper(SimulatedCluster world, SimulatedHos
     /// <summary>Starts a probe in the order of the daemon's commands.</summary>
     public void HandleProbeCommand(ActivityProbe probe, Action<ActivityProbeResult> onResult) =>
         RunWhenAwake(NextCommandDelay(), () => host.Prober.Run(probe, onResult));
+
+    /// <summary>Passes an order to a copy, in the order of the daemon's commands.</summary>
+    public void HandleCopyCommand(Action pass) => RunWhenAwake(NextCommandDelay(), pass);
+
+    /// <summary>Returns the start number of the run of a resource that is neither waiting nor ending, or 0.</summary>
+    public ulong FindActiveRun(string name) => _resourceRuns.Values
+        .FirstOrDefault(run => run.Spec.Name == name && run is { IsWaitingForEarlierRun: false, IsStopping: false, HasLeaseExpired: false })
+        ?.StartNumber ?? 0;
+
+    /// <summary>Reports a primary role as running, which happens when the primary opens.</summary>
+    public void CompleteStart(string name, ulong startNumber)
+    {
+        if (_resourceRuns.GetValueOrDefault((name, startNumber)) is not { IsRunning: false } start) return;
+        start.IsRunning = true;
+        ReportStarted(start);
+    }
 
     /// <summary>Starts or stops the process of a managed resource behind the keeper's back, which notices at its next check.</summary>
     public void SetRunningByHand(string name, bool isRunning)
@@ -384,7 +403,7 @@ internal sealed partial class VirtualKeeper(SimulatedCluster world, SimulatedHos
     private void ScheduleStartCompletion(ResourceRun start) =>
         RunWhenAwake(Delays is { } delays ? RandomDelay(StepDelay, delays.MaxStartTime) : StepDelay, () =>
         {
-            if (!IsRunTracked(start) || start.HasLeaseExpired || start.IsStopping || start.IsRunning
+            if (!IsRunTracked(start) || start.HasLeaseExpired || start.IsStopping || start.IsRunning || start.Spec.IsPrimaryRole
                 || !Processes.Contains(start.StartNumber))
                 return;
             start.IsRunning = true;

@@ -1,0 +1,101 @@
+using Membership.Links;
+
+namespace Membership.Failover;
+
+/// <summary>Why an operator's <c>promote</c> or <c>rebuild</c> is refused.</summary>
+public enum BranchRefusalKind
+{
+    /// <summary>The node has no copy of the resource.</summary>
+    NoCopy,
+
+    /// <summary>The node's copy is not running, or its keeper has not examined it yet.</summary>
+    NotReported,
+
+    /// <summary>Another <c>promote</c> is in progress.</summary>
+    InProgress,
+
+    /// <summary>The node has the primary role.</summary>
+    IsPrimary,
+
+    /// <summary>The resource has a record, or the node's data was managed by a cluster before.</summary>
+    HasHistory,
+
+    /// <summary>The node's data may have writes that the chosen copy lacks.</summary>
+    MayBeAhead,
+
+    /// <summary>The node's data is incomplete, or its disk has failed.</summary>
+    NotUsable,
+
+    /// <summary>There is no open primary to copy from.</summary>
+    NoPrimary,
+
+    /// <summary>The node's copy is in sync.</summary>
+    IsInSync,
+
+    /// <summary>The resource is an OCF agent, which chooses its primary and copies its data itself.</summary>
+    AgentDecides,
+}
+
+/// <summary>A refusal, with the node that it concerns.</summary>
+public readonly record struct BranchRefusal(BranchRefusalKind Kind, NodeId Node);
+
+/// <summary>Decides when an operator may begin a branch or overwrite a copy.</summary>
+public static class BranchRule
+{
+    private const int NumberShift = 48;
+
+    /// <summary>Returns null if a branch may begin with the data on a node.</summary>
+    /// <param name="mayLoseWrites">The operator accepts that other copies may have acknowledged writes that this one lacks.</param>
+    public static BranchRefusal? CheckPromotion(ReplicaSet set, NodeId node, bool mayLoseWrites)
+    {
+        if (set.FindCopy(node) is not { } chosen) return new(BranchRefusalKind.NoCopy, node);
+        if (set.Request is { } request) return new(BranchRefusalKind.InProgress, request.Node);
+        if (!set.Spec.Capabilities.KeepsInSyncSet)
+        {
+            // An agent's start may be waiting for the durable attributes, so its copy need not be running.
+            if (!chosen.IsReachable) return new(BranchRefusalKind.NotReported, node);
+            return mayLoseWrites && !set.IsCurrent ? null : new(BranchRefusalKind.AgentDecides, node);
+        }
+
+        if (chosen.Report is not { } own) return new(BranchRefusalKind.NotReported, node);
+        if (set.Primary is { } primary && primary.Node != node) return new(BranchRefusalKind.IsPrimary, primary.Node);
+        if (own.State is CopyState.Failed or CopyState.Copying) return new(BranchRefusalKind.NotUsable, node);
+        if (mayLoseWrites) return null;
+        if (set.Record is not null) return new(BranchRefusalKind.HasHistory, node);
+        foreach (var copy in set.Copies)
+        {
+            if (copy.Report is not { } report) return new(BranchRefusalKind.NotReported, copy.Node);
+            if (report.Branch != 0 && set.Spec.Capabilities.MarksBranch) return new(BranchRefusalKind.HasHistory, copy.Node);
+            if (copy != chosen && report.State != CopyState.Empty && !IsBehind(report, own))
+                return new(BranchRefusalKind.MayBeAhead, copy.Node);
+        }
+
+        return null;
+    }
+
+    /// <summary>Returns null if the copy on a node may be replaced by a full copy of the primary.</summary>
+    public static BranchRefusal? CheckRebuild(ReplicaSet set, NodeId node)
+    {
+        if (set.FindCopy(node) is not { } copy) return new(BranchRefusalKind.NoCopy, node);
+        if (!set.Spec.Capabilities.KeepsInSyncSet) return new(BranchRefusalKind.AgentDecides, node);
+        if (set.Primary?.Node == node) return new(BranchRefusalKind.IsPrimary, node);
+        if (set.OpenPrimary is null) return new(BranchRefusalKind.NoPrimary, node);
+        if (copy.Report is null) return new(BranchRefusalKind.NotReported, node);
+        return set.GetSyncState(copy) == SyncState.InSync ? new(BranchRefusalKind.IsInSync, node) : null;
+    }
+
+    /// <summary>Creates the request for a promotion that <see cref="CheckPromotion"/> has allowed.</summary>
+    /// <param name="salt">Differs between any two requests, also in different partitions.</param>
+    internal static BranchRequest CreateRequest(ReplicaSet set, NodeId node, bool mayLoseWrites, ulong salt)
+    {
+        var highest = set.Copies.Select(static copy => copy.Report?.Branch ?? 0).Append(set.Record?.Branch ?? 0).Max();
+        var number = Math.Min((highest >> NumberShift) + 1, ushort.MaxValue);
+        var adoptsOthers = !mayLoseWrites && set.Spec.Capabilities.MarksBranch;
+        var claimants = set.Copies.Where(copy => copy.Node == node || (adoptsOthers && copy.Report is { State: not CopyState.Empty }));
+        return new BranchRequest(
+            node, (number << NumberShift) | (salt >> (64 - NumberShift)), [.. claimants.Select(static copy => copy.Node)]);
+    }
+
+    private static bool IsBehind(CopyReport copy, CopyReport chosen) =>
+        chosen.Position is { } ahead && copy.Position?.IsCoveredBy(ahead) == true;
+}

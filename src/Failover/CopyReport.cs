@@ -1,0 +1,143 @@
+using Membership.Links;
+using Membership.Quorum;
+
+namespace Membership.Failover;
+
+/// <summary>What a copy of replicated data is doing. The values are replicated, so they are never renumbered.</summary>
+public enum CopyState : byte
+{
+    /// <summary>The copy has no data yet.</summary>
+    Empty = 0,
+
+    /// <summary>The copy has data, accepts no writes, and follows no primary.</summary>
+    Idle = 1,
+
+    /// <summary>The copy is being rewound, cloned or resynchronized.</summary>
+    Copying = 2,
+
+    /// <summary>The copy receives the primary's writes.</summary>
+    Following = 3,
+
+    Primary = 4,
+
+    /// <summary>The copy has writes that the primary lacks (split brain), or belongs to another database.</summary>
+    Diverged = 5,
+
+    /// <summary>The copy's disk has failed, or its data cannot be opened.</summary>
+    Failed = 6,
+}
+
+/// <summary>How far the log of a copy that follows no primary reaches.</summary>
+/// <param name="Database">Identifies the database. Offsets of different databases or timelines cannot be compared.</param>
+/// <param name="WasReplica">The data came from a primary by replication, so it is a prefix of that timeline.</param>
+public sealed record CopyPosition(ulong Database, uint Timeline, ulong Offset, bool WasReplica)
+{
+    /// <summary>Returns true if the other copy provably has everything that this one has.</summary>
+    public bool IsCoveredBy(CopyPosition other) =>
+        WasReplica && Database == other.Database && Timeline == other.Timeline && Offset <= other.Offset;
+}
+
+/// <summary>The number of bytes by which a secondary is behind its primary.</summary>
+public readonly record struct CopyLag(NodeId Node, ulong Bytes);
+
+/// <summary>A member's report about its copy of a resource with roles. Every member of the view has it.</summary>
+/// <param name="Name">The name of the resource, without the node.</param>
+/// <param name="StartNumber">The start of the copy to which the report applies.</param>
+public sealed record CopyReport(string Name, ulong StartNumber, CopyState State)
+{
+    /// <summary>Identifies the content of the copy. It changes before the copy is rewound or overwritten; 0 if there is none.</summary>
+    public ulong Identity { get; init; }
+
+    /// <summary>The branch to which the data belongs; 0 if the cluster has never claimed the data.</summary>
+    public ulong Branch { get; init; }
+
+    /// <summary>The data is whole, so the copy can be promoted if it is in the in-sync set.</summary>
+    public bool IsUsable { get; init; }
+
+    /// <summary>Null unless the copy is idle and has replayed all of its log.</summary>
+    public CopyPosition? Position { get; init; }
+
+    /// <summary>While the copy is <see cref="CopyState.Copying"/>, the percentage done, if it is known.</summary>
+    public byte? Progress { get; init; }
+
+    /// <summary>The promotion score that an OCF agent has given the copy, or null.</summary>
+    public int? Score { get; init; }
+
+    /// <summary>A sentence about the state or the last error, or empty. No decision reads it.</summary>
+    public string Detail { get; init; } = "";
+
+    /// <summary>On the primary, the lag of each connected secondary.</summary>
+    public IReadOnlyList<CopyLag> Lags { get; init; } = [];
+
+    public bool Equals(CopyReport? other) =>
+        other is not null
+        && (Name, StartNumber, State, Identity, Branch, IsUsable, Position, Progress, Score, Detail)
+            == (other.Name, other.StartNumber, other.State, other.Identity, other.Branch, other.IsUsable, other.Position, other.Progress,
+                other.Score, other.Detail)
+        && Lags.SequenceEqual(other.Lags);
+
+    public override int GetHashCode() => HashCode.Combine(StartNumber, State, Identity);
+
+    internal static void WriteAll(StateWriter writer, IReadOnlyList<CopyReport> reports)
+    {
+        writer.WriteUInt16((ushort)reports.Count);
+        foreach (var report in reports) report.Write(writer);
+    }
+
+    internal static CopyReport[] ReadAll(ref StateReader reader)
+    {
+        var reports = new CopyReport[reader.ReadCount(3 * sizeof(ulong))];
+        for (var i = 0; i < reports.Length; i++) reports[i] = Read(ref reader);
+        return reports;
+    }
+
+    private void Write(StateWriter writer)
+    {
+        writer.WriteString(Name);
+        writer.WriteUInt64(StartNumber);
+        writer.WriteByte((byte)State);
+        writer.WriteUInt64(Identity);
+        writer.WriteUInt64(Branch);
+        writer.WriteBoolean(IsUsable);
+        writer.WriteBoolean(Position is not null);
+        if (Position is { } position)
+        {
+            writer.WriteUInt64(position.Database);
+            writer.WriteUInt32(position.Timeline);
+            writer.WriteUInt64(position.Offset);
+            writer.WriteBoolean(position.WasReplica);
+        }
+
+        writer.WriteBoolean(Progress is not null);
+        if (Progress is { } progress) writer.WriteByte(progress);
+        writer.WriteBoolean(Score is not null);
+        if (Score is { } score) writer.WriteUInt32((uint)score);
+        writer.WriteString(Detail);
+        writer.WriteUInt16((ushort)Lags.Count);
+        foreach (var lag in Lags)
+        {
+            writer.WriteNodeId(lag.Node);
+            writer.WriteUInt64(lag.Bytes);
+        }
+    }
+
+    private static CopyReport Read(ref StateReader reader)
+    {
+        var report = new CopyReport(reader.ReadString(), reader.ReadUInt64(), (CopyState)reader.ReadByte())
+        {
+            Identity = reader.ReadUInt64(),
+            Branch = reader.ReadUInt64(),
+            IsUsable = reader.ReadBoolean(),
+            Position = reader.ReadBoolean()
+                ? new CopyPosition(reader.ReadUInt64(), reader.ReadUInt32(), reader.ReadUInt64(), reader.ReadBoolean())
+                : null,
+            Progress = reader.ReadBoolean() ? reader.ReadByte() : null,
+            Score = reader.ReadBoolean() ? (int)reader.ReadUInt32() : null,
+            Detail = reader.ReadString(),
+        };
+        if (report.State > CopyState.Failed) reader.MarkFailed();
+        var lags = new CopyLag[reader.ReadCount(sizeof(ushort) + sizeof(ulong))];
+        for (var i = 0; i < lags.Length; i++) lags[i] = new CopyLag(reader.ReadNodeId(), reader.ReadUInt64());
+        return report with { Lags = lags };
+    }
+}

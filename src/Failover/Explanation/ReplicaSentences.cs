@@ -1,0 +1,91 @@
+using System.Diagnostics;
+using Membership.Links;
+
+namespace Membership.Failover.Explanation;
+
+/// <summary>Turns the state of a resource with roles into sentences that name the ways out.</summary>
+internal static class ReplicaSentences
+{
+    public static string GetCode(PromotionObstacle cause) => cause switch
+    {
+        PromotionObstacle.NoRecord => ReasonCodes.NeverPromoted,
+        PromotionObstacle.BranchPending => ReasonCodes.PromotionPending,
+        PromotionObstacle.NotInSync => ReasonCodes.NotInSync,
+        PromotionObstacle.NotReported => ReasonCodes.CopyNotExamined,
+        PromotionObstacle.Replaced => ReasonCodes.DataReplaced,
+        PromotionObstacle.NotUsable => ReasonCodes.DataNotUsable,
+        PromotionObstacle.RecordMayBeStale => ReasonCodes.RecordMayBeStale,
+        PromotionObstacle.NoScore => ReasonCodes.NoScore,
+        PromotionObstacle.LowerScore => ReasonCodes.LowerScore,
+        _ => throw new UnreachableException($"promotion obstacle {cause}"),
+    };
+
+    public static string Describe(NodeId node, PromotionRefusal refusal) => refusal.Cause switch
+    {
+        PromotionObstacle.NoRecord => $"the copy on node {node} has not been promoted yet",
+        PromotionObstacle.BranchPending => $"the copy on node {node} waits for an operator's promotion to complete",
+        PromotionObstacle.NotInSync => $"the copy on node {node} is not in sync",
+        PromotionObstacle.NotReported => $"the copy on node {node} is not running yet",
+        PromotionObstacle.Replaced => $"the data on node {node} was erased or replaced after it was in sync",
+        PromotionObstacle.NotUsable => $"the data on node {node} is incomplete or cannot be read",
+        PromotionObstacle.RecordMayBeStale =>
+            $"the copy on node {node} may lack writes that {WaitSentences.ListNodes(refusal.Unheard)} acknowledged alone",
+        PromotionObstacle.NoScore => $"the agent on node {node} has set no positive promotion score",
+        PromotionObstacle.LowerScore => $"the agent on node {node} has set a lower promotion score",
+        _ => throw new UnreachableException($"promotion obstacle {refusal.Cause}"),
+    };
+
+    /// <summary>Explains why no copy can be promoted, if the data is the reason. Returns null otherwise.</summary>
+    public static (CodedSentence Reason, bool NeedsOperator)? DescribeMissingPrimary(ReplicaSet set)
+    {
+        var name = set.Spec.Name;
+        if (!set.Spec.Capabilities.KeepsInSyncSet) return null;
+        if (set.Request is { } request)
+            return (new(ReasonCodes.PromotionPending, $"an operator is promoting the copy on node {request.Node}"), false);
+        if (set.Record is not { } record)
+            return (new(
+                ReasonCodes.NeverPromoted, $"no copy has been promoted yet; choose one with mbr resource promote {name} NODE"), true);
+        var force = $"to accept the loss of writes instead, use mbr resource promote {name} NODE --lose-writes";
+        if (!set.IsCurrent)
+            return (new(
+                ReasonCodes.RecordMayBeStale,
+                $"{WaitSentences.ListNodes(set.Unheard)} may have acknowledged writes alone, and is absent or has lost its state directory; "
+                + $"a copy is promoted when that node returns with its state; {force}"), true);
+        var present = set.Copies.Where(copy => copy.IsReachable && record.HasNode(copy.Node)).ToList();
+        if (present.Exists(copy => set.FindObstacle(copy.Node) is null)) return null;
+        if (present.Find(static copy => copy.Report is null) is { } starting)
+            return (new(
+                ReasonCodes.CopyNotExamined, $"it waits for the in-sync copy on node {starting.Node}, which is not running"), false);
+        var causes = record.InSync.Select(copy => present.Exists(each => each.Node == copy.Node) && set.FindObstacle(copy.Node) is { } cause
+            ? Describe(copy.Node, new PromotionRefusal(cause, []))
+            : $"the in-sync copy is on node {copy.Node}, which is absent");
+        return (new(ReasonCodes.NotInSync, $"no in-sync copy is available: {string.Join("; ", causes)}; {force}"), true);
+    }
+
+    /// <summary>Explains why the primary acknowledges no writes.</summary>
+    public static CodedSentence DescribeBlockedWrites(ReplicaSet set)
+    {
+        var inSync = set.Copies.Count(copy => copy.IsReachable && set.GetSyncState(copy) == SyncState.InSync);
+        var cause = inSync < set.Replication.MinInSync ? $"min_in_sync is {set.Replication.MinInSync}, and only the primary is in sync"
+            : set.IsCurrent ? "the in-sync set cannot be changed until the absent nodes return or, in two-node mode, are confirmed down"
+            : $"{WaitSentences.ListNodes(set.Unheard)} may have a newer in-sync record, and is absent or has lost its state directory";
+        return new(ReasonCodes.WritesBlocked, $"writes are blocked: {cause}");
+    }
+
+    public static CodedSentence DescribeTransitionWait(RoleTransition transition)
+    {
+        var action = transition.Step.Action switch
+        {
+            RoleAction.Demote => "demotion",
+            RoleAction.Stop => "stop",
+            RoleAction.Start => "start",
+            _ => "promotion",
+        };
+        var subject = $"the {action} on node {transition.Step.Node}";
+        return new(
+            ReasonCodes.AwaitsTransition,
+            transition.Phase == TransitionPhase.Acting
+                ? $"it waits for {subject}"
+                : $"it waits until the agent on {WaitSentences.ListNodes(transition.Awaited)} has been notified of {subject}");
+    }
+}

@@ -1,0 +1,111 @@
+using Membership.Links;
+using Membership.Quorum;
+using Membership.Replication;
+
+namespace Membership.Failover;
+
+/// <summary>The durable record of a resource with roles: the copies that have every acknowledged write.</summary>
+/// <remarks>
+/// A record is true from its submission until a later one is durable, and all that time the primary waits for each copy in it
+/// (invariant I63). docs/replicated-data-model.md has the argument.
+/// </remarks>
+/// <param name="Branch">
+/// The history that <c>mbr resource promote</c> began. The top 16 bits count the branches, and the others tell rivals apart.
+/// </param>
+/// <param name="InSync">The in-sync set, in ascending node order. Empty for OCF agents.</param>
+/// <param name="Authors">
+/// The nodes that may write a later record: those of the in-sync set, of a set that may not be durably replaced yet, and one that is about
+/// to join. In ascending order.
+/// </param>
+/// <param name="Voters">One set of voters, or the old and the new one during a change. Each must be satisfied.</param>
+public sealed record InSyncRecord(
+    ulong Branch, IReadOnlyList<CopyId> InSync, IReadOnlyList<NodeId> Authors, IReadOnlyList<RecordVoters> Voters)
+{
+    /// <summary>The position at which the record was ordered.</summary>
+    public LogPosition Version { get; init; }
+
+    /// <summary>The start number of the primary role that wrote the record; 0 before the first promotion of the branch.</summary>
+    public ulong RoleStart { get; init; }
+
+    /// <summary>The witness's grant to the view that wrote the record, or the latest earlier one.</summary>
+    public uint WitnessGrant { get; init; }
+
+    /// <summary>The durable attributes of an OCF agent, in the order of their names.</summary>
+    public IReadOnlyList<NodeAttribute> Attributes { get; init; } = [];
+
+    public bool IsNewerThan(InSyncRecord? other) =>
+        other is null || Branch > other.Branch || (Branch == other.Branch && Version.IsAfter(other.Version));
+
+    public bool HasNode(NodeId node) => InSync.Any(copy => copy.Node == node);
+
+    public bool Equals(InSyncRecord? other) =>
+        other is not null
+        && (Branch, Version, RoleStart, WitnessGrant) == (other.Branch, other.Version, other.RoleStart, other.WitnessGrant)
+        && InSync.SequenceEqual(other.InSync) && Authors.SequenceEqual(other.Authors) && Voters.SequenceEqual(other.Voters)
+        && Attributes.SequenceEqual(other.Attributes);
+
+    public override int GetHashCode() => Branch.GetHashCode();
+
+    internal void Write(StateWriter writer)
+    {
+        writer.WriteUInt64(Branch);
+        writer.WriteUInt16((ushort)InSync.Count);
+        foreach (var copy in InSync)
+        {
+            writer.WriteNodeId(copy.Node);
+            writer.WriteUInt64(copy.Identity);
+        }
+
+        writer.WriteUInt16((ushort)Voters.Count);
+        foreach (var voters in Voters) voters.Write(writer);
+        writer.WriteNodeIds(Authors);
+        writer.WritePosition(Version);
+        writer.WriteUInt64(RoleStart);
+        writer.WriteUInt32(WitnessGrant);
+        NodeAttribute.WriteAll(writer, Attributes);
+    }
+
+    internal static InSyncRecord Read(ref StateReader reader)
+    {
+        var branch = reader.ReadUInt64();
+        var inSync = new CopyId[reader.ReadCount(sizeof(ushort) + sizeof(ulong))];
+        for (var i = 0; i < inSync.Length; i++) inSync[i] = new CopyId(reader.ReadNodeId(), reader.ReadUInt64());
+        var voters = new RecordVoters[reader.ReadCount(sizeof(ulong))];
+        for (var i = 0; i < voters.Length; i++) voters[i] = RecordVoters.Read(ref reader);
+        if (voters.Length == 0) reader.MarkFailed();
+        return new InSyncRecord(branch, inSync, reader.ReadNodeIds(), voters)
+        {
+            Version = reader.ReadPosition(),
+            RoleStart = reader.ReadUInt64(),
+            WitnessGrant = reader.ReadUInt32(),
+            Attributes = NodeAttribute.ReadAll(ref reader),
+        };
+    }
+}
+
+/// <summary>The record that a member's own table had before a view.</summary>
+/// <param name="Remembers">The member has lost nothing that it ever stored of this branch.</param>
+/// <param name="WasCurrent">In its last primary view, this run of the member's daemon knew that no newer record was durable.</param>
+internal sealed record RememberedRecord(string Name, InSyncRecord Record, bool Remembers, bool WasCurrent)
+{
+    public static void WriteAll(StateWriter writer, IReadOnlyList<RememberedRecord> records)
+    {
+        writer.WriteUInt16((ushort)records.Count);
+        foreach (var each in records)
+        {
+            writer.WriteString(each.Name);
+            each.Record.Write(writer);
+            writer.WriteBoolean(each.Remembers);
+            writer.WriteBoolean(each.WasCurrent);
+        }
+    }
+
+    public static RememberedRecord[] ReadAll(ref StateReader reader)
+    {
+        var records = new RememberedRecord[reader.ReadCount(4 * sizeof(ulong))];
+        for (var i = 0; i < records.Length; i++)
+            records[i] = new RememberedRecord(
+                reader.ReadString(), InSyncRecord.Read(ref reader), reader.ReadBoolean(), reader.ReadBoolean());
+        return records;
+    }
+}

@@ -1,0 +1,108 @@
+using Membership.Failover.Activity;
+using Membership.Failover.Replicas;
+using Membership.Links;
+using Membership.Quorum;
+
+namespace Membership.Failover.Lifecycle;
+
+/// <summary>Builds the snapshot of a resource with roles from the table, and applies the operations on it.</summary>
+internal static class ReplicaSets
+{
+    /// <summary>Returns the snapshot for a primary role, or null for any other instance.</summary>
+    /// <param name="quorum">Null for a replicated decision, which must not read <see cref="ReplicaSet.CanStoreRecord"/>.</param>
+    public static ReplicaSet? Describe(InstanceCatalog catalog, InstanceEntry? role, QuorumState? quorum = null)
+    {
+        if (role is not { Spec.IsPrimaryRole: true }) return null;
+        var (nodes, table) = (catalog.Activity.Nodes, catalog.Replicas);
+        var entry = table.Records.GetValueOrDefault(role.Name);
+        return new ReplicaSet(
+            role.Spec, [.. ListCopies(catalog, role).Select(copy => DescribeCopy(catalog, copy))], entry?.Record,
+            entry is { IsCurrent: true })
+        {
+            Primary = role.Activity.ActiveGrant is { } grant
+                ? new PrimaryGrant(grant.Node, grant.Number, role.IsRunning, grant.IsStopping)
+                : null,
+            Request = table.Requests.GetValueOrDefault(role.Name),
+            Transition = table.Transitions.GetValueOrDefault(role.Name),
+            Unheard = entry is { IsCurrent: false }
+                ? [.. entry.Record.Authors.Where(node => !nodes.IsMember(node) || entry.Forgetful.Contains(node))]
+                : [],
+            CanStoreRecord = entry is not null && quorum is not null && RecordDurability.CanStore(nodes, quorum, entry.Record.Voters),
+        };
+    }
+
+    /// <summary>Returns the copies of a primary role, in table order. A removed copy counts only if the role is removed too.</summary>
+    public static IEnumerable<InstanceEntry> ListCopies(InstanceCatalog catalog, InstanceEntry role) =>
+        role.Instance.RequiredClones.Where(clone => clone.Name == role.Name)
+            .SelectMany(static clone => clone.Copies)
+            .Select(copy => catalog[copy])
+            .Where(copy => copy.Activity.IsRemoved == role.Activity.IsRemoved);
+
+    /// <summary>Applies an operation on a resource with roles. Returns false if it is of another kind or the resource is unknown.</summary>
+    public static bool Apply(InstanceCatalog catalog, NodeId sender, Operation operation)
+    {
+        var table = catalog.Replicas;
+        switch (operation)
+        {
+            case Operation.CopiesReported copies: table.Reports[sender] = copies.Reports; break;
+            case Operation.WitnessHistory history: table.OnWitnessHistory(sender, history.LastGrantWithoutSender); break;
+            case Operation.RecordProposed proposal when Describe(catalog, catalog.Find(proposal.Name)) is { } set:
+                if (!MayReplaceRecord(set, sender, proposal.Record)) break;
+                table.SetRecord(proposal.Name, proposal.Record, catalog.Activity.Position);
+                catalog.Activity.Disks.Await(catalog.Activity.Position);
+                break;
+            case Operation.Promote promote when Describe(catalog, catalog.Find(promote.Name)) is { } set:
+                if (BranchRule.CheckPromotion(set, promote.Node, promote.MayLoseWrites) is null)
+                    table.Requests[promote.Name] =
+                        BranchRule.CreateRequest(set, promote.Node, promote.MayLoseWrites, CreateSalt(catalog.Activity, sender));
+                break;
+            case Operation.ClaimFailed failed when table.Requests.GetValueOrDefault(failed.Name)?.Branch == failed.Branch:
+                table.Requests.Remove(failed.Name);
+                break;
+            case Operation.Notified notified: RoleTransitions.OnNotified(table, sender, notified); break;
+            default: return false;
+        }
+
+        return true;
+    }
+
+    /// <summary>Drops the promotions that cannot complete, so that none takes effect long after the operator has given up.</summary>
+    public static void DropStaleRequests(InstanceCatalog catalog)
+    {
+        if (catalog.Replicas.Requests.Count == 0) return;
+        foreach (var (name, request) in catalog.Replicas.Requests.ToList())
+        {
+            var isAlive = Describe(catalog, catalog.Find(name)) is { } set && !(set.Record?.Branch >= request.Branch)
+                && request.Claimants.All(node =>
+                    catalog.Activity.Nodes.IsMember(node)
+                        && (set.FindCopy(node)?.Report is not null || !set.Spec.Capabilities.KeepsInSyncSet));
+            if (!isAlive) catalog.Replicas.Requests.Remove(name);
+        }
+    }
+
+    private static bool MayReplaceRecord(ReplicaSet set, NodeId sender, InSyncRecord next)
+    {
+        if (set.Request is { } request) return sender == request.Node && next.Branch == request.Branch;
+        if (set.Record is not { } record) return !set.Spec.Capabilities.KeepsInSyncSet && set.Copies.All(static copy => copy.IsReachable);
+        if (!set.IsCurrent || (next.Branch, next.Version) != (record.Branch, record.Version)) return false;
+        if (!set.Spec.Capabilities.KeepsInSyncSet) return record.Authors.Contains(sender) || next.Authors.Contains(sender);
+        return set.Primary is { } primary && (primary.Node, primary.StartNumber) == (sender, next.RoleStart)
+            && next.InSync.Any(copy => copy.Node == sender && record.InSync.Contains(copy));
+    }
+
+    private static ReplicaCopy DescribeCopy(InstanceCatalog catalog, InstanceEntry copy)
+    {
+        var (node, nodes) = (copy.Spec.Only[0], catalog.Activity.Nodes);
+        var grant = copy.Activity.FindGrant(node);
+        var report = catalog.Replicas.Reports.GetValueOrDefault(node)
+            ?.FirstOrDefault(each => each.Name == copy.Spec.CopyOf && each.StartNumber == grant?.Number);
+        return new ReplicaCopy(node, nodes.IsMember(node) || nodes.IsRestarting(node), grant is { IsStopping: true }, report);
+    }
+
+    /// <summary>Incarnations are random, so two partitions get different values even at the same log position.</summary>
+    private static ulong CreateSalt(ActivityTable activity, NodeId sender)
+    {
+        const ulong GoldenRatio = 0x9E3779B97F4A7C15;
+        return (activity.Nodes.Keepers[sender].Incarnation + (activity.Position.Era << 32) + activity.Position.Step) * GoldenRatio;
+    }
+}

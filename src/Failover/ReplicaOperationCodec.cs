@@ -1,0 +1,68 @@
+using Membership.Quorum;
+
+namespace Membership.Failover;
+
+/// <summary>The wire format of the operations on resources with roles, since protocol version 4. Kind numbers are never reused.</summary>
+internal static class ReplicaOperationCodec
+{
+    public const byte FirstKind = 80;
+
+    /// <summary>Writes the operation, or returns false if it is of another kind.</summary>
+    public static bool TryWrite(StateWriter writer, Operation operation)
+    {
+        switch (operation)
+        {
+            case Operation.CopiesReported copies:
+                writer.WriteByte(80);
+                CopyReport.WriteAll(writer, copies.Reports);
+                return true;
+            case Operation.RecordProposed proposal:
+                WriteHeader(writer, 81, proposal.Name);
+                writer.WriteUInt64(proposal.Number);
+                proposal.Record.Write(writer);
+                return true;
+            case Operation.WitnessHistory history:
+                writer.WriteByte(82);
+                writer.WriteUInt32(history.LastGrantWithoutSender);
+                return true;
+            case Operation.Promote promote:
+                WriteHeader(writer, 83, promote.Name);
+                writer.WriteNodeId(promote.Node);
+                writer.WriteBoolean(promote.MayLoseWrites);
+                return true;
+            case Operation.ClaimFailed failed:
+                WriteHeader(writer, 84, failed.Name);
+                writer.WriteUInt64(failed.Branch);
+                return true;
+            case Operation.Rebuild rebuild:
+                WriteHeader(writer, 85, rebuild.Name);
+                writer.WriteNodeId(rebuild.Node);
+                return true;
+            case Operation.Notified notified:
+                WriteHeader(writer, 86, notified.Name);
+                writer.WriteUInt64(notified.Transition);
+                writer.WriteByte((byte)notified.Phase);
+                return true;
+            default: return false;
+        }
+    }
+
+    /// <summary>Reads an operation, or returns null if the kind is unknown.</summary>
+    public static Operation? Read(byte kind, ref StateReader reader) => kind switch
+    {
+        80 => new Operation.CopiesReported(CopyReport.ReadAll(ref reader)),
+        81 => new Operation.RecordProposed(reader.ReadString(), reader.ReadUInt64(), InSyncRecord.Read(ref reader)),
+        82 => new Operation.WitnessHistory(reader.ReadUInt32()),
+        83 => new Operation.Promote(reader.ReadString(), reader.ReadNodeId(), reader.ReadBoolean()),
+        84 => new Operation.ClaimFailed(reader.ReadString(), reader.ReadUInt64()),
+        85 => new Operation.Rebuild(reader.ReadString(), reader.ReadNodeId()),
+        86 => new Operation.Notified(reader.ReadString(), reader.ReadUInt64(), (TransitionPhase)reader.ReadByte()),
+        _ => null,
+    };
+
+    private static void WriteHeader(StateWriter writer, byte kind, string name)
+    {
+        writer.WriteByte(kind);
+        writer.WriteString(name);
+    }
+}

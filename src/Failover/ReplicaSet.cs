@@ -1,0 +1,151 @@
+using Membership.Links;
+
+namespace Membership.Failover;
+
+/// <summary>Why a copy cannot be promoted.</summary>
+public enum PromotionObstacle
+{
+    /// <summary>No copy has ever been promoted, or the record of it is lost.</summary>
+    NoRecord,
+
+    /// <summary>An operator's <c>promote</c> is beginning a new branch.</summary>
+    BranchPending,
+
+    /// <summary>The copy may lack acknowledged writes.</summary>
+    NotInSync,
+
+    /// <summary>The copy is not running, or its keeper has not examined it yet.</summary>
+    NotReported,
+
+    /// <summary>The data is not the one that the record names: it was erased, replaced or rewritten.</summary>
+    Replaced,
+
+    /// <summary>The data is incomplete, or its disk has failed.</summary>
+    NotUsable,
+
+    /// <summary>An absent node may have a newer record, without this copy.</summary>
+    RecordMayBeStale,
+
+    /// <summary>The OCF agent has not given the copy a positive promotion score.</summary>
+    NoScore,
+
+    /// <summary>The OCF agent has given another copy a higher promotion score.</summary>
+    LowerScore,
+}
+
+/// <summary>How a copy relates to the acknowledged writes.</summary>
+public enum SyncState
+{
+    /// <summary>There is no in-sync set: the resource is an OCF agent, or has never been promoted.</summary>
+    Unknown,
+
+    /// <summary>The copy is in the in-sync set.</summary>
+    InSync,
+
+    /// <summary>The copy replicates from the primary, and joins the in-sync set when it has caught up.</summary>
+    CatchingUp,
+
+    /// <summary>The copy replicates from the primary, and is configured never to join the in-sync set.</summary>
+    Async,
+
+    /// <summary>The copy may lack acknowledged writes, and does not replicate.</summary>
+    Outdated,
+
+    /// <summary>The data belongs to another branch or database. Only <c>mbr resource rebuild</c> touches it.</summary>
+    Diverged,
+}
+
+/// <summary>One configured copy of a resource with roles.</summary>
+/// <param name="IsReachable">The node is a member, or its daemon is restarting while the copy keeps running.</param>
+/// <param name="IsStopping">The cluster is stopping the copy.</param>
+/// <param name="Report">The report about the copy's current start; null if it is not running.</param>
+public sealed record ReplicaCopy(NodeId Node, bool IsReachable, bool IsStopping, CopyReport? Report);
+
+/// <summary>The grant of the primary role.</summary>
+/// <param name="IsRunning">The primary has opened, so secondaries may follow it.</param>
+public sealed record PrimaryGrant(NodeId Node, ulong StartNumber, bool IsRunning, bool IsStopping);
+
+/// <summary>An operator's request to begin a branch, until its first record is ordered.</summary>
+/// <param name="Node">The node whose data the branch begins with.</param>
+/// <param name="Claimants">That node, and the nodes whose data is provably behind and joins the branch as it is.</param>
+public sealed record BranchRequest(NodeId Node, ulong Branch, IReadOnlyList<NodeId> Claimants);
+
+/// <summary>A snapshot of the copies of a resource with roles. It is the same on all members of the view.</summary>
+/// <param name="Spec">The instance that stands for the primary role.</param>
+/// <param name="Copies">The configured copies, in ascending node order.</param>
+/// <param name="Record">The newest record that a member knows; null if there is none.</param>
+/// <param name="IsCurrent">No newer record can be durable. Otherwise no copy is promoted and the record is not changed.</param>
+public sealed record ReplicaSet(ResourceSpec Spec, IReadOnlyList<ReplicaCopy> Copies, InSyncRecord? Record, bool IsCurrent)
+{
+    public PrimaryGrant? Primary { get; init; }
+
+    public BranchRequest? Request { get; init; }
+
+    public RoleTransition? Transition { get; init; }
+
+    /// <summary>While the record is not current, the nodes that may have written a newer one and are absent or have lost it.</summary>
+    public IReadOnlyList<NodeId> Unheard { get; init; } = [];
+
+    /// <summary>The members are enough to make a new record durable.</summary>
+    public bool CanStoreRecord { get; init; }
+
+    /// <summary>The primary that secondaries may follow, or null.</summary>
+    public PrimaryGrant? OpenPrimary =>
+        Primary is { IsRunning: true, IsStopping: false } primary && primary.StartNumber == Record?.RoleStart ? primary : null;
+
+    /// <summary>There is a primary, but it cannot acknowledge writes until a node returns or an operator acts.</summary>
+    public bool AreWritesBlocked
+    {
+        get
+        {
+            if (Primary is null || Record is not { } record || !Spec.Capabilities.KeepsInSyncSet) return false;
+            var reachable = Copies.Count(copy => copy.IsReachable && GetSyncState(copy) == SyncState.InSync);
+            var needsNewRecord = reachable < record.InSync.Count || record.RoleStart != Primary.StartNumber;
+            return reachable < Replication.MinInSync || (needsNewRecord && !(IsCurrent && CanStoreRecord));
+        }
+    }
+
+    // Not null: only a primary role has a replica set.
+    public ReplicationSpec Replication => Spec.Replication!;
+
+    public ReplicaCopy? FindCopy(NodeId node) => Copies.FirstOrDefault(copy => copy.Node == node);
+
+    /// <summary>Returns true if the report is about data that must not follow the primary without a rebuild.</summary>
+    public bool IsDiverged(CopyReport report) =>
+        report.State == CopyState.Diverged
+        || (Spec.Capabilities.MarksBranch && Record is { } record && report.State != CopyState.Empty && report.Branch != record.Branch);
+
+    public SyncState GetSyncState(ReplicaCopy copy)
+    {
+        if (Record is not { } record || !Spec.Capabilities.KeepsInSyncSet) return SyncState.Unknown;
+        if (copy.Report is not { } report) return record.HasNode(copy.Node) ? SyncState.InSync : SyncState.Outdated;
+        if (record.InSync.Contains(new CopyId(copy.Node, report.Identity))) return SyncState.InSync;
+        if (IsDiverged(report)) return SyncState.Diverged;
+        if (OpenPrimary is null || report.State is not (CopyState.Following or CopyState.Copying)) return SyncState.Outdated;
+        return report.State == CopyState.Following && Replication.Async.Contains(copy.Node) ? SyncState.Async : SyncState.CatchingUp;
+    }
+
+    /// <summary>Returns the number of bytes by which a secondary is behind, or null if it does not replicate.</summary>
+    public ulong? FindLag(NodeId node) =>
+        OpenPrimary is { } primary && FindCopy(primary.Node)?.Report?.Lags.Where(lag => lag.Node == node).ToList() is [var found]
+            ? found.Bytes
+            : null;
+
+    /// <summary>Returns why the copy on a node cannot have the primary role, or null if it can.</summary>
+    public PromotionObstacle? FindObstacle(NodeId node)
+    {
+        var (report, isHolder) = (FindCopy(node)?.Report, Primary is { IsStopping: false } primary && primary.Node == node);
+        if (!Spec.Capabilities.KeepsInSyncSet)
+            return (isHolder ? report?.Score is not < 0 : report?.Score > 0) ? null : PromotionObstacle.NoScore;
+        if (Request is not null) return PromotionObstacle.BranchPending;
+        if (Record is not { } record) return PromotionObstacle.NoRecord;
+        if (!record.HasNode(node)) return PromotionObstacle.NotInSync;
+        if (report is null) return isHolder ? null : PromotionObstacle.NotReported;
+        if (!record.InSync.Contains(new CopyId(node, report.Identity))) return PromotionObstacle.Replaced;
+
+        // A primary that goes on is safe without a current record, because it still waits for every copy that could be promoted.
+        if (isHolder) return null;
+        if (!report.IsUsable) return PromotionObstacle.NotUsable;
+        return IsCurrent ? null : PromotionObstacle.RecordMayBeStale;
+    }
+}

@@ -1,0 +1,258 @@
+using Membership.Failover;
+
+namespace Membership.Virtual;
+
+/// <summary>
+/// A database with synchronous replication on one host, and the keeper's part in driving it, as src/Keeper/Replicas does.
+/// </summary>
+/// <remarks>
+/// The database goes on while its keeper is frozen or dead. A wider wait set takes effect late, as PostgreSQL's does. A rewind first
+/// destroys the log, and only the new identity shows that.
+/// </remarks>
+internal sealed class VirtualCopy(ReplicatedDatabase database, SimulatedCluster world, SimulatedHost host)
+{
+    private const long Millisecond = 1_000_000;
+
+    private readonly Dictionary<CopyId, int> _flushed = [];   // the log length that each secondary has confirmed to this primary
+    private ulong _copyStart;
+    private int _keeperGeneration;
+    private ulong _promotedUnder;
+    private CopyOrder.WaitFor? _effectiveWaitSet;
+    private long _waitSetEffectiveAt;
+    private CopyOrder.WaitFor? _writtenWaitSet;
+    private (VirtualCopy Primary, ulong RoleStart)? _upstream;
+    private KeeperMemory _memory = new();
+    private (CopyStatus? Status, int Session) _lastSent;
+
+    /// <summary>What the keeper knows. A new keeper process, and a new start of the copy, know nothing.</summary>
+    private sealed class KeeperMemory
+    {
+        public ulong LastOrder { get; set; }
+
+        public bool IsBusy { get; set; }
+
+        public bool IsCopying { get; set; }
+
+        public CopyOrder.WaitFor? WaitSet { get; set; }
+
+        public CopyId? Verified { get; set; }
+
+        public ulong FollowedStart { get; set; }
+    }
+
+    public VirtualData Data { get; private set; } = new();
+
+    public SimulatedHost Host => host;
+
+    /// <summary>The replication connections of this host fail until this time, although the ring may work.</summary>
+    public long DisconnectedUntil { get; set; }
+
+    public bool IsPrimary => IsRunning && _promotedUnder != 0 && host.Keeper.Processes.Contains(_promotedUnder);
+
+    private bool IsRunning => _copyStart != 0 && host.Keeper.Processes.Contains(_copyStart);
+
+    private CopyId Id => new(host.Id, Data.Identity);
+
+    /// <summary>Erases the data. A database that runs on it crashes.</summary>
+    public void Erase()
+    {
+        Crash();
+        Data = new VirtualData();
+    }
+
+    public void Crash()
+    {
+        host.Keeper.SetRunningByHand(ReplicatedDatabase.Name, isRunning: false);
+        host.Keeper.SetRunningByHand(ReplicatedDatabase.GetCopyName(host.Id), isRunning: false);
+        host.Keeper.Processes.Remove(_copyStart);
+    }
+
+    /// <summary>Lets the database accept a write, replicate and acknowledge, and lets the keeper observe it.</summary>
+    public void Tick()
+    {
+        NoticeRestarts();
+        if (IsPrimary)
+        {
+            if (world.Now >= _waitSetEffectiveAt) _effectiveWaitSet = _writtenWaitSet;
+            Data.Log.Add(database.NextWrite());
+            foreach (var secondary in ListStreaming()) Replicate(secondary);
+            Acknowledge();
+        }
+
+        SendStatus();
+    }
+
+    public void OnOrder(ulong copyStart, ulong number, CopyOrder order)
+    {
+        NoticeRestarts();
+        if (copyStart != _copyStart || !IsRunning) return;
+        world.WriteTraceLine(host, $"copy gets order {number}: {order} {string.Join(' ', (order as CopyOrder.WaitFor)?.Copies ?? [])}");
+        (_memory.LastOrder, _memory.IsBusy, _memory.Verified) = (number, true, null);
+        database.OnStep();
+        Later(() => CarryOut(order));
+    }
+
+    private void CarryOut(CopyOrder order)
+    {
+        switch (order)
+        {
+            case CopyOrder.Claim claim when !IsPrimary:
+                database.OnClaim(this, claim.Branch);
+                (Data.Branch, Data.Identity, _upstream) = (claim.Branch, database.NextIdentity(), null);
+                break;
+            case CopyOrder.Promote promote when promote.RoleStart == RoleStart && promote.Identity == Data.Identity && !IsPrimary:
+                (_promotedUnder, _upstream, _writtenWaitSet, _effectiveWaitSet, _memory.WaitSet) =
+                    (promote.RoleStart, null, null, null, null);
+                _flushed.Clear();
+                break;
+            case CopyOrder.WaitFor wait when wait.RoleStart == RoleStart && IsPrimary:
+                ApplyWaitSet(wait);
+                break;
+            case CopyOrder.Verify verify when IsPrimary:
+                Verify(verify.Copy, flushedThrough: null);
+                return;
+            case CopyOrder.Follow follow when !IsPrimary:
+                Follow(follow);
+                return;
+            default: break;
+        }
+
+        Finish();
+    }
+
+    private void ApplyWaitSet(CopyOrder.WaitFor wait)
+    {
+        database.CheckHasAllWrites(this, "opens");
+        var isWider = _effectiveWaitSet is { } before && wait.Copies.Except(before.Copies).Any();
+        (_writtenWaitSet, _memory.WaitSet) = (wait, wait);
+        _waitSetEffectiveAt = world.Now + (isWider ? database.DrawDelay() : 0);
+        if (!isWider) _effectiveWaitSet = wait;
+        host.Keeper.CompleteStart(ReplicatedDatabase.Name, wait.RoleStart);
+    }
+
+    /// <param name="flushedThrough">The end of the log when the wait set was seen to act; null until then.</param>
+    private void Verify(CopyId copy, int? flushedThrough)
+    {
+        var isStreaming = IsPrimary && ListStreaming().Any(secondary => secondary.Id == copy);
+        if (isStreaming && _flushed.GetValueOrDefault(copy) >= flushedThrough) _memory.Verified = copy;
+        if (!isStreaming || _memory.Verified is not null)
+        {
+            Finish();
+            return;
+        }
+
+        flushedThrough ??= _effectiveWaitSet == _writtenWaitSet ? Data.Log.Count : null;
+        Later(() => Verify(copy, flushedThrough));
+    }
+
+    private void Follow(CopyOrder.Follow order)
+    {
+        var primary = database.GetCopy(order.Primary);
+        (_upstream, _memory.FollowedStart, _memory.IsCopying) = (null, order.RoleStart, false);
+        var isOwnBranch = Data.Branch == order.Branch || Data.Branch == 0 || order.Permission == FollowPermission.Rebuild;
+        if (!isOwnBranch || !CanReach(primary, order.RoleStart))
+        {
+            Later(Finish, 300 * Millisecond);
+        }
+        else if (Data.Branch == order.Branch && primary.Data.Includes(Data.Log) && order.Permission != FollowPermission.Rebuild)
+        {
+            _upstream = (primary, order.RoleStart);
+            Finish();
+        }
+        else
+        {
+            Data.Identity = database.NextIdentity();
+            Data.Log.Clear();
+            (Data.Branch, _memory.IsCopying) = (order.Branch, true);
+            database.OnStep();
+            Later(() =>
+            {
+                if (CanReach(primary, order.RoleStart)) _upstream = (primary, order.RoleStart);
+                Finish();
+            });
+        }
+    }
+
+    private ulong RoleStart => host.Keeper.FindActiveRun(ReplicatedDatabase.Name);
+
+    private bool CanReach(VirtualCopy primary, ulong roleStart) =>
+        primary.IsPrimary && primary._promotedUnder == roleStart && primary._writtenWaitSet is not null
+        && world.Now >= Math.Max(DisconnectedUntil, primary.DisconnectedUntil)
+        && !world.Network.IsBlocked(host.NodeIndex, primary.Host.NodeIndex)
+        && !world.Network.IsBlocked(primary.Host.NodeIndex, host.NodeIndex);
+
+    private bool IsStreaming => IsRunning && _upstream is var (primary, roleStart) && CanReach(primary, roleStart);
+
+    private IEnumerable<VirtualCopy> ListStreaming() => database.Copies.Where(copy => copy._upstream?.Primary == this && copy.IsStreaming);
+
+    private void Replicate(VirtualCopy secondary)
+    {
+        var log = secondary.Data.Log;
+        if (database.IsReplicationLate()) return;
+        log.AddRange(Data.Log.Skip(log.Count));
+        _flushed[secondary.Id] = log.Count;
+    }
+
+    private void Acknowledge()
+    {
+        if (_effectiveWaitSet is not { } wait || (wait.Copies.Count == 0 && !wait.MayAcknowledgeAlone)) return;
+        database.OnAcknowledged(this, wait.Copies.Select(copy => _flushed.GetValueOrDefault(copy)).Append(Data.Log.Count).Min());
+    }
+
+    private void Finish()
+    {
+        (_memory.IsBusy, _memory.IsCopying) = (false, false);
+        database.OnStep();
+        SendStatus();
+    }
+
+    /// <summary>Continues the current order after a delay, unless it has been cancelled by then.</summary>
+    private void Later(Action action, long? delay = null)
+    {
+        var (memory, order) = (_memory, _memory.LastOrder);
+        host.Keeper.RunWhenAwake(delay ?? database.DrawDelay(), () =>
+        {
+            NoticeRestarts();
+            if (memory == _memory && order == memory.LastOrder && IsRunning) action();
+        });
+    }
+
+    private void NoticeRestarts()
+    {
+        var start = host.Keeper.Processes.Find(ReplicatedDatabase.GetCopyName(host.Id))?.StartNumber ?? 0;
+        if (start != _copyStart) (_promotedUnder, _upstream) = (0, null);
+        if (start != _copyStart || _keeperGeneration != host.Keeper.Generation) (_memory, _lastSent) = (new KeeperMemory(), default);
+        (_copyStart, _keeperGeneration) = (start, host.Keeper.Generation);
+    }
+
+    private void SendStatus()
+    {
+        if (!IsRunning || host.Keeper.IsUnavailable || host.AnsweredKeeperSession is not { } session) return;
+        var state = IsPrimary ? CopyState.Primary
+            : _memory.IsCopying ? CopyState.Copying
+            : IsStreaming ? CopyState.Following
+            : Data.Branch == 0 ? CopyState.Empty
+            : CopyState.Idle;
+        var report = new CopyReport(ReplicatedDatabase.Name, _copyStart, state)
+        {
+            Identity = Data.Identity,
+            Branch = Data.Branch,
+            IsUsable = Data.Branch != 0,
+        };
+        ConnectedCopy[] connected = IsPrimary
+            ? [.. ListStreaming().Select(static each => new ConnectedCopy(each.Host.Id, each.Data.Identity, true))]
+            : [];
+        var status = new CopyStatus(report, _memory.LastOrder, _memory.IsBusy)
+        {
+            RoleStart = RoleStart,
+            IsPromoted = IsPrimary,
+            WaitSet = IsPrimary ? _memory.WaitSet : null,
+            Verified = _memory.Verified,
+            Connected = _lastSent.Status?.Connected is { } before && before.SequenceEqual(connected) ? before : connected,
+            FollowedStart = _memory.FollowedStart,
+        };
+        if (_lastSent == (status, session)) return;
+        _lastSent = (status, session);
+        host.DeliverCopyStatus(session, status);
+    }
+}

@@ -1,0 +1,167 @@
+using Membership.Failover;
+using Membership.Quorum;
+
+namespace Membership.Virtual.Witness;
+
+/// <summary>
+/// A history of a replicated database: its first promotion, faults, and the recovery (I64). The simulator draws the choices from a seed,
+/// and the schedule explorer makes them itself.
+/// </summary>
+/// <param name="choose">Returns a number from 0 up to, but excluding, its argument.</param>
+/// <param name="advance">Lets at most some nanoseconds pass, until a condition holds.</param>
+/// <param name="act">Runs an action on the cluster.</param>
+public sealed class CopyScenario(SimulatedCluster world, Func<int, int> choose, Action<long, Func<bool>> advance, Action<Action> act)
+{
+    private const long Millisecond = 1_000_000;
+    private const long Second = 1000 * Millisecond;
+
+    /// <summary>Covers a witness decision, a repeated fencing attempt and the longest pause between retries of a failed resource.</summary>
+    private const long RecoveryTimeout = 150 * Second;
+
+    private static readonly long[] Pauses = [0, 3 * Millisecond, 30 * Millisecond, 400 * Millisecond, 2 * Second, 5 * Second, 12 * Second];
+
+    private VirtualWitness? _witness;
+
+    /// <summary>Data or state has been destroyed, or an operator has forced something. The recovery may then need an operator.</summary>
+    private bool _isBeyondRepair;
+
+    public ReplicatedDatabase Database { get; } =
+        new(world, world.InitialResources.Count(static spec => spec.CopyOf is not null), (ulong)choose(1 << 16));
+
+    /// <summary>Whether the faults include lost data, lost state directories, forced quorum and <c>--lose-writes</c>.</summary>
+    public bool IsDestructive { get; init; }
+
+    private IReadOnlyList<SimulatedHost> Hosts => world.Hosts;
+
+    /// <summary>Adds a database to the options of a cluster. Its primary is exclusive in two-node mode, and otherwise by choice.</summary>
+    public static SimulatedClusterOptions AddDatabase(SimulatedClusterOptions options, Func<int, int> choose)
+    {
+        var isExclusive = options.Quorum?.Mode == QuorumMode.TwoNode || choose(4) == 0;
+        var replication = new ReplicationSpec { MinInSync = choose(5) == 0 ? 2 : 1 };
+        return options with
+        {
+            Resources = ReplicatedDatabase.CreateResources(2 + choose(Math.Min(options.NodeCount, 3) - 1), isExclusive, replication),
+            KeeperTiming = new KeeperDelays { MaxResponseTime = Second / 10, MaxStartTime = Second / 5, MaxStopTime = Second / 5 },
+            RecallsConfirmations = true,
+            Fencing = !isExclusive ? null : new VirtualFencingOptions
+            {
+                PowerSupplyCounts = [.. Enumerable.Repeat(1, options.NodeCount)],
+                StatusAfterPowerLoss = PowerStatus.Off,
+                PowerOffTimeout = TimeSpan.FromSeconds(2),
+                TwoNodeFencingDelay = TimeSpan.FromSeconds(4),
+                MaxSwitchTime = Second / 2,
+                FalseSuccessRate = 0,
+                WatchdogTimeouts = [.. Enumerable.Repeat(0L, options.NodeCount)],
+                MaxBootTime = Second,
+                HungStopRate = 0,
+            },
+        };
+    }
+
+    /// <summary>Starts all nodes, promotes a copy, and waits until all copies are in sync.</summary>
+    public void Boot()
+    {
+        var quorum = Hosts[0].ConfigurationFile;
+        world.History.RequiresSingleQuoratePartition = world.History.RequiresPrimaryViewOverlap = false;
+        if (quorum.Witness != WitnessAlgorithm.None) _witness = new VirtualWitness(world, quorum.Witness, quorum.WitnessVotes);
+        foreach (var host in Hosts) act(() => host.Start(hasDisk: true));
+        Expect("the copies do not start", () => GetSet(Hosts[0]) is { } set && set.Copies.All(static copy => copy.Report is not null));
+        act(() =>
+            Hosts[0].SubmitOperatorCommand(new Operation.Promote(ReplicatedDatabase.Name, ChooseCopy().Host.Id, MayLoseWrites: false)));
+        Expect("the first promotion does not complete", IsHealthy);
+    }
+
+    /// <summary>Injects a fault or a repair, and lets time pass: a pause, or until some keeper has taken its next few steps.</summary>
+    public void Disturb()
+    {
+        var faults = new CopyFaults(world, Database, _witness, choose);
+        act(IsDestructive && choose(6) == 0 ? Destroy(faults) : faults.Choose());
+        if (choose(2) == 0)
+        {
+            var step = Database.StepCount + 1 + choose(8);
+            advance(8 * Second, () => Database.StepCount >= step);
+            advance(Pauses[choose(3)], static () => false);
+        }
+        else
+        {
+            advance(Pauses[choose(Pauses.Length)], static () => false);
+        }
+    }
+
+    /// <summary>Cuts the power of the primary, and checks that the others go on if they have quorum.</summary>
+    public void ExpectFailover()
+    {
+        var primary = Database.Copies.Single(static copy => copy.IsPrimary).Host;
+        act(primary.LosePower);
+        var before = Database.AcknowledgedCount;
+        Expect("writes do not resume without the primary", () => Database.AcknowledgedCount > before || Hosts.All(CannotGoOn));
+
+        bool CannotGoOn(SimulatedHost host) =>
+            host.Node is not { } node || (node.View?.Members.Count < Hosts.Count && host.LastTimeWithoutQuorum > 0 && !node.Quorum.IsQuorate
+                && _witness is null)
+            || GetSet(host) is { Replication.MinInSync: 2, Copies.Count: 2, OpenPrimary: not null, AreWritesBlocked: true };
+    }
+
+    /// <summary>Ends all faults, and checks that all copies get in sync and that writes are acknowledged.</summary>
+    public void Recover()
+    {
+        act(new CopyFaults(world, Database, _witness, choose).RepairAll);
+        var nextRepair = world.Now;
+        Expect("the database does not recover after the faults have ended", () =>
+        {
+            if (world.Now < nextRepair) return false;
+            nextRepair = world.Now + Second;
+            foreach (var host in Hosts.Where(static host => !host.IsRunning)) act(() => CopyFaults.PowerOn(host));
+            if (_isBeyondRepair) act(RepairAsOperator);
+            return IsHealthy();
+        });
+        var before = Database.AcknowledgedCount;
+        Expect("no write is acknowledged", () => Database.AcknowledgedCount > before || !IsHealthy());
+    }
+
+    private Action Destroy(CopyFaults faults)
+    {
+        _isBeyondRepair = true;
+        return faults.ChooseDestructive();
+    }
+
+    /// <summary>Does what the status advises: it rebuilds diverged copies, and accepts lost writes if nothing else helps.</summary>
+    private void RepairAsOperator()
+    {
+        if (GetSet(Hosts[0]) is not { } set || !AreAllTogether() || set.Copies.Any(static copy => copy.Report is null)) return;
+        foreach (var copy in set.Copies.Where(copy => set.GetSyncState(copy) == SyncState.Diverged))
+            Hosts[0].SubmitOperatorCommand(new Operation.Rebuild(ReplicatedDatabase.Name, copy.Node));
+        if (set is { IsCurrent: true, CanStoreRecord: true } && set.Copies.Any(copy => set.FindObstacle(copy.Node) is null)) return;
+        var node = set.Primary?.Node ?? Database.Copies.MaxBy(static copy => copy.Data.Log.Count)!.Host.Id;   // not null: there are copies
+        Database.MayLoseWritesOn.Add(node);
+        Hosts[0].SubmitOperatorCommand(new Operation.Promote(ReplicatedDatabase.Name, node, MayLoseWrites: true));
+    }
+
+    private bool AreAllTogether() =>
+        Hosts.All(
+            host => host is { IsLeaving: false, Node.Resources.IsPrimary: true } && host.LastRegularView?.Members.Count == Hosts.Count);
+
+    private bool IsHealthy() =>
+        AreAllTogether() && Database.Copies.Count(static copy => copy.IsPrimary) == 1
+        && Hosts.All(host => GetSet(host) is { OpenPrimary: not null, IsCurrent: true, Record.Voters.Count: 1 } set
+            && set.Copies.All(copy => copy.Report is not null && set.GetSyncState(copy) == SyncState.InSync));
+
+    private static ReplicaSet? GetSet(SimulatedHost host) => GetStatus(host)?.Replicas;
+
+    private static ResourceStatus? GetStatus(SimulatedHost host) =>
+        host.Node?.Resources is { IsPrimary: true, Resources: [var role, ..] } ? role : null;
+
+    private VirtualCopy ChooseCopy() => Database.Copies[choose(Database.Copies.Count)];
+
+    private void Expect(string failure, Func<bool> condition)
+    {
+        var isMet = false;
+        for (var deadline = world.Now + RecoveryTimeout; world.Now < deadline && !(isMet = condition());)
+            advance(Second / 10, static () => false);
+        if (isMet) return;
+        var states = Hosts.Select(static host => GetStatus(host) is { Replicas: { } set } role
+            ? $"node {host.Id}: {role.State} ({role.Reason}), {string.Join('/', set.Copies.Select(set.GetSyncState))}"
+            : $"node {host.Id}: {host.Node?.Quorum.Reason ?? "down"}");
+        throw new InvariantViolationException("I64", $"{failure}: {string.Join("; ", states)}");
+    }
+}

@@ -1,0 +1,67 @@
+using System.Diagnostics;
+using Membership.Invariants;
+using Membership.Links;
+using Membership.Quorum;
+using Membership.Virtual;
+using Membership.Virtual.Witness;
+
+namespace Membership.Simulation;
+
+/// <summary>Runs a <see cref="CopyScenario"/> for one seed, in a quorum mode that the seed selects.</summary>
+internal static class CopySimulator
+{
+    private const int FaultCount = 40;
+
+    private static readonly QuorumOptions[] Quorums =
+    [
+        Majority(3),
+        Majority(3),
+        Majority(5),
+        Majority(2) with { Mode = QuorumMode.TwoNode, WaitForAll = true },
+        Majority(2) with { Mode = QuorumMode.TwoNode, WaitForAll = true, WaitForAllTimeout = TimeSpan.FromSeconds(2) },
+        Majority(2) with { Witness = WitnessAlgorithm.FiftyFiftySplit, WitnessVotes = 1 },
+        Majority(2) with { Witness = WitnessAlgorithm.FiftyFiftySplit, WitnessVotes = 1 },
+        Majority(3) with { Witness = WitnessAlgorithm.LastManStanding, WitnessVotes = 2 },
+        Majority(2) with { TieBreaker = TieBreakerKind.Lowest },
+        Majority(4) with { TieBreaker = TieBreakerKind.Highest },
+        Majority(4) with { Mode = QuorumMode.LastManStanding, WaitForAll = true },
+        Majority(3) with { AllowDownscale = true },
+    ];
+
+    public static SimulationRunResult Run(ulong seed, Action<string>? trace)
+    {
+        var (began, random) = (Stopwatch.GetTimestamp(), new SeededRandom(seed));
+        var quorum = Quorums[random.Next(Quorums.Length)];
+        var options = CopyScenario.AddDatabase(
+            new SimulatedClusterOptions { NodeCount = quorum.Voters.Count, Quorum = quorum }, random.Next);
+        var world = new SimulatedCluster(options, seed, new KeyedHashCipherSuite()) { TraceSink = trace };
+        foreach (var host in world.Hosts) host.DiskLatency = (long)random.NextLogUniform(1e6, 3e8);
+        var scenario = new CopyScenario(world, random.Next, Advance, static action => action()) { IsDestructive = random.Chance(0.4) };
+        List<Violation> violations = [];
+        try
+        {
+            scenario.Boot();
+            for (var i = 0; i < FaultCount; i++) scenario.Disturb();
+            scenario.Recover();
+        }
+        catch (Exception thrown)
+        {
+            violations.Add(Simulator.ToViolation(thrown));
+        }
+
+        return new SimulationRunResult(
+            seed, violations.Count > 0 ? RunOutcome.Failed : RunOutcome.Passed, violations, world.TraceHash,
+            TimeSpan.FromMicroseconds(world.Now / 1000), Stopwatch.GetElapsedTime(began), world.EventsProcessed,
+            world.History.RegularViewCount, scenario.Database.AcknowledgedCount, 0, new int[Enum.GetValues<StepKind>().Length],
+            new long[SimulationCampaign.NetworkFaultKindCount], TimeSpan.Zero, default, world.FencingStatistics);
+
+        void Advance(long duration, Func<bool> until)
+        {
+            world.RunTo(world.Now + duration, until);
+            if (world.History.Violations is [var first, ..]) throw new InvariantViolationException(first.Id, first.Description);
+        }
+    }
+
+    private static QuorumOptions Majority(int nodes) =>
+        new() { Self = new NodeId(1), Voters = [.. Enumerable.Range(1, nodes).Select(static id => new Voter(new NodeId((ushort)id), 1))] };
+}
