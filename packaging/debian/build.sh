@@ -37,6 +37,7 @@ rm -rf "$files" "$work/man" "$work/symbols"
 install -D "$work/mbr/mbr" "$files/usr/bin/mbr"
 for program in membershipd membership-keeper; do install -D "$work/$program/$program" "$files/usr/sbin/$program"; done
 install -D src/Keeper/Ocf/Shims/ocf-shim "$files/usr/lib/membership/ocf-shim"
+install -D src/Keeper/Drbd/drbd-fence-peer "$files/usr/lib/membership/drbd-fence-peer"
 install -D -m 644 -t "$files/usr/lib/systemd/system" packaging/systemd/*.service
 install -d "$files/etc/membership"
 "$work/mbr/mbr" man --out "$work/man" >/dev/null

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using System.Threading.Channels;
 using Membership.Keeper.Ocf;
+using Membership.Keeper.Replicas;
 using Membership.Keeper.Resources;
 using Membership.Keeper.Watchdog;
 using Membership.KeeperContract;
@@ -22,6 +23,7 @@ internal sealed partial class HeldResources(
     UnmanagedResourceScanner scanner,
     WatchdogController watchdog,
     OcfNodeState ocf,
+    CopyRegistry copies,
     KeeperLog log)
 {
     private const string CgroupPrefix = "membership-";
@@ -56,6 +58,8 @@ internal sealed partial class HeldResources(
     {
         ocf.Attributes.Changed += SendAttributes;
         ocf.Warnings.Changed += ReportWarnings;
+        ocf.Durable.Requested += SendToCurrentDaemon;
+        copies.StatusChanged += SendCopyStatus;
         ControlGroup.RemoveAbandoned(CgroupPrefix, [.. records.Select(static record => record.Group)]);
         var adopted = records.Select(CreateAdoptedSupervisor).ToList();
         await types.GuardAdoptedAddressesAsync(records);
@@ -93,6 +97,8 @@ internal sealed partial class HeldResources(
                 _scanTargets.Add(seek);
             else if (command is KeeperCommand.Scan look) QueueScan(look.Number, from);
             else if (command is KeeperCommand.SetClusterState cluster) ocf.SetCluster(cluster);
+            else if (command is KeeperCommand.OrderCopy order) copies.Dispatch(order);
+            else if (command is KeeperCommand.AttributeAnswer answer) ocf.Durable.OnAnswer(answer);
             else if (command is KeeperCommand.Announce) AnnounceAddresses();
             else if (command is KeeperCommand.ConfigureWatchdog watchdogCommand)
                 watchdog.HandleCommand(watchdogCommand, status => SendWatchdogStatus(status, from));
@@ -150,6 +156,8 @@ internal sealed partial class HeldResources(
             [.. held, .. _finalStatusByName.Values], KeeperVersion.Text, watchdog.ReliableTimeoutMs, Fences: true,
             SupportsMaintenance: true, ReportsInactive: true, ReportsReadiness: true, SupportsAttributes: true));
         SendAttributes();
+        foreach (var copy in copies.All) SendCopyStatus(copy);
+        foreach (var request in ocf.Durable.ListUnanswered()) SendToCurrentDaemon(request);
         foreach (var supervisor in _supervisors) ReportProblem(supervisor);
         if (_handoverDone is not null) SendEvent(new KeeperEvent.Leaving());
     }
@@ -276,6 +284,24 @@ internal sealed partial class HeldResources(
         lock (_gate)
         {
             if (_daemonSupportsAttributes) SendEvent(new KeeperEvent.TransientAttributes(ocf.Attributes.GetValues()));
+        }
+    }
+
+    /// <summary>The status is read under the lock, so that the daemon never gets an older one after a newer one.</summary>
+    private void SendCopyStatus(IRoleCopy copy)
+    {
+        lock (_gate)
+        {
+            if (copy.Status is { } status) SendToCurrentDaemon(status);
+        }
+    }
+
+    /// <summary>Sends an event that daemons of earlier releases do not understand.</summary>
+    private void SendToCurrentDaemon(KeeperEvent keeperEvent)
+    {
+        lock (_gate)
+        {
+            if (_daemonSupportsAttributes) SendEvent(keeperEvent);
         }
     }
 

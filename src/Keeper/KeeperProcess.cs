@@ -5,11 +5,14 @@ using System.Runtime.InteropServices;
 using Membership.Keeper.Addresses;
 using Membership.Keeper.Commands;
 using Membership.Keeper.Containers;
+using Membership.Keeper.Drbd;
 using Membership.Keeper.Fencing;
 using Membership.Keeper.Mounts;
 using Membership.Keeper.Ocf;
+using Membership.Keeper.Postgres;
 using Membership.Keeper.Processes;
 using Membership.Keeper.Readiness;
+using Membership.Keeper.Replicas;
 using Membership.Keeper.Resources;
 using Membership.Keeper.Watchdog;
 using Membership.KeeperContract;
@@ -108,13 +111,18 @@ internal static class KeeperProcess
         var watchdog = new WatchdogController(
             watchdogs, new SystemdDescriptorStore(manager, hostQueries.CountStoredDescriptorsAsync), hostQueries.DetectHypervisorAsync,
             Path.Combine(options.RuntimeDirectory, WatchdogFileName), log);
-        var ocf = new OcfType(options.RuntimeDirectory, children, log);
+        var copies = new CopyRegistry();
+        var ocf = new OcfType(options.RuntimeDirectory, children, copies, log);
         IResourceType[] types =
-            [new MountType(options.RuntimeDirectory, children, log), ocf, new ContainerType(options.RuntimeDirectory, children, log)];
+        [
+            new MountType(options.RuntimeDirectory, children, log), ocf, new ContainerType(options.RuntimeDirectory, children, log),
+            new ReplicatedType("postgresql", copies, hold => new PostgresData(hold, children, () => ocf.Node.Cluster)),
+            new ReplicatedType("drbd", copies, hold => new DrbdData(hold, options.RuntimeDirectory, children, () => ocf.Node.Cluster)),
+        ];
         var scanner = new UnmanagedResourceScanner(options.RuntimeDirectory, interfaces, children, log, types);
         var resources = new HeldResources(
             stateFile, lease, new ResourceFactory(options.RuntimeDirectory, page, lease, interfaces, children, log, types),
-            scanner, watchdog, ocf.Node, log);
+            scanner, watchdog, ocf.Node, copies, log);
         // With an unlimited lease an operator has pinned the resources here. No other node takes them over, so no reset is needed.
         watchdog.Start(SystemdDescriptorStore.GetInheritedDescriptor(), () => !lease.IsExpired, () =>
             !resources.HasExclusiveResource || lease.IsUnlimited);

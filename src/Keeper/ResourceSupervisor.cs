@@ -165,7 +165,7 @@ internal sealed partial class ResourceSupervisor
         var cause = first == _resource.Ended
             ? new StopCause(await _resource.Ended, Failed: true, LeaseEnded: false, LeftoverStopTimeout)
             : new StopCause(failure, Failed: true, LeaseEnded: false, StopTimeout);
-        return Record is { State: HeldState.Running, Type: "ocf" or "mount" } ? await WaitForStopCommandAsync(cause) : cause;
+        return Record is { State: HeldState.Running, Type: "ocf" or "mount" or "drbd" } ? await WaitForStopCommandAsync(cause) : cause;
     }
 
     /// <summary>

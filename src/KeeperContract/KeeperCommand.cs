@@ -22,6 +22,8 @@ namespace Membership.KeeperContract;
 [JsonDerivedType(typeof(Fence), "power")]
 [JsonDerivedType(typeof(ConfigureWatchdog), "guard")]
 [JsonDerivedType(typeof(SetClusterState), "cluster")]
+[JsonDerivedType(typeof(OrderCopy), "order-copy")]
+[JsonDerivedType(typeof(AttributeAnswer), "attribute-answer")]
 public abstract record KeeperCommand
 {
     private KeeperCommand()
@@ -203,6 +205,32 @@ public abstract record KeeperCommand
     /// <param name="Nodes">All configured nodes, including those that are not members.</param>
     public sealed record SetClusterState(
         string Node, bool IsQuorate, IReadOnlyList<ClusterNodeState> Nodes, IReadOnlyList<ClusterResourceState> Resources) : KeeperCommand;
+
+    /// <summary>
+    /// Changes a copy of a resource with roles, and cancels the previous order if that is still in progress. The response is
+    /// <see cref="KeeperEvent.CopyObserved"/>. Sent only for a copy that the keeper has reported.
+    /// </summary>
+    /// <param name="Name">The name of the resource, without the node.</param>
+    /// <param name="Hold">The hold ID of the copy.</param>
+    /// <param name="Number">The number of the order, which increases within one hold.</param>
+    /// <param name="RoleHold">The hold ID of the primary role: the local one, or the one to follow.</param>
+    /// <param name="Copy">The copy to promote or to verify, or the primary to follow, whose identity is not given.</param>
+    /// <param name="Branch">The branch to claim or to follow.</param>
+    /// <param name="Notification">The values of <c>OCF_RESKEY_CRM_meta_notify_*</c>, by the rest of the name.</param>
+    public sealed record OrderCopy(
+        string Name,
+        ulong Hold,
+        ulong Number,
+        CopyAction Action,
+        ulong RoleHold = 0,
+        CopyReference? Copy = null,
+        ulong Branch = 0,
+        CopyWaitSet? WaitSet = null,
+        IReadOnlyDictionary<string, string>? Notification = null) : KeeperCommand;
+
+    /// <summary>The response to <see cref="KeeperEvent.AttributeRequest"/>.</summary>
+    /// <param name="Value">The attribute's durable value, or null if it has none.</param>
+    public sealed record AttributeAnswer(ulong Number, string? Value) : KeeperCommand;
 }
 
 /// <summary>The action that a fencing operation performs on a node's power.</summary>

@@ -20,6 +20,8 @@ namespace Membership.KeeperContract;
 [JsonDerivedType(typeof(FenceResult), "powered")]
 [JsonDerivedType(typeof(WatchdogStatus), "guarded")]
 [JsonDerivedType(typeof(TransientAttributes), "attributes")]
+[JsonDerivedType(typeof(CopyObserved), "copy")]
+[JsonDerivedType(typeof(AttributeRequest), "attribute-request")]
 public abstract record KeeperEvent
 {
     private KeeperEvent()
@@ -61,6 +63,37 @@ public abstract record KeeperEvent
     /// </summary>
     /// <param name="Values">The values by name, within the <see cref="TransientAttributeLimits"/>.</param>
     public sealed record TransientAttributes(IReadOnlyDictionary<string, string> Values) : KeeperEvent;
+
+    /// <summary>The state of a copy of a resource with roles, sent after <see cref="Inventory"/> and after each change.</summary>
+    /// <param name="Name">The name of the resource, without the node.</param>
+    /// <param name="Hold">The hold ID of the copy.</param>
+    /// <param name="LastOrder">The number of the last order that the keeper has accepted for this hold; 0 if none.</param>
+    /// <param name="IsBusy">That order is in progress. Otherwise the observation was made after it had ended.</param>
+    /// <param name="RoleHold">The hold ID of the primary role that the keeper holds and is not stopping; 0 if there is none.</param>
+    /// <param name="IsPromoted">The copy has been promoted under that hold.</param>
+    /// <param name="WaitSet">The wait set that this keeper applied last; null if the primary is closed or was adopted.</param>
+    /// <param name="Verified">The copy that the last order has verified.</param>
+    /// <param name="FollowedHold">The hold ID of the primary role that the copy was last ordered to follow.</param>
+    public sealed record CopyObserved(
+        string Name,
+        ulong Hold,
+        CopyObservation Data,
+        ulong LastOrder = 0,
+        bool IsBusy = false,
+        ulong RoleHold = 0,
+        bool IsPromoted = false,
+        CopyWaitSet? WaitSet = null,
+        CopyReference? Verified = null,
+        ulong FollowedHold = 0) : KeeperEvent;
+
+    /// <summary>
+    /// An OCF agent with roles reads or writes a durable attribute, and waits for <see cref="KeeperCommand.AttributeAnswer"/>. Unanswered
+    /// requests are repeated for a new daemon.
+    /// </summary>
+    /// <param name="Name">The name of the agent's resource, without the node.</param>
+    /// <param name="Key">The attribute, as <c>NODE/NAME</c>, or as <c>/NAME</c> for the whole cluster.</param>
+    /// <param name="Value">For a write, the new value, or null to delete the attribute.</param>
+    public sealed record AttributeRequest(string Name, ulong Number, string Key, bool IsWrite = false, string? Value = null) : KeeperEvent;
 
     /// <summary>The complete list of the watched resources that could not start on this node now.</summary>
     public sealed record Readiness(IReadOnlyList<MissingPrerequisite> NotReady) : KeeperEvent;

@@ -12,6 +12,8 @@ internal static class KeeperMessageValidator
         KeeperCommand.SetClusterState cluster => cluster.Nodes.All(static node =>
             TransientAttributeLimits.IsValid(node.Transient) && node.Configured.Values.All(static value => value is not null)),
         KeeperEvent.TransientAttributes attributes => TransientAttributeLimits.IsValid(attributes.Values),
+        KeeperCommand.OrderCopy order => Enum.IsDefined(order.Action) && order.Notification?.Values.Contains(null) != true,
+        KeeperEvent.CopyObserved copy => Enum.IsDefined(copy.Data.Activity),
         KeeperEvent.Inventory holding => holding.Resources.All(static resource => Enum.IsDefined(resource.State)),
         KeeperEvent.Readiness readiness => readiness.NotReady.All(static each => Enum.IsDefined(each.Fault)),
         KeeperEvent.Troubled troubled => Enum.IsDefined(troubled.Trouble),

@@ -6,7 +6,10 @@ namespace Membership.Linux;
 /// <remarks>Struct layouts and constants are for 64-bit Linux. They are identical on x86-64 and arm64.</remarks>
 public static unsafe partial class ProcessCalls
 {
+    public const int SignalHangUp = 1;
+    public const int SignalInterrupt = 2;
     public const int SignalKill = 9;
+    public const int SignalUser1 = 10;
     public const int SignalTerminate = 15;
     public const int SignalContinue = 18;
     public const int SignalStop = 19;

@@ -35,4 +35,9 @@ public static class ConfigurationLimits
 
     /// <summary>The maximum of <c>fencing.delay</c>.</summary>
     public static readonly TimeSpan FencingDelayMax = TimeSpan.FromHours(1);
+
+    /// <summary>
+    /// The most copies of a resource with roles. An agent's copies act one after another, and every member gets each plan.
+    /// </summary>
+    public const int RoleCopiesMax = 32;
 }

@@ -9,6 +9,9 @@ internal sealed record OcfAction(string Name, TimeSpan Timeout, TimeSpan Interva
     /// <summary>The check level at which validation includes the checks of this host, and not only those of the parameters.</summary>
     private const int HostValidationLevel = 10;
 
+    /// <summary>For <c>notify</c>, the values of <c>OCF_RESKEY_CRM_meta_notify_*</c>, by the rest of the name.</summary>
+    public IReadOnlyDictionary<string, string>? Notification { get; init; }
+
     /// <summary>A monitor action for a resource that need not be running. Many agents report "not running" only to a probe.</summary>
     public static OcfAction Probe(TimeSpan timeout) => new("monitor", timeout);
 

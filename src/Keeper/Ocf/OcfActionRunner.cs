@@ -54,7 +54,7 @@ internal sealed class OcfActionRunner(OcfAgent agent, HoldContext hold, string r
         pipe.Flush();
         agent.Output.BeginAction();
         var (process, ended) = children.Start(agent.CreateRequest(action) with { Output = pipe.Path, Group = _cgroup });
-        if (action.Name is "start" or "stop") RecordProcess(process);
+        if (action.Name is "start" or "stop" or "promote" or "demote") RecordProcess(process);
         ExitStatus? exit = null;
         try
         {

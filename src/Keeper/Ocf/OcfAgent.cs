@@ -45,7 +45,12 @@ internal sealed class OcfAgent(string resource, OcfSettings settings, string mar
     public string Instance => resource.Split('@')[0];
 
     /// <summary>The values of <c>OCF_RESKEY_CRM_meta_*</c> that are the same for every action, by the rest of the name.</summary>
-    public IReadOnlyDictionary<string, string> MetaAttributes { get; } = CreateMetaAttributes(settings.Copy);
+    public IReadOnlyDictionary<string, string> MetaAttributes { get; } = CreateMetaAttributes(settings);
+
+    public bool HasRoles => settings.Roles;
+
+    /// <summary>The copy has the primary role, or is being promoted.</summary>
+    public bool IsPrimary { get; set; }
 
     /// <summary>
     /// Reads the secret files. Returns the first error, or null. A parameter whose file is unusable keeps the value that was read last, so
@@ -97,20 +102,29 @@ internal sealed class OcfAgent(string resource, OcfSettings settings, string mar
         variables[$"{MetaPrefix}timeout"] = Format((long)action.Timeout.TotalMilliseconds);
         variables[$"{MetaPrefix}interval"] = Format((long)action.Interval.TotalMilliseconds);
         variables[$"{MetaPrefix}on_node"] = node.Cluster.Node;
+        if (HasRoles && action.Interval > TimeSpan.Zero) variables[$"{MetaPrefix}role"] = IsPrimary ? "Master" : "Slave";
+        foreach (var (name, value) in action.Notification ?? new Dictionary<string, string>())
+            variables[$"{MetaPrefix}notify_{name}"] = value;
         if (action.CheckLevel is { } level) variables["OCF_CHECK_LEVEL"] = variables[$"{ParameterPrefix}OCF_CHECK_LEVEL"] = Format(level);
         return new SpawnRequest([Path, action.Name], "/", ProgramEnvironment.Build(variables, marker));
     }
 
-    private static Dictionary<string, string> CreateMetaAttributes(OcfCopy? copy) => copy is null
-        ? []
-        : new()
+    private static Dictionary<string, string> CreateMetaAttributes(OcfSettings settings)
+    {
+        if (settings.Copy is not { } copy) return [];
+        var attributes = new Dictionary<string, string>
         {
             ["clone"] = Format(copy.Index),
             ["clone_max"] = Format(copy.Count),
             ["clone_node_max"] = "1",
             ["globally_unique"] = "false",
-            ["notify"] = "false",
+            ["notify"] = settings.Roles ? "true" : "false",
         };
+        if (!settings.Roles) return attributes;
+        attributes["promotable"] = "true";
+        foreach (var limit in (string[])["master_max", "master_node_max", "promoted_max", "promoted_node_max"]) attributes[limit] = "1";
+        return attributes;
+    }
 
     private static string Format(long number) => number.ToString(CultureInfo.InvariantCulture);
 }

@@ -34,6 +34,8 @@ internal sealed class OcfNodeState
 
     public OcfWarnings Warnings { get; }
 
+    public DurableAttributeClient Durable { get; } = new();
+
     public void SetCluster(KeeperCommand.SetClusterState cluster)
     {
         lock (_gate)

@@ -25,6 +25,7 @@ internal sealed class OcfResource : IResource
     private readonly CancellationTokenSource _abortStart = new();
     private readonly CancellationTokenSource _killRequested = new();
     private OcfTimes _times;
+    private AgentMetadata? _agentMetadata;
     private Task _starting = Task.CompletedTask;   // The start action, or what a restarted keeper does instead.
     private bool _mayBeActive;
     private bool _wasProbed;
@@ -59,6 +60,16 @@ internal sealed class OcfResource : IResource
 
     public bool IsStoppingGracefully => _isStopping && !_stopper.HasTimedOut;
 
+    /// <summary>The result of the last recurring monitor action, or null.</summary>
+    public OcfResult? LastMonitor { get; private set; }
+
+    /// <summary>The copy has the primary role, which the agent learns from its environment.</summary>
+    public bool IsPrimary
+    {
+        get => _agent.IsPrimary;
+        set => _agent.IsPrimary = value;
+    }
+
     private string Subject => $"agent {_agent.Name}";
 
     public async Task StartAsync(CancellationToken cancellationToken)
@@ -67,7 +78,7 @@ internal sealed class OcfResource : IResource
             throw new ResourceException($"{Subject} is not installed: {_agent.Path} does not exist. {_agent.Name.InstallationAdvice}");
         _shims.Start();
         var (metadata, metadataProblem) = await _metadata.GetAsync(_agent, cancellationToken);
-        _times = _settings.ResolveTimes(metadata);
+        UseMetadata(metadata);
         var secretError = _agent.ReadSecrets();
         // Probe before refusing anything: a failed start reports the resource as stopped, which must be true.
         var probe = await ProbeAsync(cancellationToken);
@@ -101,7 +112,7 @@ internal sealed class OcfResource : IResource
     {
         await _starting.WaitAsync(cancellationToken);
         _ = _agent.ReadSecrets();
-        var result = await _actions.RunAsync(
+        var result = LastMonitor = await _actions.RunAsync(
             new OcfAction("monitor", _times.CheckTimeout, _times.CheckInterval, _settings.CheckLevel), cancellationToken);
         if (result.IsDegraded != _isDegraded && result.IsRunning) _hold.Log($"{Subject}: {result}");
         _isDegraded = result.IsDegraded;
@@ -113,6 +124,18 @@ internal sealed class OcfResource : IResource
         var health = result.Code is null ? Health.NoResponse : isStopped || result.IsSetupError ? Health.Exited : Health.Unhealthy;
         return new HealthCheckResult(health, $"{Subject}: {result}") { IsStopped = isStopped };
     }
+
+    /// <summary>Runs <c>promote</c>, <c>demote</c> or <c>notify</c>, within the time that the agent advises.</summary>
+    /// <param name="notification">The values of <c>OCF_RESKEY_CRM_meta_notify_*</c>, or null.</param>
+    public async Task<OcfResult> RunRoleActionAsync(
+        string name, IReadOnlyDictionary<string, string>? notification, CancellationToken cancellationToken)
+    {
+        await Task.WhenAny(_starting).WaitAsync(cancellationToken);
+        var action = new OcfAction(name, _settings.ResolveRoleTimeout(_agentMetadata, name)) { Notification = notification };
+        return await _actions.RunAsync(action, cancellationToken);
+    }
+
+    public Task<OcfResult> ProbeRoleAsync() => _actions.RunAsync(OcfAction.Probe(_times.CheckTimeout), CancellationToken.None);
 
     public async Task WaitForNextCheckAsync(TimeSpan interval, CancellationToken cancellationToken)
     {
@@ -171,6 +194,8 @@ internal sealed class OcfResource : IResource
     private TimeSpan ChooseStopTimeout(TimeSpan requested) =>
         requested == TimeSpan.Zero || requested == TimeSpan.FromMilliseconds(_hold.Record.StopTimeoutMs) ? _times.StopTimeout : requested;
 
+    private void UseMetadata(AgentMetadata? metadata) => (_agentMetadata, _times) = (metadata, _settings.ResolveTimes(metadata));
+
     private async Task<OcfResult> ProbeAsync(CancellationToken cancellationToken)
     {
         var probe = await _actions.RunAsync(OcfAction.Probe(_times.CheckTimeout), cancellationToken);
@@ -185,7 +210,7 @@ internal sealed class OcfResource : IResource
         try
         {
             _shims.Start();
-            _times = _settings.ResolveTimes((await _metadata.GetAsync(_agent, CancellationToken.None)).Metadata);
+            UseMetadata((await _metadata.GetAsync(_agent, CancellationToken.None)).Metadata);
             await ProbeAsync(CancellationToken.None);
         }
         catch (ResourceException e)
@@ -197,6 +222,8 @@ internal sealed class OcfResource : IResource
     /// <summary>Refuses a start that cannot work. The stop after it would fail for the same reason, and fence the node.</summary>
     private async Task ValidateAsync(AgentMetadata metadata, OcfResult probe, CancellationToken cancellationToken)
     {
+        if (_settings.Roles && !(metadata.HasAction("promote") && metadata.HasAction("demote")))
+            throw new ResourceException($"{Subject} has no promote and demote actions. Delete roles from the resource");
         if (_settings.Validate && metadata.HasAction("validate-all")
             && await _actions.RunAsync(OcfAction.Validate(_times.ValidateTimeout), cancellationToken)
                 is { Code: not (OcfExitCode.Success or OcfExitCode.Unimplemented) } result)
@@ -214,7 +241,7 @@ internal sealed class OcfResource : IResource
         {
             _actions.OpenOutput();
             _shims.Start();
-            _times = _settings.ResolveTimes((await _metadata.GetAsync(_agent, CancellationToken.None)).Metadata);
+            UseMetadata((await _metadata.GetAsync(_agent, CancellationToken.None)).Metadata);
         }
         catch (ResourceException e)
         {

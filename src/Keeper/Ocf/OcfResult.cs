@@ -30,6 +30,8 @@ internal sealed record OcfResult(OcfAction Action, ExitStatus? Exit, string Expl
     /// <summary>Whether the resource runs, according to a monitor or start action.</summary>
     public bool IsRunning => IsDegraded || Code is OcfExitCode.Success or OcfExitCode.RunningPromoted;
 
+    public bool IsPrimary => Code is OcfExitCode.RunningPromoted or OcfExitCode.DegradedPromoted or OcfExitCode.FailedPromoted;
+
     public bool IsDegraded => Code is OcfExitCode.Degraded or OcfExitCode.DegradedPromoted;
 
     /// <summary>Whether the agent rejected its parameters or this host before it looked at the resource.</summary>

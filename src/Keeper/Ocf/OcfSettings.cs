@@ -14,6 +14,7 @@ namespace Membership.Keeper.Ocf;
 /// <param name="Validate">Whether <c>validate-all</c> runs before each start.</param>
 /// <param name="Copy">Present if the resource is one copy of a clone.</param>
 /// <param name="Health">See <see cref="ResourceCommonSettings"/>.</param>
+/// <param name="Roles">Whether one of the copies is promoted.</param>
 internal sealed record OcfSettings(
     string Agent,
     IReadOnlyDictionary<string, string>? Parameters = null,
@@ -27,7 +28,8 @@ internal sealed record OcfSettings(
     int? CheckLevel = null,
     bool Validate = true,
     OcfCopy? Copy = null,
-    HealthSettings? Health = null)
+    HealthSettings? Health = null,
+    bool Roles = false)
 {
     private static readonly SettingsReader Reader = new("ocf");
 
@@ -63,6 +65,15 @@ internal sealed record OcfSettings(
                 $"the value of parameter {parameter} contains a character that a shell acts on, and agents may pass it to one. "
                 + $"Change the value, or allow it with shell_parameters: [{parameter}]");
     }
+
+    /// <summary>
+    /// Returns the time for <c>promote</c>, <c>demote</c> or <c>notify</c>: the agent's advice, or the configured start timeout.
+    /// </summary>
+    public TimeSpan ResolveRoleTimeout(AgentMetadata? metadata, string action) =>
+        StartTimeoutMs is null && metadata?.Actions.FirstOrDefault(each => each.Name == action)?.Timeout is { } advice
+            && advice > TimeSpan.Zero
+            ? advice
+            : ResolveTimes(metadata).StartTimeout;
 
     /// <summary>Returns the configured times, and the agent's advice for the others.</summary>
     public OcfTimes ResolveTimes(AgentMetadata? metadata)

@@ -26,6 +26,9 @@ internal sealed class CommandOutputPipe : IDisposable
     /// <summary>Whether the beginning of the last command's output was dropped.</summary>
     public bool WasTruncated { get; private set; }
 
+    /// <summary>Called with each piece of output while a command runs, or null.</summary>
+    public Action<string>? OnOutput { get; set; }
+
     /// <summary>
     /// Runs a command and returns its exit status and output. The status is null if the command was killed because of a timeout or
     /// cancellation.
@@ -83,6 +86,7 @@ internal sealed class CommandOutputPipe : IDisposable
         while (total < OutputBytesMax && (int)Libc.Read(_pipe, chunk, ChunkBytes) is > 0 and var read)
         {
             _output.AddRange(new ReadOnlySpan<byte>(chunk, read));
+            OnOutput?.Invoke(Encoding.UTF8.GetString(chunk, read));
             WasTruncated |= _output.Count > OutputBytesMax;
             if (_output.Count > OutputBytesMax) _output.RemoveRange(0, _output.Count - (OutputBytesMax / 2));
             total += read;

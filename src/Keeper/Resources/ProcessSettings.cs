@@ -55,4 +55,7 @@ internal sealed record ProcessSettings(
 [JsonSerializable(typeof(ResourceCommonSettings))]
 [JsonSerializable(typeof(Mounts.MountSettings))]
 [JsonSerializable(typeof(Mounts.MountClaim))]
+[JsonSerializable(typeof(Postgres.PostgresSettings))]
+[JsonSerializable(typeof(Postgres.CopyMarker))]
+[JsonSerializable(typeof(Drbd.DrbdSettings))]
 internal sealed partial class SettingsJsonContext : JsonSerializerContext;

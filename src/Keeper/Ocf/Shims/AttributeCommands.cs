@@ -37,15 +37,21 @@ internal static class AttributeCommands
         var name = RequireName(options.Has("--promotion") ? GetPromotionScoreName(call, options) : options.Get("--name"));
         var node = options.Get("--node") ?? call.Node.Cluster.Node;
         var scope = GetScope(options);
-        if (options.Has("--update") || options.Has("--delete"))
+        var (isWrite, isDurable) =
+            (options.Has("--update") || options.Has("--delete"), scope != "status" && call.Caller is { Agent.HasRoles: true });
+        string? durable = null;
+        if (isDurable && !TryAccessDurable(call, scope == "nodes" ? node : null, name, isWrite, options.Get("--update"), out durable))
+            return ShimReply.Pending;
+        if (isWrite)
         {
-            return scope == "status"
-                ? Write(call, node, name, options.Get("--update"))
+            return scope == "status" ? Write(call, node, name, options.Get("--update"))
+                : isDurable ? ShimReply.Success()
                 : throw new ShimRefusalException(
-                    ShimReply.Unimplemented, $"cannot change {name}: only attributes with the lifetime reboot can be changed");
+                    ShimReply.Unimplemented,
+                    $"cannot change {name}: without roles, only attributes with the lifetime reboot can be changed");
         }
 
-        var value = scope switch
+        var value = durable ?? scope switch
         {
             "status" => ReadTransient(call, node, name),
             "nodes" => FindNode(call, node)?.Configured.GetValueOrDefault(name),
@@ -58,6 +64,35 @@ internal static class AttributeCommands
     /// <summary>The operator is not warned, because VirtualDomain tries this in every monitor action and works without it.</summary>
     public static ShimRefusalException RefuseUtilization() =>
         new(ShimReply.Unimplemented, "utilization attributes are not supported; configure has and needs instead", isReported: false);
+
+    /// <summary>Reads or writes an attribute that survives a restart of all nodes. Returns false until the daemon has answered.</summary>
+    /// <param name="node">Null for an attribute of the whole cluster.</param>
+    /// <param name="value">For a write, the new value, or null to delete the attribute.</param>
+    private static bool TryAccessDurable(ShimCall call, string? node, string name, bool isWrite, string? value, out string? durable)
+    {
+        var caller = call.RequireCaller();
+        var key = DurableAttributeClient.GetKey(node, name);
+        durable = call.Node.Durable.FindLastKnown(caller.Agent.Instance, key);
+        if (caller.IsProbe) return true;
+        if (caller.HasLeaseEnded())
+            throw new ShimRefusalException(ShimReply.NotConnected, $"cannot use {name}: this node's lease has expired", isReported: false);
+        if (value is not null) RequireValidValue(caller, name, value);
+        call.Waiting.Value ??= call.Node.Durable.SendAsync(caller.Agent.Instance, key, isWrite, value);
+        if (!call.Waiting.Value.IsCompletedSuccessfully) return false;
+        durable = call.Node.Durable.FindLastKnown(caller.Agent.Instance, key);
+        return !isWrite || value is null || durable is not null
+            ? true
+            : throw new ShimRefusalException(ShimReply.InvalidValue, $"cannot set {name}: the resource has too many durable attributes");
+    }
+
+    private static void RequireValidValue(ShimCaller caller, string name, string value)
+    {
+        if (!TransientAttributeLimits.IsValidValue(value) || caller.Agent.Output.Mask(value) != value)
+            throw new ShimRefusalException(
+                ShimReply.InvalidValue,
+                $"cannot set {name}: a value has at most {TransientAttributeLimits.BytesMax} bytes, and contains no quote, $, backquote, "
+                + "backslash, control character or secret");
+    }
 
     private static string GetPromotionScoreName(ShimCall call, ShimOptions options) =>
         "master-" + (options.Get("--promotion") is { Length: > 0 } resource
@@ -91,12 +126,8 @@ internal static class AttributeCommands
         if (node != call.Node.Cluster.Node)
             throw new ShimRefusalException(
                 ShimReply.Unimplemented, $"cannot change {name}: an agent can change only its own node's attributes");
+        if (value is not null) RequireValidValue(caller, name, value);
         if (value is null) call.Node.Attributes.Remove(name);
-        else if (!TransientAttributeLimits.IsValidValue(value) || caller.Agent.Output.Mask(value) != value)
-            throw new ShimRefusalException(
-                ShimReply.InvalidValue,
-                $"cannot set {name}: a value has at most {TransientAttributeLimits.BytesMax} bytes, and contains no quote, $, backquote, "
-                + "backslash, control character or secret");
         else if (!call.Node.Attributes.TrySet(name, new StoredAttribute(value, caller.Resource)))
             throw new ShimRefusalException(
                 ShimReply.InvalidValue, $"cannot set {name}: this node already has {TransientAttributeLimits.CountMax} attributes");

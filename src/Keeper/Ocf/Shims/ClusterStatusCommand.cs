@@ -21,7 +21,8 @@ internal static class ClusterStatusCommand
             .. cluster.Nodes.Select(FormatNode),
             "  </nodes>",
             "  <resources>",
-            .. cluster.Resources.SelectMany(FormatResource),
+            .. cluster.Resources.Where(static each => !each.IsPrimaryRole)
+            .SelectMany(each => FormatResource(each, IsPrimary(cluster, each))),
             "  </resources>",
             options.Has("--as-xml") ? "</crm_mon>" : "</pacemaker-result>",
         ]);
@@ -31,11 +32,18 @@ internal static class ClusterStatusCommand
         $"    <node name=\"{SecurityElement.Escape(node.Name)}\" id=\"{node.Id}\" online=\"{Format(node.IsMember)}\" standby=\"false\" "
         + "unclean=\"false\" type=\"member\"/>";
 
-    private static IEnumerable<string> FormatResource(ClusterResourceState resource)
+    /// <summary>Returns whether a copy is the running primary, or null if its resource has no roles.</summary>
+    public static bool? IsPrimary(KeeperCommand.SetClusterState cluster, ClusterResourceState copy) =>
+        cluster.Resources.FirstOrDefault(each => each.IsPrimaryRole && each.Name == copy.Name.Split('@')[0]) is { } role
+            ? role.IsRunning && role.Node == copy.Node
+            : null;
+
+    private static IEnumerable<string> FormatResource(ClusterResourceState resource, bool? isPrimary)
     {
+        var role = !resource.IsRunning ? "Stopped" : isPrimary switch { true => "Master", false => "Slave", null => "Started" };
         var agent = resource.Agent is null ? resource.Type : $"ocf:{resource.Agent}";
         yield return $"    <resource id=\"{SecurityElement.Escape(resource.Name.Split('@')[0])}\" "
-            + $"resource_agent=\"{SecurityElement.Escape(agent)}\" role=\"{(resource.IsRunning ? "Started" : "Stopped")}\" "
+            + $"resource_agent=\"{SecurityElement.Escape(agent)}\" role=\"{role}\" "
             + $"active=\"{Format(resource.IsRunning)}\" orphaned=\"false\" managed=\"true\" failed=\"{Format(resource.IsFailed)}\">";
         if (resource is { IsRunning: true, Node: { } node }) yield return $"      <node name=\"{SecurityElement.Escape(node)}\"/>";
         yield return "    </resource>";

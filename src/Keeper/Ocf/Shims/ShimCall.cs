@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using Membership.KeeperContract;
 
 namespace Membership.Keeper.Ocf.Shims;
@@ -13,6 +14,9 @@ internal sealed record ShimCaller(
 /// <param name="Caller">Null if the process belongs to no current hold or probe, or has cleared its environment.</param>
 internal sealed record ShimCall(string Command, IReadOnlyList<string> Arguments, ShimCaller? Caller, OcfNodeState Node)
 {
+    /// <summary>The state of a call that waits for the daemon, which is executed again after each answer.</summary>
+    public StrongBox<Task<string?>?> Waiting { get; init; } = new();
+
     /// <summary>Returns the cluster's state. A node whose lease has expired has no quorum, whatever its daemon reported last.</summary>
     /// <exception cref="ShimRefusalException">No daemon has sent the state yet.</exception>
     public KeeperCommand.SetClusterState GetCluster()
@@ -39,6 +43,9 @@ internal sealed record ShimReply(int ExitCode, IReadOnlyList<string> Lines)
     public const int InvalidValue = 65;
     public const int NotConnected = 102;
     public const int NotFound = 105;
+
+    /// <summary>Stands for a reply that is not known yet.</summary>
+    public static ShimReply Pending { get; } = new(-1, []);
 
     public static ShimReply Success(params IEnumerable<string> lines) => new(0, [.. lines]);
 }

@@ -67,13 +67,14 @@ internal static class ShimCommands
 
     private static ShimReply Locate(KeeperCommand.SetClusterState cluster, string resource, bool isQuiet)
     {
-        var instances = cluster.Resources.Where(each => each.Name.Split('@')[0] == resource).ToList();
+        var instances = cluster.Resources.Where(each => each.Name.Split('@')[0] == resource && !each.IsPrimaryRole).ToList();
         if (instances.Count == 0) return new ShimReply(ShimReply.NotFound, ["crm_resource: the resource is not configured"]);
-        var nodes = instances.Where(static each => each.IsRunning).Select(static each => each.Node).OfType<string>().ToList();
+        var running = instances.FindAll(static each => each is { IsRunning: true, Node: not null });
         return ShimReply.Success(
-            isQuiet ? nodes
-            : nodes.Count == 0 ? [$"resource {resource} is NOT running"]
-            : nodes.Select(node => $"resource {resource} is running on: {node}"));
+            isQuiet ? running.Select(static each => $"{each.Node}")
+            : running.Count == 0 ? [$"resource {resource} is NOT running"]
+            : running.Select(each =>
+                $"resource {resource} is running on: {each.Node}{(ClusterStatusCommand.IsPrimary(cluster, each) == true ? " Master" : "")}"));
     }
 
     // Agents only pass the result on to crm_mon, which ignores it.

@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using System.Globalization;
+using System.Runtime.CompilerServices;
 using System.Text;
 using Membership.Keeper.Processes;
 using Membership.KeeperContract;
@@ -25,6 +26,7 @@ internal sealed class ShimServer(OcfNodeState node, KeeperLog log)
     private readonly Lock _gate = new();
     private readonly ConcurrentDictionary<string, ShimCaller> _callers = [];
     private readonly string _calls = Path.Combine(node.Directory, "calls");
+    private readonly Dictionary<string, StrongBox<Task<string?>?>> _waitingCalls = [];   // by request path; used only by the serving thread
     private bool _isStarted;
 
     /// <param name="marker">The variable (NAME=VALUE) in the environment of the caller's processes.</param>
@@ -42,6 +44,7 @@ internal sealed class ShimServer(OcfNodeState node, KeeperLog log)
             InstallLinks();
             node.BeginPersisting();
             var announcements = NamedPipe.Open(Path.Combine(_calls, "announce"));
+            node.Durable.Answered += () => FileCalls.TryWrite(announcements, "\n"u8);
             var serving = Task.Factory.StartNew(
                 () => Serve(announcements), CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default);
             serving.StopProcessOnFailure("answering the commands of OCF agents");   // Fatal: every call would hang.
@@ -105,7 +108,8 @@ internal sealed class ShimServer(OcfNodeState node, KeeperLog log)
         {
             // Without a reader, the shim was killed, and its call is dropped.
             var reply = pipe < 0 ? ShimReply.Success() : Execute(requestPath);
-            if (reply is null) return;
+            if (reply is null || reply == ShimReply.Pending) return;
+            _waitingCalls.Remove(requestPath);
             File.Delete(requestPath);
             File.Delete(replyPath);
             if (pipe < 0) return;
@@ -132,7 +136,8 @@ internal sealed class ShimServer(OcfNodeState node, KeeperLog log)
         var caller = _callers.GetValueOrDefault(callerId);
         try
         {
-            return ShimCommands.Execute(new ShimCall(command, arguments, caller, node));
+            if (!_waitingCalls.TryGetValue(requestPath, out var waiting)) _waitingCalls[requestPath] = waiting = new();
+            return ShimCommands.Execute(new ShimCall(command, arguments, caller, node) { Waiting = waiting });
         }
         catch (ShimRefusalException refusal)
         {

@@ -1,0 +1,75 @@
+using System.Globalization;
+using System.Net;
+using Membership.Keeper.Mounts;
+using Membership.Settings.Drbd;
+
+namespace Membership.Keeper.Drbd;
+
+/// <summary>Runs DRBD's programs for one resource.</summary>
+internal sealed class DrbdCommands(string resource, MountCommandRunner runner)
+{
+    private const string ModuleVersionPath = "/sys/module/drbd/version";
+
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(60);
+
+    private List<DrbdVolume> _volumes = [];
+
+    /// <summary>Reads the resource's configuration, and refuses it unless it is safe.</summary>
+    /// <exception cref="ResourceException">The message lists the lines to change.</exception>
+    public async Task RequireSafeConfigurationAsync(string keeperDirectory, CancellationToken cancellationToken)
+    {
+        var file = await ReadConfigurationAsync(cancellationToken);
+        if (file.ListRequiredChanges(keeperDirectory) is { Count: > 0 } changes)
+            throw new ResourceException(
+                $"DRBD could lose acknowledged writes with its current settings. Change resource {resource} on both nodes: {string.Join(" ", changes)}");
+        if (File.Exists(ModuleVersionPath) && (await File.ReadAllTextAsync(ModuleVersionPath, cancellationToken)).Trim() is var version
+            && !version.StartsWith("8.4", StringComparison.Ordinal))
+            throw new ResourceException($"the kernel has DRBD {version}, and type drbd supports only DRBD 8.4, which is part of Linux");
+    }
+
+    public async Task<DrbdResourceFile> ReadConfigurationAsync(CancellationToken cancellationToken)
+    {
+        var dump = await runner.RunAsync(["drbdadm", "dump-xml", resource], Timeout, cancellationToken);
+        var file = DrbdResourceFile.Parse(dump.Output, resource)
+            ?? throw new ResourceException($"cannot read DRBD's resource {resource}: {dump}");
+        _volumes = file.ListVolumes(Dns.GetHostName());
+        return file;
+    }
+
+    public async Task<DrbdState> ReadStateAsync(CancellationToken cancellationToken)
+    {
+        var result = await runner.RunAsync(["drbdsetup", "events2", "--now", "--statistics", resource], Timeout, cancellationToken);
+        return result.IsSuccess ? DrbdState.Parse(result.Output) : throw new ResourceException($"cannot read DRBD's state: {result}");
+    }
+
+    /// <summary>Returns a number that differs between devices whose metadata was created separately.</summary>
+    public async Task<ulong> ReadIdentityAsync(CancellationToken cancellationToken)
+    {
+        var identity = 0UL;
+        foreach (var volume in _volumes)
+        {
+            var minor = volume.Minor.ToString(CultureInfo.InvariantCulture);
+            var result = await runner.RunAsync(
+                ["drbdmeta", minor, "v08", volume.MetadataDevice, volume.MetadataIndex, "read-dev-uuid"], Timeout, cancellationToken);
+            if (!result.IsSuccess || !ulong.TryParse(result.Output.Trim().Split('\n')[^1], NumberStyles.HexNumber, null, out var uuid))
+                throw new ResourceException($"cannot read DRBD's metadata on {volume.MetadataDevice}: {result}");
+            identity ^= uuid;
+        }
+
+        return Math.Max(identity, 1);
+    }
+
+    /// <summary>Runs <c>drbdadm</c>. Returns its error, or null.</summary>
+    /// <remarks>The command is not cancelled, because the kernel would complete it at an unknown time.</remarks>
+    public async Task<string?> TryAsync(params string[] arguments)
+    {
+        var result = await runner.RunAsync(["drbdadm", .. arguments, resource], Timeout, CancellationToken.None);
+        return result.IsSuccess ? null : $"{string.Join(' ', arguments)} {resource}: {result}";
+    }
+
+    /// <exception cref="ResourceException">The command has failed.</exception>
+    public async Task RunAsync(params string[] arguments)
+    {
+        if (await TryAsync(arguments) is { } error) throw new ResourceException(error);
+    }
+}

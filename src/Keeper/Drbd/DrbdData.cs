@@ -1,0 +1,200 @@
+using Membership.Keeper.Mounts;
+using Membership.Keeper.Processes;
+using Membership.Keeper.Replicas;
+using Membership.Keeper.Resources;
+using Membership.KeeperContract;
+using Membership.Linux;
+
+namespace Membership.Keeper.Drbd;
+
+/// <summary>One node's copy of a <c>drbd</c> resource.</summary>
+/// <remarks>
+/// While it is connected, DRBD waits for the peer by itself. When it loses the peer, it freezes writes and calls the fence-peer handler,
+/// which returns only with the <see cref="FencePeerPermit"/>. DRBD's own generation identifiers keep diverged copies from synchronizing.
+/// </remarks>
+internal sealed class DrbdData : IReplicatedData
+{
+    private static readonly TimeSpan PollInterval = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan RetryInterval = TimeSpan.FromMilliseconds(250);
+
+    private readonly HoldContext _hold;
+    private readonly string _keeperDirectory;
+    private readonly Func<KeeperCommand.SetClusterState> _getCluster;
+    private readonly DrbdCommands _drbd;
+    private readonly FencePeerPermit _permit;
+    private readonly DrbdConnectionKeeper _connection;
+    private ulong _identity;
+    private ulong _claimedBranch;
+    private string? _attachError;
+    private bool _wasBroughtUp;
+    private volatile bool _hasLeaseEnded;
+
+    /// <exception cref="ResourceException">The settings are invalid.</exception>
+    public DrbdData(HoldContext hold, string keeperDirectory, ChildProcesses children, Func<KeeperCommand.SetClusterState> getCluster)
+    {
+        var resource = DrbdSettings.Parse(hold.Record.Settings).Resource;
+        (_hold, _keeperDirectory, _getCluster) = (hold, keeperDirectory, getCluster);
+        var runner = new MountCommandRunner(
+            children, () => hold.OpenCommandOutput("drbd"), hold.MarkerVariable, ControlGroup.Find(hold.Record.Group));
+        _drbd = new DrbdCommands(resource, runner);
+        _permit = new FencePeerPermit(keeperDirectory, resource);
+        _connection = new DrbdConnectionKeeper(_drbd, hold.Log, TimeProvider.System);
+        _wasBroughtUp = hold.Record.State is not HeldState.Starting;
+    }
+
+    public async Task StartAsync(CancellationToken cancellationToken)
+    {
+        await _drbd.RequireSafeConfigurationAsync(_keeperDirectory, cancellationToken);
+        _permit.Remove();
+        _wasBroughtUp = true;
+
+        // Without metadata the hold goes on, so that an operator can rebuild the copy.
+        _attachError = await _drbd.TryAsync("adjust");
+
+        // A device that is in use stays primary, and the operator can promote this copy to take it over.
+        if ((await _drbd.ReadStateAsync(cancellationToken)).IsPrimary) _ = await _drbd.TryAsync("secondary");
+    }
+
+    public Task AdoptAsync(CancellationToken cancellationToken) => _drbd.ReadConfigurationAsync(cancellationToken);
+
+    public async Task<CopyObservation> ObserveAsync(CancellationToken cancellationToken)
+    {
+        var state = await _drbd.ReadStateAsync(cancellationToken);
+        if (state.Role is null && _attachError is null) throw new ResourceException("the DRBD resource was taken down outside the cluster");
+        if (state.HasFailedDisk)
+        {
+            _identity = 0;
+            return new CopyObservation(
+                CopyActivity.Failed, Detail: _attachError ?? "DRBD has detached the disk, probably after an I/O error");
+        }
+
+        if (_identity == 0) (_identity, _attachError) = (await _drbd.ReadIdentityAsync(cancellationToken), null);
+
+        // A closed primary must not connect, because the peer could be the old primary.
+        var isClosed = _permit.HasRole && !state.IsPrimary;
+        if (!isClosed && !_hold.Maintenance.IsSet) await _connection.KeepUpAsync(state);
+        return DrbdObservations.Describe(state, isClosed && state.IsStandAlone, _connection.IsRefused, FindPeer()) with
+        {
+            Identity = _identity,
+            Branch = _claimedBranch,
+        };
+    }
+
+    public Task WaitForChangeAsync(CancellationToken cancellationToken) => Task.Delay(PollInterval, cancellationToken);
+
+    /// <summary>DRBD declares data up to date only through a forced promotion.</summary>
+    public async Task ClaimAsync(ulong branch, CancellationToken cancellationToken)
+    {
+        if (!(await _drbd.ReadStateAsync(cancellationToken)).IsUpToDate)
+        {
+            _permit.Set(mayWriteAlone: true);
+            var error = await _drbd.TryAsync("primary", "--force");
+            _permit.Remove();
+            if (error is not null) throw new ResourceException(error);
+            await DemoteAsync(TimeSpan.FromMilliseconds(_hold.Record.StopTimeoutMs));
+        }
+
+        _claimedBranch = branch;
+    }
+
+    /// <summary>Without its peer, DRBD can be promoted only with the permit, so that is left to <see cref="WaitForAsync"/>.</summary>
+    public async Task PromoteAsync(ulong identity, CancellationToken cancellationToken)
+    {
+        var state = await _drbd.ReadStateAsync(cancellationToken);
+        if (!state.IsUpToDate || identity != _identity) throw new ResourceException("the disk is no longer the one that was in sync");
+        var isPromoted = state.IsPrimary
+            || (state is { IsConnected: true, PeerRole: "Secondary" } && await _drbd.TryAsync("primary") is null);
+
+        // DRBD may not have noticed yet that the old primary is gone.
+        if (!isPromoted && !state.IsStandAlone) await _drbd.RunAsync("disconnect", "--force");
+        _permit.Set(mayWriteAlone: false);
+        _connection.Reset();
+    }
+
+    public async Task WaitForAsync(CopyWaitSet waitSet, CancellationToken cancellationToken)
+    {
+        _permit.Set(mayWriteAlone: waitSet.Copies.Count == 0);
+        if (!(await _drbd.ReadStateAsync(cancellationToken)).IsPrimary) await _drbd.RunAsync("primary");
+    }
+
+    /// <summary>The permit is gone by now, and DRBD ignores a handler that began before the current connection.</summary>
+    public async Task VerifyAsync(CopyWaitSet waitSet, CopyReference copy, CancellationToken cancellationToken)
+    {
+        if (await _drbd.ReadStateAsync(cancellationToken) is not { IsPrimary: true, IsUpToDate: true, IsPeerInSync: true })
+            throw new ResourceException("the peer fell behind while it was joining the in-sync set");
+    }
+
+    public async Task FollowAsync(
+        CopyAction action, uint primary, ulong branch, Action<CopyObservation> report, CancellationToken cancellationToken)
+    {
+        var state = await _drbd.ReadStateAsync(cancellationToken);
+        if (action == CopyAction.Rebuild)
+        {
+            report(new CopyObservation(CopyActivity.Copying, Detail: "discarding the data"));
+            await RebuildAsync(state);
+        }
+
+        // The connection is kept up anyway. The pause keeps the daemon from repeating the order at once.
+        await Task.Delay(PollInterval, cancellationToken);
+    }
+
+    public Task DiscardReplacedAsync(CancellationToken cancellationToken) => Task.CompletedTask;
+
+    /// <summary>Repeats the demotion until the timeout, because the device's users may still be stopping.</summary>
+    public async Task DemoteAsync(TimeSpan timeout)
+    {
+        for (var began = TimeProvider.System.GetTimestamp(); (await _drbd.ReadStateAsync(CancellationToken.None)).IsPrimary;)
+        {
+            if (await _drbd.TryAsync("secondary") is not { } error) break;
+
+            // The supervisor passes no time after the lease has expired, but unmounting takes some.
+            var limit = timeout > TimeSpan.Zero ? timeout : TimeSpan.FromMilliseconds(_hold.Record.StopTimeoutMs);
+            if (TimeProvider.System.GetElapsedTime(began) >= limit) throw new ResourceException(error);
+            await Task.Delay(RetryInterval);
+        }
+
+        _permit.Remove();
+    }
+
+    public async Task StopAsync(TimeSpan timeout)
+    {
+        if (!_wasBroughtUp) return;
+        await DemoteAsync(timeout);
+
+        // A secondary that went down without its peer would come up as Consistent, and could not be promoted when quorum returns.
+        if (!_hasLeaseEnded && (await _drbd.ReadStateAsync(CancellationToken.None)).Role is not null) await _drbd.RunAsync("down");
+    }
+
+    public void ForceStop() => _hasLeaseEnded = true;
+
+    private async Task RebuildAsync(DrbdState state)
+    {
+        if (state.HasFailedDisk)
+        {
+            // Existing metadata is kept, so that only the changed blocks are copied.
+            if (await _drbd.TryAsync("adjust") is not null)
+            {
+                await _drbd.RunAsync("down");
+                _attachError = "the metadata is being created";
+                await _drbd.RunAsync("create-md", "--force");
+                await _drbd.RunAsync("adjust");
+            }
+
+            _identity = 0;
+        }
+        else
+        {
+            if (!state.IsStandAlone) await _drbd.RunAsync("disconnect", "--force");
+            await _drbd.RunAsync("connect", "--discard-my-data");
+        }
+
+        _connection.Reset();
+    }
+
+    private uint? FindPeer()
+    {
+        var (cluster, resource) = (_getCluster(), CopyRegistry.GetResourceName(_hold.Record.Name));
+        return cluster.Nodes.FirstOrDefault(
+            node => node.Name != cluster.Node && cluster.Resources.Any(each => each.Name == $"{resource}@{node.Name}"))?.Id;
+    }
+}

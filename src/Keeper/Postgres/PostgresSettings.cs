@@ -1,0 +1,49 @@
+using Membership.Keeper.Resources;
+
+namespace Membership.Keeper.Postgres;
+
+/// <summary>The settings of a <c>postgresql</c> resource.</summary>
+/// <param name="Data">The data directory.</param>
+/// <param name="ReplicationUser">The database role with which the copies connect to each other. The keeper creates it.</param>
+/// <param name="SecretFile">The file that contains that role's password.</param>
+/// <param name="NodeId">The id of this node, which the daemon adds.</param>
+/// <param name="Config">The main configuration file, or null for <c>postgresql.conf</c> in the data directory.</param>
+/// <param name="Bin">The directory of PostgreSQL's programs, or null to find it by the version of the data.</param>
+/// <param name="User">The system account that runs PostgreSQL. The database superuser has the same name.</param>
+/// <param name="MaxStallMs">A secondary that holds commits up for this long leaves the in-sync set.</param>
+/// <param name="MaxRetainedWalMb">The most WAL that the primary keeps for an absent secondary.</param>
+/// <param name="CheckTimeoutMs">The copy has failed if it answers no query for this long.</param>
+internal sealed record PostgresSettings(
+    string Data,
+    string ReplicationUser,
+    string SecretFile,
+    uint NodeId = 0,
+    string? Config = null,
+    string? Bin = null,
+    string User = "postgres",
+    int Port = 5432,
+    string Listen = "*",
+    int MaxStallMs = 5000,
+    long MaxRetainedWalMb = 4096,
+    int CheckTimeoutMs = 30_000)
+{
+    private static readonly SettingsReader Reader = new("postgresql");
+
+    /// <exception cref="ResourceException">The settings are invalid. The message describes the first error.</exception>
+    public static PostgresSettings Parse(string text)
+    {
+        var settings = Reader.Read(text, SettingsJsonContext.Default.PostgresSettings);
+        string[] paths = [settings.Data, settings.SecretFile, settings.Config ?? "/-", settings.Bin ?? "/-"];
+        Reader.Require(paths.All(static path => path is ['/', .., not '/']), "data, secret_file, config and bin must be absolute paths");
+        Reader.Require(
+            settings.ReplicationUser.Length > 0
+                && settings.ReplicationUser.All(static c => char.IsAsciiLetterLower(c) || char.IsAsciiDigit(c) || c == '_'),
+            "the replication user must consist of lower-case letters, digits and underscores");
+        Reader.Require(
+            settings is { Port: > 0 and <= ushort.MaxValue, MaxStallMs: > 0, MaxRetainedWalMb: > 0, CheckTimeoutMs: > 0 },
+            "port, max_stall_ms, max_retained_wal_mb and check_timeout_ms must be positive");
+        Reader.RequireValidForExec(null, [.. paths, settings.User, settings.Listen]);
+        Reader.Require(!paths.Any(static path => path.Any(char.IsControl)), "paths must not contain control characters");
+        return settings;
+    }
+}

@@ -1,0 +1,60 @@
+using System.Collections.Concurrent;
+using Membership.KeeperContract;
+
+namespace Membership.Keeper.Replicas;
+
+/// <summary>
+/// The hold of a local copy of a resource with roles, as the daemon and the hold of the primary role use it. Thread-safe.
+/// </summary>
+internal interface IRoleCopy
+{
+    /// <summary>The hold ID of the copy.</summary>
+    ulong Hold { get; }
+
+    /// <summary>The latest state for the daemon, or null before the copy has been examined.</summary>
+    KeeperEvent.CopyObserved? Status { get; }
+
+    /// <summary>Accepts an order and returns at once.</summary>
+    void Accept(KeeperCommand.OrderCopy order);
+
+    /// <summary>Makes the copy the primary under a hold of the role. Completes when it is open.</summary>
+    /// <exception cref="ResourceException">The promotion has failed.</exception>
+    Task BeginRoleAsync(RoleHold role, CancellationToken cancellationToken);
+
+    /// <summary>Continues a hold of the role that the previous keeper began.</summary>
+    void AdoptRole(RoleHold role);
+
+    /// <summary>Demotes the copy. Afterwards it certainly acknowledges no write.</summary>
+    /// <exception cref="ResourceException">The copy may still be the primary.</exception>
+    Task EndRoleAsync(RoleHold role, TimeSpan timeout);
+}
+
+/// <summary>The local copies of all resources with roles, by the names of the resources. Thread-safe.</summary>
+internal sealed class CopyRegistry
+{
+    private readonly ConcurrentDictionary<string, IRoleCopy> _copies = new(StringComparer.Ordinal);
+
+    /// <summary>Raised with each new status, without a lock held that <see cref="IRoleCopy.Accept"/> takes.</summary>
+    public event Action<IRoleCopy>? StatusChanged;
+
+    public IEnumerable<IRoleCopy> All => _copies.Values;
+
+    /// <summary>Returns the name of the resource to which a hold belongs: <c>db</c> for the copy <c>db@n1</c>.</summary>
+    public static string GetResourceName(string holdName) => holdName.Split('@')[0];
+
+    public static bool IsCopy(string holdName) => holdName.Contains('@', StringComparison.Ordinal);
+
+    public IRoleCopy? Find(string resource) => _copies.GetValueOrDefault(resource);
+
+    public void Add(string resource, IRoleCopy copy) => _copies[resource] = copy;
+
+    public void Remove(string resource, IRoleCopy copy) => _copies.TryRemove(KeyValuePair.Create(resource, copy));
+
+    public void Publish(IRoleCopy copy) => StatusChanged?.Invoke(copy);
+
+    /// <summary>An order for a hold that has ended is dropped. The daemon learns of that end from the hold's own event.</summary>
+    public void Dispatch(KeeperCommand.OrderCopy order)
+    {
+        if (Find(order.Name) is { } copy && copy.Hold == order.Hold) copy.Accept(order);
+    }
+}

@@ -1,0 +1,77 @@
+using Membership.KeeperContract;
+
+namespace Membership.Keeper.Replicas;
+
+/// <summary>Assembles the status of a copy for the daemon, and publishes it when it has changed. Thread-safe.</summary>
+/// <param name="notify">Called after <see cref="Published"/> has changed.</param>
+internal sealed class CopyStatusPublisher(string name, ulong hold, Action notify)
+{
+    /// <summary>Every member processes each report, so lag and progress alone change it at most this often.</summary>
+    private static readonly TimeSpan FigureInterval = TimeSpan.FromSeconds(2);
+
+    private readonly Lock _gate = new();
+    private KeeperEvent.CopyObserved _current = new(name, hold, new CopyObservation(CopyActivity.Idle));
+    private KeeperEvent.CopyObserved? _published;
+    private long _publishedAt;
+
+    /// <summary>The status without its observation, which may not have been published yet.</summary>
+    public KeeperEvent.CopyObserved Current
+    {
+        get
+        {
+            lock (_gate) return _current;
+        }
+    }
+
+    /// <summary>The last published status. If an order has been accepted since, it says so, because it then proves nothing.</summary>
+    public KeeperEvent.CopyObserved? Published
+    {
+        get
+        {
+            lock (_gate)
+                return _published is { } last && last.LastOrder != _current.LastOrder
+                    ? last with { LastOrder = _current.LastOrder, IsBusy = true }
+                    : _published;
+        }
+    }
+
+    /// <summary>The error of the last order, which is shown unless the observation has its own explanation.</summary>
+    public string LastError { get; set; } = "";
+
+    public void OnAccepted(ulong order) => Update(status => status with { LastOrder = order, IsBusy = true });
+
+    public void OnEnded(ulong order) => Update(status => status.LastOrder == order ? status with { IsBusy = false } : status);
+
+    public void Update(Func<KeeperEvent.CopyObserved, KeeperEvent.CopyObserved> change)
+    {
+        lock (_gate) _current = change(_current);
+    }
+
+    public void Publish(CopyObservation observation)
+    {
+        lock (_gate)
+        {
+            var isWorking = observation.Activity is CopyActivity.Following or CopyActivity.Copying;
+            var next =
+                _current with { Data = observation.Detail.Length > 0 || isWorking ? observation : observation with { Detail = LastError } };
+            var isFigureDue = TimeProvider.System.GetElapsedTime(_publishedAt) >= FigureInterval;
+            if (_published is { } last && (isFigureDue ? AreEqual(last, next) : AreEqual(WithoutFigures(last), WithoutFigures(next))))
+                return;
+            (_published, _publishedAt) = (next, TimeProvider.System.GetTimestamp());
+        }
+
+        notify();
+    }
+
+    private static bool AreEqual(KeeperEvent left, KeeperEvent right) =>
+        KeeperJson.SerializeLine(left).AsSpan().SequenceEqual(KeeperJson.SerializeLine(right));
+
+    private static KeeperEvent.CopyObserved WithoutFigures(KeeperEvent.CopyObserved status) => status with
+    {
+        Data = status.Data with
+        {
+            Progress = null,
+            Connected = status.Data.Connected?.Select(static each => each with { LagBytes = 0 }).ToList(),
+        },
+    };
+}

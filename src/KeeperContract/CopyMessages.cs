@@ -1,0 +1,107 @@
+using System.Text.Json.Serialization;
+
+namespace Membership.KeeperContract;
+
+/// <summary>The actions of <see cref="KeeperCommand.OrderCopy"/>.</summary>
+[JsonConverter(typeof(JsonStringEnumConverter<CopyAction>))]
+public enum CopyAction
+{
+    /// <summary>Assigns the data to a new branch, under a new identity. An empty copy is initialized first.</summary>
+    [JsonStringEnumMemberName("claim")]
+    Claim,
+
+    /// <summary>Promotes the copy if it has the given identity. The primary acknowledges no write yet.</summary>
+    [JsonStringEnumMemberName("promote")]
+    Promote,
+
+    /// <summary>Makes the primary wait for exactly the given copies. The first such order opens the primary.</summary>
+    [JsonStringEnumMemberName("wait-for")]
+    WaitFor,
+
+    /// <summary>Proves that commits wait for the given copy, and that it has flushed all earlier commits.</summary>
+    [JsonStringEnumMemberName("verify")]
+    Verify,
+
+    /// <summary>Replicates from the primary without changing existing data.</summary>
+    [JsonStringEnumMemberName("resume")]
+    Resume,
+
+    /// <summary>Replicates from the primary, after a rewind or a full copy if that is necessary.</summary>
+    [JsonStringEnumMemberName("follow")]
+    Follow,
+
+    /// <summary>Replaces the data by a full copy of the primary, whatever it is now.</summary>
+    [JsonStringEnumMemberName("rebuild")]
+    Rebuild,
+
+    /// <summary>Deletes the data that a full copy replaced.</summary>
+    [JsonStringEnumMemberName("discard-replaced")]
+    DiscardReplaced,
+
+    /// <summary>Runs the <c>notify</c> action of an OCF agent.</summary>
+    [JsonStringEnumMemberName("notify")]
+    Notify,
+}
+
+/// <summary>What a copy of replicated data is doing.</summary>
+[JsonConverter(typeof(JsonStringEnumConverter<CopyActivity>))]
+public enum CopyActivity
+{
+    [JsonStringEnumMemberName("empty")]
+    Empty,
+
+    [JsonStringEnumMemberName("idle")]
+    Idle,
+
+    [JsonStringEnumMemberName("copying")]
+    Copying,
+
+    [JsonStringEnumMemberName("following")]
+    Following,
+
+    [JsonStringEnumMemberName("primary")]
+    Primary,
+
+    [JsonStringEnumMemberName("diverged")]
+    Diverged,
+
+    [JsonStringEnumMemberName("failed")]
+    Failed,
+}
+
+/// <summary>The copy on a node, with the identity of its content.</summary>
+public sealed record CopyReference(uint Node, ulong Identity);
+
+/// <summary>The secondaries for which a primary waits.</summary>
+/// <param name="MayAcknowledgeAlone">If false and there are no secondaries, commits wait until there is one.</param>
+public sealed record CopyWaitSet(IReadOnlyList<CopyReference> Copies, bool MayAcknowledgeAlone);
+
+/// <summary>A secondary that is connected to the primary and does not hold its commits up.</summary>
+/// <param name="Identity">Null if the replication protocol does not carry the identity.</param>
+/// <param name="IsCaughtUp">Waiting for the secondary would not stall commits.</param>
+public sealed record CopyConnection(uint Node, ulong? Identity, bool IsCaughtUp, ulong LagBytes = 0);
+
+/// <summary>How far the log of an idle copy reaches. Only positions of one database and timeline can be compared.</summary>
+/// <param name="WasReplica">The data came from a primary by replication.</param>
+public sealed record CopyLogPosition(ulong Database, uint Timeline, ulong Offset, bool WasReplica);
+
+/// <summary>The state of a copy's data.</summary>
+/// <param name="Identity">Changes before the data is rewound or overwritten; 0 if the data has none.</param>
+/// <param name="Branch">The branch to which the data belongs; 0 if it was never claimed.</param>
+/// <param name="IsUsable">The data is whole and could be promoted.</param>
+/// <param name="Progress">The percentage done of a copy or resynchronization.</param>
+/// <param name="Score">The promotion score of an OCF agent.</param>
+/// <param name="Detail">The explanation shown to the operator, or empty.</param>
+/// <param name="Connected">On the primary, the secondaries that replicate.</param>
+/// <param name="HasReplacedData">The data that a full copy replaced is still on the disk.</param>
+public sealed record CopyObservation(
+    CopyActivity Activity,
+    ulong Identity = 0,
+    ulong Branch = 0,
+    bool IsUsable = false,
+    CopyLogPosition? Position = null,
+    byte? Progress = null,
+    int? Score = null,
+    string Detail = "",
+    IReadOnlyList<CopyConnection>? Connected = null,
+    bool HasReplacedData = false);
