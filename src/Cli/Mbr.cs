@@ -69,6 +69,7 @@ internal static class Mbr
             ResourceCommands.CreateListCommand(host), ResourceCommands.CreateShowCommand(host), ResourceCommands.CreateMoveCommand(host),
             WithAlias(ResourceCommands.CreateStartCommand(host), "enable"), WithAlias(ResourceCommands.CreateStopCommand(host), "disable"),
             ResourceCommands.CreateRestartCommand(host), ResourceCommands.CreateHoldCommand(host),
+            CopyCommands.CreatePromoteCommand(host), CopyCommands.CreateRebuildCommand(host),
             ResourceCommands.CreateReleaseCommand(host), WithAlias(ResourceCommands.CreateClearCommand(host), "cleanup"),
             ResourceAgentsCommand.Create(host)));
         root.Subcommands.Add(ExplainPlacementCommand.Create(host));

@@ -150,12 +150,14 @@ internal sealed class DaemonModules
     {
         if (!StartupConfiguration.NeedsKeeper) return null;
         var launcher = _parts.ServiceManager.IsStartedBySystemd ? null : new KeeperLauncher(_parts.KeeperDirectory, Self.Name, Logger);
+        _parts.ResourceFeed.GetNodeName = CurrentConfiguration.GetDisplayName;
         return new KeeperSession(
             _parts.KeeperDirectory, Self.Name, Self.Id, ViewProtoMapper.FormatIncarnationId(Incarnation), RingHost, _parts.ResourceFeed,
             () => CurrentConfiguration.Value.FindNode(Self.Id)?.Watchdog, launcher, Logger, TimeProvider.System)
         {
             StartupResources = StartupConfiguration.Resources,
             GetConfiguredResources = () => CurrentConfiguration.Value.Resources,
+            ResolvePath = StartupConfiguration.ResolvePath,
             CreateStatePublisher = link => new ClusterStatePublisher(
                 link, Self.Name, CurrentConfiguration, _parts.RingRecords.QuorumStates, _parts.ResourceFeed.StateHistory),
         };

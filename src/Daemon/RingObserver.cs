@@ -137,6 +137,11 @@ internal sealed class RingObserver(
     public void SetResourceHold(string name, ulong startNumber, bool isOnHold) =>
         resources?.EnqueueResourceHold(name, startNumber, isOnHold);
 
+    public void OrderCopy(string name, ulong startNumber, ulong number, CopyOrder order) =>
+        resources?.EnqueueCopyOrder(name, startNumber, number, order);
+
+    public void AnswerAttributeRequest(ulong number, string? value) => resources?.EnqueueAttributeAnswer(number, value);
+
     public void RunActivityProbe(ActivityProbe probe) => resources?.ScanClient?.Request(probe);
 
     public void RunFencingAction(FenceOrder order) => resources?.EnqueueFenceTask(order);

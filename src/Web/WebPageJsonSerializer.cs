@@ -176,6 +176,19 @@ public sealed class WebPageJsonSerializer(bool showsReasons)
             ["code"] = node.Code,
             ["reason"] = showsReasons ? node.Reason : "",
         }),
+        ["copy"] = resource.Copy is { } copy ? ToJson(resource.CopyOf, copy) : null,
+    };
+
+    private static JsonObject ToJson(string resource, CopyStatus copy) => new()
+    {
+        ["of"] = resource,
+        ["node"] = copy.Node,
+        ["role"] = copy.Role switch { CopyRole.Primary => "primary", CopyRole.Secondary => "secondary", _ => "" },
+        ["sync_state"] = copy.SyncState == CopySyncState.Unspecified
+            ? ""
+            : JsonNamingPolicy.KebabCaseLower.ConvertName($"{copy.SyncState}"),
+        ["lag_bytes"] = copy.HasLagBytes ? copy.LagBytes : null,
+        ["progress"] = copy.HasProgress ? copy.Progress : null,
     };
 
     private static JsonObject ToJson(Problem problem) => new()

@@ -104,7 +104,7 @@ function services() {
     const worst = parts.find(part => ['failed', 'blocked', 'unknown'].includes(part.state)) ?? parts.find(part => part.state !== 'running') ?? first;
     const intent = [parts.some(part => part.stopped && !['stopped', 'stopping'].includes(part.state)) && 'stopped', parts.some(part => part.held) && 'held'].filter(Boolean).join(', ');
     const notReady = parts.flatMap(part => (part.not_ready ?? []).map(each => ({ ...each, part: part.name })));
-    return { name: first.name, notReady, intent: intent && ` (${intent})`, label: parts.map(part => part.name).join(' + '), owner: first.owner, state: worst.state, reason: worst.reason, needsOperator: parts.some(part => part.needs_operator), worst: worst.name };
+    return { name: first.name, copy: first.copy, notReady, intent: intent && ` (${intent})`, label: parts.map(part => part.name).join(' + '), owner: first.owner, state: worst.state, reason: worst.reason, needsOperator: parts.some(part => part.needs_operator), worst: worst.name };
   });
 }
 
@@ -293,10 +293,16 @@ function cameFrom(service) {
   return !game && last && Date.now() - last.at < MOVED_FOR_MS ? last.from : null;
 }
 
+// The role, the sync state and the lag of one copy of a resource with roles.
+function describeCopy(copy) {
+  const behind = copy.progress !== null ? `${copy.progress} %` : copy.lag_bytes > 0 && `${Math.ceil(copy.lag_bytes / 1024)} KiB behind`;
+  return [copy.role, copy.sync_state.replace('-', ' '), behind].filter(Boolean).join(', ');
+}
+
 function drawService(service) {
   const isBad = ['failed', 'blocked', 'unknown'].includes(service.state) && !game && !past;
   const from = cameFrom(service);
-  const note = isBad || (service.state !== 'running' || service.intent) && !game && !past ? service.state + service.intent : from && ownerOf(service) ? `from ${from}` : null;
+  const note = isBad || (service.state !== 'running' || service.intent) && !game && !past ? service.state + service.intent : service.copy && !game && !past ? describeCopy(service.copy) : from && ownerOf(service) ? `from ${from}` : null;
   return button(`service ${service.name}`, {
     class: `service${isBad ? ' bad' : service.state === 'stopped' && !past ? ' stopped' : from ? ' came' : ''}`, title: service.label, 'aria-current': selected === `service/${service.name}`, onclick: () => select(`service/${service.name}`),
   }, isBad && icon('bad'), h('span', {}, breakable(service.label)), note && h('small', {}, note));

@@ -48,6 +48,7 @@ internal static class ResourceCommands
                     {
                         if (named[0].CopyOf != parse.GetRequiredValue(name)) text.WriteFields(json, named[0]);
                         else text.WriteCloneFields(json, named);
+                        if (named[0].PrimaryRole) json.WriteObjects("copies", named.Skip(1), copy => text.WriteFields(json, copy));
                     },
                     () => text.Draw(named, host.Terminal));
                 return ExitCode.Ok;

@@ -13,11 +13,17 @@ internal sealed class ResourceFormatter(ResourceTable table)
     /// </summary>
     public const int DescribedResourcesMax = 6;
 
+    private bool HasRoles => table.Resources.Any(static resource => resource.PrimaryRole);
+
+    private string[] SummaryHeadings => ["RESOURCE", "TYPE", "STATE", "OWNER", .. HasRoles ? ["COPY"] : Array.Empty<string>()];
+
     /// <summary>Returns the name of a node, or null for ID 0 (no node).</summary>
     public string? GetNodeName(uint node) => node == 0 ? null : table.Nodes.FirstOrDefault(each => each.Node == node)?.Name ?? $"#{node}";
 
     /// <summary>Formats a resource's activity and the operator's intent, such as <c>running on n1 (held)</c>.</summary>
-    public string FormatState(ResourceStatus resource) => FormatActivity(resource) + FormatIntent(resource);
+    public string FormatState(ResourceStatus resource) =>
+        FormatActivity(resource) + FormatIntent(resource)
+        + (resource.Copy is { } copy && CopyFormatter.FormatSummary(copy) is { Length: > 0 } summary ? $" ({summary})" : "");
 
     /// <summary>Formats a resource's state and owner, such as <c>running on n1</c> or <c>stopped</c>.</summary>
     public string FormatActivity(ResourceStatus resource) =>
@@ -27,7 +33,10 @@ internal sealed class ResourceFormatter(ResourceTable table)
 
     /// <summary>Describes a resource's state and its reason, such as <c>web is blocked: n3 is lost and may still run it</c>.</summary>
     public string Describe(ResourceStatus resource) =>
-        $"{resource.Name} is {FormatState(resource)}{(resource.Reason.Length > 0 ? $": {resource.Reason.TrimEnd('.')}" : "")}";
+        $"{resource.Name} is {FormatState(resource)}"
+        + ((resource is { State: ResourceState.Running, Copy: { } copy } ? copy.Detail : resource.Reason) is { Length: > 0 } reason
+            ? $": {reason.TrimEnd('.')}"
+            : "");
 
     /// <summary>Adds the resource table of <c>mbr status</c> to a screen. Adds nothing if no resources are configured or pending.</summary>
     /// <param name="screen">The screen to append to.</param>
@@ -39,7 +48,7 @@ internal sealed class ResourceFormatter(ResourceTable table)
         screen.AddLine();
         if (table.Resources.Count > 0)
         {
-            var rows = new Table("RESOURCE", "TYPE", "STATE", "OWNER");
+            var rows = new Table(SummaryHeadings);
             foreach (var resource in table.Resources)
                 rows.AddRow(CreateSummaryRow(resource, FormatIntent(resource)));
             rows.WriteTo(screen);
@@ -50,7 +59,7 @@ internal sealed class ResourceFormatter(ResourceTable table)
     /// <summary>Draws the full resource table for <c>mbr resource list</c>.</summary>
     public Screen Draw(Terminal terminal)
     {
-        var rows = new Table("RESOURCE", "TYPE", "STATE", "OWNER", "OPERATOR", "FAILURES");
+        var rows = new Table([.. SummaryHeadings, "OPERATOR", "FAILURES"]);
         foreach (var resource in table.Resources)
             rows.AddRow(
             [
@@ -85,6 +94,8 @@ internal sealed class ResourceFormatter(ResourceTable table)
         AddHeadline(screen, resource);
         if (resource.Reason.Length > 0)
             screen.AddLine(new StyledSpan($" {bar} {resource.Reason.TrimEnd('.')}."));
+        foreach (var fact in new[] { resource.Copy?.Position, resource.Copy?.Detail }.Where(static text => text is { Length: > 0 }))
+            screen.AddLine(new StyledSpan($" {bar} {fact?.TrimEnd('.')}."));
         if (resource.Wanted != resource.Owner)
             screen.AddLine(new StyledSpan($" {bar} it should run on {GetNodeName(resource.Wanted) ?? "no node"}."));
         foreach (var overrides in GetOperatorOverrides(resource))
@@ -148,6 +159,8 @@ internal sealed class ResourceFormatter(ResourceTable table)
         json.WriteBoolean("stopped", resource.Stopped);
         json.WriteBoolean("held", resource.Held);
         if (resource.CopyOf.Length > 0) json.WriteString("copy_of", resource.CopyOf);
+        if (resource.PrimaryRole) json.WriteBoolean("primary_role", true);
+        if (resource.Copy is { } copy) CopyFormatter.WriteObject(json, copy);
     }
 
     /// <summary>Writes a clone's name and its copies into the current JSON object.</summary>
@@ -267,8 +280,13 @@ internal sealed class ResourceFormatter(ResourceTable table)
     private StyledSpan[] CreateSummaryRow(ResourceStatus resource, string intent) =>
         [
             new(resource.Name), new(resource.Type), new(KebabCaseEnumNames.Format(resource.State) + intent, GetTextStyle(resource)),
-            new(GetNodeName(resource.Owner) ?? "-"),
+            new(GetNodeName(resource.Owner) ?? "-"), .. HasRoles ? [FormatCopy(resource.Copy)] : Array.Empty<StyledSpan>(),
         ];
+
+    private static StyledSpan FormatCopy(CopyStatus? copy) =>
+        copy is not null && CopyFormatter.FormatSummary(copy) is { Length: > 0 } summary
+            ? new(summary, CopyFormatter.GetTextStyle(copy))
+            : new("-");
 
     private List<string> GetOperatorOverrides(ResourceStatus resource)
     {

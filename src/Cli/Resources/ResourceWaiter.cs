@@ -37,14 +37,7 @@ internal sealed class ResourceWaiter(CommandContext context, MembershipClient da
     {
         List<ResourceStatus> changed =
             [change.Resource, .. change.Companions.Where(static each => each.Owner != 0 || !ResourceFormatter.IsOnUnavailableNode(each))];
-        var table = new ResourceTable
-        {
-            Quorate = true,
-            Era = change.Era,
-            Place = change.Place,
-            Resources = { changed.UnionBy(before.Resources, static resource => resource.Name) },
-            Nodes = { before.Nodes },
-        };
+        var table = CreateTable(before, change, changed);
         if (timeout == TimeSpan.Zero) return changed;
 
         var names = changed.ConvertAll(static resource => resource.Name);
@@ -78,6 +71,44 @@ internal sealed class ResourceWaiter(CommandContext context, MembershipClient da
 
         static (ResourceState, uint, uint) GetPlacement(ResourceStatus resource) => (resource.State, resource.Owner, resource.Wanted);
     }
+
+    /// <summary>Waits until a promotion has succeeded or has been given up, and returns the primary role.</summary>
+    /// <param name="before">The resource table before the change.</param>
+    /// <param name="change">The daemon's response to the promotion.</param>
+    /// <param name="copy">The name of the promoted copy, whose last error explains a failure.</param>
+    /// <param name="cancellationToken">Cancels the wait.</param>
+    public async Task<ResourceStatus> WaitForPromotionAsync(
+        ResourceTable before, ActOnResourceResponse change, string copy, CancellationToken cancellationToken)
+    {
+        if (timeout == TimeSpan.Zero) return change.Resource;
+        var table = await WaitUntilSettledAsync(
+            CreateTable(before, change, [change.Resource]), [change.Resource.Name], ResourceConvergence.IsSettled, cancellationToken);
+        var role = ResourceTableReader.FindResource(table, change.Resource.Name);
+        if (role.State == ResourceState.Running) return role;
+        var detail = table.Resources.FirstOrDefault(each => each.Name == copy)?.Copy?.Detail;
+        throw CreateNotReachedError(
+            role, detail is { Length: > 0 } ? $"{copy} reports: {detail}" : new ResourceFormatter(table).Describe(role));
+    }
+
+    /// <summary>Waits until the copy that a change names replicates without lag or, if it is asynchronous, at all.</summary>
+    public async Task<ResourceStatus> WaitForSyncAsync(
+        ResourceTable before, ActOnResourceResponse change, CancellationToken cancellationToken)
+    {
+        if (timeout == TimeSpan.Zero) return change.Resource;
+        var table = await WaitUntilSettledAsync(
+            CreateTable(before, change, [change.Resource]), [change.Resource.Name],
+            static copy => copy.Copy?.SyncState is CopySyncState.InSync or CopySyncState.Async, cancellationToken);
+        return ResourceTableReader.FindResource(table, change.Resource.Name);
+    }
+
+    private static ResourceTable CreateTable(ResourceTable before, ActOnResourceResponse change, List<ResourceStatus> changed) => new()
+    {
+        Quorate = true,
+        Era = change.Era,
+        Place = change.Place,
+        Resources = { changed.UnionBy(before.Resources, static resource => resource.Name) },
+        Nodes = { before.Nodes },
+    };
 
     private static List<ResourceStatus> FindResources(ResourceTable table, List<string> names) =>
         names.ConvertAll(name => ResourceTableReader.FindResource(table, name));
@@ -125,7 +156,8 @@ internal sealed class ResourceWaiter(CommandContext context, MembershipClient da
     {
         var text = new ResourceFormatter(table);
         var resources = FindResources(table, names);
-        foreach (var resource in resources.Where(static resource => !ResourceConvergence.IsSettled(resource)))
+        foreach (var resource in resources.Where(
+            resource => !ResourceConvergence.IsSettled(resource) || (resource.Copy is not null && !isSettled(resource))))
         {
             var progress = text.Describe(resource);
             if (context.Host.Terminal.SupportsRedraw && !context.Json && _lastProgress.GetValueOrDefault(resource.Name) != progress)

@@ -36,6 +36,12 @@ internal static class KebabCaseEnumNames
     /// <inheritdoc cref="Format(ResourceState)"/>
     public static string Format(MachineState state) => FindName(state) ?? $"state-{(int)state}";
 
+    /// <inheritdoc cref="Format(ResourceState)"/>
+    public static string Format(CopyRole role) => FindName(role) ?? $"state-{(int)role}";
+
+    /// <inheritdoc cref="Format(ResourceState)"/>
+    public static string Format(CopySyncState state) => FindName(state) ?? $"state-{(int)state}";
+
     /// <summary>
     /// Formats a problem level as note, warning or critical. An unknown value from a newer daemon becomes <c>level-</c> followed by its
     /// number.

@@ -96,6 +96,34 @@ public sealed class ResourceClient
         return response.Change ?? new ActOnResourceResponse();
     }
 
+    /// <summary>Makes the copy on a node the first primary of a resource with replicated data.</summary>
+    /// <remarks>
+    /// Needs the admin role. <see cref="WaitAsync"/> waits for the primary. Fails with <see cref="MembershipReason.NotPossibleNow"/> if
+    /// the resource has been promoted before, or if another copy may have more data. Use <see cref="MoveAsync"/> for a switchover.
+    /// </remarks>
+    public Task<ActOnResourceResponse> PromoteAsync(string name, uint node, CancellationToken cancellationToken = default) =>
+        PromoteAsync(new PromoteCopyRequest { Name = name, Node = node }, cancellationToken);
+
+    /// <summary>
+    /// Makes the copy on a node the primary although it may lack acknowledged writes, which are then lost. The other copies count as
+    /// diverged until they are rebuilt, and absent nodes must stay off until they can reach the others.
+    /// </summary>
+    /// <remarks>Needs the admin role. <see cref="WaitAsync"/> waits for the primary.</remarks>
+    public Task<ActOnResourceResponse> PromoteLosingWritesAsync(string name, uint node, CancellationToken cancellationToken = default) =>
+        PromoteAsync(new PromoteCopyRequest { Name = name, Node = node, LoseWrites = true }, cancellationToken);
+
+    /// <summary>Replaces the data of a copy that is not in sync by the primary's. Returns when the copying has been ordered.</summary>
+    /// <remarks>Needs the admin role. <see cref="ResourceStatus.Copy"/> shows the progress.</remarks>
+    public async Task<ActOnResourceResponse> RebuildAsync(string name, uint node, CancellationToken cancellationToken = default)
+    {
+        ArgumentException.ThrowIfNullOrEmpty(name);
+        var request = new RebuildCopyRequest { Name = name, Node = node };
+        var response = await _client
+            .CallAsync($"Rebuilding {name}", call => _service.RebuildCopyAsync(request, call), cancellationToken)
+            .ConfigureAwait(false);
+        return response.Change ?? new ActOnResourceResponse();
+    }
+
     /// <summary>Stops a resource on all nodes until <see cref="StartAsync"/> is called.</summary>
     public Task<ActOnResourceResponse> StopAsync(string name, CancellationToken cancellationToken = default) =>
         ActAsync("Stopping", name, ResourceAction.Stop, 0, cancellationToken);
@@ -209,5 +237,14 @@ public sealed class ResourceClient
         ArgumentException.ThrowIfNullOrEmpty(name);
         var request = new ActOnResourceRequest { Name = name, Action = action, Node = node };
         return _client.CallAsync($"{operation} {name}", call => _service.ActOnResourceAsync(request, call), cancellationToken);
+    }
+
+    private async Task<ActOnResourceResponse> PromoteAsync(PromoteCopyRequest request, CancellationToken cancellationToken)
+    {
+        ArgumentException.ThrowIfNullOrEmpty(request.Name, "name");
+        var response = await _client
+            .CallAsync($"Promoting {request.Name}", call => _service.PromoteCopyAsync(request, call), cancellationToken)
+            .ConfigureAwait(false);
+        return response.Change ?? new ActOnResourceResponse();
     }
 }

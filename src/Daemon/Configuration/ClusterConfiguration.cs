@@ -20,6 +20,9 @@ internal sealed record ClusterConfiguration
     /// <summary>The absolute path of the configuration file.</summary>
     public required string FilePath { get; init; }
 
+    /// <summary>Returns the absolute form of a path that may be relative to the configuration file.</summary>
+    public string ResolvePath(string path) => Path.GetFullPath(path, Path.GetDirectoryName(FilePath) ?? "/");
+
     /// <summary>The cluster name, which is an input to the derivation of every encryption key.</summary>
     public required string ClusterName { get; init; }
 

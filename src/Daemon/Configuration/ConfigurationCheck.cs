@@ -15,7 +15,7 @@ internal static class ConfigurationCheck
     {
         var result = await OcfConfigurationReview.ReviewAsync(
             await ReadWithAgentsAsync(line.ConfigFile, line.NodeName), line.ConfigFile, OcfAgentName.Root);
-        result = CheckLinkNetworks(CheckCertificates(CheckSecretFiles(CheckKeyFile(result))));
+        result = CheckLinkNetworks(CheckCertificates(CheckSecretFiles(CheckKeyFile(ReplicationReview.Review(result, line.ConfigFile)))));
         if (line.JsonOutput)
             output.WriteLine(
                 EffectiveConfiguration.FormatCheckResultJson(

@@ -39,6 +39,8 @@ internal sealed partial class ConfigurationReader
         ("mount", MountSettingsReader.Keys),
         ("ocf", OcfSettingsReader.Keys),
         ("container", ContainerSettingsReader.Keys),
+        ("postgresql", PostgresSettingsReader.Keys),
+        ("drbd", DrbdSettingsReader.Keys),
         (ResourceTypeNames.Consumer, []),
     ];
 
@@ -50,7 +52,7 @@ internal sealed partial class ConfigurationReader
         map.Require(
             "type",
             "Set type to systemd (a unit), script (an init script), process (a program), ip (a virtual IP), "
-            + "mount (a file system), ocf (an OCF resource agent), container, "
+            + "mount (a file system), ocf (an OCF resource agent), container, postgresql, drbd, "
             + "hook (commands run on start and stop) or consumer (an application connected to the daemon).");
         var type = map.ReadChoice("type", "", [.. KeysByResourceType.Select(each => (each.Type, each.Type))]);
         if (type.Length == 0) return ("", "{}");
@@ -79,6 +81,8 @@ internal sealed partial class ConfigurationReader
             "mount" => MountSettingsReader.Read(_errors, map),
             "ocf" => OcfSettingsReader.Read(_errors, map),
             "container" => ContainerSettingsReader.Read(_errors, map),
+            "postgresql" => PostgresSettingsReader.Read(map),
+            "drbd" => DrbdSettingsReader.Read(map),
             ResourceTypeNames.Consumer => [],
             _ => ReadProcessSettings(map),
         };

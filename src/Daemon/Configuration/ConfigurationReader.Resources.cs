@@ -45,6 +45,7 @@ internal sealed partial class ConfigurationReader
             [.. named.Select(each => (ReadResource(each.Name, each.Map, nodes, quorum), each.Map))];
         new ResourceConstraintValidator(resources, nodes, _errors).Check();
         ResourceTypes.MountConflictValidator.Check(resources);
+        ResourceTypes.ReplicationValidator.Check(resources, nodes, quorum.Mode == QuorumMode.TwoNode);
         return new CloneExpander(resources, nodes).Expand(file);
     }
 
@@ -70,13 +71,19 @@ internal sealed partial class ConfigurationReader
         var (only, onlyAttributes) = map.Find("only") is YamlMap
             ? NodeAttributeReader.ReadOnly(_errors, map, nodes)
             : (ReadNodeNames(map, "only", nodes), null);
-        var isClone = map.Find("copies") is not null;
+        var replication = ReadReplication(map, type, nodes);
+        var hasCopies = map.Find("copies") is not null;
+        var isClone = hasCopies && replication is null;
         var (failback, failbackAfter) = ReadFailback(map);
-        var isExclusive = map.ReadBool("exclusive", type is "mount" or "ocf" && !isClone);
+        var isExclusive = map.ReadBool(
+            "exclusive",
+            (type is "mount" or "ocf" or "drbd" && !isClone) || (replication is not null && quorum.Mode == QuorumMode.TwoNode));
+        var allowed = hasCopies ? ReadCopyNodes(map, nodes, only) : only;
         var resource = new ResourceSpec(name, type, settings)
         {
-            Prefer = ReadPreferredNodes(map, nodes, only),
-            Only = [.. (isClone ? ReadCopyNodes(map, nodes, only) : only).Order()],
+            Prefer = ReadPreferredNodes(map, nodes, isClone ? only : allowed),
+            Only = [.. allowed.Order()],
+            Replication = hasCopies ? replication : null,
             OnlyAttributes = onlyAttributes,
             CopyOf = isClone ? name : null,
             WithCopy = ReadResourceReferences(map, "with_copy", name),
@@ -98,6 +105,19 @@ internal sealed partial class ConfigurationReader
         CheckSplitBrainPolicy(map, resource, quorum);
         WarnOfUnfencedNodes(map, resource, nodes, quorum);
         return resource;
+    }
+
+    /// <summary>Returns null for a resource without roles.</summary>
+    private ReplicationSpec? ReadReplication(YamlMapBinder map, string type, List<NodeConfiguration> nodes)
+    {
+        if (!ResourceType.Named(type).KeepsInSyncSet && (type != "ocf" || map.Find("roles") is not YamlScalar { Text: "true" }))
+            return null;
+        map.Require("copies", "List the nodes that have a copy of the data, such as copies: [n1, n2].");
+        return new ReplicationSpec
+        {
+            MinInSync = (int)map.ReadNumber("min_in_sync", 1, 2, 1),
+            Async = map.Find("async") is YamlList { Items.Count: 0 } ? [] : [.. ReadNodeNames(map, "async", nodes).Order()],
+        };
     }
 
     private List<NodeId> ReadCopyNodes(YamlMapBinder map, List<NodeConfiguration> nodes, List<NodeId> only)

@@ -24,6 +24,12 @@ internal static class ResourceSettingsFormatter
         Append("prefer", GetNodeNames(configuration, resource.Prefer));
         Append("only", GetNodeNames(configuration, resource.Only));
         if (resource.OnlyAttributes is { } attributes) text.Append(CultureInfo.InvariantCulture, $" ({attributes})");
+        if (resource is { IsPrimaryRole: true, Capabilities.KeepsInSyncSet: true, Replication: { } replication })
+        {
+            Append("min_in_sync", [$"{replication.MinInSync}"]);
+            Append("async", GetNodeNames(configuration, replication.Async));
+        }
+
         Append("needs", [.. resource.Needs.Select(need => $"{need.Name}={need.Amount} (of {FormatCapacities(configuration, need)})")]);
         text.Append(
             CultureInfo.InvariantCulture,
@@ -53,6 +59,8 @@ internal static class ResourceSettingsFormatter
         ["settings"] = JsonNode.Parse(Redact(resource).Settings),
         ["with"] = resource.With,
         ["copy_of"] = resource.CopyOf,
+        ["min_in_sync"] = resource.Capabilities.KeepsInSyncSet ? resource.Replication?.MinInSync : null,
+        ["async"] = ToJsonArray(GetNodeNames(configuration, resource.Replication?.Async ?? [])),
         ["with_copy"] = ToJsonArray(resource.WithCopy),
         ["needs"] = new JsonObject(resource.Needs.Select(static need => KeyValuePair.Create<string, JsonNode?>(need.Name, need.Amount))),
         ["after"] = ToJsonArray(resource.After),

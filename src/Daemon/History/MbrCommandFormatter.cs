@@ -25,6 +25,8 @@ internal static class MbrCommandFormatter
         StartResourceWithoutRequest start =>
             $"resource start {Escape(start.Name)}"
             + string.Concat(start.Nodes.Distinct().Take(ListedNodesMax).Select(node => $" --without {nameOf(node)}")),
+        PromoteCopyRequest copy => $"resource promote {Escape(copy.Name)} {nameOf(copy.Node)}{(copy.LoseWrites ? " --lose-writes" : "")}",
+        RebuildCopyRequest copy => $"resource rebuild {Escape(copy.Name)} {nameOf(copy.Node)}",
         SetNodeStandbyRequest node => $"node {(node.Standby ? "standby" : "online")} {nameOf(node.Node)}",
         ConfirmNodeDownRequest node => $"node confirm-down {nameOf(node.Node)}",
         LeaveRequest => "node stop",

@@ -11,6 +11,7 @@ internal static class ProblemDetectors
         LinkProblems.Detect,
         ResourceProblems.Detect,
         ReadinessProblems.Detect,
+        ReplicaProblems.Detect,
         KeeperProblems.Detect,
         FenceProblems.Detect,
         FenceSetupProblems.Detect,

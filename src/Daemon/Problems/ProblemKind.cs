@@ -29,6 +29,11 @@ internal sealed record ProblemKind(string Name, params ProblemLevel[] Levels)
     public static readonly ProblemKind ResourceNotReady = new("resource-not-ready", Warning, Note);
     public static readonly ProblemKind AgentCommandRefused = new("resource-agent-command", Warning);
     public static readonly ProblemKind AgentProbeFailed = new("resource-probe-failed", Warning);
+    public static readonly ProblemKind WritesBlocked = new("resource-writes-blocked", Critical);
+    public static readonly ProblemKind CopyDiverged = new("copy-diverged", Critical);
+    public static readonly ProblemKind CopyFailed = new("copy-failed", Critical);
+    public static readonly ProblemKind CopyBehind = new("copy-behind", Warning);
+    public static readonly ProblemKind ReplicationUnsafe = new("replication-unsafe", Warning);
     public static readonly ProblemKind UnmanagedInstance = new("resource-beside", Warning);
     public static readonly ProblemKind PossibleSplitBrain = new("served-twice", Warning);
     public static readonly ProblemKind ServiceStartsAutomatically = new("starts-by-itself", Note);
@@ -92,6 +97,7 @@ internal sealed record ProblemKind(string Name, params ProblemLevel[] Levels)
         NoQuorum, RingStalled, RingForming, ResourceDown, ResourceUnknown, ResourceMoving, AddressConflict, ResourceFailures,
         ResourceStopped, ResourceOnHold, HeldResourceFaulty, ResourceCannotFailOver, UnmanagedInstance, PossibleSplitBrain,
         ResourceNotReady, ServiceStartsAutomatically, AgentCommandRefused, AgentProbeFailed,
+        WritesBlocked, CopyDiverged, CopyFailed, CopyBehind, ReplicationUnsafe,
         FenceDeviceFaulty, FencingNotConfigured, FencingInProgress, FencingLimitReached, FenceTimeout, FenceUnsafe, FenceDeviceShared,
         FenceSecretExposed, FenceAfter,
         NodeFencedAndOff, WatchdogUnusable,

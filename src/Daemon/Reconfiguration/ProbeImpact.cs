@@ -35,7 +35,7 @@ internal static class ProbeImpact
     }
 
     private static bool NeedsNewProbe(ResourceSpec spec, FailoverState state) =>
-        spec is { Exclusive: true, Capabilities.CanProbe: true }
+        spec is { Exclusive: true, CanProbe: true }
         && !state.Resources.Any(active =>
             active is { IsRemoved: false, Spec.Exclusive: true }
             && (active.Spec.Name, active.Spec.Type, active.Spec.Settings) == (spec.Name, spec.Type, spec.Settings));

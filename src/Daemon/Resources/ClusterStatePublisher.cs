@@ -6,7 +6,9 @@ using Membership.KeeperContract;
 
 namespace Membership.Daemon.Resources;
 
-/// <summary>Sends changes of the cluster's state to the keeper over one connection, if any resource has the type <c>ocf</c>.</summary>
+/// <summary>
+/// Sends changes of the cluster's state to the keeper over one connection, if any resource has roles or the type <c>ocf</c>.
+/// </summary>
 /// <param name="node">The name of the local node.</param>
 internal sealed class ClusterStatePublisher(
     KeeperConnection link, string node, CurrentConfiguration configuration, QuorumHistory quorumStates, ResourceHistory resourceStates)
@@ -33,7 +35,8 @@ internal sealed class ClusterStatePublisher(
             if (ReferenceEquals(current, _sentConfiguration) && revisions == _sentRevisions) return;
             (_sentConfiguration, _sentRevisions) = (current, revisions);
             var state = resourceStates.Current?.State ?? FailoverState.Unknown;
-            if (state.Resources.Select(static each => each.Spec).Concat(current.Resources).Any(static spec => spec.Type == "ocf"))
+            var specs = state.Resources.Select(static each => each.Spec).Concat(current.Resources);
+            if (specs.Any(static spec => spec.Type == "ocf" || spec.Replication is not null))
                 await link.SendAsync(
                     KeeperClusterState.CreateCommand(node, current, quorumStates.Current?.State, state), cancellationToken);
         }

@@ -16,14 +16,14 @@ internal static class KeeperClusterState
         [
             .. configuration.Nodes.Select(node => new ClusterNodeState(
                 node.Id.Value, node.Name, quorum?.Members.Any(member => member.Node == node.Id && member.IsPresent) ?? false,
-                GetTransientAttributes(state, node.Id), node.Attributes)),
+                GetTransientAttributes(state, node.Id), node.Attributes, [.. node.Links.Select(static link => link.Address.ToString())])),
         ],
         [
             .. state.Resources.Select(resource => new ClusterResourceState(
                 resource.Spec.Name, resource.Spec.Type,
                 resource.Spec.Type == "ocf" ? JsonNode.Parse(resource.Spec.Settings)?["agent"]?.GetValue<string>() : null,
                 resource.Owner is { } owner ? configuration.NameOf(owner) : null, resource.State == ResourceState.Running,
-                resource.State == ResourceState.Failed)),
+                resource.State == ResourceState.Failed, resource.Spec.IsPrimaryRole)),
         ]);
 
     /// <summary>Returns a member's transient attributes. Outside a primary view they are out of date, so there are none.</summary>

@@ -52,6 +52,9 @@ internal sealed class KeeperSession(
     /// <summary>Returns the resources in this node's configuration file.</summary>
     public Func<IReadOnlyList<ResourceSpec>> GetConfiguredResources { get; init; } = static () => [];
 
+    /// <summary>Returns the absolute form of a path that may be relative to the configuration file.</summary>
+    public Func<string, string> ResolvePath { get; init; } = Path.GetFullPath;
+
     /// <summary>Connects to the keeper, and reconnects after each loss, until cancelled.</summary>
     public async Task RunAsync(CancellationToken cancellationToken)
     {
@@ -248,7 +251,7 @@ internal sealed class KeeperSession(
                 {
                     // An older keeper does not support this command.
                     if (command is KeeperCommand.Announce && feed.KeeperVersion is null) continue;
-                    if (command is KeeperCommand.Start or KeeperCommand.Scan && clusterState is not null)
+                    if (command is KeeperCommand.Start or KeeperCommand.Scan or KeeperCommand.OrderCopy && clusterState is not null)
                         await clusterState.SendIfChangedAsync(cancellationToken);
                     if (!await link.SendAsync(AddEnvironment(command), cancellationToken)) return;
                 }
@@ -263,7 +266,9 @@ internal sealed class KeeperSession(
     }
 
     private KeeperCommand AddEnvironment(KeeperCommand command) =>
-        ResourceEnvironment.AddTo(command, node, GetConfiguredResources());
+        command is KeeperCommand.Start { Type: "postgresql" } start
+            ? ResourceEnvironment.AddToDatabase(start, self, ResolvePath)
+            : ResourceEnvironment.AddTo(command, node, GetConfiguredResources());
 
     /// <summary>
     /// Handles a permanent keeper shutdown: stops its resources so that they start on other nodes. Resources that an operator put on hold
@@ -334,6 +339,12 @@ internal sealed class KeeperSession(
             case KeeperEvent.TransientAttributes attributes:
                 return host.InvokeAsync(
                     loop => loop.Node.OnAttributes(loop.Now, KeeperClusterState.Convert(attributes), loop), cancellationToken);
+            case KeeperEvent.CopyObserved copy:
+                return host.InvokeAsync(
+                    loop => loop.Node.OnCopyStatus(loop.Now, KeeperCopyMessages.Convert(copy), loop), cancellationToken);
+            case KeeperEvent.AttributeRequest request:
+                return host.InvokeAsync(
+                    loop => loop.Node.OnAttributeRequest(loop.Now, KeeperCopyMessages.Convert(request), loop), cancellationToken);
             case KeeperEvent.Pong:
                 return Task.CompletedTask;
             case KeeperEvent.Rejected rejected:

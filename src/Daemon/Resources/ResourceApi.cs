@@ -35,6 +35,7 @@ internal sealed class ResourceApi(
 
     private readonly StreamLimiter _watches = new(WatchesMax, "resources are being watched by");
     private readonly StreamLimiter _consumerStreams = new(ConsumerClientsMax, "resources are being served by");
+    private readonly ReplicaCommandChecks _replicaChecks = new(configuration.GetDisplayName);
 
     private ResourceSnapshot Current => operations.Current;
 
@@ -87,13 +88,36 @@ internal sealed class ResourceApi(
     }
 
     public override async Task<Proto.SetNodeStandbyResponse> SetNodeStandby(
-        Proto.SetNodeStandbyRequest request, ServerCallContext context) =>
-        new()
-        {
-            Table = mapper.ToProto(
-                await operations.SubmitAsync(
-                    new Operation.Standby(FindNode(request.Node), request.Standby), null, context.CancellationToken)),
-        };
+        Proto.SetNodeStandbyRequest request, ServerCallContext context)
+    {
+        var node = FindNode(request.Node);
+        if (request.Standby) _replicaChecks.CheckStandby(Current.State, node);
+        var known = await operations.SubmitAsync(new Operation.Standby(node, request.Standby), null, context.CancellationToken);
+        return new Proto.SetNodeStandbyResponse { Table = mapper.ToProto(known) };
+    }
+
+    public override async Task<Proto.PromoteCopyResponse> PromoteCopy(Proto.PromoteCopyRequest request, ServerCallContext context)
+    {
+        var (role, node) = (FindResource(request.Name), FindNode(request.Node));
+        if (!Current.State.IsPrimary) throw ResourceOperationSubmitter.CreateNotQuorateError();
+        _replicaChecks.CheckPromotion(role, node, request.LoseWrites);
+        var known = await operations.SubmitAsync(
+            new Operation.Promote(request.Name, node, request.LoseWrites), "the copies might have changed by the time quorum returns",
+            context.CancellationToken);
+        return new Proto.PromoteCopyResponse { Change = DescribeChange(known, request.Name) };
+    }
+
+    public override async Task<Proto.RebuildCopyResponse> RebuildCopy(Proto.RebuildCopyRequest request, ServerCallContext context)
+    {
+        var (role, node) = (FindResource(request.Name), FindNode(request.Node));
+        if (!Current.State.IsPrimary) throw ResourceOperationSubmitter.CreateNotQuorateError();
+        _replicaChecks.CheckRebuild(ReplicaCommandChecks.RequireRoles(role), node);
+        var copy = FindResources(request.Name).First(each => each.Spec.CopyOf is not null && each.Spec.MayRunOn(node));
+        var known = await operations.SubmitAsync(
+            new Operation.Rebuild(request.Name, node), "the copies might have changed by the time quorum returns",
+            context.CancellationToken);
+        return new Proto.RebuildCopyResponse { Change = DescribeChange(known, copy.Spec.Name) };
+    }
 
     public override async Task<Proto.ConfirmNodeDownResponse> ConfirmNodeDown(
         Proto.ConfirmNodeDownRequest request, ServerCallContext context)
@@ -170,7 +194,7 @@ internal sealed class ResourceApi(
             Place = known.State.Position.Step,
             Companions =
             {
-                named.Skip(1).Select(mapper.ToProto),
+                named.Skip(1).Where(_ => plan.Commands[^1].Action != ResourceAction.Move).Select(mapper.ToProto),
                 plan.Companions.Join(
                     known.State.Resources, static before => before.Spec.Name, static after => after.Spec.Name,
                     (_, after) => mapper.ToProto(after)),
@@ -178,6 +202,13 @@ internal sealed class ResourceApi(
             HoldsBeforeRestart = { plan.Restarted.ToDictionary(static before => before.Spec.Name, static before => before.StartNumber) },
         };
     }
+
+    private Proto.ActOnResourceResponse DescribeChange(ResourceSnapshot known, string name) => new()
+    {
+        Resource = mapper.ToProto(ResourceLookup.Find(known.State.Resources, name)[0]),
+        Era = known.State.Position.Era,
+        Place = known.State.Position.Step,
+    };
 
     private void RequireProtocolVersion4(string feature, string alternative)
     {

@@ -22,6 +22,7 @@ internal sealed class ResourceCommandPlanner(IReadOnlyList<ResourceStatus> resou
     {
         RequireMovable(resource);
         var (name, head) = (resource.Spec.Name, _groups.FindHead(resource));
+        ReplicaCommandChecks.CheckMove(head, target, replaceNodeIds);
         if (_groups.ListPathToHead(resource).SkipLast(1).FirstOrDefault(static member => member.IsHeld)?.Spec.Name is { } held)
             throw Refuse(
                 "RESOURCE_HELD", held,
@@ -62,7 +63,7 @@ internal sealed class ResourceCommandPlanner(IReadOnlyList<ResourceStatus> resou
         var name = named.Count > 1 ? named[0].Spec.ConfiguredName : named[0].Spec.Name;
         var running = named.Where(static each => each is { State: ResourceState.Running, IsHeld: false, IsStopped: false }).ToList();
         RequireRestartable(running.FirstOrDefault() ?? named[0]);
-        List<ResourceStatus> followers = [.. running.SelectMany(_groups.ListRunningFollowers).Distinct()];
+        List<ResourceStatus> followers = [.. running.SelectMany(_groups.ListRunningFollowers).Except(running)];
         return new ResourceCommandPlan([new(name, ResourceAction.Restart, default)])
         {
             Companions = followers,

@@ -1,6 +1,7 @@
 using System.Text.Json.Nodes;
 using Membership.Failover;
 using Membership.KeeperContract;
+using Membership.Links;
 
 namespace Membership.Daemon.Resources;
 
@@ -30,6 +31,17 @@ internal static class ResourceEnvironment
             target with { Settings = AddTo(target.Settings, target.Name, target.Type, node, configured ?? []) },
         _ => command,
     };
+
+    /// <summary>
+    /// Returns the start of a <c>postgresql</c> resource with this node's id, and with the absolute path of its secret file.
+    /// </summary>
+    public static KeeperCommand.Start AddToDatabase(KeeperCommand.Start start, NodeId self, Func<string, string> resolvePath)
+    {
+        if (JsonNode.Parse(start.Settings) is not JsonObject settings) return start;
+        settings["node_id"] = self.Value;
+        if (settings["secret_file"]?.GetValue<string>() is { } file) settings["secret_file"] = resolvePath(file);
+        return start with { Settings = settings.ToJsonString() };
+    }
 
     private static bool RunsPrograms(string type) => type is "process" or "script" or "hook" or "ocf" or "container";
 

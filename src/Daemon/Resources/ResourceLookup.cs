@@ -8,8 +8,8 @@ namespace Membership.Daemon.Resources;
 internal static class ResourceLookup
 {
     /// <summary>
-    /// Returns the resource or the copy of that name, or all copies of the clone. Copies whose node is unavailable come last, because no
-    /// command has an effect on them yet.
+    /// Returns the resource or the copy of that name, or all copies of the clone, after their primary role if they have one. Copies whose
+    /// node is unavailable come last, because no command has an effect on them yet.
     /// </summary>
     /// <exception cref="RpcException">There is no such resource.</exception>
     public static List<ResourceStatus> Find(IReadOnlyList<ResourceStatus> resources, string name)

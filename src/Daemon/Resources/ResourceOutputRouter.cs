@@ -4,6 +4,7 @@ using Membership.Daemon.Ring;
 using Membership.Daemon.Streams;
 using Membership.Failover;
 using Membership.KeeperContract;
+using Membership.Links;
 
 namespace Membership.Daemon.Resources;
 
@@ -215,6 +216,16 @@ internal sealed class ResourceOutputRouter : IDisposable
     {
         if (_keeperSupportsMaintenance) EnqueueCommand(new KeeperCommand.SetMaintenance(name, startNumber, isOnHold));
     }
+
+    /// <summary>Returns the name of a node in the active configuration.</summary>
+    public Func<NodeId, string> GetNodeName { get; set; } = static node => $"{node}";
+
+    /// <summary>Queues an order for a local copy of a resource with roles. Called on the ring thread.</summary>
+    public void EnqueueCopyOrder(string name, ulong hold, ulong number, CopyOrder order) =>
+        EnqueueCommand(KeeperCopyMessages.CreateCommand(name, hold, number, order, GetNodeName));
+
+    /// <summary>Queues the value of a durable attribute for the agent that waits for it. Called on the ring thread.</summary>
+    public void EnqueueAttributeAnswer(ulong number, string? value) => EnqueueCommand(new KeeperCommand.AttributeAnswer(number, value));
 
     /// <summary>
     /// Queues a fencing task. A status query needs no lease, so even a node that may not fence can send one. Called on the ring thread.

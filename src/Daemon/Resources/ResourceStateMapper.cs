@@ -41,7 +41,9 @@ internal sealed class ResourceStateMapper(CurrentConfiguration configuration, Qu
     /// </summary>
     private ResourceStatus GetVisibleStatus(FailoverState state, ResourceStatus resource)
     {
-        if (state.IsPrimary || state.LocalResources.Contains(resource.Spec.Name)) return resource;
+        if (state.IsPrimary) return resource;
+        resource = resource with { Replicas = null };
+        if (state.LocalResources.Contains(resource.Spec.Name)) return resource;
         if (IsQuorate)
             return resource with
             {
@@ -114,6 +116,8 @@ internal sealed class ResourceStateMapper(CurrentConfiguration configuration, Qu
         With = resource.Spec.With ?? "",
         CopyOf = resource.Spec.CopyOf ?? "",
         WithCopy = { resource.Spec.WithCopy },
+        PrimaryRole = resource.Spec.IsPrimaryRole,
+        Copy = CopyStatusMapper.ToProto(resource, names.ReplaceNodeIdsWithNames),
         Code = resource.Code,
         UnmanagedOn = { UnmanagedCopies.FindNodes(resource).Select(static node => (uint)node.Value) },
         AwaitedProbes = { resource.AwaitedProbes.Select(static node => (uint)node.Value) },
@@ -129,6 +133,8 @@ internal sealed class ResourceStateMapper(CurrentConfiguration configuration, Qu
     /// <param name="named">One resource, or the copies of a clone. Each node is then described by its own copy.</param>
     public Proto.ExplainResourceResponse Explain(ResourceSnapshot known, params List<ResourceStatus> named)
     {
+        if (named[0].Spec.IsPrimaryRole) named = [named[0]];
+
         // A copy that does not run needs the explanation most.
         var visible = GetVisibleStatus(known.State, named.Find(static each => each.NeedsOperator) ?? named[0]);
         return new Proto.ExplainResourceResponse

@@ -100,6 +100,16 @@ internal static class MetricTable
             "membership.resource.failures", MetricKind.Gauge, "{failure}",
             "Number of uncleared failures of a resource, summed over all nodes.", ResourceSamples.FailureSamples),
         new(
+            "membership.resource.copy.primary", MetricKind.Gauge, "", "1 for the copy of a resource with roles that is the primary.",
+            ResourceSamples.CopyPrimarySamples),
+        new(
+            "membership.resource.copy.in_sync", MetricKind.Gauge, "",
+            "1 for each copy of replicated data that has every acknowledged write.",
+            ResourceSamples.CopyInSyncSamples),
+        new(
+            "membership.resource.copy.lag", MetricKind.Gauge, "By", "How far a replicating secondary is behind its primary.",
+            ResourceSamples.CopyLagSamples),
+        new(
             "membership.resource.section.differs", MetricKind.Gauge, "",
             "1 while the resources section of this node's configuration file differs from the active one.",
             ResourceSamples.ConfigurationDiffersSamples),

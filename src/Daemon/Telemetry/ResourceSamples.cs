@@ -40,6 +40,18 @@ internal static class ResourceSamples
                 .Select(static owner => Sample.Create(owner.Since.TotalSeconds, new Label("resource", owner.Resource)))
             : [];
 
+    /// <summary>Returns for each copy of a resource with roles whether it is the primary.</summary>
+    public static IEnumerable<Sample> CopyPrimarySamples(TelemetrySnapshot s) =>
+        CopySamples(s, static (set, copy) => set.Primary is { IsRunning: true } primary && primary.Node == copy.Node ? 1 : 0);
+
+    /// <summary>Returns for each copy of replicated data whether it has every acknowledged write.</summary>
+    public static IEnumerable<Sample> CopyInSyncSamples(TelemetrySnapshot s) =>
+        CopySamples(
+            s, static (set, copy) => set.Spec.Capabilities.KeepsInSyncSet ? set.GetSyncState(copy) == SyncState.InSync ? 1 : 0 : null);
+
+    /// <summary>Returns the lag of each secondary that replicates.</summary>
+    public static IEnumerable<Sample> CopyLagSamples(TelemetrySnapshot s) => CopySamples(s, static (set, copy) => set.FindLag(copy.Node));
+
     /// <summary>Returns whether the resources section of this node's configuration file differs from the active one.</summary>
     public static Sample[] ConfigurationDiffersSamples(TelemetrySnapshot s) =>
         s.Ring.Resources.State is { IsPrimary: true } state
@@ -49,6 +61,19 @@ internal static class ResourceSamples
     /// <summary>Returns whether the local keeper responds.</summary>
     public static Sample[] KeeperSamples(TelemetrySnapshot s) =>
         s.Ring.Resources.IsKeeperResponding is { } isResponding ? [Sample.Create(isResponding ? 1 : 0)] : [];
+
+    private static IEnumerable<Sample> CopySamples(TelemetrySnapshot s, Func<ReplicaSet, ReplicaCopy, double?> getValue)
+    {
+        foreach (var resource in ResourcesIfPrimary(s))
+        {
+            if (resource is not { Spec.IsPrimaryRole: true, Replicas: { } set }) continue;
+            foreach (var copy in set.Copies)
+            {
+                if (getValue(set, copy) is { } value)
+                    yield return Sample.Create(value, ResourceLabel(resource), new Label("node", s.Configuration.NameOf(copy.Node)));
+            }
+        }
+    }
 
     private static IReadOnlyList<ResourceStatus> ResourcesIfPrimary(TelemetrySnapshot s) =>
         s.Ring.Resources.State is { IsPrimary: true } state ? state.Resources : [];

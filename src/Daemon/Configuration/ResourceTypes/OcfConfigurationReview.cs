@@ -25,7 +25,7 @@ internal static class OcfConfigurationReview
         foreach (var entry in entries)
         {
             if (answers[entry.Agent].Metadata is { } metadata) new OcfParameterReview(errors, entry, metadata).Check();
-            CheckSecretFiles(errors, entry);
+            foreach (var (_, secret, path) in entry.ReadValues("secret_files")) SecretFileReview.Check(errors, secret.Text, secret, path);
         }
 
         WarnOfWatchdog(errors, configuration, entries, answers);
@@ -43,26 +43,6 @@ internal static class OcfConfigurationReview
                 ? $"is {entry.Agent}, whose parameters could not be checked because it {answer.Problem}. "
                   + $"It cannot start on this host. Test it with: mbr resource agents {entry.Agent}"
                 : $"is {entry.Agent}, which is not installed on this host. {entry.Agent.InstallationAdvice}");
-    }
-
-    private static void CheckSecretFiles(ConfigurationErrorList errors, OcfResourceEntry entry)
-    {
-        foreach (var (_, file, path) in entry.ReadValues("secret_files"))
-        {
-            try
-            {
-                if (SecretFilePermissions.CheckPermissions(file.Text, "is a file that") is { } reason) errors.Add(file, path, reason);
-            }
-            catch (Exception failed) when (failed is IOException or UnauthorizedAccessException)
-            {
-                errors.AddWarning(
-                    file, path,
-                    failed is FileNotFoundException or DirectoryNotFoundException
-                        ? "does not exist on this host, so the resource cannot start here. "
-                          + $"Copy the file from another node, or create it: (umask 077; cat > {Printable.Escape(file.Text, 200)})"
-                        : $"cannot be checked: {failed.Message} Run the check as root.");
-            }
-        }
     }
 
     /// <summary>Adds one warning for all resources, because most agents advise a stop timeout above the watchdog's.</summary>

@@ -1,4 +1,5 @@
 using Membership.Settings.Agents;
+using static Membership.Daemon.Configuration.ResourceTypes.YamlLookup;
 
 namespace Membership.Daemon.Configuration.ResourceTypes;
 
@@ -33,7 +34,4 @@ internal sealed record OcfResourceEntry(YamlMap Map, string Path, string Name, O
             if (value is YamlScalar scalar) yield return (name, scalar, $"{Path}.{key}.{Printable.Escape(name.Text)}");
         }
     }
-
-    private static YamlNode? Find(YamlNode? map, string key) =>
-        (map as YamlMap)?.Entries.FirstOrDefault(each => each.Key.Text == key)?.Value;
 }

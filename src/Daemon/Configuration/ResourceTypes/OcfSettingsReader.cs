@@ -11,7 +11,7 @@ internal static class OcfSettingsReader
 {
     public static readonly string[] Keys =
     [
-        "agent", "parameters", "secret_files", "shell_parameters", "environment", "check_level", "validate",
+        "agent", "parameters", "secret_files", "shell_parameters", "environment", "check_level", "validate", "roles", "may_lose_writes",
         .. SharedResourceKeys.CheckKeys,
     ];
 
@@ -46,7 +46,23 @@ internal static class OcfSettingsReader
         ReadTimes(map, settings);
         if (map.Find("check_level") is not null) settings["check_level"] = map.ReadNumber("check_level", 0, CheckLevelMax, 0);
         if (!map.ReadBool("validate", true)) settings["validate"] = false;
+        if (ReadRoles(map)) settings["roles"] = true;
         return settings;
+    }
+
+    private static bool ReadRoles(YamlMapBinder map)
+    {
+        var (hasRoles, mayLoseWrites) = (map.ReadBool("roles", false), map.ReadBool("may_lose_writes", false));
+        if (hasRoles && !mayLoseWrites)
+            map.AddError(
+                "roles",
+                "requires may_lose_writes: true. The cluster runs one primary, but cannot know whether the copy that the agent prefers "
+                + "has every acknowledged write. For that promise, use type postgresql or drbd.");
+        if (mayLoseWrites && !hasRoles) map.AddError("may_lose_writes", "has no effect without roles: true. Delete it.");
+        if (hasRoles && (map.Find("health") ?? map.Find("check_command")) is not null)
+            map.AddError(
+                "roles", "conflicts with health and check_command, because only the agent knows what each role should do. Delete them.");
+        return hasRoles;
     }
 
     private static string ReadAgent(YamlMapBinder map)

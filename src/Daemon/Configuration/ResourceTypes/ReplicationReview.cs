@@ -1,0 +1,87 @@
+using System.ComponentModel;
+using System.Diagnostics;
+using System.Text.Json.Nodes;
+using Membership.Failover;
+using Membership.Settings.Drbd;
+using static Membership.Daemon.Configuration.ResourceTypes.YamlLookup;
+
+namespace Membership.Daemon.Configuration.ResourceTypes;
+
+/// <summary>Checks the resources with replicated data against this host: DRBD's settings, and the replication password's file.</summary>
+/// <remarks>Only <c>--check-config</c> does this. The keeper repeats the checks at each start.</remarks>
+internal static class ReplicationReview
+{
+    private static readonly TimeSpan DumpTimeout = TimeSpan.FromSeconds(30);
+
+    /// <summary>Returns the result with the findings added.</summary>
+    /// <param name="file">The path of the file as the operator gave it.</param>
+    public static ConfigurationResult Review(ConfigurationResult result, string file)
+    {
+        if (result.Configuration is not { } configuration) return result;
+        var roles = configuration.Resources.Where(static spec => spec is { IsPrimaryRole: true, Capabilities.KeepsInSyncSet: true })
+            .ToList();
+        if (roles.Count == 0) return result;
+        var errors = new ConfigurationErrorList(file);
+        var items = (Find(YamlReader.Read(YamlReader.ReadFile(file), errors), "resources") as YamlList)?.Items ?? [];
+        foreach (var (index, item) in items.Index())
+        {
+            if (roles.Find(role => role.Name == (Find(item, "name") as YamlScalar)?.Text) is not { } spec) continue;
+            if (spec.Type == "drbd") CheckDrbd(errors, spec, Find(item, "resource") ?? item, $"resources[{index}].resource");
+            else if (Find(Find(item, "replication"), "secret_file") is YamlScalar secret)
+                SecretFileReview.Check(
+                    errors, configuration.ResolvePath(secret.Text), secret, $"resources[{index}].replication.secret_file");
+        }
+
+        return new ConfigurationResult(
+            errors.HasNoErrors ? configuration : null, [.. result.Errors, .. errors.Errors], [.. result.Warnings, .. errors.Warnings]);
+    }
+
+    private static void CheckDrbd(ConfigurationErrorList errors, ResourceSpec spec, YamlNode at, string path)
+    {
+        var name = JsonNode.Parse(spec.Settings)?["resource"]?.GetValue<string>() ?? "";
+        var (output, problem) = Dump(name);
+
+        // Only a warning, because the same file is checked on hosts that have no copy.
+        if (DrbdResourceFile.Parse(output, name) is not { } resource)
+            errors.AddWarning(at, path, $"is {name}, whose DRBD settings could not be checked on this host: {problem}.");
+        else if (resource.ListRequiredChanges(keeperDirectory: null) is { Count: > 0 } changes)
+            errors.Add(
+                at, path,
+                $"is {name}, which could lose acknowledged writes with its DRBD settings. Change them on both nodes: {string.Join(" ", changes)}");
+    }
+
+    /// <summary>Returns the output of <c>drbdadm dump-xml</c>, and what to say if it is not usable.</summary>
+    private static (string Output, string Problem) Dump(string resource)
+    {
+        var program = $"{Environment.GetEnvironmentVariable("PATH")}:/usr/sbin:/sbin".Split(':').Where(Path.IsPathRooted)
+            .Select(static directory => Path.Join(directory, "drbdadm"))
+            .FirstOrDefault(File.Exists);
+        if (program is null) return ("", "drbdadm is not installed (package drbd-utils)");
+        List<string> output = [], errors = [];
+        try
+        {
+            using var process = new Process();
+            process.StartInfo = new ProcessStartInfo(program, ["dump-xml", resource])
+            {
+                RedirectStandardOutput = true,
+                RedirectStandardError = true,
+            };
+            process.OutputDataReceived += (_, line) => output.Add(line.Data ?? "");
+            process.ErrorDataReceived += (_, line) => errors.Add(line.Data ?? "");
+            process.Start();
+            process.BeginOutputReadLine();
+            process.BeginErrorReadLine();
+            var hasEnded = process.WaitForExit(DumpTimeout);
+            if (!hasEnded) process.Kill(entireProcessTree: true);
+            process.WaitForExit();
+            var reason = errors.FindLast(static line => line.Length > 0) ?? "no such resource";
+            return (string.Join('\n', output), hasEnded
+                ? $"drbdadm reports {Printable.Escape(reason.TrimEnd('.'), 200)}"
+                : "drbdadm does not answer");
+        }
+        catch (Win32Exception failed)
+        {
+            return ("", $"drbdadm cannot be started: {failed.Message}");
+        }
+    }
+}

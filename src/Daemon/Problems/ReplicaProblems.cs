@@ -1,0 +1,66 @@
+using Membership.Daemon.Configuration.ResourceTypes;
+using Membership.Failover;
+
+namespace Membership.Daemon.Problems;
+
+/// <summary>Detects replicated data that takes no writes, has diverged, or has fewer copies in sync than it should.</summary>
+internal static class ReplicaProblems
+{
+    /// <summary>After a failover or a move, a secondary normally needs a moment to be in sync again.</summary>
+    private static readonly TimeSpan BehindListedAfter = TimeSpan.FromSeconds(2);
+
+    public static IEnumerable<Problem> Detect(ProblemFacts facts)
+    {
+        foreach (var resource in facts.Resources?.State is { IsPrimary: true } state ? state.Resources : [])
+        {
+            var name = resource.Spec.Name;
+            if (ReplicationValidator.PromotesDrbdInBothPartitions(resource.Spec))
+                yield return new Problem(
+                    ProblemKind.ReplicationUnsafe, name,
+                    $"{name} has split: serve-both, so a network partition promotes DRBD on both nodes and splits the data.",
+                    "Replace the script drbddisk by a resource of type drbd.");
+            if (resource is not { Spec: { IsPrimaryRole: true, Capabilities.KeepsInSyncSet: true }, IsRemoved: false, Replicas: { } set })
+                continue;
+            if (resource.Code == ReasonCodes.WritesBlocked)
+                yield return new Problem(
+                    ProblemKind.WritesBlocked, name, $"{name}: {facts.Formatter.ReplaceNodeIdsWithNames(resource.Reason)}.",
+                    "Bring the other copies back. Clients wait meanwhile, and no acknowledged write is lost.")
+                { SuggestedCommand = $"mbr resource show {name}" };
+            foreach (var problem in set.Copies.Select(copy => DetectForCopy(facts, set, copy)).OfType<Problem>()) yield return problem;
+        }
+    }
+
+    /// <summary>A copy that is not running is covered by its own problem, or by its node's.</summary>
+    private static Problem? DetectForCopy(ProblemFacts facts, ReplicaSet set, ReplicaCopy copy)
+    {
+        if (copy.Report is not { } report) return null;
+        var (name, node, sync) = (set.Spec.Name, facts.NameOf(copy.Node), set.GetSyncState(copy));
+        var detail = facts.Formatter.ReplaceNodeIdsWithNames(report.Detail).TrimEnd('.');
+        var (subject, cause, rebuild) = ($"{name}@{node}", detail.Length > 0 ? $": {detail}" : "", $"mbr resource rebuild {name} {node}");
+        if (report.State == CopyState.Failed)
+            return new Problem(
+                ProblemKind.CopyFailed, subject, $"The copy of {name} on {node} has failed{cause}.",
+                "Repair the cause. If the data is damaged or the disk was replaced, rebuild the copy.")
+            { SuggestedCommand = rebuild };
+        if (sync == SyncState.Diverged)
+            return new Problem(
+                ProblemKind.CopyDiverged, subject,
+                $"The copy of {name} on {node} has diverged from the primary (split brain), and does not replicate{cause}.",
+                $"Save what you need from the data on {node}, then replace it by the primary's.")
+            { SuggestedCommand = rebuild };
+        if (set.OpenPrimary is not { } primary || sync is SyncState.InSync or SyncState.Async) return null;
+        var primaryDetail = facts.Formatter.ReplaceNodeIdsWithNames(set.FindCopy(primary.Node)?.Report?.Detail ?? "").TrimEnd('.');
+        var text = sync == SyncState.CatchingUp
+            ? $"The copy of {name} on {node} is catching up{cause}{FormatProgress(report, set.FindLag(copy.Node))}."
+            : $"The copy of {name} on {node} does not replicate{cause}{(primaryDetail.Length > 0 ? $"; the primary reports: {primaryDetail}" : "")}.";
+        return new Problem(
+            ProblemKind.CopyBehind, subject, text,
+            sync == SyncState.CatchingUp
+                ? "Wait. Until the copy is in sync, it cannot take over."
+                : $"Check the replication link between {node} and {facts.NameOf(primary.Node)}. Until the copy is in sync, it cannot take over.")
+        { SuggestedCommand = $"mbr resource show {name}", ListedAfter = BehindListedAfter };
+    }
+
+    private static string FormatProgress(CopyReport report, ulong? lag) =>
+        report.Progress is { } percent ? $", {percent} % done" : lag > 0 ? $", {(lag + 1023) / 1024} KiB behind" : "";
+}

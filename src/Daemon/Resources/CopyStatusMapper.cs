@@ -1,0 +1,51 @@
+using System.Diagnostics;
+using System.Globalization;
+using Membership.Failover;
+using Proto = Membership.V1;
+
+namespace Membership.Daemon.Resources;
+
+/// <summary>Converts the state of one copy of a resource with roles to its API message.</summary>
+internal static class CopyStatusMapper
+{
+    /// <summary>Returns null for any other resource.</summary>
+    public static Proto.CopyStatus? ToProto(ResourceStatus resource, Func<string, string> replaceNodeIds)
+    {
+        if (resource is not { Spec: { CopyOf: not null, Only: [var node] }, Replicas: { } set } || set.FindCopy(node) is not { } copy)
+            return null;
+        var status = new Proto.CopyStatus
+        {
+            Node = node.Value,
+            Role = set.Primary is { IsRunning: true } primary && primary.Node == node ? Proto.CopyRole.Primary
+                : copy.Report is null ? Proto.CopyRole.Unspecified
+                : Proto.CopyRole.Secondary,
+            SyncState = ToProto(set.GetSyncState(copy)),
+            Position = FormatPosition(copy.Report),
+            Detail = replaceNodeIds(copy.Report?.Detail ?? ""),
+        };
+        if (set.FindLag(node) is { } lag) status.LagBytes = lag;
+        if (copy.Report?.Progress is { } progress) status.Progress = progress;
+        if (copy.Report?.Score is { } score) status.Score = score;
+        return status;
+    }
+
+    /// <summary>Describes how far a copy's data reaches, for an operator who must choose one. Empty if that is not known.</summary>
+    public static string FormatPosition(CopyReport? report) => report switch
+    {
+        { State: CopyState.Empty } => "no data",
+        { Position: { Database: not 0 } at } =>
+            string.Create(CultureInfo.InvariantCulture, $"timeline {at.Timeline} at {at.Offset >> 32:X}/{at.Offset & uint.MaxValue:X}"),
+        _ => "",
+    };
+
+    private static Proto.CopySyncState ToProto(SyncState state) => state switch
+    {
+        SyncState.Unknown => Proto.CopySyncState.Unspecified,
+        SyncState.InSync => Proto.CopySyncState.InSync,
+        SyncState.CatchingUp => Proto.CopySyncState.CatchingUp,
+        SyncState.Async => Proto.CopySyncState.Async,
+        SyncState.Outdated => Proto.CopySyncState.Outdated,
+        SyncState.Diverged => Proto.CopySyncState.Diverged,
+        _ => throw new UnreachableException($"sync state {state}"),
+    };
+}
