@@ -115,17 +115,18 @@ public sealed class HeartbeatImportTests : IDisposable
     [InlineData("node1 IPv6addr::fd00::100/64/eth1 x", "name: \"fd00--100\", type: ip, address: \"fd00::100/64\", interface: \"eth1\"")]
     [InlineData(
         "NODE1 drbddisk::r0 \\\n  Filesystem::/dev/drbd0::/data::ext3 mysql",
-        "type: mount, device: \"/dev/drbd0\", at: \"/data\", fstype: \"ext3\", with: \"drbddisk\", exclusive: false, split: serve-both")]
+        "type: mount, device: \"/dev/drbd0\", at: \"/data\", fstype: \"ext3\", with: \"drbd-r0\", exclusive: true }")]
     [InlineData("node1 Filesystem::-Ldata::/data::xfs::noatime,nodev", "device: \"LABEL=data\", at: \"/data\", fstype: \"xfs\", options: [\"noatime\", \"nodev\"]")]
     [InlineData("node1 Filesystem:://nas/share::/data::cifs", "type: script, script: \"Filesystem\", arguments: [\"//nas/share\"")]
     [InlineData("node1 Filesystem::/dev/sdb::/a Filesystem::/dev/sdb::/b", "script: \"Filesystem\", arguments: [\"/dev/sdb\", \"/b\"]")]
     [InlineData("node1 LVM::vg0", "type: ocf, agent: \"heartbeat:LVM\", parameters: { volgrpname: \"vg0\" }")]
     [InlineData(
         "node1 drbddisk::r0\nnode2 drbddisk::r1",
-        "name: \"drbddisk-r1\", type: script, script: \"drbddisk\", arguments: [\"r1\"], status: text, prefer: \"node2\"")]
+        "name: \"drbd-r1\", type: drbd, resource: \"r1\", copies: [\"node1\", \"node2\"], prefer: \"node2\"")]
+    [InlineData("node1 drbddisk", "script: \"drbddisk\", status: text, prefer: \"node1\", failback: always, exclusive: true }")]
     [InlineData("node1 nginx", "{ name: \"nginx\", type: systemd, unit: \"nginx\"")]
     [InlineData("node1 MailTo::root", "MailTo: this heartbeat script is not installed on this host; keep the heartbeat package installed")]
-    [InlineData("node1 drbddisk::r0::", "arguments: [\"r0\"], status: text")]
+    [InlineData("node1 drbdupper::r0::", "arguments: [\"r0\"], status: text")]
     [InlineData("node1 Filesystem::/dev/sdb1::::/data", "type: mount, device: \"/dev/sdb1\", at: \"/data\", prefer")]
     [InlineData("node1 10.0.0.100/24/eth0::", "address: \"10.0.0.100/24\", interface: \"eth0\"")]
     [InlineData("node1 killnfsd", "script: \"killnfsd\", monitor: false, status: text")]

@@ -14,6 +14,7 @@ public sealed class PacemakerResourceImportTests : IDisposable
     private const string Three = "primitive a Dummy\nprimitive b Dummy\nprimitive c Dummy\n";
     private const string Disk = "primitive a Filesystem params device=/dev/sdb directory=/srv ";
     private const string Promotable = "primitive r ocf:pacemaker:Stateful\nms m r\n";
+    private const string Drbd = "primitive a ocf:linbit:drbd drbd_resource=r0 op monitor interval=9 role=Master\nms m a meta notify=true\n";
 
     private readonly ScratchDirectory _scratch = new();
 
@@ -53,6 +54,17 @@ public sealed class PacemakerResourceImportTests : IDisposable
     [InlineData(Disk + "\nproperty stonith-enabled=false", "exclusive: true")]
     [InlineData("primitive a Dummy meta target-role=Stopped", "  # - { name: a,")]
     [InlineData("primitive a Dummy\nprimitive b Dummy meta is-managed=false\ngroup g b a", "  # - { name: a,")]
+    [InlineData(Drbd + "location l m -inf: n1", "type: drbd, resource: r0, copies: [n2, n3], exclusive: true")]
+    [InlineData(Drbd + "location l m -inf: n1\nlocation p m role=Master 50: n3", "copies: [n2, n3], prefer: [n3]")]
+    [InlineData(
+        "primitive a pgsql pgdata=/srv/pg config=/etc/pg.conf pgctl=/opt/pg/bin/pg_ctl rep_mode=async\nms m a",
+        "type: postgresql, data: /srv/pg, config: /etc/pg.conf, bin: /opt/pg/bin, replication: { user: membership_replicator,")]
+    [InlineData(
+        "primitive a pgsqlms pgdata=/etc/pg datadir=/srv/pg pgport=5433\nclone m a meta promotable=true",
+        "type: postgresql, data: /srv/pg, config: /etc/pg/postgresql.conf, port: 5433,")]
+    [InlineData("primitive a redis\nms m a", "agent: heartbeat:redis, roles: true, may_lose_writes: true, copies: [n1, n2, n3]")]
+    [InlineData(Three + Promotable + "colocation x 2000: a m:Master\norder o m:promote a:start", "with: r,")]
+    [InlineData(Three + Promotable + "colocation x -inf: a m:Promoted", "apart_from: [r]")]
     public async Task Resource_gets_the_equivalent_settings(string pacemaker, string expected)
     {
         var run = await ImportAsync(pacemaker);
@@ -90,9 +102,14 @@ public sealed class PacemakerResourceImportTests : IDisposable
     }
 
     [Theory]
-    [InlineData(Three + Promotable + "colocation x 2000: a m:Master\ngroup g a b", "a b r", "it depends on r, which is not imported")]
-    [InlineData(Three + Promotable + "location l a rule -inf: db-state ne sync", "a r", "which a promotable clone such as r may set")]
-    [InlineData("primitive a ocf:linbit:drbd", "a", "DRBD is not supported")]
+    [InlineData(Three + Promotable + "colocation x inf: a m:Slave\ngroup g a b", "a b", "about other copies of r than the primary")]
+    [InlineData(Three + Promotable + "colocation x inf: a m:Master\nlocation l m role=Master -inf: n1", "a r", "from being promoted")]
+    [InlineData(Three + "ms m a meta master-max=2", "a", "exactly one primary")]
+    [InlineData(Three + "group g a b\nms m g", "a b", "promotable group")]
+    [InlineData(Drbd + "location l m -inf: n1\nlocation k m -inf: n2", "a", "needs copies on 2 to 32 nodes")]
+    [InlineData(Drbd + "location drbd-fence-by-handler-r0 m rule $role=Master -inf: #uname ne n1", "a", "is outdated")]
+    [InlineData(Three + Promotable + "location l a rule -inf: db-state ne sync", "a", "which a promotable clone such as r may set")]
+    [InlineData("primitive a ocf:linbit:drbd", "a", "DRBD must be in a promotable clone")]
     [InlineData(Disk + "fstype=gfs2\nclone k a", "a", "it mounts a cluster file system")]
     [InlineData(Disk + "fstype=ext4\nclone k a", "a", "writable on several nodes")]
     [InlineData(Three + "clone k a meta globally-unique=true", "a", "globally unique")]

@@ -20,7 +20,7 @@ internal sealed partial class HeartbeatImport
     /// <summary>The resource names in use, each with the last numeric suffix that was appended to make it unique.</summary>
     private readonly Dictionary<string, int> _usedNames = new(StringComparer.Ordinal);
 
-    private readonly HashSet<string> _mountedDevices = [];
+    private readonly HashSet<string> _usedDevices = [];
 
     private bool UsesPacemaker =>
         IsTrue(FindLastDirective("crm")) || IsTrue(FindLastDirective("pacemaker"))
@@ -61,7 +61,7 @@ internal sealed partial class HeartbeatImport
                     $"{group.Keyword} is not a node in ha.cf; each line must begin with the group's preferred "
                     + $"node{(nodes.Count > 0 ? $", {string.Join(" or ", nodes.Select(static node => node.Name))}" : "")}");
             else
-                AddResourceGroup(group, preferredNode, policy, isTwoNode, resources);
+                AddResourceGroup(group, preferredNode, nodes, policy, isTwoNode, resources);
         }
         ReportAddressConflicts(resources, nodes);
         if (resources.Count > 0)
@@ -70,7 +70,7 @@ internal sealed partial class HeartbeatImport
             ReportInformation(
                 new ImportSourceLine(_host.PathOf(HeartbeatNodeFiles.ResourcesFile), 0, ""),
                 "the file defines no resources; the cluster only tracks membership");
-        if (isTwoNode && resources.Count > 0)
+        if (resources.Exists(static resource => resource.Settings.Contains(("split", "serve-both"))))
             ReportInformation(
                 resources[0].SourceLines[^1],
                 "during a network partition both nodes run the resources (split brain), as with heartbeat (split: serve-both); "
@@ -141,13 +141,20 @@ internal sealed partial class HeartbeatImport
     private void AddResourceGroup(
         HeartbeatLine group,
         ImportedNode preferredNode,
+        List<ImportedNode> nodes,
         List<(string Key, string Value)> policy,
         bool isTwoNode,
         List<ImportedResource> resources)
     {
         var isFenced = _directives.Exists(static line => line.Keyword is "stonith" or "stonith_host");
         var disk = group.Arguments.FirstOrDefault(static word => HeartbeatScripts.IsDiskScript(word.Split("::")[0]));
-        var isExclusive = isFenced && disk is not null;
+        var hasDrbd = group.Arguments.Any(static word => HeartbeatScripts.IsDrbdScript(word.Split("::")[0]));
+        var isExclusive = hasDrbd || (isFenced && disk is not null);
+        if (hasDrbd && !isFenced)
+            ReportActionNeeded(
+                group.Origin,
+                "the group is exclusive although heartbeat did not fence, because two DRBD primaries would split the data. "
+                + "Add fence devices, or run mbr node confirm-down after a node has failed");
         if (disk is not null && !isExclusive && isTwoNode)
             ReportActionNeeded(
                 group.Origin,
@@ -160,7 +167,7 @@ internal sealed partial class HeartbeatImport
         string? previousName = null;
         foreach (var word in group.Arguments)
         {
-            if (TranslateResource(word, group) is not { } resource)
+            if ((TranslateDrbd(word, group.Origin, nodes) ?? TranslateResource(word, group)) is not { } resource)
                 continue;
             resource = resource with { SourceLines = previousName is null ? [group.Origin] : [] };
             resource = previousName is null
@@ -176,6 +183,19 @@ internal sealed partial class HeartbeatImport
         }
         if (previousName is null)
             ReportInformation(group.Origin, $"{group.Origin.Text}: the group is empty");
+    }
+
+    // Returns null for any other script, and for a drbddisk that type: drbd cannot replace, such as one for all DRBD resources.
+    private ImportedResource? TranslateDrbd(string word, ImportSourceLine origin, List<ImportedNode> nodes)
+    {
+        if (SplitResource(word) is not ["drbddisk", var resource] || nodes.Count != 2 || !ImportedDrbd.IsResourceName(resource)
+            || !_usedDevices.Add($"drbd:{resource}"))
+            return null;
+        var name = MakeUniqueName(ToResourceName($"drbd-{resource}"));
+        ReportActionNeeded(origin, $"{name}: {ImportedDrbd.DescribeNextSteps(name, resource)}");
+        return new ImportedResource(name, "drbd").WithSettings(
+            ("resource", ImportedConfiguration.Quote(resource)),
+            ("copies", ImportedConfiguration.FormatList(nodes.ConvertAll(static node => node.Name))));
     }
 
     // Translates one resource of a haresources line. Returns null if it is invalid or needs no resource.
@@ -250,7 +270,7 @@ internal sealed partial class HeartbeatImport
         var fileName = Path.GetFileName(script);
         var name = MakeUniqueName(ToResourceName(
             arguments is [var first, ..] && _usedNames.ContainsKey(fileName) ? $"{fileName}-{Path.GetFileName(first)}" : fileName));
-        if (HeartbeatScripts.FindReplacement(name, script, arguments, _mountedDevices) is { } replacement)
+        if (HeartbeatScripts.FindReplacement(name, script, arguments, _usedDevices) is { } replacement)
         {
             ReportDifference(
                 origin, $"{name}: becomes type: {replacement.Type}, which has timeouts and is checked periodically on all nodes; "

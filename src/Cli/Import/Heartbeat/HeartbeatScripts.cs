@@ -31,6 +31,9 @@ internal static class HeartbeatScripts
     /// <summary>Returns whether a script, given by name or path, gives a node access to a disk.</summary>
     public static bool IsDiskScript(string script) => DiskScripts.Contains(Path.GetFileName(script));
 
+    /// <summary>Returns whether a script, given by name or path, promotes a DRBD resource.</summary>
+    public static bool IsDrbdScript(string script) => Path.GetFileName(script) is "drbddisk" or "drbdupper" or "datadisk";
+
     /// <summary>Returns whether the script's status action should be polled as a health check.</summary>
     public static bool IsMonitored(string script) => MonitoredScripts.Contains(StripResourceDirectory(script));
 

@@ -16,6 +16,8 @@ internal static class PacemakerValues
     public static bool IsAboutRoles(string text) =>
         text.ToLowerInvariant() is "master" or "promoted" or "slave" or "unpromoted" or "promote" or "demote";
 
+    public static bool IsPromoted(string role) => role.ToLowerInvariant() is "master" or "promoted";
+
     /// <summary>Returns a score between -INFINITY and INFINITY, or null if the text is not a score.</summary>
     public static int? ParseScore(string? text) => text?.ToLowerInvariant() switch
     {

@@ -36,6 +36,8 @@ internal sealed class AgentTranslator(IReadOnlyList<ImportedNode> nodes, ImportO
             draft.Fail($"its parameter {masked} is masked or a placeholder; put the real value in the input file");
         else if (agent.Class != "ocf")
             TranslateService(draft);
+        else if (draft.HasRoles)
+            TranslateRoles(draft);
         else if (agent is { Provider: "heartbeat", Type: "IPaddr2" or "IPaddr" or "IPv6addr" } && !options.KeepsAgents
             && TryTranslateAddress(draft))
             draft.Type = "ip";
@@ -44,6 +46,16 @@ internal sealed class AgentTranslator(IReadOnlyList<ImportedNode> nodes, ImportO
         else
             TranslateAgent(draft);
         draft.IsStorage |= StorageAgents.Contains(agent.Type);
+    }
+
+    private void TranslateRoles(ResourceDraft draft)
+    {
+        if (ReplicationTranslator.TryTranslate(draft, options.KeepsAgents))
+            return;
+        TranslateAgent(draft);
+        draft.Settings.AddRange([("roles", "true"), ("may_lose_writes", "true")]);
+        draft.ReportPlacement(PlacementCauses.Copies,
+            "the copy with the agent's highest score is promoted. As in Pacemaker, it may lack acknowledged writes (may_lose_writes)");
     }
 
     // For the class "service", Pacemaker prefers an init script. Where systemd runs, the script only calls the unit.

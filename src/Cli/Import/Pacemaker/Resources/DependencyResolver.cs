@@ -20,7 +20,8 @@ internal static class DependencyResolver
             if (hasChanged)
                 continue;
             List<ResourceDraft> remaining = [.. drafts.Where(static draft => draft.Failure is null)];
-            if (remaining.Exists(LimitCopies) || FailBeyondLimit(remaining) || !StartOrder.TrySort(remaining, out var sorted))
+            if (remaining.Exists(LimitCopies) || FailInvalidReplicas(remaining) || FailBeyondLimit(remaining)
+                || !StartOrder.TrySort(remaining, out var sorted))
                 continue;
             var forest = new ColocationForest(sorted);
             FailContradictions(forest);
@@ -57,7 +58,8 @@ internal static class DependencyResolver
     // Reduces the nodes of a clone to clone-max. Returns whether it had more.
     private static bool LimitCopies(ResourceDraft draft)
     {
-        if (!draft.IsClone || draft.GetMetaScore("clone-max") is not (> 0 and var limit) || limit >= draft.Scores.Count)
+        var limit = draft.Type == "drbd" ? 2 : draft.GetMetaScore("clone-max");
+        if (!(draft.IsClone || draft.HasRoles) || limit <= 0 || limit >= draft.Scores.Count)
             return false;
         foreach (var (node, _) in draft.Scores.OrderByDescending(static each => each.Value).Skip(limit).ToList())
             draft.Scores.Remove(node);
@@ -66,11 +68,23 @@ internal static class DependencyResolver
         return true;
     }
 
+    private static bool FailInvalidReplicas(List<ResourceDraft> drafts)
+    {
+        HashSet<(string Data, string Node)> used = [];
+        foreach (var draft in drafts.Where(static draft => draft.HasRoles))
+            if (draft.Scores.Count is < 2 or > ConfigurationLimits.RoleCopiesMax)
+                draft.Fail($"a resource with roles needs copies on 2 to {ConfigurationLimits.RoleCopiesMax} nodes");
+            else if (draft.Data is { } data && !draft.Scores.Keys.All(node => used.Add((data, node))))
+                draft.Fail("another resource manages the same data");
+        return drafts.Exists(static draft => draft.Failure is not null);
+    }
+
     private static bool FailBeyondLimit(List<ResourceDraft> drafts)
     {
         var count = 0;
         foreach (var draft in drafts)
-            if ((count += draft.IsClone ? draft.Scores.Count : 1) > ConfigurationLimits.ResourcesMax)
+            if ((count += (draft.IsClone || draft.HasRoles ? draft.Scores.Count : 0)
+                + (draft.IsClone ? 0 : 1)) > ConfigurationLimits.ResourcesMax)
                 draft.Fail($"a cluster has at most {ConfigurationLimits.ResourcesMax} resources, counting each copy");
         return count > ConfigurationLimits.ResourcesMax;
     }

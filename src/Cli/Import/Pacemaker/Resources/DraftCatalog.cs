@@ -72,10 +72,10 @@ internal sealed class DraftCatalog
         var sources = template is null ? family : [primitive, template, .. family.Skip(1)];
         var oversized = sources.Find(static each =>
             each.Parameters.Count + each.Meta.Count + each.Utilization.Count + each.Operations.Count > SettingsMax);
-        var draft = new ResourceDraft(Merge(oversized is null ? sources : [primitive]))
-        {
-            IsClone = family.Exists(static each => each.Kind == PacemakerResourceKind.Clone),
-        };
+        var merged = Merge(oversized is null ? sources : [primitive]);
+        var isCloned = family.Exists(static each => each.Kind == PacemakerResourceKind.Clone);
+        var hasRoles = isCloned && PacemakerValues.IsTrue(merged.Meta.GetValueOrDefault("promotable"));
+        var draft = new ResourceDraft(merged) { IsClone = isCloned && !hasRoles, HasRoles = hasRoles };
         _drafts.Add(draft);
         foreach (var source in sources.DistinctBy(static each => each.Id))
             GetOrAdd(_draftsById, source.Id).Add(draft);
@@ -84,6 +84,8 @@ internal sealed class DraftCatalog
             draft.Fail($"{oversized.Id} has more than {SettingsMax} settings");
         if (family.Find(static each => each.Kind == PacemakerResourceKind.Bundle) is { } bundle)
             draft.Fail($"bundles are not supported ({bundle.Id}); use type: container");
+        if (hasRoles && family.Exists(static each => each is { Kind: PacemakerResourceKind.Group, Members.Count: > 1 }))
+            draft.Fail("it is in a promotable group, and only a single resource can have roles");
         if (sources.Find(each => duplicates.Contains(each.Id)) is { } duplicate)
             draft.Fail($"the id {duplicate.Id} is defined twice");
         if (family.Exists(each => _parents.GetValueOrDefault(each.Id)?.Count > 1)

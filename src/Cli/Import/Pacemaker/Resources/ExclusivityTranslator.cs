@@ -11,7 +11,7 @@ internal static class ExclusivityTranslator
     /// <param name="isTwoNode">Whether both partitions can have quorum, so that each resource must be exclusive or run in both.</param>
     public static void Translate(List<ResourceDraft> tree, PacemakerClusterOptions options, bool isTwoNode)
     {
-        var storage = tree.Find(static draft => draft.IsStorage);
+        var storage = tree.Find(draft => draft.IsStorage || (draft.HasRoles && isTwoNode));
         foreach (var draft in tree.Where(static draft => !draft.IsClone))
         {
             var wasFenced = options.IsFencingEnabled && draft.GetMeta("requires") is not ("quorum" or "nothing");

@@ -41,12 +41,12 @@ internal sealed partial class LocationTranslator(DraftCatalog catalog, NodeCatal
             if (PacemakerValues.ParseScore(constraint.Attributes.GetValueOrDefault("score")) is not { } score)
                 unit[0].Fail($"{constraint.Origin.Text} has no valid score");
             else if ((nodes.RemoteNodes.Contains(name) ? name : nodes.Find(name)) is { } node)
-                AddScore(constraint, unit, node, score);
+                AddScore(constraint, unit, node, score, constraint.Sets is [var set, ..] ? set.Qualifier : "");
             else
                 unit[0].Report(ImportNoteSeverity.Information, $"location {constraint.Id} has no effect, because {name} is not a node");
         }
         else
-            foreach (var rule in constraint.Rules.Where(static rule => !PacemakerValues.IsAboutRoles(rule.Role)))
+            foreach (var rule in constraint.Rules.Where(rule => AppliesTo(unit[0], rule.Role)))
                 ApplyRule(constraint, rule, unit);
     }
 
@@ -93,13 +93,15 @@ internal sealed partial class LocationTranslator(DraftCatalog catalog, NodeCatal
             foreach (var node in nodes.Names)
                 if (RuleEvaluator.GetScore(rule, nodes.GetAttributes(node)) is { } score)
                 {
-                    AddScore(constraint, unit, node, score);
+                    AddScore(constraint, unit, node, score, rule.Role.Length > 0 || constraint.Sets is not [var set, ..]
+                        ? rule.Role
+                        : set.Qualifier);
                     if (score < 0 || !options.IsSymmetric)
                         unit.ForEach(draft => draft.RestrictingAttributes.UnionWith(attributes));
                 }
             foreach (var node in nodes.RemoteNodes)
                 if (RuleEvaluator.GetScore(rule, new Dictionary<string, string> { ["#uname"] = node, ["#kind"] = "remote" }) is { } score)
-                    AddScore(constraint, unit, node, score);
+                    AddScore(constraint, unit, node, score, role: "");
         }
     }
 
@@ -120,7 +122,7 @@ internal sealed partial class LocationTranslator(DraftCatalog catalog, NodeCatal
                 $"the rule on {names} becomes probes. The resource runs where most hosts answer, and keeps running if none does");
         }
         // Agents with roles publish the state of their data in such attributes, and the rule may keep clients away from stale data.
-        else if (source is null && catalog.Drafts.FirstOrDefault(UnsupportedResources.HasRoles) is { } promotable)
+        else if (source is null && catalog.Drafts.FirstOrDefault(static each => each.HasRoles) is { } promotable)
             draft.Fail($"location {constraint.Id} tests {names}, which a promotable clone such as {promotable.Name} may set");
         else
             draft.ReportPlacement(PlacementCauses.Attribute,
@@ -138,11 +140,16 @@ internal sealed partial class LocationTranslator(DraftCatalog catalog, NodeCatal
             _ => "",
         };
 
+    private static bool AppliesTo(ResourceDraft draft, string role) =>
+        !PacemakerValues.IsAboutRoles(role) || (draft.HasRoles && PacemakerValues.IsPromoted(role));
+
     // A group's score counts once, for its first member, but a ban applies to all members.
-    private void AddScore(PacemakerConstraint constraint, List<ResourceDraft> unit, string node, int score)
+    private void AddScore(PacemakerConstraint constraint, List<ResourceDraft> unit, string node, int score, string role)
     {
-        foreach (var draft in unit)
+        foreach (var draft in unit.Where(draft => !draft.HasRoles || AppliesTo(draft, role)))
         {
+            if (draft.HasRoles && score < 0 && PacemakerValues.IsPromoted(role))
+                draft.Fail($"{constraint.Origin.Text} keeps the copy on {node} from being promoted, and every copy can become the primary");
             var share = draft == unit[0] || score == -PacemakerValues.Infinity ? score : 0;
             _scores[(draft, node)] = PacemakerValues.AddScores(_scores.GetValueOrDefault((draft, node)), share);
             if (constraint.Attributes.GetValueOrDefault("resource-discovery") == "exclusive")

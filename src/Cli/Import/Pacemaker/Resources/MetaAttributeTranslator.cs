@@ -9,7 +9,8 @@ internal static class MetaAttributeTranslator
     private static readonly string[] Known =
     [
         "target-role", "is-managed", "maintenance", "resource-stickiness", "priority", "requires", "description", "promotable",
-        "globally-unique", "clone-max", "clone-node-max", "interleave", "collocated", "migration-threshold",
+        "globally-unique", "clone-max", "clone-node-max", "interleave", "collocated", "migration-threshold", "promoted-max",
+        "promoted-node-max", "master-max", "master-node-max",
     ];
 
     /// <summary>Adds <c>restarts</c> to the draft, and disables it if Pacemaker did not start it.</summary>
@@ -20,6 +21,8 @@ internal static class MetaAttributeTranslator
         else if (string.Equals(draft.GetMeta("target-role"), "stopped", StringComparison.OrdinalIgnoreCase)
             || draft.GetMeta("clone-max") == "0")
             draft.DisabledReason = "it is stopped in Pacemaker";
+        else if (draft.HasRoles && draft.GetMeta("target-role")?.ToLowerInvariant() is "slave" or "unpromoted")
+            draft.DisabledReason = "Pacemaker does not promote it (target-role)";
         else if (PacemakerValues.IsFalse(draft.GetMeta("is-managed")) || PacemakerValues.IsTrue(draft.GetMeta("maintenance")))
             draft.DisabledReason = "Pacemaker does not manage it (is-managed, maintenance)";
 
@@ -38,7 +41,7 @@ internal static class MetaAttributeTranslator
             else if (name == "remote-node")
                 draft.Report(ImportNoteSeverity.Decision,
                     "remote-node is not imported: the guest runs, but is not a node that runs resources");
-            else if (name == "notify" && PacemakerValues.IsTrue(value))
+            else if (name == "notify" && PacemakerValues.IsTrue(value) && !draft.HasRoles)
                 draft.Report(ImportNoteSeverity.Decision,
                     "notify is not imported: the agent is not notified when other copies start or stop");
             else if (name == "failure-timeout")

@@ -7,7 +7,7 @@ internal static class OperationTranslator
 {
     private const double SecondsMax = 3600;
 
-    /// <summary>The operations that Pacemaker never calls on a resource without roles, notifications or live migration.</summary>
+    /// <summary>The operations that are never called, or whose time limits come from the agent's metadata.</summary>
     private static readonly string[] UnusedOperations =
     [
         "meta-data", "validate-all", "methods", "status", "reload", "reload-agent", "notify", "promote", "demote", "migrate_to",
@@ -36,11 +36,11 @@ internal static class OperationTranslator
         }
 
         var (checks, starts, stops) = (Read(monitor), Read(start), Read(stop));
-        if (draft.Type == "ip")
+        if (draft.Type is "ip" or "drbd" or "postgresql")
         {
             if (monitor is not null || start is not null)
                 draft.Report(ImportNoteSeverity.Information,
-                    "the times of op monitor and op start are not needed: the keeper watches the address");
+                    $"the times of op monitor and op start are not needed: the keeper watches the {(draft.Type == "ip" ? "address" : "copies")}");
         }
         else
         {

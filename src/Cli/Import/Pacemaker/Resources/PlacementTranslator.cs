@@ -14,7 +14,9 @@ internal sealed class PlacementTranslator(ColocationForest forest, NodeCatalog n
         {
             foreach (var draft in tree)
             {
-                if (draft.IsClone)
+                if (draft.HasRoles)
+                    draft.Settings.Add(("copies", ImportedConfiguration.FormatList(nodes.Names.Where(draft.Scores.ContainsKey).ToList())));
+                else if (draft.IsClone)
                     AddCopies(draft);
                 else
                     AddOnly(draft);

@@ -18,12 +18,12 @@ internal sealed class RelationTranslator(DraftCatalog catalog)
             var isApart = PacemakerValues.ParseScore(set.Score ?? score) < 0;
             for (var index = 1; index < units.Count; index++)
                 Relate(constraint, [units[index]], units[(isApart ? 0 : index - 1)..index],
-                    (dependent, primary) => Colocate(constraint, set.Score ?? score, dependent, primary, set.Qualifier));
+                    (dependent, primary) => Colocate(constraint, set.Score ?? score, dependent, primary, set.Qualifier, set.Qualifier));
         }
         foreach (var (first, next) in sets.Zip(sets.Skip(1)))
             Relate(constraint,
                 IsChain(first.Set) ? [.. first.Units.Take(1)] : first.Units, IsChain(next.Set) ? [.. next.Units.TakeLast(1)] : next.Units,
-                (dependent, primary) => Colocate(constraint, score, dependent, primary, next.Set.Qualifier));
+                (dependent, primary) => Colocate(constraint, score, dependent, primary, first.Set.Qualifier, next.Set.Qualifier));
     }
 
     /// <summary>Applies an ordering constraint.</summary>
@@ -67,12 +67,13 @@ internal sealed class RelationTranslator(DraftCatalog catalog)
 
     // A group follows with its first member, and leads with its last one, which runs only if all others do.
     private static void Colocate(
-        PacemakerConstraint constraint, string? scoreText, List<ResourceDraft> dependents, List<ResourceDraft> primaries, string role)
+        PacemakerConstraint constraint, string? scoreText, List<ResourceDraft> dependents, List<ResourceDraft> primaries,
+        string dependentRole, string role)
     {
         var (dependent, primary, name) = (dependents[0], primaries[^1], constraint.Origin.Text);
         if (PacemakerValues.ParseScore(scoreText ?? "0") is not { } score)
             dependent.Fail($"{name} has no valid score");
-        else if (score > 0 && PacemakerValues.IsAboutRoles(role) && UnsupportedResources.HasRoles(primary))
+        else if (score > 0 && PacemakerValues.IsPromoted(role) && primary.HasRoles && dependent is { IsClone: false, HasRoles: false })
             dependent.ColocatedWith.Add(primary);   // Even with a finite score, it is meant to follow the role.
         else if (Math.Abs(score) < PacemakerValues.Infinity)
         {
@@ -83,6 +84,10 @@ internal sealed class RelationTranslator(DraftCatalog catalog)
         }
         else if (constraint.Attributes.GetValueOrDefault("node-attribute", "#uname") != "#uname")
             dependent.Fail($"{name} compares a node attribute, and resources can only be colocated on one node");
+        else if (primary.HasRoles && !PacemakerValues.IsPromoted(role))
+            dependent.Fail($"{name} is about other copies of {primary.Name} than the primary");
+        else if (dependent.HasRoles && !PacemakerValues.IsPromoted(dependentRole) && !primary.IsClone)
+            dependent.Fail($"{name} is about other copies than its primary");
         else if (score < 0 && (dependent.IsClone || primary.IsClone))
             dependent.Fail($"{name} keeps it apart from {primary.Name}, and apart_from cannot be used with a clone");
         else if (score < 0)

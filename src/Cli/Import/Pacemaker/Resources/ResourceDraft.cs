@@ -10,8 +10,14 @@ internal sealed class ResourceDraft(PacemakerResource definition)
 
     public string Name => definition.Id;
 
-    /// <summary>Whether the primitive is part of a clone.</summary>
+    /// <summary>Whether the primitive is part of a clone without roles.</summary>
     public bool IsClone { get; init; }
+
+    /// <summary>Whether the primitive is a promotable clone. Its placement is then that of the primary.</summary>
+    public bool HasRoles { get; init; }
+
+    /// <summary>The DRBD resource or the data directory of replicated data, which no other resource may use.</summary>
+    public string? Data { get; set; }
 
     /// <summary>Why the resource is not imported, as a clause that follows "because". Null if it is imported.</summary>
     public string? Failure { get; private set; }

@@ -9,17 +9,16 @@ internal static partial class UnsupportedResources
     private static readonly string[] ClusterStorageAgents =
         ["controld", "dlm", "dlm_controld", "gfs_controld", "o2cb", "ocfs2", "clvm", "clvmd", "cmirrord", "lvmlockd"];
 
-    /// <summary>Returns whether the primitive has the roles promoted and unpromoted.</summary>
-    public static bool HasRoles(ResourceDraft draft) => PacemakerValues.IsTrue(draft.GetMeta("promotable"));
-
     /// <summary>Returns why the resource cannot be imported, as a clause that follows "because". Returns null if it can.</summary>
     public static string? FindReason(ResourceDraft draft)
     {
         var (agent, parameters) = (draft.Definition.Agent, draft.Definition.Parameters);
-        if (agent is { Class: "ocf", Type: "drbd" })
-            return "DRBD is not supported: it needs the roles promoted and unpromoted";
-        if (HasRoles(draft))
-            return "it is a promotable clone, and the roles promoted and unpromoted are not supported";
+        if (agent is { Class: "ocf", Type: "drbd" } && !draft.HasRoles)
+            return "DRBD must be in a promotable clone";
+        if (draft.HasRoles && (draft.GetMeta("promoted-max") ?? draft.GetMeta("master-max")) is not (null or "1"))
+            return "its promoted-max is not 1, and a resource with roles has exactly one primary";
+        if (draft.HasRoles && agent.Class != "ocf")
+            return "only an OCF agent can have roles";
         if (ClusterStorageAgents.Contains(agent.Type) || parameters.GetValueOrDefault("vg_access_mode") is "lvmlockd" or "clvmd")
             return "it belongs to a cluster file system or a shared volume group, whose lock manager (DLM) needs corosync";
         if (agent.Type == "Filesystem" && parameters.GetValueOrDefault("fstype")?.ToLowerInvariant() is "gfs" or "gfs2" or "ocfs2")
@@ -30,7 +29,8 @@ internal static partial class UnsupportedResources
             return "it reports Pacemaker's status; see docs/operating/monitoring.md";
         if (agent.Class is not ("ocf" or "systemd" or "lsb" or "service"))
             return "only the resource classes ocf, systemd, lsb and service are supported";
-        if (draft.IsClone && (PacemakerValues.IsTrue(draft.GetMeta("globally-unique")) || draft.GetMetaScore("clone-node-max") > 1))
+        if ((draft.IsClone || draft.HasRoles)
+            && (PacemakerValues.IsTrue(draft.GetMeta("globally-unique")) || draft.GetMetaScore("clone-node-max") > 1))
             return "it is a globally unique clone; copies are identical, and a node runs at most one";
         if (!NamePattern().IsMatch(draft.Name))
             return "a resource name has at most 64 letters, digits, dots, dashes or underscores; rename it in Pacemaker first";
