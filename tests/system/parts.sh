@@ -6,7 +6,8 @@
 # the part "cluster" runs every test with [Trait("Depth", "system")] that no other part selects, so no such test is left out.
 
 # shellcheck disable=SC2034  # read by test.sh
-system_parts=(cluster fencing diagnosis migration pacemaker browser agents containers owners upgrade package native guests guest-storage guest-nfs)
+system_parts=(cluster fencing diagnosis migration pacemaker browser agents containers databases owners upgrade package native
+    guests guest-storage guest-nfs guest-drbd guest-drbd-witness)
 
 # A part selects the tests whose full name contains one of these strings.
 declare -A system_filters=(
@@ -17,6 +18,7 @@ declare -A system_filters=(
     [browser]='EndToEnd.Browser.'
     [agents]='EndToEnd.Agents. Cli.Tests.ResourceAgentsTests'
     [containers]='EndToEnd.Containers.'
+    [databases]='EndToEnd.Databases.'
     [upgrade]='EndToEnd.RollingUpgradeTests'
     [package]='Packages.Tests.Debian.'
 )
@@ -71,6 +73,12 @@ stage_containers() {
     run_system_part containers '^tests/system/EndToEnd/'
 }
 
+# Debian's PostgreSQL under random faults, and Redis through its OCF agent. MEMBERSHIP_FAULT_ROUNDS sets the number of faults.
+stage_databases() {
+    tests/system/unpack-packages.sh agents databases || echo "could not unpack PostgreSQL and Redis: their tests are skipped"
+    run_system_part databases '^tests/system/EndToEnd/'
+}
+
 # Debian guests under QEMU, and a virtual machine that fails over between them. Builds the guests' image and the native programs.
 stage_guests() { tests/system/Guests/run.sh machines virtual-machines; }
 
@@ -79,6 +87,10 @@ stage_guest-storage() { tests/system/Guests/run.sh shared-storage; }
 
 # The guests as NFS servers and NFS clients.
 stage_guest-nfs() { tests/system/Guests/run.sh nfs-server nfs-client; }
+
+# DRBD's kernel module on a pair with fence devices, and on a pair with a witness.
+stage_guest-drbd() { tests/system/Guests/run.sh drbd-pair; }
+stage_guest-drbd-witness() { tests/system/Guests/run.sh drbd-witness; }
 
 # Builds the Debian package, and installs, upgrades and removes it on three Debian systems without .NET.
 stage_package() { run_system_part package '^tests/integration/Packages.Tests/'; }

@@ -94,6 +94,11 @@ internal sealed partial class DocumentationTestHosts : IDisposable
             while kill "$(cat /run/keepalived.pid)" 2>/dev/null; do sleep 0.05; done
             exit 0
         fi
+        if [[ $1 == membership-witness ]]; then
+            words=$(sed -n 's/^ExecStart=[^ ]*//p' "{{ExecutablesUnderTest.RepositoryRoot}}/packaging/systemd/$1.service")
+            setsid nohup membershipd $words >>/var/lib/log 2>&1 </dev/null &
+            exit 0
+        fi
         [[ $1 == membershipd ]] || exit 0    # any other unit belongs to a legacy product that is not installed here
         case $verb in
             enable|start)
@@ -176,6 +181,9 @@ internal sealed partial class DocumentationTestHosts : IDisposable
                 "dev", "l0");
         ExternalCommand.Execute("ip", "netns", "exec", Network.GetNamespaceName(GetHostNumber(machine)), "nft", "flush", "ruleset");
     }
+
+    /// <summary>Suspends or resumes all processes of a host that has Debian's packages.</summary>
+    public void SetFrozen(string machine, bool isFrozen) => _packagedHosts[machine].SetFrozen(isFrozen);
 
     /// <summary>Powers a host on again and starts membershipd, as an enabled unit would at boot.</summary>
     public Task<string> PowerOnAsync(string machine)

@@ -52,6 +52,9 @@ internal sealed class PackagedHost(string name, string network, string root, IRe
             "bash", "-euo", "pipefail", "-c", script);
     }
 
+    /// <summary>Suspends or resumes all of the host's processes. Its network stack keeps answering.</summary>
+    public void SetFrozen(bool isFrozen) => File.WriteAllText(Path.Combine(_cgroup, "cgroup.freeze"), isFrozen ? "1" : "0");
+
     /// <summary>Kills all of the host's processes, containers included. Its mounts and /run disappear with them.</summary>
     public void PowerOff()
     {

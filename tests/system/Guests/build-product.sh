@@ -36,6 +36,6 @@ cp "$root"/packaging/systemd/*.service "$files/usr/lib/systemd/system/"
 install_program "$(readlink -f "$MBR")" usr/bin
 install_program "$daemon" usr/sbin
 install_program "$keeper" usr/sbin
-install -D -t "$files/usr/lib/membership" "$(dirname "$keeper")/ocf-shim"
+install -D -t "$files/usr/lib/membership" "$(dirname "$keeper")"/{ocf-shim,drbd-fence-peer}
 mke2fs -q -t ext4 -O ^has_journal -d "$files" "$1" "$(($(du -sm "$files" | cut -f1) * 5 / 4 + 8))M" >/dev/null
 rm -r "$files"

@@ -9,3 +9,5 @@ source "$GUESTS/lib/machines.sh"
 source "$GUESTS/lib/cluster.sh"
 # shellcheck source=shared-disk.sh
 source "$GUESTS/lib/shared-disk.sh"
+# shellcheck source=drbd.sh
+source "$GUESTS/lib/drbd.sh"

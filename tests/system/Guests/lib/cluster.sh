@@ -4,9 +4,9 @@
 nodes='n1 n2'
 configuration=/etc/membership/membership.yaml
 
-# Installs the key and a configuration without resources, and enables the daemons. The pages start them.
+# configure_cluster [QUORUM]: installs the key and a configuration without resources, and enables the daemons. The pages start them.
 configure_cluster() {
-    local node
+    local node quorum=${1:-'{ mode: two-node }'}
     for node in $nodes; do
         socat "UNIX-LISTEN:$LAB/$node.api,fork" "TCP:10.0.2.${node#n}:7002" </dev/null >>"$LAB/api.log" 2>&1 &
     done
@@ -16,12 +16,29 @@ configure_cluster() {
 cluster: guests
 key_file: cluster.key
 timing: wan
-quorum: { mode: two-node }
+quorum: $quorum
 nodes:
   - { name: n1, id: 1, links: ["10.0.0.1:5405"], fence: { agent: /usr/local/sbin/fence_guest, cuts: power, plug: n1, off_within: 10s } }
   - { name: n2, id: 2, links: ["10.0.0.2:5405"], fence: { agent: /usr/local/sbin/fence_guest, cuts: power, plug: n2, off_within: 10s } }
 YAML
     on_each "$nodes" 'ln -s /usr/lib/systemd/system/membershipd.service /etc/systemd/system/multi-user.target.wants/'
+}
+
+# The same, with a witness that runs on the host.
+configure_cluster_with_witness() {
+    local node pki=(--dir "$LAB/pki")
+    "$MBR" ca init "${pki[@]}"
+    "$MBR" ca issue witness --node --san 10.0.0.254 "${pki[@]}" --out "$LAB/witness"
+    for node in $nodes; do
+        "$MBR" ca issue "$node" --san "membership://guests/node/$node" "${pki[@]}" --out "$LAB/$node"
+        put "$node" /etc/membership/node.pem <"$LAB/$node.pem"
+        put "$node" /etc/membership/node.key 600 <"$LAB/$node.key"
+    done
+    put "$nodes" /etc/membership/ca.pem <"$LAB/pki/ca.pem"
+    printf '%s\n' 'listen: "10.0.0.254:5403"' 'tls: { ca: pki/ca.pem, certificate: witness.pem, key: witness.key }' 'clusters: any' \
+        >"$LAB/witness.yaml"
+    "$MEMBERSHIPD" --witness --config "$LAB/witness.yaml" --state-dir "$LAB/witness-state" </dev/null >>"$LAB/witness.journal" 2>&1 &
+    configure_cluster '{ witness: { address: "10.0.0.254:5403", ca_file: ca.pem, certificate_file: node.pem, key_file: node.key } }'
 }
 
 # mbr_at NODE ARGUMENT...: runs mbr on the host against the daemon of a guest. In an emulated guest, mbr takes seconds to start.
@@ -77,7 +94,7 @@ expect_no_unexpected_error() {
 }
 
 # type_page PAGE SECTION...: carries out the code blocks of these sections of a page in docs/operating, in order.
-#   ```sh n1 n2        runs on each of these guests
+#   ```sh n1 n2        runs on each of these guests; with a final "until", again until it succeeds
 #   ```ini file=PATH   is written on all nodes; so is xml
 #   ```yaml            is appended to the configuration on all nodes
 type_page() {
@@ -102,6 +119,7 @@ type_page() {
 
 type_block() {
     case $1 in
+        'sh '*' until') await "the commands succeed: $2" type_block "${1% until}" "$2" ;;
         'sh '*)
             printf '%s %s$ %s' "$(date +%T)" "${1#sh }" "$2"
             on_each "${1#sh }" "$2"

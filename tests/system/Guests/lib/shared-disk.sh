@@ -1,5 +1,5 @@
 # shellcheck shell=bash
-# Observes the file system on the shared disk without asking the product.
+# Observes the file system on the shared disk, or on /dev/drbd0, without asking the product.
 #
 # The kernel logs when it has mounted an ext4 file system, and when it releases the last mount of it in any namespace. The host receives
 # these lines on the serial consoles. A guest counts as having the file system from the first line until the second, or until its QEMU
@@ -11,11 +11,11 @@ shared_volume() { echo "$LAB/shared.img?offset=$((1024 * 1024))"; }
 # Prints "twice: EVENT" for each mount while another guest had the file system, and then the guests that have it now.
 replay_mounts() {
     awk '
-        /kernel .*EXT4-fs \(dm-[0-9]+\): mounted filesystem/ {
+        /kernel .*EXT4-fs \((dm-[0-9]+|drbd0)\): mounted filesystem/ {
             for (guest in mounted) if (guest != $2) print "twice: " $0
             mounted[$2] = 1
         }
-        /kernel .*EXT4-fs \(dm-[0-9]+\): unmounting filesystem/ || ($3 == "power" && $4 == "off") { delete mounted[$2] }
+        /kernel .*EXT4-fs \((dm-[0-9]+|drbd0)\): unmounting filesystem/ || ($3 == "power" && $4 == "off") { delete mounted[$2] }
         END { for (guest in mounted) print guest }' "$LAB/events"
 }
 

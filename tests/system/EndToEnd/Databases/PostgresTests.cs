@@ -1,0 +1,64 @@
+using System.Globalization;
+using Xunit;
+using Xunit.Abstractions;
+using static Membership.EndToEnd.Databases.PostgresCluster;
+
+namespace Membership.EndToEnd.Databases;
+
+/// <summary>Runs Debian's PostgreSQL on two nodes and a witness, as docs/operating/postgresql.md sets them up.</summary>
+/// <remarks>The simulated power loss kills a host's processes, but keeps what they had written to the page cache.</remarks>
+[Trait("Depth", "system")]
+public sealed class PostgresTests(ITestOutputHelper output)
+{
+    [PackagedHostFact("databases")]
+    public async Task No_acknowledged_record_is_lost_under_random_faults()
+    {
+        using var cluster = new PostgresCluster(output.WriteLine);
+        await cluster.SetUpAsync();
+        var faults = new PostgresFaults(cluster).All.ToArray();
+        var (seed, rounds) = (ReadNumber("MEMBERSHIP_TEST_SEED") ?? 1, ReadNumber("MEMBERSHIP_FAULT_ROUNDS") ?? faults.Length);
+        var random = new Random(seed);
+        var primary = await cluster.WaitForSyncAsync();
+        for (var round = 0; round < rounds; round++)
+        {
+            if (round % faults.Length == 0) random.Shuffle(faults);
+            var (fault, node) = (faults[round % faults.Length], random.Next(3) == 0 ? GetPeer(primary) : primary);
+            output.WriteLine($"== seed {seed}, round {round + 1}: {fault.Name}, on {node}; the primary is {primary}");
+            await fault.Run(fault.Name == "move" ? GetPeer(primary) : node);
+            await cluster.WaitForWritesAsync();
+            await cluster.WaitForSyncAsync();
+            output.WriteLine($"== both copies have all {await cluster.AssertNothingLostAsync()} acknowledged records");
+            primary = await cluster.WaitForSyncAsync();
+        }
+    }
+
+    [PackagedHostFact("databases")]
+    public async Task Outdated_copy_is_promoted_only_with_lose_writes_and_the_diverged_copy_is_kept_until_it_is_rebuilt()
+    {
+        using var cluster = new PostgresCluster(output.WriteLine);
+        var hosts = cluster.Hosts;
+        await cluster.SetUpAsync();
+        Assert.Equal("n2", await cluster.WaitForSyncAsync());
+        hosts.PowerOff("n1");
+        await cluster.QueryAsync("n2", "insert into orders values ('only on n2')");
+        hosts.PowerOff("n2");
+        await cluster.PowerOnAsync("n1");
+        await hosts.RunAsync("n1", "(mbr resource list || true) | grep '^ *db .* blocked'", isRepeated: true);
+        await hosts.RunAsync("n1", "if mbr resource promote db n1; then exit 1; fi");
+
+        var page = DocumentationTestHosts.ReadCodeBlocks("replicated-data.md");
+        foreach (var block in page.Where(static block => block.Section == "Give up writes")) await hosts.RunBlockAsync(block);
+        await cluster.WaitForWritesAsync("n1");
+        await cluster.PowerOnAsync("n2");
+        await hosts.RunAsync("n1", "(mbr status || true) | grep 'mbr resource rebuild db n2'", isRepeated: true);
+        Assert.Contains("only on n2", await cluster.QueryAsync("n2", "select * from orders"), StringComparison.Ordinal);
+
+        foreach (var block in page.Where(static block => block.Section == "Rebuild a diverged copy")) await hosts.RunBlockAsync(block);
+        Assert.Equal("n1", await cluster.WaitForSyncAsync());
+        Assert.Equal("first\n", await cluster.QueryAsync("n2", "select * from orders"));
+        await hosts.RunAsync("n2", $"test -f {DataDirectory}.replaced-*/PG_VERSION");
+    }
+
+    private static int? ReadNumber(string variable) =>
+        int.TryParse(Environment.GetEnvironmentVariable(variable), CultureInfo.InvariantCulture, out var number) ? number : null;
+}

@@ -1,0 +1,64 @@
+using Xunit;
+using Xunit.Abstractions;
+
+namespace Membership.EndToEnd.Databases;
+
+/// <summary>Runs Debian's Redis through its OCF agent with roles, as docs/operating/ocf-agents.md describes.</summary>
+[Trait("Depth", "system")]
+public sealed class RedisTests(ITestOutputHelper output)
+{
+    /// <summary>Does what the package's installation scripts do. The files in /var/log are shown if the test fails.</summary>
+    private const string Install = """
+        id redis || useradd --system --user-group redis
+        install -d -o redis -g redis /var/lib/redis /var/log/redis
+        chown -R redis:redis /etc/redis
+        install -d -m 700 /etc/membership /var/lib/membership/keeper
+        ln -s /var/log /var/lib/membership/keeper/log
+        """;
+
+    private static readonly string[] Nodes = ["n1", "n2", "n3"];
+
+    [PackagedHostFact("agents", "databases")]
+    public async Task One_copy_is_promoted_and_the_others_follow_it_through_a_move_and_a_power_loss()
+    {
+        using var hosts = new DocumentationTestHosts(Nodes, output.WriteLine, packageSets: ["agents", "databases"]);
+        foreach (var node in Nodes) await hosts.RunAsync(node, Install);
+        foreach (var block in DocumentationTestHosts.ReadCodeBlocks("ocf-agents.md")
+            .Where(static each => each.Section == "Agents with roles"))
+            await hosts.RunBlockAsync(block);
+        await hosts.RunAsync(
+            "n1", "cd /etc/membership; mbr key generate --out cache.key; for n in n2 n3; do scp -p cache.key $n:$PWD/; done");
+        foreach (var node in Nodes) await hosts.RunAsync(node, "mbr config check; systemctl start membershipd");
+        var first = await WaitForPrimaryAsync(hosts, Nodes);
+        Assert.Equal("OK\n2\n", await hosts.RunAsync("n1", "printf 'set item stored\\nwait 2 30000\\n' | redis-cli -h 10.0.0.100"));
+
+        var second = Nodes.First(node => node != first);
+        await hosts.RunAsync("n1", $"mbr resource move redis {second}; mbr resource move redis");
+        Assert.Equal(second, await WaitForPrimaryAsync(hosts, Nodes));
+
+        string[] survivors = [.. Nodes.Except([second])];
+        hosts.PowerOff(second);
+        await hosts.RunAsync(first, $"mbr node confirm-down {second}", isRepeated: true);
+        await WaitForPrimaryAsync(hosts, survivors);
+        await hosts.RunAsync(first, "redis-cli -h 10.0.0.100 get item | grep stored", isRepeated: true);
+    }
+
+    /// <summary>Waits until Redis itself has one primary that all other nodes replicate from, and the cluster agrees.</summary>
+    private static async Task<string> WaitForPrimaryAsync(DocumentationTestHosts hosts, string[] nodes)
+    {
+        var primary = await hosts.RunAsync(
+            nodes[0],
+            $"""
+            primary=$( (mbr resource list || true) | sed -n 's/.*redis@\(n.\) .* primary.*/\1/p')
+            for node in {string.Join(' ', nodes)}; do
+                [[ $node == "$primary" ]] && expected=role:master || expected=master_link_status:up
+                redis-cli -h $node info replication | grep $expected >&2
+            done
+            redis-cli -h 10.0.0.100 info replication | grep role:master >&2
+            echo -n $primary
+            """,
+            isRepeated: true);
+        Assert.Contains(primary, nodes);
+        return primary;
+    }
+}
