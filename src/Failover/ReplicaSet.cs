@@ -36,7 +36,7 @@ public enum PromotionObstacle
 /// <summary>How a copy relates to the acknowledged writes.</summary>
 public enum SyncState
 {
-    /// <summary>There is no in-sync set: the resource is an OCF agent, or has never been promoted.</summary>
+    /// <summary>The resource is an OCF agent or has never been promoted, or an absent node may have a newer in-sync set.</summary>
     Unknown,
 
     /// <summary>The copy is in the in-sync set.</summary>
@@ -118,6 +118,7 @@ public sealed record ReplicaSet(ResourceSpec Spec, IReadOnlyList<ReplicaCopy> Co
     public SyncState GetSyncState(ReplicaCopy copy)
     {
         if (Record is not { } record || !Spec.Capabilities.KeepsInSyncSet) return SyncState.Unknown;
+        if (!IsCurrent && Primary is null) return SyncState.Unknown;
         if (copy.Report is not { } report) return record.HasNode(copy.Node) ? SyncState.InSync : SyncState.Outdated;
         if (record.InSync.Contains(new CopyId(copy.Node, report.Identity))) return SyncState.InSync;
         if (IsDiverged(report)) return SyncState.Diverged;

@@ -47,9 +47,9 @@ internal static class CopyCommands
         var text = new ResourceFormatter(request.Table);
         foreach (var copy in request.Table.Resources.Where(each => each.CopyOf == request.Name && each.Copy is not null))
         {
-            var state = copy.Copy.Role == CopyRole.Unspecified
-                ? $"not running, so its position is unknown. Keep {text.GetNodeName(copy.Copy.Node)} off until it can reach the other nodes"
-                : CopyFormatter.Describe(copy.Copy);
+            var state = copy.Copy.Role != CopyRole.Unspecified ? CopyFormatter.Describe(copy.Copy)
+                : copy.Copy.Node == request.Node.Node ? "not running"
+                : $"not running, so its position is unknown. Keep {text.GetNodeName(copy.Copy.Node)} off until it can reach the other nodes";
             await host.Error.WriteLineAsync(Escape.ForTerminal($"{copy.Name}: {state}"));
         }
     }

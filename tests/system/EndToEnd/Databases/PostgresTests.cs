@@ -40,10 +40,13 @@ public sealed class PostgresTests(ITestOutputHelper output)
         await cluster.SetUpAsync();
         Assert.Equal("n2", await cluster.WaitForSyncAsync());
         hosts.PowerOff("n1");
+        await hosts.RunAsync("n2", "(mbr resource list || true) | grep 'db@n1 .* outdated'", isRepeated: true);
+        await cluster.WaitForWritesAsync("n2");
         await cluster.QueryAsync("n2", "insert into orders values ('only on n2')");
         hosts.PowerOff("n2");
         await cluster.PowerOnAsync("n1");
         await hosts.RunAsync("n1", "(mbr resource list || true) | grep '^ *db .* blocked'", isRepeated: true);
+        await hosts.RunAsync("n1", "(mbr resource list || true) | grep 'db@n1 .* running .* secondary'", isRepeated: true);
         await hosts.RunAsync("n1", "if mbr resource promote db n1; then exit 1; fi");
 
         var page = DocumentationTestHosts.ReadCodeBlocks("replicated-data.md");

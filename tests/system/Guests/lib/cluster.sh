@@ -38,7 +38,8 @@ configure_cluster_with_witness() {
     printf '%s\n' 'listen: "10.0.0.254:5403"' 'tls: { ca: pki/ca.pem, certificate: witness.pem, key: witness.key }' 'clusters: any' \
         >"$LAB/witness.yaml"
     "$MEMBERSHIPD" --witness --config "$LAB/witness.yaml" --state-dir "$LAB/witness-state" </dev/null >>"$LAB/witness.journal" 2>&1 &
-    configure_cluster '{ witness: { address: "10.0.0.254:5403", ca_file: ca.pem, certificate_file: node.pem, key_file: node.key } }'
+    configure_cluster '{ witness: { address: "10.0.0.254:5403", algorithm: ffsplit,
+  ca_file: ca.pem, certificate_file: node.pem, key_file: node.key } }'
 }
 
 # mbr_at NODE ARGUMENT...: runs mbr on the host against the daemon of a guest. In an emulated guest, mbr takes seconds to start.
