@@ -29,7 +29,7 @@ internal sealed class DrbdCommands(string resource, MountCommandRunner runner)
 
     public async Task<DrbdResourceFile> ReadConfigurationAsync(CancellationToken cancellationToken)
     {
-        var dump = await runner.RunAsync(["drbdadm", "dump-xml", resource], Timeout, cancellationToken);
+        var dump = await runner.RunAsync(["drbdadm", "dump-xml", "all"], Timeout, cancellationToken);
         var file = DrbdResourceFile.Parse(dump.Output, resource)
             ?? throw new ResourceException($"cannot read DRBD's resource {resource}: {dump}");
         _volumes = file.ListVolumes(Dns.GetHostName());

@@ -34,8 +34,9 @@ public sealed class DrbdResourceFile
     private DrbdResourceFile(XElement resource, XElement? common) => (_resource, _common) = (resource, common);
 
     /// <summary>
-    /// Parses the output of <c>drbdadm dump-xml</c>, after any warnings. Returns null if it does not define the resource.
+    /// Parses the output of <c>drbdadm dump-xml all</c>, after any warnings. Returns null if it does not define the resource.
     /// </summary>
+    /// <remarks>The dump of a single resource lacks the common section.</remarks>
     public static DrbdResourceFile? Parse(string output, string resource)
     {
         var start = output.IndexOf("<config", StringComparison.Ordinal);

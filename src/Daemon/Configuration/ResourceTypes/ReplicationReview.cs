@@ -39,7 +39,7 @@ internal static class ReplicationReview
     private static void CheckDrbd(ConfigurationErrorList errors, ResourceSpec spec, YamlNode at, string path)
     {
         var name = JsonNode.Parse(spec.Settings)?["resource"]?.GetValue<string>() ?? "";
-        var (output, problem) = Dump(name);
+        var (output, problem) = Dump();
 
         // Only a warning, because the same file is checked on hosts that have no copy.
         if (DrbdResourceFile.Parse(output, name) is not { } resource)
@@ -51,7 +51,7 @@ internal static class ReplicationReview
     }
 
     /// <summary>Returns the output of <c>drbdadm dump-xml</c>, and what to say if it is not usable.</summary>
-    private static (string Output, string Problem) Dump(string resource)
+    private static (string Output, string Problem) Dump()
     {
         var program = $"{Environment.GetEnvironmentVariable("PATH")}:/usr/sbin:/sbin".Split(':').Where(Path.IsPathRooted)
             .Select(static directory => Path.Join(directory, "drbdadm"))
@@ -61,7 +61,7 @@ internal static class ReplicationReview
         try
         {
             using var process = new Process();
-            process.StartInfo = new ProcessStartInfo(program, ["dump-xml", resource])
+            process.StartInfo = new ProcessStartInfo(program, ["dump-xml", "all"])
             {
                 RedirectStandardOutput = true,
                 RedirectStandardError = true,
