@@ -37,6 +37,7 @@ public sealed class ExplanationTests
             {
                 ObstacleKind.NotReady => NotReadyCause.NoCarrier,
                 ObstacleKind.NoCapacity => new CapacityShortage("memory", 4, 2, 8),
+                ObstacleKind.NotPromotable => new PromotionRefusal(PromotionObstacle.NotInSync, []),
                 _ => new ResourceFailure(1, 1, "exit status 1"),
             }))
             .ToList();

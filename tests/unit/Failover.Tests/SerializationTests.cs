@@ -53,6 +53,14 @@ public sealed class SerializationTests
         new Operation.SkipProbe("db", new NodeId(2)),
         new Operation.ReadinessReport([new NotReadyResource("db", NotReadyCause.NoCarrier)]),
         new Operation.AttributeReport([NodeAttribute.Create("#health-smart", "red")]),
+        new Operation.CopiesReported([new CopyReport("db@n1", 7, CopyState.Following) { Identity = 9 }]),
+        new Operation.RecordProposed(
+            "db", 7, new InSyncRecord(3, [new(new NodeId(2), 9)], [new NodeId(2)], [new RecordVoters([(new NodeId(2), 2)], 2, false)])),
+        new Operation.WitnessHistory(7),
+        new Operation.Promote("db", new NodeId(2), true),
+        new Operation.ClaimFailed("db", 7),
+        new Operation.Rebuild("db", new NodeId(2)),
+        new Operation.Notified("db", 7, TransitionPhase.Acting),
     ];
 
     [Fact]

@@ -38,9 +38,12 @@ internal static class CopySuites
             scenario.Boot();
             faults(scenario);
             scenario.Recover();
+            run.HealAndAwaitConvergence();
         }
         catch (InvariantViolationException violation)
         {
+            // A ring that does not converge is the more basic fault, so it is reported first.
+            if (violation.Id == "I64") run.HealAndAwaitConvergence();
             run.Assert(false, $"{violation.Id}: {violation.Message}");
         }
     }
