@@ -49,8 +49,11 @@ internal sealed class DrbdCommands(string resource, MountCommandRunner runner)
         foreach (var volume in _volumes)
         {
             var minor = volume.Minor.ToString(CultureInfo.InvariantCulture);
+
+            // The command only reads. Without --force, it refuses a device that the kernel has attached.
             var result = await runner.RunAsync(
-                ["drbdmeta", minor, "v08", volume.MetadataDevice, volume.MetadataIndex, "read-dev-uuid"], Timeout, cancellationToken);
+                ["drbdmeta", "--force", minor, "v08", volume.MetadataDevice, volume.MetadataIndex, "read-dev-uuid"], Timeout,
+                cancellationToken);
             if (!result.IsSuccess || !ulong.TryParse(result.Output.Trim().Split('\n')[^1], NumberStyles.HexNumber, null, out var uuid))
                 throw new ResourceException($"cannot read DRBD's metadata on {volume.MetadataDevice}: {result}");
             identity ^= uuid;

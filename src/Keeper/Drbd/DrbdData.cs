@@ -14,7 +14,7 @@ namespace Membership.Keeper.Drbd;
 /// </remarks>
 internal sealed class DrbdData : IReplicatedData
 {
-    private static readonly TimeSpan PollInterval = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan FollowPause = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan RetryInterval = TimeSpan.FromMilliseconds(250);
 
     private readonly HoldContext _hold;
@@ -23,10 +23,12 @@ internal sealed class DrbdData : IReplicatedData
     private readonly DrbdCommands _drbd;
     private readonly FencePeerPermit _permit;
     private readonly DrbdConnectionKeeper _connection;
+    private readonly DrbdChangeMonitor _changes = new();
     private ulong _identity;
     private ulong _claimedBranch;
     private string? _attachError;
     private bool _wasBroughtUp;
+    private bool _isSteady;
     private volatile bool _hasLeaseEnded;
 
     /// <exception cref="ResourceException">The settings are invalid.</exception>
@@ -48,7 +50,7 @@ internal sealed class DrbdData : IReplicatedData
         _permit.Remove();
         _wasBroughtUp = true;
 
-        // Without metadata the hold goes on, so that an operator can rebuild the copy.
+        // Without metadata the hold continues, so that an operator can rebuild the copy.
         _attachError = await _drbd.TryAsync("adjust");
 
         // A device that is in use stays primary, and the operator can promote this copy to take it over.
@@ -59,7 +61,9 @@ internal sealed class DrbdData : IReplicatedData
 
     public async Task<CopyObservation> ObserveAsync(CancellationToken cancellationToken)
     {
+        _changes.Mark();
         var state = await _drbd.ReadStateAsync(cancellationToken);
+        _isSteady = (state.IsUpToDate && state.IsPeerInSync && FindPeer() is not null) || state.Connection == "Connecting";
         if (state.Role is null && _attachError is null) throw new ResourceException("the DRBD resource was taken down outside the cluster");
         if (state.HasFailedDisk)
         {
@@ -80,7 +84,7 @@ internal sealed class DrbdData : IReplicatedData
         };
     }
 
-    public Task WaitForChangeAsync(CancellationToken cancellationToken) => Task.Delay(PollInterval, cancellationToken);
+    public Task WaitForChangeAsync(CancellationToken cancellationToken) => _changes.WaitAsync(_isSteady, cancellationToken);
 
     /// <summary>DRBD declares data up to date only through a forced promotion.</summary>
     public async Task ClaimAsync(ulong branch, CancellationToken cancellationToken)
@@ -135,7 +139,7 @@ internal sealed class DrbdData : IReplicatedData
         }
 
         // The connection is kept up anyway. The pause keeps the daemon from repeating the order at once.
-        await Task.Delay(PollInterval, cancellationToken);
+        await Task.Delay(FollowPause, cancellationToken);
     }
 
     public Task DiscardReplacedAsync(CancellationToken cancellationToken) => Task.CompletedTask;
@@ -191,10 +195,5 @@ internal sealed class DrbdData : IReplicatedData
         _connection.Reset();
     }
 
-    private uint? FindPeer()
-    {
-        var (cluster, resource) = (_getCluster(), CopyRegistry.GetResourceName(_hold.Record.Name));
-        return cluster.Nodes.FirstOrDefault(
-            node => node.Name != cluster.Node && cluster.Resources.Any(each => each.Name == $"{resource}@{node.Name}"))?.Id;
-    }
+    private uint? FindPeer() => CopyRegistry.ListPeers(_getCluster(), _hold.Record.Name) is [var peer] ? peer.Id : null;
 }

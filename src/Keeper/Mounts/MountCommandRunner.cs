@@ -16,6 +16,11 @@ internal sealed class MountCommandRunner(ChildProcesses children, Func<CommandOu
 {
     private const string SystemPath = "/usr/sbin:/usr/bin:/sbin:/bin";
 
+    /// <summary>A killed program counts as blocked only after this time, because it needs a moment to exit on a busy host.</summary>
+    private static readonly TimeSpan ExitTime = TimeSpan.FromSeconds(2);
+
+    private static readonly TimeSpan ExitPollInterval = TimeSpan.FromMilliseconds(10);
+
     /// <summary>The keeper's search path, followed by the system directories. <c>fsck</c> finds its checkers there too.</summary>
     private static readonly string SearchPath = $"{Environment.GetEnvironmentVariable("PATH")}:{SystemPath}";
 
@@ -23,6 +28,10 @@ internal sealed class MountCommandRunner(ChildProcesses children, Func<CommandOu
         ProgramEnvironment.Build(new Dictionary<string, string> { ["PATH"] = SearchPath, ["LC_ALL"] = "C" }, marker);
 
     private (string Name, ProcessKey Process)? _last;
+    private long _lastEndedAt;
+
+    private bool IsLastRunning =>
+        _last is var (_, process) && ProcessEntry.Read(process.Id) is { IsZombie: false } entry && entry.Key == process;
 
     /// <summary>Returns the path of a system program, or null if it is not installed.</summary>
     public static string? FindProgram(string name) =>
@@ -34,13 +43,16 @@ internal sealed class MountCommandRunner(ChildProcesses children, Func<CommandOu
     public async Task<MountCommandResult> RunAsync(string[] command, TimeSpan timeout, CancellationToken cancellationToken)
     {
         cancellationToken.ThrowIfCancellationRequested();
-        if (_last is var (name, process) && ProcessEntry.Read(process.Id) is { IsZombie: false } blocked && blocked.Key == process)
+        while (IsLastRunning && TimeProvider.System.GetElapsedTime(_lastEndedAt) < ExitTime)
+            await Task.Delay(ExitPollInterval, cancellationToken);
+        if (IsLastRunning && _last is var (name, process))
             return new MountCommandResult(null, $"{name} (process {process.Id}) is still blocked in the kernel", "");
         var program = FindProgram(command[0]) ?? throw new ResourceException($"the program {command[0]} is not installed");
         using var output = openOutput();
         var (exit, text) = await output.RunAsync(
             children, new SpawnRequest([program, .. command[1..]], "/", _environment, Group: group), timeout,
             started => _last = (command[0], started), cancellationToken);
+        _lastEndedAt = TimeProvider.System.GetTimestamp();
         cancellationToken.ThrowIfCancellationRequested();
         return new MountCommandResult(
             exit, exit is null ? $"{command[0]} did not finish within {timeout.TotalSeconds:0.###} s" : $"{command[0]} {exit}", text);

@@ -173,13 +173,7 @@ internal sealed class PostgresData : IReplicatedData
         return _failedStart?.Error;
     }
 
-    private PostgresPrimary CreatePrimary() =>
-        new(_settings, _server, _managed, new PeerAccess(_settings, _files, _server), ListPeers, _hold.Log);
-
-    private List<ClusterNodeState> ListPeers()
-    {
-        var (cluster, resource) = (_getCluster(), CopyRegistry.GetResourceName(_hold.Record.Name));
-        return [.. cluster.Nodes.Where(
-            node => node.Id != _settings.NodeId && cluster.Resources.Any(each => each.Name == $"{resource}@{node.Name}"))];
-    }
+    private PostgresPrimary CreatePrimary() => new(
+        _settings, _server, _managed, new PeerAccess(_settings, _files, _server),
+        () => CopyRegistry.ListPeers(_getCluster(), _hold.Record.Name), _hold.Log);
 }

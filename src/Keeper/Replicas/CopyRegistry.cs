@@ -44,6 +44,13 @@ internal sealed class CopyRegistry
 
     public static bool IsCopy(string holdName) => holdName.Contains('@', StringComparison.Ordinal);
 
+    /// <summary>Returns the other nodes that have a copy of the resource to which a hold belongs.</summary>
+    public static List<ClusterNodeState> ListPeers(KeeperCommand.SetClusterState cluster, string holdName) =>
+    [
+        .. cluster.Nodes.Where(
+            node => node.Name != cluster.Node && cluster.Resources.Any(each => each.Name == $"{GetResourceName(holdName)}@{node.Name}")),
+    ];
+
     public IRoleCopy? Find(string resource) => _copies.GetValueOrDefault(resource);
 
     public void Add(string resource, IRoleCopy copy) => _copies[resource] = copy;

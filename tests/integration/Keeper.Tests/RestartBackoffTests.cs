@@ -35,13 +35,4 @@ public sealed class RestartBackoffTests
 
         Assert.Equal((TimeSpan.Zero, TimeSpan.Zero), (afterQuietPeriod, backoff.GetDelay("app")));
     }
-
-    private sealed class ManualTime : TimeProvider
-    {
-        public TimeSpan Now { get; set; }
-
-        public override long TimestampFrequency => TimeSpan.TicksPerSecond;
-
-        public override long GetTimestamp() => Now.Ticks;
-    }
 }

@@ -23,10 +23,11 @@ internal static class ReplicationReview
         if (roles.Count == 0) return result;
         var errors = new ConfigurationErrorList(file);
         var items = (Find(YamlReader.Read(YamlReader.ReadFile(file), errors), "resources") as YamlList)?.Items ?? [];
+        var dump = new Lazy<(string Output, string Problem)>(Dump);
         foreach (var (index, item) in items.Index())
         {
             if (roles.Find(role => role.Name == (Find(item, "name") as YamlScalar)?.Text) is not { } spec) continue;
-            if (spec.Type == "drbd") CheckDrbd(errors, spec, Find(item, "resource") ?? item, $"resources[{index}].resource");
+            if (spec.Type == "drbd") CheckDrbd(errors, spec, dump.Value, Find(item, "resource") ?? item, $"resources[{index}].resource");
             else if (Find(Find(item, "replication"), "secret_file") is YamlScalar secret)
                 SecretFileReview.Check(
                     errors, configuration.ResolvePath(secret.Text), secret, $"resources[{index}].replication.secret_file");
@@ -36,10 +37,11 @@ internal static class ReplicationReview
             errors.HasNoErrors ? configuration : null, [.. result.Errors, .. errors.Errors], [.. result.Warnings, .. errors.Warnings]);
     }
 
-    private static void CheckDrbd(ConfigurationErrorList errors, ResourceSpec spec, YamlNode at, string path)
+    private static void CheckDrbd(
+        ConfigurationErrorList errors, ResourceSpec spec, (string Output, string Problem) dump, YamlNode at, string path)
     {
         var name = JsonNode.Parse(spec.Settings)?["resource"]?.GetValue<string>() ?? "";
-        var (output, problem) = Dump();
+        var (output, problem) = dump;
 
         // Only a warning, because the same file is checked on hosts that have no copy.
         if (DrbdResourceFile.Parse(output, name) is not { } resource)
@@ -50,7 +52,7 @@ internal static class ReplicationReview
                 $"is {name}, which could lose acknowledged writes with its DRBD settings. Change them on both nodes: {string.Join(" ", changes)}");
     }
 
-    /// <summary>Returns the output of <c>drbdadm dump-xml</c>, and what to say if it is not usable.</summary>
+    /// <summary>Returns the output of <c>drbdadm dump-xml</c>, and the reason to report if it is not usable.</summary>
     private static (string Output, string Problem) Dump()
     {
         var program = $"{Environment.GetEnvironmentVariable("PATH")}:/usr/sbin:/sbin".Split(':').Where(Path.IsPathRooted)

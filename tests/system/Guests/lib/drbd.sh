@@ -45,7 +45,7 @@ frozen_primary_is_fenced() {
 partition_of_the_ring() { endure_partition 0; }
 partition_of_the_ring_and_the_replication() { endure_partition 0 1; }
 
-# Writes go on without the secondary. After a power cut of both nodes it boots first, and must not be promoted.
+# Writes continue without the secondary. After a power cut of both nodes it boots first, and must not be promoted.
 outdated_secondary_is_not_promoted_after_a_power_cut() {
     begin_fault
 
@@ -119,8 +119,7 @@ await_whole_pair() {
     is_mounted_on "$1"
     cp "$LAB/acknowledged" "$LAB/checked"
     on "$1" 'cat /srv/data/records' >"$LAB/stored"
-    expect_equal "acknowledged writes that are missing" '' "$(grep -avxFf "$LAB/stored" "$LAB/checked" | head -n 20)"
-    note "all $(wc -l <"$LAB/checked") acknowledged writes are stored"
+    expect_acknowledged_writes_in "$LAB/stored" "$LAB/checked"
 }
 
 has_pair() { has_copy "$1" 'primary in-sync' "$1" && has_copy "$(peer_of "$1")" 'secondary in-sync' "$1"; }

@@ -56,11 +56,13 @@ expect_no_missing_write() {
     expect_acknowledged_writes_in "$LAB/stored"
 }
 
+# expect_acknowledged_writes_in FILE [ACKNOWLEDGED]: while the client runs, pass a copy of its file that is older than FILE.
 expect_acknowledged_writes_in() {
-    [[ -s $LAB/acknowledged ]] || fail "no write was acknowledged"
+    local acknowledged=${2:-$LAB/acknowledged}
+    [[ -s $acknowledged ]] || fail "no write was acknowledged"
     expect_equal "acknowledged writes that are missing" '' \
-        "$(awk 'FILENAME == ARGV[1] { stored[$0]; next } !($0 in stored) && ++missing <= 20' "$1" "$LAB/acknowledged")"
-    note "all $(wc -l <"$LAB/acknowledged") acknowledged writes are stored"
+        "$(awk 'FILENAME == ARGV[1] { stored[$0]; next } !($0 in stored) && ++missing <= 20' "$1" "$acknowledged")"
+    note "all $(wc -l <"$acknowledged") acknowledged writes are stored"
 }
 
 # --- The writer: record-server in a guest, and record-client on the host

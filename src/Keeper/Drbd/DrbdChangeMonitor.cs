@@ -1,0 +1,39 @@
+namespace Membership.Keeper.Drbd;
+
+/// <summary>Notices a change in the state of any DRBD device, without starting a program.</summary>
+/// <param name="path">The kernel's summary of all devices.</param>
+internal sealed class DrbdChangeMonitor(string path = "/proc/drbd")
+{
+    private static readonly TimeSpan ReadInterval = TimeSpan.FromMilliseconds(200);
+    private static readonly TimeSpan BusyInterval = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan SteadyInterval = TimeSpan.FromSeconds(10);
+
+    private string? _marked;
+
+    /// <summary>Remembers the current state. Call this before an observation, so that no change after it is missed.</summary>
+    public void Mark() => _marked = ReadStates();
+
+    /// <summary>Completes when a state differs from the marked one, or when the next regular observation is due.</summary>
+    /// <param name="isSteady">The observation has no progress to report and nothing to retry.</param>
+    public async Task WaitAsync(bool isSteady, CancellationToken cancellationToken)
+    {
+        var interval = isSteady && _marked is not null ? SteadyInterval : BusyInterval;
+        var began = TimeProvider.System.GetTimestamp();
+        while (TimeProvider.System.GetElapsedTime(began) < interval && ReadStates() == _marked)
+            await Task.Delay(ReadInterval, cancellationToken);
+    }
+
+    /// <summary>Returns the connection state, the roles and the disk states of all devices, or null if the module is not loaded.</summary>
+    private string? ReadStates()
+    {
+        try
+        {
+            return string.Join(
+                ' ', File.ReadAllText(path).Split(' ', '\n').Where(static word => word.Split(':') is ["cs" or "ro" or "ds", _]));
+        }
+        catch (FileNotFoundException)
+        {
+            return null;
+        }
+    }
+}
