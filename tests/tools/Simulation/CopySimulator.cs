@@ -10,7 +10,7 @@ namespace Membership.Simulation;
 /// <summary>Runs a <see cref="CopyScenario"/> for one seed, in a quorum mode that the seed selects.</summary>
 internal static class CopySimulator
 {
-    private const int FaultCount = 40;
+    private const int FaultCount = 30;
 
     private static readonly QuorumOptions[] Quorums =
     [
@@ -41,6 +41,7 @@ internal static class CopySimulator
         try
         {
             scenario.Boot();
+            if (random.Chance(0.6)) scenario.RaceWithRecord();
             for (var i = 0; i < FaultCount; i++) scenario.Disturb();
             scenario.Recover();
         }

@@ -84,8 +84,23 @@ public sealed class ReplicatedDatabase
         var (acknowledged, log) = (_acknowledgedByBranch[primary.Data.Branch], primary.Data.Log);
         if (count == 0 || (count <= acknowledged.Count && acknowledged[count - 1] == log[count - 1])) return;
         CheckHasAllWrites(primary, "acknowledges a write");
+        CheckRecordIsTrue(primary, count);
         AcknowledgedCount += count - acknowledged.Count;
         acknowledged.AddRange(log.Take(count).Skip(acknowledged.Count).ToList());
+    }
+
+    /// <summary>A loss needs a failover at the wrong moment, so the state that would allow one already counts as a violation.</summary>
+    private void CheckRecordIsTrue(VirtualCopy primary, int acknowledgedCount)
+    {
+        if (primary.Host.Node?.Resources is not { IsPrimary: true, Resources: [{ Replicas: { IsCurrent: true, Record: { } record } }, ..] }
+            || record.Branch != primary.Data.Branch)
+            return;
+        foreach (var (node, identity) in record.InSync)
+        {
+            if (GetCopy(node).Data is var data && data.Identity == identity && data.Log.Count < acknowledgedCount)
+                throw new InvariantViolationException(
+                    "I63", $"node {primary.Host.Id} acknowledges a write that node {node} lacks, although the record names it");
+        }
     }
 
     private void Tick()

@@ -6,7 +6,7 @@ namespace Membership.Virtual;
 /// A database with synchronous replication on one host, and the keeper's part in driving it, as src/Keeper/Replicas does.
 /// </summary>
 /// <remarks>
-/// The database goes on while its keeper is frozen or dead. A wider wait set takes effect late, as PostgreSQL's does. A rewind first
+/// The database keeps running while its keeper is frozen or dead. A wider wait set takes effect late, as PostgreSQL's does. A rewind first
 /// destroys the log, and only the new identity shows that.
 /// </remarks>
 internal sealed class VirtualCopy(ReplicatedDatabase database, SimulatedCluster world, SimulatedHost host)

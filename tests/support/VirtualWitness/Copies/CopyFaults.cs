@@ -81,6 +81,16 @@ internal sealed class CopyFaults(SimulatedCluster world, ReplicatedDatabase data
         }
     }
 
+    public void LoseStateDirectory(SimulatedHost host)
+    {
+        // The cluster itself promises mutual exclusion only while enough nodes keep their state.
+        world.MayForceQuorum = true;
+        world.History.ChecksExclusiveIntervals = false;
+        host.LosePower();
+        if (host.IsPoweredOffByFencing) host.PowerOnManually();
+        host.Start(hasDisk: false);
+    }
+
     private SimulatedHost ChooseHost() => world.Hosts[choose(world.Hosts.Count)];
 
     private VirtualCopy ChooseCopy() => database.Copies[choose(database.Copies.Count)];
@@ -125,16 +135,6 @@ internal sealed class CopyFaults(SimulatedCluster world, ReplicatedDatabase data
     private static void ConfirmDown(SimulatedHost host)
     {
         foreach (var node in host.GetConfirmableDownNodes()) host.SubmitOperatorCommand(new Operation.ConfirmDown(node));
-    }
-
-    private void LoseStateDirectory(SimulatedHost host)
-    {
-        // The cluster itself promises mutual exclusion only while enough nodes keep their state.
-        world.MayForceQuorum = true;
-        world.History.ChecksExclusiveIntervals = false;
-        host.LosePower();
-        if (host.IsPoweredOffByFencing) host.PowerOnManually();
-        host.Start(hasDisk: false);
     }
 
     private void ForceQuorum(SimulatedHost host)

@@ -88,7 +88,16 @@ public sealed class CopyScenario(SimulatedCluster world, Func<int, int> choose, 
         }
     }
 
-    /// <summary>Cuts the power of the primary, and checks that the others go on if they have quorum.</summary>
+    /// <summary>Injects one sequence of faults that is timed to a change of the in-sync set. All copies must be in sync.</summary>
+    public void RaceWithRecord()
+    {
+        var races = new RecordRaces(world, Database, choose, advance, act);
+        _isBeyondRepair = IsDestructive && choose(2) == 0;
+        if (_isBeyondRepair) races.ForgetWritesWithoutSecondaries(new CopyFaults(world, Database, _witness, choose));
+        else races.RunOne();
+    }
+
+    /// <summary>Cuts the power of the primary, and checks that the others continue if they have quorum.</summary>
     public void ExpectFailover()
     {
         var primary = Database.Copies.Single(static copy => copy.IsPrimary).Host;
