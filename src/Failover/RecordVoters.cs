@@ -10,7 +10,7 @@ namespace Membership.Failover;
 /// </remarks>
 /// <param name="Votes">Twice the votes of each node, plus one for the tie-breaker node, in ascending node order.</param>
 /// <param name="WitnessVotes">Twice the votes of the witness, which stores no record.</param>
-/// <param name="IsPair">The cluster is in two-node mode, where each node goes on alone once its peer is off.</param>
+/// <param name="IsPair">The cluster is in two-node mode, where each node continues alone once its peer is off.</param>
 public sealed record RecordVoters(IReadOnlyList<(NodeId Node, ulong Votes)> Votes, ulong WitnessVotes, bool IsPair)
 {
     private ulong Majority => ((Count(static _ => true) + WitnessVotes) / 2) + 1;

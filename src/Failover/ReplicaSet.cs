@@ -144,7 +144,7 @@ public sealed record ReplicaSet(ResourceSpec Spec, IReadOnlyList<ReplicaCopy> Co
         if (report is null) return isHolder ? null : PromotionObstacle.NotReported;
         if (!record.InSync.Contains(new CopyId(node, report.Identity))) return PromotionObstacle.Replaced;
 
-        // A primary that goes on is safe without a current record, because it still waits for every copy that could be promoted.
+        // A primary that keeps its role is safe without a current record, because it still waits for every copy that could be promoted.
         if (isHolder) return null;
         if (!report.IsUsable) return PromotionObstacle.NotUsable;
         return IsCurrent ? null : PromotionObstacle.RecordMayBeStale;

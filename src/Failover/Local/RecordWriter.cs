@@ -13,7 +13,7 @@ internal sealed class RecordWriter(ReplicaContext context, string name)
 
     /// <summary>
     /// Returns true if the record is the last one that this daemon has proposed. Otherwise a later proposal of this node may exist in some
-    /// other table, or may still be applied, and the wait set must go on covering it.
+    /// other table, or may still be applied, and the wait set must continue to cover it.
     /// </summary>
     public bool IsOwn(InSyncRecord record) => record.Version == _ownVersion;
 

@@ -10,7 +10,7 @@ namespace Membership.Failover.Replicas;
 /// </param>
 internal sealed record RecordEntry(InSyncRecord Record, IReadOnlyList<NodeId> Forgetful)
 {
-    /// <summary>No newer record can be durable. Decided anew in each view, and false after a restart.</summary>
+    /// <summary>No newer record can be durable. Decided again in each view, and false after a restart.</summary>
     public bool IsCurrent { get; init; }
 
     /// <summary>The position in this view that a disk must have reached in order to have the record.</summary>

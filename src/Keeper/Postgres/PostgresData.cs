@@ -154,7 +154,9 @@ internal sealed class PostgresData : IReplicatedData
 
     public void ForceStop() => _server.Kill();
 
-    /// <summary>Returns the error if the server does not start. The hold goes on then, so that an operator can rebuild the copy.</summary>
+    /// <summary>
+    /// Returns the error if the server does not start. The hold continues then, so that an operator can rebuild the copy.
+    /// </summary>
     private async Task<string?> TryStartAsync(CancellationToken cancellationToken)
     {
         if (_failedStart is var (error, at) && TimeProvider.System.GetElapsedTime(at) < StartRetryDelay) return error;

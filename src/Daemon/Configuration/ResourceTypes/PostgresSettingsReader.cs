@@ -15,6 +15,10 @@ internal static class PostgresSettingsReader
     private const long Mebibyte = 1 << 20;
     private const int RoleLengthMax = 63;
 
+    // The keeper applies these defaults. They are repeated here for the error messages.
+    private const long DefaultRetainedBytes = 4096 * Mebibyte;
+    private static readonly TimeSpan DefaultMaxStall = TimeSpan.FromSeconds(5), DefaultCheckTimeout = TimeSpan.FromSeconds(30);
+
     public static JsonObject Read(YamlMapBinder map)
     {
         const string DataExample = "data: /var/lib/postgresql/15/main";
@@ -23,17 +27,19 @@ internal static class PostgresSettingsReader
         if (ReadPath(map, "config", "config: /etc/postgresql/15/main/postgresql.conf") is { } config) settings["config"] = config;
         if (ReadPath(map, "bin", "bin: /usr/pgsql-16/bin") is { } bin) settings["bin"] = bin;
         ReadReplication(map, settings);
-        if (map.Find("port") is not null) settings["port"] = map.ReadNumber("port", 1, ushort.MaxValue, 0);
+        if (map.Find("port") is not null) settings["port"] = map.ReadNumber("port", 1, ushort.MaxValue, 5432);
         if (ReadListen(map) is { } listen) settings["listen"] = listen;
-        if (map.Find("max_stall") is not null) settings["max_stall_ms"] = ReadMilliseconds(map, "max_stall");
-        if (map.Find("check_timeout") is not null) settings["check_timeout_ms"] = ReadMilliseconds(map, "check_timeout");
+        if (map.Find("max_stall") is not null) settings["max_stall_ms"] = ReadMilliseconds(map, "max_stall", DefaultMaxStall);
+        if (map.Find("check_timeout") is not null)
+            settings["check_timeout_ms"] = ReadMilliseconds(map, "check_timeout", DefaultCheckTimeout);
         if (map.Find("max_retained_wal") is not null)
-            settings["max_retained_wal_mb"] = map.ReadSize("max_retained_wal", 32 * Mebibyte, Mebibyte * Mebibyte, Mebibyte) / Mebibyte;
+            settings["max_retained_wal_mb"] =
+                map.ReadSize("max_retained_wal", 32 * Mebibyte, Mebibyte * Mebibyte, DefaultRetainedBytes) / Mebibyte;
         return settings;
     }
 
-    private static long ReadMilliseconds(YamlMapBinder map, string key) =>
-        (long)map.ReadDuration(key, TimeSpan.FromSeconds(1), TimeSpan.FromHours(1), TimeSpan.FromSeconds(1)).TotalMilliseconds;
+    private static long ReadMilliseconds(YamlMapBinder map, string key, TimeSpan fallback) =>
+        (long)map.ReadDuration(key, TimeSpan.FromSeconds(1), TimeSpan.FromHours(1), fallback).TotalMilliseconds;
 
     private static string? ReadPath(YamlMapBinder map, string key, string example)
     {

@@ -62,6 +62,33 @@ public sealed class PostgresTests(ITestOutputHelper output)
         await hosts.RunAsync("n2", $"test -f {DataDirectory}.replaced-*/PG_VERSION");
     }
 
+    [PackagedHostFact("databases")]
+    public async Task Status_whatif_metrics_and_the_web_page_show_the_state_of_each_copy()
+    {
+        const string Fetch = "exec 3<>/dev/tcp/127.0.0.1/7800; printf 'GET /%s HTTP/1.0\\r\\nHost: 127.0.0.1:7800\\r\\n\\r\\n' ";
+        using var cluster = new PostgresCluster(output.WriteLine);
+        var hosts = cluster.Hosts;
+        await cluster.SetUpAsync();
+        await hosts.RunAsync(
+            "n2", """echo 'api: { page: "127.0.0.1:7800" }' >>/etc/membership/membership.yaml; systemctl restart membershipd""");
+        await cluster.WaitForSyncAsync();
+        await hosts.RunAsync("n2", "mbr resource move db n2", isRepeated: true);
+        Assert.Equal("n2", await cluster.WaitForSyncAsync());
+        await hosts.RunAsync("n2", "mbr whatif power n2");
+        var healthy = await hosts.RunAsync("n2", $"{Fetch} metrics >&3; grep '^membership_resource_copy' <&3");
+        Assert.Contains("copy_primary{resource=\"db\",node=\"n2\"} 1\n", healthy, StringComparison.Ordinal);
+        Assert.Contains("copy_in_sync{resource=\"db\",node=\"n1\"} 1\n", healthy, StringComparison.Ordinal);
+        Assert.Contains("copy_lag_bytes{resource=\"db\",node=\"n1\"} 0\n", healthy, StringComparison.Ordinal);
+
+        await hosts.RunAsync("n1", "nft 'table ip fault { chain in { type filter hook input priority 0; tcp sport 5432 drop; }; }'");
+
+        await hosts.RunAsync("n2", "(mbr status || true) | grep 'copy of db on n1 does not replicate'", isRepeated: true);
+        Assert.Matches("db.*in sync", await hosts.RunAsync("n2", "if mbr whatif power n2; then exit 1; fi"));
+        await hosts.RunAsync("n2", $$"""{{Fetch}} metrics >&3; grep -F 'copy_in_sync{resource="db",node="n1"} 0' <&3""");
+        await hosts.RunAsync(
+            "n2", $$"""{{Fetch}} live >&3; timeout 20 grep -qF '"node":1,"role":"secondary","sync_state":"outdated"' <&3""");
+    }
+
     private static int? ReadNumber(string variable) =>
         int.TryParse(Environment.GetEnvironmentVariable(variable), CultureInfo.InvariantCulture, out var number) ? number : null;
 }
