@@ -25,9 +25,13 @@ internal sealed record FailoverBenchmarkOptions(
 {
     private const int RoundsMax = 1000, ParallelMax = 16;
 
+    /// <summary>Whether to measure PostgreSQL beside Patroni instead of virtual IPs.</summary>
+    public bool IsPostgres { get; private init; }
+
     public static string Usage { get; } = $"""
         usage: failover [--rounds N] [--systems A,B] [--rows X,Y] [--parallel N] [--json] [--logs DIR]
                failover --before DIR [--rounds N] [--systems membership-lan,membership-fast] [--rows X,Y] [--logs DIR]
+               failover --postgresql [--rounds N] [--json] [--logs DIR]
           systems: {string.Join(", ", FailoverSystem.All.Select(system => system.Name))}
             only when named: {string.Join(", ", FailoverSystem.OptionalSystems.Select(system => system.Name))}
           rows: {string.Join(", ", FailureScenario.All.Select(failure => failure.Name))}
@@ -45,9 +49,9 @@ internal sealed record FailoverBenchmarkOptions(
                 FailoverSystem.All, FailureScenario.All, 10, 4, Json: false, LogDirectory: null, BaselineClone: null);
         for (var i = 0; i < arguments.Length; i++)
         {
-            if (arguments[i] == "--json")
+            if (arguments[i] is "--json" or "--postgresql")
             {
-                options = options with { Json = true };
+                options = arguments[i] == "--json" ? options with { Json = true } : options with { IsPostgres = true };
                 continue;
             }
 
@@ -72,6 +76,7 @@ internal sealed record FailoverBenchmarkOptions(
             }
         }
 
+        if (options.IsPostgres && arguments.Any(static each => each is "--before" or "--systems" or "--rows" or "--parallel")) return null;
         return isComparison && (options.Json || options.Parallel > 1 || options.Systems.Any(system => system is not MembershipSystem))
             ? null
             : options;

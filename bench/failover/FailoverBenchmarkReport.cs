@@ -6,9 +6,9 @@ namespace Membership.Bench.Failover;
 /// <summary>Formats the measured cases as a Markdown table or as JSON.</summary>
 internal sealed class FailoverBenchmarkReport(FailoverBenchmarkOptions options, IReadOnlyList<BenchmarkCase> cases, TimeSpan totalDuration)
 {
-    private static readonly JsonSerializerOptions IndentedJsonOptions = new() { WriteIndented = true };
+    public static JsonSerializerOptions IndentedJsonOptions { get; } = new() { WriteIndented = true };
 
-    private static string HostDescription { get; } =
+    public static string HostDescription { get; } =
         $"{Environment.ProcessorCount} cores "
         + $"({File.ReadLines("/proc/cpuinfo").FirstOrDefault(line => line.StartsWith("model name", StringComparison.Ordinal))?.Split(": ")[^1] ?? "unknown"}), Linux {Environment.OSVersion.Version}";
 
@@ -75,6 +75,19 @@ internal sealed class FailoverBenchmarkReport(FailoverBenchmarkOptions options, 
         }),
     }, IndentedJsonOptions);
 
+    public static double GetMedian(IEnumerable<double> values)
+    {
+        var sorted = values.Order().ToArray();
+        return (sorted[(sorted.Length - 1) / 2] + sorted[sorted.Length / 2]) / 2;
+    }
+
+    public static string FormatMedianAndRange(double[] values, string format)
+    {
+        return values.Max() == 0 ? "0" : $"{Text(GetMedian(values))} ({Text(values.Min())}-{Text(values.Max())})";
+
+        string Text(double number) => number.ToString(format, CultureInfo.InvariantCulture);
+    }
+
     private static string FormatRow(string[] cells) => $"| {string.Join(" | ", cells)} |";
 
     private static string FormatTimes(BenchmarkCase? benchmarkCase, Func<RoundResult, TimeSpan> time) =>
@@ -84,17 +97,8 @@ internal sealed class FailoverBenchmarkReport(FailoverBenchmarkOptions options, 
         FormatMedianAndRange(benchmarkCase, outcome => outcome.LostPings, "0");
 
     /// <param name="benchmarkCase">The case, or null if the system is not measured for this failure.</param>
-    private static string FormatMedianAndRange(BenchmarkCase? benchmarkCase, Func<RoundResult, double> value, string format)
-    {
-        if (benchmarkCase is null or { Outcomes.Count: 0 }) return "-";
-        var sorted = benchmarkCase.Outcomes.Select(value).Order().ToArray();
-        var median = (sorted[(sorted.Length - 1) / 2] + sorted[sorted.Length / 2]) / 2;
-        return sorted[^1] == 0
-            ? "0"
-            : string.Create(CultureInfo.InvariantCulture, $"{Text(median)} ({Text(sorted[0])}-{Text(sorted[^1])})");
-
-        string Text(double number) => number.ToString(format, CultureInfo.InvariantCulture);
-    }
+    private static string FormatMedianAndRange(BenchmarkCase? benchmarkCase, Func<RoundResult, double> value, string format) =>
+        benchmarkCase is null or { Outcomes.Count: 0 } ? "-" : FormatMedianAndRange([.. benchmarkCase.Outcomes.Select(value)], format);
 
     private static string FormatMinutes(TimeSpan time) => string.Create(CultureInfo.InvariantCulture, $"{time.TotalMinutes:0.0} min");
 }

@@ -4,12 +4,15 @@
 //   dotnet run -c Release --project bench/failover -- [--rounds 10] [--systems A,B] [--rows X,Y] [--parallel 4] [--json] [--logs DIR]
 // dotnet run -c Release --project bench/failover -- --before DIR [--rounds 11] [--systems A,B] [--rows X,Y] [--logs DIR] checks whether
 // this build is slower than the build in another clone
+// dotnet run -c Release --project bench/failover -- --postgresql [--rounds 10] [--json] [--logs DIR] measures the pause of a writing
+// PostgreSQL client, compared with Patroni
 //
 // Prints a Markdown table. Progress goes to standard error. Requires root, iproute2, nftables and the systems being measured.
 using System.Diagnostics;
 using System.Runtime.InteropServices;
 using Membership.Bench.Builds;
 using Membership.Bench.Failover;
+using Membership.Bench.Failover.Databases;
 using Membership.Bench.Failover.Systems;
 using Membership.Namespaces;
 
@@ -28,16 +31,15 @@ if (NamespaceTestRequirements.DescribeMissing("unshare", "nsenter", "setpriv") i
     return Missing;
 }
 
-var packages = options.Systems.SelectMany(system => options.Failures.SelectMany(row => system.ForSetup(row.Setup)?.RequiredFiles ?? []))
-    .Where(need => !File.Exists(need.File))
-    .Select(need => need.Package)
-    .Distinct()
-    .ToArray();
+var requiredFiles = options.IsPostgres
+    ? DatabaseBenchmark.Systems.SelectMany(system => system.RequiredFiles)
+    : options.Systems.SelectMany(system => options.Failures.SelectMany(row => system.ForSetup(row.Setup)?.RequiredFiles ?? []));
+var packages = requiredFiles.Where(need => !File.Exists(need.File)).Select(need => need.Package).Distinct().ToArray();
 if (packages.Length > 0)
 {
     Console.Error.WriteLine(
-        $"failover: packages are missing. Run: apt-get install --no-install-recommends {string.Join(' ', packages)} (or select other "
-        + $"systems with --systems)");
+        $"failover: packages are missing. Run: apt-get install --no-install-recommends {string.Join(' ', packages)}"
+        + (options.IsPostgres ? "" : " (or select other systems with --systems)"));
     return Missing;
 }
 
@@ -50,21 +52,20 @@ ThreadPool.SetMinThreads(8 * options.Parallel, 8 * options.Parallel);
 _ = ExecutablesUnderTest.DaemonPath;   // Builds the daemon before any measurement starts.
 Environment.SetEnvironmentVariable("DOTNET_ROOT", ExecutablesUnderTest.DotnetRoot);
 
-if (options.BaselineClone is not null)
+try
 {
-    try
-    {
+    if (options.IsPostgres) return await new DatabaseBenchmark(options, interrupted.Token).RunAsync();
+    if (options.BaselineClone is not null)
         return await new BuildComparison(options, BuildExecutables.FromClone(options.BaselineClone), interrupted.Token).RunAsync();
-    }
-    catch (IncompleteBuildException incomplete)
-    {
-        Console.Error.WriteLine($"--before: {incomplete.Message}");
-        return Usage;
-    }
-    catch (OperationCanceledException)
-    {
-        return ReportInterruption();
-    }
+}
+catch (IncompleteBuildException incomplete)
+{
+    Console.Error.WriteLine($"--before: {incomplete.Message}");
+    return Usage;
+}
+catch (OperationCanceledException)
+{
+    return ReportInterruption();
 }
 
 var started = Stopwatch.GetTimestamp();
